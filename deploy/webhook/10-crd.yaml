@@ -31,7 +31,7 @@ spec:
           jsonPath: .status.leader
         - name: Healthy
           type: string
-          description: Healthy voters of all voters.
+          description: Healthy voters out of all voters.
           jsonPath: .status.health
         - name: Quorum
           type: integer
@@ -47,12 +47,12 @@ spec:
         # After those that were there before it, so that they stand where they always have; empty when all is well.
         - name: Reason
           type: string
-          description: What is wrong, the gravest first; nothing when all is well.
+          description: The most severe problem; empty when all is well.
           jsonPath: .status.reason
         # Of this moment are the columns above only if a guard has looked lately.
         - name: Last Check
           type: date
-          description: How long ago a guard last looked. After ten minutes, none runs.
+          description: Time since the last check. Over ten minutes means no guard runs.
           jsonPath: .status.lastCheckTime
       schema:
         openAPIV3Schema:
@@ -140,34 +140,34 @@ spec:
                       type: integer
                       format: int32
                       description: >-
-                        The port of etcd's client API in the pods. Left out, it is found in each pod: the
+                        The port of etcd's client API in the pods. If unset, it is detected in each pod: the
                         port of etcd's --listen-client-urls, else the container port named client, else
-                        2379. So there is no default here.
+                        2379. That is why the field has no default.
                       minimum: 1
                       maximum: 65535
                     voters:
                       type: integer
                       format: int32
                       description: >-
-                        How many voters etcd is to have. While it has fewer, a healthy one may go only if a
-                        quorum of this number is left. Left out, it is the number that etcd once had, as far
-                        as the StatefulSet of the pods has as many replicas.
+                        How many voters etcd should have. While it has fewer, a healthy voter may be deleted
+                        only if a quorum of this number is left. Defaults to the number that etcd once had,
+                        up to the replicas of the pods' StatefulSet.
                       minimum: 1
                       maximum: 1000
                     runOn:
                       type: string
                       enum: [Pods, Nodes]
                       description: >-
-                        Nodes: the pods only stand for members that run on the same nodes outside of them,
-                        as in a control plane, and stop when the node does. Their containers then say
-                        nothing of the members, and a member without a running pod is not healthy. Left out,
-                        it is Pods.
+                        Nodes: the pods are stand-ins for members that run outside of them on the same
+                        nodes, as in a control plane, and stop when the node does. Container state then says
+                        nothing about the members, and a member without a running pod is not healthy.
+                        Defaults to Pods.
                     tls:
                       type: object
                       description: >-
-                        Reach the members by TLS; left out, plain HTTP is used. The material stands in one
-                        Secret with the usual keys (secretName), or wherever ca, cert and keySecret say.
-                        Each object is read again when it changes.
+                        Connect to the members with TLS; if unset, plain HTTP is used. Certificates and key
+                        come from one Secret with the usual keys (secretName), or from ca, cert and
+                        keySecret. Each object is read again when it changes.
                       x-kubernetes-validations:
                         - rule: '!has(self.secretName) || !(has(self.ca) || has(self.cert) || has(self.keySecret))'
                           message: >-
@@ -196,7 +196,7 @@ spec:
                         ca:
                           type: object
                           description: >-
-                            The CAs that sign the members' certificates, in PEM. Left out, the system's CAs
+                            The CAs that sign the members' certificates, in PEM. If unset, the system's CAs
                             are used.
                           x-kubernetes-validations:
                             - rule: has(self.secret) != has(self.configMap)
@@ -290,18 +290,18 @@ spec:
                           type: boolean
                           description: >-
                             Take the CA and the client certificate from the files of the node on which the
-                            guard runs (serve --control-plane-cert). For EtcdGuards of the namespace
-                            etcd-control-plane alone.
+                            guard runs (serve --control-plane-cert). Only for EtcdGuards in the namespace
+                            etcd-control-plane.
                         insecureSkipVerify:
                           type: boolean
                           description: >-
-                            Take any certificate, whoever signed it: for etcd's --auto-tls, where each
-                            member signs for itself. Whoever answers at a member's address is then believed.
+                            Accept any server certificate: for etcd's --auto-tls, where certificates are
+                            self-signed. Any server that answers at a member's address is then trusted.
                         serverName:
                           type: string
                           description: >-
                             The name that the members' certificates are checked against; {pod} stands for
-                            the name of the pod, as in {pod}.etcd.default.svc. Left out, a certificate may
+                            the name of the pod, as in {pod}.etcd.default.svc. If unset, a certificate may
                             have the pod's name in DNS (HOSTNAME.SUBDOMAIN.NAMESPACE.svc, shorter or with
                             the cluster's domain) or the address at which the pod is reached.
                           maxLength: 253
@@ -309,7 +309,7 @@ spec:
                     auth:
                       type: object
                       description: >-
-                        Log in to etcd. Left out, nobody logs in, which is enough where etcd's
+                        Log in to etcd. If unset, the guard does not log in, which is enough where etcd's
                         authentication is off or the client certificate names the user.
                       x-kubernetes-validations:
                         - rule: '!has(self.secretName) || !(has(self.username) || has(self.user) || has(self.password))'
@@ -367,9 +367,9 @@ spec:
                     addresses:
                       type: object
                       description: >-
-                        Where members are reached that can't be reached at their pod's IP: pod name (with
-                        runOn: Nodes also the node's) to host or host:port, IPv6 in brackets. Pods that are
-                        not named here keep their IP.
+                        Addresses for members that can't be reached at their pod's IP. Maps a pod name (with
+                        runOn: Nodes, also a node name) to host or host:port, IPv6 in brackets. Pods that
+                        are not named here keep their IP.
                       maxProperties: 1000
                       x-kubernetes-validations:
                         - rule: "self.all(pod, size(pod) <= 253 && pod.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'))"
@@ -386,19 +386,19 @@ spec:
                     leader:
                       type: string
                       description: >-
-                        What callers get who would delete the leader and are not named in handOff. Deny
+                        What happens when a caller that is not named in handOff deletes the leader. Deny
                         refuses; HandOff moves leadership to a healthy follower first, for everybody.
                       enum: [Deny, HandOff]
                       default: Deny
                     handOff:
                       type: array
                       description: >-
-                        Whose deletion of the leader moves leadership first instead of being refused:
-                        Evictions (every eviction, as kubectl drain and autoscalers make them), Controllers
-                        (those of Kubernetes that delete one pod to have another instead, so that rollouts
-                        go through and tainted nodes are left), user names, and group:NAME. An empty list:
-                        nobody's. Other spellings of the two words are refused, since they would be taken
-                        for users.
+                        Callers for whom leadership is moved first, instead of refusing to delete the
+                        leader: Evictions (every eviction, as kubectl drain and autoscalers make them),
+                        Controllers (Kubernetes controllers that delete a pod to replace it, so that
+                        rollouts proceed and pods leave tainted nodes), user names, and group:NAME. An empty
+                        list means nobody. Other spellings of the two keywords are refused, since they would
+                        be read as user names.
                       default: [Evictions, Controllers]
                       maxItems: 64
                       x-kubernetes-list-type: atomic
@@ -411,7 +411,7 @@ spec:
                           - rule: "!self.startsWith('group:') || self.matches('^group:\\\\S')"
                             message: 'group: needs the name of a group right after it'
                           - rule: "self in ['Evictions', 'Controllers'] || !(self.lowerAscii() in ['eviction', 'evictions', 'controller', 'controllers'])"
-                            message: 'is no user: the words are Evictions and Controllers'
+                            message: 'looks like a misspelled keyword: write Evictions or Controllers'
                     exempt:
                       type: array
                       description: >-
@@ -429,45 +429,46 @@ spec:
                           - rule: "!self.startsWith('group:') || self.matches('^group:\\\\S')"
                             message: 'group: needs the name of a group right after it'
                           - rule: "!(self.lowerAscii() in ['eviction', 'evictions', 'controller', 'controllers'])"
-                            message: 'is no user: callers are exempt by name, or by group:NAME'
+                            message: 'is not a user: exempt callers by user name, or by group:NAME'
                     quorum:
                       type: string
                       description: >-
                         What happens when too few healthy voters would be left. Enforce refuses; Warn allows
-                        with a warning, also the only member of an etcd, and the cluster stops serving.
+                        with a warning, even for the only member of an etcd, and the cluster stops serving.
                       enum: [Enforce, Warn]
                       default: Enforce
                     unknown:
                       type: string
                       description: >-
                         What happens when etcd can't be judged: it does not answer, or not in time, or its
-                        members disagree. Deny refuses; Allow lets the pod go with a warning, be it the
-                        leader or not. AllowUntilSeen does so until etcd-guard has once seen a quorum of
-                        this etcd, and refuses from then on.
+                        members disagree. Deny refuses; Allow allows with a warning, even for the leader.
+                        AllowUntilSeen acts like Allow until etcd-guard has first seen a quorum of this
+                        etcd, and refuses from then on.
                       enum: [Deny, Allow, AllowUntilSeen]
                       default: Deny
                     shutdown:
                       type: string
                       description: >-
                         What happens when a StatefulSet of this etcd is deleted, scaled to 0, or updated
-                        with the strategy Recreate. Deny, also where nothing is set, refuses what would cost
-                        the quorum; Allow lets it go with all of its pods, unchecked and with a warning.
-                        With Allow, the operator of the custom resource that owns a pod or a claim is also
-                        warned instead of refused.
+                        with the strategy Recreate. Deny, the default, refuses changes that would break the
+                        quorum; Allow allows the change and the deletion of all its pods, unchecked and with
+                        a warning. With Allow, the operator of the custom resource that owns a pod or a
+                        claim is also warned instead of refused.
                       enum: [Deny, Allow]
                     maxRaftLag:
                       type: integer
                       format: int64
-                      description: How many entries behind a follower no longer counts as healthy.
+                      description: >-
+                        A follower this many raft entries behind no longer counts as healthy.
                       default: 1000
                       minimum: 1
                       maximum: 9007199254740991
                 inject:
                   type: object
                   description: >-
-                    What pods are given when they are made, if they are selected, have the label
-                    etcd-guard.io/inject: enabled, and the component injection is installed. Pods that are
-                    there stay as they are.
+                    What is injected into new pods, if they are selected, have the label
+                    etcd-guard.io/inject: enabled, and the component injection is installed. Existing pods
+                    are not changed.
                   properties:
                     files:
                       type: array
@@ -492,14 +493,14 @@ spec:
                             type: string
                             description: >-
                               The directory that has the ConfigMap's files: absolute, without colons, and
-                              with no slash at its end. A container that has something else there keeps it.
+                              without a trailing slash. A container that has something else there keeps it.
                             maxLength: 512
                             pattern: '^(/([^/:.][^/:]*|\.[^/:.][^/:]*|\.\.[^/:]+))+$'
                           # Not initContainers: the kustomize of kubectl 1.20 and older takes every
                           # field of that name for a pod's.
                           inInitContainers:
                             type: boolean
-                            description: Whether init containers are given it as well.
+                            description: Whether it is also mounted into init containers.
                             default: false
                     readinessGate:
                       type: boolean
@@ -513,28 +514,28 @@ spec:
                       type: integer
                       format: int64
                       description: >-
-                        The shortest grace period that pods are made with, so that etcd can hand over its
-                        leadership before it ends. A longer one stays. Left out, none is changed.
+                        The minimum grace period of new pods, so that etcd can hand over leadership before
+                        it exits. A longer period is kept. If unset, the period is not changed.
                       minimum: 1
                       maximum: 86400
             status:
               type: object
               description: >-
-                The cluster as etcd-guard last saw it. Decisions don't rest on it, disruptedPods excepted:
-                they ask etcd anew.
+                The cluster as etcd-guard last saw it. Decisions query etcd directly, and don't rely on it,
+                except for disruptedPods.
               properties:
                 observedGeneration:
                   type: integer
                   format: int64
-                  description: The metadata.generation of the spec that this status was made for.
+                  description: The metadata.generation of the spec that this status is based on.
                   minimum: 0
                 reason:
                   type: string
                   description: >-
-                    The reason of the gravest condition that is not True, or absent: first DataKept, then
-                    Accepted, InForce, Writable, Progressing, Reachable, Healthy without a leader,
-                    ServiceFound, Healthy, Resilient and Injects. That comes after InForce as long as no
-                    quorum was seen: the guard may be there only to inject.
+                    The reason of the most severe condition that is not True, or absent: first DataKept,
+                    then Accepted, InForce, Writable, Progressing, Reachable, Healthy without a leader,
+                    ServiceFound, Healthy, Resilient and Injects. Until a quorum has been seen, Injects
+                    comes right after InForce: the guard may exist only to inject.
                   minLength: 1
                   maxLength: 1024
                   pattern: '^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$'
@@ -552,19 +553,19 @@ spec:
                   type: integer
                   format: int32
                   description: >-
-                    How many voters there should be, if more than there are: spec.members.voters, or as many
-                    as there were and the StatefulSet of the pods still has replicas.
+                    How many voters there should be, if more than there are: spec.members.voters, or the
+                    number that etcd once had, up to the replicas of the pods' StatefulSet.
                   minimum: 0
                 healthyVoters:
                   type: integer
                   format: int32
                   description: >-
                     Voters that answer, agree on the leader, don't lag, and are neither terminating nor
-                    about to go.
+                    about to be deleted.
                   minimum: 0
                 health:
                   type: string
-                  description: healthyVoters of voters, such as 3/3.
+                  description: healthyVoters out of voters, such as 3/3.
                   pattern: '^[0-9]+/[0-9]+$'
                 quorum:
                   type: integer
@@ -590,7 +591,7 @@ spec:
                       name:
                         type: string
                         description: >-
-                          The member's name in etcd; absent for a pod that is no known member, and for a
+                          The member's name in etcd; absent for a pod that is not a known member, and for a
                           member that has never started.
                       id:
                         type: string
@@ -604,7 +605,7 @@ spec:
                         type: string
                         description: >-
                           Healthy counts towards the quorum. Unhealthy answers, but lags, disagrees, is
-                          corrupt or about to go. Unknown does not answer.
+                          corrupt or about to be deleted. Unknown does not answer.
                         enum: [Healthy, Unhealthy, Unknown]
                       lag:
                         type: integer
@@ -614,9 +615,10 @@ spec:
                 disruptedPods:
                   type: object
                   description: >-
-                    Pods that were allowed to go and may not be gone yet, by pod uid. Each counts as not
-                    healthy until it is seen terminating or gone, or for 120 s. Written by etcd-guard before
-                    it allows; removing an entry by hand lets another member go too early.
+                    Pods whose deletion was allowed and that may not be gone yet, by pod uid. Each counts as
+                    not healthy until it is seen terminating or gone, or for 120 s. Written by etcd-guard
+                    before it allows a deletion; removing an entry by hand lets another member be deleted
+                    too early.
                   additionalProperties:
                     type: object
                     required: [pod, time, by, reason]
@@ -635,20 +637,20 @@ spec:
                         type: string
                         description: >-
                           The member that leadership is moved to first, as a hexadecimal id. It is protected
-                          like the leader while this entry lives.
+                          like the leader while this entry exists.
                         pattern: '^[1-9a-f][0-9a-f]{0,15}$'
                       reason:
                         type: string
                         description: >-
-                          Why it was allowed, such as Spared. The same request, repeated to whichever
-                          replica, is allowed again for the same reason.
+                          Why it was allowed, such as Spared. The same request, repeated to any replica, is
+                          allowed again for the same reason.
                         maxLength: 64
                         pattern: '^[A-Z][A-Za-z]*$'
                       claim:
                         type: string
                         description: >-
-                          Not the pod may go, but this claim, which holds its data; the key is the claim's
-                          uid then.
+                          Set if the allowed deletion is of this claim, which holds the pod's data, and not
+                          of the pod. The key is then the claim's uid.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                 volumes:
@@ -689,27 +691,28 @@ spec:
                   type: string
                   format: date-time
                   description: >-
-                    When etcd-guard last looked at the cluster. While a guard runs it is at most two minutes
-                    old, with many EtcdGuards some more: five minutes with a thousand. If it is older than
-                    ten minutes, no guard runs, and all else here is as old.
+                    When etcd-guard last checked the cluster. While a guard runs, it is at most two minutes
+                    old, or more with many EtcdGuards: five minutes with a thousand. If it is older than ten
+                    minutes, no guard is running, and the rest of the status is just as old.
                 quorumSeenTime:
                   type: string
                   format: date-time
                   description: >-
-                    When etcd-guard first saw a quorum of this etcd. It stays for good: with policy.unknown
-                    AllowUntilSeen the guard is in force from then on.
+                    When etcd-guard first saw a quorum of this etcd. It is never cleared: with
+                    policy.unknown AllowUntilSeen the guard is in force from then on.
                 conditions:
                   type: array
                   description: >-
                     Reachable: enough members answer to judge the cluster. Healthy: there is a leader and
-                    all voters are healthy. Accepted: the spec is valid, its pods are no other guard's, and
-                    the webhook is asked about them. Resilient: there are enough voters to lose one, and no
-                    learner is behind. InForce, only with policy.unknown AllowUntilSeen: a quorum has been
-                    seen, so what can't be judged is refused. Injects, only where it is False: spec.inject
-                    has no effect, as the component injection is not installed. DataKept, only where it is
-                    False: some members lose their data with their pods, as its claim is being deleted.
-                    Likewise only where they are False, Writable: etcd has an alarm. Progressing: etcd-guard
-                    holds up a rollout. ServiceFound: the headless Service of the pods does not exist.
+                    all voters are healthy. Accepted: the spec is valid, no other guard selects its pods,
+                    and the webhook is asked about them. Resilient: there are enough voters to lose one, and
+                    no learner is behind. InForce, only with policy.unknown AllowUntilSeen: a quorum has
+                    been seen, so what can't be judged is refused. Injects, present only when False:
+                    spec.inject has no effect, as the component injection is not installed. DataKept,
+                    present only when False: some members lose their data with their pods, as their claims
+                    are being deleted. The rest are also present only when False. Writable: etcd has an
+                    alarm. Progressing: etcd-guard holds up a rollout. ServiceFound: the headless Service of
+                    the pods does not exist.
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   items:
@@ -725,12 +728,13 @@ spec:
                         maxLength: 316
                       status:
                         type: string
-                        description: Unknown if it can't be told.
+                        description: Unknown if it can't be determined.
                         enum: ['True', 'False', Unknown]
                       observedGeneration:
                         type: integer
                         format: int64
-                        description: The metadata.generation of the spec that the condition was made for.
+                        description: >-
+                          The metadata.generation of the spec that the condition is based on.
                         minimum: 0
                       lastTransitionTime:
                         type: string

@@ -336,8 +336,8 @@ describe('EtcdGuards on a real API server', () => {
     const policy = await api.kubectl('explain', 'etcdguard.spec.policy');
     const text = policy.stdout.replaceAll(/\s+/g, ' ');
     expect(text).toContain('What is refused, and to whom. Every field has a default.');
-    expect(text).toContain('How many entries behind a follower no longer counts as healthy.');
+    expect(text).toContain('A follower this many raft entries behind no longer counts as healthy.');
     const port = await api.kubectl('explain', 'eg.spec.members.port');
-    expect(port.stdout.replaceAll(/\s+/g, ' ')).toContain('So there is no default here.');
+    expect(port.stdout.replaceAll(/\s+/g, ' ')).toContain('That is why the field has no default.');
   });
 });

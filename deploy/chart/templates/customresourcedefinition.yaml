@@ -29,7 +29,7 @@ spec:
           jsonPath: .status.leader
           type: string
         - name: Healthy
-          description: Healthy voters of all voters.
+          description: Healthy voters out of all voters.
           jsonPath: .status.health
           type: string
         - name: Quorum
@@ -44,11 +44,11 @@ spec:
           jsonPath: .metadata.creationTimestamp
           type: date
         - name: Reason
-          description: What is wrong, the gravest first; nothing when all is well.
+          description: The most severe problem; empty when all is well.
           jsonPath: .status.reason
           type: string
         - name: Last Check
-          description: How long ago a guard last looked. After ten minutes, none runs.
+          description: Time since the last check. Over ten minutes means no guard runs.
           jsonPath: .status.lastCheckTime
           type: date
       schema:
@@ -67,7 +67,7 @@ spec:
               description: Which pods are guarded, how their etcd is reached, and what is refused.
               properties:
                 inject:
-                  description: 'What pods are given when they are made, if they are selected, have the label etcd-guard.io/inject: enabled, and the component injection is installed. Pods that are there stay as they are.'
+                  description: 'What is injected into new pods, if they are selected, have the label etcd-guard.io/inject: enabled, and the component injection is installed. Existing pods are not changed.'
                   properties:
                     files:
                       default: []
@@ -81,10 +81,10 @@ spec:
                             type: string
                           inInitContainers:
                             default: false
-                            description: Whether init containers are given it as well.
+                            description: Whether it is also mounted into init containers.
                             type: boolean
                           mountPath:
-                            description: "The directory that has the ConfigMap's files: absolute, without colons, and with no slash at its end. A container that has something else there keeps it."
+                            description: "The directory that has the ConfigMap's files: absolute, without colons, and without a trailing slash. A container that has something else there keeps it."
                             maxLength: 512
                             pattern: ^(/([^/:.][^/:]*|\.[^/:.][^/:]*|\.\.[^/:]+))+$
                             type: string
@@ -102,7 +102,7 @@ spec:
                       description: 'Whether pods are ready only once their member is a healthy voter that has caught up, so that a rolling update waits for that: the readiness gate etcd-guard.io/InSync. Needs podManagementPolicy Parallel, and peers that find each other before they are ready. While no guard runs, no new pod becomes ready.'
                       type: boolean
                     terminationGracePeriodSeconds:
-                      description: The shortest grace period that pods are made with, so that etcd can hand over its leadership before it ends. A longer one stays. Left out, none is changed.
+                      description: The minimum grace period of new pods, so that etcd can hand over leadership before it exits. A longer period is kept. If unset, the period is not changed.
                       format: int64
                       maximum: 86400
                       minimum: 1
@@ -117,7 +117,7 @@ spec:
                         maxLength: 262
                         pattern: ^(\[[0-9a-fA-F:.]+\]|[^\s:/\[\]]+)(:[1-9][0-9]{0,4})?$
                         type: string
-                      description: "Where members are reached that can't be reached at their pod's IP: pod name (with runOn: Nodes also the node's) to host or host:port, IPv6 in brackets. Pods that are not named here keep their IP."
+                      description: "Addresses for members that can't be reached at their pod's IP. Maps a pod name (with runOn: Nodes, also a node name) to host or host:port, IPv6 in brackets. Pods that are not named here keep their IP."
                       maxProperties: 1000
                       type: object
                       {{- if not (include "etcd-guard.legacy" .) }}
@@ -126,7 +126,7 @@ spec:
                           rule: self.all(pod, size(pod) <= 253 && pod.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'))
                       {{- end }}
                     auth:
-                      description: Log in to etcd. Left out, nobody logs in, which is enough where etcd's authentication is off or the client certificate names the user.
+                      description: Log in to etcd. If unset, the guard does not log in, which is enough where etcd's authentication is off or the client certificate names the user.
                       properties:
                         password:
                           description: The user's password, in a Secret in this namespace.
@@ -184,22 +184,22 @@ spec:
                           rule: '!has(self.username) || !has(self.user)'
                       {{- end }}
                     port:
-                      description: "The port of etcd's client API in the pods. Left out, it is found in each pod: the port of etcd's --listen-client-urls, else the container port named client, else 2379. So there is no default here."
+                      description: "The port of etcd's client API in the pods. If unset, it is detected in each pod: the port of etcd's --listen-client-urls, else the container port named client, else 2379. That is why the field has no default."
                       format: int32
                       maximum: 65535
                       minimum: 1
                       type: integer
                     runOn:
-                      description: 'Nodes: the pods only stand for members that run on the same nodes outside of them, as in a control plane, and stop when the node does. Their containers then say nothing of the members, and a member without a running pod is not healthy. Left out, it is Pods.'
+                      description: 'Nodes: the pods are stand-ins for members that run outside of them on the same nodes, as in a control plane, and stop when the node does. Container state then says nothing about the members, and a member without a running pod is not healthy. Defaults to Pods.'
                       enum:
                         - Pods
                         - Nodes
                       type: string
                     tls:
-                      description: Reach the members by TLS; left out, plain HTTP is used. The material stands in one Secret with the usual keys (secretName), or wherever ca, cert and keySecret say. Each object is read again when it changes.
+                      description: Connect to the members with TLS; if unset, plain HTTP is used. Certificates and key come from one Secret with the usual keys (secretName), or from ca, cert and keySecret. Each object is read again when it changes.
                       properties:
                         ca:
-                          description: The CAs that sign the members' certificates, in PEM. Left out, the system's CAs are used.
+                          description: The CAs that sign the members' certificates, in PEM. If unset, the system's CAs are used.
                           properties:
                             configMap:
                               description: A key of a ConfigMap in this namespace.
@@ -285,10 +285,10 @@ spec:
                               rule: has(self.secret) != has(self.configMap)
                           {{- end }}
                         fromNode:
-                          description: Take the CA and the client certificate from the files of the node on which the guard runs (serve --control-plane-cert). For EtcdGuards of the namespace etcd-control-plane alone.
+                          description: Take the CA and the client certificate from the files of the node on which the guard runs (serve --control-plane-cert). Only for EtcdGuards in the namespace etcd-control-plane.
                           type: boolean
                         insecureSkipVerify:
-                          description: "Take any certificate, whoever signed it: for etcd's --auto-tls, where each member signs for itself. Whoever answers at a member's address is then believed."
+                          description: "Accept any server certificate: for etcd's --auto-tls, where certificates are self-signed. Any server that answers at a member's address is then trusted."
                           type: boolean
                         keySecret:
                           description: The client certificate's private key in PEM, in a Secret in this namespace.
@@ -313,7 +313,7 @@ spec:
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           type: string
                         serverName:
-                          description: The name that the members' certificates are checked against; {pod} stands for the name of the pod, as in {pod}.etcd.default.svc. Left out, a certificate may have the pod's name in DNS (HOSTNAME.SUBDOMAIN.NAMESPACE.svc, shorter or with the cluster's domain) or the address at which the pod is reached.
+                          description: The name that the members' certificates are checked against; {pod} stands for the name of the pod, as in {pod}.etcd.default.svc. If unset, a certificate may have the pod's name in DNS (HOSTNAME.SUBDOMAIN.NAMESPACE.svc, shorter or with the cluster's domain) or the address at which the pod is reached.
                           maxLength: 253
                           pattern: ^([-.a-zA-Z0-9]|\{pod\})+$
                           type: string
@@ -330,7 +330,7 @@ spec:
                           rule: '!has(self.insecureSkipVerify) || !self.insecureSkipVerify || !(has(self.secretName) || has(self.ca))'
                       {{- end }}
                     voters:
-                      description: How many voters etcd is to have. While it has fewer, a healthy one may go only if a quorum of this number is left. Left out, it is the number that etcd once had, as far as the StatefulSet of the pods has as many replicas.
+                      description: How many voters etcd should have. While it has fewer, a healthy voter may be deleted only if a quorum of this number is left. Defaults to the number that etcd once had, up to the replicas of the pods' StatefulSet.
                       format: int32
                       maximum: 1000
                       minimum: 1
@@ -351,7 +351,7 @@ spec:
                         x-kubernetes-validations:
                           - message: 'group: needs the name of a group right after it'
                             rule: "!self.startsWith('group:') || self.matches('^group:\\\\S')"
-                          - message: 'is no user: callers are exempt by name, or by group:NAME'
+                          - message: 'is not a user: exempt callers by user name, or by group:NAME'
                             rule: "!(self.lowerAscii() in ['eviction', 'evictions', 'controller', 'controllers'])"
                         {{- end }}
                       maxItems: 64
@@ -361,7 +361,7 @@ spec:
                       default:
                         - Evictions
                         - Controllers
-                      description: "Whose deletion of the leader moves leadership first instead of being refused: Evictions (every eviction, as kubectl drain and autoscalers make them), Controllers (those of Kubernetes that delete one pod to have another instead, so that rollouts go through and tainted nodes are left), user names, and group:NAME. An empty list: nobody's. Other spellings of the two words are refused, since they would be taken for users."
+                      description: 'Callers for whom leadership is moved first, instead of refusing to delete the leader: Evictions (every eviction, as kubectl drain and autoscalers make them), Controllers (Kubernetes controllers that delete a pod to replace it, so that rollouts proceed and pods leave tainted nodes), user names, and group:NAME. An empty list means nobody. Other spellings of the two keywords are refused, since they would be read as user names.'
                       items:
                         maxLength: 512
                         minLength: 1
@@ -371,7 +371,7 @@ spec:
                         x-kubernetes-validations:
                           - message: 'group: needs the name of a group right after it'
                             rule: "!self.startsWith('group:') || self.matches('^group:\\\\S')"
-                          - message: 'is no user: the words are Evictions and Controllers'
+                          - message: 'looks like a misspelled keyword: write Evictions or Controllers'
                             rule: self in ['Evictions', 'Controllers'] || !(self.lowerAscii() in ['eviction', 'evictions', 'controller', 'controllers'])
                         {{- end }}
                       maxItems: 64
@@ -379,34 +379,34 @@ spec:
                       x-kubernetes-list-type: atomic
                     leader:
                       default: Deny
-                      description: What callers get who would delete the leader and are not named in handOff. Deny refuses; HandOff moves leadership to a healthy follower first, for everybody.
+                      description: What happens when a caller that is not named in handOff deletes the leader. Deny refuses; HandOff moves leadership to a healthy follower first, for everybody.
                       enum:
                         - Deny
                         - HandOff
                       type: string
                     maxRaftLag:
                       default: 1000
-                      description: How many entries behind a follower no longer counts as healthy.
+                      description: A follower this many raft entries behind no longer counts as healthy.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 1
                       type: integer
                     quorum:
                       default: Enforce
-                      description: What happens when too few healthy voters would be left. Enforce refuses; Warn allows with a warning, also the only member of an etcd, and the cluster stops serving.
+                      description: What happens when too few healthy voters would be left. Enforce refuses; Warn allows with a warning, even for the only member of an etcd, and the cluster stops serving.
                       enum:
                         - Enforce
                         - Warn
                       type: string
                     shutdown:
-                      description: What happens when a StatefulSet of this etcd is deleted, scaled to 0, or updated with the strategy Recreate. Deny, also where nothing is set, refuses what would cost the quorum; Allow lets it go with all of its pods, unchecked and with a warning. With Allow, the operator of the custom resource that owns a pod or a claim is also warned instead of refused.
+                      description: What happens when a StatefulSet of this etcd is deleted, scaled to 0, or updated with the strategy Recreate. Deny, the default, refuses changes that would break the quorum; Allow allows the change and the deletion of all its pods, unchecked and with a warning. With Allow, the operator of the custom resource that owns a pod or a claim is also warned instead of refused.
                       enum:
                         - Deny
                         - Allow
                       type: string
                     unknown:
                       default: Deny
-                      description: "What happens when etcd can't be judged: it does not answer, or not in time, or its members disagree. Deny refuses; Allow lets the pod go with a warning, be it the leader or not. AllowUntilSeen does so until etcd-guard has once seen a quorum of this etcd, and refuses from then on."
+                      description: "What happens when etcd can't be judged: it does not answer, or not in time, or its members disagree. Deny refuses; Allow allows with a warning, even for the leader. AllowUntilSeen acts like Allow until etcd-guard has first seen a quorum of this etcd, and refuses from then on."
                       enum:
                         - Deny
                         - Allow
@@ -475,10 +475,10 @@ spec:
                 - selector
               type: object
             status:
-              description: "The cluster as etcd-guard last saw it. Decisions don't rest on it, disruptedPods excepted: they ask etcd anew."
+              description: The cluster as etcd-guard last saw it. Decisions query etcd directly, and don't rely on it, except for disruptedPods.
               properties:
                 conditions:
-                  description: "Reachable: enough members answer to judge the cluster. Healthy: there is a leader and all voters are healthy. Accepted: the spec is valid, its pods are no other guard's, and the webhook is asked about them. Resilient: there are enough voters to lose one, and no learner is behind. InForce, only with policy.unknown AllowUntilSeen: a quorum has been seen, so what can't be judged is refused. Injects, only where it is False: spec.inject has no effect, as the component injection is not installed. DataKept, only where it is False: some members lose their data with their pods, as its claim is being deleted. Likewise only where they are False, Writable: etcd has an alarm. Progressing: etcd-guard holds up a rollout. ServiceFound: the headless Service of the pods does not exist."
+                  description: "Reachable: enough members answer to judge the cluster. Healthy: there is a leader and all voters are healthy. Accepted: the spec is valid, no other guard selects its pods, and the webhook is asked about them. Resilient: there are enough voters to lose one, and no learner is behind. InForce, only with policy.unknown AllowUntilSeen: a quorum has been seen, so what can't be judged is refused. Injects, present only when False: spec.inject has no effect, as the component injection is not installed. DataKept, present only when False: some members lose their data with their pods, as their claims are being deleted. The rest are also present only when False. Writable: etcd has an alarm. Progressing: etcd-guard holds up a rollout. ServiceFound: the headless Service of the pods does not exist."
                   items:
                     properties:
                       lastTransitionTime:
@@ -490,7 +490,7 @@ spec:
                         maxLength: 32768
                         type: string
                       observedGeneration:
-                        description: The metadata.generation of the spec that the condition was made for.
+                        description: The metadata.generation of the spec that the condition is based on.
                         format: int64
                         minimum: 0
                         type: integer
@@ -501,7 +501,7 @@ spec:
                         pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                         type: string
                       status:
-                        description: Unknown if it can't be told.
+                        description: Unknown if it can't be determined.
                         enum:
                           - 'True'
                           - 'False'
@@ -530,19 +530,19 @@ spec:
                         description: The user whose request was allowed.
                         type: string
                       claim:
-                        description: Not the pod may go, but this claim, which holds its data; the key is the claim's uid then.
+                        description: Set if the allowed deletion is of this claim, which holds the pod's data, and not of the pod. The key is then the claim's uid.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                         type: string
                       handOffTo:
-                        description: The member that leadership is moved to first, as a hexadecimal id. It is protected like the leader while this entry lives.
+                        description: The member that leadership is moved to first, as a hexadecimal id. It is protected like the leader while this entry exists.
                         pattern: ^[1-9a-f][0-9a-f]{0,15}$
                         type: string
                       pod:
                         description: The pod's name.
                         type: string
                       reason:
-                        description: Why it was allowed, such as Spared. The same request, repeated to whichever replica, is allowed again for the same reason.
+                        description: Why it was allowed, such as Spared. The same request, repeated to any replica, is allowed again for the same reason.
                         maxLength: 64
                         pattern: ^[A-Z][A-Za-z]*$
                         type: string
@@ -556,7 +556,7 @@ spec:
                       - by
                       - reason
                     type: object
-                  description: Pods that were allowed to go and may not be gone yet, by pod uid. Each counts as not healthy until it is seen terminating or gone, or for 120 s. Written by etcd-guard before it allows; removing an entry by hand lets another member go too early.
+                  description: Pods whose deletion was allowed and that may not be gone yet, by pod uid. Each counts as not healthy until it is seen terminating or gone, or for 120 s. Written by etcd-guard before it allows a deletion; removing an entry by hand lets another member be deleted too early.
                   type: object
                 disruptionsAllowed:
                   description: How many voters could be lost now without losing the quorum.
@@ -564,21 +564,21 @@ spec:
                   minimum: 0
                   type: integer
                 expectedVoters:
-                  description: 'How many voters there should be, if more than there are: spec.members.voters, or as many as there were and the StatefulSet of the pods still has replicas.'
+                  description: "How many voters there should be, if more than there are: spec.members.voters, or the number that etcd once had, up to the replicas of the pods' StatefulSet."
                   format: int32
                   minimum: 0
                   type: integer
                 health:
-                  description: healthyVoters of voters, such as 3/3.
+                  description: healthyVoters out of voters, such as 3/3.
                   pattern: ^[0-9]+/[0-9]+$
                   type: string
                 healthyVoters:
-                  description: Voters that answer, agree on the leader, don't lag, and are neither terminating nor about to go.
+                  description: Voters that answer, agree on the leader, don't lag, and are neither terminating nor about to be deleted.
                   format: int32
                   minimum: 0
                   type: integer
                 lastCheckTime:
-                  description: 'When etcd-guard last looked at the cluster. While a guard runs it is at most two minutes old, with many EtcdGuards some more: five minutes with a thousand. If it is older than ten minutes, no guard runs, and all else here is as old.'
+                  description: 'When etcd-guard last checked the cluster. While a guard runs, it is at most two minutes old, or more with many EtcdGuards: five minutes with a thousand. If it is older than ten minutes, no guard is running, and the rest of the status is just as old.'
                   format: date-time
                   type: string
                 leader:
@@ -589,10 +589,10 @@ spec:
                   items:
                     properties:
                       name:
-                        description: The member's name in etcd; absent for a pod that is no known member, and for a member that has never started.
+                        description: The member's name in etcd; absent for a pod that is not a known member, and for a member that has never started.
                         type: string
                       health:
-                        description: Healthy counts towards the quorum. Unhealthy answers, but lags, disagrees, is corrupt or about to go. Unknown does not answer.
+                        description: Healthy counts towards the quorum. Unhealthy answers, but lags, disagrees, is corrupt or about to be deleted. Unknown does not answer.
                         enum:
                           - Healthy
                           - Unhealthy
@@ -623,7 +623,7 @@ spec:
                   type: array
                   x-kubernetes-list-type: atomic
                 observedGeneration:
-                  description: The metadata.generation of the spec that this status was made for.
+                  description: The metadata.generation of the spec that this status is based on.
                   format: int64
                   minimum: 0
                   type: integer
@@ -633,11 +633,11 @@ spec:
                   minimum: 0
                   type: integer
                 quorumSeenTime:
-                  description: 'When etcd-guard first saw a quorum of this etcd. It stays for good: with policy.unknown AllowUntilSeen the guard is in force from then on.'
+                  description: 'When etcd-guard first saw a quorum of this etcd. It is never cleared: with policy.unknown AllowUntilSeen the guard is in force from then on.'
                   format: date-time
                   type: string
                 reason:
-                  description: 'The reason of the gravest condition that is not True, or absent: first DataKept, then Accepted, InForce, Writable, Progressing, Reachable, Healthy without a leader, ServiceFound, Healthy, Resilient and Injects. That comes after InForce as long as no quorum was seen: the guard may be there only to inject.'
+                  description: 'The reason of the most severe condition that is not True, or absent: first DataKept, then Accepted, InForce, Writable, Progressing, Reachable, Healthy without a leader, ServiceFound, Healthy, Resilient and Injects. Until a quorum has been seen, Injects comes right after InForce: the guard may exist only to inject.'
                   maxLength: 1024
                   minLength: 1
                   pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
@@ -713,36 +713,36 @@ spec:
     - name: v1alpha1
       additionalPrinterColumns:
         - name: Matched
-          description: How many objects it holds now; those that are not counted are named in its conditions.
+          description: How many objects are locked now; the conditions name resources that are not counted.
           jsonPath: .status.matched
           type: integer
         - name: Exclusive
-          description: Who may pass.
+          description: Who may make changes.
           jsonPath: .status.exclusive
           type: string
         - name: Until
-          description: When it ends by itself; empty if it does not.
+          description: When the lock expires; empty if it does not.
           jsonPath: .spec.until
           type: string
         - name: Age
           jsonPath: .metadata.creationTimestamp
           type: date
         - name: Reason
-          description: Why it holds less than it looks, or nothing; empty when all is well.
+          description: Why the lock is not fully in effect; empty when all is well.
           jsonPath: .status.reason
           type: string
         - name: Last Check
-          description: How long ago a guard last looked. After ten minutes, none runs.
+          description: Time since the last check. Over ten minutes means no guard runs.
           jsonPath: .status.lastCheckTime
           type: date
         - name: Denials
-          description: How many times it has refused.
+          description: How many requests it has refused.
           jsonPath: .status.denials
           priority: 1
           type: integer
       schema:
         openAPIV3Schema:
-          description: ExclusiveLock lets named actors alone change what carries certain labels in its namespace, as for a maintenance window. The namespace needs the label etcd-guard.io/lock=enabled. Deleting the lock ends it.
+          description: ExclusiveLock lets only named actors change objects with certain labels in its namespace, as for a maintenance window. The namespace needs the label etcd-guard.io/lock=enabled. Deleting the lock ends it.
           properties:
             apiVersion:
               description: etcd-guard.io/v1alpha1
@@ -753,7 +753,7 @@ spec:
             metadata:
               type: object
             spec:
-              description: What is locked, and who may pass.
+              description: What is locked, and who may make changes.
               properties:
                 enforcement:
                   default: Deny
@@ -764,24 +764,24 @@ spec:
                   type: string
                 exclusive:
                   default: []
-                  description: Who may pass; an empty list means nobody.
+                  description: Who may make changes; an empty list means nobody.
                   items:
                     properties:
                       name:
-                        description: The whole name as the API server knows it. Of a ServiceAccount, its own name only.
+                        description: The full name as the API server knows it. For a ServiceAccount, only its own name.
                         maxLength: 512
                         minLength: 1
                         pattern: ^\S(.*\S)?$
                         type: string
                       kind:
-                        description: Group lets every user of it pass.
+                        description: Group allows every user in that group.
                         enum:
                           - ServiceAccount
                           - User
                           - Group
                         type: string
                       namespace:
-                        description: Of a ServiceAccount; left out, that of the lock. Others have none.
+                        description: For a ServiceAccount only. Defaults to the lock's namespace.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                         type: string
@@ -813,7 +813,7 @@ spec:
                   type: array
                   x-kubernetes-list-type: atomic
                 reason:
-                  description: Why, for those who are refused.
+                  description: Why the lock exists; shown to callers who are refused.
                   maxLength: 1024
                   type: string
                 resources:
@@ -888,17 +888,17 @@ spec:
                   type: object
                   x-kubernetes-map-type: atomic
                 until:
-                  description: From then on the lock is as if it were not there, as in 2027-01-01T00:00:00Z. Left out, it holds until it is deleted.
+                  description: When the lock expires, such as 2027-01-01T00:00:00Z. If unset, it applies until it is deleted.
                   format: date-time
                   type: string
               required:
                 - selector
               type: object
             status:
-              description: What etcd-guard has seen of the lock. No verdict rests on it.
+              description: What etcd-guard has seen of the lock. Decisions don't rely on it.
               properties:
                 conditions:
-                  description: 'Accepted: the spec is valid, and the API server has such resources. InForce: changes are held against the lock now. Counted: matched counts all that it holds.'
+                  description: 'Accepted: the spec is valid, and the API server has such resources. InForce: the lock is enforced now. Counted: matched counts every locked object.'
                   items:
                     properties:
                       lastTransitionTime:
@@ -910,7 +910,7 @@ spec:
                         maxLength: 32768
                         type: string
                       observedGeneration:
-                        description: The metadata.generation of the spec that the condition was made for.
+                        description: The metadata.generation of the spec that the condition is based on.
                         format: int64
                         minimum: 0
                         type: integer
@@ -921,7 +921,7 @@ spec:
                         pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                         type: string
                       status:
-                        description: Unknown if it can't be told.
+                        description: Unknown if it can't be determined.
                         enum:
                           - 'True'
                           - 'False'
@@ -944,15 +944,15 @@ spec:
                     - type
                   x-kubernetes-list-type: map
                 denials:
-                  description: How many times it has refused, dry runs aside. API servers may ask twice about one request.
+                  description: How many requests it has refused, not counting dry runs. API servers may ask twice about one request.
                   format: int64
                   minimum: 0
                   type: integer
                 exclusive:
-                  description: Who may pass, in words.
+                  description: Who may make changes, as text.
                   type: string
                 lastCheckTime:
-                  description: When etcd-guard last looked at the lock. If it is older than ten minutes, no guard runs, and all else here is as old.
+                  description: When etcd-guard last checked the lock. If it is older than ten minutes, no guard is running, and the rest of the status is just as old.
                   format: date-time
                   type: string
                 lastDenied:
@@ -978,12 +978,12 @@ spec:
                     - name
                   type: object
                 matched:
-                  description: How many objects it holds, of those that are counted.
+                  description: How many objects are locked, among the resources that are counted.
                   format: int64
                   minimum: 0
                   type: integer
                 observedGeneration:
-                  description: The metadata.generation of the spec that this status was made for.
+                  description: The metadata.generation of the spec that this status is based on.
                   format: int64
                   minimum: 0
                   type: integer

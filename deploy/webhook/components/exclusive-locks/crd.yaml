@@ -26,15 +26,16 @@ spec:
       additionalPrinterColumns:
         - name: Matched
           type: integer
-          description: How many objects it holds now; those that are not counted are named in its conditions.
+          description: >-
+            How many objects are locked now; the conditions name resources that are not counted.
           jsonPath: .status.matched
         - name: Exclusive
           type: string
-          description: Who may pass.
+          description: Who may make changes.
           jsonPath: .status.exclusive
         - name: Until
           type: string
-          description: When it ends by itself; empty if it does not.
+          description: When the lock expires; empty if it does not.
           jsonPath: .spec.until
         - name: Age
           type: date
@@ -42,24 +43,24 @@ spec:
         # After those that were there before it, so that they stand where they always have; empty when all is well.
         - name: Reason
           type: string
-          description: Why it holds less than it looks, or nothing; empty when all is well.
+          description: Why the lock is not fully in effect; empty when all is well.
           jsonPath: .status.reason
         # Of this moment are the columns above only if a guard has looked lately.
         - name: Last Check
           type: date
-          description: How long ago a guard last looked. After ten minutes, none runs.
+          description: Time since the last check. Over ten minutes means no guard runs.
           jsonPath: .status.lastCheckTime
         - name: Denials
           type: integer
           priority: 1
-          description: How many times it has refused.
+          description: How many requests it has refused.
           jsonPath: .status.denials
       schema:
         openAPIV3Schema:
           type: object
           description: >-
-            ExclusiveLock lets named actors alone change what carries certain labels in its namespace, as
-            for a maintenance window. The namespace needs the label etcd-guard.io/lock=enabled. Deleting the
+            ExclusiveLock lets only named actors change objects with certain labels in its namespace, as for
+            a maintenance window. The namespace needs the label etcd-guard.io/lock=enabled. Deleting the
             lock ends it.
           required: [spec]
           properties:
@@ -73,7 +74,7 @@ spec:
               type: object
             spec:
               type: object
-              description: What is locked, and who may pass.
+              description: What is locked, and who may make changes.
               required: [selector]
               properties:
                 operations:
@@ -161,7 +162,7 @@ spec:
                     pattern: '^[a-z]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
                 exclusive:
                   type: array
-                  description: Who may pass; an empty list means nobody.
+                  description: Who may make changes; an empty list means nobody.
                   default: []
                   maxItems: 64
                   x-kubernetes-list-type: atomic
@@ -171,18 +172,18 @@ spec:
                     properties:
                       kind:
                         type: string
-                        description: Group lets every user of it pass.
+                        description: Group allows every user in that group.
                         enum: [ServiceAccount, User, Group]
                       name:
                         type: string
                         description: >-
-                          The whole name as the API server knows it. Of a ServiceAccount, its own name only.
+                          The full name as the API server knows it. For a ServiceAccount, only its own name.
                         minLength: 1
                         maxLength: 512
                         pattern: '^\S(.*\S)?$'
                       namespace:
                         type: string
-                        description: Of a ServiceAccount; left out, that of the lock. Others have none.
+                        description: For a ServiceAccount only. Defaults to the lock's namespace.
                         maxLength: 253
                         pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
                     x-kubernetes-validations:
@@ -192,14 +193,14 @@ spec:
                         message: must be the name of a ServiceAccount; its namespace is a field of its own
                 reason:
                   type: string
-                  description: Why, for those who are refused.
+                  description: Why the lock exists; shown to callers who are refused.
                   maxLength: 1024
                 until:
                   type: string
                   format: date-time
                   description: >-
-                    From then on the lock is as if it were not there, as in 2027-01-01T00:00:00Z. Left out,
-                    it holds until it is deleted.
+                    When the lock expires, such as 2027-01-01T00:00:00Z. If unset, it applies until it is
+                    deleted.
                 enforcement:
                   type: string
                   description: Deny refuses; Warn allows with a warning that says what would be refused.
@@ -207,12 +208,12 @@ spec:
                   default: Deny
             status:
               type: object
-              description: What etcd-guard has seen of the lock. No verdict rests on it.
+              description: What etcd-guard has seen of the lock. Decisions don't rely on it.
               properties:
                 observedGeneration:
                   type: integer
                   format: int64
-                  description: The metadata.generation of the spec that this status was made for.
+                  description: The metadata.generation of the spec that this status is based on.
                   minimum: 0
                 reason:
                   type: string
@@ -224,17 +225,17 @@ spec:
                 matched:
                   type: integer
                   format: int64
-                  description: How many objects it holds, of those that are counted.
+                  description: How many objects are locked, among the resources that are counted.
                   minimum: 0
                 exclusive:
                   type: string
-                  description: Who may pass, in words.
+                  description: Who may make changes, as text.
                 denials:
                   type: integer
                   format: int64
                   description: >-
-                    How many times it has refused, dry runs aside. API servers may ask twice about one
-                    request.
+                    How many requests it has refused, not counting dry runs. API servers may ask twice about
+                    one request.
                   minimum: 0
                 lastDenied:
                   type: object
@@ -258,13 +259,13 @@ spec:
                   type: string
                   format: date-time
                   description: >-
-                    When etcd-guard last looked at the lock. If it is older than ten minutes, no guard runs,
-                    and all else here is as old.
+                    When etcd-guard last checked the lock. If it is older than ten minutes, no guard is
+                    running, and the rest of the status is just as old.
                 conditions:
                   type: array
                   description: >-
-                    Accepted: the spec is valid, and the API server has such resources. InForce: changes are
-                    held against the lock now. Counted: matched counts all that it holds.
+                    Accepted: the spec is valid, and the API server has such resources. InForce: the lock is
+                    enforced now. Counted: matched counts every locked object.
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   items:
@@ -278,12 +279,13 @@ spec:
                         maxLength: 316
                       status:
                         type: string
-                        description: Unknown if it can't be told.
+                        description: Unknown if it can't be determined.
                         enum: ['True', 'False', Unknown]
                       observedGeneration:
                         type: integer
                         format: int64
-                        description: The metadata.generation of the spec that the condition was made for.
+                        description: >-
+                          The metadata.generation of the spec that the condition is based on.
                         minimum: 0
                       lastTransitionTime:
                         type: string

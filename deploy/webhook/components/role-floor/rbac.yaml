@@ -4,7 +4,7 @@ kind: ClusterRole
 metadata:
   name: etcd-guard-role-labels
 rules:
-  # patch: etcd-guard.io/role on the pods of members, by the replica that keeps the status.
+  # patch: etcd-guard.io/role on the pods of members, by the replica that writes the status.
   - apiGroups: ['']
     resources: [pods]
     verbs: [patch]
