@@ -45,14 +45,14 @@ COPY --from=build /build/dist /app/dist
 COPY --from=build --chmod=755 /build/etcd-guard /usr/local/bin/etcd-guard
 # deploy/webhook/node.env says why.
 ENV NODE_ENV=production \
-  NODE_OPTIONS="--max-old-space-size-percentage=75 --max-semi-space-size=4" \
+  NODE_OPTIONS="--max-old-space-size-percentage=75 --max-semi-space-size=8" \
   MALLOC_ARENA_MAX=1 \
   MALLOC_TRIM_THRESHOLD_=65536 \
   MALLOC_MMAP_THRESHOLD_=32768
 WORKDIR /app
 USER 65532:65532
 EXPOSE 8443 8080
-# Left to itself a young generation often stays at its smallest, which halves the rate of reviews; not
-# allowed in NODE_OPTIONS.
-ENTRYPOINT ["/usr/local/bin/node", "--min-semi-space-size=4", "/app/dist/main.js"]
+# Without a minimum, V8 often keeps the young generation at its smallest size, which halves the rate of reviews.
+# NODE_OPTIONS does not accept this flag.
+ENTRYPOINT ["/usr/local/bin/node", "--min-semi-space-size=8", "/app/dist/main.js"]
 CMD ["serve"]
