@@ -78,10 +78,10 @@ async function runOfflineCommand(
 }
 
 /**
- * Returns an exit code if this Node version is unsupported, otherwise null. Without this check an
- * older Node fails with a missing export, and a newer one may fail only on the first request.
+ * Prints an error and returns an exit code if this Node version is unsupported; otherwise returns null. Without this
+ * check an older Node fails with a missing export, and a newer one may fail only on the first request.
  */
-function checkNodeVersion(): number | null {
+function reportUnsupportedNodeVersion(): number | null {
   const problem = checkNodejsVersion(process.versions.node, packageJson.engines.node);
   if (problem === null) return null;
   writeStderr(`etcd-guard: ${problem}\n`);
@@ -151,7 +151,8 @@ function handleBrokenPipe(config: Config): void {
 const config = parseConfig(process.argv.slice(2));
 handleBrokenPipe(config);
 try {
-  process.exitCode = checkNodeVersion() ?? (await run(config, createProcessStreams(config)));
+  process.exitCode =
+    reportUnsupportedNodeVersion() ?? (await run(config, createProcessStreams(config)));
 } catch (error) {
   writeStderr(`etcd-guard: ${getErrorMessage(error)}\n`);
   process.exitCode = config.command === 'serve' ? EXIT_INTERNAL.serve : EXIT_INTERNAL.other;

@@ -29,7 +29,10 @@ type CommandConfig = ReturnType<
   (typeof COMMAND_DEFINITIONS)[keyof typeof COMMAND_DEFINITIONS]['parse']
 >;
 
-/** The parsed command line. `problems` lists everything that is wrong with an invalid one. */
+/**
+ * The parsed command line. `problems` lists everything that is wrong with an invalid command line. `topic` is the
+ * command whose help applies, or null for the general help.
+ */
 export type Config =
   | CommandConfig
   /** A shell's completion request. The last word is the one being typed, and may be empty. */

@@ -21,7 +21,7 @@ export const systemClock: Clock = {
 };
 
 /**
- * Returns the milliseconds for which the event loop has been busy. Only differences are meaningful.
+ * A function that returns the milliseconds for which the event loop has been busy. Only differences are meaningful.
  */
 export type ActiveMs = () => number;
 

@@ -38,7 +38,8 @@ function buildOperatorVerdict(context: RuleContext, denial: string): Allow {
 
 function buildAllowVerdict(context: RuleContext, outcome: AllowOutcome): Allow {
   const { reason, reserve } = outcome;
-  const { message, allowedByPolicyMessage = message } = MESSAGES[reason];
+  const { message, allowedByPolicyMessage } = MESSAGES[reason];
+  const formatMessage = allowedByPolicyMessage ?? message;
   // Don't reuse the target's reservation if it might expire before this deletion happens, or if the request is
   // allowed only because no quorum was ever seen. In the second case, the compare-and-swap that writes the new
   // reservation confirms that no other review has seen a quorum in the meantime.
@@ -49,7 +50,7 @@ function buildAllowVerdict(context: RuleContext, outcome: AllowOutcome): Allow {
     ...outcome,
     reason: reserve === 'required' ? (reusedReservation?.reason ?? reason) : reason,
     member: context.memberId,
-    message: toSingleLine(allowedByPolicyMessage(context)),
+    message: toSingleLine(formatMessage(context)),
     warnings: buildAllowWarnings(context, outcome),
     reserve: context.situation.request.dryRun || reusedReservation !== null ? 'no' : reserve,
   };
@@ -65,7 +66,8 @@ function buildAllowWarnings(
     ...buildClusterWarnings(context),
     describeLeaderWithoutPod(context),
   ];
-  // Skip the data-loss warning for a cluster's only voter: its rule's own warning covers that.
+  // Warn of data loss only if the rule requires a reservation or the pod's volume is deleted too. A cluster's only
+  // voter requires no reservation, and is left out because its rule's own warning covers the loss.
   const mayWarnOfDataLoss =
     reason !== 'NotAMember' && (reserve === 'required' || losesVolume(context));
   if (data.kind === 'lost' && mayWarnOfDataLoss) {

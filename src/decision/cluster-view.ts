@@ -31,8 +31,8 @@ export interface MemberView {
   /** A short explanation if the member's pod is terminating or reserved; otherwise null. */
   readonly disruptionReason: string | null;
   /**
-   * If the member's data is known to be lost when its pod is next deleted, a phrase that says where the data is stored;
-   * otherwise null.
+   * If deleting the member's pod could lose its data, a phrase that says where the data is stored, such as "on claim
+   * data-etcd-0, whose deletion was allowed". Otherwise null.
    */
   readonly dataAtRisk: string | null;
   readonly namesItselfLeader: boolean;
@@ -95,7 +95,10 @@ export interface ClusterView {
   readonly corrupt: readonly MemberId[];
   /** Set if a CORRUPT alarm names no member: any member's data may be the damaged copy. */
   readonly hasCorruptAlarmWithoutMember?: true;
-  /** Returns the ids of the members that the pod could be running; null stands for no member. Empty without an agreed list. */
+  /**
+   * Returns the ids of the members that the pod could be running. The result includes null if the pod might run no
+   * member, and is empty if there is no agreed member list.
+   */
   candidateMemberIds(pod: string): readonly (MemberId | null)[];
 }
 
@@ -140,9 +143,9 @@ export function countAllowedDisruptions(view: ClusterView): number {
 }
 
 /**
- * Returns how many healthy voters must remain when this member's pod is deleted. For a healthy
- * member, that is a quorum of the expected voters. Otherwise etcd's actual quorum is enough, so
- * that a cluster that has lost voters can still be repaired.
+ * Returns how many healthy voters must remain when the pod of the member `target` is deleted. If `target` is healthy,
+ * that is a quorum of the expected voters. Otherwise etcd's actual quorum is enough, so that a cluster that has lost
+ * voters can still be repaired.
  */
 export function countVotersToKeep(view: ClusterView, target: MemberView | null): number {
   return target?.health === 'Healthy' ? getQuorumSize(view.expectedVoters) : view.quorum;

@@ -22,7 +22,7 @@ interface PodIdentity {
  * pod's candidates are every member it could be, plus null for "not a member".
  */
 export function identifyPods(
-  list: readonly ListedMember[],
+  memberList: readonly ListedMember[],
   pods: readonly PodFacts[],
   answers: ReadonlyMap<string, Answer>,
   clusterId: string,
@@ -31,14 +31,15 @@ export function identifyPods(
     pods.map((pod): [string, PodIdentity] => {
       const answer = answers.get(pod.name);
       if (answer?.kind !== 'status')
-        return [pod.name, { ids: matchSilentPod(pod, list, pods), answered: false }];
-      const isListed = answer.clusterId === clusterId && list.some(({ id }) => id === answer.id);
+        return [pod.name, { ids: matchSilentPod(pod, memberList, pods), answered: false }];
+      const isListed =
+        answer.clusterId === clusterId && memberList.some(({ id }) => id === answer.id);
       return [pod.name, { ids: isListed ? [answer.id] : [], answered: true }];
     }),
   );
   const getPods = (id: MemberId): readonly string[] =>
     [...identities].flatMap(([pod, { ids }]) => (ids.includes(id) ? [pod] : []));
-  const unmatchedIds = list.map(({ id }) => id).filter((id) => getPods(id).length === 0);
+  const unmatchedIds = memberList.map(({ id }) => id).filter((id) => getPods(id).length === 0);
   return {
     getPods,
     candidateMemberIds(pod) {
@@ -54,26 +55,26 @@ export function identifyPods(
 /** Returns the members that match a silent pod by URL or by name. */
 function matchSilentPod(
   pod: PodFacts,
-  list: readonly ListedMember[],
+  memberList: readonly ListedMember[],
   pods: readonly PodFacts[],
 ): readonly MemberId[] {
-  const byUrl = matchByUrl(pod, list, pods);
-  const byName = list.filter(({ name }) => name === pod.name);
+  const byUrl = matchByUrl(pod, memberList, pods);
+  const byName = memberList.filter(({ name }) => name === pod.name);
   return [...new Set([...byUrl, ...byName].map(({ id }) => id))];
 }
 
 /** Matches by exact client address, or else by a host that belongs to exactly one member and to no other pod. */
 function matchByUrl(
   pod: PodFacts,
-  list: readonly ListedMember[],
+  memberList: readonly ListedMember[],
   pods: readonly PodFacts[],
 ): readonly ListedMember[] {
   const { address } = pod;
-  const exact = list.filter(
+  const exact = memberList.filter(
     ({ clientAddresses }) => address !== null && clientAddresses.includes(address),
   );
   if (exact.length === 1) return exact;
-  const byHost = list.filter((member) => sharesHost(pod, member));
+  const byHost = memberList.filter((member) => sharesHost(pod, member));
   const [first, second] = byHost;
   if (first === undefined || second !== undefined) return [];
   return pods.filter((other) => sharesHost(other, first)).length > 1 ? [] : byHost;

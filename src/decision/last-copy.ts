@@ -29,7 +29,8 @@ export function findNewerData(
   view: ClusterView,
   answers: ReadonlyMap<string, Answer>,
 ): LastCopyRisk | null {
-  // This check does not require a confirmed leader. If it did, a deletion that is retried during an election would be allowed.
+  // A confirmed leader is not required here. Otherwise this check would find no risk during an election, and a denied
+  // deletion would succeed if it was retried at that moment.
   if (view.memberListState !== 'agreed') return null;
   const record = getLatestRecord(volume, view, answers);
   if (record === undefined) return null;
@@ -85,7 +86,7 @@ function buildNewerDataAdvice(guard: Guard): readonly Advice[] {
   ];
 }
 
-/** The risk to every voter's data while a CORRUPT alarm names no member. */
+/** While a CORRUPT alarm names no member, any voter may hold the last good copy. */
 export const CORRUPT_ALARM_WITHOUT_MEMBER: LastCopyRisk = {
   cause: 'etcd has a CORRUPT alarm that names no member, so the others may be the damaged ones',
   buildAdvice: () => [

@@ -16,11 +16,14 @@ export interface MemberSetup {
     /** True if the container's environment names a user already. */
     readonly hasUser: boolean;
   };
-  /** The steps that let the member rejoin with an empty data directory. Null if they are unknown or not enough. */
+  /**
+   * The steps that let the member rejoin with an empty data directory. Null if the steps are unknown, or if the two
+   * below would not be enough, for example because etcd's command line would have to be edited too.
+   */
   readonly rejoin: {
     /** False if the image's start script runs `member add` itself. */
     readonly needsMemberAdd: boolean;
-    /** True if `ETCD_INITIAL_CLUSTER_STATE=existing` has to be set, and has an effect. */
+    /** True if `ETCD_INITIAL_CLUSTER_STATE=existing` has to be set in the container's environment. */
     readonly needsStateVariable: boolean;
   } | null;
 }

@@ -12,22 +12,22 @@ interface OperatorFacts {
   readonly operatorCheck?: OperatorCheck;
 }
 
-/** True if the caller could be an operator, and the policy is never to deny etcd's operator. */
+/** True if the caller could be an operator, and every guard has `policy.shutdown: Allow`. */
 export function mayBeAllowedAsOperator({ request, guards }: OperatorFacts): boolean {
   return (
     isThirdPartyAccount(request.user) && guards.every(({ policy }) => policy.shutdown === 'Allow')
   );
 }
 
-/** True if the caller is known to be etcd's operator, and the policy does not deny an operator. */
+/** True if the caller is known to be etcd's operator, and every guard has `policy.shutdown: Allow`. */
 export function isAllowedAsOperator(facts: OperatorFacts): boolean {
   return facts.operatorCheck?.kind === 'operator' && mayBeAllowedAsOperator(facts);
 }
 
 /**
- * True if the caller is the garbage collector, so the object's owner was deleted, and the policy allows a shutdown.
- * An operator might remove members and then pause etcd before the garbage collector deletes those members' pods and
- * claims. No running member is then left to confirm the removal.
+ * True if the caller is the garbage collector (which means that the object's owner was deleted) and the policy allows a
+ * shutdown. This exception is needed because an operator might remove members and then pause etcd before the garbage
+ * collector deletes those members' pods and claims. No running member is then left to confirm the removal.
  */
 export function isGarbageCollectionAllowed({ request, guards }: OperatorFacts): boolean {
   return (

@@ -107,15 +107,15 @@ export function isOnlyVoter(context: RuleContext): boolean {
 
 /**
  * Returns why the target's data may be the last good copy. Returns null if there is no such risk, the data outlives
- * the pod, or no member list is agreed on.
+ * the pod, or the members have not agreed on a member list.
  */
 export function findLastCopyRisk({ situation, view, member }: RuleContext): LastCopyRisk | null {
   const { target, pods, answers } = situation;
   if (target.data.kind === 'retained' || view?.memberListState !== 'agreed' || answers === null) {
     return null;
   }
-  const recorded = pods.find(({ name }) => name === target.name)?.recorded;
-  const newerData = findNewerData({ pods: [target.name], recorded }, view, answers);
+  const dataRecord = pods.find(({ name }) => name === target.name)?.recorded;
+  const newerData = findNewerData({ pods: [target.name], recorded: dataRecord }, view, answers);
   if (newerData !== null) return newerData;
   return view.hasCorruptAlarmWithoutMember === true && member?.learner === false
     ? CORRUPT_ALARM_WITHOUT_MEMBER

@@ -13,7 +13,7 @@ export interface Caller {
   readonly groups: readonly string[];
 }
 
-/** The custom resource that controls a pod or a claim. */
+/** The custom resource that controls a pod or a PersistentVolumeClaim. */
 export interface CustomOwner {
   readonly group: string;
   readonly kind: string;
@@ -135,8 +135,8 @@ export interface TargetFacts {
 }
 
 /**
- * What happens to a pod's data when the pod is deleted. `viaClaimDeletion` is set if the data is on a volume that should
- * outlive the pod, but whose claim will or might be deleted too.
+ * What happens to a pod's data when the pod is deleted. `viaClaimDeletion` is set if the data is on a volume that
+ * should outlive the pod, but whose PersistentVolumeClaim will or might be deleted too.
  */
 export type DataRetention =
   /** The data is on a volume that outlives the pod. */
@@ -251,7 +251,7 @@ export interface SilentAnswer {
   /** Set if the pod's status shows no running container. */
   readonly isStopped?: true;
   /**
-   * Set if the pod's status shows that this container has terminated. `isLasting` is true if it has
+   * Set if the pod's status shows that the named container has terminated. `isLasting` is true if the container has
    * been down for minutes or keeps restarting.
    */
   readonly terminatedContainer?: { readonly container: string; readonly isLasting: boolean };
@@ -290,8 +290,8 @@ export interface Reservation {
   /** The member that leadership is being handed to while this reservation is active. */
   readonly handOffTo: MemberId | null;
   /**
-   * Set on a hypothetical reservation: a drain check assumes that this pod is deleted first. It
-   * affects only messages.
+   * Set if the reservation is not in the ledger, but was made up by a simulated drain, which assumes that this pod is
+   * deleted first. Used only in messages.
    */
   readonly hypothetical?: true;
 }
@@ -346,6 +346,7 @@ export const REASONS = [
   'NotGuarded',
   'AlreadyGoing',
   'Suspended',
+  // The pod object runs no process: the pod is a mirror pod, was never scheduled, or has finished.
   'NotRunningHere',
   'PreconditionStale',
   'BreakGlass',
@@ -357,8 +358,10 @@ export const REASONS = [
   'Learner',
   'LeaderProtected',
   'QuorumLost',
+  // The member is silent or unhealthy already, and enough other voters are healthy.
   'NothingToLose',
   'QuorumAtRisk',
+  // The member is a healthy follower that the quorum can do without, so its deletion is allowed.
   'Spared',
 ] as const;
 

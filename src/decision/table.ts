@@ -21,10 +21,10 @@ import type { Reason } from './situation.ts';
 /**
  * The decision table for pods, whose rows docs/decision.md describes. The first rule that matches wins.
  *
- * Allowing a voter's deletion takes a proof, a write to the ledger, and the time for both; denying it takes none of
- * these. So the rules that match when one of them is lacking (`unverifiable.obstacle` and `unverifiable.unproven`) come
- * after the rules that deny. Otherwise a leader whose hand-off timed out would count as unverifiable, and the policy
- * `unknown: Allow` would allow deleting it.
+ * `unverifiable.obstacle` and `unverifiable.unproven` match if the review is out of time, can't write to the ledger, or
+ * has no proof. Time, ledger and proof are needed only to allow a deletion, so these two rules come after the rules
+ * that deny. Otherwise a leader whose hand-off timed out would count as unverifiable, and the policy `unknown: Allow`
+ * would allow deleting its pod.
  */
 const ROWS: readonly (readonly Rule[])[] = [
   [notGuarded.rule],

@@ -65,13 +65,13 @@ export function connectEtcd(
     const window = createRequestWindow(clock, clock.now() + timeoutMs);
     const { promise: timeUp, resolve } = Promise.withResolvers<void>();
     const cancel = clock.after(timeoutMs, resolve);
-    const shared = { authentication, window, timeoutMs, timeUp };
+    const roundContext = { authentication, window, timeoutMs, timeUp };
     const answers = endpoints.map(async ({ address, ...endpoint }): Promise<[string, A]> => {
       const answer =
         address === null
-          ? query(null, shared)
+          ? query(null, roundContext)
           : connections.use({ ...endpoint, address }, keepOpenMs, (connection) =>
-              query(connection, shared),
+              query(connection, roundContext),
             );
       return [endpoint.pod, await answer];
     });

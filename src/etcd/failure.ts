@@ -113,13 +113,14 @@ function classifyTransportError(code: string, cause: string): Failure {
   // grpc-js reports a broken connection as 1 CANCELLED, 13 INTERNAL or 14 UNAVAILABLE.
   const connection = ['1', '13', '14'].includes(code) ? 'lost' : 'intact';
   if (connection === 'lost') {
-    const unreachableCause = UNREACHABLE_CAUSES.find(([pattern]) => pattern.test(cause));
-    if (unreachableCause !== undefined)
-      return { kind: 'unreachable', message: unreachableCause[1], connection };
+    const [, message] = UNREACHABLE_CAUSES.find(([pattern]) => pattern.test(cause)) ?? [];
+    if (message !== undefined) return { kind: 'unreachable', message, connection };
   }
-  const protocol = PROTOCOL_CAUSES.find(([pattern]) => pattern.test(cause));
-  if (protocol !== undefined)
-    return { kind: 'error', message: protocol[1], connection, rejectedSetting: protocol[2] };
+  const protocolCause = PROTOCOL_CAUSES.find(([pattern]) => pattern.test(cause));
+  if (protocolCause !== undefined) {
+    const [, message, rejectedSetting] = protocolCause;
+    return { kind: 'error', message, connection, rejectedSetting };
+  }
   const alert = /SSL routines:.*?\balert (?<alert>[a-z ]+)/.exec(cause)?.groups?.['alert'];
   if (alert !== undefined) {
     return {

@@ -25,7 +25,7 @@ export interface MemberRequest<T> {
 
 /** The start and the deadline of a request. */
 export interface RequestWindow {
-  /** When the request began. If it fails on a connection that was opened later, it is not retried. */
+  /** When the request began. A request that is lost on a connection opened after this time is not retried. */
   readonly sinceMs: number;
   /** The deadline. Like `sinceMs`, it is a time on the monotonic clock. */
   readonly untilMs: number;
@@ -207,6 +207,7 @@ const rewriteInvalidTokenError: Interceptor = (options, nextCall) =>
 function shouldRetry(failure: Failure, session: Session, window: RequestWindow): boolean {
   // After a timeout there is no time left for a retry.
   if (failure.kind === 'timeout') return false;
+  // Retry if the request was never sent, or if it failed on an older connection, which may have gone stale while idle.
   return failure.connection === 'not-tried' || session.openedAtMs < window.sinceMs;
 }
 

@@ -1,3 +1,5 @@
+/* Creates and closes the gRPC connection to one etcd member, and works around leaks in grpc-js and Node. */
+
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { subscribe } from 'node:diagnostics_channel';
 import { isIP, Socket } from 'node:net';
@@ -28,14 +30,14 @@ subscribe('http2.client.stream.created', (message) => {
   if (stream instanceof Duplex) stream.on('close', removeStreamListeners);
 });
 
-interface Sockets {
+interface SessionSockets {
   readonly open: Set<Socket>;
   /** True once the session is closed. Sockets that open later are destroyed. */
   closed: boolean;
 }
 
 /** The sockets of the session that the current async context belongs to. */
-const currentSockets = new AsyncLocalStorage<Sockets>();
+const currentSockets = new AsyncLocalStorage<SessionSockets>();
 
 // Records each new client socket in the session whose request opened it.
 subscribe('net.client.socket', (message) => {
@@ -62,7 +64,7 @@ export class Session {
   readonly openedAtMs: number;
   readonly #client: Etcd3;
   readonly #clock: Clock;
-  readonly #sockets: Sockets = { open: new Set(), closed: false };
+  readonly #sockets: SessionSockets = { open: new Set(), closed: false };
   #requestsInFlight = 0;
   #retired = false;
 

@@ -12,7 +12,7 @@ export interface MemberEndpoint {
   readonly dnsNames?: readonly string[];
 }
 
-/** The TLS settings and credentials for one cluster. They hold contents, not file names. */
+/** The TLS settings and credentials for one cluster. The fields hold the values themselves, not file names. */
 export interface ConnectionSettings {
   readonly tls: TlsSettings | null;
   readonly auth: {
@@ -45,7 +45,10 @@ export interface RoundOptions {
  */
 export const UNTIL_NEXT_POLL_MS = 3_500;
 
-/** The client for one etcd cluster. `ask` and `prove` return a member's failure as its answer and do not reject. */
+/**
+ * The client for one etcd cluster. `ask` and `prove` return the answers by pod name. They do not reject: if a request
+ * to a member fails, the failure is that member's answer.
+ */
 export interface EtcdCluster {
   /**
    * Sends Status and MemberList to all endpoints concurrently. Concurrent calls for the same endpoints may share

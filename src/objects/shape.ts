@@ -81,7 +81,7 @@ type Check = (value: unknown) => unknown;
 /**
  * Builds the parser for a shape. The parser never throws, never changes its input, and keeps unknown fields.
  * A field that is null or of the wrong type is left out; a `string!` field or a list item becomes empty instead.
- * The API server sends no such fields, so as a rule the input is returned without copying.
+ * The API server sends no such fields, so normally the input is returned without copying.
  */
 // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- T is the Checked type of the shape
 export function buildParser<T>(shape: ObjectShape): (value: unknown) => T {
@@ -115,6 +115,7 @@ function checkStrings(value: unknown): Json | undefined {
  */
 function buildListCheck(itemShape: AnyShape): Check {
   const check = buildCheck(itemShape);
+  // The empty item is the first of these values that the item's shape accepts.
   const emptyItem = check('') ?? check(EMPTY_OBJECT) ?? check(0);
   return (value) => {
     if (!Array.isArray(value)) return undefined;

@@ -10,18 +10,18 @@ export interface OptionLookup {
   readonly isOn: (name: string) => boolean;
 }
 
-/** The prefix of the program's environment variables. */
-type Program = 'ETCD' | 'ETCDCTL';
+/** The prefix of the environment variables that etcd or etcdctl reads. */
+type VariablePrefix = 'ETCD' | 'ETCDCTL';
 
 /** Looks up options such as `data-dir` as etcd does: first on the command line, then in the environment. */
 export function getEtcdOptions(
   container: Container,
   pod: Pod,
-  program: Program = 'ETCD',
+  variablePrefix: VariablePrefix = 'ETCD',
 ): OptionLookup {
   const environment = buildEnvironment(container, pod);
   const toVariableName = (name: string): string =>
-    `${program}_${name.toUpperCase().replaceAll('-', '_')}`;
+    `${variablePrefix}_${name.toUpperCase().replaceAll('-', '_')}`;
   const words = getCommandLine(container).map((word) => environment.expand(word));
   return {
     getValue: (name) =>

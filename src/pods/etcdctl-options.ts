@@ -33,11 +33,11 @@ function buildFlags(etcd: OptionLookup): readonly string[] | null {
   const plainUrl = loopbackUrls.find((url) => url.startsWith('http:'));
   if (plainUrl !== undefined)
     return plainUrl === DEFAULT_ENDPOINT ? [] : [`--endpoints=${plainUrl}`];
-  return buildFlagsForUrls(etcd, loopbackUrls);
+  return buildFlagsWithoutPlainLoopback(etcd, loopbackUrls);
 }
 
 /** Returns the flags for a member that has no plain HTTP listener on loopback. */
-function buildFlagsForUrls(
+function buildFlagsWithoutPlainLoopback(
   etcd: OptionLookup,
   loopbackUrls: readonly string[],
 ): readonly string[] | null {

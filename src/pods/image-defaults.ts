@@ -11,7 +11,7 @@ export interface ImageDefaults {
 const UNKNOWN_DEFAULTS: ImageDefaults = { workingDir: null, dataDir: null };
 
 /** The entrypoint of Bitnami's image sets the data directory in an environment variable. */
-const BITNAMI: ImageDefaults = {
+const BITNAMI_DEFAULTS: ImageDefaults = {
   workingDir: '/opt/bitnami/etcd',
   dataDir: '/bitnami/etcd/data',
   addsMember: true,
@@ -30,7 +30,7 @@ export function getImageDefaults({
   const words = [...command, ...args];
   // A script that calls `cd` may leave the image's working directory.
   if (words.some((word) => /(^|[\s;&])cd\s/.test(word))) return UNKNOWN_DEFAULTS;
-  if (isBitnami(repository, tag)) return command.length === 0 ? BITNAMI : UNKNOWN_DEFAULTS;
+  if (isBitnami(repository, tag)) return command.length === 0 ? BITNAMI_DEFAULTS : UNKNOWN_DEFAULTS;
   return OFFICIAL_IMAGE.test(repository)
     ? { workingDir: getWorkingDir(tag), dataDir: null }
     : UNKNOWN_DEFAULTS;
@@ -55,6 +55,7 @@ function getWorkingDir(tag: string): string | null {
   if (/^3\.\d+\.\d+-\d+$/.test(tag)) return '/';
   const [, minor, patch] = /^v3\.(\d+)\.(\d+)(-(amd64|arm64|ppc64le|s390x))?$/.exec(tag) ?? [];
   if (minor === undefined) return null;
+  // Every release after 3.5 sets the working directory, and no release before 3.4 does.
   const firstPatchWithWorkingDir = { '4': 24, '5': 7 }[minor] ?? (Number(minor) > 5 ? 0 : Infinity);
   return Number(patch) >= firstPatchWithWorkingDir ? '/var/lib/etcd' : '/';
 }

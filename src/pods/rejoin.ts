@@ -21,7 +21,7 @@ export function getRejoinRequirements(container: Container, { getValue }: Option
   // A script that runs etcdctl, or sets the state twice, decides by itself how to start.
   const stateSettingCount = commandLine.match(STATE_SETTING)?.length ?? 0;
   const isPlainEtcd =
-    runsEtcdDirectly(container) &&
+    startsEtcdByCommandOrEntrypoint(container) &&
     !commandLine.includes('etcdctl') &&
     getValue('config-file') === null;
   // A state on the command line would conflict with ETCD_INITIAL_CLUSTER_STATE, if that variable has to be set.
@@ -37,8 +37,8 @@ function hasBitnamiScript(container: Container): boolean {
 }
 
 /** True if the command starts etcd, or if there are only flags for the entrypoint of etcd's image. */
-function runsEtcdDirectly(container: Container): boolean {
+function startsEtcdByCommandOrEntrypoint(container: Container): boolean {
   const [first = ''] = getCommandLine(container);
-  // Without the flags, `startsEtcdDirectly` goes by the name of the image.
+  // If the command line holds only flags, drop them, so that `startsEtcdDirectly` checks the name of the image instead.
   return startsEtcdDirectly(first.startsWith('-') ? { ...container, args: [] } : container);
 }

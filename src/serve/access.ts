@@ -19,13 +19,13 @@ export async function loadAccess(
   { clients, metricsTls, metricsTokenFile }: ServeConfig,
   telemetry: AccessTelemetry,
 ) {
-  const authority = clients && (await loadClientAuthority(clients.caFile));
+  const clientCa = clients && (await loadClientAuthority(clients.caFile));
   const certificate = metricsTls && (await loadCertificate(metricsTls));
   const token = metricsTokenFile === null ? null : await loadBearerToken(metricsTokenFile);
   let isAuthorized = token?.value;
   return {
     /** The CA and the accepted names for the certificates of the webhook's clients. Null accepts all clients. */
-    clients: clients && authority && { ca: authority.value, names: clients.names },
+    clients: clients && clientCa && { ca: clientCa.value, names: clients.names },
     /** Options for the metrics server. By default it uses plain HTTP and accepts all clients. */
     metricsPort: {
       ...(certificate && { certificate: certificate.value }),
@@ -34,7 +34,7 @@ export async function loadAccess(
     /** Polls the files and applies new versions to the servers. */
     watch({ webhook, metricsServer }: Pick<ServerSetup, 'webhook' | 'metricsServer'>): Poller {
       const watches = [
-        authority?.watch(
+        clientCa?.watch(
           buildReloadEvents('authority of clients', telemetry, (ca) =>
             webhook.useClientAuthority(ca),
           ),

@@ -86,7 +86,7 @@ export async function openKubernetesBackend(
     controllers.listGuards,
     webhookConfiguration,
   );
-  const advice = createValidationWebhook(
+  const validationWebhook = createValidationWebhook(
     runningAddOns.flatMap(({ advise }) => advise ?? []),
     validateGuard,
   );
@@ -94,7 +94,7 @@ export async function openKubernetesBackend(
     source,
     checkOperator,
     extraHandlers: new Map(
-      [...runningAddOns, advice].flatMap(({ path, handle }) =>
+      [...runningAddOns, validationWebhook].flatMap(({ path, handle }) =>
         path && handle ? [[path, handle]] : [],
       ),
     ),
@@ -144,7 +144,7 @@ function createStatusSource(
   const reader = createReader(withSharedReads(api, READ_CACHE_MS));
   const source = new KubernetesSource(reader);
   // The webhook configuration rarely changes, so it is cached for longer.
-  const configurationReads = withSharedReads(api, CONFIGURATION_CACHE_MS);
+  const configurationApi = withSharedReads(api, CONFIGURATION_CACHE_MS);
   return {
     // Lower than when guards come from files, since each observation costs about ten API reads.
     observationsPerSecond: 10,
@@ -156,7 +156,7 @@ function createStatusSource(
         object,
         createTimeBudget(OBSERVATION_TIMEOUT_MS, API_TIMEOUT_MS),
       );
-      const scope = readWebhookScope(configurationReads, webhookConfiguration);
+      const scope = readWebhookScope(configurationApi, webhookConfiguration);
       const pods = resolved.snapshot?.livePods ?? [];
       const protectionGap = await readProtectionGap(reader.api, namespace, scope, pods);
       const guardWithContext = { ...resolved, namespaceGuards: listGuards(), protectionGap };

@@ -101,7 +101,10 @@ interface ObservedCluster extends RoundResult {
   readonly selector?: string | null;
 }
 
-/** The conditions that only the replica holding the Lease determines. Each is null unless its status is False. */
+/**
+ * The conditions about the etcd's StatefulSet rollouts and Services. Only the etcd-guard replica that holds the Lease
+ * determines them. Each is null unless its status is False.
+ */
 export interface WorkloadConditions {
   readonly Progressing: ConditionState | null;
   readonly ServiceFound: ConditionState | null;
@@ -206,7 +209,7 @@ export function withTransitionTimes(
         (candidate) => candidate.type === condition.type && candidate.status === condition.status,
       )
       .map(({ lastTransitionTime }) => lastTransitionTime);
-    // Compare parsed times, because only some have fractional seconds.
+    // Take the earliest time. Compare the parsed times, because only some of the strings have fractional seconds.
     const [lastTransitionTime = ''] = [...times, condition.lastTransitionTime].sort(
       (a, b) => Date.parse(a) - Date.parse(b),
     );
@@ -239,7 +242,10 @@ const SEVERITY_ORDER: readonly (ObservedCondition['type'] | 'NoLeader' | 'Leader
   'Resilient',
   'Injects',
 ];
-/** A guard that has never seen a quorum might be used only for injection, so Injects moves up to follow InForce. */
+/**
+ * A guard that has never seen a quorum might be used only to inject files into pods (`spec.inject`), so the Injects
+ * condition moves up to follow InForce.
+ */
 const SEVERITY_ORDER_BEFORE_QUORUM = SEVERITY_ORDER.toSpliced(3, 0, 'Injects');
 
 function findMostSevereReason(

@@ -26,6 +26,7 @@ export function withAssumedDeletions(
         pod: pod.name,
         isForTarget: false,
         ageMs: 0,
+        // `Spared` is the usual reason for allowing a deletion: the quorum can spare the member.
         reason: 'Spared',
         handOffTo: null,
         hypothetical: true,

@@ -117,7 +117,7 @@ export function overrideIfUnprotected(
   };
 }
 
-/** True if the API server does not call the webhook when this pod is deleted. */
+/** True if the API server does not call the webhook when this pod is deleted. A gap without `pods` covers all pods. */
 export function isUnprotected(pod: string, gap: ProtectionGap | null): boolean {
   return gap !== null && (gap.pods === undefined || gap.pods.includes(pod));
 }

@@ -36,7 +36,8 @@ export function buildGuardSnapshot(resolved: GuardWithContext): GuardSnapshot {
 
 /**
  * Builds the status of an EtcdGuard from etcd's answers and the stored status. `roundResult` is null if etcd was not
- * asked. `workloadConditions` defaults to the conditions that the replica holding the Lease has stored.
+ * asked. `workloadConditions`, the conditions about rollouts and Services, default to those in the stored status, which
+ * the etcd-guard replica that holds the Lease writes.
  */
 export function buildGuardStatus(
   resolved: GuardWithContext,
@@ -46,14 +47,15 @@ export function buildGuardStatus(
 ): ClusterStatus {
   const { guard, pods, failure = 'its pods are not known' } = resolved.cluster;
   const selector = resolved.snapshot && formatSelector(resolved.snapshot.guard.spec.selector);
-  const cluster = roundResult === null ? { failure, pods } : { ...roundResult, pods, selector };
+  const observedCluster =
+    roundResult === null ? { failure, pods } : { ...roundResult, pods, selector };
   const quorumSeenTime = getQuorumSeenTime(
     resolved,
     roundResult !== null && hasQuorum(roundResult.view),
     now,
   );
   const hasSeenQuorum = quorumSeenTime !== null;
-  const InForce = buildInForceCondition(guard.policy, hasSeenQuorum, cluster);
+  const InForce = buildInForceCondition(guard.policy, hasSeenQuorum, observedCluster);
   const extraConditions = {
     ...workloadConditions,
     InForce,
@@ -61,7 +63,7 @@ export function buildGuardStatus(
     hasSeenQuorum,
   };
   const status = withLastKnownVoters(
-    buildClusterStatus(cluster, buildAcceptedCondition(resolved), now, extraConditions),
+    buildClusterStatus(observedCluster, buildAcceptedCondition(resolved), now, extraConditions),
     resolved,
   );
   return { ...withTransitionTimes(status, resolved.storedStatus.conditions ?? []), quorumSeenTime };
@@ -92,9 +94,9 @@ function getQuorumSeenTime(
 }
 
 /**
- * Fills in voters, quorum and members from the stored status while there is no agreed member list. The healthy count is 0
- * if the members were asked, and unknown otherwise. This also keeps the voter count in the status, where `getFormerVoters`
- * reads it.
+ * Fills in voters, quorum and members from the stored status while etcd's answers yield no member list that the members
+ * agree on. The number of healthy voters is 0 if the members were asked, and unknown otherwise. This also keeps the
+ * voter count in the status, where `getFormerVoters` reads it to detect that etcd has lost voters.
  */
 function withLastKnownVoters(status: ClusterStatus, resolved: GuardWithContext): ClusterStatus {
   const { voters = 0, expectedVoters = null, quorum = 0, members = [] } = resolved.storedStatus;

@@ -39,8 +39,8 @@ function splitByOrdinal(pods: readonly LivePod[], set: StatefulSet) {
   const byOrdinal = new Map(pods.map((pod) => [getOrdinal(pod), pod]));
   // `spec.replicas` may be huge, so the list is limited to the number of pods plus one by skipping the lowest ordinals.
   // If any ordinal is skipped, the list still has an undefined entry, which shows that a pod is missing.
-  const skipped = Math.max(0, count - pods.length - 1);
-  const replicas = Array.from({ length: count - skipped }, (_, index) =>
+  const skippedCount = Math.max(0, count - pods.length - 1);
+  const replicas = Array.from({ length: count - skippedCount }, (_, index) =>
     byOrdinal.get(start + count - 1 - index),
   );
   const surplus = pods

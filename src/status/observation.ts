@@ -35,6 +35,7 @@ export interface GuardSnapshot {
   readonly pods: readonly PodSnapshot[];
   /** Why deletions of these pods are not reviewed. Null if they are, as far as is known. */
   readonly protectionGap: ProtectionGap | null;
+  /** The guard's status condition of type Accepted. */
   readonly accepted: AcceptedCondition;
   /** Builds the status from etcd's answers (null if etcd was not asked). `now` is RFC 3339. */
   readonly buildStatus: (roundResult: RoundResult | null, now: string) => ClusterStatus;
@@ -105,6 +106,7 @@ export async function askMembers(
   timeoutMs = DEFAULT_REVIEW_TIMEOUT_MS,
   options: RoundOptions = {},
 ): Promise<RoundResult> {
+  // The deadline is created only to compute the per-member timeout, so its start time and clock are dummies.
   const { memberTimeoutMs } = createDeadline(timeoutMs, 0, () => 0);
   const answers = await cluster.etcd.ask(cluster.endpoints, memberTimeoutMs, options);
   // If the StatefulSet's replicas can't be read, keep expecting as many voters as the cluster had before. That number

@@ -21,8 +21,8 @@ export async function syncRoleLabels(
   observedView: ClusterView,
   context: WriteContext,
 ): Promise<void> {
-  // If the guard is suspended, `view` is null and all labels are removed. Otherwise the admission policy that reads the
-  // labels (docs/fallback-policy.md) would still protect the leader.
+  // If the guard is suspended, `view` is null and all labels are removed. If the labels stayed, the admission policy
+  // that reads them (docs/fallback-policy.md) would still protect the leader.
   const view = cluster.guard.suspended === true ? null : observedView;
   if (view !== null && (view.memberListState !== 'agreed' || view.leader.kind !== 'confirmed'))
     return;
@@ -76,7 +76,7 @@ async function patchRoleLabel(
   }
 }
 
-/** Returns true if the error means that the pod was deleted. Reports any other error. */
+/** Reports the error and returns false, unless the error means that the pod was deleted or replaced. */
 function reportUnlessDeleted(error: unknown, { onFailed }: WriteContext): boolean {
   const failure = toApiError(error, 'role labels could not be updated');
   if (failure.code === 'not-found' || failure.code === 'conflict') return true;

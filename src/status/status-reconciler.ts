@@ -85,8 +85,9 @@ const LABEL_CLEANUP_DELAY_MS = 1_000;
 const PENDING_HOOK_INTERVAL_MS = 3_000;
 
 /**
- * Reviews write their reservations to the status too, so a status write makes their compare-and-swap fail. So write at
- * most once a second, and wait briefly after a change, because another reservation may follow.
+ * Reviews write their reservations to the status too, and a concurrent status write makes their compare-and-swap fail.
+ * The reconciler therefore writes a guard's status at most once a second, and waits briefly after a change, because
+ * another reservation may follow.
  */
 const QUEUE_TIMING: QueueTiming = { debounceMs: 100, minIntervalMs: 1_000, concurrency: 8 };
 
@@ -178,10 +179,13 @@ export class StatusReconciler {
     if (this.#holdsLease) this.#onSpecChanged(guard, null);
   }
 
-  /** Updates the pod watches, and queues the guards that may select the same pods, because their status names this guard. */
+  /**
+   * Updates the pod watches, and queues the other guards that may select the same pods, because their status reports
+   * any overlap with this guard.
+   */
   #onSpecChanged(guard: CachedGuard, oldGuard: CachedGuard | null): void {
     this.#syncPodWatches(guard.namespace);
-    const selectors = [guard, oldGuard].flatMap((candidate) => candidate?.selector ?? []);
+    const selectors = [guard, oldGuard].flatMap((version) => version?.selector ?? []);
     for (const other of this.#context.guards.listInNamespace(guard.namespace)) {
       const { selector } = other;
       if (other.name === guard.name || selector === null) continue;

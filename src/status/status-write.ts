@@ -18,12 +18,12 @@ import { toSingleLine, truncateLine } from '../text/sanitize.ts';
 import { needsStatusRefresh } from './intervals.ts';
 
 interface StatusUpdate extends Pick<ResolvedGuard, 'object' | 'storedStatus'> {
-  /** The guard and its pods, which show which reservations have ended. If null, all reservations are kept. */
+  /** The guard and its pods, which are used to find the reservations that have ended. If null, all are kept. */
   readonly snapshot: Pick<LedgerSnapshot, 'guard' | 'pods' | 'readAtMs'> | null;
   readonly status: ClusterStatus;
   /**
-   * The volume records to store. A change in them never causes a write by itself, since the raft index changes all
-   * the time.
+   * The value to store in `status.volumes`. A change in it never causes a write by itself, because its records contain
+   * a raft index, which changes all the time.
    */
   readonly volumes: VolumeRecords;
   /** If true, a change in condition messages alone does not cause a write. */

@@ -42,6 +42,7 @@ export function measureEventLoopLag(registry: Registry, delays = startDelayMonit
   };
 }
 
+/** Converts the time between two ticks into the lag, which is the time by which the second tick was late. */
 function toLagSeconds(nanoseconds: number): number {
   return Math.max(0, nanoseconds / 1e9 - SAMPLE_INTERVAL_MS / 1000);
 }

@@ -26,7 +26,7 @@ export class LogOutput {
   readonly #maxBufferBytes: number;
   /** Lines not yet written, oldest first. */
   readonly #buffer: Buffer[] = [];
-  #bytes = 0;
+  #bufferedBytes = 0;
   /** The number of lines dropped since the last notice. */
   #droppedLines = 0;
   #blocked = false;
@@ -53,9 +53,9 @@ export class LogOutput {
     // A line larger than the buffer would evict all others and then be dropped itself.
     if (this.#blocked && bytes.length > this.#maxBufferBytes) return this.#recordDroppedLine();
     this.#buffer.push(bytes);
-    this.#bytes += bytes.length;
+    this.#bufferedBytes += bytes.length;
     this.#flush();
-    while (this.#bytes > this.#maxBufferBytes) {
+    while (this.#bufferedBytes > this.#maxBufferBytes) {
       this.#takeOldest();
       this.#recordDroppedLine();
     }
@@ -96,7 +96,7 @@ export class LogOutput {
 
   #takeOldest(): Buffer {
     const bytes = this.#buffer.shift() ?? Buffer.alloc(0);
-    this.#bytes -= bytes.length;
+    this.#bufferedBytes -= bytes.length;
     return bytes;
   }
 

@@ -1,6 +1,6 @@
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { countAllowedDisruptions, listAlarms, type ClusterView } from '../decision/cluster-view.ts';
-import { REASONS, type Guard, type Operation, type Reason } from '../decision/situation.ts';
+import type { Guard, Operation, Reason } from '../decision/situation.ts';
 import type { EtcdMethod, EtcdRequestObserver } from '../etcd/types.ts';
 import { measureEventLoopLag } from './event-loop-lag.ts';
 import { buildExposition, type Exposition } from './exposition.ts';
@@ -29,7 +29,7 @@ interface AdmissionRecord {
   readonly seconds: number;
 }
 
-/** The outcome of a hand-off. Hand-offs are counted only for callers for whom the policy moves leadership. */
+/** The outcome of a hand-off. Only reviews whose caller is in `policy.handOff` are counted. */
 export type HandOffOutcome = (typeof METRICS.handOffs.labels.outcome)[number];
 
 const DAY_MS = 86_400_000;
@@ -42,6 +42,7 @@ const MISNAMED_DEFAULT_METRICS = [
   'nodejs_active_resources_total',
 ];
 
+/** The values of the gauges of one guard. */
 export interface GuardGauges extends GuardRef {
   readonly reservations: number;
   readonly pods: number;
@@ -70,7 +71,7 @@ interface ClusterGauges extends Pick<ClusterView, 'members'> {
   readonly lastAgreedVoters: number | null;
 }
 
-const NO_HISTORY = { leader: null, lastAgreedVoters: null };
+const NO_PREVIOUS_OBSERVATION = { leader: null, lastAgreedVoters: null };
 
 /** Records and exposes the metrics defined in METRICS. */
 export class Metrics implements EtcdRequestObserver {
@@ -169,7 +170,7 @@ export class Metrics implements EtcdRequestObserver {
     this.#beforeScrape.push(() => this.#metrics.ready.set(ready() ? 1 : 0));
   }
 
-  /** Creates a guard's series at zero, so that its first denial shows as an increase. */
+  /** Initializes a guard's series to zero, so that its first denial shows as an increase. */
   addGuard(guard: GuardRef): void {
     this.#removedAtMs.delete(getGuardKey(guard));
     const labels = getGuardLabels(guard);
@@ -239,7 +240,7 @@ export class Metrics implements EtcdRequestObserver {
    */
   recordCluster(guard: GuardRef, view: ClusterView, lastKnownVoters?: number | null): void {
     const labels = getGuardLabels(guard);
-    const before = this.#clusters.get(getGuardKey(guard)) ?? NO_HISTORY;
+    const before = this.#clusters.get(getGuardKey(guard)) ?? NO_PREVIOUS_OBSERVATION;
     const leader = view.leader.kind === 'confirmed' ? view.leader.id : null;
     this.#metrics.leaderChanges.inc(labels, countLeaderChange(before.leader, leader));
     const isAgreed = view.memberListState === 'agreed';
@@ -298,7 +299,7 @@ export class Metrics implements EtcdRequestObserver {
     this.#metrics.logLinesDropped.inc(lines);
   }
 
-  /** Creates at zero the series that belong to no guard, so that their first event shows as an increase. */
+  /** Initializes the series that belong to no guard to zero, so that their first event shows as an increase. */
   #initializeSeries(): void {
     const { requests, duration, etcdDuration, reloadFailures } = this.#metrics;
     for (const series of listSeries(METRICS.duration)) duration.zero(series);
@@ -306,7 +307,7 @@ export class Metrics implements EtcdRequestObserver {
     for (const series of listSeries(METRICS.reloadFailures)) reloadFailures.inc(series, 0);
     const noGuardLabels = { ...NO_GUARD, dry_run: 'false' };
     for (const operation of OPERATIONS) {
-      requests.inc({ ...noGuardLabels, operation, decision: 'allow', reason: REASONS[0] }, 0);
+      requests.inc({ ...noGuardLabels, operation, decision: 'allow', reason: 'NotGuarded' }, 0);
       requests.inc({ ...noGuardLabels, operation, decision: 'error', reason: 'InternalError' }, 0);
     }
     requests.inc(BAD_REQUEST, 0);

@@ -35,7 +35,10 @@ export function nonEmpty(value: unknown): string | null {
   return typeof value === 'string' && value !== '' ? value : null;
 }
 
-/** Used in place of a null prototype, because V8 stores an object without any prototype as a hash table of 1 KB. */
+/**
+ * A prototype without any keys. `toStringMap` uses it in place of a null prototype, because V8 stores an object without
+ * a prototype as a hash table of 1 KB.
+ */
 const EMPTY_PROTOTYPE: object = Object.freeze(Object.create(null));
 
 /** Copies the string values of an object. The copy inherits no keys, so `__proto__` is an ordinary key. */

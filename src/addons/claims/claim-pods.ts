@@ -24,8 +24,8 @@ interface GuardedPod {
 }
 
 /**
- * The maximum number of LIST requests for pods per claim. With only one, two EtcdGuards that share no label key would
- * force a list of all pods of the namespace.
+ * The maximum number of LIST requests for pods per claim. If a single request had to cover two EtcdGuards whose
+ * selectors share no label key, it would list all pods of the namespace.
  */
 const MAX_POD_LISTS = 3;
 
@@ -110,9 +110,9 @@ export async function isAlreadyLosingData({
 }
 
 /**
- * Builds, from its StatefulSet's template, the pod that is about to use the claim. While a pod is being replaced, no pod
- * uses its claim, so nothing delays the claim's deletion and it would complete within half a second. Returns null if no
- * StatefulSet wants such a pod.
+ * Builds, from its StatefulSet's template, the pod that is about to use the claim. The claim needs protection while its
+ * pod is being replaced: no pod uses the claim then, so Kubernetes would delete it within half a second. Returns null
+ * if no StatefulSet wants such a pod.
  */
 export async function readPodFromTemplate(
   namespace: string,

@@ -31,7 +31,7 @@ export function formatVerdict({ kind, reason, evaluation, overriddenReason }: Cl
   }
   const isAllowedUnverified = kind === 'allow' && reason === 'Unverifiable';
   const content = isAllowedUnverified
-    ? describeUncheckedAllow(evaluation, NOT_IN_FORCE)
+    ? describeUncheckedAllow(evaluation, NEVER_REACHED_QUORUM)
     : ((kind === 'deny' ? describeShutdown(evaluation) : null) ?? MESSAGES[reason](evaluation));
   const message = formatContent(content, evaluation);
   const isShutDown = reason === 'NotRunningHere' && !evaluation.situation.claim.empty;
@@ -44,7 +44,7 @@ function formatContent(content: string | DenialParts, { situation }: ClaimEvalua
   return formatDenial({ ...content, why: [...content.why, describeOperatorCheck(situation)] });
 }
 
-const NOT_IN_FORCE = 'its EtcdGuard has never reached a quorum of this etcd';
+const NEVER_REACHED_QUORUM = 'its EtcdGuard has never reached a quorum of this etcd';
 
 /** A deletion that is allowed for one of these reasons destroys a member's data, so the caller gets a warning. */
 const DATA_LOSS_REASONS: ReadonlySet<ClaimReason> = new Set([

@@ -142,8 +142,9 @@ async function readUsedClaim(
 }
 
 /**
- * Returns when an edit of the StatefulSet's template applies to a recreated pod. That matters only if the template has
- * to be edited to replace the member. Returns undefined in other cases, and if the StatefulSet can't be read.
+ * Returns whether a deleted pod would be recreated from an edited StatefulSet template. That matters only if the
+ * template has to be edited to replace the member. Returns undefined in other cases, and if the StatefulSet can't be
+ * read.
  */
 async function readTemplateUpdate(
   { setup }: PodFacts,

@@ -1,3 +1,4 @@
+/** Decides whether a PersistentVolumeClaim with etcd data may be deleted. The decision table is `ROWS`. */
 import { isExempt } from '../../decision/callers.ts';
 import type { RuleContext } from '../../decision/rule-context.ts';
 import {
@@ -279,8 +280,9 @@ function evaluateClaim(situation: ClaimSituation): ClaimEvaluation {
     ({ id, learner, dataAtRisk }) => !learner && !ids.has(id) && dataAtRisk === null,
   );
   const remainingHealthyVoters = others.filter(({ health }) => health === 'Healthy');
-  // The pod that an unused claim is named after may be running on another volume by now.
+  // The last pod that used an unused claim may be running on another volume by now, so that pod is left out.
   const volume = { pods: claim.unused ? [] : claim.pods, recorded: claim.recorded };
+  // If a CORRUPT alarm names no member, the other voters may be the ones with the damaged data.
   const mayBeUndamagedCopy =
     view.hasCorruptAlarmWithoutMember === true && members.some(({ learner }) => !learner);
   const lastCopyRisk =
@@ -289,12 +291,12 @@ function evaluateClaim(situation: ClaimSituation): ClaimEvaluation {
   return { ...defaults, view, members, remainingHealthyVoters, lastCopyRisk };
 }
 
-/** Returns the members whose data may be on the claim. */
+/** Returns the ids of the members whose data may be on the claim. A null means that a pod might run no member. */
 function getMemberIds(claim: ClaimFacts, view: ClusterView): readonly (MemberId | null)[] {
   // One claim may be shared by several members (ReadWriteMany), and a pod that does not answer may match several members.
   if (claim.unused !== true) return claim.pods.flatMap((pod) => view.candidateMemberIds(pod));
-  // A member that answers while no pod uses the claim has its data elsewhere. `lag` is null only if the member did not
-  // answer.
+  // No pod uses the claim, so the recorded member counts only if it did not answer, in which case its `lag` is null. A
+  // member that answers has its data elsewhere.
   const member = view.members.find(({ id }) => id === claim.recorded?.member);
   return member?.lag === null ? [member.id] : [];
 }

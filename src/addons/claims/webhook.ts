@@ -31,7 +31,7 @@ import { getErrorMessage } from '../../text/error.ts';
 /** Matches the names that a StatefulSet of etcd typically gives to its claims, such as `data-etcd-0`. */
 const ETCD_CLAIM_NAME = /\betcd\b.*-\d+$/;
 
-/** Creates the webhook that reviews deletions of PersistentVolumeClaims against the EtcdGuards. */
+/** The add-on's entry point. Creates the webhook that reviews deletions of PersistentVolumeClaims. */
 export function serveKubernetes(
   context: Pick<
     AddOnContext,
@@ -104,6 +104,7 @@ function buildClaimReview(
     decide(situation, { clusters: [first, ...others] }) {
       if (first === undefined) return { kind: 'conclude', result: null };
       const decision = decideClaim(situation);
+      // A result without `evaluation` is not a verdict yet, but the next step for the review loop to take.
       if (!('evaluation' in decision)) return decision;
       const eventType = EVENT_TYPES[decision.reason];
       return {

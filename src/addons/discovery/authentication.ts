@@ -43,8 +43,9 @@ export function deriveAuth({ object }: Member, namespaceData: NamespaceData): Sp
 }
 
 /**
- * True if the variable holds the user name for this password. A Secret-backed variable with another
- * prefix is excluded: it might hold `root:PASSWORD`, and etcd-guard's messages quote user names.
+ * True if the variable holds the user name for this password. A variable with the same prefix as the password always
+ * qualifies. One with another prefix does not if the password is root's, or if its value comes from a Secret: that
+ * value might be `root:PASSWORD`, and etcd-guard's messages quote user names.
  */
 function isUserForPassword(password: EnvVariable, { name, secret }: EnvVariable): boolean {
   const [passwordPrefix, userPrefix] = [

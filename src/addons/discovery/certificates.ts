@@ -1,3 +1,7 @@
+/*
+ * Parses the certificates in the Secrets and ConfigMaps of a namespace, and searches them for a client certificate that
+ * an etcd's members would accept. A `KeySource` names one data key of a Secret or ConfigMap, not a private key.
+ */
 import { X509Certificate, createPrivateKey } from 'node:crypto';
 import { isIP } from 'node:net';
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
@@ -57,8 +61,8 @@ export async function preloadCertificates(namespaceData: NamespaceData): Promise
 }
 
 /**
- * Finds the certificate's unencrypted private key in the same Secret. Returns null if there is
- * none.
+ * Returns where the certificate's unencrypted private key is stored in the same Secret, or null if the Secret does not
+ * hold that private key.
  */
 function findPrivateKey(
   source: KeySource,

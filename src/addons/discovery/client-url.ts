@@ -3,7 +3,7 @@ import { findTlsEtcdctl } from './etcdctl.ts';
 import type { Member } from '../../kubernetes/members/member.ts';
 
 /** Replaces a host that the pod spec does not reveal, such as the pod IP, so that the URL still parses. */
-const UNKNOWN_HOST = 'untold';
+const UNKNOWN_HOST = 'unknown-host';
 
 /** The default client port of etcd and of an EtcdGuard. */
 export const CLIENT_PORT = 2379;
@@ -11,7 +11,7 @@ export const LOOPBACK = /^(localhost|127\..*|\[::1\])$/;
 
 export type ClientUrl = Pick<URL, 'protocol' | 'host' | 'hostname'> & { readonly port: number };
 
-/** Parses `URL,URL`. Skips Unix socket paths, which have no host. */
+/** Parses a comma-separated list of URLs. Skips Unix socket paths, which have no host. */
 export function parseUrls(list: string | null | undefined): readonly ClientUrl[] {
   return (list ?? '').split(',').flatMap((text) => {
     const url = URL.parse(text);

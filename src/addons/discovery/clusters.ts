@@ -31,7 +31,8 @@ export function findClusters(
   services: readonly Service[] = [],
 ): readonly DiscoveredCluster[] {
   const allMembers = findMembers(pods, configMaps);
-  // A finished pod remains for a while next to its replacement, with the same labels.
+  // A finished pod remains for a while next to its replacement, with the same labels. It does not count as a member,
+  // but the cluster's selector is allowed to match it.
   const finished = allMembers.filter(
     ({ pod }) => pod.phase === 'Failed' || pod.phase === 'Succeeded',
   );

@@ -15,8 +15,8 @@ export type ConnectionTestResult =
       readonly kind: 'reached';
       readonly voters: number;
       /**
-       * The host names of voters that are in the member list but seem to run nowhere. Such a voter may still run in a
-       * pod that was discovered as part of another etcd.
+       * The host names of voters that are in the member list but don't seem to be running. Such a voter may still run
+       * in a pod that was discovered as part of another etcd.
        */
       readonly absentVoters?: readonly string[];
       /** The number of pods that the test queried. The test lists the pods itself, so the caller's count might be older. */
@@ -95,9 +95,9 @@ export function classifyAnswers(
 }
 
 /**
- * Returns the host names of the voters that seem to run nowhere. Such a voter has no pod, and either has never started
- * (its name is empty), or has an address under the same Service as a member that has a pod. Any other voter without a
- * pod may be running elsewhere.
+ * Returns the host names of the voters that don't seem to be running. Such a voter has no pod, and either has never
+ * started (its name is empty), or has an address under the same Service as a member that has a pod. Any other voter
+ * without a pod may be running elsewhere.
  */
 function findAbsentVoters(members: readonly MemberView[]): readonly string[] {
   const domains = members.flatMap((member) =>

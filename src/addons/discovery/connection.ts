@@ -11,7 +11,7 @@ import { NOT_TESTED, type ConnectionTestResult, type ConnectionTest } from './co
 
 /** The connection settings derived for a cluster, and the result of testing them. */
 export interface DiscoveredConnection {
-  /** The derived settings. If they are incomplete, both `connection.missing` and `obstacle` say why. */
+  /** The derived settings. If they are incomplete, both `connection.incompleteReason` and `obstacle` say why. */
   readonly connection: SpecFragment;
   readonly testResult: ConnectionTestResult;
   /** Why an EtcdGuard with these settings would not work, or null if no reason is known. */

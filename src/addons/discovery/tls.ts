@@ -102,15 +102,15 @@ function deriveTlsFromEtcdctl(
   const client =
     cert && key?.kind === 'Secret'
       ? buildClientCertFragment(cert, key, note)
-      : buildUnstoredFileFragment(file);
+      : buildFileNotInSecretFragment(file);
   return mergeFragments(
-    server ?? buildUnstoredFileFragment(getValue('cacert')),
+    server ?? buildFileNotInSecretFragment(getValue('cacert')),
     file === null ? buildFragment() : client,
   );
 }
 
 /** Reports that etcdctl uses a file that is in no Secret or ConfigMap. A null `file` means that etcdctl uses the system's CAs. */
-function buildUnstoredFileFragment(file: string | null): TlsFragment {
+function buildFileNotInSecretFragment(file: string | null): TlsFragment {
   const source = file === null ? "the system's CAs" : toSingleLine(file);
   return buildIncompleteFragment(
     `etcdctl in its pods connects with ${source}, which no Secret or ConfigMap holds: store that in a Secret, and write the EtcdGuard by hand (docs/etcdguard.md)`,

@@ -22,6 +22,7 @@ export async function readConnection(
   const problems: Problem[] = [];
   const addProblem = (field: string, message: string): void =>
     void problems.push({ ...location, path: `spec.members.${field}`, message });
+  // Returns null if the field is not set, or if the file can't be read. The latter is recorded as a problem.
   const read = async (field: string, path = ''): Promise<Buffer | null> => {
     try {
       return path === '' ? null : toUtf8(await readFile(path));

@@ -11,6 +11,7 @@ import {
 /** Builds the snapshot from which the status is computed, for an EtcdGuard that is defined in a file. */
 export function buildFileSnapshot(fileGuard: FileGuard): GuardSnapshot {
   const { namespace, name } = fileGuard.guard;
+  // Null asks for the cluster as a whole, not for the review of a particular pod.
   const cluster = fileGuard.getCluster(null);
   const { pods, failure = 'its etcd was not asked' } = cluster;
   const acceptedCondition =

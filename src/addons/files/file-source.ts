@@ -177,9 +177,9 @@ function buildFileGuard(
             allAnswered || context.activeMs() - activeMsAtStart < BUSY_THRESHOLD_MS;
           const getMemberState =
             ledger.size > 0 && isReliable ? classifyMembers(answers, pods, guard) : null;
-          const ended = getMemberState !== null && ledger.observe(readAt, getMemberState);
-          context.onView(guard, ended ? buildCurrentView(answers) : view);
-          return ended;
+          const hasAnyEnded = getMemberState !== null && ledger.observe(readAt, getMemberState);
+          context.onView(guard, hasAnyEnded ? buildCurrentView(answers) : view);
+          return hasAnyEnded;
         },
       };
     },

@@ -18,14 +18,14 @@ interface MemoryReservation {
   readonly createdAtMs: number;
   readonly expiresAtMs: number;
   /** The logical time at which the reservation was made. Logical time is a counter that orders the events of one ledger. */
-  readonly createdAt: number;
+  readonly createdAtTick: number;
   /**
    * The logical time at which the member was first seen silent, or null if it has not been. Once a silent member is a
    * healthy voter again, it has restarted and the reservation ends.
    */
-  silentAt: number | null;
+  silentAtTick: number | null;
   /** Logical time at which another request was last allowed under this reservation. If set, the reservation can't be released. */
-  reliedOnAt: number | null;
+  reliedOnAtTick: number | null;
 }
 
 /** A snapshot of the ledger, without expired reservations. */
@@ -77,7 +77,7 @@ export class MemoryLedger {
     this.#entries.set(pod, created);
     this.#version += 1;
     return () => {
-      if (created.reliedOnAt !== null || this.#entries.get(pod) !== created) return;
+      if (created.reliedOnAtTick !== null || this.#entries.get(pod) !== created) return;
       if (previous === undefined) this.#entries.delete(pod);
       else this.#entries.set(pod, previous);
       this.#version += 1;
@@ -90,9 +90,9 @@ export class MemoryLedger {
    */
   confirm(pod: string, readAt: number): boolean {
     const entry = this.#entries.get(pod);
-    if (entry === undefined || entry.createdAt > readAt) return false;
-    entry.reliedOnAt = this.#tick();
-    entry.silentAt = null;
+    if (entry === undefined || entry.createdAtTick > readAt) return false;
+    entry.reliedOnAtTick = this.#tick();
+    entry.silentAtTick = null;
     return true;
   }
 
@@ -108,10 +108,10 @@ export class MemoryLedger {
   ): boolean {
     const version = this.#version;
     for (const entry of this.#entries.values()) {
-      if (readAt < (entry.silentAt ?? entry.reliedOnAt ?? entry.createdAt)) continue;
+      if (readAt < (entry.silentAtTick ?? entry.reliedOnAtTick ?? entry.createdAtTick)) continue;
       const state = getState(entry.pod);
-      if (state === 'silent') entry.silentAt ??= this.#tick();
-      if (state !== 'healthy' || entry.silentAt === null) continue;
+      if (state === 'silent') entry.silentAtTick ??= this.#tick();
+      if (state !== 'healthy' || entry.silentAtTick === null) continue;
       this.#entries.delete(entry.pod);
       this.#version += 1;
     }
@@ -131,9 +131,9 @@ export class MemoryLedger {
       handOffTo,
       createdAtMs,
       expiresAtMs: createdAtMs + RESERVATION_TTL_MS + graceMs,
-      createdAt: this.#tick(),
-      silentAt: null,
-      reliedOnAt: null,
+      createdAtTick: this.#tick(),
+      silentAtTick: null,
+      reliedOnAtTick: null,
     };
   }
 

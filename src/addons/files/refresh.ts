@@ -16,11 +16,13 @@ export function startPollingClusters(
 ): { stop(): void } {
   const inFlight = new Set<FileGuard>();
   const lastPollTicks = new WeakMap<FileGuard, number>();
+  // A guard that has never been polled gets -1, so that it sorts first.
   const getLastPollTick = (guard: FileGuard): number => lastPollTicks.get(guard) ?? -1;
   let tick = 0;
   const timer = setInterval(() => {
     const { guards } = source;
     const intervalTicks = Math.ceil(getIdleIntervalMs(guards.length) / 1_000);
+    // One tick is one second. Each guard is due once per interval, and its index spreads the polls over the interval.
     const due = guards.filter((_, index) => index % intervalTicks === tick % intervalTicks);
     const urgent = guards.filter(isUrgent);
     const oldestFirst = urgent.toSorted((a, b) => getLastPollTick(a) - getLastPollTick(b));

@@ -13,10 +13,11 @@ import type { Telemetry } from '../../serve/telemetry.ts';
 import { loadGuards } from './commands.ts';
 
 /**
- * Serves guards from files and reloads them on change. Throws a CommandError that lists every
- * problem.
+ * Creates the backend that reads EtcdGuards from files instead of from Kubernetes, and reloads the files when they
+ * change. If the files are invalid, throws a CommandError that lists every problem.
  */
 export async function serveFiles(files: readonly string[], context: Telemetry): Promise<Backend> {
+  // `loadGuards` fills in a fingerprint for each file, by which `reloadOnChange` later detects changes.
   const fingerprints: Fingerprints = new Map();
   const guards = await loadGuards(files, fingerprints);
   const { metrics, traces } = context;
@@ -71,10 +72,10 @@ function registerMetrics(source: FileSource, { metrics }: Telemetry): void {
 
 function reloadOnChange(
   files: readonly string[],
-  initial: Fingerprints,
+  initialFingerprints: Fingerprints,
   { source, metrics, log }: Telemetry & { readonly source: FileSource },
 ): { stop(): void } {
-  return watchGuardFiles(files, initial, {
+  return watchGuardFiles(files, initialFingerprints, {
     onLoaded(guards) {
       const previous = source.guards;
       source.replace(guards);

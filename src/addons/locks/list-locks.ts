@@ -26,8 +26,8 @@ const KIND: ObjectReport['kind'] = {
 };
 
 /**
- * Lists the ExclusiveLocks of a namespace, or of all namespaces if null. Returns an empty list if the
- * ExclusiveLock CRD is not installed.
+ * Lists the ExclusiveLocks for `etcd-guard status`, in all namespaces if `namespace` is null. Returns an empty list if
+ * the ExclusiveLock CRD is not installed.
  */
 export async function listObjects(
   api: Pick<KubernetesApi, 'list'>,
@@ -41,8 +41,8 @@ export async function listObjects(
 
 function buildLockReport(object: KubernetesObject, nowMs: number): ObjectReport {
   const parsed = parseLock(object);
-  const { namespace, name, enforced, status } = parsed;
   // `enforced` is the parsed spec, or null if the spec is too invalid to enforce.
+  const { namespace, name, enforced, status } = parsed;
   const untilMs = enforced?.untilMs ?? null;
   return {
     kind: KIND,
@@ -50,7 +50,7 @@ function buildLockReport(object: KubernetesObject, nowMs: number): ObjectReport 
     cells: {
       selector: toSingleLine(enforced === null ? '?' : formatSelector(enforced.selector)),
       exclusive: toSingleLine(formatActors(enforced?.exclusive ?? [])),
-      // '?' until the status has a count.
+      // The number of locked objects, or '?' until the status has that number.
       matched: `${status.matched ?? '?'}`,
       until: untilMs === null ? '' : new Date(untilMs).toISOString().replace('.000', ''),
       'in force': formatInForce(parsed, nowMs),

@@ -55,8 +55,9 @@ export function renderDiagram(
  * leader.
  */
 function layOutVoters({ x, y }: Point, count: number): readonly Point[] {
-  const start = count % 2 === 1 && count > 1 ? -Math.PI / 2 : Math.PI / Math.max(count, 1);
-  const startAngle = count <= 2 ? Math.PI : start;
+  const ellipseStartAngle =
+    count % 2 === 1 && count > 1 ? -Math.PI / 2 : Math.PI / Math.max(count, 1);
+  const startAngle = count <= 2 ? Math.PI : ellipseStartAngle;
   return Array.from({ length: count }, (_, index) => {
     const angle = startAngle + (2 * Math.PI * index) / count;
     return {

@@ -27,7 +27,7 @@ export function renderGuardCard(guard: ListedGuard, lastResult: ObservationResul
 
 const HEALTH_LABELS = { fine: 'Healthy', trouble: 'Needs attention', unknown: 'Not seen yet' };
 
-/** The page's script announces changes of the attribute `data-announcement` to screen readers. */
+/** Renders a guard's card. The page's script announces changes of its `data-announcement` to screen readers. */
 function renderUncachedCard(guard: ListedGuard, lastResult: ObservationResult | null): Html {
   const key = toObjectKey(guard);
   const id = `guard-${key}`;

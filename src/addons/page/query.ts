@@ -13,6 +13,7 @@ export interface PageQuery {
   readonly guard: string;
   /** Starts at 1. A number past the end selects the last page. */
   readonly page: number;
+  /** `decision`, `reason` and `dryRun` (`yes` or `no`) filter the list of recent decisions, not the guards. */
   readonly decision: string;
   readonly reason: string;
   readonly dryRun: string;

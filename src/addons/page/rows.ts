@@ -39,14 +39,14 @@ export function buildRows({ view, pods, answers }: Observation): readonly PodRow
     ...members,
     ...otherPods.map((verdict) => {
       const answer = answers.get(verdict.pod);
-      const hasLeader = answer?.kind === 'status' && answer.leader !== null;
-      const unhealthyReason = hasLeader ? 'no known member' : describeAnswer(answer);
-      return { ...NO_MEMBER, unhealthyReason, verdict, name: verdict.pod };
+      const reportsLeader = answer?.kind === 'status' && answer.leader !== null;
+      const unhealthyReason = reportsLeader ? 'no known member' : describeAnswer(answer);
+      return { ...NON_MEMBER_POD_FIELDS, unhealthyReason, verdict, name: verdict.pod };
     }),
   ].sort((a, b) => getSortRank(a) - getSortRank(b) || compareNames(a.name, b.name));
 }
 
-const NO_MEMBER = { isPod: true, role: null, health: 'Unknown', lag: null } as const;
+const NON_MEMBER_POD_FIELDS = { isPod: true, role: null, health: 'Unknown', lag: null } as const;
 
 function getSortRank({ role }: PodRow): number {
   return role === null ? 3 : { Leader: 0, Follower: 1, Learner: 2 }[role];

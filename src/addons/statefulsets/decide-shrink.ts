@@ -33,7 +33,7 @@ export interface Shrink {
   readonly firstOrdinals?: readonly [before: number, after: number];
   /** True if the retention policy deletes the PersistentVolumeClaims along with the pods. */
   readonly deletesClaims?: boolean;
-  /** Where etcd's data is, such as `on an emptyDir`, if all of it is lost with the removed pods. */
+  /** Set only if all of etcd's data is lost with the removed pods. Says where the data is, such as `on an emptyDir`. */
   readonly lostDataLocation?: string | undefined;
   readonly user: Caller;
   /** The guards that select the pods. */
@@ -200,6 +200,7 @@ function mayRemoveOnlyVoter(
   return guard.policy.quorum === 'Warn' && failure === null && isOnlyVoter && keepsData;
 }
 
+/** True if `policy.unknown` allows the request although etcd's health can't be determined. */
 function canAllowUnverified(
   { guards: [{ policy, neverSawQuorum }], deletesClaims }: Shrink,
   { view, isTransient }: ClusterObservation,

@@ -50,7 +50,9 @@ import { API_TIMEOUT_MS } from '../../kubernetes/api/api.ts';
 /** A StatefulSet whose pods are guarded. */
 interface GuardedStatefulSet {
   readonly facts: StatefulSetFacts;
-  /** One cluster for each guard that selects the StatefulSet's pods. The pods are read only if there is exactly one guard. */
+  /**
+   * One cluster for each guard that selects the StatefulSet's pods. If there are several guards, the pods are not read.
+   */
   readonly clusters: readonly [GuardedCluster, ...GuardedCluster[]];
   /** The names of the pods that the request would remove. Null if the pods were not read. */
   readonly removedPods: ReadonlySet<string> | null;
@@ -60,7 +62,8 @@ interface GuardedStatefulSet {
 
 /**
  * Creates the webhook that reviews shrinks: changes of a StatefulSet that may remove several pods at once, such as a
- * scale-down, a deletion or a `Recreate` update.
+ * scale-down, a deletion or a `Recreate` update. This function is the add-on hook that `serve` calls when it runs
+ * against Kubernetes.
  */
 export function serveKubernetes(
   context: Pick<AddOnContext, 'reader' | 'recordEvent' | 'metrics' | 'log'>,
@@ -211,7 +214,8 @@ function decideShrink(
   if (evidence.answers === null && obstacle === null) return null;
   const answers = evidence.answers ?? new Map<string, Answer>();
   const view = buildClusterView({ ...evidence, guard }, answers);
-  // An etcd that never started has no member list. Ignore its stopped pods here: the deletion of each pod is reviewed separately.
+  // Without a member list that the members agree on, etcd may never have started. Ignore its stopped pods then: the
+  // deletion of each pod is reviewed separately.
   const pods =
     view.memberListState === 'agreed' ? evidence.pods : getRunningPods(evidence.pods, answers);
   const removedPods = pods.filter(({ name }) => removedNames?.has(name));
@@ -230,6 +234,7 @@ function describeObstacle(obstacle: Evidence['obstacle']) {
   return { failure, isTransient: obstacle.kind !== 'Misconfigured' };
 }
 
+/** Returns why the claims of these pods may hold the last good copy of etcd's data, or undefined if they don't. */
 function findLastCopyRisk(
   pods: readonly PodFacts[],
   view: ClusterView,

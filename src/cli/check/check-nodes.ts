@@ -189,9 +189,9 @@ export function planDrainOrder(
 }
 
 /**
- * Returns the verdict for a pod, assuming that the allowed pods of the same cluster among `others`
- * were evicted first. A dry run through the API server cannot simulate earlier evictions, so a pod that was
- * checked through the API server is denied if there are any.
+ * Returns the verdict for a pod, assuming that other pods were evicted first: each pod in `others` that belongs to the
+ * same etcd cluster and may be evicted. A dry run through the API server cannot simulate such earlier evictions, so if
+ * there are any, a pod that was checked through the API server is denied.
  */
 async function checkAfterEvictions(
   others: readonly CheckedPod[],
@@ -214,7 +214,8 @@ async function checkAfterEvictions(
 }
 
 /**
- * Builds the result for a pod that a drain skips. A reboot after the drain still stops its member.
+ * Builds the result for a pod that a drain skips. The result is `Unverifiable`, because a reboot after the drain stops
+ * the pod's member without a review.
  */
 function buildNotEvictedResult({ name, mirror }: PodSnapshot): DryRunResult {
   const kind = mirror ? 'a static pod' : 'of a DaemonSet';
@@ -238,8 +239,8 @@ function isSameCluster(etcdPod: EtcdPod, other: EtcdPod): boolean {
 }
 
 /**
- * True if the pod runs the leader: the dry run planned a hand-off, or was denied to protect the leader. If this process
- * did not query the members, the leader in the EtcdGuard's status is used instead of the denial.
+ * True if the pod runs the leader. A dry run shows this by planning a hand-off, or by a `LeaderProtected` denial. If
+ * this process did not query the members (`view` is null), the EtcdGuard's status is consulted instead of the denial.
  */
 function isLeader({ dryRun, isRecordedLeader }: CheckedPod): boolean {
   if (dryRun.view === null) return isRecordedLeader || dryRun.successor !== undefined;

@@ -120,6 +120,7 @@ function describeExpectedVoters({ voters, expectedVoters }: ClusterView): string
 function describeRemoval(pod: string, view: ClusterView, healthy: readonly MemberView[]): string {
   const candidateIds = view.candidateMemberIds(pod);
   const countedVoters = healthy.filter(({ dataAtRisk }) => dataAtRisk === null);
+  // Pick the candidate whose removal leaves the smallest margin. With no candidate, no voter is removed.
   const [{ remaining, needed } = { remaining: countedVoters.length, needed: view.quorum }] =
     candidateIds
       .map((candidateId) => {

@@ -18,6 +18,9 @@ import { describeError, isKubernetesError } from '../command.ts';
 import { READ_TIMEOUT_MS } from '../guards/guards.ts';
 import type { CommandApi, GuardAccess } from '../guards/access.ts';
 
+// Finds out, without deleting anything, whether a pod may be deleted or evicted. The answer comes from querying etcd
+// directly, or from a dry-run request to the API server.
+
 /** The API server itself waits up to 30 s for each webhook. */
 const DRY_RUN_TIMEOUT_MS = 30_000;
 

@@ -91,6 +91,7 @@ async function readNodeLabels(name: string, api: Pick<KubernetesApi, 'get'>): Pr
   const node = await api
     .get(NODES, name, READ_TIMEOUT_MS)
     .catch(onApiError(undefined, 'forbidden'));
+  // Exit code 4 means that the named object does not exist.
   if (node === null) throw new CommandError([`there is no node ${name}`], 4);
   return node?.metadata.labels ?? {};
 }

@@ -104,7 +104,7 @@ async function listValues(
 /** The names to complete: those of EtcdGuards, of the pods they select, or of all etcd clusters, guarded or not. */
 type NameKind = 'guards' | 'pods' | 'etcds';
 
-/** Users won't wait longer for a completion. */
+/** The timeout for reading names. It is short because the user is waiting at the prompt. */
 const TIMEOUT_MS = 2_000;
 
 /**

@@ -60,9 +60,9 @@ export async function openKubernetes(
     namespace: defaultNamespace,
     find: (searchNamespace, name = null) => readGuards({ api, reader }, searchNamespace, name),
     async listAddOnObjects(searchNamespace) {
-      const lists = await loadHooks(addOns, 'listObjects');
+      const listHooks = await loadHooks(addOns, 'listObjects');
       return (
-        await Promise.all(lists.map((list) => list(api, searchNamespace, Date.now())))
+        await Promise.all(listHooks.map((list) => list(api, searchNamespace, Date.now())))
       ).flat();
     },
     async readPod(name) {
@@ -121,7 +121,7 @@ async function readGuards(
   const namespaceGuards = objects.filter((object) => isGuarding({ object })).map(toCachedGuard);
   // Share reads, so that each namespace and the webhook configuration are fetched once for all
   // guards.
-  const reads = withSharedReads(api, Infinity);
+  const cachingApi = withSharedReads(api, Infinity);
   const read = async (object: KubernetesObject): Promise<GuardSnapshot> => {
     const { namespace = '' } = object.metadata;
     const resolved = await reader.resolve(
@@ -130,9 +130,9 @@ async function readGuards(
     );
     const pods = resolved.snapshot?.livePods ?? [];
     const protectionGap = await readProtectionGap(
-      reads,
+      cachingApi,
       namespace,
-      discoverWebhookScope(reads),
+      discoverWebhookScope(cachingApi),
       pods,
     );
     return buildGuardSnapshot({ ...resolved, namespaceGuards, protectionGap });

@@ -31,7 +31,7 @@ export async function executeMove(options: MoveOptions): Promise<string> {
     if (options.stop.aborted) throw new Error('it was interrupted before the move');
     const { cluster, plan } = await options.plan();
     const reservation = await cluster.reserve({
-      // If a delete of the leader's pod arrives before the release, it is allowed under this reservation and reports this
+      // If the leader's pod is deleted while this reservation exists, the webhook allows the deletion and reports this
       // reason. `Spared` means that the quorum can spare the member.
       reason: 'Spared',
       by: 'etcd-guard handoff',

@@ -77,7 +77,7 @@ export interface Command<Config = unknown> {
   readonly parse: (args: Arguments) => Config;
 }
 
-/** Node's timers fire immediately for any longer delay. */
+/** The longest delay that Node's timers support. With a longer delay they fire immediately. */
 const MAX_DURATION_MS = 2 ** 31 - 1;
 
 /**
@@ -88,7 +88,9 @@ export class Arguments {
   readonly options: readonly Option[];
   readonly positionals: readonly string[];
   readonly problems: string[] = [];
-  /** The last option, if it still lacks its value. */
+  /**
+   * The option at the end of the command line, if it still lacks its value. Shell completion then offers its values.
+   */
   pendingOption: Option | null = null;
   /** Values by option name. The list is empty for a boolean flag or a missing value. */
   readonly #values = new Map<string, string[]>();
@@ -151,8 +153,8 @@ export class Arguments {
   }
 
   /**
-   * Consumes the next argument as a value. Returns undefined if it is an option, which means that
-   * the value was forgotten.
+   * Consumes the next argument as an option's value. Returns undefined if there is no next argument, or if it is `--`
+   * or another option, which means that the value was forgotten.
    */
   #nextValue(): string | undefined {
     const [next = '--'] = this.#unparsed;

@@ -219,7 +219,7 @@ function parseClientAuth(args: Arguments) {
   const caFile = args.getValue('client-ca');
   const names = args.getValues('client-name');
   if (caFile !== null) return { caFile, names };
-  // Without a CA, names would look like access control but enforce nothing.
+  // Without --client-ca, --client-name would look like access control but enforce nothing.
   if (names.length > 0 && !args.has('client-ca')) {
     args.problems.push('--client-name needs --client-ca');
   }

@@ -46,24 +46,24 @@ export type StatusQuery = Pick<ConfigOf<'status'>, 'name' | 'namespace' | 'via'>
  * as in a review whose timeout is `timeoutMs` (by default, the API server's default for webhooks).
  */
 export async function readStatusReport(
-  guards: GuardAccess,
+  guardAccess: GuardAccess,
   { name, namespace, via }: StatusQuery,
   timeoutMs?: number,
 ): Promise<StatusReport> {
-  const context = { guards, via, semaphore: new Semaphore(MAX_CONCURRENCY), timeoutMs };
+  const context = { guardAccess, via, semaphore: new Semaphore(MAX_CONCURRENCY), timeoutMs };
   const [reports, addOnObjects = []] = await Promise.all([
-    guards
+    guardAccess
       .find(namespace, name)
       .then((snapshots) =>
         Promise.all(snapshots.map((snapshot) => readGuardReport(snapshot, context))),
       ),
-    name === null ? guards.listAddOnObjects?.(namespace) : [],
+    name === null ? guardAccess.listAddOnObjects?.(namespace) : [],
   ]);
   return { guards: reports, addOnObjects };
 }
 
 interface ReadContext extends Pick<StatusQuery, 'via'> {
-  readonly guards: GuardAccess;
+  readonly guardAccess: GuardAccess;
   readonly semaphore: Semaphore;
   readonly timeoutMs: number | undefined;
 }
@@ -72,10 +72,10 @@ async function readGuardReport(
   snapshot: GuardSnapshot,
   context: ReadContext,
 ): Promise<GuardReport> {
-  const { guards, via, semaphore } = context;
+  const { guardAccess, via, semaphore } = context;
   const report =
-    via === 'webhook' && guards.api !== null
-      ? await readViaWebhook(snapshot, guards.api, semaphore)
+    via === 'webhook' && guardAccess.api !== null
+      ? await readViaWebhook(snapshot, guardAccess.api, semaphore)
       : await semaphore.run(() => readFromEtcd(snapshot, context));
   const deletionNote = 'This EtcdGuard is being deleted, and protects nothing.';
   const notes = [
@@ -93,9 +93,9 @@ async function readGuardReport(
  */
 async function readFromEtcd(
   snapshot: GuardSnapshot,
-  { guards, via, timeoutMs }: ReadContext,
+  { guardAccess, via, timeoutMs }: ReadContext,
 ): Promise<GuardReport> {
-  const observation = await observe(snapshot, { source: guards.source, timeoutMs });
+  const observation = await observe(snapshot, { source: guardAccess.source, timeoutMs });
   if (via !== 'auto' || !isUnreachable(observation) || !hasRecordedStatus(snapshot))
     return buildGuardReport(observation);
   // The members may only be unreachable from this process, so hide the verdicts that depend on their answers.

@@ -41,7 +41,10 @@ export function describeRecordedStatus(
   return `${capitalize(reason)}. This is what the guard has recorded${age}; it records changes only.`;
 }
 
-/** While it runs, etcd-guard checks each cluster more often than this, unless there are thousands of EtcdGuards. */
+/**
+ * The age at which a status counts as stale. A running etcd-guard checks each cluster more often than this, unless
+ * there are thousands of EtcdGuards.
+ */
 const STALE_AFTER_MS = 600_000;
 
 /**

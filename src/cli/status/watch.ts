@@ -13,10 +13,14 @@ import type { StatusReport } from './report.ts';
 const POLL_INTERVAL_MS = 1_000;
 /** On a terminal, the duration of a poll is subtracted from the sleep, down to this minimum. */
 const MIN_SCREEN_SLEEP_MS = 250;
-/** The timeout of a poll. Each member gets 0.75 s to answer, so a hung member does not delay the display. */
+/**
+ * The timeout that is passed to `WatchSource.poll`. It gives each member 0.75 s to answer, so a hung member does not
+ * delay the display.
+ */
 const WATCH_TIMEOUT_MS = 2_500;
 /**
- * A poll that takes longer than this is reported as a failure before it ends, for example while an API server starts.
+ * A poll that is still running after this time is reported as a failure, and its result is shown when it arrives.
+ * Polls can be this slow while an API server starts, for example.
  */
 const SLOW_POLL_MS = 5_000;
 /** Write at least this often, because only a write detects a closed pipe, as with `head`. */

@@ -13,7 +13,7 @@ import { filterEffectiveGuards, openGuards } from '../guards/guards.ts';
 import type { GuardAccess } from '../guards/access.ts';
 
 /** The result of checking the awaited condition once. */
-interface WaitState {
+interface PollResult {
   /** True if the condition is met. */
   readonly reached: boolean;
   readonly message: string;
@@ -55,7 +55,7 @@ export const wait = defineCommand(openGuards, async (config: ConfigOf<'wait'>, g
 });
 
 /** Checks the condition once. An error, such as an API server outage, counts as "not yet". */
-async function poll(guards: GuardAccess, config: ConfigOf<'wait'>): Promise<WaitState> {
+async function poll(guards: GuardAccess, config: ConfigOf<'wait'>): Promise<PollResult> {
   try {
     const waitsForHealth = config.condition === 'healthy';
     return await (waitsForHealth
@@ -73,7 +73,7 @@ async function poll(guards: GuardAccess, config: ConfigOf<'wait'>): Promise<Wait
 async function checkDeletable(
   guards: GuardAccess,
   { pod, via }: ConfigOf<'wait'>,
-): Promise<WaitState> {
+): Promise<PollResult> {
   // `printNote` discards the note that the dry run falls back from asking etcd to asking the API server.
   const request = { guards, via, operation: 'delete', printNote: () => undefined } as const;
   const result = await dryRunByName(pod, request);
@@ -87,7 +87,7 @@ async function checkDeletable(
 export async function checkPodHealth(
   guards: Pick<GuardAccess, 'namespace' | 'find'>,
   pod: string,
-): Promise<WaitState> {
+): Promise<PollResult> {
   const snapshots = filterEffectiveGuards(await guards.find(guards.namespace));
   const matches = applyPrecedence(
     snapshots.filter(({ cluster }) => cluster.pods.some(({ name }) => name === pod)),
@@ -110,7 +110,7 @@ function describeUnreadableGuards(snapshots: readonly GuardSnapshot[]): string {
   return failures.length === 0 ? '' : `, as far as is known (${failures.join('; ')})`;
 }
 
-async function checkMemberHealth(pod: string, { cluster }: GuardSnapshot): Promise<WaitState> {
+async function checkMemberHealth(pod: string, { cluster }: GuardSnapshot): Promise<PollResult> {
   if (cluster.failure !== undefined)
     return notReached(`its cluster can't be asked: ${cluster.failure}`);
   const { view, answers } = await askMembers(cluster);
@@ -129,6 +129,6 @@ async function checkMemberHealth(pod: string, { cluster }: GuardSnapshot): Promi
   return { reached: true, message: `${pod} is healthy; ${counts}` };
 }
 
-function notReached(message: string): WaitState {
+function notReached(message: string): PollResult {
   return { reached: false, message: toSingleLine(message) };
 }

@@ -52,8 +52,8 @@ function buildOverrideAdvice(context: RuleContext): Advice {
   const { request, target } = context.situation;
   // A null uid means that only the pod's name is known. The review of an eviction then can't see the break-glass
   // annotation, whereas a DELETE request includes the pod with its annotations.
-  const evictionStep = target.uid === null ? 'delete it instead of evicting it' : 'retry';
-  const retryStep = request.operation === 'delete' ? 'delete it again' : evictionStep;
+  const stepForEviction = target.uid === null ? 'delete it instead of evicting it' : 'retry';
+  const retryStep = request.operation === 'delete' ? 'delete it again' : stepForEviction;
   const text = `override (${describeOverrideRisk(context)}): annotate the pod, then ${retryStep}`;
   return [text, formatBreakGlassCommand(context.situation)];
 }
@@ -103,7 +103,10 @@ export function describeVoterShortage(
   };
 }
 
-/** Advises waiting, because some charts remove a member from etcd when its pod stops and add it again when the next pod starts. */
+/**
+ * Advises waiting, because some Helm charts remove a member from etcd when its pod stops, and add the member again when
+ * the next pod starts.
+ */
 function buildRejoinAdvice({ situation, view }: RuleContext): Advice {
   const voters = (view?.members ?? []).filter(({ learner }) => !learner);
   const podsWithoutVoter = situation.pods

@@ -8,7 +8,7 @@ export function formatGuardCommand(
   args: string,
   guard: Pick<Guard, 'podsFrom'> | null = null,
 ): string {
-  // Only EtcdGuards from files list their pods by address.
+  // `podsFrom` is 'addresses' only if the EtcdGuard was loaded from a file.
   const inPod = guard?.podsFrom !== 'addresses';
   return `${inPod ? 'kubectl exec -n etcd-guard deploy/etcd-guard -- ' : ''}etcd-guard ${args}`;
 }

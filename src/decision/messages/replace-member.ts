@@ -11,8 +11,8 @@ interface ReplaceContext {
   readonly situation: Pick<Evidence, 'guards' | 'pods'>;
   readonly view: ClusterView | null;
   /**
-   * When an edit of the StatefulSet's template would apply to the member's next pod. Absent if it would never apply, or if
-   * the StatefulSet was not read.
+   * Whether an edit of the StatefulSet's template applies to the member's next pod at once, or only after `partition:
+   * 0` is set. Absent if the edit would never apply, or if the StatefulSet was not read.
    */
   readonly templateUpdate?: TemplateUpdate | undefined;
 }

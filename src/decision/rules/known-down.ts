@@ -18,7 +18,9 @@ export const rule: Rule = {
   // This rule does not apply if the pod's volume claim is deleted too. The other members may lag behind this member, so
   // that case is left to later rules, which require a proof that the remaining voters are up to date.
   applies: (context) =>
-    isKnownDown(context) && !losesVolume(context) && evaluateAfterQuery(context, canBeReplaced),
+    isKnownDown(context) &&
+    !losesVolume(context) &&
+    evaluateAfterQuery(context, isSilentAndDataIsSafe),
   outcome: () => allow('KnownDown', { reserve: 'ifPossible' }),
 };
 
@@ -56,7 +58,7 @@ function isKnownDown({ guard, situation: { target } }: RuleContext): boolean {
  * True if the member is silent and its data either outlives the pod or can be restored by a quorum
  * of the other members.
  */
-function canBeReplaced(context: RuleContext): boolean {
+function isSilentAndDataIsSafe(context: RuleContext): boolean {
   if (context.answer?.kind !== 'silent') return false;
   const quorumRemains = context.view?.leader.kind === 'confirmed' && !hasTooFewVoters(context);
   return (

@@ -37,7 +37,8 @@ import {
 import { allow, deny, type RuleResult, type Rule, type RuleMessages } from './rule.ts';
 import { applyUnknownPolicy } from './unverifiable.ts';
 
-// The rules and messages for the reason LeaderProtected: the target pod runs the leader, or a member that may be or become it.
+// The rules and messages for the reason LeaderProtected: the target pod runs the leader, or a member that may be the
+// leader or is about to become the leader.
 
 export const leader: Rule = {
   id: 'leader',
@@ -83,15 +84,15 @@ function handOffOrDeny(context: RuleContext): RuleResult | HandOffStep | ProofSt
   if (request.dryRun) return evaluateDryRunHandOff(context, candidate.pod);
   return {
     kind: 'handOff',
-    reason: getFollowerReason(context),
+    reason: getAllowReasonAsFollower(context),
     from: { pod: target.name, id: context.memberId },
     to: candidate,
   };
 }
 
 /**
- * Checks the conditions for a hand-off that don't depend on a proof, so that a denial need not wait
- * for one.
+ * True if the conditions for a hand-off that don't depend on a proof are met, so that a denial need not wait for a
+ * proof. A review attempts at most one hand-off: `handOff.kind` is `none` until it has done so.
  */
 function canAttemptHandOff(context: RuleContext): boolean {
   const { handOff, obstacle } = context.situation;
@@ -140,11 +141,11 @@ function findSuccessor(context: RuleContext): LeaderRef | null {
 function evaluateDryRunHandOff(context: RuleContext, successor: string): RuleResult | ProofStep {
   if (context.situation.proof === null) return buildProofStep(context);
   if (!evaluateProof(context).holds) return applyUnknownPolicy(context);
-  return { ...allow(getFollowerReason(context), { reserve: 'required' }), successor };
+  return { ...allow(getAllowReasonAsFollower(context), { reserve: 'required' }), successor };
 }
 
 /** Returns the reason the request would be allowed with if the leader were a follower. */
-function getFollowerReason(context: RuleContext): Reason {
+function getAllowReasonAsFollower(context: RuleContext): Reason {
   if (hasTooFewVoters(context)) return 'QuorumAtRisk';
   return context.member?.health === 'Healthy' ? 'Spared' : 'NothingToLose';
 }

@@ -7,6 +7,9 @@ import {
 } from '../messages/format.ts';
 import { allow, type Rule, type RuleMessages } from './rule.ts';
 
+// The rules and messages for the reason NotAMember: a guard selects the target pod, but the pod runs no member of that
+// guard's etcd.
+
 export const noSignOfEtcd: Rule = {
   id: 'no-sign-of-etcd',
   reason: 'NotAMember',
@@ -18,7 +21,8 @@ export const noSignOfEtcd: Rule = {
     const isUnrelatedPod =
       target.noSignOfEtcd === true && context.guard?.membersRunOnNodes !== true;
     if (!isUnrelatedPod || !hasNeverSeenQuorum(context)) return false;
-    // etcd has not been queried yet. Query it first (`ask`), unless a misconfiguration (`obstacle`) prevents that.
+    // etcd has not been queried yet. Return the step `ask` to query it first. If an obstacle, such as a
+    // misconfiguration, prevents the query, the rule applies without any answers.
     if (answers === null) return obstacle === null ? { kind: 'ask' } : true;
     return [...answers.values()].every(({ kind }) => kind === 'silent');
   },

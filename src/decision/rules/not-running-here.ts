@@ -2,6 +2,7 @@ import { losesVolume, type RuleContext } from '../rule-context.ts';
 import { getTargetName } from '../messages/format.ts';
 import { evaluateAfterQuery, allow, type Rule, type RuleMessages } from './rule.ts';
 
+/** Allows the deletion of a mirror pod or of a pod that was never scheduled, because that stops no etcd member. */
 export const mirrorOrUnscheduled: Rule = {
   id: 'not-running-here',
   reason: 'NotRunningHere',
@@ -10,6 +11,7 @@ export const mirrorOrUnscheduled: Rule = {
   outcome: () => allow('NotRunningHere', { reserve: 'ifPossible' }),
 };
 
+/** Allows the deletion of a pod that has terminated, unless its member may still run or its data would be lost. */
 export const finished: Rule = {
   id: 'finished',
   reason: 'NotRunningHere',
@@ -31,6 +33,7 @@ function isFinishedMemberPod(context: RuleContext): boolean {
   return isFinished && !losesVolume(context);
 }
 
+/** True if the pod's member did not answer, and no answer names a leader that could be this member. */
 function isSilentAndNotLeader({ situation, view, answer, candidateIds }: RuleContext): boolean {
   if (answer?.kind !== 'silent' || view === null) return false;
   const namedLeaders = [...(situation.answers ?? [])].flatMap(([, podAnswer]) =>

@@ -8,6 +8,7 @@ import {
 } from '../messages/format.ts';
 import { allow, type Rule, type RuleMessages } from './rule.ts';
 
+/** Allows the deletion of a pod whose member is not healthy, if enough other voters are healthy. */
 export const rule: Rule = {
   id: 'nothing-to-lose',
   reason: 'NothingToLose',

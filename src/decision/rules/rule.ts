@@ -3,7 +3,10 @@ import type { ClusterView } from '../cluster-view.ts';
 import type { Answer, Reason } from '../situation.ts';
 import type { Allow, QueryStep, Deny, HandOffStep, ProofStep } from '../verdict.ts';
 
-/** A row of the decision table, or part of one. docs/decision.md defines the terms used in `description`. */
+/**
+ * A rule of the decision table in table.ts. Each row of that table has one or more rules. docs/decision.md defines the
+ * terms used in `description`.
+ */
 export interface Rule {
   readonly id: string;
   readonly reason: Reason;

@@ -67,12 +67,12 @@ export const onlyVoterHangs: Rule = {
 function isHangingOnlyVoter({ guard, view, answer, situation }: RuleContext): boolean {
   if (guard?.policy.quorum !== 'Warn' || view === null || hasQuorum(view)) return false;
   const { target, pods, obstacle: currentObstacle, handOff } = situation;
-  const list = answer?.kind === 'status' ? answer.memberList : null;
+  const memberList = answer?.kind === 'status' ? answer.memberList : null;
   return [
     guard.hadOneVoter === true,
     (guard.voters ?? 1) === 1,
     pods.every(({ name }) => name === target.name),
-    list === null || list.length === 1,
+    memberList === null || memberList.length === 1,
     target.data.kind === 'retained',
     // After an obstacle the list of pods may be incomplete.
     currentObstacle === null && handOff.kind === 'none',
@@ -130,9 +130,10 @@ export const unproven: Rule = {
 };
 
 /**
- * Applies `policy.unknown`. Two cases are denied even under `Allow`: an unconfirmed hand-off, because the target was
- * the leader, and a pod whose PersistentVolumeClaim would be deleted too, because it may hold the last good copy of the
- * data. The second case does not apply under `AllowUntilSeen` if no quorum of the cluster has ever been seen.
+ * Applies `policy.unknown`. Two cases are denied even under `Allow`. The first is a review that has attempted a
+ * hand-off, because the target was the leader and is not confirmed to have stepped down. The second is a pod whose
+ * PersistentVolumeClaim would be deleted too, because the claim may hold the last good copy of the data. The second
+ * case does not apply under `AllowUntilSeen` if no quorum of the cluster has ever been seen.
  */
 export function applyUnknownPolicy(context: RuleContext): RuleResult {
   const { guard, situation } = context;
@@ -183,8 +184,8 @@ function describeLastCopy(context: RuleContext): PodDenial | null {
 }
 
 /**
- * Describes the case where no member answers Status: etcd is down or the connection settings are
- * wrong. Returns null in any other case.
+ * Describes the case where no member answers etcd's Status RPC: etcd is down or the connection settings are wrong.
+ * Returns null in any other case.
  */
 function describeUnreachable(context: RuleContext): PodDenial | null {
   const { obstacle: currentObstacle, answers, pods } = context.situation;
@@ -210,9 +211,9 @@ function describeUnreachable(context: RuleContext): PodDenial | null {
 
 /** Replaces the advice if there is no member list because members reject etcd-guard's certificate or login. */
 function withCredentialsAdvice(denial: PodDenial, context: RuleContext): PodDenial {
-  const isListMissing =
+  const isMemberListMissing =
     context.view?.memberListState === 'no-quorum' && context.situation.obstacle === null;
-  const change = isListMissing ? describeChangedCredentials(context) : null;
+  const change = isMemberListMissing ? describeChangedCredentials(context) : null;
   return change === null
     ? denial
     : { ...denial, why: [...denial.why, change.why], next: change.next };

@@ -49,6 +49,7 @@ function formatNamespace({ namespace }: Resource): string {
   return namespace === null ? '' : ` in namespace ${namespace}`;
 }
 
+/** Returns the separator followed by the resource's API group, or an empty string for the core group. */
 function formatGroup({ prefix }: Resource, separator: string): string {
   const [, root, group] = prefix.split('/');
   return root === 'apis' && group !== undefined ? `${separator}${group}` : '';
@@ -68,7 +69,7 @@ export function buildResponseError(action: ApiAction, response: ApiReply): ApiEr
   switch (response.status) {
     case 401: {
       const errorMessage = `the API server does not accept our credentials (${description}: ${detail})`;
-      // An API server that temporarily can't verify tokens also answers 401.
+      // The credentials may still be valid: an API server that temporarily can't verify tokens also answers 401.
       return new ApiError('unauthorized', errorMessage);
     }
     case 403:
@@ -112,7 +113,10 @@ export function buildUnreachableError(action: ApiAction, server: string, error: 
   return new ApiError('unreachable', `can't reach ${where}: ${describeNetworkError(error)}`, error);
 }
 
-/** Returns the message and code of a network error. An AggregateError for several addresses has only a code. */
+/**
+ * Returns the message and code of a network error. If connecting to several addresses fails, Node throws an
+ * AggregateError that has a code but no message.
+ */
 function describeNetworkError(error: unknown): string {
   if (!(error instanceof Error)) return 'unknown error';
   const code = 'code' in error && typeof error.code === 'string' ? error.code : '';

@@ -153,7 +153,7 @@ export function isTransient({ code }: ApiError): boolean {
   return !PERMANENT_CODES.has(code);
 }
 
-/** A failed request to the API server. The message is fit to show to an operator. */
+/** A failed request to the API server. The message can be shown to users. */
 export class ApiError extends Error {
   override readonly name = 'ApiError';
   /**

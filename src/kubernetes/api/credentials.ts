@@ -195,8 +195,8 @@ function asApiError(error: unknown): ApiError {
   return new ApiError('unreachable', `no credentials for the API server: ${why}`, error);
 }
 
-/** Below the 90 s after which the API server closes idle connections, and the 60 s of load balancers. */
-const IDLE_MS = 50_000;
+/** How long an idle connection is kept. The API server would close it after 90 s, and load balancers after 60 s. */
+const IDLE_TIMEOUT_MS = 50_000;
 
 /** Creates the agent, which pools the connections that use these TLS options. */
 async function createAgent(
@@ -210,7 +210,7 @@ async function createAgent(
     checkServerIdentity: (host, certificate) => checkIdentity(servername ?? host, certificate),
     keepAlive: true,
     // This timeout only closes idle connections.
-    timeout: IDLE_MS,
+    timeout: IDLE_TIMEOUT_MS,
   };
   if (proxy?.toLowerCase().startsWith('socks')) {
     const { SocksProxyAgent } = await import('socks-proxy-agent');

@@ -38,6 +38,7 @@ export async function discoverResources(
   for (const entry of versions.toReversed()) {
     const { data } = resourcesSchema.safeParse(await fetchJson(`${root}/${entry}`));
     for (const { name, kind, namespaced } of data?.resources ?? []) {
+      // Skip subresources, such as `pods/status`.
       if (name.includes('/')) continue;
       resources.set(name, { version: entry, kind, ...(!namespaced && { clusterScoped: true }) });
     }

@@ -20,8 +20,8 @@ export interface InformerEvents<T> {
 }
 
 /**
- * Which objects to watch. `read` converts an object to the value that is cached; if it returns null, the object counts as
- * absent.
+ * Which objects to watch. `convert` turns an object into the value that is cached; if it returns null, the object
+ * counts as absent.
  */
 interface InformerSource<T, Kind extends KubernetesObject> {
   readonly resource: Resource<Kind>;

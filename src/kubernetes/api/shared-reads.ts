@@ -1,13 +1,13 @@
 import { ExpiringCache } from '../../concurrency/expiring-cache.ts';
 import type { KubernetesApi, KubernetesObject } from './api.ts';
 
-type GuardsApi = Pick<KubernetesApi, 'get' | 'list' | 'replace'>;
+type WrappedApi = Pick<KubernetesApi, 'get' | 'list' | 'replace'>;
 
 /**
  * Wraps an API client so that identical GET and LIST requests are cached for `ttlMs`. It is meant for callers that inspect
  * many pods of one etcd cluster at once. Results may be stale, so an admission verdict must not be based on them.
  */
-export function withSharedReads(api: GuardsApi, ttlMs: number): GuardsApi {
+export function withSharedReads(api: WrappedApi, ttlMs: number): WrappedApi {
   const gets = new ExpiringCache<Promise<KubernetesObject | null>>(ttlMs);
   const lists = new ExpiringCache<Promise<readonly KubernetesObject[]>>(ttlMs);
   // The caches hold objects of all kinds, so `parse` gives them their type back.

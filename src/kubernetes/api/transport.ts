@@ -165,6 +165,8 @@ export class Transport {
     const credentials = await raceWithSignal(this.#credentials.getCredentials(), signal);
     const response = await this.#send(call, credentials, signal);
     if (response.statusCode !== 401) return response;
+    // The 401 response is kept only if `refresh` returns null. Start with a value other than null, so that the response
+    // is also destroyed if `refresh` throws.
     let refreshed: ApiCredentials | null = credentials;
     try {
       refreshed = await raceWithSignal(this.#credentials.refresh(credentials), signal);

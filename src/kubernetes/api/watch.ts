@@ -128,8 +128,8 @@ export class Watch<T extends KubernetesObject> {
 
   async #watch(resourceVersion: string): Promise<void> {
     const { resource, options, timing } = this.#config;
-    const untilRelist = (this.#relistAt - performance.now()) / 1_000;
-    const maxSeconds = Math.min(pickRandom(timing.watchSeconds), untilRelist);
+    const secondsUntilRelist = (this.#relistAt - performance.now()) / 1_000;
+    const maxSeconds = Math.min(pickRandom(timing.watchSeconds), secondsUntilRelist);
     const seconds = Math.max(1, Math.ceil(maxSeconds));
     const query = {
       labelSelector: options.labelSelector,

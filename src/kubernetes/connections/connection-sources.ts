@@ -62,7 +62,7 @@ export async function readSources(
   };
   const distinct = new Map(sources.map((source) => [getObjectId(source), source]));
   const requests = [...distinct].map(
-    async ([id, reference]) => [id, await orApiError(get(reference))] as const,
+    async ([id, source]) => [id, await orApiError(get(source))] as const,
   );
   const objects = new Map(await Promise.all(requests));
   const getObject = (source: Source): Contents => {
@@ -75,7 +75,7 @@ export async function readSources(
     }
     if (object !== null) return object;
     const keys = sources
-      .filter((reference) => getObjectId(reference) === getObjectId(source))
+      .filter((other) => getObjectId(other) === getObjectId(source))
       .map(({ key }) => key);
     throw new SettingsError(
       `${source.displayName} does not exist; it must have ${formatKeys(keys)}`,
@@ -176,8 +176,8 @@ const LIKELY_CAUSES: Readonly<Record<string, string>> = {
 };
 
 /**
- * The error codes that are permanent until the mount or the file changes. Others, such as EMFILE and EIO, are
- * transient.
+ * The error codes that are permanent until the mount or the file changes. They are reported as the ApiError `invalid`.
+ * Others, such as EMFILE and EIO, are reported as `refused`, which counts as transient.
  */
 const PERMANENT_FILE_ERRORS: ReadonlySet<string> = new Set([
   'ENOENT',

@@ -119,6 +119,7 @@ export class EventRecorder {
     return true;
   }
 
+  /** Stores the series as the most recently used, and evicts the oldest ones above MAX_SERIES that are not pending. */
   #remember(key: string, entry: QueuedSeries): void {
     this.#entries.delete(key);
     this.#entries.set(key, entry);

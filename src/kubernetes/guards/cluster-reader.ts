@@ -74,14 +74,14 @@ export interface ClusterSnapshot extends LedgerSnapshot {
   readonly connection: Awaited<ReturnType<Connections['connectTo']>>;
   /** Why deleting a pod would lose its data, by pod name. Pods whose data is not at risk are absent. */
   readonly dataAtRiskByPod: ReadonlyMap<string, string>;
-  /** An API reader that reuses the claims already read with the pods. */
+  /** An API reader that serves the PersistentVolumeClaims that were read with the pods from a cache. */
   readonly api: ApiGetter;
 }
 
-/** The placeholder for the target pod when no pod is under review. */
+/** The target is the pod under review. This placeholder is used when there is no such pod. */
 const NO_TARGET: ReservationTarget = { uid: '', name: '' };
 
-/** A guard and its cluster, read without a target pod. */
+/** An EtcdGuard and its etcd cluster, read while no particular pod is under review. */
 export interface ResolvedGuard extends GuardCandidate {
   /** The EtcdGuard's `status` as stored in the API server. It is set even if the EtcdGuard is invalid. */
   readonly storedStatus: EtcdGuard['status'];
@@ -93,7 +93,7 @@ export interface ResolvedGuard extends GuardCandidate {
 
 /** Reads a guard's pods, claims and Secrets from the API server, and writes its ledger. */
 export class ClusterReader {
-  /** The reader for everything that a review depends on. */
+  /** The API client through which a review reads all Kubernetes objects. */
   readonly api: ApiReader;
   readonly #context: ClusterReaderContext;
   readonly #connections: Connections;
@@ -243,7 +243,8 @@ export class ClusterReader {
       ...(!guard.hasSeenQuorum && { recordQuorum: () => this.#ledger.recordQuorum(snapshot) }),
       endReservations: (_answers, view) => {
         this.#context.onView(decisionGuard, view);
-        // A ledger entry ends when it expires or its pod is deleted, never because of etcd's answers.
+        // Report that no reservation has ended. In Kubernetes, a reservation ends when it expires or its pod is
+        // deleted, never because of etcd's answers.
         return false;
       },
     };
@@ -264,7 +265,7 @@ export class ClusterReader {
   }
 }
 
-/** Adds the target if it is missing, because it was deleted or its labels changed. */
+/** Adds the target to the pods if they lack it, which happens if the target was deleted or its labels changed. */
 function withTarget(pods: readonly LivePod[], target: LivePod): readonly LivePod[] {
   const isListed = pods.some(({ name }) => name === target.name);
   return isListed ? pods : [...pods, target];
@@ -324,6 +325,7 @@ function rejectWrite(): Promise<never> {
   return Promise.reject(new GuardSourceError('its pods were not read'));
 }
 
+/** Converts an EtcdGuard to the form that the decision rules work with. */
 function toDecisionGuard({ namespace, name, spec, status, hasSeenQuorum }: EtcdGuard): Guard {
   const { voters, runOn, tls, auth } = spec.members;
   return {

@@ -82,7 +82,7 @@ const guardSchema = z.object({
   status: z
     .object({
       disruptedPods: ledgerSchema.default({}),
-      // Any value counts: an invalid time must not end the protection of a cluster.
+      // Any value means that a quorum has been seen. An invalid time must not end the protection of a cluster.
       quorumSeenTime: z.unknown().optional(),
       voters: z.unknown().optional(),
     })
@@ -131,9 +131,9 @@ function parseKnownFields(content: unknown, ignoredFields: readonly string[]): P
 }
 
 /**
- * True for an unknown field that can be ignored. Such fields survive pruning only if the CRD is
- * newer than this program, which is no reason to deny everything. Unknown selector fields are not
- * ignored, because that would change which pods are selected.
+ * True for an unknown field that can be ignored. The API server prunes unknown fields, so they occur only if the CRD is
+ * newer than this program, which is no reason to deny every deletion. Unknown selector fields are not ignored, because
+ * that would change which pods are selected.
  */
 function isIgnorableUnknownField(
   issue: z.core.$ZodIssue,

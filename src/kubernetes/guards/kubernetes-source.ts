@@ -52,9 +52,9 @@ interface ReadParams {
 }
 
 /**
- * A GuardSource backed by EtcdGuard objects. Every call reads the guard with its ledger first, then its pods, and keeps
- * no state. With `readBy: 'name'`, it lists the guards from the API server's cache and GETs the guard and its pods by
- * name. That avoids consistent LISTs, which may wait 100 ms since Kubernetes 1.31 (docs/adr/0008).
+ * A GuardSource backed by EtcdGuard objects. It keeps no state: every call first reads the EtcdGuard, which holds the
+ * ledger, and then the pods. With `readBy: 'name'`, it lists the guards from the API server's cache and GETs the guard
+ * and its pods by name. That avoids consistent LISTs, which may wait 100 ms since Kubernetes 1.31 (docs/adr/0008).
  */
 export class KubernetesSource implements GuardSource {
   readonly #reader: ClusterReader;
@@ -168,7 +168,8 @@ export class KubernetesSource implements GuardSource {
         ? resultWithoutPods
         : this.#readCluster({ object, guard, readAtMs: this.#reader.nowMs() }, params),
     ]);
-    // Protect nothing in a terminating namespace, or it would never finish terminating.
+    // Protect nothing in a terminating namespace, or it would never finish terminating. Clearing `hasEtcdLabel`
+    // suppresses the warning about an unprotected etcd pod.
     if (namespaceIsTerminating)
       return { target: { ...resultWithoutPods.target, hasEtcdLabel: false }, clusters: [] };
     return withShutdown(result, shutdown);

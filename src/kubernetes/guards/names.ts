@@ -1,4 +1,4 @@
-/** Uniquely identifies an EtcdGuard. */
+/** Uniquely identifies an EtcdGuard, or a namespaced object of another kind. */
 export interface NamespacedName {
   readonly namespace: string;
   readonly name: string;

@@ -13,6 +13,8 @@ import {
 } from '../api/api.ts';
 import { NAMESPACES, VALIDATING_WEBHOOKS } from '../api/resources.ts';
 
+// Reads etcd-guard's webhook configuration to find out which requests the API server sends to etcd-guard for review.
+
 /** Why deletions are not reviewed, and how to fix that. The message has no trailing full stop. */
 export interface ProtectionGap {
   readonly reason: 'NamespaceNotLabelled' | 'WebhookNotRegistered' | 'NoSignOfEtcd';
@@ -75,6 +77,7 @@ type Webhook = z.output<typeof webhook>;
 
 /** The requests that a ValidatingWebhookConfiguration sends to etcd-guard. */
 export interface WebhookScope {
+  /** The name of the ValidatingWebhookConfiguration. */
   readonly configuration: string;
   /** etcd-guard's webhooks. If empty, the API server sends no requests. */
   readonly webhooks: readonly Webhook[];
@@ -103,7 +106,7 @@ function buildAssumedWebhook(endpoint: keyof typeof PATHS): Webhook {
   return webhook.parse({ rules: [MATCH_ALL_RULE], ...(endpoint === 'pods' && podFilters) });
 }
 
-/** Parses the scope from a webhook configuration, which is null if it does not exist. */
+/** Parses the scope from the webhook configuration `object`. Pass null if the configuration does not exist. */
 export function parseWebhookScope(
   object: KubernetesObject | null,
   configuration: string,

@@ -15,7 +15,10 @@ import { volumeRecordsSchema } from './guard-resource-schema.ts';
  */
 export type VolumeRecord = Readonly<z.output<typeof volumeRecordsSchema.valueType>>;
 
-/** An EtcdGuard's `status.volumes`, by the uid of the claim, or of the pod if its data may not be on a claim. */
+/**
+ * An EtcdGuard's `status.volumes`. The key is the uid of the PersistentVolumeClaim, or the uid of the pod if the pod's
+ * data is not known to be on a claim.
+ */
 export type VolumeRecords = Readonly<Record<string, VolumeRecord>>;
 
 const guardWithVolumes = z.object({
@@ -75,10 +78,10 @@ export async function updateVolumeRecords(
   const readClaim = (name: string) =>
     api.get(claimsIn(namespace), name, remainingMs()).catch(onApiError('unreadable'));
   const keptRecords = Object.entries(records).map(async ([uid, record]): Promise<VolumeRecords> => {
-    const volume = record.claim === undefined ? null : await readClaim(record.claim);
+    const claimObject = record.claim === undefined ? null : await readClaim(record.claim);
     const exists =
-      volume === 'unreadable' ||
-      volume?.metadata.uid === uid ||
+      claimObject === 'unreadable' ||
+      claimObject?.metadata.uid === uid ||
       livePods.some((pod) => pod.uid === uid);
     return exists ? { [uid]: record } : {};
   });
@@ -90,9 +93,9 @@ export async function updateVolumeRecords(
     const port = getMemberPort(spec, pod);
     const claims = getClaimNames(pod, port);
     const claimRecords = claims.map(async (claim) => {
-      const volume = await readClaim(claim);
-      if (volume === null || volume === 'unreadable') return {};
-      return { [volume.metadata.uid]: { ...record, claim } };
+      const claimObject = await readClaim(claim);
+      if (claimObject === null || claimObject === 'unreadable') return {};
+      return { [claimObject.metadata.uid]: { ...record, claim } };
     });
     // A claim that is not known to hold the data might be shared by all pods, which would overwrite each other's
     // record. So unless the data is known to be on a claim, the pod also gets a record under its own uid.

@@ -43,8 +43,8 @@ function getClaimName({ volume }: Mount): string | null {
 }
 
 /**
- * Reads and caches the claims of one etcd cluster, and related objects. Most claims are prefetched in parallel
- * with the pods.
+ * Reads and caches the PersistentVolumeClaims of one etcd cluster, and related objects such as the StatefulSets that
+ * own them. Most claims are prefetched while the pods are being read.
  */
 export class ClaimCache {
   readonly #api: ApiReader;
@@ -104,8 +104,9 @@ export class ClaimCache {
   }
 
   /**
-   * Lists the claims that match the pods' selector, at most once. `get` reads a claim individually if it has other labels or
-   * if the LIST fails. Without the selector, the LIST would grow with every other etcd in the namespace.
+   * Lists the claims that match the pods' selector, at most once. If a claim has other labels, or if the LIST fails,
+   * `get` later reads that claim individually. Without the selector, the LIST would also return the claims of all other
+   * etcd clusters in the namespace.
    */
   async #prefetchLabelled(timeoutMs: number): Promise<void> {
     if (this.#hasListed) return;

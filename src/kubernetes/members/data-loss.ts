@@ -49,8 +49,9 @@ export async function readCurrentDataRetention(
       claimStates,
     );
   }
-  // etcd's config file may name the data directory. For a running pod, that matters only for the warning about a
-  // single-voter cluster, which requires `policy.quorum: Warn`. Under any other policy, don't read the file.
+  // etcd's config file may name the data directory, but reading the file takes another request. For a running pod, the
+  // directory matters only if the pod is a cluster's only voter and may be deleted with a warning. That requires
+  // `policy.quorum: Warn`, so the file is not read under any other policy.
   if (downCause === null && policy.quorum !== 'Warn') return getDataRetention(pod, port);
   return readDataRetention(pod, port, readConfigMap);
 }

@@ -25,9 +25,10 @@ export function getDataRetention(pod: PodSnapshot, memberPort: number | null): D
 }
 
 /**
- * Returns the containers that may run etcd: those that declare the port, else those with a data directory or config
- * file option, else all. If no container that declares the port has any etcd options, a sidecar may be declaring the
- * port on etcd's behalf. The containers with listen URLs are then returned instead, if there are any.
+ * Returns the containers that may run etcd. Those that declare the member port are preferred, then those with a data
+ * directory or config file option. If there are neither, all containers are returned. There is one exception: if no
+ * container that declares the port has any etcd options, a sidecar may be declaring the port on etcd's behalf. The
+ * containers with listen URLs are then returned instead, if there are any.
  */
 export function getEtcdContainers(
   { containers }: PodSnapshot,
@@ -62,8 +63,8 @@ export function listDataMounts(pod: PodSnapshot, memberPort: number): readonly M
 }
 
 /**
- * Returns the mounts that hold the container's data. Returns null if the location is unknown or seems to be on no
- * volume, because `envFrom` or a start script may name another directory.
+ * Returns the mounts that hold the container's data, or null if the location is unknown. Also returns null if the data
+ * seems to be on no volume, because `envFrom` or a start script may name another directory.
  */
 function findDataMounts(
   container: ContainerSnapshot,
@@ -76,8 +77,8 @@ function findDataMounts(
     findMountSharedWithBackup(mounts, containers),
   ];
   if (!candidates.every((mount) => mount !== undefined)) return null;
-  const isGuessed = paths !== null && etcd.dataDir === null;
-  return isGuessed && !candidates.every(mayBePersistent) ? null : candidates;
+  const assumesDefaultDataDir = paths !== null && etcd.dataDir === null;
+  return assumesDefaultDataDir && !candidates.every(mayBePersistent) ? null : candidates;
 }
 
 /** True if the volume outlives its pod, or if that is unknown (`outlivesPod` is null). */

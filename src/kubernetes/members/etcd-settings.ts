@@ -181,7 +181,7 @@ function getFileContents(
   });
 }
 
-/** Escapes `$`, because Kubernetes expands no variables in text from a ConfigMap. */
+/** Escapes `$` as `$$`, because Kubernetes does not expand `$(NAME)` in text from a ConfigMap. */
 function escapeDollars(text: string): string {
   return text.replaceAll('$', '$$$$');
 }

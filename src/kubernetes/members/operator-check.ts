@@ -5,8 +5,8 @@ import type { AccessReviews } from '../api/access-review.ts';
 import { API_TIMEOUT_MS, ApiError, orApiError } from '../api/api.ts';
 import type { ResourceDiscovery } from '../api/discovery.ts';
 
-/** No API has this group, so only a wildcard grants rights on it. */
-const UNUSED_GROUP = 'unused.etcd-guard.io';
+/** An API group that does not exist. A caller has rights in it only through an RBAC rule with `apiGroups: ['*']`. */
+const NONEXISTENT_API_GROUP = 'unused.etcd-guard.io';
 
 /**
  * Creates the function that checks whether a caller is the operator of a custom resource. A caller counts as the operator
@@ -41,7 +41,7 @@ async function readCallerKind(
     name: owner.name,
   };
   const [mayUpdateOwner, mayUpdateAnything] = await Promise.all(
-    [owner.group, UNUSED_GROUP].map((group) =>
+    [owner.group, NONEXISTENT_API_GROUP].map((group) =>
       api.isAuthorized(
         { user: caller.name, groups: caller.groups, resourceAttributes: { ...action, group } },
         remainingMs(),

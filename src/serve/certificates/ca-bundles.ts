@@ -54,7 +54,7 @@ export class CaBundles {
       ({ isWriteRejected }) => !isWriteRejected,
     );
     const writableWebhooks = writableConfigurations.flatMap(({ webhooks }) => webhooks);
-    this.#observe(writableWebhooks.length > 0 ? writableWebhooks : this.webhooks);
+    this.#updateTrustedCas(writableWebhooks.length > 0 ? writableWebhooks : this.webhooks);
   }
 
   /** Our webhooks, as last read. */
@@ -95,7 +95,7 @@ export class CaBundles {
     return written.includes(true);
   }
 
-  #observe(webhooks: readonly OwnWebhook[]): void {
+  #updateTrustedCas(webhooks: readonly OwnWebhook[]): void {
     const authorities = deduplicate(webhooks.flatMap(({ trusted }) => trusted));
     this.#trusted = authorities.filter(isOwnAuthority);
     const trustedByAll = authorities.filter((item) =>
@@ -126,16 +126,20 @@ class ConfigurationBundles {
   /** True if the API server rejected the last write. */
   isWriteRejected = false;
   readonly #configurationRef: WebhookConfigurationRef;
-  /** The key under which problems are logged. */
-  readonly #subject: string;
+  /** The key under which problems with this configuration are reported and resolved. */
+  readonly #problemKey: string;
   readonly #context: RotatorContext;
   readonly #resource: Resource<Stored<WebhookConfiguration>>;
   readonly #backoff: WriteBackoff;
   #object: Stored<WebhookConfiguration> | null = null;
 
-  constructor(configurationRef: WebhookConfigurationRef, subject: string, context: RotatorContext) {
+  constructor(
+    configurationRef: WebhookConfigurationRef,
+    problemKey: string,
+    context: RotatorContext,
+  ) {
     this.#configurationRef = configurationRef;
-    this.#subject = subject;
+    this.#problemKey = problemKey;
     this.#context = context;
     this.#resource = getConfigurationResource(configurationRef);
     this.#backoff = new WriteBackoff(WRITE_BURST, context.monotonicMs);
@@ -174,7 +178,7 @@ class ConfigurationBundles {
       this.isWriteRejected = false;
       // Don't mark the problem as resolved during a backoff: while another client keeps overwriting the caBundle, the
       // caBundle is briefly correct after each of our writes.
-      if (mayWrite) this.#context.problems.resolve(this.#subject);
+      if (mayWrite) this.#context.problems.resolve(this.#problemKey);
       return false;
     }
     // Always fill an empty caBundle: no other client manages it, and every review fails until it is filled.
@@ -192,7 +196,7 @@ class ConfigurationBundles {
   }
 
   #report(message: string): void {
-    this.#context.problems.report(this.#subject, message);
+    this.#context.problems.report(this.#problemKey, message);
   }
 
   async #write(

@@ -9,7 +9,7 @@ export interface WebhookConfigurationRef {
   readonly ifMissing: string;
 }
 
-/** Where the certificate is stored, and which webhook configurations must trust it. */
+/** Where the webhook's serving certificate is stored, and which webhook configurations must trust it. */
 export interface CertificateLocation {
   /** The namespace of the Secret and the Service. */
   readonly namespace: string;
@@ -35,7 +35,7 @@ export interface RotatorOptions {
   readonly monotonicMs: () => number;
 }
 
-/** The rotator's options, plus the problem log that its parts share. */
+/** The CertificateRotator's options, plus the ProblemLog that its components share. */
 export interface RotatorContext extends RotatorOptions {
   readonly problems: ProblemLog;
 }

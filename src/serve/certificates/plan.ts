@@ -169,6 +169,8 @@ function canIssueFrom({ stored, trust, nowMs }: RotationState, signer: X509Certi
   const { serving } = stored;
   if (serving !== null && isSameCertificate(serving.issuer, signer)) return true;
   if (trust.isSettled(signer)) return true;
+  // Keep the current certificate until `signer` is settled. Without a writable caBundle that may never happen, so in
+  // that case wait only until the certificate has expired.
   if (serving !== null) return trust.hasNoWritableBundle && hasExpired(serving.leaf, nowMs);
   // If there is another CA, some replica may be serving a certificate from it, so wait until `signer` is settled.
   const knownAuthorities = [...stored.authorities, ...trust.trusted];

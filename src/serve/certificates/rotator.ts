@@ -129,12 +129,12 @@ export class CertificateRotator {
       return 'continue';
     }
     if (!this.#secret.mayWrite(snapshot)) return 'continue';
-    const consequence =
+    const consequenceOfFailure =
       this.#served === null
         ? 'not ready: a certificate that is not shared would break the other replicas'
         : `serving the old certificate until ${this.#served.leaf.validToDate.toISOString()}`;
     const { next } = change;
-    const outcome = await this.#secret.write(snapshot, next, consequence);
+    const outcome = await this.#secret.write(snapshot, next, consequenceOfFailure);
     if (outcome === 'written') {
       const [signer] = next.authorities;
       change.logChange(log, {

@@ -46,7 +46,7 @@ const ignore = (): void => undefined;
 export class Tracing {
   readonly #provider: TracerProvider;
   readonly #tracer: Tracer;
-  readonly #active = new AsyncLocalStorage<Span>();
+  readonly #activeSpan = new AsyncLocalStorage<Span>();
 
   constructor({ version, sampleRatio, onFailed }: OpenTelemetryOptions) {
     diag.setLogger(
@@ -68,19 +68,19 @@ export class Tracing {
   traceRequest<T>(
     name: string,
     work: () => Promise<T>,
-    outcome: (result: T) => SpanResult,
+    toSpanResult: (result: T) => SpanResult,
   ): Promise<T> {
-    return this.#runInSpan(this.#start(name, SpanKind.SERVER), work, outcome);
+    return this.#runInSpan(this.#start(name, SpanKind.SERVER), work, toSpanResult);
   }
 
   /** Runs `work` in a child span of the current request. Outside a request, nothing is traced. */
   traceStep<T>(
     name: string,
     work: () => Promise<T>,
-    outcome: (result: T) => SpanResult,
+    toSpanResult: (result: T) => SpanResult,
   ): Promise<T> {
-    if (this.#active.getStore() === undefined) return work();
-    return this.#runInSpan(this.#start(name, SpanKind.INTERNAL), work, outcome);
+    if (this.#activeSpan.getStore() === undefined) return work();
+    return this.#runInSpan(this.#start(name, SpanKind.INTERNAL), work, toSpanResult);
   }
 
   /**
@@ -88,7 +88,7 @@ export class Tracing {
    * request.
    */
   recordClientSpan(name: string, seconds: number, outcome: SpanResult): void {
-    if (this.#active.getStore() === undefined) return;
+    if (this.#activeSpan.getStore() === undefined) return;
     const span = this.#start(name, SpanKind.CLIENT, Date.now() - seconds * 1_000);
     recordResult(span, outcome);
     span.end();
@@ -101,20 +101,20 @@ export class Tracing {
   }
 
   #start(name: string, kind: SpanKind, startTime?: number): Span {
-    const parent = this.#active.getStore();
+    const parent = this.#activeSpan.getStore();
     const context = parent === undefined ? ROOT_CONTEXT : trace.setSpan(ROOT_CONTEXT, parent);
-    const when = startTime === undefined ? {} : { startTime };
-    return this.#tracer.startSpan(name, { kind, ...when }, context);
+    const timeOptions = startTime === undefined ? {} : { startTime };
+    return this.#tracer.startSpan(name, { kind, ...timeOptions }, context);
   }
 
   async #runInSpan<T>(
     span: Span,
     work: () => Promise<T>,
-    outcome: (result: T) => SpanResult,
+    toSpanResult: (result: T) => SpanResult,
   ): Promise<T> {
     try {
-      const result = await this.#active.run(span, work);
-      recordResult(span, outcome(result));
+      const result = await this.#activeSpan.run(span, work);
+      recordResult(span, toSpanResult(result));
       return result;
     } catch (error) {
       span.setStatus({ code: SpanStatusCode.ERROR, message: getErrorMessage(error) });

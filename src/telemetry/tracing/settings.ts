@@ -10,7 +10,7 @@ const OFF: TraceSettings = { enabled: false, sampleRatio: 0, problems: [] };
 /** Each review starts its own trace, so `parentbased_` makes no difference. */
 const SAMPLER = /^(?:parentbased_)?(always_on|always_off|traceidratio)$/;
 const PROTOCOLS: ReadonlySet<string> = new Set(['', 'http/json', 'http/protobuf']);
-const ENDPOINTS = ['OTEL_EXPORTER_OTLP_TRACES_ENDPOINT', 'OTEL_EXPORTER_OTLP_ENDPOINT'];
+const ENDPOINT_VARIABLES = ['OTEL_EXPORTER_OTLP_TRACES_ENDPOINT', 'OTEL_EXPORTER_OTLP_ENDPOINT'];
 
 type ReadVariable = (name: string) => string;
 
@@ -28,19 +28,23 @@ export function parseTraceSettings(
     const problem = `OTEL_TRACES_EXPORTER can be otlp or none, not '${exporter}': no traces are kept`;
     return { ...OFF, problems: [problem] };
   }
-  const endpoint = ENDPOINTS.find((name) => getVariable(name) !== '');
-  const isEnabled = exporter === '' ? endpoint !== undefined : exporter.toLowerCase() === 'otlp';
+  const endpointVariable = ENDPOINT_VARIABLES.find((name) => getVariable(name) !== '');
+  const isEnabled =
+    exporter === '' ? endpointVariable !== undefined : exporter.toLowerCase() === 'otlp';
   if (!isEnabled) return OFF;
-  const problems = findTransportProblems(getVariable, endpoint);
+  const problems = findTransportProblems(getVariable, endpointVariable);
   return { enabled: true, sampleRatio: parseSampleRatio(getVariable, problems), problems };
 }
 
-function findTransportProblems(getVariable: ReadVariable, endpoint: string | undefined): string[] {
+function findTransportProblems(
+  getVariable: ReadVariable,
+  endpointVariable: string | undefined,
+): string[] {
   const problems: string[] = [];
   // The message omits the URL, which may contain a password.
-  if (endpoint !== undefined && !isHttp(getVariable(endpoint))) {
+  if (endpointVariable !== undefined && !isHttp(getVariable(endpointVariable))) {
     problems.push(
-      `${endpoint} is not a URL such as http://collector:4318: traces do not arrive there`,
+      `${endpointVariable} is not a URL such as http://collector:4318: traces do not arrive there`,
     );
   }
   const protocol =

@@ -1,4 +1,7 @@
-/** The optional components that objects may depend on, each with the chart value that enables it. */
+/**
+ * The optional components of etcd-guard that an ExclusiveLock or an EtcdGuard may need, each with the Helm chart value
+ * that enables it.
+ */
 const CHART_VALUES = {
   'exclusive-locks': 'exclusiveLocks.enabled',
   injection: 'injection.enabled',
@@ -6,7 +9,7 @@ const CHART_VALUES = {
 
 export type ComponentName = keyof typeof CHART_VALUES;
 
-/** Returns advice on installing a missing component, worded to end a sentence. */
+/** Returns advice on installing a missing component, as a lower-case clause to append to a message. */
 export function describeInstallStep(component: ComponentName): string {
   return `install the component ${component} (${CHART_VALUES[component]}=true with the chart)`;
 }

@@ -43,7 +43,10 @@ export class OutOfTimeError extends Error {
   override readonly name = 'OutOfTimeError';
 }
 
-/** Waits for `work`, or rejects with an OutOfTimeError at the deadline. The work is not cancelled. */
+/**
+ * Waits for `work`, or rejects with an OutOfTimeError at the deadline. The work is not cancelled. The error's message
+ * is `failureText` followed by "in time".
+ */
 export async function withDeadline<T>(
   deadline: Deadline,
   work: Promise<T>,

@@ -143,7 +143,10 @@ function buildLeadershipMovedEvent(
   };
 }
 
-/** Describes a request, for example `Eviction of etcd-0 by alice`. */
+/**
+ * Describes a request, for example `Eviction of etcd-0 by alice`. The noun `Deadline` stands for an update that sets
+ * the pod's `activeDeadlineSeconds`.
+ */
 function describeRequest({
   operation,
   name,

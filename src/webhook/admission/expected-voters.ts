@@ -10,7 +10,8 @@ export function hasLostVoters({ formerVoters }: GuardedCluster, view: ClusterVie
 /**
  * Returns the cluster's guard. If the member list has shrunk, sets `voters` to the number of voters to expect: the
  * former number, or the replica count of the StatefulSets if that is lower, as after a scale-down. `fallbackReplicas`
- * is used if the replica count can't be read. If it is 0, no more voters are expected than the member list has.
+ * is used if the replica count can't be read. With the default of 0, only the voters in the member list are then
+ * expected.
  */
 export async function readGuardWithExpectedVoters(
   cluster: GuardedCluster,

@@ -155,8 +155,9 @@ export class ReviewLoop<R extends ReviewSnapshot, S extends Evidence, Result> {
     const view = getClusterView(situationWithAnswers);
     if (view === null || this.#rounds.isCutShort) return null;
     if (await this.#recordFirstQuorum(cluster, view)) return 'reread';
-    // Only a round that queried every member may end reservations. Other rounds skip the members that timed out
-    // earlier and reuse those results, which may be older than the reservations.
+    // With guards from files, etcd's answers can end a reservation, and the ledger must then be read again. Only a
+    // round that queried every member may do that. Other rounds skip the members that timed out earlier and reuse those
+    // results, which may be older than the reservations.
     if (queriesAllMembers && cluster.endReservations(answers, view)) return 'reread';
     return this.#kind.needsReread?.(situationWithAnswers, cluster, view) === true
       ? 'reread'

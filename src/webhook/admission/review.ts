@@ -83,7 +83,10 @@ class PodReview implements PodReviewKind {
   readonly #transfer: LeadershipTransfer;
   readonly #operator: OperatorLookup<Situation>;
   readonly #lastKnownState = new LastKnownState();
-  /** Set to `list` once it turns out that a GET of each pod by name, which may miss pods, is not enough. */
+  /**
+   * How to read the pods; unset means the guard source's default. A GET of each pod by name may miss pods, so this is
+   * set to `list` once the review needs all of them.
+   */
   #readBy?: GuardLookup;
 
   constructor(request: GuardedRequest, context: PodReviewContext, deadline: Deadline) {
@@ -232,8 +235,8 @@ class PodReview implements PodReviewKind {
 }
 
 /**
- * Returns what happens to the data if only the containers restart. Volumes are kept, but files
- * outside any volume are lost.
+ * Converts what a deletion of the pod does to its data into what a restart of its containers does. A restart keeps all
+ * volumes, but loses files outside any volume (`inContainer`).
  */
 function getDataRetentionOnRestart(data: DataRetention): DataRetention {
   if (data.kind === 'retained' || data.inContainer === true) return data;

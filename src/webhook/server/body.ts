@@ -20,7 +20,7 @@ type BodyCallback = (body: Body) => void;
  * normal reviews of a few KiB succeed however many large requests arrive at the same time.
  */
 export class ByteBudget {
-  /** The size of each body, keyed by the callback that finishes it. */
+  /** The size of each body, keyed by the callback that stops reading the body. The callback must call `release`. */
   readonly #bytesByBody = new Map<BodyCallback, number>();
   #freeBytes: number;
 
@@ -56,7 +56,8 @@ export function readBody(
   done: BodyCallback,
 ): void {
   if (Number(request.headers['content-length']) > limit) return done(buildTooLargeRejection(limit));
-  // One growing buffer: a list of one-byte chunks would take a hundred times the size of the body.
+  // The body is collected in one growing buffer, because a list of one-byte chunks would take a hundred times the size
+  // of the body. `buffer` is null once `done` has been called.
   let buffer: Buffer<ArrayBuffer> | null = Buffer.alloc(0);
   let size = 0;
   const finish: BodyCallback = (body) => {

@@ -18,6 +18,7 @@ interface ClientSocket {
  */
 export function trackConnections(server: Server | PlainServer, maxConnections = Infinity) {
   const connections = new Map<string, ClientSocket>();
+  /** The connections that must be closed after their current response. */
   const retired = new WeakSet<Socket>();
   function track(socket: Socket): void {
     // This runs for the TCP socket and again for its TLS socket. Node has no public link between the two, so the peer's

@@ -18,8 +18,8 @@ export interface ServerSetup {
 export type RunningServers = Awaited<ReturnType<typeof startServers>>;
 
 /**
- * How long shutdown waits for open requests. With the 5 s delay before it, this stays below a pod's default
- * grace period of 30 s.
+ * How long shutdown waits for open requests. Together with the default `--shutdown-delay` of 5 s, this stays below a
+ * pod's default grace period of 30 s.
  */
 const DRAIN_TIMEOUT_MS = 20_000;
 /** How often idle connections are closed during shutdown. */

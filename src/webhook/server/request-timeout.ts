@@ -1,7 +1,7 @@
 /** The API server's default timeout for a webhook. */
 const DEFAULT_TIMEOUT_MS = 10_000;
 
-/** The most that a webhook configuration may ask for (timeoutSeconds: 30). */
+/** The longest timeout that a webhook configuration may set (timeoutSeconds: 30). */
 const MAX_TIMEOUT_MS = 30_000;
 
 const UNIT_MS: Readonly<Record<string, number>> = {

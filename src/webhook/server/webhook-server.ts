@@ -44,10 +44,10 @@ const MIB = 1024 * 1024;
 // protobuf). A review can hold two, object and oldObject: 6 MiB. The rest is for options, user groups and the
 // escaping of data that arrived as protobuf.
 const MAX_BODY_BYTES = 8 * MIB;
-// The budget for all bodies that are being received: four of the largest. Normal reviews are a few KiB.
-// Under a flood the process grows by about 80 MiB, not 32: Node allocates a Buffer for every chunk that it
-// reads, discarded ones too, and V8 lets tens of MiB of dead Buffers pile up before it collects them.
-// Buffers that a growing body no longer fits in, and those of rejected bodies, would add 40 MiB more, so
+// The budget for all bodies that are being received at one time. It fits four bodies of the maximum size; normal
+// reviews are a few KiB. Under a flood of requests the process grows by about 80 MiB, not 32: Node allocates a Buffer
+// for every chunk that it reads, even a discarded chunk, and V8 lets tens of MiB of dead Buffers pile up before it
+// collects them. The Buffers that a body has outgrown, and the Buffers of rejected bodies, would add 40 MiB more, so
 // readBody frees them explicitly.
 const BODY_BUDGET_BYTES = 32 * MIB;
 
@@ -187,7 +187,8 @@ export class WebhookServer {
       else sendJson(response, 500, { error: 'internal error' }, this.#draining);
     };
     app.use(onError);
-    // For a URL that it can't parse, express skips all middleware and calls `done`, by default an HTML page.
+    // For a URL that it can't parse, express skips all middleware and calls `done`. The default `done` sends an HTML
+    // page, so pass one that sends the usual rejection.
     const route: (request: IncomingMessage, response: ServerResponse, done: () => void) => void =
       app;
     return (request, response) =>
@@ -209,8 +210,8 @@ export class WebhookServer {
       const arrivedAtMs = performance.now();
       const rejection = checkContentHeaders(request);
       if (rejection !== null) return this.#reject(request, response, rejection);
-      // Only the callback sees the body. A variable here would keep it alive while the handler waits,
-      // and the garbage collector would promote it to the old generation, at 60 KB per review.
+      // Only the callback sees the body. A variable here would keep the body alive while the handler waits, and the
+      // garbage collector would then promote about 60 KB per review to the old generation.
       const result = await new Promise<RequestResult>((resolve) => {
         readBody(request, MAX_BODY_BYTES, this.#budget, (body) => {
           resolve(

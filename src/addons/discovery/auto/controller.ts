@@ -37,7 +37,9 @@ export class AutoProtectController {
   readonly #warnings: WarningThrottle;
   readonly #queue = new WorkQueue((namespace) => this.#reconcileNamespace(namespace), TIMING);
   readonly #triggers: { stop(): void };
+  /** The findings of the last reconcile, by namespace. */
   readonly #findings = new Map<string, readonly Finding[]>();
+  /** The delay of the next retry, by namespace. */
   readonly #retryMs = new Map<string, number>();
 
   constructor(context: ControllerContext) {
@@ -77,6 +79,7 @@ export class AutoProtectController {
       return Math.min(
         RESYNC_MS,
         ...findings.map((finding) => this.#getRequeueDelayMs(finding, retryMs)),
+        // Also reconcile when an etcd has had fewer than three voters for long enough to get `policy.quorum: Warn`.
         ...findings.map(({ involvedObject }) =>
           this.#context.quorumPolicy.getRemainingMs(involvedObject.uid ?? ''),
         ),
@@ -91,6 +94,7 @@ export class AutoProtectController {
     { reason, involvedObject, error, hasNoLeader }: Finding,
     retryMs: number,
   ): number {
+    // An EtcdGuard that a user deleted is recreated when its backoff has expired.
     if (reason === 'GuardDeleted')
       return this.#context.backoff.getRemainingMs(involvedObject.uid ?? '');
     return NO_RETRY_REASONS.has(reason) && error === undefined && !hasNoLeader

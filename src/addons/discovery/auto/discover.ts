@@ -15,7 +15,7 @@ import type { ReconcileResult } from './findings.ts';
 import type { DiscoveredFields } from './guard-object.ts';
 import { getPodPorts, type FoundEtcd } from './found-etcd.ts';
 
-/** The sources that discovery uses in one namespace. */
+/** What discovery needs to read objects and test connections in one namespace. */
 export interface DiscoverySources {
   readonly reader: OptionalReader;
   readonly testConnection: ConnectionTest;
@@ -134,8 +134,8 @@ function getQuotedSettings({ settings }: Member) {
 }
 
 /**
- * True if the operator has added a pod since the pods were listed. The new pod's member would be mistaken for a member
- * that runs elsewhere.
+ * True if an operator manages this etcd (its kind is `Service`) and has added a pod since the pods were listed. The new
+ * pod's member would be mistaken for a member that runs elsewhere.
  */
 function hasGrown({ kind, pods }: FoundEtcd, testResult: ConnectionTestResult): boolean {
   return (
@@ -145,8 +145,8 @@ function hasGrown({ kind, pods }: FoundEtcd, testResult: ConnectionTestResult): 
 
 /**
  * True if etcd lists voters that may run outside of these pods. A guard would count such voters as down, and deny
- * deletions that are safe. Voters that run nowhere, as after a scale-down without `member remove`, are ignored here,
- * because they really are down.
+ * deletions that are safe. Voters that are not running at all, as after a scale-down without `member remove`, are
+ * ignored here, because they really are down.
  */
 function hasVotersElsewhere(
   etcd: FoundEtcd,

@@ -11,7 +11,7 @@ export interface FoundEtcd {
   readonly kind: 'StatefulSet' | 'Service';
   /** The StatefulSet or Service. The guard is named after it, and Events are recorded on it. */
   readonly object: KubernetesObject;
-  /** The owner that its guard should have, or null if the members have no common owner. */
+  /** The owner that the etcd's guard should have, or null if the members have no common owner. */
   readonly owner: OwnerReference | null;
   /** The StatefulSet's `spec.replicas`, or the number of the Service's pods that are not terminating. */
   readonly replicas: number;
@@ -66,6 +66,7 @@ export function buildGuardSelector(etcd: FoundEtcd): LabelSelector | null {
   // Without a template it is unknown which labels the next member will have, so the selector is not narrowed.
   const narrowing =
     etcd.template === null ? null : buildSelector(getPodAndTemplateLabels(etcd), overlappingLabels);
+  // Try the selector without narrowing first.
   const selectors = [null, narrowing].map((addition) => ({
     matchLabels: { ...matchLabels, ...addition?.matchLabels },
     matchExpressions: [...matchExpressions, ...(addition?.matchExpressions ?? [NOT_A_JOB])],

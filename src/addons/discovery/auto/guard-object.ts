@@ -16,7 +16,9 @@ export interface DiscoveredFields {
   readonly port?: unknown;
   readonly tls?: unknown;
   readonly auth?: unknown;
+  /** The guard's `policy.quorum`. */
   readonly quorum?: 'Enforce' | 'Warn';
+  /** The guard's `policy.handOff`: the callers for whom leadership is moved when they delete the leader's pod. */
   readonly handOff?: readonly string[];
   /** The revision of the etcd's pod settings (`FoundEtcd.revision`) when the connection was discovered. */
   readonly revision?: string;

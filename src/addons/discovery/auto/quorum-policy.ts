@@ -37,6 +37,10 @@ export class QuorumPolicy {
     this.#smallSinceMs.delete(uid);
   }
 
+  /**
+   * True if the etcd seems to be below three voters on purpose. For a StatefulSet, the replica count shows that. For an
+   * operator's etcd, the first call starts a wait, and the result is true once REPLACEMENT_MS have passed.
+   */
   #isMeantToBeSmall({ kind, object, replicas }: FoundEtcd): boolean {
     if (kind === 'StatefulSet') return replicas < MIN_FAULT_TOLERANT_SIZE;
     const sinceMs = this.#smallSinceMs.get(object.metadata.uid) ?? performance.now();

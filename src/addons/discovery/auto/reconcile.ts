@@ -109,8 +109,9 @@ class Reconciliation {
   }
 
   /**
-   * Returns null if the pods run no etcd, or if user guards protect the etcd. Also returns null after deleting the auto-made
-   * guard or turning it into a user guard, which triggers another reconcile.
+   * Creates, updates or deletes the auto-made guard of one etcd, and returns the etcd's state. Returns null if the
+   * pods run no etcd, or if user guards protect the etcd. Also returns null after deleting the auto-made guard or
+   * turning it into a user guard, which triggers another reconcile.
    */
   async #reconcileEtcd(etcd: FoundEtcd): Promise<ReconcileResult | null> {
     const { name, uid } = etcd.object.metadata;
@@ -161,7 +162,7 @@ class Reconciliation {
       const needsGuard = await this.#needsGuard({ pods, replicas: etcd.replicas });
       return needsGuard ? { reason: 'NamespaceTooLarge', why: error.message, error } : null;
     }
-    // The guard is invalid, and its status says so.
+    // `guard` is undefined if the EtcdGuard's spec is invalid. Its status already reports that.
     if (autoGuard.guard === undefined) return null;
     // An operator's etcd is found by its Service, which has no replica count. Only the pod list would show whether such
     // an etcd is paused.
@@ -201,8 +202,8 @@ class Reconciliation {
   }
 
   async #createGuard(etcd: FoundEtcd): Promise<ReconcileResult> {
-    const labelProblem = findLabelProblem(this.#state);
-    if (labelProblem !== null) return labelProblem;
+    const namespaceLabelProblem = findLabelProblem(this.#state);
+    if (namespaceLabelProblem !== null) return namespaceLabelProblem;
     const obstacle = this.#findObstacle(etcd);
     if (obstacle !== null) return { reason: obstacle };
     const selector = buildGuardSelector(etcd);
@@ -225,10 +226,10 @@ class Reconciliation {
     takeover: Takeover,
   ): Promise<ReconcileResult | null> {
     this.#context.backoff.recordPresent(etcd.object.metadata.uid);
-    // A user's edit has made the guard invalid, and its status says so.
+    // `guard` is undefined if a user's edit has made the EtcdGuard's spec invalid. Its status already reports that.
     if (guard === undefined) return null;
-    const labelProblem = findLabelProblem(this.#state);
-    if (labelProblem !== null) return labelProblem;
+    const namespaceLabelProblem = findLabelProblem(this.#state);
+    if (namespaceLabelProblem !== null) return namespaceLabelProblem;
     const result = getGuardState(etcd.replicas === 0, guard, takeover);
     const update = buildUpdatePatch(
       object,

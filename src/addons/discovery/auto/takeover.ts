@@ -22,6 +22,7 @@ export function getTakeoverState(
   const guardNames = guards.map(({ object }) => object.metadata.name).join(', ');
   const omittedPods = etcd.pods.filter((pod) => !isSelected(pod, guards));
   if (omittedPods.length > 0) {
+    // `etcd.pods` has the highest ordinal or the newest pod first, so reverse the order for the message.
     const podNames = omittedPods.map(({ metadata }) => metadata.name).toReversed();
     const problem = `EtcdGuard ${guardNames} does not select ${podNames.join(', ')}. Correct its selector.`;
     return { kind: 'blocked', problem };

@@ -58,18 +58,18 @@ export function watchTriggers(
       return watch(podsIn(null), { labelSelector }, ({ status }) => status?.phase);
     }),
   ];
-  const notifyIfInUse = (name: string): void => {
+  const notifyIfHasEtcdOrGuard = (name: string): void => {
     const hasEtcdOrGuard = etcdAndGuardInformers.some(
       (informer) => informer.listInNamespace(name).length > 0,
     );
     if (hasEtcdOrGuard || services.mayHaveEtcd(name)) onChanged(name);
   };
-  const services = new ServiceWatch(api, { onChanged: notifyIfInUse, onFailed });
+  const services = new ServiceWatch(api, { onChanged: notifyIfHasEtcdOrGuard, onFailed });
   const informers = [
     ...etcdAndGuardInformers,
     services,
     // Only a namespace's metadata matters, so its relevant state is a constant.
-    watch(NAMESPACES, { metadataOnly: true }, () => '', notifyIfInUse),
+    watch(NAMESPACES, { metadataOnly: true }, () => '', notifyIfHasEtcdOrGuard),
   ];
   for (const informer of informers) informer.start();
   return { stop: () => informers.forEach((informer) => informer.stop()) };

@@ -31,10 +31,10 @@ export async function proposeControlPlaneProtection(
     return { objects: null, notes: [reason] };
   }
   const namespace = await reader.get(NAMESPACES, INSTALL_NAME);
-  const budgets = await readBudgets(reader, CONTROL_PLANE_NAMESPACE);
+  const canReadDisruptionBudgets = (await readBudgets(reader, CONTROL_PLANE_NAMESPACE)) !== null;
   const objects = [
     ...buildStandInObjects(controlPlane),
-    ...(budgets === null ? [] : [buildStandInDisruptionBudget(controlPlane)]),
+    ...(canReadDisruptionBudgets ? [buildStandInDisruptionBudget(controlPlane)] : []),
     ...buildWebhookInstallPatches(controlPlane, { namespace, deployment }),
   ];
   return { objects, notes: buildNotes(controlPlane) };

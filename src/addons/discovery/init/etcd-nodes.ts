@@ -52,7 +52,7 @@ function getExternalUrls(etcdNode: EtcdNode): readonly ClientUrl[] {
 function getClientUrls({ node, member }: EtcdNode): readonly ClientUrl[] {
   const annotatedAddress = getRancherAnnotation(
     node,
-    (program) => `etcd.${program}.cattle.io/node-address`,
+    (distribution) => `etcd.${distribution}.cattle.io/node-address`,
   );
   const listenUrls = parseUrls(member?.settings.getValue('listen-client-urls'));
   return listenUrls.length > 0 || annotatedAddress === null
@@ -96,7 +96,7 @@ export const RANCHER_CERT_DIRECTORY = 'server/tls/etcd';
  */
 function findDataDirectory(node: Stored<Node> | null): string | null {
   const parseAnnotation = (key: string) =>
-    parseJson(getRancherAnnotation(node, (program) => `${program}.io/${key}`) ?? '');
+    parseJson(getRancherAnnotation(node, (distribution) => `${distribution}.io/${key}`) ?? '');
   const args = toList(parseAnnotation('node-args'));
   const index = args.findLastIndex((arg) => arg === '--data-dir' || arg === '-d');
   const environment = toRecord(parseAnnotation('node-env'));
@@ -107,11 +107,11 @@ function findDataDirectory(node: Stored<Node> | null): string | null {
   return directory?.startsWith('/') === true ? directory : null;
 }
 
-/** Returns an annotation that both k3s and RKE2 set, each with its own name in the key. */
+/** Returns an annotation that both k3s and RKE2 set. `buildKey` builds its key from the name `k3s` or `rke2`. */
 function getRancherAnnotation(
   node: Stored<Node> | null,
-  key: (program: string) => string,
+  buildKey: (distribution: string) => string,
 ): string | null {
   const annotations = node?.metadata.annotations ?? {};
-  return annotations[key('k3s')] ?? annotations[key('rke2')] ?? null;
+  return annotations[buildKey('k3s')] ?? annotations[buildKey('rke2')] ?? null;
 }

@@ -167,7 +167,7 @@ function describeTransport(members: readonly Member[]): string {
   return isConfigUnreadable ? 'plain HTTP or TLS' : 'plain HTTP as far as its pods show';
 }
 
-/** What the report says is the consequence if the user may not read a resource, by the resource's plural name. */
+/** The consequence to report if the user is not allowed to read a resource, by the resource's plural name. */
 const CONSEQUENCES: Readonly<Record<string, string>> = {
   secrets: 'references to certificates and passwords are taken from the pods, and not tested',
   configmaps: 'etcd settings that come from them are not known',

@@ -17,6 +17,7 @@ import type { OptionalReader } from '../optional-reader.ts';
 /** Long enough to list all pods of a large Kubernetes cluster. */
 const LIST_TIMEOUT_MS = 60_000;
 
+/** What `etcd-guard init` has read about a namespace that may run etcd. */
 export interface EtcdNamespace {
   readonly name: string;
   /** The Namespace object; null if it can't be read. */
@@ -62,7 +63,7 @@ export async function readEtcdNamespaces(
   return namespaces;
 }
 
-/** Reads the Services that operators' pods name as their subdomain. Skips unreadable ones. */
+/** Reads the Services that operator-created pods name in `spec.subdomain`. Skips Services that can't be read. */
 async function readServices(reader: OptionalReader, namespace: string, pods: readonly Pod[]) {
   const names = new Set(pods.flatMap((pod) => getOperatorServiceName(pod) ?? []));
   const services = await Promise.all(

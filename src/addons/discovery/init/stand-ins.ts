@@ -145,8 +145,8 @@ const MANAGED_WORKER_LABELS = [
 const CERT_MOUNT_PATH = '/etc/etcd-guard/node';
 
 /**
- * Builds etcd-guard's own Namespace, Deployment and NetworkPolicy, changed so that it can reach etcd on
- * the nodes.
+ * Builds etcd-guard's own Namespace, Deployment and NetworkPolicy, changed so that etcd-guard can reach etcd on the
+ * nodes. `live` holds the objects that are installed now.
  */
 export function buildWebhookInstallPatches(
   { settings, addresses }: ControlPlane,

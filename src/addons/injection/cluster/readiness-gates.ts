@@ -27,7 +27,10 @@ import { podsIn } from '../../../kubernetes/api/resources.ts';
  */
 export const UNHEALTHY_GRACE_MS = 10_000;
 
-/** Sets the pod condition that the injected readiness gate waits for. */
+/**
+ * Sets the pod condition for the readiness gate that etcd-guard injects into etcd pods. The condition says whether the
+ * pod's member is a healthy voter that has caught up.
+ */
 export class ReadinessGates implements ReconcileHook {
   readonly #context: WriteContext;
   /** When the member of a ready pod was first seen unhealthy, by guard and then by pod uid. */
@@ -110,8 +113,8 @@ export class ReadinessGates implements ReconcileHook {
 
 /** True if the pod's condition must be rewritten. */
 function needsUpdate(pod: LivePod, state: ConditionState, unhealthyMs: number): boolean {
-  // A failure to reach etcd is no reason to take a pod out of service. The state is then Unknown, for which `unhealthyMs`
-  // stays 0.
+  // A True condition is withdrawn only after the grace period. If etcd can't be reached, the state is Unknown and
+  // `unhealthyMs` stays 0, so the pod stays in service.
   if (isGateTrue(pod) && state.status !== 'True') return unhealthyMs >= UNHEALTHY_GRACE_MS;
   const stored = findCondition(pod, IN_SYNC_CONDITION);
   return stored?.status !== toPodConditionStatus(state) || stored.reason !== state.reason;

@@ -16,6 +16,7 @@ interface PendingDenials {
   readonly lock: Pick<Lock, 'namespace' | 'name' | 'uid'>;
   /** The number of denials not yet written. */
   count: number;
+  /** The most recent denial. */
   last: LastDenied;
   /** The number of consecutive failed writes. */
   failures: number;

@@ -54,9 +54,9 @@ export function getRawStatus(object: KubernetesObject): Json {
 const objectWithSpec = z.object({ spec: lockSpec });
 
 /**
- * Parses an ExclusiveLock. Never throws. A spec that an older API server accepted or a newer
- * etcd-guard wrote is enforced as far as it is valid. An invalid field never weakens the lock. The exception is an
- * invalid selector, which disables the lock because the objects to lock are then unknown.
+ * Parses an ExclusiveLock. Never throws. A stored spec can be invalid if an older API server accepted it or a newer
+ * etcd-guard wrote it. Its valid fields are then enforced, and an invalid field never weakens the lock. The exception
+ * is an invalid selector, which disables the lock because the objects to lock are then unknown.
  */
 export function parseLock(object: KubernetesObject): ParsedLock {
   const { namespace = '', name, uid, generation = 0, deletionTimestamp } = object.metadata;

@@ -8,7 +8,7 @@ import { parseLock, getLockResource, toResource } from './resource.ts';
 
 /**
  * The timeout of one API request. A review has 10 s and makes at most three requests in sequence:
- * the list of locks, the object, and the matching locks.
+ * it lists the locks, reads the changed object, and reads the matching locks again.
  */
 const API_TIMEOUT_MS = 2_500;
 
@@ -45,7 +45,7 @@ export async function reviewChange(
     .filter((lock) => mayApply(lock, change, Date.now()));
   const changeWithOldObject =
     candidates.length > 0 ? await readMissingObject(change, api, timeoutMs) : null;
-  // If the object does not exist, the API server rejects the request itself.
+  // Either no lock can apply, or the object does not exist, in which case the API server rejects the request itself.
   if (changeWithOldObject === null) return [change, allow('NotLocked')];
   // Read each matching lock again, uncached: by now it may have been deleted, or may allow other users.
   const matchingLocks = evaluateChange(changeWithOldObject, candidates, Date.now()).locks;

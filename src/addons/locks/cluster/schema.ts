@@ -9,9 +9,9 @@ import {
 } from '../../../kubernetes/api/metav1.ts';
 
 /*
- * These schemas mirror deploy/webhook/components/exclusive-locks/crd.yaml, which documents the
- * fields. `meta` gives the JSON Schema equivalent of a refinement, so that a test can compare
- * these schemas with the CRD in full.
+ * The schemas of the ExclusiveLock resource. Its CRD, deploy/webhook/components/exclusive-locks/crd.yaml, documents the
+ * fields. `npm run crd` copies the fields, types and bounds from these schemas into the CRD, and a test checks that the
+ * two agree.
  */
 
 /** The resources that a lock covers if its spec lists none. */

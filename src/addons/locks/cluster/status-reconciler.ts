@@ -181,6 +181,8 @@ export class LockStatusReconciler {
         enforcementGap: null,
       };
     }
+    // The last argument of readWebhookScope lists the webhooks to assume if reading the configuration is forbidden.
+    // Undefined assumes the default webhook, and an empty list assumes that there is none.
     const [scope, namespace] = await Promise.all([
       readWebhookScope(api, configurationRef.name, 'locks', isEnabled ? undefined : []),
       api.get(NAMESPACES, enforced.namespace, API_TIMEOUT_MS),
@@ -210,6 +212,7 @@ function buildStatusUpdate(
   const { lastCheckTime: checkedAt, ...before } = parsedLock.status;
   if (isDeepStrictEqual(before, status) && !needsStatusRefresh(checkedAt, Date.now(), maxAgeMs))
     return null;
+  // Drop the stored `reason`, because the new status has that field only while Accepted or InForce is not True.
   const { reason: _reason, ...rest } = getRawStatus(object);
   const lastCheckTime = new Date().toISOString();
   return { ...object, status: { ...rest, ...status, lastCheckTime } };

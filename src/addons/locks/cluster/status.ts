@@ -101,6 +101,10 @@ function buildInForceCondition({
     : buildTrueCondition('Enforced', 'changes by others are refused');
 }
 
+/**
+ * Builds the condition Counted, which says whether `status.matched` includes all objects that the lock covers. The
+ * second argument is the lock's InForce condition.
+ */
 function buildCountedCondition(
   { uncountedResources }: MatchCount,
   { status, reason }: ConditionState,
