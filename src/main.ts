@@ -107,7 +107,7 @@ function createProcessStreams({ command }: Config): Streams {
   return {
     out: (text) => void process.stdout.write(stripControlCharacters(text)),
     err: writeStderr,
-    isBackedUp: () => process.stdout.writableNeedDrain,
+    hasBackpressure: () => process.stdout.writableNeedDrain,
     terminal: process.stdout.isTTY && process.env['TERM'] !== 'dumb' ? createTerminal() : null,
     ask: process.stdin.isTTY && process.stderr.isTTY ? (question) => ask(question, stop) : null,
     stop: stop.signal,

@@ -12,7 +12,7 @@ export { Arguments, type Command } from './options/arguments.ts';
 export { parseGuardsConfig } from './options/kubernetes.ts';
 export type { KubernetesConfig, GuardsConfig, Via } from './options/kubernetes.ts';
 export type { Completable, Option } from './options/arguments.ts';
-export type { CapabilityName } from './options/serve.ts';
+export type { OptionalFeatureName } from './options/serve.ts';
 
 const COMMAND_DEFINITIONS = {
   init: INIT,

@@ -6,7 +6,7 @@ export interface Streams {
   readonly out: (text: string) => void;
   readonly err: (text: string) => void;
   /** True if stdout is not being read. Further writes are buffered in memory. */
-  readonly isBackedUp: () => boolean;
+  readonly hasBackpressure: () => boolean;
   /** Null if stdout is not a terminal. */
   readonly terminal: Terminal | null;
   /**

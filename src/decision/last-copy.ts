@@ -9,7 +9,7 @@ export interface Volume {
   /** The names of the pods that store data on the volume. The pods might not exist. */
   readonly pods: readonly string[];
   /** The last recorded state of the volume's data, if there is a record. */
-  readonly recorded?: DataRecord | undefined;
+  readonly dataRecord?: DataRecord | undefined;
 }
 
 /** Why a volume may hold the last good copy of some data, although a quorum of voters answers. */
@@ -56,14 +56,14 @@ export function findNewerData(
  * later.
  */
 function getLatestRecord(
-  { pods, recorded }: Volume,
+  { pods, dataRecord }: Volume,
   view: ClusterView,
   answers: ReadonlyMap<string, Answer>,
 ): Omit<DataRecord, 'member'> | undefined {
   const answer = pods
     .map((pod) => answers.get(pod))
     .find((podAnswer) => podAnswer?.kind === 'status');
-  if (answer === undefined) return recorded;
+  if (answer === undefined) return dataRecord;
   return followsAgreedCluster(answer, view) ? undefined : answer;
 }
 

@@ -114,8 +114,8 @@ export function findLastCopyRisk({ situation, view, member }: RuleContext): Last
   if (target.data.kind === 'retained' || view?.memberListState !== 'agreed' || answers === null) {
     return null;
   }
-  const dataRecord = pods.find(({ name }) => name === target.name)?.recorded;
-  const newerData = findNewerData({ pods: [target.name], recorded: dataRecord }, view, answers);
+  const dataRecord = pods.find(({ name }) => name === target.name)?.dataRecord;
+  const newerData = findNewerData({ pods: [target.name], dataRecord }, view, answers);
   if (newerData !== null) return newerData;
   return view.hasCorruptAlarmWithoutMember === true && member?.learner === false
     ? CORRUPT_ALARM_WITHOUT_MEMBER

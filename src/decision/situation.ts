@@ -188,7 +188,7 @@ export interface PodFacts {
   /** Set if the pod's Ready condition is True. */
   readonly ready?: true;
   /** The last recorded state of the pod's data; absent if its volume has no record. */
-  readonly recorded?: DataRecord;
+  readonly dataRecord?: DataRecord;
   /** How the member is configured, for the commands that denials suggest. Absent if no container looks like etcd. */
   readonly setup?: MemberSetup;
 }
@@ -251,10 +251,10 @@ export interface SilentAnswer {
   /** Set if the pod's status shows no running container. */
   readonly isStopped?: true;
   /**
-   * Set if the pod's status shows that the named container has terminated. `isLasting` is true if the container has
+   * Set if the pod's status shows that the named container has terminated. `isStuck` is true if the container has
    * been down for minutes or keeps restarting.
    */
-  readonly terminatedContainer?: { readonly container: string; readonly isLasting: boolean };
+  readonly terminatedContainer?: { readonly container: string; readonly isStuck: boolean };
 }
 
 /** The result of querying one pod's member. */
@@ -304,9 +304,9 @@ export type Obstacle =
   | { readonly kind: 'ReadFailed'; readonly cause: string }
   | { readonly kind: 'Misconfigured'; readonly cause: string };
 
-/** The progress of the hand-off for this request's target. `none` means that no hand-off has been attempted. */
+/** The progress of the hand-off for this request's target. `not-attempted` means that no hand-off has been attempted. */
 export type HandOffState =
-  | { readonly kind: 'none' }
+  | { readonly kind: 'not-attempted' }
   | { readonly kind: 'moved' }
   | { readonly kind: 'failed'; readonly cause: string };
 

@@ -30,7 +30,7 @@ const DEFAULT_NAMESPACE = 'etcd-guard';
  */
 export function createControllers(context: ControllersContext) {
   const { api, reader, metrics, log, running: runningAddOns, webhookConfiguration } = context;
-  const { roleLabels, capabilities } = context.config;
+  const { roleLabels, optionalFeatures } = context.config;
   const warnings = new WarningThrottle(log);
   /** Gauge values of each guard that this replica has reconciled. Only the Lease holder exports them. */
   const gaugesByGuard = new Map<string, GuardGauges>();
@@ -59,7 +59,7 @@ export function createControllers(context: ControllersContext) {
     mayWrite,
     roleLabels,
     recordEvent: context.recordEvent,
-    isInjectionInstalled: capabilities.includes('injection'),
+    isInjectionInstalled: optionalFeatures.includes('injection'),
     hooks: runningAddOns.flatMap(
       (addOn) => addOn.createReconcileHook?.({ api, mayWrite, onFailed }) ?? [],
     ),

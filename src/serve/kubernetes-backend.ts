@@ -44,14 +44,14 @@ export async function openKubernetesBackend(
   const { metrics, traces, environment, config } = context;
   const { controlPlane } = config;
   const webhookConfiguration = config.certificate.configuration;
-  const nodeFiles = controlPlane === null ? undefined : createNodeFilesReader(controlPlane);
+  const readNodeFiles = controlPlane === null ? undefined : createNodeFilesReader(controlPlane);
   const access = findClusterAccess(kubeconfig, environment);
   const api = await connectOrThrow(access, NO_CONFIG_HINT);
   const createReader = (readerApi: ClusterReaderContext['api']): ClusterReader =>
     new ClusterReader({
       api: readerApi,
       connect: (settings) => traces.connect(settings, metrics),
-      nodeFiles,
+      readNodeFiles,
       readsAllSecrets: config.readsAllSecrets,
       nowMs: () => Date.now(),
       onView: (guard, view) => controllers.recordReview(guard, view),

@@ -109,7 +109,7 @@ async function serveFromSecret(
       serve(certificate);
       resolve();
     },
-    onUnusable: () => metrics.recordReloadFailure('certificate'),
+    onUnusableSecret: () => metrics.recordReloadFailure('certificate'),
     nowMs: () => Date.now(),
     monotonicMs,
   });

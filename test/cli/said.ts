@@ -12,7 +12,7 @@ export function said(columns: number | null = null) {
     err: (text) => {
       written.err += text;
     },
-    isBackedUp: () => pipe.unread,
+    hasBackpressure: () => pipe.unread,
     terminal:
       columns === null
         ? null

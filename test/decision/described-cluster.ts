@@ -158,7 +158,7 @@ function situationOf(
     reservations: reservationsOf(words, name),
     answers: null,
     proof: null,
-    handOff: { kind: 'none' },
+    handOff: { kind: 'not-attempted' },
     obstacle: obstacleOf(words),
     ...(words.has('caller') && { operatorCheck: buildOperatorCheck(words) }),
   };
@@ -260,7 +260,7 @@ function podOf(words: Words, name: string): PodFacts {
     ...(words.lists('pending', name) && { pending: true as const }),
     ...(words.lists('losing', name) && { dataAtRisk: 'on its claim, which is being deleted' }),
     ...(words.lists('ready', name) && { ready: true as const }),
-    ...(words.lists('recorded', name) && { recorded: buildRecord(words, name) }),
+    ...(words.lists('recorded', name) && { dataRecord: buildRecord(words, name) }),
     setup: {
       container: 'etcd',
       statefulSet: 'etcd',
@@ -326,7 +326,7 @@ function untold(words: Words, pod: string): Answer | null {
     return {
       kind: 'silent',
       cause,
-      terminatedContainer: { container: 'etcd', isLasting: ended === 'lasting' },
+      terminatedContainer: { container: 'etcd', isStuck: ended === 'lasting' },
     };
   }
   const refused = words.of('refusing', pod);

@@ -88,7 +88,7 @@ function situation(target: string, changes: Partial<Situation> = {}): Situation 
         },
       ]),
     ),
-    handOff: { kind: 'none' },
+    handOff: { kind: 'not-attempted' },
     obstacle: null,
     ...changes,
   };

@@ -464,7 +464,7 @@ function leftByPause({ s, guard }: World): boolean {
 function isLastCopy(w: World, id: Reading): boolean {
   if (w.s.target.data.kind === 'retained' || w.list === null) return false;
   if (id !== null && votersOf(w.list ?? []).includes(id) && hasUnnamedAlarm(w)) return true;
-  return isAheadOfOthers(w, [w.s.target.name], targetPod(w.s).recorded);
+  return isAheadOfOthers(w, [w.s.target.name], targetPod(w.s).dataRecord);
 }
 
 export function hasUnnamedAlarm(w: World): boolean {
@@ -515,7 +515,7 @@ function hangsAlone(w: World, id: Reading): Core | null {
   const hasCompany =
     s.pods.length > 1 || w.heard.some(({ status }) => (status.memberList ?? []).length > 1);
   const isOfOne = guard.hadOneVoter === true && [undefined, 1].includes(guard.voters);
-  const isUndisturbed = s.obstacle === null && s.handOff.kind === 'none';
+  const isUndisturbed = s.obstacle === null && s.handOff.kind === 'not-attempted';
   return [!hasCompany, isOfOne, isUndisturbed].includes(false)
     ? null
     : allow(s, 'Unverifiable', id, 'ifPossible');
@@ -590,7 +590,7 @@ function mayHandOff(w: World, id: MemberId, alone: boolean): boolean {
   return (
     alone &&
     statusOf(w, s.target.name)?.id === id &&
-    s.handOff.kind === 'none' &&
+    s.handOff.kind === 'not-attempted' &&
     s.obstacle === null &&
     !staleOwn(s) &&
     !isCandidate(w, id) &&
@@ -709,7 +709,7 @@ function enteredAnew(s: Situation, reason: Reason, member: MemberId | null = nul
 function unverifiable(s: Situation, guard: Guard, member: MemberId | null, w: World | null): Core {
   const refused: Core = { kind: 'deny', reason: 'Unverifiable', member };
   // "If the move fails or is not confirmed in time, the request is refused", whatever the policy.
-  if (s.handOff.kind !== 'none' || guard.policy.unknown === 'Deny') return refused;
+  if (s.handOff.kind !== 'not-attempted' || guard.policy.unknown === 'Deny') return refused;
   if (guard.policy.unknown === 'Allow')
     return volumeGoes(s) ? refused : allow(s, 'Unverifiable', member, 'ifPossible');
   return wasNeverSeen(s, guard, w) ? enteredAnew(s, 'Unverifiable', member) : refused;

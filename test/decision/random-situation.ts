@@ -342,7 +342,7 @@ function podFacts(sketch: SceneSketch, i: number, size: number): PodFacts {
     ...(sketch.standIns && pending && { pending: true as const }),
     ...(losing && { dataAtRisk: 'on claim data' }),
     ...(ready && { ready: true as const }),
-    ...(record !== 'none' && { recorded: { member: idOf(i), ...RECORDS[record] } }),
+    ...(record !== 'none' && { dataRecord: { member: idOf(i), ...RECORDS[record] } }),
   };
 }
 
@@ -380,7 +380,7 @@ function reservationsOf(
 
 function handOffOf(kind: string): Situation['handOff'] {
   if (kind === 'failed') return { kind, cause: 'etcdserver: request timed out' };
-  return kind === 'moved' ? { kind } : { kind: 'none' };
+  return kind === 'moved' ? { kind } : { kind: 'not-attempted' };
 }
 
 function obstacleOf(kind: string | null): Situation['obstacle'] {

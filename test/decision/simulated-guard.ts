@@ -136,7 +136,7 @@ class OutOfTime extends Error {}
 export class SimulatedGuard {
   readonly #world: World;
   readonly #ask: Ask;
-  #handOff: HandOffState = { kind: 'none' };
+  #handOff: HandOffState = { kind: 'not-attempted' };
   /** The entry that this request made for a hand-off, and the one that stood there before. */
   #held: { readonly entry: LedgerEntry; readonly before: LedgerEntry | null } | null = null;
   readonly #timedOut = new Map<string, Answer>();

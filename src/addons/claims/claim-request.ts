@@ -40,7 +40,7 @@ export function parseClaimRequest(uid: string, request: Json): ClaimRequest | st
     claimUid: nonEmpty(metadata.uid),
     labels: toStringMap(metadata.labels),
     terminating: nonEmpty(metadata.deletionTimestamp) !== null,
-    empty: hasNoVolume(claim),
+    hasNoVolume: hasNoVolume(claim),
     breakGlass: getBreakGlass(toStringMap(metadata.annotations)),
     ...(customOwner !== null && { customOwner }),
     user: parseCaller(request),

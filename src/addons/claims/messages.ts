@@ -34,7 +34,7 @@ export function formatVerdict({ kind, reason, evaluation, overriddenReason }: Cl
     ? describeUncheckedAllow(evaluation, NEVER_REACHED_QUORUM)
     : ((kind === 'deny' ? describeShutdown(evaluation) : null) ?? MESSAGES[reason](evaluation));
   const message = formatContent(content, evaluation);
-  const isShutDown = reason === 'NotRunningHere' && !evaluation.situation.claim.empty;
+  const isShutDown = reason === 'NotRunningHere' && !evaluation.situation.claim.hasNoVolume;
   const losesData = kind === 'allow' && (DATA_LOSS_REASONS.has(reason) || isShutDown);
   return { message, warnings: losesData ? [message] : [] };
 }
@@ -61,7 +61,7 @@ const MESSAGES: Readonly<
   NotGuarded: (evaluation) => `${formatClaim(evaluation)} holds no data of a guarded etcd.`,
   AlreadyGoing: (evaluation) => `${describeClaimData(evaluation)}, which is already being deleted.`,
   NotRunningHere: (evaluation) =>
-    evaluation.situation.claim.empty
+    evaluation.situation.claim.hasNoVolume
       ? `${formatClaim(evaluation)} has no volume.`
       : describeUncheckedAllow(evaluation, 'its etcd is scaled to 0 or deleted'),
   NotAMember: (evaluation) =>

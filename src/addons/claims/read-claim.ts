@@ -5,7 +5,7 @@ import { applyPrecedence } from '../../kubernetes/guards/auto-made.ts';
 import {
   buildEmptyCluster,
   type ClusterReader,
-  type GuardCandidate,
+  type ParsedGuardObject,
 } from '../../kubernetes/guards/cluster-reader.ts';
 import { parseGuard, parseSelector, guardsIn } from '../../kubernetes/guards/guard-resource.ts';
 import { guardSpec } from '../../kubernetes/guards/guard-resource-schema.ts';
@@ -135,7 +135,7 @@ async function readUsedClaim(
     facts: {
       ...facts,
       dataAlreadyLost: absentPods.length === 0 && losesDataByPod.every(Boolean),
-      ...(record !== undefined && { recorded: toDataRecord(record) }),
+      ...(record !== undefined && { dataRecord: toDataRecord(record) }),
       templateUpdate: await readTemplateUpdate(getPodFacts(pod, spec), context),
     },
   };
@@ -194,7 +194,7 @@ async function readUnusedClaim(context: ReadContext): Promise<ClaimSnapshot> {
   const facts = {
     ...NOT_GUARDED.facts,
     pods: [record.pod],
-    recorded: toDataRecord(record),
+    dataRecord: toDataRecord(record),
     unused: true,
   } as const;
   if (guards.length > 1 || isSuspended(guard))
@@ -220,7 +220,7 @@ async function isNoLongerGuarded(
  * Reads the guard's pods and returns its cluster. A reservation made through that cluster is recorded for the claim.
  */
 async function resolveGuard(
-  { object }: GuardCandidate,
+  { object }: ParsedGuardObject,
   pod: string,
   { request, reader, remainingMs }: ReadContext,
 ) {

@@ -38,7 +38,7 @@ export interface ClaimFacts {
   readonly name: string;
   readonly terminating: boolean;
   /** True if the claim has never had a volume, or has lost it. */
-  readonly empty: boolean;
+  readonly hasNoVolume: boolean;
   readonly breakGlass: BreakGlass | null;
   /** The custom resource that is the claim's controller; absent if there is none. */
   readonly customOwner?: CustomOwner;
@@ -49,7 +49,7 @@ export interface ClaimFacts {
   /** True if nothing in these pods suggests that they run etcd. */
   readonly noSignOfEtcd: boolean;
   /** The claim's entry in `status.volumes`; absent if it has none. */
-  readonly recorded?: DataRecord;
+  readonly dataRecord?: DataRecord;
   /** Set if no pod uses the claim or is about to. Then `pods` holds the last pod that `status.volumes` recorded. */
   readonly unused?: true;
   /** Set if the claim is unused, no pod of its etcd runs, and no StatefulSet is going to create such a pod. */
@@ -125,7 +125,8 @@ export const ROWS: readonly Row[] = [
     when: 'it has no volume, or has lost it; or no pod uses it, no operator keeps it, and its etcd is scaled to 0 or deleted (with a warning)',
     kind: 'allow',
     applies: ({ situation }) =>
-      situation.claim.empty || (situation.claim.shutDown === true && !isKeptForOperator(situation)),
+      situation.claim.hasNoVolume ||
+      (situation.claim.shutDown === true && !isKeptForOperator(situation)),
   },
   {
     reason: 'Suspended',
@@ -281,7 +282,7 @@ function evaluateClaim(situation: ClaimSituation): ClaimEvaluation {
   );
   const remainingHealthyVoters = others.filter(({ health }) => health === 'Healthy');
   // The last pod that used an unused claim may be running on another volume by now, so that pod is left out.
-  const volume = { pods: claim.unused ? [] : claim.pods, recorded: claim.recorded };
+  const volume = { pods: claim.unused ? [] : claim.pods, dataRecord: claim.dataRecord };
   // If a CORRUPT alarm names no member, the other voters may be the ones with the damaged data.
   const mayBeUndamagedCopy =
     view.hasCorruptAlarmWithoutMember === true && members.some(({ learner }) => !learner);
@@ -297,7 +298,7 @@ function getMemberIds(claim: ClaimFacts, view: ClusterView): readonly (MemberId 
   if (claim.unused !== true) return claim.pods.flatMap((pod) => view.candidateMemberIds(pod));
   // No pod uses the claim, so the recorded member counts only if it did not answer, in which case its `lag` is null. A
   // member that answers has its data elsewhere.
-  const member = view.members.find(({ id }) => id === claim.recorded?.member);
+  const member = view.members.find(({ id }) => id === claim.dataRecord?.member);
   return member?.lag === null ? [member.id] : [];
 }
 
@@ -408,7 +409,7 @@ function buildRuleContext(evaluation: ClaimEvaluation, memberId: MemberId | null
         ...buildFactsFromName(namespace, pod),
         data: { kind: 'lost', where: `on claim ${name}`, viaClaimDeletion: true },
       },
-      handOff: { kind: 'none' },
+      handOff: { kind: 'not-attempted' },
     },
     guard: situation.guards[0] ?? null,
     view,

@@ -48,7 +48,7 @@ export function serveKubernetes(
     parse: parseClaimRequest,
     async evaluate({ reviewId, request, timing }) {
       // A claim that is already being deleted, or that has no volume, has no data left to protect, whichever pod uses it.
-      if (request.terminating || request.empty) return allowed(reviewId);
+      if (request.terminating || request.hasNoVolume) return allowed(reviewId);
       const deadline = createDeadline(timing.timeoutMs, timing.arrivedAtMs, () =>
         performance.now(),
       );

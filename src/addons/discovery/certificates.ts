@@ -178,7 +178,7 @@ function findCertificateProblem(
   const isForClients = allowsUsage(certificate, CLIENT_AUTH) || allowsUsage(certificate, ANY_USAGE);
   if (!isForClients) return 'is for servers only';
   const hasName = hostnames.length === 0 || hostnames.some((name) => isForHost(certificate, name));
-  return hasName ? null : 'has another name';
+  return hasName ? null : 'is not valid for that name';
 }
 
 /** True if the certificate is valid for the host. Like Go, it ignores the subject's common name. */

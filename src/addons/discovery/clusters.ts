@@ -4,7 +4,7 @@ import {
   type LabelRequirement,
 } from '../../kubernetes/guards/label-selector.ts';
 import { compareNames } from '../../text/compare-names.ts';
-import type { ConfigMaps } from '../../kubernetes/members/etcd-settings.ts';
+import type { ConfigSources } from '../../kubernetes/members/etcd-settings.ts';
 import { getLabels, findMember, type Member } from '../../kubernetes/members/member.ts';
 import { getHeadlessSelector, getOperatorServiceName } from './operators.ts';
 import { getInitialHosts, getPeerHosts, isSameHost } from './peers.ts';
@@ -27,7 +27,7 @@ export interface DiscoveredCluster {
  */
 export function findClusters(
   pods: readonly Pod[],
-  configMaps: ConfigMaps,
+  configMaps: ConfigSources,
   services: readonly Service[] = [],
 ): readonly DiscoveredCluster[] {
   const allMembers = findMembers(pods, configMaps);
@@ -78,7 +78,7 @@ function findServiceSelector(
 }
 
 /** Returns the etcd members among the pods. */
-export function findMembers(pods: readonly Pod[], configMaps: ConfigMaps): readonly Member[] {
+export function findMembers(pods: readonly Pod[], configMaps: ConfigSources): readonly Member[] {
   return pods.flatMap((pod) => findMember(pod, configMaps) ?? []);
 }
 

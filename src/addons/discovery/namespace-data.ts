@@ -1,6 +1,6 @@
 import type { ListSizeLimit } from '../../kubernetes/api/api.ts';
 import { configMapsIn, secretsIn } from '../../kubernetes/api/resources.ts';
-import { listConfigMapNames, type ConfigMaps } from '../../kubernetes/members/etcd-settings.ts';
+import { listConfigMapNames, type ConfigSources } from '../../kubernetes/members/etcd-settings.ts';
 import type { Member } from '../../kubernetes/members/member.ts';
 import type { OptionLookup } from '../../pods/etcd-options.ts';
 import { findMountedKey, type KeySource } from '../../pods/mounted-file.ts';
@@ -66,7 +66,7 @@ function decodeSecretData(data: ObjectData = {}): ObjectData {
 }
 
 /** Returns the ConfigMaps and Secrets in one map, because etcd's config file can be in either. */
-export function getConfigSources({ configMaps, secrets }: NamespaceData): ConfigMaps {
+export function getConfigSources({ configMaps, secrets }: NamespaceData): ConfigSources {
   const secretEntries = [...(secrets ?? [])].map(
     ([name, data]) => [`Secret/${name}`, data] as const,
   );

@@ -1,13 +1,13 @@
 import type { AddOnContext, RunningAddOn } from '../../serve/add-on.ts';
 import { toRecord } from '../../text/json.ts';
 import { INJECTION_MISSING_WARNING } from '../../webhook/admission/components.ts';
-import { serveInjection } from './cluster/webhook.ts';
+import { createInjectionWebhook } from './cluster/webhook.ts';
 
 /**
  * Serves the mutating webhook that applies an EtcdGuard's `spec.inject` to pods, if the injection component is installed.
  * Otherwise only warns about EtcdGuards that set `spec.inject`.
  */
 export function serveKubernetes(context: AddOnContext): RunningAddOn {
-  if (context.config.capabilities.includes('injection')) return serveInjection(context);
+  if (context.config.optionalFeatures.includes('injection')) return createInjectionWebhook(context);
   return { advise: ({ spec }) => (toRecord(spec)['inject'] ? INJECTION_MISSING_WARNING : null) };
 }

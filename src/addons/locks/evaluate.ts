@@ -93,7 +93,7 @@ export function evaluateChange(
  */
 export function mayApply(lock: Lock, change: Change, nowMs: number): boolean {
   return (
-    isInForce(lock, nowMs) &&
+    isUnexpired(lock, nowMs) &&
     lock.namespace === change.location.namespace &&
     lock.operations.includes(change.operation) &&
     lock.resources.includes(formatResourceName(change.location))
@@ -101,7 +101,7 @@ export function mayApply(lock: Lock, change: Change, nowMs: number): boolean {
 }
 
 /** True if the lock has not expired. */
-export function isInForce({ untilMs }: Lock, nowMs: number): boolean {
+export function isUnexpired({ untilMs }: Lock, nowMs: number): boolean {
   return untilMs === null || nowMs < untilMs;
 }
 

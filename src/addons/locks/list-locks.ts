@@ -6,7 +6,7 @@ import {
 import { formatSelector } from '../../kubernetes/guards/label-selector.ts';
 import { parseLock, getRawStatus, getLockResource } from './cluster/resource.ts';
 import { formatActors } from './cluster/status.ts';
-import { isInForce } from './evaluate.ts';
+import { isUnexpired } from './evaluate.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { buildDocument, type ObjectReport } from '../../cli/status/report.ts';
 
@@ -66,7 +66,7 @@ function formatInForce(
 ): string {
   if (enforced === null) return 'no (InvalidSpec)';
   if (terminating) return 'no (Terminating)';
-  if (!isInForce(enforced, nowMs)) return 'no (Expired)';
+  if (!isUnexpired(enforced, nowMs)) return 'no (Expired)';
   const condition = conditions.find(({ type }) => type === 'InForce');
   // The lock has not expired, so an Expired condition is stale: spec.until was changed since.
   if (condition === undefined || condition.reason === 'Expired') return '?';

@@ -9,7 +9,7 @@ import { LockStatusReconciler } from './cluster/status-reconciler.ts';
  * locks can be created wherever the CRD exists, and must not appear to be enforced when they are not.
  */
 export function serveKubernetes(context: AddOnContext): RunningAddOn {
-  const isEnabled = context.config.capabilities.includes('exclusive-locks');
+  const isEnabled = context.config.optionalFeatures.includes('exclusive-locks');
   const configurationRef = {
     kind: 'ValidatingWebhookConfiguration',
     name: `${context.webhookConfiguration}-locks`,

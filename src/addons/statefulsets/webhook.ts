@@ -241,7 +241,7 @@ function findLastCopyRisk(
   answers: ReadonlyMap<string, Answer>,
 ) {
   const [newerData] = pods.flatMap(
-    ({ name, recorded }) => findNewerData({ pods: [name], recorded }, view, answers) ?? [],
+    ({ name, dataRecord }) => findNewerData({ pods: [name], dataRecord }, view, answers) ?? [],
   );
   const ids = new Set(pods.flatMap(({ name }) => view.candidateMemberIds(name)));
   const removesVoter = view.members.some(({ id, learner }) => !learner && ids.has(id));

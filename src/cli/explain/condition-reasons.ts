@@ -1,7 +1,7 @@
 import { formatGuardCommand, formatRetryCommand } from '../../decision/messages/guard-command.ts';
 import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 import type { Explanations } from './explanations.ts';
-import { STEPS_BELOW } from './replacement.ts';
+import { SEE_REPLACEMENT_STEPS } from './replacement.ts';
 
 // The texts that `etcd-guard explain` prints for the `reason` values of status conditions. Each entry is
 // [consequence for the user, meaning of the reason, ...steps to take].
@@ -28,7 +28,7 @@ export const FAILURE_REASONS: Explanations = {
   ClaimTerminating: [
     'the data of some members is lost when their pods end',
     "Their PersistentVolumeClaim is being deleted, is lost or is gone. They keep answering until their pods end, but don't count towards the quorum when another pod is to be deleted.",
-    `Save a snapshot now, then replace these members (${STEPS_BELOW}).`,
+    `Save a snapshot now, then replace these members (${SEE_REPLACEMENT_STEPS}).`,
   ],
   Suspended: [
     'nothing is protected, on purpose',
@@ -169,7 +169,7 @@ export const FAILURE_REASONS: Explanations = {
     'fewer pods may be deleted, or none',
     'A leader is confirmed, but not every voter is healthy.',
     'Check the members that the message names, with the cause for each.',
-    `Replace any member that can't rejoin (${STEPS_BELOW}).`,
+    `Replace any member that can't rejoin (${SEE_REPLACEMENT_STEPS}).`,
   ],
   TooFewVoters: [
     'no pod may be deleted',
@@ -267,7 +267,7 @@ export const READINESS_GATE_REASONS: Explanations = {
     'Its member answers, but does not follow the confirmed leader, gives another member list, or has a CORRUPT alarm.',
     READ_MESSAGE_STEP,
     'If it follows no leader or another one, check its log, and the network between the members. After an election this ends within seconds.',
-    `Replace a CORRUPT member (${STEPS_BELOW}).`,
+    `Replace a CORRUPT member (${SEE_REPLACEMENT_STEPS}).`,
   ],
   NotAMember: [
     POD_NOT_READY,

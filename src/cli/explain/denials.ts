@@ -1,6 +1,6 @@
 import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
 import { formatRepairLink } from '../../decision/messages/repair-page.ts';
-import { STEPS_BELOW } from './replacement.ts';
+import { SEE_REPLACEMENT_STEPS } from './replacement.ts';
 
 /**
  * One kind of denial, as `etcd-guard explain` prints it: how its message starts, its cause, and the steps to take.
@@ -43,7 +43,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
       '… MEMBER is down',
       "Another member's container has exited, or its pod waits for a cordoned node.",
       'Uncordon that node, or read why it exited: `kubectl logs MEMBER -n NS`.',
-      `Only if the log says that it can't rejoin (its data is lost or broken, or it was removed), replace it (${STEPS_BELOW}).`,
+      `Only if the log says that it can't rejoin (its data is lost or broken, or it was removed), replace it (${SEE_REPLACEMENT_STEPS}).`,
     ],
     [
       '… MEMBER is not healthy',
@@ -154,7 +154,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
       'PersistentVolumeClaim CLAIM holds the data of POD',
       'A member that comes back empty under its old id exits at once, or votes and can lose acknowledged writes.',
       'If the message says that etcd needs or may need this copy, repair the other members first.',
-      `If etcd is healthy, replace the member (${STEPS_BELOW}). The message has the commands filled in, if the pod shows how it starts.`,
+      `If etcd is healthy, replace the member (${SEE_REPLACEMENT_STEPS}). The message has the commands filled in, if the pod shows how it starts.`,
       "If the message says that the guard can't talk to a member whose pod is Ready, check its certificate, the login and the network first.",
       'To remove the whole etcd, first set spec.suspend of its EtcdGuard. If it is scaled to 0 already, retry once its pods are gone.',
     ],

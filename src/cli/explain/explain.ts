@@ -3,7 +3,7 @@ import { editDistance } from '../../text/edit-distance.ts';
 import type { Streams } from '../streams.ts';
 import { formatTable, wrap } from '../table.ts';
 import { EXPLAINED_REASONS, EXPLANATIONS } from './reasons.ts';
-import { REPLACEMENT_STEPS, STEPS_BELOW } from './replacement.ts';
+import { REPLACEMENT_STEPS, SEE_REPLACEMENT_STEPS } from './replacement.ts';
 
 const WIDTH = 100;
 const MAX_SUGGESTIONS = 3;
@@ -41,7 +41,7 @@ function formatOverview(width: number): string {
 }
 
 function formatExplanation(
-  { reason, outcome, means, cases, next }: (typeof EXPLANATIONS)[number],
+  { reason, outcome, meaning, denialKinds, next }: (typeof EXPLANATIONS)[number],
   width: number,
 ): string {
   const formatBullet = (text: string, indent: number): readonly string[] =>
@@ -51,17 +51,17 @@ function formatExplanation(
   const lines = [
     ...wrap(`${reason}: ${outcome}`, width),
     '',
-    ...wrap(means, width),
+    ...wrap(meaning, width),
     '',
     'What to do',
-    ...cases.flatMap(([heading, cause, ...steps]) => [
+    ...denialKinds.flatMap(([heading, cause, ...steps]) => [
       ...formatBullet(`"${heading}": ${cause}`, 4),
       ...steps.flatMap((step) => formatBullet(step, 6)),
       '',
     ]),
     ...next.flatMap((step) => formatBullet(step, 4)),
   ];
-  if ([...cases.flat(), ...next].some((step) => step.includes(STEPS_BELOW))) {
+  if ([...denialKinds.flat(), ...next].some((step) => step.includes(SEE_REPLACEMENT_STEPS))) {
     lines.push(
       '',
       'To replace a member',

@@ -205,12 +205,12 @@ const GROUPS: readonly (readonly [Explanations, source?: string])[] = [
  * source.
  */
 export const EXPLANATIONS = GROUPS.flatMap(([group, source]) =>
-  Object.entries(group).map(([reason, [outcome, means, ...next]]) => ({
+  Object.entries(group).map(([reason, [outcome, meaning, ...next]]) => ({
     reason,
     outcome: source === undefined ? outcome : `${outcome} (${source})`,
-    means,
+    meaning,
     // The kinds of denial that have this reason, each with its own cause and steps.
-    cases: (source === undefined && DENIALS[reason]) || [],
+    denialKinds: (source === undefined && DENIALS[reason]) || [],
     next: next.length === 0 ? ['Nothing.'] : next,
   })),
 );

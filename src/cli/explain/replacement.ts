@@ -4,7 +4,7 @@ import { formatRepairLink } from '../../decision/messages/repair-page.ts';
  * If a step of an explanation contains this phrase, `etcd-guard explain` also prints `REPLACEMENT_STEPS`. In the
  * documentation the phrase becomes a link instead.
  */
-export const STEPS_BELOW = 'steps below';
+export const SEE_REPLACEMENT_STEPS = 'steps below';
 
 /** The steps to replace a member and its data, for users without docs/repair.md at hand. */
 export const REPLACEMENT_STEPS: readonly string[] = [

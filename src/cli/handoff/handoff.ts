@@ -57,7 +57,7 @@ export async function moveLeadership(
   await confirm(`Move leadership of ${guardKey} ${direction}? [y/N] `, config, streams);
   // Read everything again, because the confirmation may have taken minutes.
   const replan = () => refreshPlan(from, plan.to.pod, selectedCluster, guards);
-  const leader = await executeMove({ timeoutMs, stop, plan: replan }).catch((error: unknown) => {
+  const leader = await executeMove({ timeoutMs, stop, replan }).catch((error: unknown) => {
     if (error instanceof CommandError) throw error;
     throw new CommandError([`leadership was not moved: ${describeError(error)}`], 1);
   });

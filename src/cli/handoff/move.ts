@@ -16,7 +16,7 @@ const MAX_ATTEMPTS = 10;
 /** The inputs of a leadership move. */
 export interface MoveOptions {
   /** Reads the EtcdGuard, its ledger and its pods again and plans the move. Rejects if the leader has changed. */
-  readonly plan: () => Promise<{ readonly cluster: GuardedCluster; readonly plan: Move }>;
+  readonly replan: () => Promise<{ readonly cluster: GuardedCluster; readonly plan: Move }>;
   readonly timeoutMs: number;
   readonly stop: AbortSignal;
 }
@@ -29,7 +29,7 @@ export interface MoveOptions {
 export async function executeMove(options: MoveOptions): Promise<string> {
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt += 1) {
     if (options.stop.aborted) throw new Error('it was interrupted before the move');
-    const { cluster, plan } = await options.plan();
+    const { cluster, plan } = await options.replan();
     const reservation = await cluster.reserve({
       // If the leader's pod is deleted while this reservation exists, the webhook allows the deletion and reports this
       // reason. `Spared` means that the quorum can spare the member.

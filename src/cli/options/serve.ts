@@ -3,13 +3,13 @@ import { LOG_LEVELS } from '../../telemetry/logger.ts';
 import { defineOptions, type Arguments, type Command } from './arguments.ts';
 import { parseGuardsConfig, OBJECT_NAME } from './kubernetes.ts';
 
-const CAPABILITIES = ['exclusive-locks', 'injection'] as const;
+const OPTIONAL_FEATURES = ['exclusive-locks', 'injection'] as const;
 const LOG_FORMATS = ['json', 'pretty'] as const;
 
 /**
  * An optional feature, enabled by the flag of the same name. A kustomize component sets the flag.
  */
-export type CapabilityName = (typeof CAPABILITIES)[number];
+export type OptionalFeatureName = (typeof OPTIONAL_FEATURES)[number];
 
 const ON_OFF = ['on', 'off'] as const;
 
@@ -110,7 +110,7 @@ Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards
     const guards = parseGuardsConfig(args);
     /** Returns whether the flag is set. These flags cannot be combined with `--guards`. */
     const parseKubernetesOnlyFlag = (
-      name: CapabilityName | 'role-labels' | 'auto-protect' | 'auto-protect-secrets',
+      name: OptionalFeatureName | 'role-labels' | 'auto-protect' | 'auto-protect-secrets',
     ): boolean => {
       if (args.has(name) && guards.kind === 'files') {
         args.problems.push(`--guards and --${name} can't be used together`);
@@ -160,7 +160,7 @@ Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards
       /** Whether the status page is served at `/` on the metrics port. */
       statusPage: args.getChoice('status-page', ON_OFF) === 'on',
       /** The enabled optional features. Always empty with guards from files. */
-      capabilities: CAPABILITIES.filter(parseKubernetesOnlyFlag),
+      optionalFeatures: OPTIONAL_FEATURES.filter(parseKubernetesOnlyFlag),
     };
   },
 } satisfies Command;

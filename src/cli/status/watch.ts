@@ -139,7 +139,7 @@ async function watchStream(
     const time = formatTimePrefix(output);
     if (throttle.shouldPrint(failure, performance.now()))
       streams.err(`etcd-guard: ${time}${failure}\n`);
-    if (report === undefined || streams.isBackedUp()) continue;
+    if (report === undefined || streams.hasBackpressure()) continue;
     const update = formatUpdate(last, report, output, time);
     last = report;
     if (update === '' && performance.now() - writtenAtMs < HEARTBEAT_MS) continue;

@@ -120,7 +120,7 @@ function buildRejoinAdvice({ situation, view }: RuleContext): Advice {
 }
 
 /** Returns a clause that compares the healthy voters that would remain with the number that is required. */
-export function describeVotersKept(context: RuleContext): string {
+export function describeRemainingAndRequiredVoters(context: RuleContext): string {
   return `would keep ${formatHealthyVoterCount(context.remainingHealthyVoters.length)} and needs ${countRequiredVoters(context)}${formatExpectedVotersSuffix(context)}`;
 }
 

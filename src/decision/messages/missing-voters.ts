@@ -250,7 +250,7 @@ function describeDownMember(member: MemberView, context: RuleContext): MissingVo
   const answer = context.situation.answers?.get(name);
   if (answer?.kind !== 'silent' || answer.terminatedContainer === undefined) return null;
   const logs = `kubectl logs ${name} -c ${answer.terminatedContainer.container} -n ${context.situation.target.namespace}`;
-  const fallbackAdvice = answer.terminatedContainer.isLasting
+  const fallbackAdvice = answer.terminatedContainer.isStuck
     ? buildReplaceAdvice("only if the log says that it can't rejoin, replace it", member, context)
     : buildDeleteInsteadAdvice(name, context);
   return { cause, next: [[`see why ${name} has ended`, logs], fallbackAdvice] };

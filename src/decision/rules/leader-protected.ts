@@ -22,7 +22,7 @@ import {
   describeDataAtRisk,
   formatPodDenial,
   describeVoterShortage,
-  describeVotersKept,
+  describeRemainingAndRequiredVoters,
   type PodDenial,
 } from '../messages/advice.ts';
 import { formatGuardCommand } from '../messages/guard-command.ts';
@@ -92,11 +92,12 @@ function handOffOrDeny(context: RuleContext): RuleResult | HandOffStep | ProofSt
 
 /**
  * True if the conditions for a hand-off that don't depend on a proof are met, so that a denial need not wait for a
- * proof. A review attempts at most one hand-off: `handOff.kind` is `none` until it has done so.
+ * proof. A review attempts at most one hand-off: `handOff.kind` is `not-attempted` until it has done so.
  */
 function canAttemptHandOff(context: RuleContext): boolean {
   const { handOff, obstacle } = context.situation;
-  if (handOff.kind !== 'none' || obstacle !== null || hasStaleReservation(context)) return false;
+  if (handOff.kind !== 'not-attempted' || obstacle !== null || hasStaleReservation(context))
+    return false;
   return isCallerEligibleForHandOff(context) && canTransferLeadership(context);
 }
 
@@ -177,7 +178,7 @@ function describeConfirmedLeader(context: RuleContext): PodDenial {
   const isAllowedAsFollower = acceptsDowntime(context) && context.remainingHealthyVoters.length > 0;
   if (hasTooFewVoters(context) && !isAllowedAsFollower) {
     const { cause, ...advice } = describeVoterShortage(context);
-    const consequence = `Without it, etcd ${describeVotersKept(context)}. ${describeDataAtRisk(context)}`;
+    const consequence = `Without it, etcd ${describeRemainingAndRequiredVoters(context)}. ${describeDataAtRisk(context)}`;
     return {
       ...advice,
       why: [`${leaderClause} and can't be ${verb}: ${cause}.`, handOffFailure, consequence],

@@ -12,7 +12,7 @@ import {
   describeDataAtRisk,
   formatPodDenial,
   describeVoterShortage,
-  describeVotersKept,
+  describeRemainingAndRequiredVoters,
   type PodDenial,
 } from '../messages/advice.ts';
 import {
@@ -89,7 +89,7 @@ function describeRequiredVoter(context: RuleContext): PodDenial {
   const { subject, verb } = describeRequest(context);
   const { cause, isTransient = false, ...advice } = describeVoterShortage(context);
   const summary = `${subject} ${isTransient ? 'has to wait' : `can't be ${verb}`}: ${cause}.`;
-  const consequence = `Without ${subject.replace('Node ', '')}, ${formatClusterName(context)} ${describeVotersKept(context)}. ${describeDataAtRisk(context)}`;
+  const consequence = `Without ${subject.replace('Node ', '')}, ${formatClusterName(context)} ${describeRemainingAndRequiredVoters(context)}. ${describeDataAtRisk(context)}`;
   return { ...advice, why: [summary, consequence] };
 }
 

@@ -75,7 +75,7 @@ function isHangingOnlyVoter({ guard, view, answer, situation }: RuleContext): bo
     memberList === null || memberList.length === 1,
     target.data.kind === 'retained',
     // After an obstacle the list of pods may be incomplete.
-    currentObstacle === null && handOff.kind === 'none',
+    currentObstacle === null && handOff.kind === 'not-attempted',
   ].every(Boolean);
 }
 
@@ -137,7 +137,7 @@ export const unproven: Rule = {
  */
 export function applyUnknownPolicy(context: RuleContext): RuleResult {
   const { guard, situation } = context;
-  if (guard === null || situation.handOff.kind !== 'none') return deny('Unverifiable');
+  if (guard === null || situation.handOff.kind !== 'not-attempted') return deny('Unverifiable');
   const { unknown } = guard.policy;
   if (unknown === 'Allow' && !losesVolume(context))
     return allow('Unverifiable', { reserve: 'ifPossible' });

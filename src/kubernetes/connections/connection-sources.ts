@@ -45,18 +45,18 @@ type Contents = Pick<ConfigMap, 'data' | 'binaryData'>;
 
 export interface SourceReaders {
   readonly api: ApiGetter;
-  readonly nodeFiles: ReadNodeFiles;
+  readonly readNodeFiles: ReadNodeFiles;
 }
 
 /** Reads each object once. A missing or unreadable object is reported only when its content is requested. */
 export async function readSources(
-  { api, nodeFiles }: SourceReaders,
+  { api, readNodeFiles }: SourceReaders,
   namespace: string,
   sources: readonly Source[],
   timeoutMs: number,
 ): Promise<SourceContents> {
   const get = ({ kind, name }: Source): Promise<Contents | null> => {
-    if (kind === 'NodeFiles') return nodeFiles();
+    if (kind === 'NodeFiles') return readNodeFiles();
     if (kind === 'Secret') return api.get(secretsIn(namespace), name, timeoutMs);
     return api.get(configMapsIn(namespace), name, timeoutMs);
   };

@@ -58,11 +58,11 @@ export class Connections {
   constructor(
     api: ApiGetter,
     connect: (settings: ConnectionSettings) => EtcdCluster,
-    nodeFiles: ReadNodeFiles = rejectNodeFiles,
+    readNodeFiles: ReadNodeFiles = rejectNodeFiles,
     canReadAllSecrets = false,
   ) {
     this.#canReadAllSecrets = canReadAllSecrets;
-    this.#readers = { api, nodeFiles };
+    this.#readers = { api, readNodeFiles };
     this.#connect = connect;
   }
 

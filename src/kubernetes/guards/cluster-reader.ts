@@ -41,7 +41,7 @@ import {
   type LivePod,
 } from '../members/live-pod.ts';
 import type { ReadNodeFiles } from '../connections/connection-sources.ts';
-import { withExplanations } from '../members/stopped-member.ts';
+import { withStoppedMemberExplanations } from '../members/stopped-member.ts';
 import { readSuccessorFacts } from '../members/successor-facts.ts';
 import { podsIn, NODES } from '../api/resources.ts';
 import type { TimeBudget } from '../../webhook/admission/deadline.ts';
@@ -51,7 +51,7 @@ export interface ClusterReaderContext {
   readonly api: Pick<KubernetesApi, 'get' | 'list' | 'replace'>;
   readonly connect: (settings: ConnectionSettings) => EtcdCluster;
   /** Reads the node's certificate files. Absent if this process has no access to them. */
-  readonly nodeFiles?: ReadNodeFiles | undefined;
+  readonly readNodeFiles?: ReadNodeFiles | undefined;
   /**
    * True if etcd-guard may read all Secrets. In that case, being allowed to read a Secret doesn't show that the Secret
    * is meant for etcd.
@@ -82,7 +82,7 @@ export interface ClusterSnapshot extends LedgerSnapshot {
 const NO_TARGET: ReservationTarget = { uid: '', name: '' };
 
 /** An EtcdGuard and its etcd cluster, read while no particular pod is under review. */
-export interface ResolvedGuard extends GuardCandidate {
+export interface ResolvedGuard extends ParsedGuardObject {
   /** The EtcdGuard's `status` as stored in the API server. It is set even if the EtcdGuard is invalid. */
   readonly storedStatus: EtcdGuard['status'];
   /** The etcd cluster. If etcd-guard can't query its members, its `failure` says why. */
@@ -105,7 +105,7 @@ export class ClusterReader {
     this.#connections = new Connections(
       this.api,
       context.connect,
-      context.nodeFiles,
+      context.readNodeFiles,
       context.readsAllSecrets,
     );
     this.#ledger = new ResourceLedger(context.api, context.nowMs, API_TIMEOUT_MS);
@@ -196,11 +196,11 @@ export class ClusterReader {
     const records = parseVolumeRecords(snapshot.object);
     const pods = podsWithUsableIps.map((pod) => {
       const dataAtRisk = snapshot.dataAtRiskByPod.get(pod.name);
-      const recorded = findPodRecord(records, pod, getMemberPort(guard.spec, pod));
+      const dataRecord = findPodRecord(records, pod, getMemberPort(guard.spec, pod));
       return {
         ...getPodFacts(pod, guard.spec),
         ...(dataAtRisk !== undefined && { dataAtRisk }),
-        ...(recorded !== null && { recorded }),
+        ...(dataRecord !== null && { dataRecord }),
       };
     });
     return {
@@ -222,7 +222,7 @@ export class ClusterReader {
       })),
       ...(connection.failure === undefined
         ? {
-            etcd: withExplanations(
+            etcd: withStoppedMemberExplanations(
               connection.etcd,
               explainStoppedMembers(livePods, guard.spec, readAtMs),
             ),
@@ -282,7 +282,7 @@ const NO_CONNECTION: EtcdCluster = {
 };
 
 /** An EtcdGuard object that may be invalid. */
-export interface GuardCandidate {
+export interface ParsedGuardObject {
   readonly object: KubernetesObject;
   readonly guard: EtcdGuard | null;
   /** Why the guard can't be used. Empty if it can. */
@@ -292,7 +292,7 @@ export interface GuardCandidate {
 /**
  * Builds a cluster without pods or a connection, for a guard that is invalid or overlaps another.
  */
-export function buildEmptyCluster({ object, guard, problem }: GuardCandidate): GuardedCluster {
+export function buildEmptyCluster({ object, guard, problem }: ParsedGuardObject): GuardedCluster {
   const { namespace = '', name, uid } = object.metadata;
   return {
     uid,

@@ -13,7 +13,7 @@ import {
   buildEmptyCluster,
   buildClusterWithoutPods,
   type ClusterReader,
-  type GuardCandidate,
+  type ParsedGuardObject,
 } from './cluster-reader.ts';
 import { readClaimStates } from '../members/claims.ts';
 import { readCurrentDataRetention, type PodState } from '../members/data-loss.ts';
@@ -122,7 +122,7 @@ export class KubernetesSource implements GuardSource {
    * exist.
    */
   async #readIfCurrent(
-    [cached, second]: readonly GuardCandidate[],
+    [cached, second]: readonly ParsedGuardObject[],
     params: ReadParams,
   ): Promise<GuardedTarget | null> {
     if (!cached?.guard || second !== undefined || isSuspended(cached)) return null;
@@ -144,7 +144,7 @@ export class KubernetesSource implements GuardSource {
    * Reads the cluster if exactly one valid guard selects the pod. Otherwise returns the guards without pods.
    */
   async #readGuarded(
-    selectingGuards: readonly GuardCandidate[],
+    selectingGuards: readonly ParsedGuardObject[],
     params: ReadParams,
   ): Promise<GuardedTarget> {
     const { pod, remainingMs } = params;

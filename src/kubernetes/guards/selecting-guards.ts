@@ -4,7 +4,7 @@ import { isLabelledAsEtcd } from '../../pods/signs.ts';
 import { compareNames } from '../../text/compare-names.ts';
 import type { KubernetesObject } from '../api/api.ts';
 import { applyPrecedence } from './auto-made.ts';
-import type { GuardCandidate } from './cluster-reader.ts';
+import type { ParsedGuardObject } from './cluster-reader.ts';
 import { parseGuard, parseSelector } from './guard-resource.ts';
 
 /**
@@ -15,10 +15,10 @@ import { parseGuard, parseSelector } from './guard-resource.ts';
 export function findSelectingGuards(
   objects: readonly KubernetesObject[],
   { labels }: Pick<PodSnapshot, 'labels'>,
-  choose: (guards: readonly GuardCandidate[]) => readonly GuardCandidate[] = applyPrecedence,
-): readonly GuardCandidate[] {
-  const matching: GuardCandidate[] = [];
-  const withInvalidSelector: GuardCandidate[] = [];
+  choose: (guards: readonly ParsedGuardObject[]) => readonly ParsedGuardObject[] = applyPrecedence,
+): readonly ParsedGuardObject[] {
+  const matching: ParsedGuardObject[] = [];
+  const withInvalidSelector: ParsedGuardObject[] = [];
   for (const object of objects.filter((candidate) => maySelect(candidate, labels))) {
     const { guard = null, problem = '', selector } = parseGuard(object);
     const candidate = { object, guard, problem };
@@ -42,6 +42,6 @@ function maySelect(object: KubernetesObject, labels: PodSnapshot['labels']): boo
 }
 
 /** True if the guard's etcd is being shut down (`spec.suspend`). */
-export function isSuspended({ guard }: GuardCandidate): boolean {
+export function isSuspended({ guard }: ParsedGuardObject): boolean {
   return guard?.spec.suspend === true;
 }

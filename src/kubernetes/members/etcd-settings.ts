@@ -11,7 +11,7 @@ import { MAX_CONFIG_FILE_LENGTH } from './config-file.ts';
  * The data of a namespace's ConfigMaps, by name. A ConfigMap without an entry was not read. Secrets are included as
  * `Secret/NAME`, because some hold a config file.
  */
-export type ConfigMaps = ReadonlyMap<string, Readonly<Record<string, string>>>;
+export type ConfigSources = ReadonlyMap<string, Readonly<Record<string, string>>>;
 
 /** The settings of an etcd from its flags, variables, scripts or config file, as far as they can be read. */
 export interface EtcdSettings extends OptionLookup {
@@ -28,7 +28,7 @@ export interface EtcdSettings extends OptionLookup {
 export function getEtcdSettings(
   container: Container,
   pod: Pod,
-  configMaps: ConfigMaps,
+  configMaps: ConfigSources,
 ): EtcdSettings {
   const inlined = inlineConfigMaps(container, pod, configMaps);
   const isPartial = (inlined.envFrom ?? []).length > 0;
@@ -122,7 +122,7 @@ function parseMapping(text: string): Json | null {
 }
 
 /** Returns the container with the variables and scripts from ConfigMaps inlined. */
-function inlineConfigMaps(container: Container, pod: Pod, configMaps: ConfigMaps): Container {
+function inlineConfigMaps(container: Container, pod: Pod, configMaps: ConfigSources): Container {
   const { env = [], envFrom = [], args = [] } = container;
   const isRead = ({ configMapRef }: EnvFromSource): boolean =>
     configMaps.has(configMapRef?.name ?? '');
@@ -140,7 +140,7 @@ function inlineConfigMaps(container: Container, pod: Pod, configMaps: ConfigMaps
 
 function listVariables(
   { configMapRef, prefix = '' }: EnvFromSource,
-  configMaps: ConfigMaps,
+  configMaps: ConfigSources,
 ): readonly EnvVar[] {
   const data = configMaps.get(configMapRef?.name ?? '') ?? {};
   return Object.entries(data).map(([name, text]) => ({
@@ -149,7 +149,7 @@ function listVariables(
   }));
 }
 
-function inlineVariable(variable: EnvVar, configMaps: ConfigMaps): EnvVar {
+function inlineVariable(variable: EnvVar, configMaps: ConfigSources): EnvVar {
   const { name = '', key = '' } = variable.valueFrom?.configMapKeyRef ?? {};
   const text = getOwn(configMaps.get(name), key);
   return text === undefined ? variable : { name: variable.name, value: escapeDollars(text) };
@@ -158,7 +158,7 @@ function inlineVariable(variable: EnvVar, configMaps: ConfigMaps): EnvVar {
 interface FileContext {
   readonly container: Container;
   readonly pod: Pod;
-  readonly configMaps: ConfigMaps;
+  readonly configMaps: ConfigSources;
 }
 
 /** Returns the contents of the files that the command names. Skips files whose ConfigMap or Secret was not read. */

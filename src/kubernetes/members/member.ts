@@ -10,7 +10,7 @@ import { toPodSnapshot, type PodSnapshot } from '../../pods/pod.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
 import type { Stored } from '../api/api.ts';
 import { isJobPod } from './pod-facts.ts';
-import { getEtcdSettings, type ConfigMaps, type EtcdSettings } from './etcd-settings.ts';
+import { getEtcdSettings, type ConfigSources, type EtcdSettings } from './etcd-settings.ts';
 
 /** An etcd member, as recognised from the spec of its pod. */
 export interface Member {
@@ -47,7 +47,7 @@ export function stripUnlessEtcd(pod: Stored<Pod>): Stored<Pod> {
 }
 
 /** Returns the etcd member that a pod runs, or null if it runs none, whatever its labels say. */
-export function findMember(object: Pod, configMaps: ConfigMaps): Member | null {
+export function findMember(object: Pod, configMaps: ConfigSources): Member | null {
   const pod = toPodSnapshot(object);
   // Pods of Jobs take snapshots or defragment; they are not members.
   if (pod === null || isJobPod(pod)) return null;

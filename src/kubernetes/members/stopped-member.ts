@@ -52,10 +52,10 @@ function explainStoppedContainer(
     const reason = getReason(state.waiting);
     return { cause: `its container has not started${reason === '' ? '' : `: ${reason}`}` };
   }
-  const isLasting = unreadyMs >= STUCK_AFTER_MS || restarts >= STUCK_AFTER_RESTARTS;
+  const isStuck = unreadyMs >= STUCK_AFTER_MS || restarts >= STUCK_AFTER_RESTARTS;
   return {
     cause: `its container has ended with ${describeExit(terminated)}${describeRestarts(restarts)}`,
-    terminatedContainer: { container: name, isLasting },
+    terminatedContainer: { container: name, isStuck },
   };
 }
 
@@ -82,7 +82,7 @@ function getReason({ reason = '' }: { readonly reason?: string } = {}): string {
  * Wraps an etcd cluster so that a member that does not answer gets the explanation from its pod's status as the
  * cause.
  */
-export function withExplanations(
+export function withStoppedMemberExplanations(
   etcd: EtcdCluster,
   explanations: ReadonlyMap<string, StoppedMemberExplanation>,
 ): EtcdCluster {

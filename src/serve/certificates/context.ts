@@ -29,7 +29,7 @@ export interface RotatorOptions {
   /** Called with the first certificate and with each replacement. */
   readonly serve: (certificate: ServingCertificate) => void;
   /** Called once for each distinct problem with the Secret's content. */
-  readonly onUnusable: () => void;
+  readonly onUnusableSecret: () => void;
   /** Wall clock and monotonic clock, in milliseconds. */
   readonly nowMs: () => number;
   readonly monotonicMs: () => number;

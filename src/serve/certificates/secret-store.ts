@@ -234,6 +234,6 @@ export class SecretStore {
   }
 
   #reportUnusable(message: string): void {
-    if (this.#context.problems.report('secret', message)) this.#context.onUnusable();
+    if (this.#context.problems.report('secret', message)) this.#context.onUnusableSecret();
   }
 }

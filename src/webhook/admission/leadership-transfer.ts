@@ -30,7 +30,7 @@ type AskLeader = (
 export class LeadershipTransfer {
   readonly #deadline: Deadline;
   readonly #askLeader: AskLeader;
-  #state: HandOffState = { kind: 'none' };
+  #state: HandOffState = { kind: 'not-attempted' };
   /** The reservation that was written for this transfer. */
   #reservation: OwnReservation | null = null;
 

@@ -192,7 +192,7 @@ function getHandOffOutcome(
   { operation, user, dryRun }: GuardedRequest,
   { verdict, guard, handOff }: ReviewResult,
 ): HandOffOutcome | null {
-  if (handOff.kind !== 'none') return handOff.kind;
+  if (handOff.kind !== 'not-attempted') return handOff.kind;
   if (guard === null || dryRun || verdict.kind !== 'deny') return null;
   if (verdict.reason !== 'LeaderProtected') return null;
   return isEligibleForHandOff(guard.policy, operation, user) ? 'refused' : null;

@@ -14,10 +14,10 @@ function buildSituation(cluster: Cluster, parsed: Description): ClaimSituation {
   const { namespace, name, breakGlass, terminating } = target;
   const claim = { namespace, name: `data-${name}`, breakGlass, terminating, pods: [name] };
   const noSignOfEtcd = target.noSignOfEtcd === true;
-  const { recorded } = rest.pods.find((pod) => pod.name === name) ?? {};
+  const { dataRecord } = rest.pods.find((pod) => pod.name === name) ?? {};
   const isUnused = parsed.words.has('unused');
   const byRecord = {
-    ...(recorded && { recorded }),
+    ...(dataRecord && { dataRecord }),
     ...(isUnused && { unused: true as const }),
     ...(target.customOwner && { customOwner: target.customOwner }),
     ...(target.shutDown && { shutDown: true as const }),
@@ -25,7 +25,7 @@ function buildSituation(cluster: Cluster, parsed: Description): ClaimSituation {
   return {
     ...rest,
     pods: rest.pods.filter((pod) => !isUnused || pod.name !== name),
-    claim: { ...claim, ...byRecord, empty: false, dataAlreadyLost: false, noSignOfEtcd },
+    claim: { ...claim, ...byRecord, hasNoVolume: false, dataAlreadyLost: false, noSignOfEtcd },
   };
 }
 

@@ -14,7 +14,7 @@ function oneIn(n: number): fc.Arbitrary<boolean> {
 /** Whose claim it is: mostly one member's, seldom that of several. */
 const claims = fc.record({
   terminating: oneIn(40),
-  empty: oneIn(40),
+  hasNoVolume: oneIn(40),
   lost: oneIn(40),
   shared: oneIn(20),
   unused: oneIn(6),
@@ -25,9 +25,9 @@ function situationOf(scene: Scene, claim: typeof claims extends fc.Arbitrary<inf
   const { target, pods, ...rest } = scene.situation;
   const others = claim.shared ? pods.slice(0, 2).map(({ name }) => name) : [];
   const { namespace, name, breakGlass } = target;
-  const { terminating, empty, lost } = claim;
+  const { terminating, hasNoVolume, lost } = claim;
   const users = [...new Set([name, ...others])];
-  const { recorded } = pods.find((pod) => pod.name === name) ?? {};
+  const { dataRecord } = pods.find((pod) => pod.name === name) ?? {};
   const isUnused = claim.unused && recorded !== undefined;
   return {
     ...rest,
@@ -39,11 +39,11 @@ function situationOf(scene: Scene, claim: typeof claims extends fc.Arbitrary<inf
       namespace,
       name: `data-${name}`,
       terminating,
-      empty,
+      hasNoVolume,
       dataAlreadyLost: lost,
       breakGlass,
       pods: isUnused ? [name] : users,
-      ...(recorded && { recorded }),
+      ...(dataRecord && { dataRecord }),
       ...(target.customOwner && { customOwner: target.customOwner }),
       ...(isUnused && { unused: true as const }),
       ...(isUnused && claim.shutDown && { shutDown: true as const }),

@@ -55,7 +55,7 @@ function isLeftOver({ claim, guards, request }: ClaimSituation): boolean {
 function withoutEtcd(s: ClaimSituation): Core | null {
   const { claim, guards } = s;
   if (claim.terminating || claim.dataAlreadyLost) return may('AlreadyGoing');
-  if (claim.empty || isLeftOver(s)) return may('NotRunningHere');
+  if (claim.hasNoVolume || isLeftOver(s)) return may('NotRunningHere');
   if (!guards.some(({ suspended }) => !suspended)) return may('Suspended');
   const early = withoutEtcdOrPhase(asPods(s, ''));
   if (early?.kind !== 'allow') return null;
@@ -70,7 +70,8 @@ function judge(s: ClaimSituation, w: World): Core {
 
 function judgeCluster(s: ClaimSituation, w: World, seesQuorum: boolean): Core {
   const users = s.claim.unused ? [] : s.claim.pods;
-  if (w.list !== null && isAheadOfOthers(w, users, s.claim.recorded)) return mayNot('Unverifiable');
+  if (w.list !== null && isAheadOfOthers(w, users, s.claim.dataRecord))
+    return mayNot('Unverifiable');
   const isForeign = w.heard.some(
     ({ pod, status }) => users.includes(pod) && status.clusterId !== w.clusterId,
   );
@@ -97,9 +98,11 @@ function judgeMembers(s: ClaimSituation, w: World, list: readonly ListedMember[]
 
 /** A claim without a pod belongs to its recorded member, unless that member answers from another volume. */
 function listOwners(s: ClaimSituation, w: World): readonly (MemberId | null)[] {
-  const { unused, recorded, pods } = s.claim;
+  const { unused, dataRecord, pods } = s.claim;
   if (!unused) return pods.flatMap((pod) => readings({ ...w, s: asPods(s, pod) }));
-  return recorded && podsAnsweringAs(w, recorded.member).length === 0 ? [recorded.member] : [];
+  return dataRecord && podsAnsweringAs(w, dataRecord.member).length === 0
+    ? [dataRecord.member]
+    : [];
 }
 
 function isServing(s: ClaimSituation): boolean {
@@ -164,7 +167,7 @@ function asPods(s: ClaimSituation, name: string): Situation {
       data,
       hasEtcdLabel: true,
     },
-    handOff: { kind: 'none' },
+    handOff: { kind: 'not-attempted' },
   };
 }
 

@@ -313,7 +313,7 @@ describe('of several client certificates', () => {
     const found = connection(restricted, { ...others, a: weaker, b: named });
     expect(found.spec).toMatchObject({ tls: { cert: secret('b', 'tls.crt') } });
     expect(connection(restricted, { ...others, a: weaker }).incompleteReason).toMatch(
-      /^it asks for a client certificate for the DNS name c\.d or a\.b, and .* the certificate in Secret a has another name\)/,
+      /^it asks for a client certificate for the DNS name c\.d or a\.b, and .* the certificate in Secret a is not valid for that name\)/,
     );
   });
 

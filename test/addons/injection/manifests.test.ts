@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import { parseConfig } from '../../../src/cli/options.ts';
-import { serveInjection } from '../../../src/addons/injection/cluster/webhook.ts';
+import { createInjectionWebhook } from '../../../src/addons/injection/cluster/webhook.ts';
 import { OPT_IN } from '../../../src/addons/injection/inject.ts';
 import { guardSpec } from '../../../src/kubernetes/guards/guard-resource-schema.ts';
 import { createLogger } from '../../../src/telemetry/logger.ts';
@@ -41,11 +41,11 @@ test('turns on what the program has under that name, and nothing else', () => {
   expect(component.patches).toEqual([
     { path: 'injection.yaml', target: { kind: 'Deployment', name: 'etcd-guard' } },
   ]);
-  expect(served().capabilities).toEqual(['injection']);
+  expect(served().optionalFeatures).toEqual(['injection']);
 });
 
 test('has the API server ask where the program answers, and the program write its caBundle there', () => {
-  const { path, configurationRef } = serveInjection({
+  const { path, configurationRef } = createInjectionWebhook({
     api: new FakeKubernetes(),
     metrics: new Metrics('test', () => 0),
     log: createLogger('error', { write: () => undefined }),

@@ -49,8 +49,8 @@ describe('the component exclusive-locks', () => {
       readFileSync(join(DEPLOY, COMPONENT, 'exclusive-locks.yaml'), 'utf8'),
     );
     const [{ value }] = z.tuple([z.object({ value: z.string() })]).parse(patch);
-    expect(parseConfig(['serve', value])).toMatchObject({ capabilities: ['exclusive-locks'] });
-    expect(parseConfig(['serve'])).toMatchObject({ capabilities: [] });
+    expect(parseConfig(['serve', value])).toMatchObject({ optionalFeatures: ['exclusive-locks'] });
+    expect(parseConfig(['serve'])).toMatchObject({ optionalFeatures: [] });
     expect(parseConfig(['serve', '--guards=guards.yaml', value])).toMatchObject({
       command: 'invalid',
       problems: ["--guards and --exclusive-locks can't be used together"],

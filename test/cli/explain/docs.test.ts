@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { AUTO_PROTECT_REASONS } from '../../../src/cli/explain/auto-protect.ts';
 import { EXPLAINED_REASONS, EXPLANATIONS } from '../../../src/cli/explain/reasons.ts';
 import { DENIALS } from '../../../src/cli/explain/denials.ts';
-import { REPLACEMENT_STEPS, STEPS_BELOW } from '../../../src/cli/explain/replacement.ts';
+import { REPLACEMENT_STEPS, SEE_REPLACEMENT_STEPS } from '../../../src/cli/explain/replacement.ts';
 import {
   READINESS_GATE_REASONS,
   LOCK_CONDITION_REASONS,
@@ -35,7 +35,7 @@ function bullets(steps: readonly string[]): string {
 function linked(text: string): string {
   return text
     .replaceAll(/docs\/(([\w-]+\.md)[#\w-]*)/g, '[$2]($1)')
-    .replaceAll(STEPS_BELOW, '[steps](repair.md#replace-a-member-and-its-volume)')
+    .replaceAll(SEE_REPLACEMENT_STEPS, '[steps](repair.md#replace-a-member-and-its-volume)')
     .replaceAll(
       /see ([A-Z]\w+)/g,
       (_, reason: string) =>
@@ -66,13 +66,13 @@ it('docs/reasons.md says what explain says, or links to it', async () => {
   const parts = here.flatMap((reason) => [
     `## ${reason}`,
     ...EXPLANATIONS.filter((one) => one.reason === reason).flatMap(
-      ({ outcome, means, cases, next }) =>
-        cases.length > 0
+      ({ outcome, meaning, denialKinds, next }) =>
+        denialKinds.length > 0
           ? [
               `_${outcome}_`,
               `[Cause and next step, by message](refused.md#${reason.toLowerCase()}).`,
             ]
-          : [`_${outcome}_`, means, bullets(next)],
+          : [`_${outcome}_`, meaning, bullets(next)],
     ),
   ]);
   const made = `${[INTRODUCTION, ...parts].join('\n\n')}\n`;
@@ -80,16 +80,17 @@ it('docs/reasons.md says what explain says, or links to it', async () => {
 });
 
 it('docs/refused.md says the same of each refusal', async () => {
-  const parts = Object.entries(DENIALS).flatMap(([reason, cases]) => {
-    const { means = '', next = [] } = EXPLANATIONS.find((one) => one.reason === reason) ?? {};
-    const each = cases.flatMap(([heading, cause, ...steps]) => [
+  const parts = Object.entries(DENIALS).flatMap(([reason, denialKinds]) => {
+    const { meaning = '', next = [] } = EXPLANATIONS.find((one) => one.reason === reason) ?? {};
+    const each = denialKinds.flatMap(([heading, cause, ...steps]) => [
       `### ${heading}`,
       linked(cause),
       bullets(steps),
     ]);
-    const title = cases.length > 1 ? `**Override for any pod under ${reason}**` : '**Override**';
+    const title =
+      denialKinds.length > 1 ? `**Override for any pod under ${reason}**` : '**Override**';
     const overrides = next.map((step) => linked(step).replace('Override', title));
-    return [`## ${reason}`, means, ...each, ...overrides];
+    return [`## ${reason}`, meaning, ...each, ...overrides];
   });
   const made = parts.join('\n\n');
   expect(await partOf('refused.md', /(?<=-->\n\n).*(?=\n\n## While)/s, made)).toBe(made);
@@ -97,7 +98,9 @@ it('docs/refused.md says the same of each refusal', async () => {
 
 it('docs/auto-protect.md says the same of what is left out', async () => {
   const made = EXPLANATIONS.filter(({ outcome }) => outcome === 'not protected (auto-protect)')
-    .map(({ reason, means, next }) => `| \`${reason}\` | ${means} | ${linked(next.join(' '))} |\n`)
+    .map(
+      ({ reason, meaning, next }) => `| \`${reason}\` | ${meaning} | ${linked(next.join(' '))} |\n`,
+    )
     .join('');
   const rows = /(?<=\| next step \|\n.+\n)(?:\|.+\n)+/;
   expect(await partOf('auto-protect.md', rows, made)).toBe(made);

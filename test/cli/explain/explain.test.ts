@@ -108,7 +108,10 @@ describe('every reason', () => {
   });
 
   it('has steps that take kubectl alone, and name the namespace of their object', () => {
-    const steps = EXPLANATIONS.flatMap(({ cases, next }) => [...cases.flat(), ...next]).join('\n');
+    const steps = EXPLANATIONS.flatMap(({ denialKinds, next }) => [
+      ...denialKinds.flat(),
+      ...next,
+    ]).join('\n');
     const commands = steps.match(/(?<=`)(kubectl|etcd-guard) [^`]+/g) ?? [];
     expect(commands.length).toBeGreaterThan(40);
     const failing = commands.filter(
@@ -120,8 +123,8 @@ describe('every reason', () => {
   });
 
   it('is a sentence or more, and fits a narrow terminal', () => {
-    for (const { reason, means, next } of EXPLANATIONS) {
-      const texts = [means, ...next];
+    for (const { reason, meaning, next } of EXPLANATIONS) {
+      const texts = [meaning, ...next];
       expect(texts.filter((text) => !/^([A-Z]|etcd).*[.>)"\w-]$/.test(text))).toEqual([]);
       const { streams, out } = said(40);
       explain({ command: 'explain', reason }, streams);

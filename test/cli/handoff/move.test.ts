@@ -37,7 +37,7 @@ function movingIn(
   more: Partial<MoveOptions> = {},
 ): MoveOptions {
   return {
-    async plan() {
+    async replan() {
       const cluster = read();
       const made = await plan(ANYBODY, cluster);
       if (made.kind !== 'move') throw new Error(made.kind);
@@ -208,8 +208,8 @@ describe('a move', () => {
   it('is planned anew where somebody else was faster in the ledger', async () => {
     const world = setUp();
     const moving = movingIn(world);
-    const plan: MoveOptions['plan'] = async () => {
-      const planned = await moving.plan();
+    const replan: MoveOptions['replan'] = async () => {
+      const planned = await moving.replan();
       if (world.ledger.size === 0) {
         const other = world.read('etcd-1');
         await other.reserve({
@@ -221,7 +221,7 @@ describe('a move', () => {
       }
       return planned;
     };
-    expect(await executeMove({ ...moving, plan })).toBe('etcd-2');
+    expect(await executeMove({ ...moving, replan })).toBe('etcd-2');
   });
 
   it('is not begun when the program is to stop', async () => {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { NODE_CORDONED } from '../../../src/decision/situation.ts';
 import { parseGuard } from '../../../src/kubernetes/guards/guard-resource.ts';
 import { explainStoppedMembers, toLivePod } from '../../../src/kubernetes/members/live-pod.ts';
-import { withExplanations } from '../../../src/kubernetes/members/stopped-member.ts';
+import { withStoppedMemberExplanations } from '../../../src/kubernetes/members/stopped-member.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { guardObject, podObject } from '../../fakes/kubernetes-objects.ts';
@@ -34,13 +34,13 @@ test.each([
     'that crashes again and again',
     { state: waiting, lastState: crashed, restartCount: 7 },
     'its container has ended with exit code 1, after 7 restarts',
-    { container: 'etcd', isLasting: true },
+    { container: 'etcd', isStuck: true },
   ],
   [
     'that has just ended',
     { state: crashed, restartCount: 0 },
     'its container has ended with exit code 1',
-    { container: 'etcd', isLasting: false },
+    { container: 'etcd', isStuck: false },
   ],
   [
     'that was killed once',
@@ -50,7 +50,7 @@ test.each([
       restartCount: 1,
     },
     'its container has ended with exit code 137, OOMKilled, after 1 restart',
-    { container: 'etcd', isLasting: false },
+    { container: 'etcd', isStuck: false },
   ],
   [
     'whose image can’t be had',
@@ -73,7 +73,7 @@ test.each([
 test('for minutes is for longer than a start takes', () => {
   const containerStatuses = [{ name: 'etcd', state: crashed }];
   const conditions = unready('2026-03-04T05:07:00Z');
-  expect(explained({ containerStatuses, conditions })?.terminatedContainer?.isLasting).toBe(true);
+  expect(explained({ containerStatuses, conditions })?.terminatedContainer?.isStuck).toBe(true);
 });
 
 test('a pod that no node takes', () => {
@@ -117,8 +117,8 @@ test('is the cause of a silence, and of nothing else', async () => {
   const explanations = new Map(['etcd-1', 'etcd-2'].map((pod) => [pod, { cause }]));
   etcd.stop('etcd-1');
   const endpoints = ['etcd-0', 'etcd-1', 'etcd-2'].map((pod) => ({ pod, address: `${pod}:2379` }));
-  const answers = await withExplanations(etcd, explanations).ask(endpoints, 1_000);
+  const answers = await withStoppedMemberExplanations(etcd, explanations).ask(endpoints, 1_000);
   expect(answers.get('etcd-1')).toEqual({ kind: 'silent', isStopped: true, cause });
   expect(answers.get('etcd-2')).toMatchObject({ kind: 'status' });
-  expect(withExplanations(etcd, new Map())).toBe(etcd);
+  expect(withStoppedMemberExplanations(etcd, new Map())).toBe(etcd);
 });

@@ -140,7 +140,7 @@ export class Replica {
       location: { ...PLACE, ...place },
       log: { info: line('info'), warn: line('warn'), error: line('error') },
       serve: (certificate) => this.served.push(certificate),
-      onUnusable: () => (this.unusable += 1),
+      onUnusableSecret: () => (this.unusable += 1),
       nowMs: () => world.nowMs + this.aheadMs,
       monotonicMs: () => world.nowMs,
     });

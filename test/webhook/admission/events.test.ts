@@ -220,7 +220,7 @@ it('a member that is known to be down is announced as nothing to worry about', (
     verdict: { ...verdict, member: null, warnings: [], reserve: 'ifPossible' },
     guard: { namespace: 'default', name: 'etcd', policy },
     view: null,
-    handOff: { kind: 'none' },
+    handOff: { kind: 'not-attempted' },
     involvedObjects,
   };
   expect(buildPodEvents(deletion('etcd-0'), result, null)).toStrictEqual([

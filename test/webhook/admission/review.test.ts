@@ -243,7 +243,7 @@ describe('a hand-off', () => {
     etcd.stop('etcd-2');
     const { verdict, handOff } = await settled(judge(source, eviction('etcd-0')));
     expect(verdict).toMatchObject({ kind: 'deny', reason: 'LeaderProtected' });
-    expect(handOff).toEqual({ kind: 'none' });
+    expect(handOff).toEqual({ kind: 'not-attempted' });
     expect(etcd.calls).not.toContain('moveLeader');
   });
 

@@ -41,7 +41,7 @@ export function isOptedOut({ metadata }: AnyObject): boolean {
  * Returns `LabelRemoved` if the namespace's label was removed, or has a value that no webhook selects. Auto-protect
  * does not restore the label, since the tool that changed it would change it again.
  */
-export function findLabelProblem({
+export function findNamespaceLabelProblem({
   namespace,
   autoGuards,
 }: NamespaceState): ReconcileResult | null {

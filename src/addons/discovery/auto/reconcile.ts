@@ -10,7 +10,7 @@ import { OptionalReader } from '../optional-reader.ts';
 import type { ConnectionTest } from '../connection-check.ts';
 import type { Backoff } from './backoff.ts';
 import { discover, type DiscoverySources } from './discover.ts';
-import { EXCLUSIONS, findExclusion, findLabelProblem, isOptedOut } from './exclusions.ts';
+import { EXCLUSIONS, findExclusion, findNamespaceLabelProblem, isOptedOut } from './exclusions.ts';
 import {
   buildGuardRemovedEvent,
   buildQuorumNotEnforcedEvent,
@@ -168,7 +168,7 @@ class Reconciliation {
     // an etcd is paused.
     const isScaledToZero = etcd.kind === 'StatefulSet' && etcd.replicas === 0;
     const result =
-      findLabelProblem(this.#state) ??
+      findNamespaceLabelProblem(this.#state) ??
       getGuardState(isScaledToZero, autoGuard.guard, { kind: 'incomplete' });
     return { ...result, error };
   }
@@ -202,7 +202,7 @@ class Reconciliation {
   }
 
   async #createGuard(etcd: FoundEtcd): Promise<ReconcileResult> {
-    const namespaceLabelProblem = findLabelProblem(this.#state);
+    const namespaceLabelProblem = findNamespaceLabelProblem(this.#state);
     if (namespaceLabelProblem !== null) return namespaceLabelProblem;
     const obstacle = this.#findObstacle(etcd);
     if (obstacle !== null) return { reason: obstacle };
@@ -228,7 +228,7 @@ class Reconciliation {
     this.#context.backoff.recordPresent(etcd.object.metadata.uid);
     // `guard` is undefined if a user's edit has made the EtcdGuard's spec invalid. Its status already reports that.
     if (guard === undefined) return null;
-    const namespaceLabelProblem = findLabelProblem(this.#state);
+    const namespaceLabelProblem = findNamespaceLabelProblem(this.#state);
     if (namespaceLabelProblem !== null) return namespaceLabelProblem;
     const result = getGuardState(etcd.replicas === 0, guard, takeover);
     const update = buildUpdatePatch(

@@ -12,7 +12,7 @@ import type { PodDisruptionBudget } from '../../../objects/kinds.ts';
  * Lists a namespace's PodDisruptionBudgets. Returns null if that is forbidden, or on Kubernetes
  * 1.20, which lacks policy/v1.
  */
-export function readBudgets(reader: OptionalReader, namespace: string) {
+export function readDisruptionBudgets(reader: OptionalReader, namespace: string) {
   return reader.list(disruptionBudgetsIn(namespace));
 }
 

@@ -2,7 +2,7 @@ import { deploymentsIn, NAMESPACES } from '../../../kubernetes/api/resources.ts'
 import { CONTROL_PLANE_NAMESPACE } from '../../../kubernetes/guards/names.ts';
 import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
 import type { OptionalReader } from '../optional-reader.ts';
-import { readBudgets } from './budget.ts';
+import { readDisruptionBudgets } from './budget.ts';
 import type { ControlPlane } from './distributions.ts';
 import type { Protection } from './protection.ts';
 import {
@@ -31,7 +31,8 @@ export async function proposeControlPlaneProtection(
     return { objects: null, notes: [reason] };
   }
   const namespace = await reader.get(NAMESPACES, INSTALL_NAME);
-  const canReadDisruptionBudgets = (await readBudgets(reader, CONTROL_PLANE_NAMESPACE)) !== null;
+  const canReadDisruptionBudgets =
+    (await readDisruptionBudgets(reader, CONTROL_PLANE_NAMESPACE)) !== null;
   const objects = [
     ...buildStandInObjects(controlPlane),
     ...(canReadDisruptionBudgets ? [buildStandInDisruptionBudget(controlPlane)] : []),

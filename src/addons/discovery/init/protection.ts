@@ -5,7 +5,7 @@ import type { DiscoveredCluster } from '../clusters.ts';
 import { discoverConnection } from '../connection.ts';
 import type { OptionalReader } from '../optional-reader.ts';
 import type { ConnectionTest } from '../connection-check.ts';
-import { buildBudget, readBudgets } from './budget.ts';
+import { buildBudget, readDisruptionBudgets } from './budget.ts';
 import { buildGuardObjects } from './guard-objects.ts';
 import { proposePolicy } from './policy.ts';
 import type { EtcdNamespace } from './read-namespaces.ts';
@@ -55,7 +55,7 @@ export async function proposeProtection(
   );
   const objects = buildGuardObjects(cluster, connection.spec, policy.spec);
   const notes = [...connection.notes, testResult.message, ...policy.notes];
-  const budgets = await readBudgets(reader, namespace.name);
+  const budgets = await readDisruptionBudgets(reader, namespace.name);
   const budget = budgets && buildBudget(cluster, policy.size, budgets);
   if (budget === null) return { objects, notes };
   return { objects: [budget, ...objects], notes: [...notes, BUDGET_NOTE] };

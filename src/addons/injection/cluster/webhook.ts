@@ -40,7 +40,12 @@ interface PodPatch extends InjectionResult {
  * Builds the webhook that injects into new pods what their EtcdGuard specifies. It never denies a
  * pod.
  */
-export function serveInjection({ api, metrics, log, webhookConfiguration }: InjectionContext) {
+export function createInjectionWebhook({
+  api,
+  metrics,
+  log,
+  webhookConfiguration,
+}: InjectionContext) {
   const countOutcome = createInjectionCounter(metrics);
   const report = ({ uid, namespace, name }: PodCreation, patch: PodPatch): void => {
     const { guard, operations, warnings } = patch;

@@ -5,7 +5,7 @@ import { findContradictoryKey } from '../../../kubernetes/guards/label-selector.
 import type { KubernetesObject, Resource } from '../../../kubernetes/api/api.ts';
 import { parseValidFields } from '../../../kubernetes/guards/guard-resource.ts';
 import type { ObjectLocation } from '../change.ts';
-import { isInForce, type Lock } from '../evaluate.ts';
+import { isUnexpired, type Lock } from '../evaluate.ts';
 import { lockSpec, lockStatus, lenientSpec } from './schema.ts';
 import { untypedResource } from '../../../kubernetes/api/resources.ts';
 import type { AnyObject } from '../../../objects/metadata.ts';
@@ -120,7 +120,7 @@ export function listLockWarnings(object: AnyObject): readonly string[] {
     metadata: { name, namespace, uid: '', resourceVersion: '' },
   });
   const warnings = parsed.problems.map((problem) => describeProblem(problem, parsed));
-  if (parsed.enforced === null || isInForce(parsed.enforced, Date.now())) return warnings;
+  if (parsed.enforced === null || isUnexpired(parsed.enforced, Date.now())) return warnings;
   return [...warnings, 'spec.until has passed: the lock has no effect'];
 }
 

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Metrics } from '../../../../src/telemetry/metrics.ts';
-import { serveInjection } from '../../../../src/addons/injection/cluster/webhook.ts';
+import { createInjectionWebhook } from '../../../../src/addons/injection/cluster/webhook.ts';
 import {
   ApiError,
   type KubernetesObject,
@@ -52,7 +52,7 @@ async function answered(
     const { pod, namespace, guard, err } = JSON.parse(line);
     told.push({ pod, namespace, guard, ...(err && { error: err.message }) });
   };
-  const { handle } = serveInjection({
+  const { handle } = createInjectionWebhook({
     api,
     metrics,
     log: createLogger('info', { write }),
