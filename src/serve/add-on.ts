@@ -8,7 +8,7 @@ import type { ClusterReader } from '../kubernetes/guards/cluster-reader.ts';
 import type { RecordEvent, DecisionRecord } from '../webhook/admission/events.ts';
 import type { CheckOperator } from '../webhook/admission/operator-lookup.ts';
 import type { ReviewHandler } from '../webhook/admission/review-handler.ts';
-import type { Adviser } from '../webhook/admission/advice.ts';
+import type { Adviser } from '../webhook/admission/validation-webhook.ts';
 import type { WriteContext, ReconcileHook } from '../status/reconcile-hook.ts';
 import type { StatusSource } from '../status/observation.ts';
 import type { Backend } from './backend.ts';

@@ -1,5 +1,5 @@
 import { createTimeBudget } from '../webhook/admission/deadline.ts';
-import { createValidationWebhook } from '../webhook/admission/advice.ts';
+import { createValidationWebhook } from '../webhook/admission/validation-webhook.ts';
 import type { RecordEvent } from '../webhook/admission/events.ts';
 import { connectOrThrow, NO_CONFIG_HINT } from '../cli/guards/from-kubernetes.ts';
 import { validateGuard } from '../kubernetes/guards/validate-guard.ts';

@@ -7,7 +7,7 @@ import { createLogger } from '../../src/telemetry/logger.ts';
 import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
 import { openTraces } from '../../src/serve/traces.ts';
-import { createValidationWebhook } from '../../src/webhook/admission/advice.ts';
+import { createValidationWebhook } from '../../src/webhook/admission/validation-webhook.ts';
 
 /** The warnings for who writes this object, with one add-on and these arguments of `serve`. */
 export async function adviceOn(

@@ -38,7 +38,7 @@ export interface ClaimSnapshot {
     | 'pods'
     | 'dataAlreadyLost'
     | 'noSignOfEtcd'
-    | 'recorded'
+    | 'dataRecord'
     | 'unused'
     | 'shutDown'
     | 'templateUpdate'

@@ -28,7 +28,7 @@ function situationOf(scene: Scene, claim: typeof claims extends fc.Arbitrary<inf
   const { terminating, hasNoVolume, lost } = claim;
   const users = [...new Set([name, ...others])];
   const { dataRecord } = pods.find((pod) => pod.name === name) ?? {};
-  const isUnused = claim.unused && recorded !== undefined;
+  const isUnused = claim.unused && dataRecord !== undefined;
   return {
     ...rest,
     // Stand-ins have no data.

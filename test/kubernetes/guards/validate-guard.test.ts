@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { validateGuard } from '../../../src/kubernetes/guards/validate-guard.ts';
 import { toSingleLine } from '../../../src/text/sanitize.ts';
-import { createValidationWebhook } from '../../../src/webhook/admission/advice.ts';
+import { createValidationWebhook } from '../../../src/webhook/admission/validation-webhook.ts';
 import { guardObject } from '../../fakes/kubernetes-objects.ts';
 import { FULL_SPEC, INVALID_SPECS, UNMEETABLE_SPECS } from './guard-resource-specs.ts';
 
