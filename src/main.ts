@@ -142,7 +142,7 @@ async function ask(question: string, stop: AbortController): Promise<string | nu
 /** Handles a reader that closes the pipe early, as `head` does. */
 function handleBrokenPipe(config: Config): void {
   process.stdout.on('error', () => {
-    // Only `status --watch` has to be stopped here. The other commands exit by themselves and must keep their exit code.
+    // Only `status --watch` has to be stopped here. The other commands must keep their own exit code.
     if (config.command === 'status' && config.watch) process.exit(0);
   });
   process.stderr.on('error', () => undefined);

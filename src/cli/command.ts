@@ -64,7 +64,7 @@ const HINTS: Readonly<Partial<Record<ApiError['code'], string>>> = {
   timeout: 'Try again once it answers.',
 };
 
-/** Matches the RBAC error that a command gets under `kubectl exec` in etcd-guard's pod, where `--context` would not help. */
+/** Matches the RBAC error under `kubectl exec` in etcd-guard's pod, where `--context` would not help. */
 const SERVICE_ACCOUNT_FORBIDDEN = /is forbidden: User "system:serviceaccount:/;
 const OWN_PERMISSIONS_HINT =
   'Run it with your own rights (the plugin: kubectl etcd-guard); docs/command-line.md lists the rights that you need.';

@@ -4,9 +4,7 @@ import { Semaphore } from './semaphore.ts';
 export interface QueueTiming {
   /** The delay after a change, so that a burst of changes causes one run. */
   readonly debounceMs: number;
-  /**
-   * After a run for a key has started, a change does not cause another run for that key within this time.
-   */
+  /** After a run for a key has started, a change does not cause another run for that key within this time. */
   readonly minIntervalMs: number;
   /** The maximum number of concurrent runs across all keys. */
   readonly concurrency: number;

@@ -40,9 +40,9 @@ function buildAllowVerdict(context: RuleContext, outcome: AllowOutcome): Allow {
   const { reason, reserve } = outcome;
   const { message, allowedByPolicyMessage } = MESSAGES[reason];
   const formatMessage = allowedByPolicyMessage ?? message;
-  // Don't reuse the target's reservation if it might expire before this deletion happens, or if the request is
-  // allowed only because no quorum was ever seen. In the second case, the compare-and-swap that writes the new
-  // reservation confirms that no other review has seen a quorum in the meantime.
+  // Don't reuse the target's reservation if it might expire before this deletion happens, or if the request is allowed
+  // only because no quorum was ever seen: the compare-and-swap of a new reservation has to confirm that no other review
+  // has seen one meanwhile.
   const needsNewReservation =
     hasStaleReservation(context) || (reserve === 'required' && hasNeverSeenQuorum(context));
   const reusedReservation = needsNewReservation ? null : context.targetReservation;
@@ -66,8 +66,7 @@ function buildAllowWarnings(
     ...buildClusterWarnings(context),
     describeLeaderWithoutPod(context),
   ];
-  // Warn of data loss only if the rule requires a reservation or the pod's volume is deleted too. A cluster's only
-  // voter requires no reservation, and is left out because its rule's own warning covers the loss.
+  // This leaves out a cluster's only voter, which requires no reservation: its rule's own warning covers the loss.
   const mayWarnOfDataLoss =
     reason !== 'NotAMember' && (reserve === 'required' || losesVolume(context));
   if (data.kind === 'lost' && mayWarnOfDataLoss) {

@@ -19,7 +19,7 @@ export interface MemberView {
   readonly name: string;
   readonly learner: boolean;
   readonly peerUrls: readonly string[];
-  /** The pods that answer as this member, followed by silent pods that were identified as it. Usually there is one pod. */
+  /** The pods that answer as this member, followed by the silent pods that match it. Usually there is one. */
   readonly pods: readonly string[];
   readonly health: Health;
   /** A short explanation if the member is not healthy; otherwise empty. */
@@ -31,7 +31,7 @@ export interface MemberView {
   /** A short explanation if the member's pod is terminating or reserved; otherwise null. */
   readonly disruptionReason: string | null;
   /**
-   * If deleting the member's pod could lose its data, a phrase that says where the data is stored, such as "on claim
+   * Where the member's data is, if it is on a persistent volume and could still be lost with the pod, as in "on claim
    * data-etcd-0, whose deletion was allowed". Otherwise null.
    */
   readonly dataAtRisk: string | null;
@@ -124,9 +124,8 @@ export function listAlarms(view: ClusterView): readonly ('NOSPACE' | 'CORRUPT')[
 }
 
 /**
- * True if the target (the pod to be deleted) answers as a listed member and all other members answer too. In that case,
- * reading more pods from the API server could not change the view. Every member has to answer: a member that was only
- * matched to a silent pod might really run in a pod that was not read.
+ * True if the target answers as a listed member and all other members answer too, so pods that were not read can't
+ * change the view. Matching a member to a silent pod is not enough, because it might really run in an unread pod.
  */
 export function allMembersAnswer({ members }: ClusterView, target: Answer | undefined): boolean {
   const isListed = target?.kind === 'status' && members.some(({ id }) => id === target.id);
@@ -143,9 +142,9 @@ export function countAllowedDisruptions(view: ClusterView): number {
 }
 
 /**
- * Returns how many healthy voters must remain when the pod of the member `target` is deleted. If `target` is healthy,
- * that is a quorum of the expected voters. Otherwise etcd's actual quorum is enough, so that a cluster that has lost
- * voters can still be repaired.
+ * Returns how many healthy voters must remain when the target's pod is deleted. For a healthy target, that is a quorum
+ * of the expected voters. Otherwise etcd's actual quorum is enough, so that a cluster that has lost voters can still be
+ * repaired.
  */
 export function countVotersToKeep(view: ClusterView, target: MemberView | null): number {
   return target?.health === 'Healthy' ? getQuorumSize(view.expectedVoters) : view.quorum;
@@ -171,7 +170,7 @@ interface AgreedList {
   readonly members: readonly ListedMember[];
 }
 
-/** Builds the cluster view from the answers, by pod name, without any I/O. `proof` is null until a proof has been requested. */
+/** Builds the cluster view without any I/O. `answers` is keyed by pod name. `proof` is null until one is requested. */
 export function buildClusterView(
   cluster: ClusterState,
   answers: ReadonlyMap<string, Answer>,
@@ -213,8 +212,8 @@ function findAgreedLists(statuses: readonly PodStatus[]): readonly AgreedList[] 
 }
 
 /**
- * Builds the view for a cluster without an agreed member list. The cluster counts as leaderless if all voters that answer
- * report no leader. They need not be a quorum, because after a quorum loss only a minority is left to answer.
+ * Builds the view for a cluster without an agreed member list. Unless lists conflict, it is leaderless if all voters
+ * that answer report no leader. They need not be a quorum, because after a quorum loss only a minority is left.
  */
 function buildViewWithoutList(
   memberListState: 'no-quorum' | 'conflicting',

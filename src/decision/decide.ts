@@ -103,9 +103,8 @@ function evaluateRules(context: RuleContext): Decision {
 }
 
 /**
- * Which decision wins when a pod was evaluated as several candidate members. A denial comes first. Then come the steps
- * that are needed before a verdict: asking etcd, a hand-off, a proof. Allows come last, ordered by their `reserve`
- * value, which says whether a reservation has to be written.
+ * Which decision wins among a pod's candidate members: a denial, then the steps that must precede a verdict, then the
+ * allows, ordered by their `reserve` value.
  */
 const STRICTEST_FIRST = [
   'deny',

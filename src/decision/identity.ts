@@ -10,7 +10,7 @@ export interface Identities {
 }
 
 interface PodIdentity {
-  /** The listed member whose id the pod reports or, for a silent pod, the members that match its address or name. May be empty. */
+  /** The listed member that the pod answers as or, for a silent pod, those that match its address or name, if any. */
   readonly ids: readonly MemberId[];
   /** True if the pod answered Status, whether or not its id is in the member list. */
   readonly answered: boolean;

@@ -19,18 +19,16 @@ export interface LastCopyRisk {
 }
 
 /**
- * Checks whether the volume may hold data that the other voters lack. Returns a risk if the voters that answer have
- * another cluster id or a lower raft index than the volume's data, and null otherwise. Members that restarted with
- * empty data directories can form a quorum under their old ids, so a quorum alone does not prove that the data still
- * exists.
+ * Returns a risk if the voters that answer have another cluster id or a lower raft index than the volume's data.
+ * Members that restarted with empty data directories can form a quorum under their old ids, so a quorum alone does not
+ * prove that the data still exists.
  */
 export function findNewerData(
   volume: Volume,
   view: ClusterView,
   answers: ReadonlyMap<string, Answer>,
 ): LastCopyRisk | null {
-  // A confirmed leader is not required here. Otherwise this check would find no risk during an election, and a denied
-  // deletion would succeed if it was retried at that moment.
+  // No confirmed leader is required, or a denied deletion would succeed if it was retried during an election.
   if (view.memberListState !== 'agreed') return null;
   const record = getLatestRecord(volume, view, answers);
   if (record === undefined) return null;
@@ -50,10 +48,9 @@ export function findNewerData(
 }
 
 /**
- * Returns the latest known state of the volume's data: the status that its member has just reported, or else the
- * recorded state. Returns undefined if there is neither. Also returns undefined if the member has the same cluster id
- * and leader as the other members, because its raft index can then be higher than theirs only if it answered a moment
- * later.
+ * Returns the latest known state of the volume's data: its member's answer, or else the record, if any. Returns
+ * undefined if the member has the same cluster id and leader as the others, because its raft index can then be higher
+ * than theirs only if it answered a moment later.
  */
 function getLatestRecord(
   { pods, dataRecord }: Volume,

@@ -25,9 +25,9 @@ export function isAllowedAsOperator(facts: OperatorFacts): boolean {
 }
 
 /**
- * True if the caller is the garbage collector (which means that the object's owner was deleted) and the policy allows a
- * shutdown. This exception is needed because an operator might remove members and then pause etcd before the garbage
- * collector deletes those members' pods and claims. No running member is then left to confirm the removal.
+ * True if the caller is the garbage collector, so the object's owner was deleted, and the policy allows a shutdown. An
+ * operator might remove members and pause etcd before their pods and claims are collected. No running member is then
+ * left to confirm the removal.
  */
 export function isGarbageCollectionAllowed({ request, guards }: OperatorFacts): boolean {
   return (

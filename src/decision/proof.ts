@@ -47,10 +47,7 @@ export function buildProofStep(context: RuleContext): ProofStep {
   return { kind: 'prove', pods: members.flatMap((member) => getAnsweringPods(member, context)) };
 }
 
-/**
- * True if no proof has been requested yet, nothing (such as the deadline) prevents the request, and enough voters could
- * give a proof.
- */
+/** True if no proof has been requested yet, no obstacle prevents the request, and enough voters could give one. */
 export function canRequestProof(context: RuleContext): boolean {
   const { proof, obstacle } = context.situation;
   const possibleVoters = context.remainingHealthyVoters.length + context.laggingVoters.length;

@@ -10,8 +10,8 @@ import type { MemberId } from './member-id.ts';
 import type { Answer, Guard, Reservation, Situation } from './situation.ts';
 
 /**
- * The input of a rule: the situation (all facts of a review) and the values derived from it. The "target" is the pod to be
- * deleted. If the target could be any of several etcd members, there is one context for each of them.
+ * The input of a rule: a situation and the values derived from it. If it is unclear which member the target (the pod
+ * under review) runs, there is one context for each candidate.
  */
 export interface RuleContext {
   readonly situation: Situation;
@@ -75,10 +75,7 @@ export function hasTooFewVoters(context: RuleContext): boolean {
   return context.remainingHealthyVoters.length < countRequiredVoters(context);
 }
 
-/**
- * True if etcd would keep its quorum without the target, but not a quorum of the expected voters: the number of voters
- * that the cluster should have, which is higher than the member list's if voters have been lost.
- */
+/** True if etcd would keep its quorum without the target, but not a quorum of `ClusterView.expectedVoters`. */
 export function isBelowExpectedQuorum(context: RuleContext): boolean {
   return (
     hasTooFewVoters(context) && context.remainingHealthyVoters.length >= (context.view?.quorum ?? 0)

@@ -20,7 +20,7 @@ export interface CustomOwner {
   readonly name: string;
 }
 
-/** The result of checking whether the caller is the operator of a `CustomOwner`, that is, may update the owner's status. */
+/** The result of checking whether the caller is the operator of a `CustomOwner`, judged by its RBAC rights. */
 export type OperatorCheck = { readonly owner: CustomOwner } & (
   | { readonly kind: 'operator' | 'not-operator' }
   /** The caller has rights on every API group, so its rights don't show whether it is the operator. */
@@ -44,7 +44,7 @@ export interface RequestFacts {
 /** `spec.policy` of an EtcdGuard, with defaults applied. */
 export interface Policy {
   readonly leader: 'Deny' | 'HandOff';
-  /** The callers for whom etcd-guard moves leadership away from the target: `Evictions`, `Controllers`, user names, and `group:NAME`. */
+  /** The callers that get a leadership hand-off: `Evictions`, `Controllers`, user names, and `group:NAME`. */
   readonly handOff: readonly string[];
   /** Callers that are never denied: user names and `group:NAME`. */
   readonly exempt?: readonly string[] | undefined;
@@ -193,9 +193,7 @@ export interface PodFacts {
   readonly setup?: MemberSetup;
 }
 
-/**
- * The member whose data a volume holds, and the raft index that the member last reported.
- */
+/** The member whose data a volume holds, and the raft index that the member last reported. */
 export interface DataRecord {
   readonly member: MemberId;
   readonly clusterId: string;
@@ -304,7 +302,7 @@ export type Obstacle =
   | { readonly kind: 'ReadFailed'; readonly cause: string }
   | { readonly kind: 'Misconfigured'; readonly cause: string };
 
-/** The progress of the hand-off for this request's target. `not-attempted` means that no hand-off has been attempted. */
+/** The progress of the hand-off for this request's target. */
 export type HandOffState =
   | { readonly kind: 'not-attempted' }
   | { readonly kind: 'moved' }

@@ -31,7 +31,7 @@ const IDLE_TIMEOUT_MS = 5 * 60_000;
 // semaphore limits CPU use, since hundreds of concurrent rounds would all time out.
 const SHARED_POOL: IdlePool = { idle: new Set(), maxIdle: 256 };
 const ROUND_SEMAPHORE = new Semaphore(32);
-// etcd's error for a MoveLeader that timed out. The leader enforces the deadline too, and may report the timeout before we notice it.
+// etcd's error for a MoveLeader that timed out. The leader enforces the deadline too, and may notice it before we do.
 const TRANSFER_TIMED_OUT = 'request timed out, leader transfer took too long';
 /** The leader's deadline may differ from ours by this much, because both are rounded. */
 const ROUNDING_MS = 10;
@@ -98,8 +98,7 @@ export function connectEtcd(
       if (address === null) {
         throw new EtcdRequestError('unreachable', `MoveLeader: ${leader.pod} has no address yet`);
       }
-      // A request is retried after a lost connection only if the connection was opened before `sinceMs`. 0 disables that
-      // retry, because the first request may have moved the leadership.
+      // `sinceMs: 0` disables the retry after a lost connection: the first request may have moved the leadership.
       const window = { ...createRequestWindow(clock, clock.now() + timeoutMs), sinceMs: 0 };
       // grpc-js enforces the deadline of the call, but the DNS look-up before the call has no deadline.
       const { promise: timeout, resolve } = Promise.withResolvers<Outcome<never>>();

@@ -7,7 +7,7 @@ const MAX_MESSAGE_LENGTH = 200;
 
 /** Describes why a request to a member failed. */
 export interface Failure {
-  /** `timeout` and `unreachable` mean that nothing answered. `error` is any other failure, such as an error from etcd or TLS. */
+  /** `timeout` and `unreachable` mean that nothing answered. `error` is any other failure, such as one of TLS. */
   readonly kind: 'timeout' | 'unreachable' | 'error';
   /** The message shown to users. Messages of etcd have no `etcdserver: ` prefix. */
   readonly message: string;
@@ -49,7 +49,7 @@ const UNREACHABLE_CAUSES: readonly (readonly [pattern: RegExp, message: string])
 const NOT_TRIED =
   /^(?:Channel closed before call started|The channel has been closed|No connection established\. Last error: null)/;
 
-/** Matches etcd's errors about the user, the password or the role. The gRPC code alone does not identify these errors. */
+/** Matches etcd's errors about the user, the password or the role, which the gRPC code alone does not identify. */
 const LOGIN_ERROR = /^(?:user name |permission denied|authentication )/;
 
 const PROTOCOL_CAUSES: readonly (readonly [
@@ -68,8 +68,8 @@ const PROTOCOL_CAUSES: readonly (readonly [
 ];
 
 /**
- * Classifies an error from the etcd3 client library. Unknown errors count as `error`, because treating the member as silent could
- * allow a deletion.
+ * Classifies an error from the etcd3 client library. Unknown errors count as `error`, because treating the member as
+ * silent could allow a deletion.
  */
 export function classifyError(error: unknown): Failure {
   const { code, details } = parseGrpcError(error);

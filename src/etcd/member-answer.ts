@@ -15,8 +15,8 @@ const MAX_MEMBERS = 100;
 const MAX_ID = 2n ** 64n - 1n;
 
 /**
- * Matches a CORRUPT alarm that names no member. If etcd can't tell which member is damaged, it raises the alarm for member
- * id 0, and the alarm's text may omit that id.
+ * Matches a CORRUPT alarm that names no member. If etcd can't tell which member is damaged, it raises the alarm for
+ * member id 0, and the alarm's text may omit that id.
  */
 const UNNAMED_CORRUPT_ALARM = /^(?:memberID:0)?\s*alarm:CORRUPT\b/;
 
@@ -75,7 +75,7 @@ function findAlarmedMembers(errors: readonly string[], alarm: string): readonly 
   });
 }
 
-/** Parses a decimal id. Returns null if it is 0 or exceeds 64 bits; an id taken from the text of an alarm can be that large. */
+/** Parses a decimal id. Returns null if it is 0 or exceeds 64 bits, as an id in the text of an alarm can. */
 function parseId(decimal: string): MemberId | null {
   return BigInt(decimal) > MAX_ID ? null : parseDecimalMemberId(decimal);
 }

@@ -46,8 +46,7 @@ export interface ConnectionContext {
   readonly lookup: (host: string) => Promise<unknown>;
 }
 
-// The attempts per request. They allow for one lost connection, and for further connections that break while it is being
-// replaced.
+// Enough for one lost connection, and for others that break while it is being replaced.
 const MAX_ATTEMPTS = 4;
 const INVALID_TOKEN = 'invalid auth token';
 
@@ -74,8 +73,7 @@ export class MemberConnection {
   }
 
   /**
-   * Sends a request. `token` is an interceptor that adds the auth token, or null to send none. Never rejects. Only a DNS
-   * look-up can outlast the deadline.
+   * Sends a request, with the auth token if there is one. Never rejects. Only a DNS look-up can outlast the deadline.
    */
   async request<T>(
     request: MemberRequest<T>,
@@ -187,8 +185,8 @@ export class MemberConnection {
 }
 
 /**
- * Removes the prefix from etcd's error `etcdserver: invalid auth token`. Otherwise etcd3 would recognize the full text and
- * repeat the call with the same token until the deadline, and a healthy member would seem silent.
+ * Removes the prefix from etcd's error `etcdserver: invalid auth token`. Otherwise etcd3 would recognize the full text
+ * and repeat the call with the same token until the deadline, and a healthy member would seem silent.
  */
 const rewriteInvalidTokenError: Interceptor = (options, nextCall) =>
   new InterceptingCall(nextCall(options), {

@@ -30,7 +30,9 @@ export class MemberConnections {
     this.#pool = pool;
   }
 
-  /** Runs `work` with the member's connection, which then stays open for at least `keepOpenMs` unless the pool is full. */
+  /**
+   * Runs `work` with the member's connection, which then stays open for at least `keepOpenMs` unless the pool is full.
+   */
   async use<T>(
     { pod, address, dnsNames = [] }: MemberEndpoint & { readonly address: string },
     keepOpenMs: number,

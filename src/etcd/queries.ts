@@ -17,7 +17,7 @@ export const STATUS: MemberRequest<IStatusResponse> = {
   send: (client, options) => client.maintenance.status(options),
 };
 
-/** Reads the member's local copy of the member list. The linearizable variant of etcd 3.5 and later would need a quorum. */
+/** Reads the member's own copy of the list. The linearizable variant of etcd 3.5 and later would need a quorum. */
 const MEMBER_LIST: MemberRequest<readonly IMember[]> = {
   method: 'MemberList',
   send: async (client, options) => (await client.cluster.memberList({}, options)).members,
@@ -133,14 +133,14 @@ function buildSilentAnswer(
   return { kind: 'silent', cause, timedOut: true };
 }
 
-/** Asks the member to serve a linearizable read itself, then asks for its Status (`statusAfterRead`). */
+/** Asks the member to serve a linearizable read itself, then asks for its Status. */
 export const askProof: MemberQuery<ProofAnswer> = async (connection, context) => {
   if (connection === null) return { served: false, statusAfterRead: null, cause: NO_ADDRESS };
   const { authentication, window, timeoutMs } = context;
   const responses: { read?: Outcome<IRangeResponse>; status?: Outcome<IStatusResponse> } = {};
   const prove = async (): Promise<void> => {
-    // The read is sent without a token, so that it can't fail because of an invalid token. A permission error still proves
-    // the read, because etcd checks permissions only after it has confirmed the read index.
+    // The read is sent without a token, so that an invalid one can't make it fail. A permission error still proves the
+    // read, because etcd checks permissions only after it has confirmed the read index.
     responses.read = await connection.request(LINEARIZABLE_READ, window, null);
     if (!wasServed(responses.read)) return;
     responses.status = await authentication.request(connection, STATUS, window, () => undefined);

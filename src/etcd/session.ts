@@ -147,8 +147,8 @@ export function buildClientOptions(target: MemberTarget, tls: TlsSettings | null
         'grpc.ssl_target_name_override':
           names.find((name) => isIP(name) === 0) ?? FALLBACK_SERVER_NAME,
       }),
-      // The channel gets our TLS credentials, because those that etcd3 builds can check the certificate only against the
-      // server name that is sent (SNI).
+      // The channel gets our TLS credentials, because those that etcd3 builds can check the certificate only against
+      // the server name that is sent (SNI).
       channelFactoryOverride: createSharedChannelFactory(tlsCredentials),
     },
   };
@@ -216,8 +216,8 @@ export function createSharedChannelFactory(
 }
 
 /**
- * A channel that can be closed more than once. All services of a client share it, and etcd3 reads the channel's state and
- * closes it once for each service.
+ * A channel that can be closed more than once. All services of a client share it, and etcd3 reads the channel's state
+ * and closes it once for each service.
  */
 class SessionChannel extends Channel {
   #closed = false;

@@ -5,9 +5,8 @@ import type { Semaphore } from '../concurrency/semaphore.ts';
 const MAX_BLOCK_MS = 250;
 
 /**
- * Runs one round (a query of all members of an etcd) at a time for each key; a semaphore limits the rounds across all keys.
- * Callers that arrive during a round do not join it, but share the next round. The running round could show etcd as it was
- * before these callers read the ledger.
+ * Runs one round at a time for each key; a semaphore limits the rounds across all keys. Callers that arrive during a
+ * round share the next one, because the running round could show etcd as it was before they read the ledger.
  */
 export class SingleFlight<T> {
   readonly #semaphore: Semaphore;

@@ -19,9 +19,8 @@ import { condition, podSpec } from './pod.ts';
 import { buildParser, type Checked, type Shape } from './shape.ts';
 
 /*
- * Types and parsers for the built-in kinds other than Pod. Each kind has a shape, which lists the fields that etcd-guard
- * reads with their JSON types: `string!` is a required string, and `strings` is a string map. To read another field,
- * add it to the shape.
+ * Types and parsers for the built-in kinds other than Pod. To read another field, add it to the shape of its kind (see
+ * `Shape` for the notation).
  */
 
 const template = { metadata, spec: podSpec } as const;

@@ -1,10 +1,7 @@
 import type { V1LabelSelector, V1ObjectMeta } from '@kubernetes/client-node';
 import { buildParser, type Checked, type Shape } from './shape.ts';
 
-/**
- * The fields of ObjectMeta that this program checks and reads, each with its JSON type. `string!` is a required string, and
- * `strings` is a map of strings.
- */
+/** The fields of ObjectMeta that etcd-guard reads. See `Shape` for the notation. */
 export const metadata = {
   name: 'string',
   generateName: 'string',
@@ -49,8 +46,8 @@ export interface AnyObject {
   readonly kind?: string;
   readonly metadata?: Metadata;
   /**
-   * `spec`, `status` and `data` are declared so that the compiler rejects an AnyObject where a parsed type such as Pod is
-   * expected. With only the index signature, the compiler would accept it.
+   * `spec`, `status` and `data` are declared so that the compiler rejects an AnyObject where a parsed type such as Pod
+   * is expected. The index signature alone would not do that.
    */
   readonly spec?: unknown;
   readonly status?: unknown;

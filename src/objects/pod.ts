@@ -9,10 +9,7 @@ import { getField, toRecord } from '../text/json.ts';
 import { commonFields } from './metadata.ts';
 import { buildParser, type Checked, type Shape } from './shape.ts';
 
-/*
- * The type and parser for pods. The shapes below list the fields that etcd-guard reads with their JSON types: `string!`
- * is a required string, and `strings` is a string map.
- */
+/* The type and parser for pods. The shapes list the fields that etcd-guard reads (see `Shape` for the notation). */
 
 const keyReference = { name: 'string', key: 'string!' } as const;
 const probe = { exec: { command: ['string'] } } as const;

@@ -110,8 +110,8 @@ function checkStrings(value: unknown): Json | undefined {
 }
 
 /**
- * Builds the check for a list. A malformed item is replaced by an empty one instead of removed, because positions matter in
- * JSON patches and in a container's arguments.
+ * Builds the check for a list. A malformed item is replaced by an empty one instead of removed, because positions
+ * matter in JSON patches and in a container's arguments.
  */
 function buildListCheck(itemShape: AnyShape): Check {
   const check = buildCheck(itemShape);

@@ -9,7 +9,7 @@ export function getLongRunningContainers({
   return [...containers, ...sidecars];
 }
 
-/** Returns the statuses of all containers, including init containers, because native sidecars are reported among those. */
+/** Returns the statuses of all containers. Init containers are included, because native sidecars are among them. */
 export function listContainerStatuses({
   containerStatuses = [],
   initContainerStatuses = [],

@@ -7,8 +7,9 @@ const LOOPBACK_URL = /^(https?):\/\/(?:0\.0\.0\.0|127\.0\.0\.1|localhost|\[::\])
 const DEFAULT_ENDPOINT = 'http://127.0.0.1:2379';
 
 /**
- * Derives the flags that etcdctl needs to reach the member from inside its container. `flags` is null if the pod spec does
- * not reveal the necessary etcd options. `hasUser` is true if the container's environment already names an etcd user.
+ * Derives the flags that etcdctl needs to reach the member from inside its container. `flags` is null if the pod spec
+ * does not reveal the necessary etcd options. `hasUser` is true if the container's environment already names an etcd
+ * user.
  */
 export function getEtcdctlOptions({ env = [] }: Container, etcd: OptionLookup) {
   // etcdctl exits if an option is given both as a flag and as a variable.
@@ -18,7 +19,7 @@ export function getEtcdctlOptions({ env = [] }: Container, etcd: OptionLookup) {
   };
   const flags = buildFlags(etcd)?.filter((flag) => !isSetInEnvironment(flag));
   const areFlagsKnown = flags?.every((flag) => !flag.includes(UNKNOWN_VALUE)) === true;
-  // If the environment names a CA, assume that it configures etcdctl completely, so that no flags are needed.
+  // If the flags are unknown but the environment names a CA, assume that it configures etcdctl completely.
   const fallback = isSetInEnvironment('--cacert') ? [] : null;
   return { flags: areFlagsKnown ? flags : fallback, hasUser: isSetInEnvironment('--user') };
 }
@@ -53,8 +54,8 @@ function buildFlagsWithoutPlainLoopback(
 function buildTlsFlags({ getValue }: OptionLookup, ca: string | null): readonly string[] {
   // Without a trusted CA, etcd asks for no client certificate, and the pod has no CA to verify the server with.
   if (ca === null) return ['--insecure-skip-tls-verify'];
-  // Prefer the peer certificate if the same CA is trusted for peers and clients. A peer certificate always allows client
-  // authentication; a server certificate usually does.
+  // Prefer the peer certificate if the same CA is trusted for peers and clients. A peer certificate always allows
+  // client authentication; a server certificate usually does.
   const prefix = getValue('peer-trusted-ca-file') === ca ? 'peer-' : '';
   const [cert, key] = ['cert', 'key'].map(
     (part) => getValue(`${prefix}${part}-file`) ?? UNKNOWN_VALUE,

@@ -9,8 +9,9 @@ import { hasSignOfEtcd } from './signs.ts';
 import { findContainingMount, getMounts } from './volumes.ts';
 
 /**
- * Returns, for each container that looks like etcd, the settings that denial messages need to suggest commands: etcdctl's
- * flags, what the member needs to rejoin its cluster, and the PersistentVolumeClaims that hold its data and WAL.
+ * Returns, for each container that looks like etcd, the settings that denial messages need to suggest commands:
+ * etcdctl's flags, what the member needs to rejoin its cluster, and the PersistentVolumeClaims that hold its data and
+ * WAL.
  */
 export function listMemberSetups(pod: Pod) {
   return getLongRunningContainers(pod.spec)

@@ -9,8 +9,8 @@ export interface KeySource {
 }
 
 /**
- * Returns the Secret or ConfigMap key that a container sees at this path, or null if there is none. If the file may come
- * from several sources, the first one for which `hasKey` is true is preferred.
+ * Returns the Secret or ConfigMap key that a container sees at this path, or null if there is none. If the file may
+ * come from several sources, the first one for which `hasKey` is true is preferred.
  */
 export function findMountedKey(
   path: string,
@@ -21,7 +21,7 @@ export function findMountedKey(
   return sources.find(hasKey) ?? sources[0] ?? null;
 }
 
-/** Returns every key that a file may come from. In a projected volume, any source without `items` may provide the file. */
+/** Returns every key that a file may come from. In a projected volume, any source without `items` may have the file. */
 export function listFileSources(path: string, mounts: readonly Mount[]): readonly KeySource[] {
   const mount = findContainingMount(path, mounts);
   if (mount === undefined) return [];

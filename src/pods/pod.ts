@@ -23,7 +23,7 @@ export interface EtcdOptions {
   readonly dataDir: string | null;
   readonly walDir: string | null;
   readonly configFile: string | null;
-  /** The directory against which relative paths are resolved. Null if the pod sets none and the image's default is unknown. */
+  /** The base directory of relative paths. Null if the pod sets none and the image's default is unknown. */
   readonly workingDir: string | null;
 }
 
@@ -34,8 +34,8 @@ export interface ContainerStatusSnapshot {
 }
 
 /**
- * The parts of a pod that a decision needs. `labels` and `annotations` inherit no keys from Object.prototype, so any key
- * is safe to look up.
+ * The parts of a pod that a decision needs. `labels` and `annotations` inherit no keys from Object.prototype, so any
+ * key is safe to look up.
  */
 export interface PodSnapshot {
   readonly namespace: string;

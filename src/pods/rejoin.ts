@@ -6,9 +6,8 @@ import { getImageDefaults } from './image-defaults.ts';
 const STATE_SETTING = /-initial-cluster-state\b|\bETCD_INITIAL_CLUSTER_STATE=/g;
 
 /**
- * Returns the steps that the member in this container needs to rejoin its cluster without its data: `etcdctl member add`,
- * and setting ETCD_INITIAL_CLUSTER_STATE=existing. Returns null if the steps are unknown, or if the container's command
- * line or config file would have to be edited.
+ * Returns whether the member in this container needs `etcdctl member add` and ETCD_INITIAL_CLUSTER_STATE=existing to
+ * rejoin without its data. Returns null if that is unknown, or if its command line or config file would need an edit.
  */
 export function getRejoinRequirements(container: Container, { getValue }: OptionLookup) {
   const state = getValue('initial-cluster-state');

@@ -8,7 +8,9 @@ import type { CertificateStorage } from './serving-certificate.ts';
 /** The source of EtcdGuards for `serve`: Kubernetes or files. */
 export interface Backend {
   readonly source: GuardSource;
-  /** Checks whether a caller is the operator of the custom resource that owns a pod. Absent if guards come from files. */
+  /**
+   * Checks whether a caller is the operator of the custom resource that owns a pod. Absent if guards come from files.
+   */
   readonly checkOperator?: CheckOperator;
   readonly recordEvent: RecordEvent;
   /** Handlers other than `/validate`, by path. */

@@ -98,7 +98,7 @@ export function createControllers(context: ControllersContext) {
     /** Passes the cluster view from a review to the reconciler. */
     recordReview: (guard: Guard, view: ClusterView) => reconciler.onReviewed(guard, view),
     mayWrite,
-    /** True if an EtcdGuard in the namespace lists the claim with this UID in `status.volumes`. */
+    /** True if a cached EtcdGuard in the namespace lists this uid in `status.volumes`. */
     isRecordedVolume: (namespace: string, uid: string) =>
       guards.listInNamespace(namespace).some(({ volumeUids }) => volumeUids.includes(uid)),
     /** Returns all guards, whether or not this replica holds the Lease. */

@@ -127,7 +127,7 @@ function createEventRecorder(api: KubernetesApi, log: Logger): EventRecorder {
   });
 }
 
-/** How long the result of an API read is reused. The pods of one guard are evaluated together and need the same objects. */
+/** How long an API read is reused. The pods of one guard are evaluated together and need the same objects. */
 const READ_CACHE_MS = 500;
 /** How long the webhook configuration is reused after it was read. */
 const CONFIGURATION_CACHE_MS = 2_000;

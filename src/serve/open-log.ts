@@ -7,8 +7,8 @@ import type { Metrics } from '../telemetry/metrics.ts';
 const FLUSH_TIMEOUT_MS = 1_500;
 
 /**
- * Creates the logger. As long as the reader of stdout keeps up, lines are written at once, so a decision is logged before
- * its response is sent. `close` flushes buffered lines, unless stdout stays blocked.
+ * Creates the logger. As long as the reader of stdout keeps up, a decision is logged before its response is sent.
+ * `close` flushes buffered lines, unless stdout stays blocked.
  */
 export function openLog(
   config: Pick<ServeConfig, 'logFormat' | 'logLevel'>,

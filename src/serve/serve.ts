@@ -109,8 +109,8 @@ async function run(config: ServeConfig, backend: Backend, context: ServeContext)
 }
 
 /**
- * Also listens on the address in the environment variable SERVICE_LISTEN, to which the Kubernetes Service sends reviews.
- * This is needed because manifests written for an earlier version may pass a different port in `--listen`.
+ * Also listens on the address in the environment variable SERVICE_LISTEN, where the Service sends reviews. Manifests
+ * written for an earlier version may pass a different port in `--listen`.
  */
 async function listenForService(
   servers: RunningServers,

@@ -16,10 +16,7 @@ import type { WebhookServer } from '../webhook/server/webhook-server.ts';
 import { WorkQueue } from '../concurrency/work-queue.ts';
 import type { Telemetry } from './telemetry.ts';
 
-/**
- * What is needed to keep the certificate in a Secret: an API client, the default namespace, and the webhook configurations
- * of add-ons.
- */
+/** What is needed to keep the certificate in a Secret. `namespace` is only the default. */
 export interface CertificateStorage extends Pick<
   CertificateLocation,
   'namespace' | 'addOnConfigurations'

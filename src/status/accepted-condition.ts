@@ -45,9 +45,8 @@ export function buildAcceptedCondition(resolved: GuardWithContext): AcceptedCond
 }
 
 /**
- * Returns the condition of a guard that shares pods with other guards, or null if it shares none. An auto-made guard is
- * an EtcdGuard that auto-protect created; all others are user guards. User guards take precedence, so they ignore
- * overlaps with auto-made guards.
+ * Returns the condition of a guard that shares pods with other guards, or null if it shares none. User guards ignore
+ * overlaps with the guards that auto-protect made.
  */
 function checkOverlap({
   object,
@@ -60,8 +59,8 @@ function checkOverlap({
   const overlappingGuards = namespaceGuards
     .filter((other) => other.namespace === namespace && other.name !== ownName)
     .filter(({ autoMade }) => isAutoGuard || !autoMade)
-    // A guard is established if it has seen a quorum or is suspended. As in `applyPrecedence`, an established auto-made
-    // guard yields only to established user guards.
+    // As in `applyPrecedence`, an auto-made guard that has seen a quorum or is suspended yields only to user guards of
+    // which the same is true.
     .filter(
       (other) =>
         !isAutoGuard ||

@@ -219,14 +219,13 @@ export function withTransitionTimes(
 }
 
 /**
- * The order in which conditions that are not True supply `status.reason`, most severe first. NoLeader and LeaderUnclear are
- * reasons of the Healthy condition; the other entries are condition types.
+ * The order in which conditions that are not True supply `status.reason`, most severe first. NoLeader and LeaderUnclear
+ * are reasons of the Healthy condition; the other entries are condition types.
  * - DataKept is first, because imminent data loss is the worst problem.
  * - Accepted and InForce follow, because a guard that fails either might protect nothing.
  * - Progressing precedes the conditions about etcd's health, because its reason also says why the rollout is blocked.
  * - Reachable precedes Healthy, because the health of an unreachable cluster is unknown.
- * - ServiceFound precedes Healthy, because a missing Service makes voters unhealthy. It follows NoLeader and LeaderUnclear,
- *   so that it does not hide a lost quorum.
+ * - ServiceFound precedes Healthy, because a missing Service makes voters unhealthy, but must not hide a lost quorum.
  */
 const SEVERITY_ORDER: readonly (ObservedCondition['type'] | 'NoLeader' | 'LeaderUnclear')[] = [
   'DataKept',

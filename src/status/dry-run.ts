@@ -73,10 +73,7 @@ function appendAdvice(message: string): string {
   return `${messageWithPeriod} What to look at: ${commands.join('; ')}.`;
 }
 
-/**
- * True if the result can be relied on. False if it is Unverifiable or if no member answered, because the members may
- * only be unreachable from this process.
- */
+/** False if the result is Unverifiable, or if no voter answered, since they may only be unreachable from here. */
 export function isConclusive({ reason, view }: DryRunResult): boolean {
   return reason !== 'Unverifiable' && !(view !== null && hasNoAnswers(view));
 }

@@ -36,8 +36,7 @@ export function buildGuardSnapshot(resolved: GuardWithContext): GuardSnapshot {
 
 /**
  * Builds the status of an EtcdGuard from etcd's answers and the stored status. `roundResult` is null if etcd was not
- * asked. `workloadConditions`, the conditions about rollouts and Services, default to those in the stored status, which
- * the etcd-guard replica that holds the Lease writes.
+ * asked. `workloadConditions` default to those that the Lease holder has stored.
  */
 export function buildGuardStatus(
   resolved: GuardWithContext,
@@ -94,9 +93,9 @@ function getQuorumSeenTime(
 }
 
 /**
- * Fills in voters, quorum and members from the stored status while etcd's answers yield no member list that the members
- * agree on. The number of healthy voters is 0 if the members were asked, and unknown otherwise. This also keeps the
- * voter count in the status, where `getFormerVoters` reads it to detect that etcd has lost voters.
+ * Fills in voters, quorum and members from the stored status while no quorum agrees on a member list. The number of
+ * healthy voters is 0 if the members were asked, and unknown otherwise. This also preserves the voter count from which
+ * `getFormerVoters` later learns that etcd has lost voters.
  */
 function withLastKnownVoters(status: ClusterStatus, resolved: GuardWithContext): ClusterStatus {
   const { voters = 0, expectedVoters = null, quorum = 0, members = [] } = resolved.storedStatus;

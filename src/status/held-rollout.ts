@@ -95,8 +95,7 @@ export class RolloutMonitor {
         nullIfUnreadable(this.#context.api.get(statefulSetsIn(namespace), name, API_TIMEOUT_MS)),
       ),
     );
-    // If the first check finds the condition in the stored status, the replica that wrote the status before has already
-    // waited for HELD_AFTER_MS.
+    // If the first check finds the condition stored, the previous Lease holder has already waited HELD_AFTER_MS.
     const isAlreadyOverdue = this.#pending === null && wasHeld;
     return sets.flatMap((set) => {
       const pod = set && findNextDeletion(set, livePods);
@@ -122,7 +121,7 @@ export class RolloutMonitor {
   }
 }
 
-/** Maps the reason of a denial to the reason of the Progressing condition. Other denials get RolloutHeldUnverifiable. */
+/** Maps a denial's reason to that of the Progressing condition. Other denials get RolloutHeldUnverifiable. */
 const HELD_REASONS: Partial<Readonly<Record<Reason, Pick<ConditionState, 'reason'>>>> = {
   AmbiguousGuard: { reason: 'RolloutHeldAmbiguousGuard' },
   LeaderProtected: { reason: 'RolloutHeldLeaderProtected' },

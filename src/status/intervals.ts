@@ -31,9 +31,9 @@ export interface ReconcileSchedule {
 }
 
 /**
- * Returns the delay until a cluster's next reconcile. An unchanged cluster is reconciled once per interval, at its random
- * offset. Changes tend to come in bursts, so a changed cluster is reconciled sooner: the delay equals the time since the
- * change, and thus grows with each reconcile, until the cluster counts as unchanged again.
+ * Returns the delay until a cluster's next reconcile. An unchanged cluster is reconciled once per interval, at its
+ * random offset. Changes tend to come in bursts, so after one the delay is the time since that change, until the
+ * cluster counts as unchanged again.
  */
 export function getReconcileDelayMs(
   schedule: ReconcileSchedule,
@@ -69,9 +69,8 @@ const MIN_RENEW_INTERVAL_MS = 60_000;
 const RENEWALS_PER_SECOND = 4;
 
 /**
- * Returns the age at which `lastCheckTime` must be renewed, given the number of objects. Returns Infinity (do not
- * renew) if the status was written recently. This matters with an older CRD: the API server then prunes
- * `lastCheckTime`, and the missing field would cause a write on every reconcile.
+ * Returns the age at which `lastCheckTime` must be renewed, or Infinity if the status was written recently. With an
+ * older CRD the API server prunes the field, which would otherwise cause a write on every reconcile.
  */
 export function getStatusMaxAgeMs(objectCount: number, sinceWrittenMs: number): number {
   const renewMs = Math.max(MIN_RENEW_INTERVAL_MS, (objectCount * 1_000) / RENEWALS_PER_SECOND);

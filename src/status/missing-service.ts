@@ -14,8 +14,7 @@ export async function readServiceFoundCondition(
 ): Promise<ConditionState | null> {
   // A StatefulSet sets the subdomain of its pods to its serviceName.
   const names = [...new Set(livePods.flatMap(({ subdomain }) => subdomain ?? []))];
-  // A missing Service is read as null. A forbidden read gives 'unknown', so that the Service is not reported as
-  // missing.
+  // A forbidden read gives 'unknown' rather than null, so that the Service is not reported as missing.
   const services = await Promise.all(
     names.map((name) =>
       api

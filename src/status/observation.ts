@@ -35,7 +35,6 @@ export interface GuardSnapshot {
   readonly pods: readonly PodSnapshot[];
   /** Why deletions of these pods are not reviewed. Null if they are, as far as is known. */
   readonly protectionGap: ProtectionGap | null;
-  /** The guard's status condition of type Accepted. */
   readonly accepted: AcceptedCondition;
   /** Builds the status from etcd's answers (null if etcd was not asked). `now` is RFC 3339. */
   readonly buildStatus: (roundResult: RoundResult | null, now: string) => ClusterStatus;
@@ -59,7 +58,7 @@ export interface PodVerdict extends BriefVerdict {
   readonly terminating: boolean;
   /** True if the pod has an active reservation. */
   readonly reserved: boolean;
-  /** False if no member answered. The verdict is then uncertain, because the members may only be unreachable from this process. */
+  /** False if the review was Unverifiable, or if no voter answered, since they may only be unreachable from here. */
   readonly conclusive: boolean;
 }
 
@@ -109,8 +108,8 @@ export async function askMembers(
   // The deadline is created only to compute the per-member timeout, so its start time and clock are dummies.
   const { memberTimeoutMs } = createDeadline(timeoutMs, 0, () => 0);
   const answers = await cluster.etcd.ask(cluster.endpoints, memberTimeoutMs, options);
-  // If the StatefulSet's replicas can't be read, keep expecting as many voters as the cluster had before. That number
-  // is stored only in the EtcdGuard's status, so a status built after one failed read must not erase it.
+  // If the StatefulSet's replicas can't be read, keep expecting the former number of voters. Only the status stores
+  // that number, so one failed read must not erase it.
   const view = await readCurrentView(
     cluster,
     answers,

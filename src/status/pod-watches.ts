@@ -74,8 +74,8 @@ export class PodWatches {
   }
 
   /**
-   * Watches all pods of the namespace if one of its guards selects pods without requiring a usual etcd label, and otherwise
-   * stops that watch. A null in `selectors` stands for an invalid selector.
+   * Starts or stops the namespace's own watch, which is needed if a selector does not require a usual etcd label. A
+   * null in `selectors` stands for an invalid selector.
    */
   syncNamespace(namespace: string, selectors: readonly (LabelSelector | null)[]): void {
     const watch = this.#namespaceWatches.get(namespace);

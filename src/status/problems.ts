@@ -1,9 +1,6 @@
 import { toSentence } from '../text/sentence.ts';
 
-/**
- * The types of the EtcdGuard conditions that report a problem. Each is present in the status only while it is False.
- * These problems are not visible in the columns of the status table or in a member's health.
- */
+/** The conditions that exist only while they are False, and that no status column or member's health shows. */
 const PROBLEM_CONDITIONS: ReadonlySet<string> = new Set([
   'DataKept',
   'Writable',

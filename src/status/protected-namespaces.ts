@@ -41,7 +41,7 @@ export class ProtectedNamespaces {
   readonly #events: NamespaceEvents;
   readonly #namespaces: Informer<CachedNamespace>;
   readonly #queue = new WorkQueue(() => this.#pollScope());
-  /** The selectors of the webhook configuration. Null until the configuration has been read. */
+  /** Which requests the API server sends to the webhook. Null until the configuration has been read. */
   #scope: WebhookScope | null = null;
   #synced = Promise.withResolvers<void>();
 

@@ -2,11 +2,11 @@ import type { Answer } from '../decision/situation.ts';
 import type { ApiError, KubernetesApi } from '../kubernetes/api/api.ts';
 import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
 
-/** Lets an add-on act on the result of each reconcile of an EtcdGuard. Runs only on the replica that holds the Lease. */
+/** Lets an add-on act on the result of each reconcile of an EtcdGuard. Runs only on the Lease holder. */
 export interface ReconcileHook {
   /**
-   * Called after each reconcile, with the guard's `namespace/name` and the members' answers by pod name. Returns true if
-   * work is pending and the next reconcile should come soon.
+   * Called after each reconcile, with the guard's `namespace/name` and the members' answers by pod name. Returns true
+   * if work is pending and the next reconcile should come soon.
    */
   onReconciled(
     key: string,

@@ -21,8 +21,8 @@ export async function syncRoleLabels(
   observedView: ClusterView,
   context: WriteContext,
 ): Promise<void> {
-  // If the guard is suspended, `view` is null and all labels are removed. If the labels stayed, the admission policy
-  // that reads them (docs/fallback-policy.md) would still protect the leader.
+  // Remove all labels if the guard is suspended. Otherwise the admission policy that reads them
+  // (docs/fallback-policy.md) would still protect the leader.
   const view = cluster.guard.suspended === true ? null : observedView;
   if (view !== null && (view.memberListState !== 'agreed' || view.leader.kind !== 'confirmed'))
     return;

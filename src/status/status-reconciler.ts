@@ -158,8 +158,7 @@ export class StatusReconciler {
       oldGuard.hasSeenQuorumOrIsSuspended !== guard.hasSeenQuorumOrIsSuspended &&
       !guard.autoMade
     ) {
-      // A user's guard takes precedence over auto-made guards once it has seen a quorum or is suspended. That has just
-      // changed, and the status of the auto-made guards must reflect it.
+      // This can change whether the guard takes precedence over auto-made guards, which their status must show.
       const autoMade = this.#context.guards
         .listInNamespace(guard.namespace)
         .filter((other) => other.autoMade);
@@ -270,7 +269,7 @@ export class StatusReconciler {
     const { reader, onFailed } = this.#context;
     const { namespace, name } = parseObjectKey(key);
     const state = this.#getOrCreateState(key);
-    // Wait until the namespace cache has synced. Otherwise a guard in an unprotected namespace would be reported as accepted.
+    // Without this wait, a guard in an unprotected namespace would be reported as accepted.
     await this.#namespaces.waitForSync();
     try {
       const object = await reader.api.get(guardsIn(namespace), name, API_TIMEOUT_MS);
@@ -339,8 +338,7 @@ export class StatusReconciler {
       rollouts
         .check(snapshot, protectionGap, stored.Progressing !== null)
         .catch((error: unknown) => {
-          // `rollouts.check` runs a review as a dry run, which reports a failed read as one of these errors, not as an
-          // ApiError.
+          // The dry run in `check` reports a failed read as one of these errors, not as an ApiError.
           const isFailedRead = error instanceof GuardSourceError || error instanceof OutOfTimeError;
           return isFailedRead ? stored.Progressing : onApiError(stored.Progressing)(error);
         }),

@@ -45,8 +45,8 @@ const MIN_SIGNIFICANT_LAG = 1_000;
 
 /**
  * Returns the EtcdGuard with its new status, or null if nothing significant has changed. Members' lags and the
- * durations in condition messages differ on every reconcile, so they keep their stored values. A new `lastCheckTime`
- * causes a write only when the stored time is older than `maxStatusAgeMs`.
+ * durations in condition messages differ on every reconcile, so they keep their stored values. `lastCheckTime` causes a
+ * write only when the stored one needs renewing.
  */
 export function buildStatusWrite(update: StatusUpdate): StatusWrite | null {
   const { object, storedStatus: previous } = update;
@@ -77,7 +77,7 @@ function toComparable(
   return { ...rest, conditions: comparedConditions, lastCheckTime: null, quorumSeenTime: null };
 }
 
-/** Returns the status fields that this version does not know. They are kept, since replicas of a newer version may need them. */
+/** Returns the status fields that this version does not know. Replicas of a newer version may rely on them. */
 function getUnknownFields(object: KubernetesObject): Json {
   return Object.fromEntries(
     Object.entries(getRawStatus(object)).filter(([field]) => !isKnownStatusField(field)),

@@ -35,7 +35,7 @@ function checkTooFewVoters(view: ClusterView, pods: readonly string[]): readonly
   const { voters } = view;
   if (voters >= MIN_RESILIENT_VOTERS) return [];
   const subject = voters === 1 ? 'its only voter' : 'either of its two voters';
-  // A null id means that the pod runs no member. If the cluster has shrunk, these are the pods of the removed members.
+  // The pods that certainly run no member. If the cluster has shrunk, these are the pods of the removed members.
   const podsWithoutMember = pods.filter((pod) =>
     view.candidateMemberIds(pod).every((id) => id === null),
   );

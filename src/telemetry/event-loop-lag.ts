@@ -2,8 +2,8 @@ import { monitorEventLoopDelay, type Histogram } from 'node:perf_hooks';
 import { Gauge, type Registry } from 'prom-client';
 
 /**
- * The sampling interval. Each sample wakes the process: prom-client's default of 10 ms caused a third of an idle process's
- * CPU time.
+ * The sampling interval. Each sample wakes the process: prom-client's default of 10 ms accounted for a third of its CPU
+ * time when idle.
  */
 const SAMPLE_INTERVAL_MS = 100;
 

@@ -40,8 +40,7 @@ export class LogOutput {
       this.#blocked = false;
       this.#flush();
     });
-    // An error means that the reader has closed the pipe, so 'drain' won't come. A new reader may appear, so try again with the
-    // next line.
+    // The reader has closed the pipe, so 'drain' won't come. A new reader may appear, so try again with the next line.
     stream.on('error', () => {
       this.#blocked = false;
     });

@@ -8,8 +8,8 @@ type LogLevel = (typeof LOG_LEVELS)[number];
 
 /**
  * Creates a logger that passes each JSON line through `formatLine` before writing it. Errors are logged with code and
- * message, never with a stack. The destination is required, because pino's default destination retries forever at exit if
- * the process that reads stdout is gone.
+ * message, never with a stack. The destination is required, because pino's default destination retries forever at exit
+ * if the process that reads stdout is gone.
  */
 export function createLogger(
   level: LogLevel,

@@ -10,7 +10,7 @@ export interface MetricDescription {
   readonly absent?: string;
   /** For each label, its possible values, or a description of them. */
   readonly labels: Readonly<Record<string, readonly string[] | string>>;
-  /** Set if only the replica that writes the status of EtcdGuards exports the metric. Omitted if all replicas export it. */
+  /** Which replica exports the metric. Omitted if all do. */
   readonly exportedBy?: 'the replica that writes the status';
 }
 

@@ -29,7 +29,7 @@ interface AdmissionRecord {
   readonly seconds: number;
 }
 
-/** The outcome of a hand-off. Only reviews whose caller is in `policy.handOff` are counted. */
+/** The outcome of a hand-off. `refused` is counted only for callers that the policy makes eligible for one. */
 export type HandOffOutcome = (typeof METRICS.handOffs.labels.outcome)[number];
 
 const DAY_MS = 86_400_000;
@@ -56,10 +56,7 @@ export interface GuardGauges extends GuardRef {
 /** The last observed state of an etcd cluster. */
 interface ClusterGauges extends Pick<ClusterView, 'members'> {
   readonly labels: GuardLabels;
-  /**
-   * The number of voters to report with health `unknown`. It is 0 while a quorum agrees on a member list, and otherwise
-   * the number of voters in the last list that a quorum agreed on.
-   */
+  /** The voters to report as `unknown`: 0 while a quorum agrees on a member list, else those of the last such list. */
   readonly unknownVoters: number;
   readonly disruptionsAllowed: number;
   readonly hasLeader: boolean;
@@ -151,7 +148,7 @@ export class Metrics implements EtcdRequestObserver {
     });
   }
 
-  /** Adds the counts from `pods` to the gauge of unguarded etcd pods at each scrape. May be called for several sources. */
+  /** Adds these counts to the gauge of unguarded etcd pods at each scrape. Several sources may be registered. */
   collectUnguardedPods(
     pods: () => Iterable<readonly [namespace: string, pods: number, reason?: string]>,
   ): void {
@@ -235,8 +232,8 @@ export class Metrics implements EtcdRequestObserver {
   }
 
   /**
-   * Records the observed state of a guard's etcd cluster. `lastKnownVoters` is the number of voters in the last agreed member
-   * list, or null if that is unknown. It defaults to the number that this replica last saw.
+   * Records the observed state of a guard's etcd cluster. `lastKnownVoters` is the number of voters in the last agreed
+   * member list, or null if that is unknown. It defaults to the number that this replica last saw.
    */
   recordCluster(guard: GuardRef, view: ClusterView, lastKnownVoters?: number | null): void {
     const labels = getGuardLabels(guard);

@@ -30,9 +30,8 @@ interface GuardedPod {
 const MAX_POD_LISTS = 3;
 
 /**
- * Lists the guarded pods that mount the PersistentVolumeClaim. `selectors` are the guards' selectors; a null selector
- * matches all pods. A failed LIST is an error only if no other LIST finds such a pod, so that one guard's failure does not
- * affect the claims of another guard.
+ * Lists the guarded pods that mount the claim. `selectors` are the guards' selectors; null matches all pods. A failed
+ * LIST is an error only if no other finds such a pod, so that one guard's failure does not affect another's claims.
  */
 export async function listMountingPods(
   claim: { readonly namespace: string; readonly name: string },
@@ -96,8 +95,7 @@ export async function isAlreadyLosingData({
   remainingMs,
 }: GuardedPod): Promise<boolean> {
   const port = getMemberPort(spec, pod);
-  // Ignore claims that would only be garbage-collected with their owner. Such a claim is not lost yet, because this
-  // review decides whether it may be deleted.
+  // A claim that would only be garbage-collected with its owner is not lost yet: this review decides that.
   const states = [...(await readClaimStates(api, pod, port, remainingMs))];
   const claimStates = new Map(states.filter(([, state]) => state?.isDeletedWithOwner !== true));
   const data = await readCurrentDataRetention(

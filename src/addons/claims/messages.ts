@@ -17,12 +17,11 @@ import { formatDenial, type Advice, type DenialParts } from '../../text/denial.t
 import { isPodReady, type ClaimDecision, type ClaimReason, type ClaimEvaluation } from './table.ts';
 
 /**
- * Formats the message and warnings of a decision on deleting a PersistentVolumeClaim. A denial says what would be lost and
- * what to do next. An allowed deletion of a claim that holds data gets a warning about the loss.
+ * Formats the message and warnings of a decision. A denial says what would be lost and what to do next. An allowed
+ * deletion of a claim that holds data gets a warning about the loss.
  */
 export function formatVerdict({ kind, reason, evaluation, overriddenReason }: ClaimDecision) {
-  // `overriddenReason` is set if the deletion is allowed only because the caller is etcd's operator. The operator gets
-  // the text of the denial as a warning.
+  // etcd's operator is not denied, but gets the denial as a warning.
   if (overriddenReason !== undefined) {
     const warning = formatOperatorWarning(
       formatContent(MESSAGES[overriddenReason](evaluation), evaluation),
@@ -136,7 +135,7 @@ function describeUncheckedAllow(evaluation: ClaimEvaluation, why: string): strin
   return `etcd-guard allows deleting ${formatClaim(evaluation)} unchecked: ${why}. The data of ${formatNames(evaluation.situation.claim.pods)} is lost with it.`;
 }
 
-/** Describes a denial while etcd is being shut down, when there is nothing to repair. Returns null at any other time. */
+/** Describes a denial while etcd is being shut down, when there is nothing to repair. Returns null otherwise. */
 function describeShutdown(evaluation: ClaimEvaluation): DenialParts | null {
   const { guards, pods, claim } = evaluation.situation;
   const sets = guards[0]?.statefulSets ?? [];

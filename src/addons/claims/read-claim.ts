@@ -29,7 +29,7 @@ import {
 } from './claim-pods.ts';
 import type { ClaimFacts } from './table.ts';
 
-/** What was read from Kubernetes for the review of a PersistentVolumeClaim. The ledger is read before the pods and claims. */
+/** What was read from Kubernetes for the review of a claim. The ledger is read before the pods and claims. */
 export interface ClaimSnapshot {
   /** One cluster for each EtcdGuard of the claim. Pods and ledger are read only if there is exactly one EtcdGuard. */
   readonly clusters: readonly GuardedCluster[];
@@ -142,9 +142,8 @@ async function readUsedClaim(
 }
 
 /**
- * Returns whether a deleted pod would be recreated from an edited StatefulSet template. That matters only if the
- * template has to be edited to replace the member. Returns undefined in other cases, and if the StatefulSet can't be
- * read.
+ * Returns when an edit of the StatefulSet's template would apply to the recreated pod. Returns undefined if replacing
+ * the member needs no such edit, if the edit can't be applied, or if the StatefulSet can't be read.
  */
 async function readTemplateUpdate(
   { setup }: PodFacts,
@@ -158,10 +157,7 @@ async function readTemplateUpdate(
   return statefulSet === null ? undefined : getTemplateUpdate(statefulSet);
 }
 
-/**
- * Checks, for each guard that selects the pod, whether the pod keeps etcd data on the claim according to that guard's
- * spec. Returns a `{ guard, pod }` pair for each guard for which it does.
- */
+/** Pairs the pod with each guard that selects it and by whose spec the pod keeps etcd data on the claim. */
 async function findGuardsWithDataOnClaim(
   pod: LivePod,
   { request, reader, guardObjects, remainingMs }: ReadContext,
@@ -177,7 +173,7 @@ async function findGuardsWithDataOnClaim(
   return (await Promise.all(pairs)).flat();
 }
 
-/** Reads a claim that no guarded pod uses. The claim still holds a member's data if an EtcdGuard lists it in `status.volumes`. */
+/** Reads a claim that no guarded pod uses. It still holds a member's data if a guard lists it in `status.volumes`. */
 async function readUnusedClaim(context: ReadContext): Promise<ClaimSnapshot> {
   const { request, reader, guardObjects } = context;
   const guardsWithRecord = guardObjects.flatMap((object) => {
@@ -216,9 +212,7 @@ async function isNoLongerGuarded(
   return pod !== null && findSelectingGuards(guardObjects, pod).length === 0;
 }
 
-/**
- * Reads the guard's pods and returns its cluster. A reservation made through that cluster is recorded for the claim.
- */
+/** Reads the guard's pods and returns its cluster, whose reservations are recorded for the claim. */
 async function resolveGuard(
   { object }: ParsedGuardObject,
   pod: string,

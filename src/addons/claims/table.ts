@@ -28,7 +28,7 @@ import type {
 import type { QueryStep, ProofStep } from '../../decision/verdict.ts';
 import { buildFactsFromName } from '../../kubernetes/members/pod-facts.ts';
 
-/** The reasons for a decision on a PersistentVolumeClaim: the reasons for pods that also apply to claims, plus `DataInUse`. */
+/** The reasons of the decision table for pods that also apply to claims, plus `DataInUse`. */
 export type ClaimReason =
   Exclude<Reason, 'PreconditionStale' | 'KnownDown' | 'LeaderProtected' | 'Spared'> | 'DataInUse';
 
@@ -244,18 +244,12 @@ export function decideClaim(situation: ClaimSituation): ClaimDecision | QuerySte
   throw new Error('the last row applies to everything');
 }
 
-/**
- * True if a custom resource owns the claim and the caller is not the garbage collector under `shutdown: Allow`. etcd's
- * operator might then still need the claim, because the etcd's pods might be absent only for a moment.
- */
+/** True if etcd's operator might still need the claim, because the etcd's pods might be absent only for a moment. */
 function isKeptForOperator(situation: ClaimSituation): boolean {
   return situation.claim.customOwner !== undefined && !isGarbageCollectionAllowed(situation);
 }
 
-/**
- * Allows a deletion that the table denies, because the caller is etcd's operator. Asks for a reservation if the ledger can
- * be written.
- */
+/** Allows etcd's operator a deletion that the table denies. Asks for a reservation if the ledger can be written. */
 function allowOperator(overriddenReason: ClaimReason, evaluation: ClaimEvaluation): ClaimDecision {
   const { request, obstacle } = evaluation.situation;
   const reserve = !request.dryRun && obstacle === null;
@@ -294,10 +288,9 @@ function evaluateClaim(situation: ClaimSituation): ClaimEvaluation {
 
 /** Returns the ids of the members whose data may be on the claim. A null means that a pod might run no member. */
 function getMemberIds(claim: ClaimFacts, view: ClusterView): readonly (MemberId | null)[] {
-  // One claim may be shared by several members (ReadWriteMany), and a pod that does not answer may match several members.
+  // Several members may share a claim (ReadWriteMany), and a pod that does not answer may match several members.
   if (claim.unused !== true) return claim.pods.flatMap((pod) => view.candidateMemberIds(pod));
-  // No pod uses the claim, so the recorded member counts only if it did not answer, in which case its `lag` is null. A
-  // member that answers has its data elsewhere.
+  // A member that answers (it has a `lag`) while no pod uses the claim has its data elsewhere.
   const member = view.members.find(({ id }) => id === claim.dataRecord?.member);
   return member?.lag === null ? [member.id] : [];
 }
@@ -372,7 +365,7 @@ function getLaggingVoters({ view, members }: ClaimEvaluation): readonly MemberVi
  */
 function isServing(member: MemberView, view: ClusterView | null): boolean {
   const { health, isOnlyLagging, disruptionReason, unhealthyReason, lag } = member;
-  // The member answers (it has a lag), and counts as unhealthy only because its pod is terminating or reserved.
+  // The member answers (it has a `lag`), and is reported as unhealthy because its pod is terminating or reserved.
   const servesUntilDeleted =
     lag !== null && disruptionReason !== null && unhealthyReason === disruptionReason;
   return isLeader(view, member.id) || health === 'Healthy' || isOnlyLagging || servesUntilDeleted;
@@ -394,8 +387,8 @@ function describeProofFailure(evaluation: ClaimEvaluation): string {
 }
 
 /**
- * Builds a RuleContext as if the member's pod were deleted along with its data, so that claims can reuse the proof of the
- * rules for pods.
+ * Builds a RuleContext as if the member's pod were deleted along with its data, so that claims can reuse the proof of
+ * the rules for pods.
  */
 function buildRuleContext(evaluation: ClaimEvaluation, memberId: MemberId | null): RuleContext {
   const { situation, view, remainingHealthyVoters, members } = evaluation;

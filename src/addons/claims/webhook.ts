@@ -47,7 +47,7 @@ export function serveKubernetes(
   const handle = createReviewHandler<ClaimRequest>({
     parse: parseClaimRequest,
     async evaluate({ reviewId, request, timing }) {
-      // A claim that is already being deleted, or that has no volume, has no data left to protect, whichever pod uses it.
+      // Such a claim has no data left to protect, whichever pod uses it.
       if (request.terminating || request.hasNoVolume) return allowed(reviewId);
       const deadline = createDeadline(timing.timeoutMs, timing.arrivedAtMs, () =>
         performance.now(),
@@ -87,8 +87,7 @@ function buildClaimReview(
   const operatorLookup = new OperatorLookup(checkOperator, deadline, decideClaim);
   return {
     dryRun: request.dryRun,
-    // Query all members again after each new read from Kubernetes. A member that timed out earlier may be back, and its
-    // data must not be deleted based on outdated answers.
+    // A member that timed out earlier may be back, and its data must not be deleted based on outdated answers.
     queriesAllMembersAfterReread: true,
     read() {
       const pendingRead = wrapApiError(readClaim(request, reader, deadline.remainingMs()));
@@ -121,7 +120,7 @@ function buildClaimReview(
   };
 }
 
-/** Writes a reservation to the ledger before the claim's deletion is allowed. Returns an Obstacle if the write fails. */
+/** Writes the claim's reservation to the ledger. Returns an Obstacle if the write fails. */
 async function reserveClaim(
   cluster: GuardedCluster,
   { user }: ClaimRequest,

@@ -15,8 +15,7 @@ import type { Container, Pod } from '../../objects/pod.ts';
 /** etcd's superuser, and the default user of an EtcdGuard. */
 const ROOT = 'root';
 
-// These patterns match the names of environment variables. The first group is the prefix, such as `ETCDCTL_` or
-// `ETCD_ROOT_`.
+// The first group is the variable's prefix, such as `ETCDCTL_` or `ETCD_ROOT_`.
 const PASSWORD_VARIABLE = /^(ETCD(?:CTL)?_(?:ROOT_)?)PASSWORD(_FILE)?$/;
 const USER_VARIABLE = /^(ETCD(?:CTL)?_(?:ROOT_)?)USER(NAME)?(_FILE)?$/;
 

@@ -17,8 +17,8 @@ import {
 type Certificates = readonly X509Certificate[];
 
 /**
- * Caches the certificates of each Secret or ConfigMap by key while its data is in use. Parsing a certificate takes about a
- * third of a millisecond, and discovery searches all certificates of a namespace for each of its etcds.
+ * Caches the certificates of each Secret or ConfigMap by key while its data is in use. Parsing a certificate takes
+ * about a third of a millisecond, and discovery searches all certificates of a namespace for each of its etcds.
  */
 const parsedCertificates = new WeakMap<ObjectData, Map<string, Certificates>>();
 
@@ -60,10 +60,7 @@ export async function preloadCertificates(namespaceData: NamespaceData): Promise
   }
 }
 
-/**
- * Returns where the certificate's unencrypted private key is stored in the same Secret, or null if the Secret does not
- * hold that private key.
- */
+/** Returns where the same Secret holds the certificate's unencrypted private key, or null if it does not. */
 function findPrivateKey(
   source: KeySource,
   certificate: X509Certificate,
@@ -87,8 +84,8 @@ function tryParse<T>(parse: () => T): T | null {
 }
 
 /**
- * True if the source's Secret also holds the private key of one of these CAs, so that anyone who can read the Secret can
- * sign certificates.
+ * True if the source's Secret also holds the private key of one of these CAs, so that anyone who can read the Secret
+ * can sign certificates.
  */
 export function holdsCaPrivateKey(
   source: KeySource,
@@ -133,9 +130,9 @@ interface ClientCertRequirements {
 }
 
 /**
- * Finds the least privileged client certificate in the Secrets that the members would accept. If there is
- * none, `problems` says why the certificates from a trusted CA are unusable,
- * such as `the certificate in Secret old expired on 2026-01-31`.
+ * Finds the least privileged client certificate in the Secrets that the members would accept. If there is none,
+ * `problems` says why the certificates from a trusted CA are unusable, such as `the certificate in Secret old expired
+ * on 2026-01-31`.
  */
 export function findClientCertificate(
   namespaceData: NamespaceData,

@@ -60,7 +60,7 @@ export function findClusters(
   return clusters.toSorted((a, b) => compareNames(a.name, b.name));
 }
 
-/** Returns the selector of the members' headless Service, excluding pods of Jobs, if it matches them and no other pod. */
+/** Returns the selector of the members' headless Service, without pods of Jobs, if it matches exactly the members. */
 function findServiceSelector(
   members: DiscoveredCluster['members'],
   otherPodLabels: readonly Labels[],

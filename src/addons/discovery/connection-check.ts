@@ -19,7 +19,7 @@ export type ConnectionTestResult =
        * in a pod that was discovered as part of another etcd.
        */
       readonly absentVoters?: readonly string[];
-      /** The number of pods that the test queried. The test lists the pods itself, so the caller's count might be older. */
+      /** The number of pods that the test queried. It lists them itself, so the caller's count might be older. */
       readonly podCount?: number;
       readonly message: string;
     }
@@ -49,8 +49,7 @@ export function createConnectionTest(
   labels = {},
 ): ConnectionTest {
   return async ({ name, namespace, selector }, members) => {
-    // Connections are cached by the EtcdGuard's uid. A random uid keeps concurrent tests from closing each other's
-    // connections.
+    // Connections are cached by the guard's uid. A random one keeps concurrent tests from closing each other's.
     const metadata = { name, namespace, labels, uid: randomUUID(), resourceVersion: '0' };
     const guard = { metadata, spec: { selector, members } };
     const { cluster } = await reader.resolve(guard, () => READ_TIMEOUT_MS);

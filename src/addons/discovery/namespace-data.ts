@@ -40,7 +40,9 @@ export async function readConfigMaps(
   return configMaps;
 }
 
-/** Reads all Secrets of a namespace except Helm releases, which can be 1 MiB each. Rejects if they exceed `sizeLimit`. */
+/**
+ * Reads all Secrets of a namespace except Helm releases, which can be 1 MiB each. Rejects if they exceed `sizeLimit`.
+ */
 export async function readSecrets(
   reader: OptionalReader,
   namespace: string,

@@ -3,7 +3,7 @@ import { nonEmpty } from '../../text/json.ts';
 import type { Member } from '../../kubernetes/members/member.ts';
 import { startsEtcdDirectly } from '../../pods/containers.ts';
 
-/** The size of the smallest etcd cluster that can lose a member. In a smaller cluster, every drain would be denied forever. */
+/** The size of the smallest cluster that can lose a member. In a smaller one, every drain would be denied forever. */
 export const MIN_FAULT_TOLERANT_SIZE = 3;
 
 /** Returns the known host names and IPs at which peers reach this member, in lower case. */
@@ -18,10 +18,7 @@ export function getPeerHosts({ pod, object, settings }: Member): readonly string
   ];
 }
 
-/**
- * Returns the hosts in etcd's `initial-cluster` setting. They are the members that founded the cluster or, if this member
- * joined later, the members at that time.
- */
+/** Returns the hosts in etcd's `initial-cluster` setting: the founding members, or the members when this one joined. */
 export function getInitialHosts({ settings }: Member): readonly string[] {
   return parseHosts(settings.getValue('initial-cluster'));
 }

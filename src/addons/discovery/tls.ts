@@ -109,7 +109,7 @@ function deriveTlsFromEtcdctl(
   );
 }
 
-/** Reports that etcdctl uses a file that is in no Secret or ConfigMap. A null `file` means that etcdctl uses the system's CAs. */
+/** Reports that etcdctl uses a file that the guard can't read. A null `file` stands for the system's CAs. */
 function buildFileNotInSecretFragment(file: string | null): TlsFragment {
   const source = file === null ? "the system's CAs" : toSingleLine(file);
   return buildIncompleteFragment(
@@ -226,8 +226,8 @@ function findCaSource(member: Member, serverCert: KeySource | null, namespaceDat
 }
 
 /**
- * Returns the server name to verify: a DNS name from the certificate, with the placeholder `{pod}` for the pod's name.
- * Returns undefined if none is needed, because the certificate is valid for the pod's IP or one of its usual DNS names.
+ * Returns the server name to verify: a DNS name from the certificate, with `{pod}` for the pod's name or a wildcard.
+ * Returns undefined if the certificate covers the pod's IP or one of its usual names, or has no DNS name to use.
  */
 function findServerName(certificate: X509Certificate, { pod, object }: Member): string | undefined {
   const { hostname, subdomain = '' } = object.spec ?? {};

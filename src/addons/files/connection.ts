@@ -12,8 +12,8 @@ import type { GuardDocument, Problem } from './document.ts';
 type FileMembers = GuardDocument['spec']['members'];
 
 /**
- * Reads and validates the certificate and credential files that a guard refers to. Returns the connection settings, or the
- * problems that were found. `location` says where the guard is defined, and is copied into each problem.
+ * Reads and validates the certificate and credential files that a guard refers to. `location` says where the guard is
+ * defined, and is copied into each problem.
  */
 export async function readConnection(
   { tls, auth }: FileMembers,

@@ -11,7 +11,6 @@ import {
 /** Builds the snapshot from which the status is computed, for an EtcdGuard that is defined in a file. */
 export function buildFileSnapshot(fileGuard: FileGuard): GuardSnapshot {
   const { namespace, name } = fileGuard.guard;
-  // Null asks for the cluster as a whole, not for the review of a particular pod.
   const cluster = fileGuard.getCluster(null);
   const { pods, failure = 'its etcd was not asked' } = cluster;
   const acceptedCondition =
@@ -22,7 +21,7 @@ export function buildFileSnapshot(fileGuard: FileGuard): GuardSnapshot {
     object: { metadata: { name, namespace }, spec: fileGuard.loaded.document.spec },
     cluster,
     pods: pods.map((pod) => buildPodFromName(namespace, pod.name)),
-    // Without an API server, it is unknown whether the namespace lacks the label that enables the webhook.
+    // Without an API server, it is unknown whether the webhook covers these pods.
     protectionGap: null,
     accepted: acceptedCondition,
     buildStatus: (round, now) =>

@@ -29,7 +29,6 @@ const NO_POD = '';
 
 export interface FileSourceContext {
   readonly connect: (settings: ConnectionSettings) => EtcdCluster;
-  /** Returns the total time for which this process has been busy. */
   readonly activeMs: ActiveMs;
   /** Called with the cluster view after each complete round. */
   readonly onView: (guard: Guard, view: ClusterView) => void;
@@ -51,8 +50,8 @@ export interface FileGuard {
 }
 
 /**
- * A GuardSource whose EtcdGuards are loaded from files. A guard's pods are the keys of its `spec.members.addresses`, and
- * its ledger is in memory.
+ * A GuardSource whose EtcdGuards are loaded from files. The keys of `spec.members.addresses` are pod names, and the
+ * ledgers are in memory.
  */
 export class FileSource implements GuardSource {
   readonly #context: FileSourceContext;

@@ -17,14 +17,17 @@ interface MemoryReservation {
   readonly handOffTo: MemberId | null;
   readonly createdAtMs: number;
   readonly expiresAtMs: number;
-  /** The logical time at which the reservation was made. Logical time is a counter that orders the events of one ledger. */
+  /** The logical time at which the reservation was made. Logical time is a counter that orders a ledger's events. */
   readonly createdAtTick: number;
   /**
    * The logical time at which the member was first seen silent, or null if it has not been. Once a silent member is a
    * healthy voter again, it has restarted and the reservation ends.
    */
   silentAtTick: number | null;
-  /** Logical time at which another request was last allowed under this reservation. If set, the reservation can't be released. */
+  /**
+   * The logical time at which another request was last allowed under this reservation. If it is set, the reservation
+   * can't be released.
+   */
   reliedOnAtTick: number | null;
 }
 
@@ -66,9 +69,8 @@ export class MemoryLedger {
   }
 
   /**
-   * Adds a reservation and returns a function that releases it, or `conflict` if the version is
-   * stale. If the new reservation replaced an earlier one, releasing restores the earlier one, because a request may
-   * have been allowed under that reservation.
+   * Adds a reservation and returns a function that releases it, or `conflict` if the version is stale. Releasing
+   * restores any reservation that this one replaced, because a request may have been allowed under it.
    */
   reserve(pod: string, version: number, entry: NewReservation): (() => void) | 'conflict' {
     if (version !== this.#version) return 'conflict';
@@ -98,9 +100,9 @@ export class MemoryLedger {
 
   /**
    * Ends the reservations whose members were silent and are healthy voters again, and returns true if it ended any.
-   * `getState` gives the result of a round, and `readAt` is the logical time of the ledger read that preceded that round.
-   * A reservation is skipped if the round began before the reservation last allowed a deletion, or before its member was
-   * seen silent.
+   * `getState` gives the result of a round, and `readAt` is the logical time of the ledger read that preceded that
+   * round. A reservation is skipped if the round began before the reservation last allowed a deletion, or before its
+   * member was seen silent.
    */
   observe(
     readAt: number,

@@ -6,9 +6,8 @@ import type { FileGuard, FileSource } from './file-source.ts';
 const MEMBER_TIMEOUT_MS = 2_000;
 
 /**
- * Polls the etcd clusters of the guards that are loaded from files, so that the gauge metrics stay current when there are
- * no reviews. A cluster with reservations is urgent: it is polled every second, so that a reservation ends soon after its
- * member is back.
+ * Polls the guards' etcd clusters, so that the gauges stay current when there are no reviews. A cluster with
+ * reservations is polled up to once a second, so that a reservation ends soon after its member is back.
  */
 export function startPollingClusters(
   source: Pick<FileSource, 'guards'>,

@@ -4,8 +4,8 @@ import { INJECTION_MISSING_WARNING } from '../../webhook/admission/components.ts
 import { createInjectionWebhook } from './cluster/webhook.ts';
 
 /**
- * Serves the mutating webhook that applies an EtcdGuard's `spec.inject` to pods, if the injection component is installed.
- * Otherwise only warns about EtcdGuards that set `spec.inject`.
+ * Serves the mutating webhook that applies an EtcdGuard's `spec.inject` to new pods. Without the injection component,
+ * only warns about EtcdGuards that set it.
  */
 export function serveKubernetes(context: AddOnContext): RunningAddOn {
   if (context.config.optionalFeatures.includes('injection')) return createInjectionWebhook(context);

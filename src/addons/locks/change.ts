@@ -40,7 +40,7 @@ export interface Change {
   readonly subresource: string;
   /** The identity of the changed object; null if it is being created, or if the review does not include it. */
   readonly object: ObjectIdentity | null;
-  /** The old object. Null on creation, and `unread` if the review does not include it and it has not been fetched yet. */
+  /** The old object. Null on creation, and `unread` if it is not in the review and has not been fetched yet. */
   readonly before: ObjectFacts | 'unread' | null;
   /** The new object. Null on deletion, and for subresources whose reviews do not include it. */
   readonly after: ObjectFacts | null;

@@ -10,7 +10,7 @@ export type ChangeWithOldObject = Change & { readonly before: ObjectFacts | null
  */
 export interface EssentialRequest {
   readonly id: string;
-  /** Describes the request and why it is always allowed, for the documentation. */
+  /** Describes the request and why it is always allowed. It is for readers of this file; no code uses it. */
   readonly why: string;
   readonly applies: (change: ChangeWithOldObject) => boolean;
 }

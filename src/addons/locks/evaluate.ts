@@ -42,14 +42,14 @@ export function formatActor(actor: Actor): string {
 export interface LockVerdict {
   readonly kind: 'allow' | 'deny';
   /**
-   * `Essential`: Kubernetes would get stuck without the change, so no lock denies it. `Exclusive`: every matching lock lists
-   * the caller as an actor.
+   * `Essential`: Kubernetes would get stuck without the change, so no lock denies it. `Exclusive`: every matching lock
+   * lists the caller as an actor.
    */
   readonly reason: 'NotLocked' | 'Exclusive' | 'Essential' | 'Warned' | 'Locked';
   /** The denial message, or null if the change is allowed. */
   readonly message: string | null;
   readonly warnings: readonly string[];
-  /** The first lock, by name, that denies the change; failing that, the first that warns; failing that, the first that matches. */
+  /** The first lock, by name, that denies the change, or else that warns, or else that matches. */
   readonly lock: Lock | null;
   /** All locks that match the change. */
   readonly locks: readonly Lock[];

@@ -27,7 +27,7 @@ const KIND: ObjectReport['kind'] = {
 
 /**
  * Lists the ExclusiveLocks for `etcd-guard status`, in all namespaces if `namespace` is null. Returns an empty list if
- * the ExclusiveLock CRD is not installed.
+ * the CRD is not installed or listing is forbidden.
  */
 export async function listObjects(
   api: Pick<KubernetesApi, 'list'>,
@@ -41,7 +41,6 @@ export async function listObjects(
 
 function buildLockReport(object: KubernetesObject, nowMs: number): ObjectReport {
   const parsed = parseLock(object);
-  // `enforced` is the parsed spec, or null if the spec is too invalid to enforce.
   const { namespace, name, enforced, status } = parsed;
   const untilMs = enforced?.untilMs ?? null;
   return {

@@ -44,7 +44,7 @@ function truncate(text: string, maxLength: number): string {
   return text.length <= maxLength ? text : `${text.slice(0, maxLength - 1)}…`;
 }
 
-/** Returns the decisions that match the query, in their original order. An empty query field matches every decision. */
+/** Returns the decisions that match the query, in their original order. */
 export function filterDecisions(
   decisions: readonly LoggedDecision[],
   query: PageQuery,

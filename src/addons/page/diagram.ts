@@ -18,8 +18,8 @@ interface Point {
 }
 
 /**
- * Renders the cluster as SVG, with voters around the leader and learners below. The table next to
- * the diagram has the same information, so screen readers are given the diagram as a single image with `description`.
+ * Renders the cluster as SVG, with voters around the leader and learners below. Screen readers get it as one image with
+ * `description`, because the table next to it has the same information.
  */
 export function renderDiagram(
   rows: readonly PodRow[],
@@ -107,7 +107,7 @@ function renderMember(row: PodRow, { x, y }: Point): Html {
   </g>`;
 }
 
-/** Returns the caption below a member. The CSS class sets its colour: `ok` for allowed, `danger` for denied, `warning` for a warning. */
+/** Returns the caption below a member, with the CSS class that sets its colour. */
 function getVerdictLabel({ verdict }: PodRow) {
   if (verdict === null) return { cssClass: '', text: 'no known pod' };
   if (verdict.terminating) return { cssClass: 'warning', text: 'terminating' };

@@ -12,13 +12,13 @@ import { formatGuardQuery } from './query.ts';
 import { buildRows, type PodRow } from './rows.ts';
 import { buildHeadline, formatHealth, formatLag, formatRole, describeReason } from './messages.ts';
 
-/** The most pods that a card lists. No etcd cluster has this many members. Further pods appear only in `/api/status`. */
+/** No etcd cluster has this many members. Further pods appear only in `/api/status`. */
 const MAX_ROWS = 30;
 
 /** Results are immutable and shared by all clients, so each card is rendered once. */
 const cardCache = new WeakMap<ObservationResult, Html>();
 
-/** Renders a guard's card on the status page from its last observation. `lastResult` is null if it has not been observed yet. */
+/** Renders a guard's card from its last observation. `lastResult` is null if it has not been observed yet. */
 export function renderGuardCard(guard: ListedGuard, lastResult: ObservationResult | null): Html {
   const card = (lastResult && cardCache.get(lastResult)) ?? renderUncachedCard(guard, lastResult);
   if (lastResult !== null) cardCache.set(lastResult, card);
@@ -27,7 +27,7 @@ export function renderGuardCard(guard: ListedGuard, lastResult: ObservationResul
 
 const HEALTH_LABELS = { fine: 'Healthy', trouble: 'Needs attention', unknown: 'Not seen yet' };
 
-/** Renders a guard's card. The page's script announces changes of its `data-announcement` to screen readers. */
+/** The page's script announces changes of the card's `data-announcement` to screen readers. */
 function renderUncachedCard(guard: ListedGuard, lastResult: ObservationResult | null): Html {
   const key = toObjectKey(guard);
   const id = `guard-${key}`;

@@ -218,7 +218,7 @@ function renderPagination(
   </nav>`;
 }
 
-/** Renders the number of guards in each state: `fine` (healthy), `trouble` (needs attention), `unknown` (not checked yet). */
+/** Renders the number of guards in each state of health. */
 export function renderGuardSummary({ counts: { trouble, unknown, fine } }: GuardPage): Html {
   const total = trouble + unknown + fine;
   return html`<ul class="summary" id="summary" aria-label="All guards">

@@ -86,10 +86,7 @@ export function formatGuardQuery(guard: string): string {
 /** One page of guards, with totals. */
 export interface GuardPage {
   readonly guards: readonly ListedGuard[];
-  /**
-   * Counts all guards, including those that don't match the query. The keys appear in the JSON API: `fine` means healthy,
-   * `trouble` means that the cluster needs attention, and `unknown` that it has not been checked yet.
-   */
+  /** Counts all guards, including those that don't match the query. The keys appear in the JSON API. */
   readonly counts: Readonly<Record<OverallHealth, number>>;
   /** The number of guards that match the query. */
   readonly matching: number;

@@ -1,9 +1,9 @@
 /**
- * The script that the status page runs in the browser. It applies updates from the event stream and shows a warning when they stop.
- * Without the script the page is complete but static.
+ * The status page's browser script. It applies updates from the event stream and shows a warning when they stop.
+ * Without it the page is complete but static.
  *
- * An update maps element ids to their new HTML. When an update changes an element's `data-announcement` attribute, the new text
- * is announced to screen readers. The state of the stream is `static` until the first update, then `live` or `stale`.
+ * An update maps element ids to their new HTML. If it changes an element's `data-announcement`, the new text is
+ * announced to screen readers.
  */
 export const SCRIPT = `(() => {
   'use strict';

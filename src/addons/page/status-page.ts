@@ -145,10 +145,7 @@ class StatusPage {
     await Promise.race([this.#observations.refresh(guards, MAX_AGE_MS), timeout]);
   }
 
-  /**
-   * Renders the parts of the page that the event stream updates, from cached observations. Starts a refresh for the next
-   * update.
-   */
+  /** Renders the live parts of the page from cached observations, and starts a refresh for the next update. */
   #renderLiveUpdate(query: PageQuery): Readonly<Record<string, string>> {
     void this.#observations.refresh(
       paginateGuards(this.#listGuards(), query).guards,
@@ -174,7 +171,7 @@ class StatusPage {
   }
 }
 
-/** Returns the query parameters. Express's query parser is turned off; `parseQuery` accepts any input and limits the values. */
+/** Returns the query parameters. Express's query parser is off, and `parseQuery` limits the length of each value. */
 function getSearchParams({ url }: Request): URLSearchParams {
   return new URLSearchParams(url.replace(/^[^?]*/, ''));
 }

@@ -91,9 +91,9 @@ export function decideWithoutEtcd(shrink: Shrink): ShrinkVerdict | null {
 }
 
 /**
- * Denies a StatefulSet change up front if etcd-guard would later deny some of the pod deletions that it causes, which would leave
- * the change half done (see "StatefulSets" in docs/decision.md). Each pod deletion is still reviewed, and that is the real
- * protection, so the review of the StatefulSet needs no proof and writes no reservation.
+ * Denies a change up front if the reviews of its pod deletions would stop it halfway (see "StatefulSets" in
+ * docs/decision.md). Those reviews still take place and are the real protection, so this one needs no proof and writes
+ * no reservation.
  */
 export function decideWithEtcd(shrink: Shrink, observation: ClusterObservation): ShrinkVerdict {
   const { removedPods, view, failure, lastCopyRisk } = observation;
@@ -218,7 +218,7 @@ function getVotersInPods(pods: readonly string[], view: ClusterView): readonly M
   return view.members.filter(({ id, learner }) => !learner && ids.has(id));
 }
 
-/** True if the member remains as a healthy voter. A lagging voter counts: the pod reviews check that it has caught up. */
+/** True if the member remains as a healthy voter. A lagging one counts: the pod reviews check that it has caught up. */
 function isRemainingVoter(member: MemberView, removedVoters: readonly MemberView[]): boolean {
   const isHealthyVoter = !member.learner && (member.health === 'Healthy' || member.isOnlyLagging);
   return isHealthyVoter && !removedVoters.includes(member);
@@ -243,8 +243,8 @@ function decideTooFewVoters(
     remainingCount < view.quorum
       ? `would stop ${cluster}`
       : `would leave ${cluster} too few voters`;
-  // Once the quorum is lost, the remaining pod deletions are denied. With updateStrategy Recreate, no new pod is created until
-  // all old pods are gone, so the update would never finish.
+  // Once the quorum is lost, the remaining deletions are denied. Recreate creates no pod until all old ones are gone,
+  // so the update would never finish.
   const wouldStall = shrink.operation === 'recreate' && removedCount > 1;
   if (shrink.guards[0].policy.quorum === 'Warn' && !shrink.deletesClaims && !wouldStall) {
     return allowWithWarning(

@@ -81,7 +81,6 @@ function getIdentity(request: Json, { metadata = {} }: StatefulSet) {
   };
 }
 
-/** `from` and `to` are the replica counts before and after the request. */
 type ReplicaChange = Pick<
   ShrinkRequest,
   'operation' | 'from' | 'to' | 'firstOrdinals' | 'keptRevision'

@@ -50,9 +50,7 @@ import { API_TIMEOUT_MS } from '../../kubernetes/api/api.ts';
 /** A StatefulSet whose pods are guarded. */
 interface GuardedStatefulSet {
   readonly facts: StatefulSetFacts;
-  /**
-   * One cluster for each guard that selects the StatefulSet's pods. If there are several guards, the pods are not read.
-   */
+  /** One cluster for each guard that selects the pods. If there are several guards, the pods are not read. */
   readonly clusters: readonly [GuardedCluster, ...GuardedCluster[]];
   /** The names of the pods that the request would remove. Null if the pods were not read. */
   readonly removedPods: ReadonlySet<string> | null;
@@ -62,8 +60,7 @@ interface GuardedStatefulSet {
 
 /**
  * Creates the webhook that reviews shrinks: changes of a StatefulSet that may remove several pods at once, such as a
- * scale-down, a deletion or a `Recreate` update. This function is the add-on hook that `serve` calls when it runs
- * against Kubernetes.
+ * scale-down, a deletion or a `Recreate` update.
  */
 export function serveKubernetes(
   context: Pick<AddOnContext, 'reader' | 'recordEvent' | 'metrics' | 'log'>,
@@ -111,8 +108,8 @@ export function serveKubernetes(
 }
 
 /**
- * True if the StatefulSet shows no sign of etcd and its EtcdGuard has never seen a quorum. Such a guard might exist only to
- * inject files into the pods.
+ * True if the StatefulSet shows no sign of etcd and its EtcdGuard has never seen a quorum. Such a guard might exist
+ * only to inject files into the pods.
  */
 function runsNoEtcd({ facts, clusters: [{ guard }] }: GuardedStatefulSet): boolean {
   return facts.noSignOfEtcd && guard.neverSawQuorum === true;
@@ -234,7 +231,7 @@ function describeObstacle(obstacle: Evidence['obstacle']) {
   return { failure, isTransient: obstacle.kind !== 'Misconfigured' };
 }
 
-/** Returns why the claims of these pods may hold the last good copy of etcd's data, or undefined if they don't. */
+/** Returns why these pods' claims may hold the last good copy of etcd's data, or undefined if nothing suggests that. */
 function findLastCopyRisk(
   pods: readonly PodFacts[],
   view: ClusterView,

@@ -189,9 +189,8 @@ export function planDrainOrder(
 }
 
 /**
- * Returns the verdict for a pod, assuming that other pods were evicted first: each pod in `others` that belongs to the
- * same etcd cluster and may be evicted. A dry run through the API server cannot simulate such earlier evictions, so if
- * there are any, a pod that was checked through the API server is denied.
+ * Returns the verdict for a pod, assuming that the allowed pods of the same cluster among `others` were evicted first.
+ * The API server cannot simulate that, so if there are any, a verdict obtained through it becomes a denial.
  */
 async function checkAfterEvictions(
   others: readonly CheckedPod[],

@@ -186,8 +186,8 @@ async function readGuardForPod({ guards, pod }: DryRunRequest): Promise<Guard | 
 const MAX_NAMES = 20;
 
 /**
- * For a pod that no guard file lists, replaces the message with one that names the listed pods. That helps the user notice
- * if the files describe another etcd.
+ * For a pod that no guard file lists, replaces the message with one that names the listed pods, so that the user
+ * notices if the files describe another etcd.
  */
 export function explainUnlistedPod(
   result: DryRunResult,

@@ -4,10 +4,7 @@ const NOT_PROTECTED = 'not protected';
 const BY_HAND = 'by hand (docs/protect-your-etcd.md)';
 const PROTECT_BY_HAND_STEP = `Protect it ${BY_HAND}.`;
 
-/**
- * The texts that `etcd-guard explain` prints for the reasons in auto-protect's Events and in the metric
- * `etcdguard_unguarded_pods`. Each entry is [outcome, meaning, ...steps to take].
- */
+/** Explains every reason in auto-protect's Events and in the metric `etcdguard_unguarded_pods`. */
 export const AUTO_PROTECT_REASONS: Explanations = {
   AutoProtected: ['protected', 'The EtcdGuard that was made for this etcd is in force.'],
   NotReplaced: [

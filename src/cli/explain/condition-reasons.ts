@@ -3,8 +3,7 @@ import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 import type { Explanations } from './explanations.ts';
 import { SEE_REPLACEMENT_STEPS } from './replacement.ts';
 
-// The texts that `etcd-guard explain` prints for the `reason` values of status conditions. Each entry is
-// [consequence for the user, meaning of the reason, ...steps to take].
+// The texts that `etcd-guard explain` prints for the `reason` values of status conditions.
 
 /** The consequence while policy.unknown is AllowUntilSeen and no quorum has been seen yet. */
 const NOT_IN_FORCE =
@@ -23,7 +22,7 @@ function explainHeldRollout(reason: string, cause: string): Explanations[string]
   ];
 }
 
-/** The reasons that report a problem. They appear in the REASON column of `kubectl get etcdguards`, most severe first. */
+/** The problems that the REASON column of `kubectl get etcdguards` can show, most severe first. */
 export const FAILURE_REASONS: Explanations = {
   ClaimTerminating: [
     'the data of some members is lost when their pods end',

@@ -13,10 +13,6 @@ function describeOverride(risk: string, object = 'pod POD'): string {
   return `Override (${risk}): \`kubectl annotate ${object} -n NS etcd-guard.io/break-glass="REASON"\`, then delete it again.`;
 }
 
-/**
- * The texts that `etcd-guard explain` prints for the reasons of decisions on pods. Each entry lists the outcome, what the
- * reason means, and then the steps to take.
- */
 const POD_DECISION_REASONS: Explanations<Reason> = {
   NotGuarded: [
     'allowed',
@@ -188,8 +184,8 @@ const OTHER_REASONS: Explanations = {
 };
 
 /**
- * All groups of explanations, in the order of the docs. `source` says where the reasons of a group appear, and is printed
- * after the outcome. The reasons of reviews and their Events have no `source`.
+ * All groups of explanations, in the order of the docs. `source` says where the reasons of a group appear, and is
+ * printed after the outcome. The reasons of reviews and their Events have no `source`.
  */
 const GROUPS: readonly (readonly [Explanations, source?: string])[] = [
   [POD_DECISION_REASONS],

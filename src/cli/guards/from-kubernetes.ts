@@ -31,7 +31,7 @@ interface KubernetesGuardAccess extends GuardAccess {
   readonly reader: ClusterReader;
 }
 
-/** How long to wait for an Event to be written. Longer than the timeout of one write, so that a failed write is reported. */
+/** This is longer than the timeout of one write, so that a failed write of the Event is reported. */
 const EVENT_TIMEOUT_MS = 6_000;
 const MAX_CONCURRENT_READS = 8;
 

@@ -98,7 +98,10 @@ async function selectGuard(
   return selected;
 }
 
-/** Returns the guards that no other guard overrides. Throws a CommandError if the guard called `name` is overridden. */
+/**
+ * Returns the guards that are neither being deleted nor overridden by another. Throws a CommandError if the guard
+ * called `name` is overridden.
+ */
 function listEffectiveGuards(
   snapshots: readonly GuardSnapshot[],
   name: string | null,

@@ -31,8 +31,7 @@ export async function executeMove(options: MoveOptions): Promise<string> {
     if (options.stop.aborted) throw new Error('it was interrupted before the move');
     const { cluster, plan } = await options.replan();
     const reservation = await cluster.reserve({
-      // If the leader's pod is deleted while this reservation exists, the webhook allows the deletion and reports this
-      // reason. `Spared` means that the quorum can spare the member.
+      // If the webhook allows the deletion of the leader's pod while this reservation exists, it reports this reason.
       reason: 'Spared',
       by: 'etcd-guard handoff',
       gracePeriodSeconds: null,

@@ -88,9 +88,7 @@ export class Arguments {
   readonly options: readonly Option[];
   readonly positionals: readonly string[];
   readonly problems: string[] = [];
-  /**
-   * The option at the end of the command line, if it still lacks its value. Shell completion then offers its values.
-   */
+  /** The option at the end of the command line, if it still lacks its value. Shell completion offers its values. */
   pendingOption: Option | null = null;
   /** Values by option name. The list is empty for a boolean flag or a missing value. */
   readonly #values = new Map<string, string[]>();

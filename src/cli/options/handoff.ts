@@ -7,7 +7,7 @@ import {
   parsePodName,
 } from './kubernetes.ts';
 
-/** The maximum `--timeout`. The webhook treats a hand-off that stays in the ledger much longer than this as abandoned. */
+/** The webhook treats a hand-off that stays in the ledger much longer than this as abandoned. */
 const TIMEOUT_LIMIT = {
   ms: 30_000,
   problem:

@@ -2,7 +2,7 @@ import { formatHealthyVoters } from '../../status/cluster-status.ts';
 import { formatDeleteVerdict } from './output.ts';
 import type { StatusReport, GuardReport, ObjectReport } from './report.ts';
 
-/** The displayed values of one object. The key, such as `leader`, is printed before the value when the value changes. */
+/** The displayed values of one object, keyed by the label that a change is printed with, such as `leader`. */
 type DisplayedValues = ReadonlyMap<string, string>;
 
 /**

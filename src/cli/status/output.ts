@@ -90,7 +90,7 @@ export function formatDeleteVerdict({ decision, reason }: PodReport): string {
   return decision === null ? '?' : formatDecision({ decision, reason });
 }
 
-/** Formats the report in the requested output format. The format `name` prints only names, like `kubectl get -o name`. */
+/** Formats the report in the requested output format. `name` prints only names, like `kubectl get -o name`. */
 export function formatStatus(
   report: StatusReport,
   output: ConfigOf<'status'>['output'],

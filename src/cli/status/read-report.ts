@@ -38,7 +38,7 @@ import {
 /** Limits concurrent requests: queries of etcd clusters, or server-side dry runs for pods. */
 const MAX_CONCURRENCY = 8;
 
-/** Selects the guards to show. A null namespace means all namespaces. `via` is the value of `--via`. */
+/** Selects the guards to show. A null namespace means all namespaces. */
 export type StatusQuery = Pick<ConfigOf<'status'>, 'name' | 'namespace' | 'via'>;
 
 /**
@@ -98,8 +98,8 @@ async function readFromEtcd(
   const observation = await observe(snapshot, { source: guardAccess.source, timeoutMs });
   if (via !== 'auto' || !isUnreachable(observation) || !hasRecordedStatus(snapshot))
     return buildGuardReport(observation);
-  // The members may only be unreachable from this process, so hide the verdicts that depend on their answers.
-  // Keep the verdicts if deletions of these pods are not reviewed at all (`protectionGap`).
+  // The members may be unreachable only from here, so hide the verdicts that depend on their answers, unless deletions
+  // are not reviewed anyway.
   const pods = observation.pods.map((pod) =>
     pod.conclusive || observation.protectionGap !== null
       ? toPodReport(pod)
@@ -135,7 +135,7 @@ async function readViaWebhook(
   return buildRecordedReport(snapshot, why, pods, hint);
 }
 
-/** Builds a report from the status that etcd-guard has written to the EtcdGuard. `why` explains why there is no live status. */
+/** Builds a report from the status stored in the EtcdGuard. `why` says why there is no live status. */
 function buildRecordedReport(
   snapshot: GuardSnapshot,
   why: string,
@@ -165,7 +165,7 @@ function buildRecordedReport(
   };
 }
 
-/** True if the stored status describes the etcd cluster, and not just reservations or a failure to reach the cluster. */
+/** True if the stored status describes the cluster, and not just reservations or a failure to reach it. */
 function hasRecordedStatus({ object }: GuardSnapshot): boolean {
   return parseGuardStatus(object).voters !== undefined;
 }

@@ -13,10 +13,7 @@ import type { StatusReport } from './report.ts';
 const POLL_INTERVAL_MS = 1_000;
 /** On a terminal, the duration of a poll is subtracted from the sleep, down to this minimum. */
 const MIN_SCREEN_SLEEP_MS = 250;
-/**
- * The timeout that is passed to `WatchSource.poll`. It gives each member 0.75 s to answer, so a hung member does not
- * delay the display.
- */
+/** The timeout of a poll. Each member gets 0.75 s of it, so that a hung member does not delay the display. */
 const WATCH_TIMEOUT_MS = 2_500;
 /**
  * A poll that is still running after this time is reported as a failure, and its result is shown when it arrives.
@@ -33,7 +30,7 @@ interface WatchSource {
   readonly first: StatusReport;
 }
 
-/** Implements `etcd-guard status --watch`. Runs until the program is stopped. Survives a temporary outage of the API server. */
+/** Runs `etcd-guard status --watch` until the program is stopped. Survives an outage of the API server. */
 export async function watch(
   source: WatchSource,
   output: ConfigOf<'status'>['output'],
@@ -170,8 +167,8 @@ function formatUpdate(
 }
 
 /**
- * The fields that are ignored when two reports are compared, because they can hold the time of the poll. A condition that
- * was never written to the EtcdGuard has no stored time, and gets the time of the poll instead.
+ * These fields are ignored when reports are compared, because they can hold the time of the poll: a condition that was
+ * never written to the EtcdGuard has no time of its own.
  */
 const TIMESTAMP_FIELDS: ReadonlySet<string> = new Set(['lastTransitionTime', 'lastCheckTime']);
 

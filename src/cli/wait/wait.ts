@@ -28,7 +28,7 @@ const POLL_INTERVAL_MS = 500;
 export const wait = defineCommand(openGuards, async (config: ConfigOf<'wait'>, guards, streams) => {
   const { pod, condition, timeoutMs } = config;
   const deadline = performance.now() + timeoutMs;
-  // The loop retries anyway, so the API client should report a failure at once instead of waiting for a long Retry-After.
+  // The loop retries anyway, so a request should fail instead of waiting out a long Retry-After.
   if (timeoutMs > 0) guards.api?.failFast();
   const timeoutSignal = AbortSignal.timeout(Math.max(1, Math.ceil(timeoutMs)));
   let lastMessage = '';
@@ -74,7 +74,7 @@ async function checkDeletable(
   guards: GuardAccess,
   { pod, via }: ConfigOf<'wait'>,
 ): Promise<PollResult> {
-  // `printNote` discards the note that the dry run falls back from asking etcd to asking the API server.
+  // Discard the notes about falling back to the API server.
   const request = { guards, via, operation: 'delete', printNote: () => undefined } as const;
   const result = await dryRunByName(pod, request);
   const where = `in namespace ${guards.namespace}`;

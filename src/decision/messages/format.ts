@@ -2,7 +2,7 @@ import type { RuleContext } from '../rule-context.ts';
 import type { MemberListState } from '../cluster-view.ts';
 import type { PodFacts, Reservation } from '../situation.ts';
 
-// Helpers that format the phrases which the messages of several decision rules share.
+// Phrases that the messages of several rules share.
 
 /** The number of names that a message lists before it says "and N more". */
 export const MAX_NAMES_SHOWN = 5;

@@ -43,7 +43,6 @@ export function describeMissingVoters(context: RuleContext): MissingVoters {
       item.id !== context.memberId &&
       !context.remainingHealthyVoters.includes(item),
   );
-  // Surplus members have no pod, and their ordinal is outside the range of their StatefulSet.
   const surplus = describeSurplusMembers(members, context);
   if (surplus === null)
     return describeStalledRecreate(members, context) ?? describeVoters(members, context);
@@ -58,7 +57,7 @@ export function describeMissingVoters(context: RuleContext): MissingVoters {
   };
 }
 
-/** Describes a StatefulSet's `Recreate` update that has stopped halfway, where waiting does not help. Returns null if there is none. */
+/** Describes a StatefulSet's `Recreate` update that is stuck halfway, so waiting won't help. Null if there is none. */
 function describeStalledRecreate(
   members: readonly MemberView[],
   { guard }: RuleContext,
@@ -181,8 +180,7 @@ function describeUnselectedMember(member: MemberView, context: RuleContext): Mis
   const cause = `${name} has no pod that EtcdGuard ${formatGuardName(context)} ${verb}`;
   const check = `check the EtcdGuard's ${settings}`;
   if (isLeader(context.view, member.id)) return { cause: `the leader ${cause}`, next: [[check]] };
-  // Don't print `member remove ID`: if the pod is only being recreated, that command would
-  // permanently remove a member that is about to return.
+  // Don't print `member remove ID`: if the pod is only being recreated, that would remove the member for good.
   const removeAdvice = [
     `only if it is gone for good, remove it from etcd: see ${formatRepairLink('a-member-will-never-come-back')}`,
   ] as const;

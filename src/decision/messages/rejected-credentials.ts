@@ -54,7 +54,7 @@ export function describeChangedCredentials(
   };
 }
 
-/** Returns the advice for one member that rejects a certificate that the others accept, or null for any other answer. */
+/** Returns the advice for a member that rejects a certificate that the others accept. Null for any other answer. */
 export function buildCertificateAdvice(
   pod: string,
   { guard, situation }: RuleContext,

@@ -11,8 +11,8 @@ interface ReplaceContext {
   readonly situation: Pick<Evidence, 'guards' | 'pods'>;
   readonly view: ClusterView | null;
   /**
-   * Whether an edit of the StatefulSet's template applies to the member's next pod at once, or only after `partition:
-   * 0` is set. Absent if the edit would never apply, or if the StatefulSet was not read.
+   * When an edit of the StatefulSet's template would apply to the member's next pod. Absent if the edit can't be
+   * applied to that pod alone, if an owner would revert it, or if the StatefulSet was not read.
    */
   readonly templateUpdate?: TemplateUpdate | undefined;
 }
@@ -74,9 +74,8 @@ function planReplacement(member: MemberView, { situation, view, templateUpdate }
 }
 
 /**
- * Returns the pod of another voter, in which etcdctl can run. Returns undefined unless all other voters are healthy and not
- * about to lose their data: etcd refuses to add a member while another member is down, and a rollout would erase the data of
- * the members whose claims are being deleted.
+ * Returns the pod of another voter. Returns undefined unless all other voters are healthy and not about to lose their
+ * data: etcd adds no member while one is down, and a rollout would erase the members whose claims are being deleted.
  */
 function findPodForEtcdctl(member: MemberView, view: ClusterView): string | undefined {
   const others = view.members.filter(({ id, learner }) => !learner && id !== member.id);
@@ -96,13 +95,14 @@ function isAddable({ name, peerUrls }: MemberView): boolean {
 /** True if a StatefulSet owns the pod, and would recreate its claims, which no other member uses. */
 function areClaimsRecreated({ name, setup }: PodFacts, pods: readonly PodFacts[]): boolean {
   if (!setup?.statefulSet || setup.claims.length === 0) return false;
-  // Claims from a volumeClaimTemplate are named TEMPLATE-POD. Nothing recreates other claims, so the pod would stay Pending.
+  // Claims from a volumeClaimTemplate are named TEMPLATE-POD. Nothing recreates other claims, so the pod would stay
+  // Pending.
   if (!setup.claims.every((claim) => claim.endsWith(`-${name}`))) return false;
   const otherClaims = pods.flatMap((pod) => (pod.name === name ? [] : (pod.setup?.claims ?? [])));
   return !otherClaims.some((claim) => setup.claims.includes(claim));
 }
 
-/** Returns the kubectl calls that make the next pod start with ETCD_INITIAL_CLUSTER_STATE=existing, or null if none would work. */
+/** Returns the kubectl calls that give the next pod ETCD_INITIAL_CLUSTER_STATE=existing, or null if none would work. */
 function planInitialClusterStateChange(
   { statefulSet, container }: MemberSetup,
   templateUpdate: TemplateUpdate | undefined,

@@ -9,10 +9,7 @@ interface ClusterGroup {
   readonly answer: StatusAnswer;
 }
 
-/**
- * Describes an EtcdGuard whose pods belong to more than one etcd cluster: which pod belongs to which cluster, and what to
- * do about it.
- */
+/** Says which of an EtcdGuard's pods belongs to which etcd cluster, and what to do about there being several. */
 export function describeSeveralClusters(answers: ReadonlyMap<string, Answer> | null): {
   readonly cause: string;
   readonly advice: string;
@@ -40,7 +37,7 @@ function formsQuorum({ pods, answer: { memberList } }: ClusterGroup): boolean {
   return 2 * pods.length > (memberList ?? []).filter(({ learner }) => !learner).length;
 }
 
-/** Groups the pods by cluster id and member list. The id alone is not enough, because `--force-new-cluster` keeps it. */
+/** Groups the pods by member list as well as by cluster id, because `--force-new-cluster` keeps the id. */
 function groupByCluster(answers: ReadonlyMap<string, Answer>): readonly ClusterGroup[] {
   const groups = new Map<string, ClusterGroup>();
   for (const [pod, answer] of [...answers].toSorted(([a], [b]) => compareNames(a, b))) {

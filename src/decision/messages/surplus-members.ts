@@ -11,9 +11,7 @@ type GuardsAndPods = Pick<Evidence, 'guards' | 'pods'>;
 /** Voters that etcd still lists, although their StatefulSet will make no pod for them. */
 export interface SurplusMembers {
   readonly members: readonly MemberView[];
-  /** The explanation to show to the user. */
   readonly cause: string;
-  /** The steps to suggest to the user. */
   readonly next: readonly Advice[];
 }
 

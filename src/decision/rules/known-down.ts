@@ -15,8 +15,8 @@ export const rule: Rule = {
   reason: 'KnownDown',
   description:
     'its container is down on a Ready node, or its node is out of service, and its member is silent; its data outlives it, or a quorum of healthy voters is left',
-  // This rule does not apply if the pod's volume claim is deleted too. The other members may lag behind this member, so
-  // that case is left to later rules, which require a proof that the remaining voters are up to date.
+  // If the pod's claim is deleted too, the case is left to later rules, which require a proof: the other members may
+  // lag behind this one.
   applies: (context) =>
     isKnownDown(context) &&
     !losesVolume(context) &&

@@ -109,8 +109,8 @@ function isCallerEligibleForHandOff({ guard, situation }: RuleContext): boolean 
 }
 
 /**
- * True if the leader answers, the pod is matched to exactly one member, and leadership is not being handed to that
- * member.
+ * True if the leader answers, its pod matches exactly one member, leadership is not being handed to that member, and
+ * any CORRUPT alarm names its member.
  */
 function canTransferLeadership(context: RuleContext): boolean {
   // If a CORRUPT alarm does not say which member is damaged, the successor might be that member.

@@ -21,8 +21,7 @@ export const noSignOfEtcd: Rule = {
     const isUnrelatedPod =
       target.noSignOfEtcd === true && context.guard?.membersRunOnNodes !== true;
     if (!isUnrelatedPod || !hasNeverSeenQuorum(context)) return false;
-    // etcd has not been queried yet. Return the step `ask` to query it first. If an obstacle, such as a
-    // misconfiguration, prevents the query, the rule applies without any answers.
+    // Ask etcd first. If a misconfigured guard can't ask, the rule applies without any answers.
     if (answers === null) return obstacle === null ? { kind: 'ask' } : true;
     return [...answers.values()].every(({ kind }) => kind === 'silent');
   },

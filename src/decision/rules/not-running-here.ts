@@ -11,7 +11,7 @@ export const mirrorOrUnscheduled: Rule = {
   outcome: () => allow('NotRunningHere', { reserve: 'ifPossible' }),
 };
 
-/** Allows the deletion of a pod that has terminated, unless its member may still run or its data would be lost. */
+/** Allows the deletion of a pod that has ended, unless its member may still run or its claim would be deleted too. */
 export const finished: Rule = {
   id: 'finished',
   reason: 'NotRunningHere',
@@ -23,7 +23,7 @@ export const finished: Rule = {
 };
 
 /**
- * True if the pod's phase is Succeeded or Failed. Excludes stand-in pods, whose phase says nothing about the member, and
+ * True if the pod's phase is Succeeded or Failed. Excludes stand-ins, whose phase says nothing about the member, and
  * pods whose volume would be deleted with them.
  */
 function isFinishedMemberPod(context: RuleContext): boolean {

@@ -27,7 +27,8 @@ import {
 } from '../messages/format.ts';
 import { allow, deny, type Rule, type RuleMessages } from './rule.ts';
 
-// The rules and messages for the reason QuorumAtRisk: without the target pod, too few healthy voters would remain.
+// The rules and messages for the reason QuorumAtRisk: too few healthy voters would remain without the target, or the
+// target has an unused reservation.
 
 export const onlyVoterWarned: Rule = {
   id: 'only-voter-warned',

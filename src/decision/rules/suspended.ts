@@ -1,7 +1,7 @@
 import { formatClusterName, getTargetName } from '../messages/format.ts';
 import { allow, type Rule, type RuleMessages } from './rule.ts';
 
-/** Allows the deletion of any pod whose EtcdGuard sets `spec.suspend`, which means that etcd is being shut down. */
+/** Allows the deletion of a pod if all its EtcdGuards set `spec.suspend`, which means that etcd is being shut down. */
 export const rule: Rule = {
   id: 'suspended',
   reason: 'Suspended',

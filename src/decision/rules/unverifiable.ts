@@ -130,10 +130,9 @@ export const unproven: Rule = {
 };
 
 /**
- * Applies `policy.unknown`. Two cases are denied even under `Allow`. The first is a review that has attempted a
- * hand-off, because the target was the leader and is not confirmed to have stepped down. The second is a pod whose
- * PersistentVolumeClaim would be deleted too, because the claim may hold the last good copy of the data. The second
- * case does not apply under `AllowUntilSeen` if no quorum of the cluster has ever been seen.
+ * Applies `policy.unknown`. A review that has attempted a hand-off is always denied, because the target was the leader
+ * and may still be. A pod whose claim would be deleted too may hold the last good copy, so it is denied even under
+ * `Allow`; only `AllowUntilSeen` allows it, if no quorum has ever been seen.
  */
 export function applyUnknownPolicy(context: RuleContext): RuleResult {
   const { guard, situation } = context;

@@ -89,10 +89,7 @@ export function buildResponseError(action: ApiAction, response: ApiReply): ApiEr
   }
 }
 
-/**
- * Describes a 403. Names the missing permission only if the 403 came from RBAC; admission webhooks and quotas also answer
- * 403.
- */
+/** Describes a 403. Names the missing permission only if RBAC sent it; admission webhooks and quotas answer 403 too. */
 function describeForbidden(action: ApiAction, detail: string): string {
   if (!/ cannot \w+ /.test(detail)) return `may not ${describeAction(action)}: ${detail}`;
   const { verb, resource, subresource } = action;

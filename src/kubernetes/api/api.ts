@@ -45,7 +45,7 @@ export interface ListOptions<T extends KubernetesObject = KubernetesObject> {
 
 export interface ListSizeLimit {
   readonly maxObjects: number;
-  /** The maximum size of the JSON of all objects after `transform`. It also limits each page that the API server sends. */
+  /** The maximum size of the JSON of all objects after `transform`, and of each page that the API server sends. */
   readonly maxBytes: number;
 }
 

@@ -205,7 +205,7 @@ async function createAgent(
 ): Promise<Agent> {
   const options: AgentOptions = {
     ...tls,
-    // kubectl accepts an IP as tls-server-name. SNI can't carry an IP, so the IP is only checked against the certificate.
+    // kubectl accepts an IP as tls-server-name. SNI can't carry an IP, so it is only checked against the certificate.
     ...(servername !== undefined && { servername: isIP(servername) === 0 ? servername : '' }),
     checkServerIdentity: (host, certificate) => checkIdentity(servername ?? host, certificate),
     keepAlive: true,

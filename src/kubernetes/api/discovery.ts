@@ -25,7 +25,7 @@ const resourcesSchema = z.object({
   resources: z.array(z.object({ name: z.string(), kind: z.string(), namespaced: z.boolean() })),
 });
 
-/** Implements `ResourceDiscovery.listResources`. `fetchJson` returns the unchecked JSON at a path, or rejects with an ApiError. */
+/** Implements `listResources`. `fetchJson` returns the unchecked JSON at a path, or rejects with an ApiError. */
 export async function discoverResources(
   group: string,
   fetchJson: (path: string) => Promise<unknown>,

@@ -23,7 +23,7 @@ const listSchema = z.object({
   items: z.array(z.unknown()).nullish(),
 });
 
-/** Parses an object that the API server has stored. Returns null if the object lacks a name, a uid or a resourceVersion. */
+/** Parses an object that the API server has stored. Returns null if it lacks a name, a uid or a resourceVersion. */
 export function parseStored<T extends KubernetesObject>(
   resource: Resource<T>,
   content: unknown,

@@ -16,8 +16,8 @@ import { parsePod } from '../../objects/pod.ts';
 import type { Resource, Stored } from './api.ts';
 
 /*
- * The resources that are built into Kubernetes. Cluster-scoped resources have a null namespace. For namespaced resources, null
- * means all namespaces, and is valid only in lists and watches.
+ * The resources that are built into Kubernetes. Cluster-scoped resources have a null namespace. For namespaced
+ * resources, null means all namespaces, and is valid only in lists and watches.
  */
 
 const CORE = '/api/v1';

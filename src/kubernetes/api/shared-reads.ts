@@ -4,8 +4,9 @@ import type { KubernetesApi, KubernetesObject } from './api.ts';
 type WrappedApi = Pick<KubernetesApi, 'get' | 'list' | 'replace'>;
 
 /**
- * Wraps an API client so that identical GET and LIST requests are cached for `ttlMs`. It is meant for callers that inspect
- * many pods of one etcd cluster at once. Results may be stale, so an admission verdict must not be based on them.
+ * Wraps an API client so that identical GET and LIST requests are cached for `ttlMs`. It is meant for callers that
+ * inspect many pods of one etcd cluster at once. Results may be stale, so an admission verdict must not be based on
+ * them.
  */
 export function withSharedReads(api: WrappedApi, ttlMs: number): WrappedApi {
   const gets = new ExpiringCache<Promise<KubernetesObject | null>>(ttlMs);

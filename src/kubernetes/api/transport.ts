@@ -61,8 +61,8 @@ const FAIL_FAST_MAX_RETRY_DELAY_MS = 1_000;
 const MAX_CONCURRENT_REQUESTS = 32;
 
 /**
- * Sends requests to the Kubernetes API server over pooled connections. Rejects only with ApiErrors; an HTTP error status
- * is returned as a response.
+ * Sends requests to the Kubernetes API server over pooled connections. Rejects only with ApiErrors; an HTTP error
+ * status is returned as a response.
  */
 export class Transport {
   readonly #credentials: CredentialSource;
@@ -78,7 +78,7 @@ export class Transport {
     this.#server = `${origin}${pathname}`.replace(/\/+$/, '');
   }
 
-  /** From now on, a response whose Retry-After is a second or more is returned to the caller instead of being retried. */
+  /** From now on, a response whose Retry-After is a second or more is returned instead of being retried. */
   failFast(): void {
     this.#maxRetryDelayMs = FAIL_FAST_MAX_RETRY_DELAY_MS;
   }
@@ -160,7 +160,7 @@ export class Transport {
     this.#credentials.close();
   }
 
-  /** Sends the request. After a 401 it refreshes the credentials and, if that yields new ones, sends the request again. */
+  /** Sends the request. After a 401 it refreshes the credentials, and sends it again if they have changed. */
   async #sendWithCredentials(call: Call, signal: AbortSignal): Promise<IncomingMessage> {
     const credentials = await raceWithSignal(this.#credentials.getCredentials(), signal);
     const response = await this.#send(call, credentials, signal);

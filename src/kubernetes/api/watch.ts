@@ -55,8 +55,9 @@ interface WatchConfig<T extends KubernetesObject> {
 }
 
 /**
- * Lists and watches until stopped. The informer of @kubernetes/client-node is not used: it ends at the first error, never lists again,
- * drops a watch after 30 s of quiet, opens a TLS connection for each watch and turns timestamps into Dates.
+ * Lists and watches until stopped. The informer of @kubernetes/client-node is not used: it ends at the first error,
+ * never lists again, drops a watch after 30 s of quiet, opens a TLS connection for each watch and turns timestamps into
+ * Dates.
  */
 export class Watch<T extends KubernetesObject> {
   readonly #transport: Transport;

@@ -25,7 +25,7 @@ interface PooledConnection {
   readonly timer: NodeJS.Timeout;
 }
 
-/** Returns why the EtcdGuard may not use the node's certificates (`tls.fromNode`). Null if it may, or does not use them. */
+/** Returns why the EtcdGuard may not use the node's certificates (`tls.fromNode`). Null if it may, or does not try. */
 export function findNodeCertificateProblem({
   namespace,
   spec,

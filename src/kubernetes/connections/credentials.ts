@@ -26,7 +26,9 @@ export function findTlsProblem({ ca, cert, key }: Pick<TlsSettings, PemName>) {
 
 type PemName = 'ca' | 'cert' | 'key';
 
-/** Throws unless the key matches the certificate. A passphrase is detected here because OpenSSL's error for it varies. */
+/**
+ * Throws unless the key matches the certificate. A passphrase is detected here because OpenSSL's error for it varies.
+ */
 function checkKey(cert: Buffer, key: Buffer): void {
   if (/^(?:-----BEGIN ENCRYPTED|Proc-Type: 4,ENCRYPTED)/m.test(key.toString('latin1'))) {
     throw new Error('it has a passphrase: store it without one');

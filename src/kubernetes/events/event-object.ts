@@ -78,8 +78,8 @@ export function buildEventPatch({ newEvent, lastMs, count }: EventSeries): Event
 }
 
 /**
- * Fits a message into an Event. A denial is shortened by leaving out whole suggested steps, since a truncated command may
- * do harm.
+ * Fits a message into an Event. A denial is shortened by leaving out whole suggested steps, since a truncated command
+ * may do harm.
  */
 function formatMessage(message: string): string {
   const hasCommand = message.includes('\n  ');

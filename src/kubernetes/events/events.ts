@@ -65,7 +65,10 @@ export class EventRecorder {
   #failing = false;
   #reportedAtMs = -Infinity;
 
-  /** `instance` names this replica in its Events. The default includes the pid, because replicas on one machine share a host name. */
+  /**
+   * `instance` names this replica in its Events. The default includes the pid, because replicas on one machine share a
+   * host name.
+   */
   constructor(
     api: KubernetesApi,
     observer: EventsObserver,

@@ -20,8 +20,8 @@ interface HasGuardObject {
 
 /**
  * Returns the guards that apply to a pod, given all guards that select it. User guards take precedence over auto-made
- * guards. The exception is a user guard that has never seen a quorum: it may have a wrong port or selector, so it does not
- * replace an auto-made guard that has seen a quorum.
+ * guards. The exception is a user guard that has never seen a quorum: it may have a wrong port or selector, so it does
+ * not replace an auto-made guard that has seen a quorum.
  */
 export function applyPrecedence<T extends HasGuardObject>(guards: readonly T[]): readonly T[] {
   const autoMade = guards.filter(({ object }) => isAutoMade(object.metadata));
@@ -39,8 +39,8 @@ export function preferUserGuards<T extends HasGuardObject>(guards: readonly T[])
 }
 
 /**
- * True if another guard of the same pods might take precedence over this guard, so that reservations would be in the other
- * guard's ledger.
+ * True if another guard of the same pods might take precedence over this guard, so that reservations would be in the
+ * other guard's ledger.
  */
 export function mayBeSuperseded({
   object,

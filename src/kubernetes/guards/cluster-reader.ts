@@ -72,13 +72,15 @@ export interface ClusterSnapshot extends LedgerSnapshot {
   /** True if the pods were read by name instead of listed, so that some might be missing. */
   readonly mayLackPods: boolean;
   readonly connection: Awaited<ReturnType<Connections['connectTo']>>;
-  /** Why deleting a pod would lose its data, by pod name. Pods whose data is not at risk are absent. */
+  /**
+   * The `PodFacts.dataAtRisk` values by pod name: data on a persistent volume that would still be lost with its pod.
+   */
   readonly dataAtRiskByPod: ReadonlyMap<string, string>;
   /** An API reader that serves the PersistentVolumeClaims that were read with the pods from a cache. */
   readonly api: ApiGetter;
 }
 
-/** The target is the pod under review. This placeholder is used when there is no such pod. */
+/** The placeholder for when no pod is under review. */
 const NO_TARGET: ReservationTarget = { uid: '', name: '' };
 
 /** An EtcdGuard and its etcd cluster, read while no particular pod is under review. */
@@ -273,7 +275,7 @@ function withTarget(pods: readonly LivePod[], target: LivePod): readonly LivePod
 
 const DEFAULT_POLICY: Policy = policy.parse({});
 
-/** A stub client, for when no connection can be made. The cluster's `failure` is then set, so the stub is unused. */
+/** A stub client, for when no connection can be made. The cluster's `failure` is then set, so no decision uses it. */
 const NO_CONNECTION: EtcdCluster = {
   ask: () => Promise.resolve(new Map()),
   prove: () => Promise.resolve(new Map()),

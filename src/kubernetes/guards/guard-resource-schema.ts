@@ -249,8 +249,8 @@ export const ledgerSchema = z.record(
 );
 
 /**
- * `status.volumes`: the last recorded state of each member's data. The key is the uid of the claim, or of the pod if its
- * data is not on a claim.
+ * `status.volumes`: the last recorded state of each member's data. The key is the uid of the claim, or of the pod if
+ * its data is not known to be on a claim.
  */
 export const volumeRecordsSchema = z.record(
   z.string(),

@@ -17,13 +17,13 @@ export function guardsIn(namespace: string | null): Resource {
 /** `spec` with defaults applied. `members.port` has no default: if absent, the port is detected from each pod. */
 export type GuardSpec = z.output<typeof guardSpec>;
 
-/** An EtcdGuard's `status`. The replica that holds the Lease writes it; reviews also write `disruptedPods` and `quorumSeenTime`. */
+/** `status`. The replica that holds the Lease writes it; reviews also write `disruptedPods` and `quorumSeenTime`. */
 export type GuardStatus = z.output<typeof statusSchema> & { disruptedPods?: Ledger };
 
 /** `status.disruptedPods`, by the uid of the pod or claim to be deleted. */
 export type Ledger = Readonly<Record<string, LedgerEntry>>;
 
-/** A reservation. `time` is RFC 3339 with fractional seconds. `reason` may be a value that only another etcd-guard version knows. */
+/** A reservation. `time` is RFC 3339 with fractional seconds. `reason` may be one that only another version knows. */
 export type LedgerEntry = Readonly<z.output<typeof ledgerSchema.valueType>>;
 
 /** A row of `status.members`. */
@@ -55,7 +55,7 @@ export interface EtcdGuard {
 
 /** A valid guard, or the list of its problems. */
 export type ParsedGuard = {
-  /** The selector, or null if it is invalid. A guard with a valid selector protects its pods even if other fields are invalid. */
+  /** Null if the selector is invalid. With a valid one, a guard protects its pods even if other fields are invalid. */
   readonly selector: LabelSelector | null;
 } & (
   | { readonly guard: EtcdGuard; readonly problems?: never; readonly problem?: never }
@@ -149,7 +149,7 @@ function omitPath(value: unknown, [step, ...rest]: readonly PropertyKey[]): unkn
   return rest.length === 0 ? others : { ...others, [step]: omitPath(inner, rest) };
 }
 
-/** Returns a guard's selector, or null if it is invalid. Much cheaper than `parseGuard`, which also parses the status. */
+/** Returns a guard's selector, or null if it is invalid. Much cheaper than `parseGuard`, which parses everything. */
 export function parseSelector(content: unknown): LabelSelector | null {
   const result = selectorOnlySchema.safeParse(content);
   const hasSelectorProblem = listSpecProblems(content, []).some(({ path }) =>

@@ -239,10 +239,7 @@ export class KubernetesSource implements GuardSource {
   }
 }
 
-/**
- * Sets `target.shutDown` if the pod's StatefulSet is deleted or scaled to 0 (`stop`), or replaces all its pods at once
- * (`recreate`). A `Recreate` update does not count if the data would be lost with the pod.
- */
+/** Sets `target.shutDown` from the result of `readShutdown`, unless a `Recreate` update would lose the pod's data. */
 function withShutdown(result: GuardedTarget, shutdown: 'stop' | 'recreate' | null): GuardedTarget {
   const { target } = result;
   const isShutDown =

@@ -20,8 +20,8 @@ export interface ProtectionGap {
   readonly reason: 'NamespaceNotLabelled' | 'WebhookNotRegistered' | 'NoSignOfEtcd';
   readonly message: string;
   /**
-   * The pods whose deletions are not reviewed; their evictions still are. If absent, the gap covers the whole namespace, and
-   * neither deletions nor evictions are reviewed.
+   * The pods whose deletions are not reviewed; their evictions still are. If absent, the gap covers the whole
+   * namespace, and neither deletions nor evictions are reviewed.
    */
   readonly pods?: readonly string[];
 }
@@ -35,8 +35,8 @@ const clientConfig = z.object({
 type ClientConfig = z.infer<typeof clientConfig>;
 
 /**
- * True if the webhook calls this endpoint of etcd-guard. A path that belongs to none of etcd-guard's endpoints also counts
- * as a match, because a proxy may rewrite paths.
+ * True if the webhook calls this endpoint of etcd-guard. A path that belongs to none of etcd-guard's endpoints also
+ * counts as a match, because a proxy may rewrite paths.
  */
 function targetsEndpoint(endpoint: keyof typeof PATHS, client: ClientConfig): boolean {
   const segment = getLastSegment(getPath(client));
@@ -85,8 +85,8 @@ export interface WebhookScope {
 
 const MATCH_ALL_RULE = { apiGroups: ['*'], operations: ['*'], resources: ['*'] };
 /**
- * Selects the protected namespaces. Users set the value `enabled`, and etcd-guard itself sets `auto`. In a namespace labelled
- * `auto`, pods can be deleted while the webhook is down.
+ * Selects the protected namespaces. Users set the value `enabled`, and etcd-guard itself sets `auto`. In a namespace
+ * labelled `auto`, pods can be deleted while the webhook is down.
  */
 const PROTECTED_NAMESPACE_SELECTOR = {
   matchExpressions: [{ key: 'etcd-guard.io/protect', operator: 'In', values: ['enabled', 'auto'] }],
@@ -106,7 +106,7 @@ function buildAssumedWebhook(endpoint: keyof typeof PATHS): Webhook {
   return webhook.parse({ rules: [MATCH_ALL_RULE], ...(endpoint === 'pods' && podFilters) });
 }
 
-/** Parses the scope from the webhook configuration `object`. Pass null if the configuration does not exist. */
+/** Parses the scope from a webhook configuration. `object` is null if the configuration does not exist. */
 export function parseWebhookScope(
   object: KubernetesObject | null,
   configuration: string,
@@ -253,15 +253,15 @@ export function describeExcludedNamespace(
   return `namespace ${name} ${problem}, ${consequence}: ${command.join(' ')}`;
 }
 
-/** True if the requirement needs a label to be present, rather than absent. */
+/** True if only a label that is present can meet the requirement. */
 function isPositive({ operator }: LabelRequirement): boolean {
   return operator === 'In' || operator === 'Exists';
 }
 
 /**
- * True if the namespace is being deleted; false if it can't be read. Guards in a terminating
- * namespace protect nothing: the namespace's deletion can't be undone, and since Kubernetes 1.33 its pods must be deleted
- * before its EtcdGuards are.
+ * True if the namespace is being deleted; false if it can't be read. Guards in a terminating namespace protect nothing:
+ * the namespace's deletion can't be undone, and since Kubernetes 1.33 its pods must be deleted before its EtcdGuards
+ * are.
  */
 export async function isNamespaceTerminating(
   api: ApiGetter,

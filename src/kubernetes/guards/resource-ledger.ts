@@ -14,7 +14,7 @@ import {
   type LedgerEntry,
 } from './guard-resource.ts';
 
-/** The maximum number of attempts to release an entry. With many concurrent reviews, most attempts may end in a conflict. */
+/** The maximum number of attempts to release an entry. With many concurrent reviews, most of them may conflict. */
 const MAX_RELEASE_ATTEMPTS = 20;
 /** The backoff after a transient failure, multiplied by the attempt number. */
 const RELEASE_BACKOFF_MS = 50;
@@ -31,7 +31,7 @@ export interface LoadedGuard {
   readonly readAtMs: number;
 }
 
-/** The snapshot that a reservation is based on: the EtcdGuard, and its pods, which were read after the EtcdGuard. */
+/** What a reservation is based on: the EtcdGuard, and its pods, which were read after it. */
 export interface LedgerSnapshot extends LoadedGuard {
   readonly pods: readonly LedgerPod[];
 }
@@ -102,9 +102,8 @@ export class ResourceLedger {
   }
 
   /**
-   * Checks that the entry for this uid is unchanged since it was read, so that this review can rely on it. Returns
-   * 'persisted' if so. A hand-off entry is also rewritten, so that its original writer can't release it if the
-   * leadership transfer fails.
+   * Returns 'persisted' if the entry is unchanged since it was read, so that this review can rely on it. A hand-off
+   * entry is also rewritten, so that its original writer can't release it if the leadership transfer fails.
    */
   async confirm({ guard }: LedgerSnapshot, uid: string): Promise<'persisted' | 'conflict'> {
     const object = await this.#readGuard(guard);
@@ -211,9 +210,9 @@ const ENTRY_TTL_MS = 120_000;
 
 /**
  * Returns the entries that still count. An entry counts if it was less than 120 s old when the ledger was read, and is
- * either for a claim or for a pod that exists and is not terminating. (A terminating pod counts as unhealthy anyway.) Ages
- * are measured at `readAtMs`, because a later time could expire an entry whose pod was read just before its deletion. The
- * clocks of replicas differ, so a timestamp in the future counts as age 0.
+ * either for a claim or for a pod that exists and is not terminating. (A terminating pod counts as unhealthy anyway.)
+ * Ages are measured at `readAtMs`, because a later time could expire an entry whose pod was read just before its
+ * deletion. The clocks of replicas differ, so a timestamp in the future counts as age 0.
  */
 export function getActiveEntries(
   ledger: Ledger,
@@ -263,10 +262,7 @@ export function formatEntryTime(atMs: number): string {
   return new Date(atMs).toISOString().replace('Z', `${digits}Z`);
 }
 
-/**
- * Returns a copy with new random timestamp digits, so that the review that wrote the entry no longer recognises it and
- * can't release it.
- */
+/** Returns a copy with new random timestamp digits, so that the review that wrote the entry can't release it. */
 export function withNewTimestamp(entry: LedgerEntry): LedgerEntry {
   return { ...entry, time: formatEntryTime(Date.parse(entry.time)) };
 }
@@ -280,10 +276,7 @@ function getAgeMs({ time }: LedgerEntry, atMs: number): number {
   return Number.isNaN(writtenMs) ? 0 : Math.max(0, atMs - writtenMs);
 }
 
-/**
- * Parses a stored reason. An unknown reason, written by another version of etcd-guard, becomes 'Spared', the reason for an
- * ordinary allowed deletion.
- */
+/** Parses a stored reason. One that only another version knows becomes 'Spared', as for an ordinary deletion. */
 function parseReason(text: string): Reason {
   return REASONS.find((reason) => reason === text) ?? 'Spared';
 }

@@ -76,13 +76,13 @@ export function requireSatisfiable(kind: 'pod' | 'object') {
 export const voters = z.int().min(1).max(1_000);
 
 /**
- * Matches misspellings of the `policy.handOff` keywords Evictions and Controllers. They would be taken as user names and
- * never match.
+ * Matches the `policy.handOff` keywords Evictions and Controllers, in any case and also in the singular. A misspelled
+ * keyword would be taken as a user name and never match.
  */
 const KEYWORD_MISSPELLING = /^(eviction|controller)s?$/i;
 const CALLER_KEYWORDS: ReadonlySet<string> = new Set(['Evictions', 'Controllers']);
 
-/** A user name or `group:NAME`. Rejects `group:` followed by nothing or by a space, which would never match a caller. */
+/** A user name or `group:NAME`. Rejects `group:` followed by nothing or by a space, which would never match. */
 const caller = z
   .string()
   .min(1, { abort: true })
@@ -104,8 +104,7 @@ const exemptEntry = caller.refine(
 export const policy = z.strictObject({
   leader: z.enum(['Deny', 'HandOff']).default('Deny'),
   handOff: z.array(handOffEntry).max(64).default(['Evictions', 'Controllers']),
-  // This field has no default. Otherwise every EtcdGuard would have the field, and older versions of etcd-guard, which
-  // don't know it, would report it as ignored.
+  // This field has no default, because older versions of etcd-guard would then report it as ignored on every guard.
   exempt: z.array(exemptEntry).max(64).optional(),
   quorum: z.enum(['Enforce', 'Warn']).default('Enforce'),
   unknown: z.enum(['Deny', 'Allow', 'AllowUntilSeen']).default('Deny'),

@@ -46,10 +46,7 @@ function findSuspiciousStrings(
   );
 }
 
-/**
- * The paths at which `__proto__` can be a key of a map that takes arbitrary keys. Elsewhere `__proto__` is reported like
- * any other unknown field.
- */
+/** The paths of `__proto__` in the maps that take arbitrary keys. Elsewhere it is reported as an unknown field. */
 const PROTO_KEY_PATHS = [
   ['spec', 'selector', 'matchLabels', '__proto__'],
   ['spec', 'members', 'addresses', '__proto__'],

@@ -3,8 +3,8 @@ import { findNodeCertificateProblem } from '../connections/connections.ts';
 import { parseGuard } from './guard-resource.ts';
 
 /**
- * Returns the problems of an EtcdGuard that can be found without reading other objects, each as `path: message`. Returns
- * nothing for an object of another kind. Never throws.
+ * Returns the problems of an EtcdGuard that can be found without reading other objects, each as `path: message`.
+ * Returns nothing for an object of another kind. Never throws.
  */
 export function validateGuard({ kind, metadata = {}, spec }: AnyObject): readonly string[] {
   if (kind !== 'EtcdGuard') return [];

@@ -26,8 +26,8 @@ const guardWithVolumes = z.object({
 });
 
 /**
- * Parses `status.volumes`, even of an invalid EtcdGuard. Skips malformed entries. Earlier versions of etcd-guard did not
- * write the field.
+ * Parses `status.volumes`, even of an invalid EtcdGuard. Skips malformed entries. Earlier versions of etcd-guard did
+ * not write the field.
  */
 export function parseVolumeRecords(guard: unknown): VolumeRecords {
   const entries = Object.entries(guardWithVolumes.safeParse(guard).data?.status.volumes ?? {});

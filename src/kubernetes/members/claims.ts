@@ -15,10 +15,7 @@ import { claimsIn, statefulSetsIn, isStatefulSet } from '../api/resources.ts';
 import { formatSelector, type LabelSelector } from '../guards/label-selector.ts';
 import type { TimeBudget } from '../../webhook/admission/deadline.ts';
 
-/**
- * The state of a PersistentVolumeClaim that might not outlive its pod, as fields that override those of the pod's volume.
- * Null if the claim outlives the pod as usual.
- */
+/** The fields that override those of a pod's volume if its claim might not outlive the pod. Otherwise null. */
 type ClaimState =
   | (Pick<Mount['volume'], 'outlivesPod' | 'description'> & {
       readonly isDeletedWithOwner?: boolean;
@@ -81,9 +78,8 @@ export class ClaimCache {
   }
 
   /**
-   * Prefetches the claims of the named pods, guessing the claim names from those of the `target` pod by the
-   * StatefulSet convention (`data-etcd-0`, `data-etcd-1`). If `pods` is null, the pod names are not known, and the
-   * claims are listed by label instead. Never rejects.
+   * Prefetches the claims of the named pods, guessing their names from the claims of `target` by the StatefulSet
+   * convention (`data-etcd-0`, `data-etcd-1`). If `pods` is null, lists the claims by label instead. Never rejects.
    */
   async prefetchSiblings(
     target: PodSnapshot,
@@ -104,9 +100,8 @@ export class ClaimCache {
   }
 
   /**
-   * Lists the claims that match the pods' selector, at most once. If a claim has other labels, or if the LIST fails,
-   * `get` later reads that claim individually. Without the selector, the LIST would also return the claims of all other
-   * etcd clusters in the namespace.
+   * Lists the claims that match the pods' selector, at most once. `get` reads any claim that this misses. A LIST
+   * without the selector would also return the claims of all other etcd clusters in the namespace.
    */
   async #prefetchLabelled(timeoutMs: number): Promise<void> {
     if (this.#hasListed) return;

@@ -4,7 +4,7 @@ import type { OwnerReference } from '../../objects/metadata.ts';
 /** Matches the API groups of Kubernetes' built-in workloads. The empty alternative is the core group. */
 const BUILT_IN_GROUPS = /^(|apps|batch|extensions)$/;
 
-/** Returns an object's controlling owner if that owner is a custom resource, as with an operator's pods; otherwise null. */
+/** Returns an object's controller if it is a custom resource, as with an operator's pods; otherwise null. */
 export function toCustomOwner(
   controller: Pick<OwnerReference, 'apiVersion' | 'kind' | 'name'> | null | undefined,
 ): CustomOwner | null {

@@ -49,9 +49,8 @@ export async function readCurrentDataRetention(
       claimStates,
     );
   }
-  // etcd's config file may name the data directory, but reading the file takes another request. For a running pod, the
-  // directory matters only if the pod is a cluster's only voter and may be deleted with a warning. That requires
-  // `policy.quorum: Warn`, so the file is not read under any other policy.
+  // Reading etcd's config file takes another request. Unless the member is down, that is worthwhile only for a
+  // cluster's only voter, which `policy.quorum: Warn` allows to be deleted with a warning.
   if (downCause === null && policy.quorum !== 'Warn') return getDataRetention(pod, port);
   return readDataRetention(pod, port, readConfigMap);
 }

@@ -25,10 +25,9 @@ export function getDataRetention(pod: PodSnapshot, memberPort: number | null): D
 }
 
 /**
- * Returns the containers that may run etcd. Those that declare the member port are preferred, then those with a data
- * directory or config file option. If there are neither, all containers are returned. There is one exception: if no
- * container that declares the port has any etcd options, a sidecar may be declaring the port on etcd's behalf. The
- * containers with listen URLs are then returned instead, if there are any.
+ * Returns the containers that may run etcd: those that declare the member port, or else those with a data directory or
+ * config file option, or else all. A sidecar may declare the port on etcd's behalf, so if the port is declared only by
+ * containers without etcd options, the containers with listen URLs are preferred.
  */
 export function getEtcdContainers(
   { containers }: PodSnapshot,
@@ -177,7 +176,7 @@ function getMountDataRetention(mount: Mount | undefined): DataRetention {
   return outlivesPod ? { kind: 'retained' } : { kind: 'lost', where: `on ${description}` };
 }
 
-/** Returns the worst of the retentions. From worst to best, they are `lost`, `unknown` and `retained`. */
+/** Returns the worst retention. From worst to best, they are `lost`, `unknown` and `retained`. */
 function getWorstRetention(retentions: readonly DataRetention[]): DataRetention {
   return (
     retentions.find((retention) => retention === ON_NO_VOLUME) ??

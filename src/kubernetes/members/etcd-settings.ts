@@ -47,9 +47,8 @@ export function getEtcdSettings(
 const MAX_PARSED_FILES = 4;
 
 /**
- * Returns the config file that is mounted at this path. If no file is mounted there, a script may copy the file there,
- * or a wrapper may fetch it from a sidecar. So the pod's other files are tried next, starting with the files that the
- * container's command names.
+ * Returns the config file that is mounted at this path. If there is none, a script may copy it there or a wrapper may
+ * fetch it from a sidecar, so the pod's other files are tried, starting with those that the command names.
  */
 function findConfigFile(
   path: string | null,

@@ -14,7 +14,7 @@ import { explainStoppedMember, type StoppedMemberExplanation } from './stopped-m
 /** The client port if neither the EtcdGuard nor the pod names one. */
 const CLIENT_PORT = 2379;
 
-/** The default cluster domain. In clusters with another domain, certificates usually also list the name without a domain. */
+/** The default cluster domain. Where it differs, certificates usually also list the name without a domain. */
 const CLUSTER_DOMAIN = 'cluster.local';
 
 /** A pod snapshot, plus what is needed to reach its member and to explain why the member does not answer. */
@@ -143,9 +143,8 @@ function findConfiguredAddress(pod: LivePod, { members }: GuardSpec): string | n
 }
 
 /**
- * Removes from finished pods the IPs that may have been reassigned to another pod, of this etcd cluster or any other
- * workload. Otherwise the answer of that other pod would be taken for the finished pod's answer. A stand-in has its
- * node's IP, which is not reassigned.
+ * Removes from finished pods the IPs that may have been reassigned to any other pod, whose answer would otherwise be
+ * taken for theirs. A stand-in has its node's IP, which is not reassigned.
  */
 export function withoutReusedIps(
   pods: readonly LivePod[],

@@ -109,7 +109,9 @@ function isProxy(container: Container): boolean {
   return /(^|[\s/])etcd\s+(gateway|grpc-proxy)\b/.test(getCommandLine(container).join(' '));
 }
 
-/** True if there are at least two signs of a member. One is not enough: clients and backups also use etcd's image, ports or labels. */
+/**
+ * True if there are at least two signs of a member, since clients and backups also use etcd's image, ports or labels.
+ */
 function hasMemberSigns(container: Container, { labels }: PodSnapshot): boolean {
   const ports = new Set(container.ports?.map(({ containerPort }) => containerPort));
   const signs = [

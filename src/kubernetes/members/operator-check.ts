@@ -9,9 +9,8 @@ import type { ResourceDiscovery } from '../api/discovery.ts';
 const NONEXISTENT_API_GROUP = 'unused.etcd-guard.io';
 
 /**
- * Creates the function that checks whether a caller is the operator of a custom resource. A caller counts as the operator
- * if it is allowed to update that resource's status, unless it has that right in every API group, as administrators and
- * deployment tools do.
+ * Creates the check for whether a caller is the operator of a custom resource. It is if it may update that resource's
+ * status, unless it has that right in every API group, as administrators and deployment tools do.
  */
 export function createOperatorCheck(api: AccessReviews & ResourceDiscovery): CheckOperator {
   return async (query, timeoutMs): Promise<OperatorCheck> => {

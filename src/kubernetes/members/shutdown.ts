@@ -14,9 +14,8 @@ import {
 } from './stateful-set.ts';
 
 /**
- * Reads the pod's StatefulSet to find out whether the whole etcd cluster is being shut down. Returns `stop` if the
- * StatefulSet is scaled to 0, gone, or being deleted together with its pods, and `recreate` if the StatefulSet replaces
- * all its pods at once. Returns null otherwise, or if the StatefulSet can't be read.
+ * Returns `stop` if the pod's StatefulSet is scaled to 0, gone, or being deleted together with its pods, and `recreate`
+ * if it replaces all its pods at once. Returns null otherwise, or if the StatefulSet can't be read.
  */
 export async function readShutdown(
   pod: PodSnapshot,

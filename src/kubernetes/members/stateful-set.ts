@@ -33,7 +33,7 @@ function toState(
   set: StatefulSet | null,
   pods: readonly PodSnapshot[],
 ): StatefulSetState {
-  // A StatefulSet that is gone or being deleted recreates no pods, as if it were scaled to 0.
+  // A StatefulSet that is gone, or being deleted with its pods, counts as scaled to 0.
   if (set === null || isDeletedWithPods(set)) return { name, firstOrdinal: 0, replicas: 0 };
   const revision = getUpdateRevision(set);
   const hasOutdatedPod = pods.some((pod) => !pod.terminating && getPodRevision(pod) !== revision);
@@ -70,10 +70,8 @@ export function isDeletedWithPods({ metadata = {} }: StatefulSet): boolean {
 }
 
 /**
- * Returns when an edit of the pod template applies to a single pod that is deleted and recreated: at once, or only after
- * `partition: 0` is set.
- * Returns undefined if the update strategy can't apply an edit to a single pod, or if the StatefulSet has an owner,
- * such as an operator, that would revert the edit.
+ * Returns when an edit of the template applies to a single pod that is deleted and recreated. Returns undefined if the
+ * update strategy rules that out, or if the StatefulSet has an owner, such as an operator, that may revert the edit.
  */
 export function getTemplateUpdate({ metadata, spec }: StatefulSet): TemplateUpdate | undefined {
   const { type, rollingUpdate } = spec?.updateStrategy ?? {};

@@ -5,7 +5,7 @@ import { isStatefulSet, NODES, statefulSetsIn } from '../api/resources.ts';
 import type { LivePod } from './live-pod.ts';
 import { getPodRevision } from './stateful-set.ts';
 
-/** The facts that predict how soon a pod will be deleted. A hand-off uses them to choose the next leader (the successor). */
+/** The facts that predict how soon a pod will be deleted. A hand-off uses them to choose the next leader. */
 type SuccessorFacts = Pick<PodFacts, 'cordoned' | 'outdated' | 'createdAtMs'>;
 
 /** The timeout for each read. It is short because a hand-off works without these facts. */

@@ -2,7 +2,7 @@ import type { KubernetesApi } from '../../kubernetes/api/api.ts';
 import { MUTATING_WEBHOOKS, VALIDATING_WEBHOOKS } from '../../kubernetes/api/resources.ts';
 import type { CertificateLocation, WebhookConfigurationRef } from './context.ts';
 
-/** A token bucket limits the rate of change notifications. It holds BURST tokens, and regains one token every REFILL_MS. */
+/** The token bucket that limits change notifications: its size, and the time in which it regains one token. */
 const BURST = 50;
 const REFILL_MS = 2_000;
 
@@ -20,9 +20,8 @@ export function getConfigurationResource({ kind }: WebhookConfigurationRef) {
 }
 
 /**
- * Calls `onChanged` when a webhook configuration changes. A change may have emptied the caBundle, and every review fails
- * until it is filled again. The periodic reconcile catches changes that are missed because the watch permission is lacking
- * or because of the rate limit.
+ * Calls `onChanged` when a webhook configuration changes, because a change may empty the caBundle, which fails every
+ * review. The periodic reconcile catches changes that are missed without the watch permission or over the rate limit.
  */
 export function watchWebhookConfigurations(
   api: Pick<KubernetesApi, 'watch'>,

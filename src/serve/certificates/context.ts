@@ -51,7 +51,7 @@ export interface CertificateLog {
 
 /**
  * Logs each problem once, and again when it is resolved. A subject, such as `secret` or `api-server`, has at most one
- * problem at a time. The subject is logged in the field `about`, and the problem in the field `why`.
+ * problem at a time.
  */
 export class ProblemLog {
   readonly #log: CertificateLog;

@@ -33,8 +33,8 @@ export function createAuthority(validity: Validity): Promise<PemKeyPair> {
 }
 
 /**
- * Creates a self-signed certificate for localhost, `etcd-guard` and `host`, valid for a year. Clients must trust
- * its `cert` as their CA.
+ * Creates a self-signed certificate for localhost, the loopback addresses, `etcd-guard` and `host`, valid for a year.
+ * Clients must trust its `cert` as their CA.
  */
 export async function createSelfSignedCertificate(
   now: Date,

@@ -13,7 +13,7 @@ import {
   buildNextValidity,
 } from './validity.ts';
 
-/** The input for planning the rotation of the webhook's CA and serving certificate, which all replicas share in one Secret. */
+/** The input for planning the rotation of the webhook's CA and serving certificate. */
 interface RotationState {
   /** The current content of the Secret. */
   readonly stored: SecretContent;
@@ -24,10 +24,7 @@ interface RotationState {
   /** The DNS names and IP addresses that the certificate must cover. */
   readonly names: readonly string[];
   readonly nowMs: number;
-  /**
-   * Which CAs the caBundles of the webhook configurations trust. A CA is settled once every caBundle has contained it
-   * for a while.
-   */
+  /** Which CAs the webhooks trust. A CA is settled once all of them have trusted it for a while. */
   readonly trust: Pick<CaBundles, 'isSettled' | 'trusted' | 'hasNoWritableBundle'>;
 }
 
@@ -45,8 +42,8 @@ interface SecretChange {
 const CLOCK_SKEW_MS = 3_600_000;
 
 /**
- * Returns the next update of the Secret, or null if none is due. A new CA signs
- * only after the webhooks trust it, and an old CA is removed only after its last certificate has expired.
+ * Returns the next update of the Secret, or null if none is due. A new CA signs only after the webhooks trust it, and
+ * an old CA is removed only after its last certificate has expired.
  */
 export async function planNextChange(state: RotationState): Promise<SecretChange | null> {
   const { stored, nowMs } = state;
@@ -94,9 +91,9 @@ async function planInitialContent(state: RotationState): Promise<SecretChange> {
 }
 
 /**
- * Returns an update that adds CAs that are in use but missing from the Secret, or null if there are none. Without the
- * update, the next caBundle would drop these CAs. The issuer of this replica's certificate counts as in use. While the
- * Secret has no serving certificate, so does every trusted CA, because other replicas may be using it.
+ * Returns an update that adds CAs that are in use but missing from the Secret, so that the next caBundle keeps them.
+ * The issuer of this replica's certificate counts as in use. While the Secret has no serving certificate, so does every
+ * etcd-guard CA that the webhooks trust, because other replicas may be using it.
  */
 function planMissingAuthorities({
   stored,
@@ -164,7 +161,7 @@ function coversName(leaf: X509Certificate, name: string): boolean {
   return match !== undefined;
 }
 
-/** True if a serving certificate from `signer` can be issued now, without breaking the API server's calls to the webhooks. */
+/** True if a serving certificate from `signer` may be issued now. Usually the webhooks must trust it first. */
 function canIssueFrom({ stored, trust, nowMs }: RotationState, signer: X509Certificate): boolean {
   const { serving } = stored;
   if (serving !== null && isSameCertificate(serving.issuer, signer)) return true;

@@ -51,9 +51,8 @@ export class CertificateRotator {
   }
 
   /**
-   * Performs one step. The webhook configuration is read before the Secret, and is written with the resourceVersion from
-   * that read. So a caBundle based on an older Secret can't replace one based on a newer Secret. Returns 'repeat' if
-   * another step should follow at once.
+   * Performs one step. The webhook configuration is read before the Secret and written with the resourceVersion from
+   * that read, so a caBundle based on an older Secret can't replace one based on a newer Secret.
    */
   async #step(): Promise<'repeat' | 'stop'> {
     await this.#caBundles.read();
@@ -108,8 +107,8 @@ export class CertificateRotator {
   }
 
   /**
-   * Writes the next update of the Secret, if one is due and allowed. Returns 'continue' if this step should go on to update
-   * the caBundles, 'repeat' to start a new step, and 'stop' to end the reconcile.
+   * Writes the next update of the Secret, if one is due and allowed. Returns 'continue' if this step should go on to
+   * update the caBundles, 'repeat' to start a new step, and 'stop' to end the reconcile.
    */
   async #updateSecret(
     snapshot: SecretSnapshot,

@@ -23,7 +23,7 @@ export interface SecretContent {
   /** The private key of the first CA in PEM, or null if a new CA is needed. */
   readonly key: string | null;
   readonly serving: SignedCertificate | null;
-  /** When the other CAs can be dropped: the time at which the last certificate that they signed expires. Null if unknown. */
+  /** When the last certificate signed by the other CAs expires, so that they can be dropped. Null if unknown. */
   readonly retireAfter: Date | null;
 }
 

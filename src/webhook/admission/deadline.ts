@@ -19,16 +19,16 @@ export class Deadline {
     return Math.max(0, this.#endsAtMs - this.#nowMs());
   }
 
-  /** Returns the timeout for a single call that must end by the deadline: the member timeout, capped at the remaining time. */
+  /** Returns the timeout for any other single call: the member timeout, capped at the remaining time. */
   callTimeoutMs(): number {
     return Math.min(this.memberTimeoutMs, this.remainingMs());
   }
 }
 
 /**
- * Creates the deadline of a review, leaving a tenth of the timeout (at most a second) for sending the response. The
- * margin is needed because timers fire half a second late on a busy node. Answering in time matters, because a drain
- * retries after a denial but gives up after a webhook timeout.
+ * Creates the deadline of a review. It leaves a tenth of the timeout (at most a second) for sending the response,
+ * because timers fire half a second late on a busy node, and a drain retries after a denial but gives up after a
+ * timeout.
  */
 export function createDeadline(
   timeoutMs: number,
@@ -78,7 +78,7 @@ export function createTimeBudget(totalMs: number, maxPerRequestMs: number): Time
   return () => Math.max(0, Math.min(maxPerRequestMs, endsAtMs - performance.now()));
 }
 
-/** Returns the timeout for one read from the API server: 40 % of the review's timeout, so that two consecutive reads fit. */
+/** Returns the timeout for reading from the API server. Two consecutive reads fit in the review's timeout. */
 export function getReadTimeoutMs({ timeoutMs }: { readonly timeoutMs: number }): number {
   return timeoutMs * 0.4;
 }

@@ -117,7 +117,7 @@ export function buildFailureEvents(request: GuardedRequest, message: string): re
   ];
 }
 
-/** Returns the Event reason for a denial. Failed and refused hand-offs each have their own reason, as their causes differ. */
+/** Returns the Event reason for a denial. Failed and refused hand-offs each have their own, as their causes differ. */
 function getDenialEventReason(
   { reason }: ReviewResult['verdict'],
   handOff: HandOffOutcome | null,

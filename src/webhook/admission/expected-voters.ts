@@ -8,10 +8,9 @@ export function hasLostVoters({ formerVoters }: GuardedCluster, view: ClusterVie
 }
 
 /**
- * Returns the cluster's guard. If the member list has shrunk, sets `voters` to the number of voters to expect: the
- * former number, or the replica count of the StatefulSets if that is lower, as after a scale-down. `fallbackReplicas`
- * is used if the replica count can't be read. With the default of 0, only the voters in the member list are then
- * expected.
+ * Returns the cluster's guard. If voters were lost, it expects their former number, or the replica count of the
+ * StatefulSets if that is lower, as after a scale-down. `fallbackReplicas` stands in for a count that can't be read;
+ * with 0, only the voters in the member list are expected.
  */
 export async function readGuardWithExpectedVoters(
   cluster: GuardedCluster,

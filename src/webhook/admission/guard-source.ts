@@ -19,8 +19,8 @@ export type GuardLookup = 'name' | 'list';
 /** Provides guards, their pods and their ledgers, from files or from the Kubernetes API. */
 export interface GuardSource {
   /**
-   * Reads everything about the target (the pod under review) that does not come from etcd. Nothing is cached between
-   * calls, and the ledger is read before the pods. Rejects with a GuardSourceError.
+   * Reads everything about the target (the pod under review) that does not come from etcd. Each call reads the ledger
+   * and then the pods afresh. Rejects with a GuardSourceError.
    */
   read(target: TargetPod, timeoutMs: number, readBy?: GuardLookup): Promise<GuardedTarget>;
 }
@@ -61,7 +61,7 @@ export function getObstacle({
   return { kind: isTransient ? 'ReadFailed' : 'Misconfigured', cause: failure };
 }
 
-/** One etcd cluster as it was read for the review of one target: its EtcdGuard, pods and ledger, and a client for etcd. */
+/** One etcd cluster as it was read for one target: its EtcdGuard, pods and ledger, and a client for etcd. */
 export interface GuardedCluster {
   readonly guard: Guard;
   /** The UID of the EtcdGuard; absent for a guard from a file. */
@@ -75,9 +75,8 @@ export interface GuardedCluster {
   /** The pods that the EtcdGuard selects. Only `withSuccessorFacts` finds out which are cordoned or outdated. */
   readonly pods: readonly PodFacts[];
   /**
-   * Returns `pods` with the facts by which the next leader is chosen in a hand-off: whether a pod's node is cordoned,
-   * and whether the pod is outdated. These facts are not read for the target pod. Never rejects. Absent if the
-   * GuardSource has no such facts.
+   * Returns `pods` with the facts by which a hand-off chooses the next leader: which pods, other than the target, are
+   * outdated or on a cordoned node. Never rejects. Absent if the GuardSource has no such facts.
    */
   readonly withSuccessorFacts?: (timeoutMs: number) => Promise<readonly PodFacts[]>;
   /**
@@ -109,8 +108,8 @@ export interface GuardedCluster {
   readonly recordQuorum?: () => Promise<'recorded' | 'conflict'>;
   /**
    * Called after each round that queried all members. With guards from files, it ends reservations based on etcd's
-   * answers; in Kubernetes, reservations end based on the pods alone. Returns true if any of `reservations` has ended, in
-   * which case the review has to call `GuardSource.read` again.
+   * answers; in Kubernetes, the answers end none. Returns true if any of `reservations` has ended, in which case the
+   * review has to read again.
    */
   endReservations(answers: ReadonlyMap<string, Answer>, view: ClusterView): boolean;
 }

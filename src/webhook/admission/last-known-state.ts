@@ -7,9 +7,9 @@ const STOPPED_ANSWERING: Obstacle = {
 };
 
 /**
- * Remembers, during one review, the last Situation (the input of a decision) in which etcd had a confirmed leader or was
- * known to have none. If a later read or round fails, the request can still be denied based on that Situation. Otherwise
- * `policy.unknown: Allow` would allow removing a member that was just seen to be the leader or to be needed for the quorum.
+ * Remembers the last situation of one review in which etcd had a confirmed leader or was known to have none. If a later
+ * read or round fails, that situation can still deny the request. Otherwise `policy.unknown: Allow` would allow
+ * removing a member that was just seen to be the leader or to be needed for the quorum.
  */
 export class LastKnownState {
   #recorded: Situation | null = null;
@@ -48,10 +48,7 @@ function haveAllAnsweredAgain(current: Situation, previous: Situation): boolean 
   );
 }
 
-/**
- * True if etcd's state can't be determined (reason Unverifiable), and either the policy allows the request anyway or
- * the review has run out of time.
- */
+/** True if the request would be allowed as Unverifiable, or denied as Unverifiable after time ran out. */
 function isUnverifiable(situation: Situation): boolean {
   const decision = decide(situation);
   if (!('reason' in decision) || decision.reason !== 'Unverifiable') return false;

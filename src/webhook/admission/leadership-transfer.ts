@@ -8,12 +8,11 @@ import { getErrorMessage } from '../../text/error.ts';
 
 /** The interval for polling etcd until a new leader is confirmed. */
 const CONFIRM_INTERVAL_MS = 20;
-/** The interval for polling a hand-off that another review is making. Each poll reads the pods, the ledger and etcd again. */
+/** The interval for polling another review's hand-off. Each poll reads the ledger, the pods and etcd again. */
 const OTHER_REVIEW_POLL_MS = 100;
 /**
  * The age at which a hand-off in the ledger counts as abandoned. No review lasts longer than 30 s, so the review that
- * started an older hand-off was interrupted before it could finish or release the reservation.
- * The extra 5 s allow for clock skew between replicas.
+ * started it must have been interrupted. The extra 5 s allow for clock skew between replicas.
  */
 const ABANDONED_AFTER_MS = 35_000;
 

@@ -7,7 +7,7 @@ import { type ObjectReference, type GuardedCluster, toGuardReference } from './g
 import { type RecordEvent, type NewEvent, formatUserName } from './events.ts';
 import { type ReviewId, type ReviewResponse, allowed, denied } from './response.ts';
 
-/** An admission request for a PersistentVolumeClaim or a StatefulSet, with what logs, metrics and Events need to describe it. */
+/** A request for a PersistentVolumeClaim or a StatefulSet, with what logs, metrics and Events need to describe it. */
 export interface ObjectRequest extends Pick<
   GuardedRequest,
   'uid' | 'namespace' | 'name' | 'user' | 'dryRun'
@@ -34,7 +34,7 @@ export interface ObjectVerdict extends Pick<Verdict, 'kind' | 'message' | 'warni
   readonly reason: string;
   /** The etcd clusters that the object belongs to. Logs and metrics name only the first cluster's EtcdGuard. */
   readonly clusters: readonly [GuardedCluster, ...GuardedCluster[]];
-  /** The type of the verdict's Event. A denial always gets an Event; an allowed request gets one only if this is set. */
+  /** The type of the verdict's Event. If it is absent, a denial gets a Warning and an allowed request gets no Event. */
   readonly eventType?: NewEvent['type'] | undefined;
 }
 
@@ -61,8 +61,7 @@ export function reportVerdict(
       message: `${verb} of ${object.kind} ${name} by ${formatUserName(user.name)} ${action.toLowerCase()}: ${message}`,
     });
   }
-  // `operation: 'delete'` makes the denial a 403. That suits every verb here, because retrying is useless until something
-  // is changed.
+  // `operation: 'delete'` gives a 403, which suits every verb here: retrying is useless until something is changed.
   return decision === 'allow'
     ? allowed(reviewId, { warnings, audit })
     : denied(reviewId, { operation: 'delete', message, warnings, audit });

@@ -19,7 +19,7 @@ type OperatorSituation = Pick<Situation, 'guards' | 'operatorCheck'> & {
   readonly request: { readonly user: Caller };
 };
 
-/** Finds out whether the caller is etcd's operator. The check runs at most once per review, and only if the request would be denied. */
+/** Finds out whether the caller is etcd's operator. It checks at most once per review, and only before a denial. */
 export class OperatorLookup<S extends OperatorSituation> {
   readonly #checkOperator: CheckOperator | undefined;
   readonly #deadline: Deadline;
@@ -36,10 +36,7 @@ export class OperatorLookup<S extends OperatorSituation> {
     this.#decide = decide;
   }
 
-  /**
-   * Returns `situation`, the input of a decision, with the result of the operator check added if that result could turn
-   * a denial into a warning. Otherwise returns the situation unchanged.
-   */
+  /** Adds the result of the operator check to the situation, if that could turn a denial into a warning. */
   async addTo(
     situation: S,
     object: { readonly namespace: string; readonly customOwner?: CustomOwner },

@@ -86,7 +86,7 @@ export function parsePodRequest(uid: string, request: Json): GuardedRequest | st
   return isUpdate ? parseUpdateRequest(uid, request) : null;
 }
 
-/** Parses a pod update. An update that terminates or restarts etcd is treated as an eviction; any other returns null. */
+/** Parses a pod update. One that terminates or restarts etcd is treated as an eviction; any other returns null. */
 function parseUpdateRequest(uid: string, request: Json): GuardedRequest | string | null {
   const [oldObject, object] = [parsePod(request['oldObject']), parsePod(request['object'])];
   const activeDeadlineAtMs = getNewDeadlineMs(oldObject, object);

@@ -15,10 +15,9 @@ export function buildReservation(
 }
 
 /**
- * Writes or confirms the ledger entry that an allowed request depends on. Returns `persisted` on success or if no entry
- * is needed, `conflict` if the ledger has changed since it was read, and an Obstacle with the error if the ledger can't
- * be written. If the reservation is optional (`reserve: 'ifPossible'`), a failed write also returns `persisted`, so
- * that the request stays allowed.
+ * Writes or confirms the ledger entry that an allowed request depends on, if any. Returns `conflict` if the ledger has
+ * changed since it was read, and an obstacle if it can't be written. An optional write (`reserve: 'ifPossible'`) that
+ * fails still returns `persisted`, so that the request stays allowed.
  */
 export async function persistReservation(
   allow: Allow,

@@ -76,8 +76,8 @@ function toReply(body: ReviewResponse): Reply {
 }
 
 /**
- * The URL path of each webhook. `pods` is the main webhook, which reviews deletions and evictions of pods. `advice`
- * validates etcd-guard's own custom resources, and warns about settings that have no effect.
+ * The URL path of each webhook. `pods` is the main one, which reviews deletions and evictions. `advice` validates
+ * EtcdGuards, and warns if an EtcdGuard or an ExclusiveLock needs a component that is not installed.
  */
 export const PATHS = {
   pods: '/validate',

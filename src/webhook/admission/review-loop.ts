@@ -83,7 +83,7 @@ export class ReviewLoop<R extends ReviewSnapshot, S extends Evidence, Result> {
 
   /**
    * Runs the review. Rejects if the first read fails. If a later read fails, the decision uses the last successful
-   * read, and gets the failure as an obstacle: a reason why the review can't gather more information.
+   * read, with the failure as its obstacle.
    */
   async run(): Promise<Result> {
     let snapshot = await this.#kind.read();
@@ -155,16 +155,15 @@ export class ReviewLoop<R extends ReviewSnapshot, S extends Evidence, Result> {
     const view = getClusterView(situationWithAnswers);
     if (view === null || this.#rounds.isCutShort) return null;
     if (await this.#recordFirstQuorum(cluster, view)) return 'reread';
-    // With guards from files, etcd's answers can end a reservation, and the ledger must then be read again. Only a
-    // round that queried every member may do that. Other rounds skip the members that timed out earlier and reuse those
-    // results, which may be older than the reservations.
+    // Only a round that queried every member may end reservations. Other rounds reuse earlier timeouts, which may be
+    // older than the reservations.
     if (queriesAllMembers && cluster.endReservations(answers, view)) return 'reread';
     return this.#kind.needsReread?.(situationWithAnswers, cluster, view) === true
       ? 'reread'
       : this.#withStatefulSets(cluster, situationWithAnswers, view);
   }
 
-  /** Adds the StatefulSets if a pod is missing or terminating. A denial uses them to say whether that pod will come back. */
+  /** Adds the StatefulSets if a pod is missing or terminating, so that a denial can say whether it will come back. */
   async #withStatefulSets(cluster: GuardedCluster, situation: S, view: ClusterView): Promise<S> {
     const [guard] = situation.guards;
     const isPodMissingOrTerminating =

@@ -9,9 +9,9 @@ type QueryTarget = Pick<GuardedCluster, 'etcd' | 'endpoints'>;
 const REMAINING_TIME_SHARE = 0.9;
 
 /**
- * Queries the etcd members during one review. Once a member has timed out, later rounds skip it. Near the review's
- * deadline, a round gets less than the full `memberTimeoutMs`. A member that times out in such a round does not count
- * as silent. The round still returns the answers that arrived, but no further round is run.
+ * Queries the etcd members during one review. Once a member has timed out, later rounds skip it. Near the deadline, a
+ * round gets less than the full `memberTimeoutMs`. If a member times out then, it does not count as silent, and the
+ * round returns the answers that arrived but is the last one.
  */
 export class ReviewRounds {
   readonly #deadline: Deadline;

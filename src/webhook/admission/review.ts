@@ -143,16 +143,14 @@ class PodReview implements PodReviewKind {
 
   async prepare(initial: Situation, { target, clusters: [cluster] }: GuardedTarget) {
     const situation = await this.#operator.addTo(initial, target);
-    // A hand-off needs the full pod list: the reservation protocol has not been verified for hand-offs with a partial
-    // list.
+    // A hand-off needs the full pod list, because the reservation protocol is verified only for that case.
     if (cluster?.mayLackPods && needsSuccessor(situation)) {
       this.#readBy = 'list';
       return 'reread' as const;
     }
     const prepared = await this.#withSuccessorFacts(cluster, situation);
     const withFallback = this.#lastKnownState.fallback(prepared);
-    // Whether the caller is etcd's operator is checked only before a denial. etcd's earlier answers might lead to a
-    // denial where the current answers did not, so the check may be needed now.
+    // The operator check runs only before a denial, and the earlier answers might deny what the current ones did not.
     return withFallback === prepared ? prepared : this.#operator.addTo(withFallback, target);
   }
 
@@ -177,10 +175,7 @@ class PodReview implements PodReviewKind {
     this.#lastKnownState.record(situation);
   }
 
-  /**
-   * True if the pods were read by name, and a pod that was missed could change the verdict. The next read then lists the
-   * pods.
-   */
+  /** True if a pod that the read by name missed could change the verdict. The next read then lists the pods. */
   needsReread({ answers, target }: Situation, cluster: GuardedCluster, view: ClusterView): boolean {
     if (cluster.mayLackPods !== true) return false;
     // If voters were lost, all pods are needed: their StatefulSets determine how many voters are expected.
@@ -200,16 +195,12 @@ class PodReview implements PodReviewKind {
     return handOff.kind === 'failed' ? { ...situation, handOff } : 'reread';
   }
 
-  /**
-   * Adds the facts by which the next leader is chosen: which pods are outdated or on a cordoned node. They are read at
-   * most once, and only if a successor is needed.
-   */
+  /** Adds the facts by which the next leader is chosen, if one is needed, at most once per read from Kubernetes. */
   async #withSuccessorFacts(
     cluster: GuardedCluster | undefined,
     situation: Situation,
   ): Promise<Situation> {
-    // This method replaces `situation.pods`, so an array other than `cluster.pods` means that the facts have been read
-    // already.
+    // This method replaces `situation.pods`, so a different array means that the facts have been read already.
     const hasFacts = situation.pods !== cluster?.pods;
     if (hasFacts || cluster.withSuccessorFacts === undefined || !needsSuccessor(situation)) {
       return situation;

@@ -18,10 +18,10 @@ interface ValidationResult {
 }
 
 /**
- * Creates the webhook that checks etcd-guard's custom resources when they are written. It denies an invalid object, unless
- * the stored object is invalid too: users must still be able to label or delete such an object, or correct it step by
- * step. CEL rules in the CRD can't replace this webhook: older API servers ignore them, or apply them to stored objects
- * and block writes of their status.
+ * Creates the webhook that checks etcd-guard's custom resources when they are written. It denies an invalid object
+ * unless the stored one is invalid too, which users must still be able to label, delete or correct step by step. CEL
+ * rules in the CRD can't replace this webhook: older API servers ignore them, or apply them to stored objects and block
+ * writes of their status.
  */
 export function createValidationWebhook(advisers: readonly Adviser[], validate: Validator) {
   const handle = createReviewHandler<ValidationResult>({

@@ -97,8 +97,8 @@ function freeBuffer(buffer: Buffer<ArrayBuffer>): void {
 }
 
 /**
- * The most JSON values that a request body may have. That is enough for a pod of 3 MiB with one value in every six bytes.
- * Without a limit, parsing 8 MiB of only keys or brackets would take 300 MiB of heap and crash the process.
+ * The most JSON values that a request body may have: about a pod of 3 MiB with one value in every six bytes. Without a
+ * limit, parsing 8 MiB of only keys or brackets would take 300 MiB of heap and crash the process.
  */
 export const MAX_JSON_VALUES = 500_000;
 

@@ -12,9 +12,9 @@ interface ClientSocket {
 }
 
 /**
- * Tracks connections from TCP accept through the TLS handshake to their first request. Node treats
- * a connection that never sent anything as busy, so closeIdleConnections() misses it. Above
- * `maxConnections`, the oldest connection that has sent no request is closed. If there is none, the new connection is closed.
+ * Tracks connections from TCP accept through the TLS handshake to their first request. Node treats a connection that
+ * never sent anything as busy, so closeIdleConnections() misses it. Above `maxConnections`, the oldest unused
+ * connection is closed, or the new one if all others have been used.
  */
 export function trackConnections(server: Server | PlainServer, maxConnections = Infinity) {
   const connections = new Map<string, ClientSocket>();
@@ -34,7 +34,7 @@ export function trackConnections(server: Server | PlainServer, maxConnections = 
     if (connections.size > maxConnections) evictConnection(socket);
   }
   function evictConnection(newest: Socket): void {
-    // The map is ordered oldest first. Age counts from the TCP accept, or from the end of the TLS handshake once it has finished.
+    // The map is ordered oldest first, counted from the TCP accept or, once the TLS handshake is done, from its end.
     for (const [peer, { socket }] of connections) {
       if (socket !== newest && !isUnused(socket)) continue;
       connections.delete(peer);

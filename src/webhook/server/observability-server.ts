@@ -28,7 +28,7 @@ interface ObservabilityOptions {
 }
 
 const REQUEST_TIMEOUT_MS = 10_000;
-/** The limit on buffered responses that clients have not read. It fits hundreds of scrapes, even with a thousand etcd clusters. */
+/** The limit on responses that clients have not read. It fits hundreds of scrapes of a thousand etcd clusters. */
 const MAX_UNREAD_BYTES = 32 * 1024 * 1024;
 
 const STYLE =

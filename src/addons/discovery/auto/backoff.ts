@@ -1,10 +1,7 @@
 const INITIAL_DELAY_MS = 10_000;
 const MAX_DELAY_MS = 3_600_000;
 
-/**
- * The exponential backoff before auto-protect recreates an EtcdGuard that a user deleted. Each etcd is identified by the uid of
- * its StatefulSet or Service.
- */
+/** The exponential backoff before a guard that a user deleted is recreated, by uid of the StatefulSet or Service. */
 export class Backoff {
   /**
    * `nextMs` is the delay to apply after the next deletion. `untilMs` is the `performance.now()` time at which the

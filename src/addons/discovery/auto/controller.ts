@@ -11,15 +11,12 @@ type ControllerContext = Omit<ReconcileContext, 'backoff' | 'quorumPolicy'>;
 
 const TIMING = { debounceMs: 500, minIntervalMs: 2_000, concurrency: 4 };
 /**
- * The first delay of the retry backoff. Secrets, ConfigMaps, quotas, member lists and operators' pods are not watched,
- * so a namespace is reconciled again with backoff while protecting its etcd depends on a change in one of those.
+ * Secrets, ConfigMaps, quotas, member lists and operators' pods are not watched, so an etcd that waits for one of them
+ * is retried with a backoff that starts at this delay.
  */
 const FIRST_RETRY_MS = 5_000;
 const RESYNC_MS = 600_000;
-/**
- * A finding is the result of a reconcile for one etcd. With one of these reasons, it changes only when a watched object
- * changes, so it needs no retry.
- */
+/** A finding with one of these reasons changes only when a watched object does, so it needs no retry. */
 const NO_RETRY_REASONS: ReadonlySet<Finding['reason']> = new Set([
   'AutoProtected',
   'NotReplaced',
@@ -73,8 +70,8 @@ export class AutoProtectController {
       const findings = await reconcile(namespace, this.#context);
       this.#recordFindings(namespace, findings);
       for (const { error } of findings) if (error !== undefined) this.#logFailure(error);
-      // Drop a namespace without etcds from the queue, unless it changed during this reconcile. Such a change has already
-      // removed its entry from `#retryMs`, so `delete` returns false.
+      // Drop a namespace without etcds from the queue, unless it changed during this reconcile. Such a change has
+      // already removed its entry from `#retryMs`, so `delete` returns false.
       if (findings.length === 0 && this.#retryMs.delete(namespace)) this.#queue.forget(namespace);
       return Math.min(
         RESYNC_MS,
@@ -94,7 +91,6 @@ export class AutoProtectController {
     { reason, involvedObject, error, hasNoLeader }: Finding,
     retryMs: number,
   ): number {
-    // An EtcdGuard that a user deleted is recreated when its backoff has expired.
     if (reason === 'GuardDeleted')
       return this.#context.backoff.getRemainingMs(involvedObject.uid ?? '');
     return NO_RETRY_REASONS.has(reason) && error === undefined && !hasNoLeader

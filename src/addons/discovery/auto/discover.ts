@@ -36,10 +36,7 @@ const CONNECTION_UNKNOWN_MESSAGE =
 const LISTENS_LOCALLY_MESSAGE =
   'it listens only on loopback or a Unix socket. Make it listen on its pod IP.';
 
-/**
- * Finds out how to connect to the given pods of an etcd, as `etcd-guard init` does. On failure, returns a ReconcileResult
- * that says why no guard would work.
- */
+/** Finds out how to connect to these pods of an etcd, as `init` does. On failure, returns why no guard would work. */
 export async function discover(
   etcd: FoundEtcd,
   { pods, selector }: { readonly pods: readonly Pod[]; readonly selector: LabelSelector },
@@ -47,7 +44,6 @@ export async function discover(
 ): Promise<ChosenConnection | ReconcileResult> {
   const { name, namespace = '' } = etcd.object.metadata;
   const configMaps = await readConfigMaps(sources.reader, namespace, pods);
-  // The members with only those settings that can be found without reading Secrets.
   const membersWithoutSecrets = findMembers(pods, configMaps);
   const secrets = membersWithoutSecrets.some(needsSecrets)
     ? await sources.readSecrets()
@@ -94,10 +90,7 @@ function hasNeighbourNamed(
     .some(({ object, pods }) => [object, ...pods].some(({ metadata }) => names.has(metadata.name)));
 }
 
-/**
- * True if the connection needs a Secret that can't be read. False if etcd answered the test connection, because etcd-guard
- * then has all the access that it needs.
- */
+/** True if the connection needs a Secret that can't be read. If etcd answered the test, no access is missing. */
 async function lacksSecrets(
   { connection, testResult, obstacle }: DiscoveredConnection,
   membersWithoutSecrets: readonly Member[],
@@ -134,8 +127,8 @@ function getQuotedSettings({ settings }: Member) {
 }
 
 /**
- * True if an operator manages this etcd (its kind is `Service`) and has added a pod since the pods were listed. The new
- * pod's member would be mistaken for a member that runs elsewhere.
+ * True if the etcd's operator has added a pod since the pods were listed. The new pod's member would be mistaken for
+ * one that runs elsewhere.
  */
 function hasGrown({ kind, pods }: FoundEtcd, testResult: ConnectionTestResult): boolean {
   return (

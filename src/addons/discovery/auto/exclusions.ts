@@ -17,8 +17,8 @@ export const EXCLUSIONS = {
 } as const;
 
 /**
- * Returns why auto-protect must not create an EtcdGuard for an etcd, or null if it may. `pods` are the etcd's pods or its
- * pod template, and `object` is its StatefulSet or Service.
+ * Returns why auto-protect must not create an EtcdGuard for an etcd, or null if it may. `pods` are the etcd's pods or
+ * its pod template, and `object` is its StatefulSet or Service.
  */
 export function findExclusion(
   { name, namespace }: NamespaceState,
@@ -46,7 +46,7 @@ export function findNamespaceLabelProblem({
   autoGuards,
 }: NamespaceState): ReconcileResult | null {
   const value = namespace.metadata.labels?.[PROTECT_LABEL];
-  // Auto-protect labels the namespace before it creates the first EtcdGuard, so if one exists, the label was there once.
+  // The namespace is labelled before its first guard is created, so an auto-made guard shows that it had the label.
   if (value === undefined) return autoGuards.length > 0 ? { reason: 'LabelRemoved' } : null;
   return ['auto', 'enabled'].includes(value)
     ? null

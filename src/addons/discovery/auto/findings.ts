@@ -4,7 +4,7 @@ import { formatGuardCommand } from '../../../decision/messages/guard-command.ts'
 import type { NewEvent } from '../../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
 
-/** The label that turns protection on for a namespace. With `disabled`, a namespace, StatefulSet or Service opts out. */
+/** The label that turns protection on for a namespace. With `disabled` a namespace, StatefulSet or Service opts out. */
 export const PROTECT_LABEL = 'etcd-guard.io/protect';
 
 const formatInitCommand = ({ namespace, name }: NamespacedName): string =>
@@ -12,7 +12,7 @@ const formatInitCommand = ({ namespace, name }: NamespacedName): string =>
 const formatOptOutCommand = ({ kind, namespace, name }: ObjectReference): string =>
   `kubectl label ${kind.toLowerCase()} ${name} -n ${namespace} ${PROTECT_LABEL}=disabled`;
 
-/** Maps each reason why an etcd is unprotected to a function that builds the text of its Event. Null means no Event. */
+/** For each reason why an etcd is unprotected, builds the Event's text with the next step. Null means no Event. */
 export const UNPROTECTED_MESSAGES = {
   OptedOut: null,
   NotReady: null,

@@ -18,7 +18,7 @@ export interface FoundEtcd {
   readonly selector: LabelSelector;
   /** The StatefulSet's pod template; null for a Service. */
   readonly template: Pod | null;
-  /** The etcd's pods in rollout order. The highest ordinal comes first for a StatefulSet, and the newest pod for a Service. */
+  /** The etcd's pods in rollout order: the highest ordinal first, or for a Service the newest pod first. */
   readonly pods: readonly Stored<Pod>[];
   /** Changes whenever the settings of its pods may have changed. */
   readonly revision: string;

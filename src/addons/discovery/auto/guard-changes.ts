@@ -34,8 +34,8 @@ export async function discoverChanges(
   }
   const { selector } = guard.spec;
   const quorum = quorumPolicy.choose(etcd, guard);
-  // Change the selector only while pods exist. The pod template lacks the labels that the pods' controller adds, so a
-  // selector derived from the template alone could miss every pod.
+  // Change the selector only while pods exist. The template lacks the labels that the controller adds, so a selector
+  // narrowed by the template alone could miss every pod.
   if (etcd.pods.length > 0 && !selectsExactly(selector, etcd) && !wouldDropMembers(etcd, guard)) {
     return { quorum, selector: buildGuardSelector(etcd) ?? selector };
   }
@@ -60,7 +60,7 @@ function wouldDropMembers(
   );
 }
 
-/** Looks for connection settings for a guard whose status names no leader. An empty result keeps the current settings. */
+/** Looks for connection settings for a guard whose status names no leader. An empty result keeps the current ones. */
 async function findNewConnection(
   etcd: FoundEtcd,
   { object, guard }: ValidGuard,
@@ -78,8 +78,7 @@ async function findNewConnection(
   // `voters` is null if etcd did not answer.
   const workingCandidate = candidates.find(({ voters }) => voters !== null);
   if (workingCandidate !== undefined) return workingCandidate.fields;
-  // etcd did not answer with any of the candidate settings. Keep settings that have worked before: etcd might just be
-  // down, and might reject the untested settings that were derived from its pods.
+  // Keep settings that have worked: etcd might just be down, and might reject the untested ones derived from its pods.
   const mayUseUntestedSettings =
     isOutdated(object, etcd) &&
     (!guard.hasSeenQuorum || (await referencesMissingObject(guard, sources)));
@@ -119,8 +118,7 @@ function repeatsUnansweredConnection(
   { spec, status }: EtcdGuard,
   etcd: FoundEtcd,
 ): boolean {
-  // These status reasons mean that the members do answer, but with an error. The test must run, because that error makes
-  // discovery try other connection settings.
+  // With these reasons the members do answer, with an error. Discovery needs that error to try other settings.
   if (/^NotInForce(TLS|Login|NoQuorum)/.test(status.reason ?? '')) return false;
   const getPorts = ({ port }: MembersSpec) => (port === undefined ? getPodPorts(etcd) : [port]);
   const { members } = spec;

@@ -25,8 +25,8 @@ export interface DiscoveredFields {
 }
 
 /**
- * The annotation with the values that auto-protect wrote last. A field that differs from it was edited by a user. Unlike
- * managedFields, an annotation survives backup and restore.
+ * The annotation with the values that auto-protect wrote last. A field that differs from it was edited by a user.
+ * Unlike managedFields, an annotation survives backup and restore.
  */
 const DISCOVERED_ANNOTATION = 'etcd-guard.io/discovered';
 
@@ -99,8 +99,8 @@ export function buildUpdatePatch(
       isDeepStrictEqual(live[key], lastWritten[key]) && !isDeepStrictEqual(live[key], value),
   );
   if (predatesHandOff(guard, lastWritten)) changes.push(['handOff', AUTOMATED_CALLERS]);
-  // After a rollback of etcd-guard, the older CRD prunes `policy.shutdown`, so restore the field if it is missing. A user
-  // who wants shutdowns denied sets it to Deny, and that value is kept.
+  // After a rollback of etcd-guard, the older CRD prunes `policy.shutdown`, so restore the field if it is missing. A
+  // user who wants shutdowns denied sets it to Deny, and that value is kept.
   const lacksShutdown = policy['shutdown'] === undefined;
   const isOwned = owner === null || isOwnedBy(guard, owner.uid);
   if (changes.length === 0 && isOwned && !lacksShutdown) return null;
@@ -122,7 +122,7 @@ export function buildUpdatePatch(
   };
 }
 
-/** True if an earlier version made the guard without `policy.handOff`, and its spec is still as that version wrote it. */
+/** True if an earlier version made the guard without `policy.handOff`, and nobody has edited its spec since. */
 function predatesHandOff(guard: KubernetesObject, lastWritten: Json): boolean {
   const live = guardSpec.safeParse(guard.spec).data;
   if (live === undefined || lastWritten['handOff'] !== undefined) return false;
@@ -151,9 +151,8 @@ function buildMergePatch(before: unknown, after: unknown): unknown {
 }
 
 /**
- * Builds a merge patch that turns an auto-made guard into a user's guard, if a user has applied an EtcdGuard of the same
- * name, such as the output of `init`. Only the policy fields that the user applied are kept. Returns null if no user has
- * applied such an EtcdGuard.
+ * Builds a merge patch that turns an auto-made guard into a user guard, if a user has applied one of the same name,
+ * such as the output of `init`. Only the policy fields that the user applied are kept. Returns null otherwise.
  */
 export function buildUserGuardPatch(guard: KubernetesObject): Json | null {
   const applied = [getLastApplied(guard), ...getServerSideAppliedFields(guard)]
@@ -161,8 +160,7 @@ export function buildUserGuardPatch(guard: KubernetesObject): Json | null {
     .find(
       ({ metadata, spec }) =>
         spec.selector !== undefined &&
-        // An exported copy of the auto-made guard still has the annotation. Applying such a copy is an edit, not a
-        // takeover.
+        // An exported copy of the auto-made guard still has the annotation, and applying it only counts as an edit.
         metadata.annotations[DISCOVERED_ANNOTATION] === undefined,
     );
   if (applied === undefined) return null;

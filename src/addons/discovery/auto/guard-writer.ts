@@ -20,7 +20,7 @@ export interface WriterContext {
 /** The field manager's name must not start with `kubectl-`, since Flux takes over the fields of such managers. */
 const WRITE_OPTIONS = { fieldManager: 'etcd-guard-auto-protect', timeoutMs: REQUEST_TIMEOUT_MS };
 
-/** Writes EtcdGuards during one reconcile of a namespace, and logs each write. A failed write rejects with an ApiError. */
+/** Writes EtcdGuards during one reconcile of a namespace, and logs each write. A failure rejects with an ApiError. */
 export class GuardWriter {
   readonly #namespace: KubernetesObject;
   readonly #context: WriterContext;

@@ -8,7 +8,7 @@ import type { OptionalReader } from '../optional-reader.ts';
  */
 export const LIST_SIZE_LIMIT: ListSizeLimit = { maxObjects: 10_000, maxBytes: 16 * 2 ** 20 };
 
-/** Certificates need their own limit, because a parsed one takes 7 KB of memory, up to ten times its size in a Secret. */
+/** Certificates need their own limit: a parsed one takes 7 KB of memory, up to ten times its size in a Secret. */
 const MAX_CERTIFICATES = 5_000;
 
 /** Reads the Secrets of a namespace. Rejects with `too-large` if they or their certificates exceed the limits. */

@@ -57,7 +57,7 @@ export async function readNamespaceState(
   name: string,
 ): Promise<NamespaceState | null> {
   // Guards and pods are read before the objects that own them. Otherwise, if an owner were deleted between two reads,
-  // the result would show a live StatefulSet whose guard is deleted or orphaned, as if a user had done that to the guard.
+  // the result would show a live StatefulSet whose guard is deleted or orphaned, as if a user had done that.
   const [guardObjects, { pods, podsError }] = await Promise.all([
     api.list(guardsIn(name), {}, REQUEST_TIMEOUT_MS),
     listPods(api, name),

@@ -2,7 +2,7 @@ import type { EtcdGuard } from '../../../kubernetes/guards/guard-resource.ts';
 import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
 import type { FoundEtcd } from './found-etcd.ts';
 
-/** How long an operator may take to replace a member. An etcd that stays below three voters for longer was shrunk on purpose. */
+/** How long an operator may take to replace a member. After that, fewer than three voters are taken as intended. */
 const REPLACEMENT_MS = 600_000;
 
 /** Chooses `policy.quorum` for the guards that auto-protect creates. */

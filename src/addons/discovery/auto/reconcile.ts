@@ -52,7 +52,7 @@ export interface ReconcileContext extends WriterContext {
 
 /**
  * Creates, updates and deletes the auto-made EtcdGuards of a namespace, and returns the state of each etcd. Rejects if
- * the reconcile should be retried. An auto-made guard is an EtcdGuard that auto-protect created; any other is a user guard.
+ * the reconcile should be retried.
  */
 export async function reconcile(
   namespace: string,
@@ -164,8 +164,7 @@ class Reconciliation {
     }
     // `guard` is undefined if the EtcdGuard's spec is invalid. Its status already reports that.
     if (autoGuard.guard === undefined) return null;
-    // An operator's etcd is found by its Service, which has no replica count. Only the pod list would show whether such
-    // an etcd is paused.
+    // A Service has no replica count, so only the pod list would show whether an operator's etcd is paused.
     const isScaledToZero = etcd.kind === 'StatefulSet' && etcd.replicas === 0;
     const result =
       findNamespaceLabelProblem(this.#state) ??
@@ -260,7 +259,7 @@ class Reconciliation {
   }
 }
 
-/** Returns the state of an etcd that has a valid auto-made guard. */
+/** Returns the state of an etcd that has a valid auto-made guard. A paused etcd counts as scaled to zero. */
 function getGuardState(
   isScaledToZero: boolean,
   guard: EtcdGuard,

@@ -10,7 +10,7 @@ import { metricDescriptions } from './metrics.ts';
  * NetworkPolicy might drop all packets to the etcd until its namespace is labelled `etcd-guard.io/protect`.
  */
 const CONNECTION_TEST_TIMEOUT_MS = 1_700;
-/** An EtcdGuard with one of these reasons is not expected to reach its etcd. It counts as idle, and alerts skip it. */
+/** With a finding of one of these reasons, a guard is not expected to reach its etcd, so alerts skip it as idle. */
 const IDLE_REASONS: ReadonlySet<Finding['reason']> = new Set([
   'Pending',
   'NotReached',
@@ -41,8 +41,7 @@ export function serveKubernetes(context: AddOnContext): RunningAddOn {
           [involvedObject.namespace, pods, reason] as const,
       ),
   );
-  // An EtcdGuard with the labels of auto-protect never connects to pods on the host network. The connection test gets
-  // these labels so that the same restriction applies to it.
+  // These labels keep the connection test, like an auto-made guard, from connecting to pods on the host network.
   const testConnection = createConnectionTest(reader, CONNECTION_TEST_TIMEOUT_MS, AUTO_MADE_LABELS);
   return {
     onStartedLeading() {

@@ -32,7 +32,7 @@ interface CandidateService {
   readonly digest: string;
 }
 
-/** Returns null unless the Service is headless, and either has an etcd port, or has no ports and belongs to an operator. */
+/** Returns null unless the Service is headless, and either has an etcd port or is an operator's and has no ports. */
 function toCandidateService(service: Stored<Service>): CandidateService | null {
   const selector = getHeadlessSelector(service);
   const ports = service.spec?.ports ?? [];

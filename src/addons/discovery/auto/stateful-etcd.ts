@@ -46,7 +46,7 @@ export function mayBeEtcd(set: Stored<StatefulSet>): boolean {
   return mayRunEtcd(getTemplatePod(set));
 }
 
-/** Strips a StatefulSet that runs no etcd down to its identity and its pods' labels, to save memory while a list is paged. */
+/** Strips a StatefulSet that runs no etcd to its identity and pod labels, to save memory while a list is paged. */
 export function stripSetUnlessEtcd(set: Stored<StatefulSet>): Stored<StatefulSet> {
   if (mayBeEtcd(set)) return set;
   const { name, namespace = '', uid, resourceVersion } = set.metadata;

@@ -7,8 +7,7 @@ import type { Finding } from './findings.ts';
 import { isSelected, type NamespaceState } from './namespace-state.ts';
 
 /**
- * Reports running etcd pods that no EtcdGuard selects and that belong to none of the etcd clusters that auto-protect has
- * found. Returns one finding for each owner of such pods.
+ * Returns a finding for each owner of running etcd pods that no guard selects and that are in none of `state.etcds`.
  */
 export function findStrayPods(state: NamespaceState): readonly Finding[] {
   const foundPods = new Set(state.etcds.flatMap(({ pods }) => pods));
@@ -30,7 +29,7 @@ export function findStrayPods(state: NamespaceState): readonly Finding[] {
   );
 }
 
-/** True if the pod's StatefulSet has been deleted or, for an operator's pod, if the Service in its peer URL has been deleted. */
+/** True if the pod's StatefulSet, or for an operator's pod the Service in its peer URL, has been deleted. */
 function awaitsGarbageCollection(
   { pod: { owner }, object, settings }: Member,
   { statefulSets, services }: NamespaceState,

@@ -42,10 +42,7 @@ export function getTakeoverState(
   return isComplete ? { kind: 'complete', guardNames } : { kind: 'incomplete' };
 }
 
-/**
- * Returns the desired number of pods. An etcd that was found through its Service has no desired replica count, so the
- * larger of its current number of pods and its number of voters is used.
- */
+/** Returns the desired number of pods. A Service has no replica count, so its pods or its voters are counted. */
 function countWantedPods({ kind, replicas }: FoundEtcd, { guard }: StoredGuard): number {
   return kind === 'Service' ? Math.max(replicas, guard?.status.voters ?? 0) : replicas;
 }

@@ -74,8 +74,8 @@ export const SETTINGS_BY_DISTRIBUTION: Readonly<Record<Distribution, NodeEtcdSet
 };
 
 /**
- * Detects the control plane from the etcd members in kube-system and from the nodes. Either list may be empty
- * if it could not be read. Returns null if the distribution is not recognised.
+ * Detects the control plane from the etcd members in kube-system and from the nodes. `nodes` is empty if they can't be
+ * read. Returns null if the distribution is not recognised.
  */
 export function detectControlPlane(
   members: readonly Member[],

@@ -7,9 +7,9 @@ import type { OptionalReader } from '../optional-reader.ts';
 import { proposeShutdown } from './shutdown.ts';
 
 /**
- * Proposes the non-default fields of `spec.policy`, chosen so that no deletion is blocked by mistake, with notes for the
- * user. `voters` is the count that etcd reported, or 0 if it reported none. The returned `size` is the intended member
- * count, including absent members.
+ * Proposes the non-default fields of `spec.policy`, chosen so that no deletion is blocked by mistake, with notes for
+ * the user. `voters` is the count that etcd reported, or 0 if it reported none. The returned `size` is the intended
+ * member count, including absent members.
  */
 export async function proposePolicy(
   cluster: DiscoveredCluster,
@@ -27,8 +27,8 @@ export async function proposePolicy(
   ).filter((statefulSet) => statefulSet !== null);
   const size = getIntendedSize(members, voters, statefulSets);
   const isSmall = size < MIN_FAULT_TOLERANT_SIZE;
-  // A rolling update of a single-member Deployment briefly runs a second, separate etcd, and etcd-guard can't know which
-  // of the two matters.
+  // A rolling update of a single-member Deployment briefly runs a second, separate etcd, and etcd-guard can't know
+  // which of the two matters.
   const maySurge = size === 1 && members.some(({ owner }) => owner?.startsWith('ReplicaSet/'));
   const shutdown = proposeShutdown(cluster, statefulSets);
   return {

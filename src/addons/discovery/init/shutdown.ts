@@ -41,9 +41,7 @@ export function proposeShutdown(
   return { isAllowed: false, note };
 }
 
-/**
- * Returns the name of the tool or controller that manages the StatefulSet, such as `Helm`, or null if none is found.
- */
+/** Returns the tool or controller that manages the StatefulSet, such as `Helm`, or null if none is found. */
 function findTool(statefulSet: StatefulSet): string | null {
   const owner = findController(statefulSet);
   if (owner !== null) return `${owner.kind} ${owner.name}`;

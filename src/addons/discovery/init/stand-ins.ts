@@ -1,6 +1,7 @@
 /*
- * Builds the manifests with which `etcd-guard init` protects a control plane's etcd. A drain does not evict these members, so
- * each of their nodes gets a stand-in: an idle pod whose eviction tells etcd-guard that the node is being drained.
+ * Builds the manifests with which `etcd-guard init` protects a control plane's etcd. A drain does not evict these
+ * members, so each of their nodes gets a stand-in: an idle pod whose eviction tells etcd-guard that the node is being
+ * drained.
  */
 import type { Json } from '../../../text/json.ts';
 import { CONTROL_PLANE_NAMESPACE } from '../../../kubernetes/guards/names.ts';

@@ -80,7 +80,7 @@ export class ReadinessGates implements ReconcileHook {
       const unhealthyMs = now - (unhealthySince.get(pod.uid) ?? now);
       if (needsUpdate(pod, state, unhealthyMs)) await this.#write(pod, state);
     }
-    // A ready pod with an unhealthy member, or a pod that still waits for its gate, may change without any watch event.
+    // An unhealthy member of a ready pod, or one whose pod still waits for its gate, may change without a watch event.
     return (
       unhealthy.length > 0 ||
       observations.some(({ pod, state }) => !isGateTrue(pod) && state.status !== 'True')

@@ -10,7 +10,7 @@ import { toResource } from './resource.ts';
 export interface MatchCount {
   /** The number of matching objects, among the resources that could be listed. */
   readonly matched: number;
-  /** Resources that the API server does not serve, some with a hint, for example `statefulsets (is statefulsets.apps meant?)`. */
+  /** Resources that the API server does not serve, some with a hint: `statefulsets (is statefulsets.apps meant?)`. */
   readonly unknownResources: readonly string[];
   /** Resources that could not be counted, each with the reason, for example `secrets (no right to list them)`. */
   readonly uncountedResources: readonly string[];

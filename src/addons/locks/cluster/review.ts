@@ -21,8 +21,8 @@ const ADVICE_BY_ERROR_CODE = {
 };
 
 /**
- * Evaluates a change against the ExclusiveLocks of its namespace. Returns the change and the verdict. If the changed object
- * had to be read, the returned change includes it. Rejects with a GuardSourceError.
+ * Evaluates a change against the ExclusiveLocks of its namespace. If the changed object had to be read, the returned
+ * change includes it. Rejects with a GuardSourceError.
  */
 export async function reviewChange(
   change: Change,

@@ -162,7 +162,7 @@ export class LockStatusReconciler {
   }
 
   #handleFailure(key: string, failure: ApiError): number {
-    // A conflict means that another replica has recorded a denial in the lock's status in the meantime.
+    // The lock changed in the meantime, usually because a replica recorded a denial in its status.
     if (failure.code === 'conflict') return CONFLICT_RETRY_MS;
     if (failure.code !== 'not-found') this.#warn(key, failure);
     return REFRESH_MS;
@@ -181,8 +181,7 @@ export class LockStatusReconciler {
         enforcementGap: null,
       };
     }
-    // The last argument of readWebhookScope lists the webhooks to assume if reading the configuration is forbidden.
-    // Undefined assumes the default webhook, and an empty list assumes that there is none.
+    // If reading the configuration is forbidden, assume the default webhook, or none while locks are disabled.
     const [scope, namespace] = await Promise.all([
       readWebhookScope(api, configurationRef.name, 'locks', isEnabled ? undefined : []),
       api.get(NAMESPACES, enforced.namespace, API_TIMEOUT_MS),
