@@ -49,7 +49,7 @@ export function toDryRunResult(
   if (answer.kind === 'refused') {
     return { ...common, decision: 'deny', reason, message: answer.message };
   }
-  const message = `The API server and its webhooks would allow deleting ${pod}.`;
+  const message = `The API server and its webhooks would allow removing ${pod}.`;
   if (reason !== null || !mustBeReviewed) return { ...common, decision: 'allow', reason, message };
   const unreviewedMessage = `${message} But no etcd-guard has judged it: ${WEBHOOK_NOT_CALLED_HINT}`;
   return { ...common, decision: 'allow', reason: 'Unverifiable', message: unreviewedMessage };

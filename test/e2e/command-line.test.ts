@@ -361,7 +361,7 @@ describe('the command line against a cluster', () => {
           message:
             decision === 'deny'
               ? message
-              : `The API server and its webhooks would allow deleting ${name}.`,
+              : `The API server and its webhooks would allow removing ${name}.`,
           warnings,
           leader: null,
           term: null,

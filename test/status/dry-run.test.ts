@@ -7,14 +7,14 @@ it('does not take a dry run that nobody judged for a yes, unless nobody guards t
   const guarded = toDryRunResult(LET_THROUGH, 'etcd-1', { guard: null, mustBeReviewed: true });
   expect(guarded).toMatchObject({ decision: 'allow', reason: 'Unverifiable' });
   expect(guarded.message).toContain(
-    'would allow deleting etcd-1. But no etcd-guard has judged it: ',
+    'would allow removing etcd-1. But no etcd-guard has judged it: ',
   );
   expect(
     toDryRunResult(LET_THROUGH, 'web-1', { guard: null, mustBeReviewed: false }),
   ).toMatchObject({
     decision: 'allow',
     reason: null,
-    message: 'The API server and its webhooks would allow deleting web-1.',
+    message: 'The API server and its webhooks would allow removing web-1.',
   });
 });
 
@@ -23,7 +23,7 @@ it('gives the guard’s own reason', () => {
   expect(toDryRunResult(spared, 'etcd-1', { guard: null, mustBeReviewed: true })).toMatchObject({
     decision: 'allow',
     reason: 'Spared',
-    message: 'The API server and its webhooks would allow deleting etcd-1.',
+    message: 'The API server and its webhooks would allow removing etcd-1.',
   });
 });
 

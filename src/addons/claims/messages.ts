@@ -58,7 +58,8 @@ const MESSAGES: Readonly<
   Record<ClaimReason, (evaluation: ClaimEvaluation) => string | DenialParts>
 > = {
   NotGuarded: (evaluation) => `${formatClaim(evaluation)} holds no data of a guarded etcd.`,
-  AlreadyGoing: (evaluation) => `${describeClaimData(evaluation)}, which is already being deleted.`,
+  AlreadyGoing: (evaluation) =>
+    `${describeClaimData(evaluation)}. That data is already being deleted.`,
   NotRunningHere: (evaluation) =>
     evaluation.situation.claim.hasNoVolume
       ? `${formatClaim(evaluation)} has no volume.`

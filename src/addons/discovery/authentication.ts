@@ -31,7 +31,7 @@ export function deriveAuth({ object }: Member, namespaceData: NamespaceData): Sp
   if (password === undefined) return buildFragment();
   if (password.secret === null) {
     return buildIncompleteFragment(
-      `it asks for a password, which is written in the pod spec (${password.name}): put it into a Secret, and write the EtcdGuard by hand (docs/etcdguard.md)`,
+      `it asks for a password, which does not come from a Secret (${password.name}): put it into a Secret, and write the EtcdGuard by hand (docs/etcdguard.md)`,
     );
   }
   const { displayName, ...user } = deriveUser(

@@ -87,7 +87,7 @@ export function classifyAnswers(
   }
   for (const [pod, answer] of answers) {
     if (answer.kind !== 'error' || answer.rejectedSetting === undefined) continue;
-    return { kind: 'refused', message: `${pod} rejects the request: ${answer.cause}` };
+    return { kind: 'refused', message: `${pod} can't be queried: ${answer.cause}` };
   }
   const message = `${describeNoAnswers(answers)}; kubectl get etcdguards shows whether the guard reaches them`;
   return { kind: 'inconclusive', message };

@@ -41,14 +41,14 @@ export async function listObjects(
 
 function buildLockReport(object: KubernetesObject, nowMs: number): ObjectReport {
   const parsed = parseLock(object);
-  const { namespace, name, enforced, status } = parsed;
-  const untilMs = enforced?.untilMs ?? null;
+  const { namespace, name, enforceable, status } = parsed;
+  const untilMs = enforceable?.untilMs ?? null;
   return {
     kind: KIND,
     title: `${namespace}/${name}`,
     cells: {
-      selector: toSingleLine(enforced === null ? '?' : formatSelector(enforced.selector)),
-      exclusive: toSingleLine(formatActors(enforced?.exclusive ?? [])),
+      selector: toSingleLine(enforceable === null ? '?' : formatSelector(enforceable.selector)),
+      exclusive: toSingleLine(formatActors(enforceable?.exclusive ?? [])),
       // The number of locked objects, or '?' until the status has that number.
       matched: `${status.matched ?? '?'}`,
       until: untilMs === null ? '' : new Date(untilMs).toISOString().replace('.000', ''),
@@ -60,12 +60,12 @@ function buildLockReport(object: KubernetesObject, nowMs: number): ObjectReport 
 
 /** Formats the IN FORCE column from the spec if that decides it, and otherwise from the status. */
 function formatInForce(
-  { enforced, terminating, status: { conditions = [] } }: ReturnType<typeof parseLock>,
+  { enforceable, terminating, status: { conditions = [] } }: ReturnType<typeof parseLock>,
   nowMs: number,
 ): string {
-  if (enforced === null) return 'no (InvalidSpec)';
+  if (enforceable === null) return 'no (InvalidSpec)';
   if (terminating) return 'no (Terminating)';
-  if (!isUnexpired(enforced, nowMs)) return 'no (Expired)';
+  if (!isUnexpired(enforceable, nowMs)) return 'no (Expired)';
   const condition = conditions.find(({ type }) => type === 'InForce');
   // The lock has not expired, so an Expired condition is stale: spec.until was changed since.
   if (condition === undefined || condition.reason === 'Expired') return '?';

@@ -281,7 +281,7 @@ function buildAdvice(shrink: Shrink): readonly Advice[] {
   const removalStep =
     firstOrdinals === undefined
       ? 'for fewer members, remove them'
-      : 'scale down one pod at a time, and remove its member';
+      : 'remove one pod at a time, and remove its member';
   return [[`${removalStep} from etcd first: see ${REMOVAL_LINK}`], stopAdvice];
 }
 

@@ -235,7 +235,10 @@ function checkTls(tls: TlsSettings, references: SourceReferences): void {
 
 /** Plain explanations of OpenSSL's error messages. */
 const OPENSSL_EXPLANATIONS: readonly (readonly [pattern: RegExp, explanation: string])[] = [
-  [/no start line|DECODER routines::unsupported/i, 'it contains no PEM data (-----BEGIN …)'],
+  [
+    /no start line|DECODER routines::unsupported/i,
+    'it contains no PEM block of the expected type (-----BEGIN …)',
+  ],
   [
     /key values mismatch|key type mismatch/i,
     'it is not the key of the client certificate: store a matching pair',

@@ -3,7 +3,7 @@ import { groupByNode, renderNodeTable } from '../../../src/addons/page/nodes.ts'
 import { guardLook } from './guard-look.ts';
 
 describe('nodes on the status page', () => {
-  it('bring together the pods of several guards, and wait for the gravest', () => {
+  it('bring together the pods of several guards, and wait for the most severe', () => {
     const spared = guardLook({ nodes: true });
     const needed = guardLook({
       name: 'other',

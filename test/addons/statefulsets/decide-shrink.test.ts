@@ -104,7 +104,7 @@ describe('fewer replicas', () => {
   it('is told of other ordinals in their words', () => {
     const moved = scaled('delete target=a voters=(a*,b,c)', 3, { firstOrdinals: [0, 3] });
     expect(moved.message).toMatch(
-      /^Changing the ordinals of StatefulSet etcd from 0-2 to 3-5 would stop .*\nNext: scale down one pod at a time, and remove its member from etcd first:.+\[0 of 3 /s,
+      /^Changing the ordinals of StatefulSet etcd from 0-2 to 3-5 would stop .*\nNext: remove one pod at a time, and remove its member from etcd first:.+\[0 of 3 /s,
     );
   });
 

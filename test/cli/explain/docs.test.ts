@@ -58,7 +58,7 @@ On the command line: \`etcd-guard explain REASON\`.
 
 | seen in | reasons |
 |---|---|
-| REASON of \`kubectl get etcdguards\`, the gravest first | ${TROUBLE_LINKS.join(', ')} |
+| REASON of \`kubectl get etcdguards\`, the most severe first | ${TROUBLE_LINKS.join(', ')} |
 | auto-protect's Events and alert | [${Object.keys(AUTO_PROTECT_REASONS).join(', ')}](auto-protect.md#events) |`;
 
 it('docs/reasons.md says what explain says, or links to it', async () => {

@@ -138,12 +138,12 @@ describe('a key that is of no use is named with its object:', () => {
     [
       'a client certificate that is none',
       () => api.put(client({ 'cert.pem': 'SECRET' })),
-      `${CLIENT} (spec.members.tls.cert) has an unusable cert.pem: it contains no PEM data (-----BEGIN …)`,
+      `${CLIENT} (spec.members.tls.cert) has an unusable cert.pem: it contains no PEM block of the expected type (-----BEGIN …)`,
     ],
     [
       'a private key that is none',
       () => api.put(client({ 'key.pem': 'SECRET' })),
-      `${CLIENT} (spec.members.tls.keySecret) has an unusable key.pem: it contains no PEM data (-----BEGIN …)`,
+      `${CLIENT} (spec.members.tls.keySecret) has an unusable key.pem: it contains no PEM block of the expected type (-----BEGIN …)`,
     ],
     [
       'the key of another certificate',

@@ -6,7 +6,7 @@ export const metricDescriptions = {
     name: 'etcdguard_injections_total',
     type: 'counter',
     summary:
-      'New pods with the injection label, by outcome: injected, unchanged (already injected; the API server may ask twice), incomplete (some or all was skipped), or failed (an error in the guard). Dry runs are counted.',
+      'New pods with the injection label, by outcome: injected, unchanged (already injected; the API server may ask twice), incomplete (with warnings), or failed (nothing was injected because of an error). Dry runs are counted.',
     absent: 'Absent without the component injection.',
     labels: { outcome: ['injected', 'unchanged', 'incomplete', 'failed'] },
   },

@@ -33,7 +33,7 @@ export type LockStatus = z.output<typeof lockStatus>;
 /** A parsed ExclusiveLock object. */
 export interface ParsedLock {
   /** The lock to enforce, or null if the spec is too invalid to have any effect. */
-  readonly enforced: Lock | null;
+  readonly enforceable: Lock | null;
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
@@ -71,7 +71,7 @@ export function parseLock(object: KubernetesObject): ParsedLock {
     ...identity,
     generation,
     terminating: deletionTimestamp !== undefined,
-    enforced: buildLock(identity, spec, problems),
+    enforceable: buildLock(identity, spec, problems),
     problems,
     status: parseValidFields(lockStatus, object['status']),
   };
@@ -103,10 +103,10 @@ function buildLock(
 /** Describes a problem and its effect on the lock. */
 export function describeProblem(
   problem: SpecProblem,
-  { enforced }: Pick<ParsedLock, 'enforced'>,
+  { enforceable }: Pick<ParsedLock, 'enforceable'>,
 ): string {
   const effect =
-    enforced === null ? 'so the lock has no effect' : 'so only its readable part is enforced';
+    enforceable === null ? 'so the lock has no effect' : 'so only its readable part is enforced';
   return `${formatSpecProblem(problem)}; ${effect}`;
 }
 
@@ -120,7 +120,7 @@ export function listLockWarnings(object: AnyObject): readonly string[] {
     metadata: { name, namespace, uid: '', resourceVersion: '' },
   });
   const warnings = parsed.problems.map((problem) => describeProblem(problem, parsed));
-  if (parsed.enforced === null || isUnexpired(parsed.enforced, Date.now())) return warnings;
+  if (parsed.enforceable === null || isUnexpired(parsed.enforceable, Date.now())) return warnings;
   return [...warnings, 'spec.until has passed: the lock has no effect'];
 }
 

@@ -66,8 +66,8 @@ export async function reviewChange(
 
 /** Returns the lock as a one-element list, or an empty list if the lock is unusable or terminating. */
 function toActiveLocks(object: KubernetesObject): readonly Lock[] {
-  const { enforced, terminating } = parseLock(object);
-  return enforced === null || terminating ? [] : [enforced];
+  const { enforceable, terminating } = parseLock(object);
+  return enforceable === null || terminating ? [] : [enforceable];
 }
 
 /** Reads the object if the review does not include it. Returns null if the object does not exist. */

@@ -170,9 +170,9 @@ export class LockStatusReconciler {
 
   async #gatherFindings(parsedLock: ParsedLock): Promise<LockFindings> {
     const { api, configurationRef, isEnabled } = this.#context;
-    const { enforced } = parsedLock;
+    const { enforceable } = parsedLock;
     // The spec is too invalid to have any effect.
-    if (enforced === null) {
+    if (enforceable === null) {
       return {
         parsedLock,
         matched: 0,
@@ -184,12 +184,12 @@ export class LockStatusReconciler {
     // If reading the configuration is forbidden, assume the default webhook, or none while locks are disabled.
     const [scope, namespace] = await Promise.all([
       readWebhookScope(api, configurationRef.name, 'locks', isEnabled ? undefined : []),
-      api.get(NAMESPACES, enforced.namespace, API_TIMEOUT_MS),
+      api.get(NAMESPACES, enforceable.namespace, API_TIMEOUT_MS),
     ]);
-    const matchCount = await this.#counter.count(enforced, (name) =>
-      isCoveredByWebhook(scope, enforced, name),
+    const matchCount = await this.#counter.count(enforceable, (name) =>
+      isCoveredByWebhook(scope, enforceable, name),
     );
-    const enforcementGap = findEnforcementGap(scope, enforced, namespace?.metadata.labels ?? {});
+    const enforcementGap = findEnforcementGap(scope, enforceable, namespace?.metadata.labels ?? {});
     return { parsedLock, ...matchCount, enforcementGap };
   }
 }
@@ -218,7 +218,7 @@ function buildStatusUpdate(
 }
 
 /** Returns the time until the lock expires, or Infinity if it never expires or has already expired. */
-function getMsUntilExpiry({ enforced }: ParsedLock): number {
-  const remainingMs = (enforced?.untilMs ?? Infinity) - Date.now();
+function getMsUntilExpiry({ enforceable }: ParsedLock): number {
+  const remainingMs = (enforceable?.untilMs ?? Infinity) - Date.now();
   return remainingMs > 0 ? remainingMs : Infinity;
 }

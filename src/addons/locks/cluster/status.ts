@@ -43,7 +43,7 @@ export function buildLockStatus(findings: LockFindings): LockStatus {
     observedGeneration: parsedLock.generation,
     ...(firstFailing !== undefined && { reason: firstFailing.reason }),
     matched,
-    exclusive: toSingleLine(formatActors(parsedLock.enforced?.exclusive ?? [])),
+    exclusive: toSingleLine(formatActors(parsedLock.enforceable?.exclusive ?? [])),
     ...(denials !== undefined && { denials }),
     ...(lastDenied !== undefined && { lastDenied }),
     conditions: Object.entries(states).map(([type, state]) => {
@@ -81,16 +81,16 @@ function buildAcceptedCondition(findings: LockFindings): ConditionState {
 }
 
 function buildInForceCondition({
-  parsedLock: { enforced, terminating },
+  parsedLock: { enforceable, terminating },
   enforcementGap,
 }: LockFindings): ConditionState {
-  if (enforced === null)
+  if (enforceable === null)
     return buildFalseCondition(
       'InvalidSpec',
       'the spec does not show which objects the lock covers',
     );
   if (terminating) return buildFalseCondition('Terminating', 'the lock is being deleted');
-  const { untilMs, enforcement } = enforced;
+  const { untilMs, enforcement } = enforceable;
   if (untilMs !== null && Date.now() >= untilMs) {
     const end = new Date(untilMs).toISOString();
     return buildFalseCondition('Expired', `it ended at ${end}: delete it, or extend spec.until`);

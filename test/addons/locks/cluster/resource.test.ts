@@ -31,7 +31,7 @@ describe('a lock', () => {
       terminating: false,
       problems: [],
       status: {},
-      enforced: {
+      enforceable: {
         namespace: 'default',
         name: 'lockred',
         uid: 'uid-of-lockred',
@@ -53,7 +53,7 @@ describe('a lock', () => {
       { kind: 'User', name: 'oidc:alice' },
     ];
     const spec = { exclusive, until: '2027-01-01T01:00:00+01:00', enforcement: 'Warn' };
-    expect(parseLock(lockObject(spec)).enforced).toMatchObject({
+    expect(parseLock(lockObject(spec)).enforceable).toMatchObject({
       exclusive,
       untilMs: Date.parse('2027-01-01T00:00:00Z'),
       enforcement: 'Warn',
@@ -115,8 +115,8 @@ describe('a lock that can be read in part', () => {
       enforcement: 'Audit',
       reason: 'restoring',
     };
-    const { enforced, problems } = parseLock(lockObject(spec));
-    expect(enforced).toMatchObject({
+    const { enforceable, problems } = parseLock(lockObject(spec));
+    expect(enforceable).toMatchObject({
       operations: ['DELETE'],
       resources: ['pods'],
       exclusive: [{ kind: 'User', name: 'alice' }],
@@ -129,10 +129,10 @@ describe('a lock that can be read in part', () => {
   });
 
   test('holds what it would without those fields', () => {
-    const { enforced } = parseLock(
+    const { enforceable } = parseLock(
       lockObject({ operations: 7, resources: [], exclusive: 'alice' }),
     );
-    expect(enforced).toMatchObject({
+    expect(enforceable).toMatchObject({
       operations: ['UPDATE', 'DELETE'],
       resources: DEFAULT_RESOURCES,
       exclusive: [],
@@ -147,13 +147,16 @@ describe('a lock that can be read in part', () => {
     ['aura=red'],
     [null],
   ])('holds nothing if its selector is the part that can’t: %j', (selector) => {
-    const { enforced, problems } = parseLock(lockObject({ selector }));
-    expect(enforced).toBeNull();
+    const { enforceable, problems } = parseLock(lockObject({ selector }));
+    expect(enforceable).toBeNull();
     expect(problems.length).toBeGreaterThan(0);
   });
 
   test.each([[undefined], [null], ['spec'], [[]]])('is whatever it is: spec %j', (spec) => {
-    expect(parseLock({ ...lockObject(), spec })).toMatchObject({ enforced: null, name: 'lockred' });
+    expect(parseLock({ ...lockObject(), spec })).toMatchObject({
+      enforceable: null,
+      name: 'lockred',
+    });
   });
 });
 

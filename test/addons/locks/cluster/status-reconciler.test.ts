@@ -42,9 +42,9 @@ async function count(
   spec: Readonly<Record<string, unknown>>,
   { api = new FakeKubernetes(POD), unheld = '' } = {},
 ) {
-  const { enforced } = parseLock(lockObject(spec));
-  if (enforced === null) throw new Error('a lock that holds is needed');
-  return new MatchCounter({ api, discovery }).count(enforced, (name) => name !== unheld);
+  const { enforceable } = parseLock(lockObject(spec));
+  if (enforceable === null) throw new Error('a lock that holds is needed');
+  return new MatchCounter({ api, discovery }).count(enforceable, (name) => name !== unheld);
 }
 
 describe('counting', () => {

@@ -60,9 +60,9 @@ function reasonFor(
   labels: Readonly<Record<string, string>> = LABELLED,
   scope = shipped,
 ): string | null {
-  const { enforced } = parseLock(lockObject(spec));
-  if (enforced === null) throw new Error('a lock that holds is needed');
-  const found = findEnforcementGap(scope, enforced, labels);
+  const { enforceable } = parseLock(lockObject(spec));
+  if (enforceable === null) throw new Error('a lock that holds is needed');
+  const found = findEnforcementGap(scope, enforceable, labels);
   return found === null ? null : `${found.reason}: ${found.message}`;
 }
 
