@@ -310,7 +310,7 @@ const ROWS: readonly Row[] = [
       },
       {
         title: 'Files that could not be reloaded',
-        description: 'The old version stays in force.',
+        description: 'The old version stays in use.',
         kind: 'timeseries',
         unit: 'none',
         width: 8,

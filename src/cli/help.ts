@@ -4,14 +4,14 @@ import { wrap } from './table.ts';
 const OVERVIEW = `etcd-guard keeps etcd pods from being deleted while they lead or are needed for the quorum.
 
 Inspect (nothing is changed):
-  etcd-guard status [NAME]   clusters as the guard sees them, and what can be spared
+  etcd-guard status [NAME]   the state of each cluster, and how many members may go
   etcd-guard check POD       whether POD may be deleted now, and why
   etcd-guard check node/NAME whether the node can be drained now
   etcd-guard explain REASON  what a reason means, and what to do
   etcd-guard wait POD        wait until POD may be deleted, or is healthy
 
 Set up (nothing is changed):
-  etcd-guard init [NAME]...  find etcd clusters, and print what protects them
+  etcd-guard init [NAME]...  find etcd clusters, and print manifests to protect them
 
 Act:
   etcd-guard handoff [POD]   move leadership off POD, or off the current leader

@@ -14,14 +14,14 @@ export interface Caller {
 }
 
 /** The custom resource that controls a pod or a PersistentVolumeClaim. */
-export interface CustomOwner {
+export interface CustomResourceOwner {
   readonly group: string;
   readonly kind: string;
   readonly name: string;
 }
 
-/** The result of checking whether the caller is the operator of a `CustomOwner`, judged by its RBAC rights. */
-export type OperatorCheck = { readonly owner: CustomOwner } & (
+/** The result of checking whether the caller is the operator of a `CustomResourceOwner`, judged by its RBAC rights. */
+export type OperatorCheck = { readonly owner: CustomResourceOwner } & (
   | { readonly kind: 'operator' | 'not-operator' }
   /** The caller has rights on every API group, so its rights don't show whether it is the operator. */
   | { readonly kind: 'administrator' }
@@ -123,7 +123,7 @@ export interface TargetFacts {
   /** Set if the pod's StatefulSet was read and is scaled to 0, being deleted with its pods, or recreating them. */
   readonly shutDown?: true;
   /** Set if the pod's controller is a custom resource. */
-  readonly customOwner?: CustomOwner;
+  readonly customOwner?: CustomResourceOwner;
   readonly breakGlass: BreakGlass | null;
   /** Why the pod's member can't be running, or null if it might be running. */
   readonly downCause: DownCause | null;

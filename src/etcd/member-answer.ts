@@ -18,7 +18,7 @@ const MAX_ID = 2n ** 64n - 1n;
  * Matches a CORRUPT alarm that names no member. If etcd can't tell which member is damaged, it raises the alarm for
  * member id 0, and the alarm's text may omit that id.
  */
-const UNNAMED_CORRUPT_ALARM = /^(?:memberID:0)?\s*alarm:CORRUPT\b/;
+const CORRUPT_ALARM_WITHOUT_MEMBER = /^(?:memberID:0)?\s*alarm:CORRUPT\b/;
 
 /**
  * Parses a Status response. `memberList` is left null, because Status does not include it. Returns null if the
@@ -36,7 +36,7 @@ export function parseStatus(status: IStatusResponse): StatusAnswer | null {
     raftIndex,
     appliedIndex: reportsAppliedIndex(status.version) ? BigInt(status.raftAppliedIndex) : raftIndex,
     corrupt: findAlarmedMembers(status.errors, 'CORRUPT'),
-    ...(status.errors.some((error) => UNNAMED_CORRUPT_ALARM.test(error)) && {
+    ...(status.errors.some((error) => CORRUPT_ALARM_WITHOUT_MEMBER.test(error)) && {
       hasCorruptAlarmWithoutMember: true,
     }),
     noSpace: findAlarmedMembers(status.errors, 'NOSPACE'),

@@ -7,7 +7,7 @@ import type { ServeConfig } from '../cli/options.ts';
 import type { CachedGuard } from '../status/watched-guards.ts';
 import { type KubernetesApi, API_TIMEOUT_MS } from '../kubernetes/api/api.ts';
 import { findClusterAccess } from '../kubernetes/api/kube-config.ts';
-import { withSharedReads } from '../kubernetes/api/shared-reads.ts';
+import { withCachedReads } from '../kubernetes/api/cached-reads.ts';
 import { EventRecorder } from '../kubernetes/events/events.ts';
 import { ClusterReader, type ClusterReaderContext } from '../kubernetes/guards/cluster-reader.ts';
 import { createNodeFilesReader } from '../kubernetes/connections/connection-sources.ts';
@@ -141,10 +141,10 @@ function createStatusSource(
   listGuards: () => readonly CachedGuard[],
   webhookConfiguration: string,
 ): StatusSource & { close(): void } {
-  const reader = createReader(withSharedReads(api, READ_CACHE_MS));
+  const reader = createReader(withCachedReads(api, READ_CACHE_MS));
   const source = new KubernetesSource(reader);
   // The webhook configuration rarely changes, so it is cached for longer.
-  const configurationApi = withSharedReads(api, CONFIGURATION_CACHE_MS);
+  const configurationApi = withCachedReads(api, CONFIGURATION_CACHE_MS);
   return {
     // Lower than when guards come from files, since each observation costs about ten API reads.
     observationsPerSecond: 10,

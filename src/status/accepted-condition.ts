@@ -59,7 +59,7 @@ function checkOverlap({
   const overlappingGuards = namespaceGuards
     .filter((other) => other.namespace === namespace && other.name !== ownName)
     .filter(({ autoMade }) => isAutoGuard || !autoMade)
-    // As in `applyPrecedence`, an auto-made guard that has seen a quorum or is suspended yields only to user guards of
+    // As in `keepGuardsWithPrecedence`, an auto-made guard that has seen a quorum or is suspended yields only to user guards of
     // which the same is true.
     .filter(
       (other) =>

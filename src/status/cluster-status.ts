@@ -110,8 +110,8 @@ export interface WorkloadConditions {
   readonly ServiceFound: ConditionState | null;
 }
 
-/** Conditions that apply only to some guards, and are null for the others. */
-interface ExtraConditions extends WorkloadConditions {
+/** What a status needs besides the view. Each condition is null for guards that it does not apply to. */
+interface StatusExtras extends WorkloadConditions {
   readonly InForce: ConditionState | null;
   readonly Injects: ConditionState | null;
   /** True if a quorum of the cluster has ever been seen. */
@@ -132,7 +132,7 @@ export function buildClusterStatus(
   cluster: ObservedCluster | UnobservedCluster,
   acceptance: AcceptedCondition,
   now: string,
-  { hasSeenQuorum, ...extraConditions }: ExtraConditions = {
+  { hasSeenQuorum, ...extras }: StatusExtras = {
     InForce: null,
     Injects: null,
     Progressing: null,
@@ -140,7 +140,7 @@ export function buildClusterStatus(
     hasSeenQuorum: true,
   },
 ): ClusterStatus {
-  const conditions = buildConditions(cluster, { Accepted: acceptance, ...extraConditions }, now);
+  const conditions = buildConditions(cluster, { Accepted: acceptance, ...extras }, now);
   const reason = findMostSevereReason(conditions, hasSeenQuorum);
   const common = { conditions, reason, lastCheckTime: now, quorumSeenTime: null };
   if ('failure' in cluster) {
@@ -164,14 +164,14 @@ function buildConditions(
   cluster: ObservedCluster | UnobservedCluster,
   {
     Accepted,
-    ...extraConditions
-  }: Omit<ExtraConditions, 'hasSeenQuorum'> & { readonly Accepted: AcceptedCondition },
+    ...extras
+  }: Omit<StatusExtras, 'hasSeenQuorum'> & { readonly Accepted: AcceptedCondition },
   now: string,
 ): readonly ObservedCondition[] {
   const { status, reason, message } = Accepted;
   const statesByType: Readonly<Record<ObservedCondition['type'], ConditionState | null>> = {
     DataKept: buildDataKeptCondition(cluster.pods ?? []),
-    ...extraConditions,
+    ...extras,
     Accepted: { status, reason, message },
     ...('failure' in cluster
       ? {
@@ -368,7 +368,7 @@ const LEADER_PROBLEMS = {
   unclear: { reason: 'LeaderUnclear', message: 'no quorum of voters agrees on a leader' },
 };
 
-const UNNAMED_CORRUPT_ALARM = {
+const CORRUPT_ALARM_WITHOUT_MEMBER = {
   reason: 'CorruptAlarm',
   message:
     "etcd has a CORRUPT alarm that names no member: writes are refused, no voter's data may be deleted, and leadership is not handed off",
@@ -378,7 +378,7 @@ function buildHealthyCondition(view: ClusterView): ConditionState {
   if (view.memberListState !== 'agreed') return UNKNOWN_CONDITION;
   const leaderProblem =
     LEADER_PROBLEMS[view.leader.kind] ??
-    (view.hasCorruptAlarmWithoutMember ? UNNAMED_CORRUPT_ALARM : null);
+    (view.hasCorruptAlarmWithoutMember ? CORRUPT_ALARM_WITHOUT_MEMBER : null);
   const unhealthyVoters = view.members.filter(
     ({ learner, health }) => !learner && health !== 'Healthy',
   );

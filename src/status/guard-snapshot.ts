@@ -55,14 +55,14 @@ export function buildGuardStatus(
   );
   const hasSeenQuorum = quorumSeenTime !== null;
   const InForce = buildInForceCondition(guard.policy, hasSeenQuorum, observedCluster);
-  const extraConditions = {
+  const extras = {
     ...workloadConditions,
     InForce,
     Injects: buildInjectsCondition(resolved),
     hasSeenQuorum,
   };
   const status = withLastKnownVoters(
-    buildClusterStatus(observedCluster, buildAcceptedCondition(resolved), now, extraConditions),
+    buildClusterStatus(observedCluster, buildAcceptedCondition(resolved), now, extras),
     resolved,
   );
   return { ...withTransitionTimes(status, resolved.storedStatus.conditions ?? []), quorumSeenTime };

@@ -16,7 +16,7 @@ import { podsIn } from '../kubernetes/api/resources.ts';
 
 export interface CachedPod extends Pick<PodSnapshot, 'namespace' | 'labels' | 'uid'> {
   /** True if the pod is neither terminating nor finished. */
-  readonly isRunning: boolean;
+  readonly isActive: boolean;
 }
 
 interface PodEvents {
@@ -99,7 +99,7 @@ export class PodWatches {
           if (oldPod !== null && !isDeepStrictEqual(oldPod.labels, pod.labels)) onChanged(oldPod);
           onChanged(pod);
         },
-        onDeleted: (deletedPod) => onChanged({ ...deletedPod, isRunning: false }),
+        onDeleted: (deletedPod) => onChanged({ ...deletedPod, isActive: false }),
         onFailed,
       },
     );
@@ -110,8 +110,8 @@ export class PodWatches {
 
 function toCachedPod({ metadata, status }: Stored<Pod>): CachedPod {
   const { uid, namespace = '', labels = {}, deletionTimestamp } = metadata;
-  const isRunning = deletionTimestamp === undefined && !isFinished({ phase: status?.phase });
-  return { uid, namespace, labels, isRunning };
+  const isActive = deletionTimestamp === undefined && !isFinished({ phase: status?.phase });
+  return { uid, namespace, labels, isActive };
 }
 
 /** Strips a pod down to the fields needed here, to save memory during a paginated list. */
@@ -137,9 +137,9 @@ export function countUnguardedPods(
 ): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
   if (!guards.hasSynced) return counts;
-  for (const { namespace, labels, isRunning } of pods.etcdLabelledPods.values()) {
+  for (const { namespace, labels, isActive } of pods.etcdLabelledPods.values()) {
     const isGuarded = guards.listInNamespace(namespace).some((guard) => maySelect(guard, labels));
-    if (!isRunning || isGuarded || !namespaces.isProtected(namespace)) continue;
+    if (!isActive || isGuarded || !namespaces.isProtected(namespace)) continue;
     counts.set(namespace, (counts.get(namespace) ?? 0) + 1);
   }
   return counts;

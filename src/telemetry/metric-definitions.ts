@@ -115,7 +115,7 @@ export const METRICS = {
     name: 'etcdguard_members_losing_data',
     type: 'gauge',
     summary:
-      'Pods that lose their data when they end, as the claim of their volume is being deleted, is lost or is gone.',
+      'Pods that will lose their data when they terminate, because their PersistentVolumeClaim is being deleted, is lost or is gone.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
     exportedBy: STATUS_REPLICA,
@@ -141,7 +141,7 @@ export const METRICS = {
     name: 'etcdguard_unguarded_pods',
     type: 'gauge',
     summary:
-      'Running pods with label app or app.kubernetes.io/name "etcd" in a protected namespace that no EtcdGuard selects, and selected pods that show no sign of etcd. Series with a reason label are a separate count: the etcd pods, in any namespace, that auto-protect does not protect.',
+      'Running pods with label app or app.kubernetes.io/name "etcd" that no EtcdGuard selects (in protected namespaces only), plus selected pods that show no sign of etcd. Series with a reason label are a separate count: the etcd pods, in any namespace, that auto-protect does not protect.',
     absent: 'Absent where there are none, on other replicas, and with guards from files.',
     labels: {
       namespace: 'namespaces that have such pods',
@@ -209,7 +209,7 @@ export const METRICS = {
     name: 'etcdguard_keeps_status',
     type: 'gauge',
     summary:
-      '1 on the replica that checks the clusters and has the etcdguard_cluster metrics, else 0. With guards from files always 1.',
+      '1 on the replica that checks the clusters, writes their status and exports the etcdguard_cluster metrics, else 0. With guards from files always 1.',
     labels: {},
   },
   ready: {
@@ -229,7 +229,7 @@ export const METRICS = {
     name: 'etcdguard_reload_failures_total',
     type: 'counter',
     summary:
-      'New versions of files, or of the Secret with the certificate, that could not be used. The old version stays in force.',
+      'New versions of files, or of the Secret with the certificate, that could not be used. The old version stays in use.',
     labels: { file: ['guards', 'certificate', 'access'] },
   },
   logLinesDropped: {

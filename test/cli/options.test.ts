@@ -322,7 +322,10 @@ describe('what is wrong', () => {
     ['check etcd-0 -n Shop', "'Shop' is not the name of a namespace"],
     ['check pods/etcd-0', "'pods/etcd-0' is not the name of a pod: write etcd-0, not pods/etcd-0"],
     ['check etcd-0 etcd-1', "unexpected argument 'etcd-1'"],
-    ['check node/a etcd-0', "'etcd-0' is not a node: write node/etcd-0, or check it alone"],
+    [
+      'check node/a etcd-0',
+      "'etcd-0' is not a node: write node/etcd-0, or check the pod in a separate command",
+    ],
     ['check node/A', "'A' is not the name of a node"],
     [
       'check node/a --guards=g',

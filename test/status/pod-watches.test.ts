@@ -53,8 +53,8 @@ class Watched extends FakeKubernetes {
 function followed(api: FakeKubernetes): { readonly watches: PodWatches; readonly told: string[] } {
   const told: string[] = [];
   const watches = new PodWatches(api, {
-    onChanged: ({ labels, isRunning }) =>
-      told.push(`${labels['name']}${isRunning ? '' : ' is gone'}`),
+    onChanged: ({ labels, isActive }) =>
+      told.push(`${labels['name']}${isActive ? '' : ' is gone'}`),
     onFailed: () => undefined,
   });
   watches.start();

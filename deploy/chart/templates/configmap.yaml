@@ -1285,7 +1285,7 @@ data:
           "id": 27,
           "type": "timeseries",
           "title": "Files that could not be reloaded",
-          "description": "The old version stays in force.",
+          "description": "The old version stays in use.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"

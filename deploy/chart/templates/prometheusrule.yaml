@@ -290,7 +290,7 @@ spec:
             severity: critical
         - alert: EtcdGuardReloadFailed
           annotations:
-            description: The old version stays in force. The log has the fault of the new one.
+            description: The old version stays in use. The log has the fault of the new one.
             runbook: docs/runbooks/EtcdGuardReloadFailed.md
             summary: etcd-guard at {{ "{{" }} $labels.instance }} can't use the new version of its {{ "{{" }} $labels.file }}.
           expr: sum by (job, instance, file) (increase(etcdguard_reload_failures_total[1h])) > 0

@@ -2,7 +2,7 @@ import { isDryRun, parseCaller } from '../../webhook/admission/request.ts';
 import type { Caller } from '../../decision/situation.ts';
 import { getBreakGlass } from '../../kubernetes/members/pod-facts.ts';
 import { parseClaim, parseDeleteOptions, type PersistentVolumeClaim } from '../../objects/kinds.ts';
-import { toCustomOwner } from '../../kubernetes/members/custom-owner.ts';
+import { toCustomResourceOwner } from '../../kubernetes/members/custom-owner.ts';
 import { nonEmpty, toRecord, toText, toStringMap, type Json } from '../../text/json.ts';
 import type { ClaimFacts } from './table.ts';
 
@@ -32,7 +32,9 @@ export function parseClaimRequest(uid: string, request: Json): ClaimRequest | st
   const { name = '' } = metadata;
   const namespace = metadata.namespace || toText(request['namespace']);
   if (name === '' || namespace === '') return 'the DELETE carries no usable claim';
-  const customOwner = toCustomOwner(metadata.ownerReferences?.find(({ controller }) => controller));
+  const customOwner = toCustomResourceOwner(
+    metadata.ownerReferences?.find(({ controller }) => controller),
+  );
   return {
     uid,
     namespace,

@@ -1,7 +1,7 @@
 import type { PodFacts } from '../../decision/situation.ts';
 import { API_TIMEOUT_MS, onApiError, type KubernetesObject } from '../../kubernetes/api/api.ts';
 import { podsIn, statefulSetsIn } from '../../kubernetes/api/resources.ts';
-import { applyPrecedence } from '../../kubernetes/guards/auto-made.ts';
+import { keepGuardsWithPrecedence } from '../../kubernetes/guards/auto-made.ts';
 import {
   buildEmptyCluster,
   type ClusterReader,
@@ -142,7 +142,7 @@ async function readUsedClaim(
 }
 
 /**
- * Returns when an edit of the StatefulSet's template would apply to the recreated pod. Returns undefined if replacing
+ * Tells when an edit of the StatefulSet's template would apply to the recreated pod. Returns undefined if replacing
  * the member needs no such edit, if the edit can't be applied, or if the StatefulSet can't be read.
  */
 async function readTemplateUpdate(
@@ -157,7 +157,10 @@ async function readTemplateUpdate(
   return statefulSet === null ? undefined : getTemplateUpdate(statefulSet);
 }
 
-/** Pairs the pod with each guard that selects it and by whose spec the pod keeps etcd data on the claim. */
+/**
+ * Returns a (guard, pod) pair for each guard that selects the pod, if the claim holds the pod's etcd data. That depends
+ * on the guard, because its spec identifies the etcd container.
+ */
 async function findGuardsWithDataOnClaim(
   pod: LivePod,
   { request, reader, guardObjects, remainingMs }: ReadContext,
@@ -182,7 +185,7 @@ async function readUnusedClaim(context: ReadContext): Promise<ClaimSnapshot> {
     const { guard = null, problem = '' } = parseGuard(object);
     return [{ object, guard, problem, record }];
   });
-  const guards = applyPrecedence(guardsWithRecord);
+  const guards = keepGuardsWithPrecedence(guardsWithRecord);
   const [guard] = guards;
   if (guard === undefined || (await isNoLongerGuarded(guard.record.pod, context)))
     return NOT_GUARDED;
@@ -212,7 +215,7 @@ async function isNoLongerGuarded(
   return pod !== null && findSelectingGuards(guardObjects, pod).length === 0;
 }
 
-/** Reads the guard's pods and returns its cluster, whose reservations are recorded for the claim. */
+/** Reads the guard's pods and returns its cluster. A new reservation is stored under the claim's uid, not the pod's. */
 async function resolveGuard(
   { object }: ParsedGuardObject,
   pod: string,

@@ -20,7 +20,7 @@ import { evaluateProof, buildProofStep } from '../../decision/proof.ts';
 import { isBreakGlassActive } from '../../decision/rules/break-glass.ts';
 import type {
   BreakGlass,
-  CustomOwner,
+  CustomResourceOwner,
   DataRecord,
   Reason,
   Situation,
@@ -41,7 +41,7 @@ export interface ClaimFacts {
   readonly hasNoVolume: boolean;
   readonly breakGlass: BreakGlass | null;
   /** The custom resource that is the claim's controller; absent if there is none. */
-  readonly customOwner?: CustomOwner;
+  readonly customOwner?: CustomResourceOwner;
   /** The pods that keep etcd data on the claim, including those about to be created. */
   readonly pods: readonly string[];
   /** True if these pods lose their data anyway, because another of their claims is being deleted. */

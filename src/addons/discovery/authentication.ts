@@ -43,8 +43,8 @@ export function deriveAuth({ object }: Member, namespaceData: NamespaceData): Sp
 
 /**
  * True if the variable holds the user name for this password. A variable with the same prefix as the password always
- * qualifies. One with another prefix does not if the password is root's, or if its value comes from a Secret: that
- * value might be `root:PASSWORD`, and etcd-guard's messages quote user names.
+ * qualifies. A variable with a different prefix is ignored if the password is root's. It is also ignored if it comes
+ * from a Secret: it might hold `root:PASSWORD`, which would leak into messages that quote the user name.
  */
 function isUserForPassword(password: EnvVariable, { name, secret }: EnvVariable): boolean {
   const [passwordPrefix, userPrefix] = [

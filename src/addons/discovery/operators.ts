@@ -1,6 +1,6 @@
 import { labelSelector } from '../../kubernetes/guards/schema.ts';
 import type { LabelSelector } from '../../kubernetes/guards/label-selector.ts';
-import { toCustomOwner } from '../../kubernetes/members/custom-owner.ts';
+import { toCustomResourceOwner } from '../../kubernetes/members/custom-owner.ts';
 import type { Service } from '../../objects/kinds.ts';
 import type { AnyObject, OwnerReference } from '../../objects/metadata.ts';
 import type { Pod } from '../../objects/pod.ts';
@@ -20,7 +20,7 @@ export function findController({ metadata }: AnyObject): OwnerReference | null {
 
 /** True if the object's controller is a custom resource. */
 export function isOwnedByOperator(object: AnyObject): boolean {
-  return toCustomOwner(findController(object)) !== null;
+  return toCustomResourceOwner(findController(object)) !== null;
 }
 
 /**

@@ -9,7 +9,7 @@ import { ApiError, type KubernetesApi, type KubernetesObject } from '../../kuber
 import { connectKubernetes, type KubernetesConnection } from '../../kubernetes/api/client.ts';
 import { findClusterAccess, type ClusterAccess } from '../../kubernetes/api/kube-config.ts';
 import { podsIn } from '../../kubernetes/api/resources.ts';
-import { withSharedReads } from '../../kubernetes/api/shared-reads.ts';
+import { withCachedReads } from '../../kubernetes/api/cached-reads.ts';
 import { EventRecorder } from '../../kubernetes/events/events.ts';
 import { ClusterReader } from '../../kubernetes/guards/cluster-reader.ts';
 import { guardsIn } from '../../kubernetes/guards/guard-resource.ts';
@@ -121,7 +121,7 @@ async function readGuards(
   const namespaceGuards = objects.filter((object) => isGuarding({ object })).map(toCachedGuard);
   // Share reads, so that each namespace and the webhook configuration are fetched once for all
   // guards.
-  const cachingApi = withSharedReads(api, Infinity);
+  const cachingApi = withCachedReads(api, Infinity);
   const read = async (object: KubernetesObject): Promise<GuardSnapshot> => {
     const { namespace = '' } = object.metadata;
     const resolved = await reader.resolve(

@@ -1,6 +1,6 @@
 import type { GuardsConfig } from '../options.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
-import { applyPrecedence } from '../../kubernetes/guards/auto-made.ts';
+import { keepGuardsWithPrecedence } from '../../kubernetes/guards/auto-made.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 import type { CommandContext } from '../context.ts';
 import type { GuardAccess } from './access.ts';
@@ -41,7 +41,9 @@ export function filterEffectiveGuards(
 ): readonly GuardSnapshot[] {
   const activeGuards = snapshots.filter(isGuarding);
   const getGuardsFor = (pod: PodSnapshot) =>
-    applyPrecedence(activeGuards.filter(({ pods }) => pods.some(({ name }) => name === pod.name)));
+    keepGuardsWithPrecedence(
+      activeGuards.filter(({ pods }) => pods.some(({ name }) => name === pod.name)),
+    );
   return activeGuards.filter(
     (guard) =>
       guard.pods.length === 0 || guard.pods.some((pod) => getGuardsFor(pod).includes(guard)),

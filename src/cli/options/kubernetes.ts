@@ -113,7 +113,9 @@ export const NODE_PREFIX = /^(nodes?|no)\//;
 export function parseNodeName(argument: string, { problems }: Arguments): string {
   const name = argument.replace(NODE_PREFIX, '');
   if (name === argument)
-    problems.push(`'${argument}' is not a node: write node/${argument}, or check it alone`);
+    problems.push(
+      `'${argument}' is not a node: write node/${argument}, or check the pod in a separate command`,
+    );
   else if (!OBJECT_NAME.test(name)) problems.push(`'${name}' is not the name of a node`);
   return name;
 }

@@ -24,12 +24,12 @@ Exit codes: 0 the condition holds, 1 timeout, 2 wrong usage, 130 by Ctrl-C.
   options: defineOptions({
     ...GUARDS_OPTIONS,
     '--for CONDITION': [
-      `deletable: a delete would be allowed, and etcd could be judged
-healthy: its member is a healthy voter, according to etcd, asked from here`,
+      `deletable: a delete would be allowed, and etcd's state is known
+healthy: its member is a healthy voter; this command asks etcd directly`,
       { choices: CONDITIONS },
     ],
     '--timeout DURATION': ['how long to wait; 0 checks once', { default: '30s' }],
-    '--via WHO': ['auto, direct or webhook, as for check; only for deletable', VIA_OPTION],
+    '--via WHO': ['auto, direct or webhook (see etcd-guard check); only for deletable', VIA_OPTION],
   }),
   positional: POD_ARGUMENT,
   parse(args) {

@@ -88,7 +88,7 @@ async function watchScreen(
       text: `Refreshed ${last.refreshedAt.toISOString().slice(11, 19)}Z, Ctrl-C ends`,
       style: 'dim',
     },
-    ...(failure === null ? [] : [toAlertLine(`NOT REFRESHED since: ${failure}`)]),
+    ...(failure === null ? [] : [toAlertLine(`NOT REFRESHED: ${failure}`)]),
     ...leaders.listAlerts(performance.now()).map(toAlertLine),
     { text: '' },
     ...splitLines(formatStatusTables(last.report, terminal.size().columns)),

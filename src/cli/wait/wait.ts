@@ -8,7 +8,7 @@ import { toSingleLine } from '../../text/sanitize.ts';
 import { flattenDenial } from '../../text/denial.ts';
 import { dryRunByName, toCheckResult, formatDecision } from '../check/dry-run.ts';
 import { defineCommand, describeError } from '../command.ts';
-import { applyPrecedence } from '../../kubernetes/guards/auto-made.ts';
+import { keepGuardsWithPrecedence } from '../../kubernetes/guards/auto-made.ts';
 import { filterEffectiveGuards, openGuards } from '../guards/guards.ts';
 import type { GuardAccess } from '../guards/access.ts';
 
@@ -89,7 +89,7 @@ export async function checkPodHealth(
   pod: string,
 ): Promise<PollResult> {
   const snapshots = filterEffectiveGuards(await guards.find(guards.namespace));
-  const matches = applyPrecedence(
+  const matches = keepGuardsWithPrecedence(
     snapshots.filter(({ cluster }) => cluster.pods.some(({ name }) => name === pod)),
   );
   const [snapshot] = matches;

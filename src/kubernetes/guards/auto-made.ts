@@ -23,7 +23,9 @@ interface HasGuardObject {
  * guards. The exception is a user guard that has never seen a quorum: it may have a wrong port or selector, so it does
  * not replace an auto-made guard that has seen a quorum.
  */
-export function applyPrecedence<T extends HasGuardObject>(guards: readonly T[]): readonly T[] {
+export function keepGuardsWithPrecedence<T extends HasGuardObject>(
+  guards: readonly T[],
+): readonly T[] {
   const autoMade = guards.filter(({ object }) => isAutoMade(object.metadata));
   if (autoMade.length === 0 || autoMade.length === guards.length) return guards;
   const userGuards = preferUserGuards(guards);

@@ -3,7 +3,7 @@ import { matchesLabels } from './label-selector.ts';
 import { isLabelledAsEtcd } from '../../pods/signs.ts';
 import { compareNames } from '../../text/compare-names.ts';
 import type { KubernetesObject } from '../api/api.ts';
-import { applyPrecedence } from './auto-made.ts';
+import { keepGuardsWithPrecedence } from './auto-made.ts';
 import type { ParsedGuardObject } from './cluster-reader.ts';
 import { parseGuard, parseSelector } from './guard-resource.ts';
 
@@ -15,7 +15,9 @@ import { parseGuard, parseSelector } from './guard-resource.ts';
 export function findSelectingGuards(
   objects: readonly KubernetesObject[],
   { labels }: Pick<PodSnapshot, 'labels'>,
-  choose: (guards: readonly ParsedGuardObject[]) => readonly ParsedGuardObject[] = applyPrecedence,
+  choose: (
+    guards: readonly ParsedGuardObject[],
+  ) => readonly ParsedGuardObject[] = keepGuardsWithPrecedence,
 ): readonly ParsedGuardObject[] {
   const matching: ParsedGuardObject[] = [];
   const withInvalidSelector: ParsedGuardObject[] = [];

@@ -4,7 +4,7 @@ import {
   BREAK_GLASS_UNTIL_ANNOTATION,
 } from '../../decision/rules/break-glass.ts';
 import type { BreakGlass, TargetFacts } from '../../decision/situation.ts';
-import { toCustomOwner } from './custom-owner.ts';
+import { toCustomResourceOwner } from './custom-owner.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
 import { getDataRetention, UNKNOWN_DATA_RETENTION } from './data-retention.ts';
 
@@ -31,7 +31,7 @@ export function buildFactsFromName(namespace: string, name: string): TargetFacts
  */
 export function getTargetFacts(pod: PodSnapshot, memberPort: number | null): TargetFacts {
   const { labels } = pod;
-  const customOwner = toCustomOwner(pod.owner);
+  const customOwner = toCustomResourceOwner(pod.owner);
   return {
     ...buildFactsFromName(pod.namespace, pod.name),
     uid: pod.uid,

@@ -1,12 +1,17 @@
 import { mayBeAllowedAsOperator } from '../../decision/operator.ts';
-import type { Caller, CustomOwner, OperatorCheck, Situation } from '../../decision/situation.ts';
+import type {
+  Caller,
+  CustomResourceOwner,
+  OperatorCheck,
+  Situation,
+} from '../../decision/situation.ts';
 import type { Deadline } from './deadline.ts';
 
 /** A caller, and the custom resource whose operator it might be. */
 export interface OperatorQuery {
   readonly caller: Caller;
   readonly namespace: string;
-  readonly owner: CustomOwner;
+  readonly owner: CustomResourceOwner;
 }
 
 /**
@@ -39,7 +44,7 @@ export class OperatorLookup<S extends OperatorSituation> {
   /** Adds the result of the operator check to the situation, if that could turn a denial into a warning. */
   async addTo(
     situation: S,
-    object: { readonly namespace: string; readonly customOwner?: CustomOwner },
+    object: { readonly namespace: string; readonly customOwner?: CustomResourceOwner },
   ): Promise<S> {
     const { namespace, customOwner: owner } = object;
     if (this.#checkOperator === undefined || owner === undefined) return situation;

@@ -323,7 +323,7 @@ groups:
         annotations:
           summary: etcd-guard at {{ $labels.instance }} can't use the new version of its {{ $labels.file }}.
           description: >-
-            The old version stays in force. The log has the fault of the new one.
+            The old version stays in use. The log has the fault of the new one.
           runbook: docs/runbooks/EtcdGuardReloadFailed.md
       - alert: EtcdGuardInjectionIncomplete
         expr: sum by (outcome) (increase(etcdguard_injections_total{outcome=~"incomplete|failed"}[1h])) > 0

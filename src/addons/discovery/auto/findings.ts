@@ -24,7 +24,7 @@ export const UNPROTECTED_MESSAGES = {
   HostNetwork: (etcd) =>
     `its pods are on the host network, which auto-protect does not connect to. Protect it with: ${formatInitCommand(etcd)}`,
   NoStatefulSet: (etcd) =>
-    `its pods belong to no StatefulSet, nor to one operator's headless Service with one owner. Protect it with: ${formatInitCommand(etcd)}`,
+    `its pods are not in a StatefulSet, and don't share an operator's headless Service and an owner. Protect it with: ${formatInitCommand(etcd)}`,
   SeveralStatefulSets: (etcd) =>
     `it has members outside of this ${etcd.kind}. Protect it with: ${formatInitCommand(etcd)}`,
   SharedLabels: () =>

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { KubernetesApi, KubernetesObject } from '../../../src/kubernetes/api/api.ts';
-import { withSharedReads } from '../../../src/kubernetes/api/shared-reads.ts';
+import { withCachedReads } from '../../../src/kubernetes/api/cached-reads.ts';
 import { untypedResource } from '../../../src/kubernetes/api/resources.ts';
 
 const PODS = untypedResource('/api/v1', 'pods', 'default');
@@ -33,7 +33,7 @@ describe('shared reads', () => {
 
   it('ask for the same thing once within their time, and for other things each', async () => {
     const { api, asked } = counted(async () => null);
-    const shared = withSharedReads(api, 500);
+    const shared = withCachedReads(api, 500);
     const read = () =>
       Promise.all([
         shared.get(PODS, 'a', 1),
@@ -64,7 +64,7 @@ describe('shared reads', () => {
     const answers = [Promise.reject(new Error('down')), Promise.resolve(null)];
     answers[0]?.catch(() => undefined);
     const { api } = counted(() => answers.shift() ?? Promise.resolve(null));
-    const shared = withSharedReads(api, 500);
+    const shared = withCachedReads(api, 500);
     await expect(shared.get(PODS, 'a', 1)).rejects.toThrow('down');
     await expect(shared.get(PODS, 'a', 1)).rejects.toThrow('down');
     vi.advanceTimersByTime(500);
@@ -73,7 +73,7 @@ describe('shared reads', () => {
 
   it('leave writes as they are', async () => {
     const { api, asked } = counted(async () => null);
-    const shared = withSharedReads(api, 500);
+    const shared = withCachedReads(api, 500);
     const pod = { metadata: { name: 'a', uid: 'u', resourceVersion: '1' } };
     await shared.replace(PODS, pod, { timeoutMs: 1 });
     await shared.replace(PODS, pod, { timeoutMs: 1 });

@@ -8,7 +8,7 @@ type WrappedApi = Pick<KubernetesApi, 'get' | 'list' | 'replace'>;
  * inspect many pods of one etcd cluster at once. Results may be stale, so an admission verdict must not be based on
  * them.
  */
-export function withSharedReads(api: WrappedApi, ttlMs: number): WrappedApi {
+export function withCachedReads(api: WrappedApi, ttlMs: number): WrappedApi {
   const gets = new ExpiringCache<Promise<KubernetesObject | null>>(ttlMs);
   const lists = new ExpiringCache<Promise<readonly KubernetesObject[]>>(ttlMs);
   // The caches hold objects of all kinds, so `parse` gives them their type back.
