@@ -99,8 +99,8 @@ function createProcessStreams({ command }: Config): Streams {
     process.once(signal, () => {
       const code = EXIT_BY_SIGNAL[signal];
       stop.abort(code);
-      // `serve` and `handoff` shut down gracefully. The other commands have already cleaned up in
-      // their abort listeners.
+      // `serve` and `handoff` shut down gracefully. The other commands can exit now: any cleanup they need is in their
+      // abort listeners, which `stop.abort` has just run.
       if (command !== 'serve' && command !== 'handoff') process.exit(code);
     });
   }

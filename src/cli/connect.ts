@@ -10,9 +10,9 @@ export function connectForCommand(settings: ConnectionSettings): EtcdCluster {
 }
 
 /**
- * Wraps an etcd client so that it repeats a request once if a member did not answer while this process was busy for at
- * least half of the timeout. On a loaded machine a command takes seconds to start, and that delay must not make the
- * members look silent.
+ * Wraps an etcd client so that a busy process does not make members look silent: on a loaded machine a command takes
+ * seconds to start. If a member did not answer and the event loop was busy for at least half of the timeout, the
+ * request is repeated once.
  */
 export function withRetryWhenBusy(
   etcd: EtcdCluster,

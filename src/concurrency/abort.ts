@@ -1,7 +1,7 @@
 /**
- * Calls the callback once, with the abort reason, when the first of the signals aborts (immediately
- * if one already has). Returns a function that removes the listeners. Unlike `AbortSignal.any`,
- * this leaks nothing on a signal that outlives thousands of requests.
+ * Calls the callback once, with the abort reason, as soon as any of the signals aborts (immediately if a signal is
+ * already aborted). Returns a function that removes the listeners. Unlike `AbortSignal.any`, `onAbort` leaks no memory
+ * when thousands of requests share a long-lived signal.
  */
 export function onAbort(
   signals: readonly AbortSignal[],

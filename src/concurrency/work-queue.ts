@@ -19,7 +19,7 @@ interface WorkItem {
   startedAt: number;
   /** An item is `waiting` until it is due, and then `queued` until the concurrency limit lets it run. */
   state: 'waiting' | 'queued' | 'running';
-  /** True if the key was removed while running. The item is kept until the run ends, to prevent a second run. */
+  /** True if the key was removed during a run. The item is kept until the run ends, so that runs don't overlap. */
   isForgotten?: boolean;
 }
 
@@ -65,7 +65,7 @@ export class WorkQueue {
     );
   }
 
-  /** Removes the key. A run in progress finishes; if the key is added again, its next run waits for that. */
+  /** Removes the key. A run in progress continues. If the key is added again, the next run starts after that run. */
   forget(key: string): void {
     const entry = this.#entries.get(key);
     clearTimeout(entry?.timer);

@@ -26,7 +26,7 @@ export function buildVerdict(context: RuleContext, outcome: RuleResult): Verdict
   return { ...outcome, member: context.memberId, message, warnings: buildClusterWarnings(context) };
 }
 
-/** Allows a request by etcd's operator that the decision table denies. The reservation makes other deletions wait. */
+/** Overrides a denial because the caller is etcd's operator. The reservation makes other deletions wait. */
 function buildOperatorVerdict(context: RuleContext, denial: string): Allow {
   const message = formatOperatorWarning(denial);
   return {
@@ -40,9 +40,9 @@ function buildAllowVerdict(context: RuleContext, outcome: AllowOutcome): Allow {
   const { reason, reserve } = outcome;
   const { message, allowedByPolicyMessage } = MESSAGES[reason];
   const formatMessage = allowedByPolicyMessage ?? message;
-  // Don't reuse the target's reservation if it might expire before this deletion happens, or if the request is allowed
-  // only because no quorum was ever seen: the compare-and-swap of a new reservation has to confirm that no other review
-  // has seen one meanwhile.
+  // Don't reuse the target's reservation if it might expire before this deletion happens. Don't reuse it either if the
+  // request is allowed only because no quorum was ever seen. In that case, the compare-and-swap that writes a new
+  // reservation has to confirm that no other review has seen a quorum meanwhile.
   const needsNewReservation =
     hasStaleReservation(context) || (reserve === 'required' && hasNeverSeenQuorum(context));
   const reusedReservation = needsNewReservation ? null : context.targetReservation;
@@ -66,7 +66,8 @@ function buildAllowWarnings(
     ...buildClusterWarnings(context),
     describeLeaderWithoutPod(context),
   ];
-  // This leaves out a cluster's only voter, which requires no reservation: its rule's own warning covers the loss.
+  // The rule `only-voter-warned` has its own warning about data loss. Its `reserve` is 'ifPossible', so this warning is
+  // not added as well.
   const mayWarnOfDataLoss =
     reason !== 'NotAMember' && (reserve === 'required' || losesVolume(context));
   if (data.kind === 'lost' && mayWarnOfDataLoss) {

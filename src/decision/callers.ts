@@ -50,8 +50,8 @@ export const CONTROLLERS: ReadonlySet<string> = new Set([
 /**
  * The Kubernetes controllers for which a hand-off does not help. The garbage collector and the
  * namespace controller delete all members, one after another. The pod garbage collector deletes
- * pods whose Node object is gone. If such a leader still answers, its process is still running, and
- * a replacement pod would run the same member twice.
+ * pods whose Node object is gone. If the leader is in such a pod and still answers, its process is
+ * still running. With a replacement pod, the same member would then run twice.
  */
 const COLLECTORS: ReadonlySet<string> = new Set([
   GARBAGE_COLLECTOR,

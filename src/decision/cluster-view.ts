@@ -31,8 +31,8 @@ export interface MemberView {
   /** A short explanation if the member's pod is terminating or reserved; otherwise null. */
   readonly disruptionReason: string | null;
   /**
-   * Where the member's data is, if it is on a persistent volume and could still be lost with the pod, as in "on claim
-   * data-etcd-0, whose deletion was allowed". Otherwise null.
+   * Set if the member's data could be lost with its pod even though the data is on a persistent volume; otherwise null.
+   * The value says where the data is, as in "on claim data-etcd-0, whose deletion was allowed".
    */
   readonly dataAtRisk: string | null;
   readonly namesItselfLeader: boolean;
@@ -125,7 +125,7 @@ export function listAlarms(view: ClusterView): readonly ('NOSPACE' | 'CORRUPT')[
 
 /**
  * True if the target answers as a listed member and all other members answer too, so pods that were not read can't
- * change the view. Matching a member to a silent pod is not enough, because it might really run in an unread pod.
+ * change the view. Matching a member to a silent pod is not enough: the member might really run in an unread pod.
  */
 export function allMembersAnswer({ members }: ClusterView, target: Answer | undefined): boolean {
   const isListed = target?.kind === 'status' && members.some(({ id }) => id === target.id);
@@ -212,8 +212,8 @@ function findAgreedLists(statuses: readonly PodStatus[]): readonly AgreedList[] 
 }
 
 /**
- * Builds the view for a cluster without an agreed member list. Unless lists conflict, it is leaderless if all voters
- * that answer report no leader. They need not be a quorum, because after a quorum loss only a minority is left.
+ * Builds the view for a cluster without an agreed member list. With `no-quorum`, the cluster counts as leaderless if
+ * all voters that answer report no leader. A minority of voters is enough, since no more are left after a quorum loss.
  */
 function buildViewWithoutList(
   memberListState: 'no-quorum' | 'conflicting',

@@ -93,7 +93,7 @@ function evaluateRules(context: RuleContext): Decision {
   for (const rule of RULES) {
     const applies = rule.applies(context);
     if (applies === false) continue;
-    // If `applies` is not a boolean, it is the step that is needed to find out whether the rule applies.
+    // A rule that needs more facts to tell whether it applies returns the step that gets those facts.
     const result = applies === true ? rule.outcome(context) : applies;
     return result.kind === 'allow' || result.kind === 'deny'
       ? buildVerdict(context, result)
@@ -103,8 +103,8 @@ function evaluateRules(context: RuleContext): Decision {
 }
 
 /**
- * Which decision wins among a pod's candidate members: a denial, then the steps that must precede a verdict, then the
- * allows, ordered by their `reserve` value.
+ * If a pod's candidate members get different decisions, the earliest in this list wins. A denial comes first, then the
+ * steps that must precede a verdict. The last three entries are the `reserve` values of an allow.
  */
 const STRICTEST_FIRST = [
   'deny',

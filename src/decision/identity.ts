@@ -10,7 +10,10 @@ export interface Identities {
 }
 
 interface PodIdentity {
-  /** The listed member that the pod answers as or, for a silent pod, those that match its address or name, if any. */
+  /**
+   * For a pod that answered: the id it reports, if that id is in the member list. For a silent pod: the ids of the
+   * members that match the pod's address or name.
+   */
   readonly ids: readonly MemberId[];
   /** True if the pod answered Status, whether or not its id is in the member list. */
   readonly answered: boolean;
@@ -63,7 +66,10 @@ function matchSilentPod(
   return [...new Set([...byUrl, ...byName].map(({ id }) => id))];
 }
 
-/** Matches by exact client address, or else by a host that belongs to exactly one member and to no other pod. */
+/**
+ * Matches by exact client address, or else by host. A match by host counts only if it is one-to-one: the pod matches no
+ * other member, and the member matches no other pod.
+ */
 function matchByUrl(
   pod: PodFacts,
   memberList: readonly ListedMember[],

@@ -28,7 +28,7 @@ export function findNewerData(
   view: ClusterView,
   answers: ReadonlyMap<string, Answer>,
 ): LastCopyRisk | null {
-  // No confirmed leader is required, or a denied deletion would succeed if it was retried during an election.
+  // This check also runs without a confirmed leader. Otherwise a denied deletion could be allowed during an election.
   if (view.memberListState !== 'agreed') return null;
   const record = getLatestRecord(volume, view, answers);
   if (record === undefined) return null;
@@ -48,9 +48,9 @@ export function findNewerData(
 }
 
 /**
- * Returns the latest known state of the volume's data: its member's answer, or else the record, if any. Returns
- * undefined if the member has the same cluster id and leader as the others, because its raft index can then be higher
- * than theirs only if it answered a moment later.
+ * Returns the latest known state of the volume's data: the answer of the member that uses the volume, or else
+ * `dataRecord`. Returns undefined if that member follows the agreed cluster. A higher raft index then just means that
+ * the member answered a moment later than the others.
  */
 function getLatestRecord(
   { pods, dataRecord }: Volume,

@@ -17,8 +17,8 @@ export interface MemberSetup {
     readonly hasUser: boolean;
   };
   /**
-   * The steps that let the member rejoin with an empty data directory. Null if the steps are unknown, or if the two
-   * below would not be enough, for example because etcd's command line would have to be edited too.
+   * The steps that let the member rejoin with an empty data directory. Null if the steps are unknown. Also null if the
+   * member needs a step that is not listed here, such as an edit of etcd's command line.
    */
   readonly rejoin: {
     /** False if the image's start script runs `member add` itself. */

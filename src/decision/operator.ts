@@ -2,7 +2,7 @@ import { GARBAGE_COLLECTOR, isThirdPartyAccount } from './callers.ts';
 import type { Caller, Guard, OperatorCheck } from './situation.ts';
 
 /*
- * An etcd operator might be shutting its etcd down on purpose, and its requests don't show that. So with
+ * An etcd operator might be shutting etcd down on purpose, but the operator's requests don't show that intent. So with
  * `shutdown: Allow` the operator gets a warning where any other caller is denied.
  */
 
@@ -25,9 +25,9 @@ export function isAllowedAsOperator(facts: OperatorFacts): boolean {
 }
 
 /**
- * True if the caller is the garbage collector, so the object's owner was deleted, and the policy allows a shutdown. An
- * operator might remove members and pause etcd before their pods and claims are collected. No running member is then
- * left to confirm the removal.
+ * True if the caller is the garbage collector and every guard has `policy.shutdown: Allow`. Garbage collection means
+ * that the object's owner was deleted. An operator might remove members and then pause etcd, before the pods and claims
+ * of these members are collected. No running member is then left to confirm that they were removed.
  */
 export function isGarbageCollectionAllowed({ request, guards }: OperatorFacts): boolean {
   return (

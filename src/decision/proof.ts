@@ -11,9 +11,9 @@ export interface Proof {
 }
 
 /**
- * Evaluates the proof described in docs/decision.md. It holds if at least a quorum of the remaining
- * healthy voters (or all of them, if fewer remain) each served a linearizable read and still named
- * the same leader afterwards, and that leader is neither terminating nor reserved.
+ * Evaluates the proof described in docs/decision.md. A voter passes if it served a linearizable read and still named
+ * the same leader afterwards. Enough remaining healthy voters must pass: as many as the cluster's quorum, or all of
+ * them if fewer remain. The leader must be neither terminating nor reserved.
  */
 export function evaluateProof(context: RuleContext): Proof {
   const { view, remainingHealthyVoters } = context;

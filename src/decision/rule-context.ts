@@ -55,10 +55,10 @@ export function isConfirmedLeader({ view, memberId }: RuleContext): boolean {
 }
 
 /**
- * True if no quorum of the EtcdGuard's cluster has ever been seen, and there is none in the current answers. Another
- * review may have seen a quorum since the EtcdGuard was read, and only the compare-and-swap that writes the reservation
- * can rule that out. The result is therefore false after a transient failure (`obstacle`) that may prevent this write,
- * such as a timeout or an unavailable ledger.
+ * True if the EtcdGuard has never recorded a quorum, and the current answers show no quorum either. Another review
+ * may have seen a quorum since the EtcdGuard was read. Only the compare-and-swap that writes the reservation can rule
+ * that out. A transient `obstacle`, such as a timeout or an unavailable ledger, may prevent that write, so the result
+ * is then false.
  */
 export function hasNeverSeenQuorum({ guard, view, situation: { obstacle } }: RuleContext): boolean {
   if (guard?.neverSawQuorum !== true || (view !== null && hasQuorum(view))) return false;
@@ -75,16 +75,17 @@ export function hasTooFewVoters(context: RuleContext): boolean {
   return context.remainingHealthyVoters.length < countRequiredVoters(context);
 }
 
-/** True if etcd would keep its quorum without the target, but not a quorum of `ClusterView.expectedVoters`. */
+/**
+ * True if the remaining healthy voters are enough for etcd's actual quorum, but too few for a quorum of
+ * `ClusterView.expectedVoters`.
+ */
 export function isBelowExpectedQuorum(context: RuleContext): boolean {
   return (
     hasTooFewVoters(context) && context.remainingHealthyVoters.length >= (context.view?.quorum ?? 0)
   );
 }
 
-/**
- * True if the target's data is on a volume that should outlive the pod, but whose claim will or might be deleted too.
- */
+/** True if the target's data is on a persistent volume, but the volume's claim will or might be deleted too. */
 export function losesVolume({ situation: { target } }: Pick<RuleContext, 'situation'>): boolean {
   return target.data.kind !== 'retained' && target.data.viaClaimDeletion === true;
 }

@@ -52,8 +52,8 @@ export interface Policy {
   /** What to do with a request when the state of etcd can't be determined (reason Unverifiable). */
   readonly unknown: 'Deny' | 'Allow' | 'AllowUntilSeen';
   /**
-   * With `Allow`, a StatefulSet may be deleted, scaled to 0 or recreated, with all its pods, and etcd's operator is
-   * never denied. Defaults to `Deny`.
+   * With `Allow`, a StatefulSet may be deleted, be scaled to 0 or recreate its pods, and those pods may be deleted.
+   * Also, etcd's operator gets a warning instead of a denial. Defaults to `Deny`.
    */
   readonly shutdown?: 'Deny' | 'Allow' | undefined;
   /** The lag, in raft entries, at which a voter no longer counts as healthy. */
@@ -68,7 +68,10 @@ export interface SecretKey {
 
 /** A StatefulSet that owns pods of an EtcdGuard. A deleted StatefulSet is reported with 0 replicas. */
 export interface StatefulSetState extends OrdinalRange {
-  /** Set if it has `updateStrategy: Recreate` and outdated pods. It creates no pod until those pods are gone. */
+  /**
+   * Set if the StatefulSet has `updateStrategy: Recreate` and some of its pods are outdated. The StatefulSet creates no
+   * pod until the outdated pods are gone.
+   */
   readonly isRecreating?: true;
 }
 

@@ -52,7 +52,7 @@ export interface LeaderRef {
 /** Tells the review loop to reserve the leader and move leadership, then call `decide` again. */
 export interface HandOffStep {
   readonly kind: 'handOff';
-  /** The reason the request would be allowed with if the leader were a follower. */
+  /** The reason that the `Allow` verdict would have if the target pod ran a follower instead of the leader. */
   readonly reason: Reason;
   readonly from: LeaderRef;
   readonly to: LeaderRef;

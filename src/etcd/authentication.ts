@@ -72,9 +72,9 @@ export class Authentication {
     window: RequestWindow,
     onRejection: (failure: Failure) => void,
   ): Promise<Outcome<T>> {
-    // With `--auth-token=simple`, a token contains a raft index, and etcd does not answer before it has reached that
-    // index, which a reinstalled cluster may never do. So after a timeout, send the request without the token to see
-    // whether the member is alive.
+    // With `--auth-token=simple`, a token contains a raft index, and a member answers only once it has reached that
+    // index. A reinstalled cluster may never reach the index of an old token. So after a timeout, send the request
+    // without the token to see whether the member is alive.
     let token = this.#timedOut.has(connection) ? null : this.#getToken(connection);
     for (let attempt = 1; ; attempt += 1) {
       const outcome = await connection.request(request, window, token);
@@ -134,8 +134,8 @@ export class Authentication {
     credentials: Credentials,
     attempt: number,
   ): Promise<Outcome<Interceptor>> {
-    // After a timeout, replace the token in the background: a login hangs without a quorum, and the old token may
-    // still be valid.
+    // The cached token may have caused the timeout, so log in again. Don't wait for the login here: it hangs without a
+    // quorum, and the cached token may still be valid.
     if (this.#timedOut.has(connection)) void this.#logIn(connection, credentials);
     if (this.#tokenByIssuer.get(connection) === rejectedToken)
       this.#tokenByIssuer.delete(connection);

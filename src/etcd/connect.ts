@@ -33,7 +33,7 @@ const SHARED_POOL: IdlePool = { idle: new Set(), maxIdle: 256 };
 const ROUND_SEMAPHORE = new Semaphore(32);
 // etcd's error for a MoveLeader that timed out. The leader enforces the deadline too, and may notice it before we do.
 const TRANSFER_TIMED_OUT = 'request timed out, leader transfer took too long';
-/** The leader's deadline may differ from ours by this much, because both are rounded. */
+/** The leader's deadline may differ from ours by this much, because both deadlines are rounded. */
 const ROUNDING_MS = 10;
 
 /** Creates a client for one etcd cluster. Each connection is opened by the first request to its member. */

@@ -7,7 +7,7 @@ const MAX_MESSAGE_LENGTH = 200;
 
 /** Describes why a request to a member failed. */
 export interface Failure {
-  /** `timeout` and `unreachable` mean that nothing answered. `error` is any other failure, such as one of TLS. */
+  /** `timeout` and `unreachable` mean that nothing answered. `error` is any other failure, such as a TLS error. */
   readonly kind: 'timeout' | 'unreachable' | 'error';
   /** The message shown to users. Messages of etcd have no `etcdserver: ` prefix. */
   readonly message: string;

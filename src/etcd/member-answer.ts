@@ -75,7 +75,7 @@ function findAlarmedMembers(errors: readonly string[], alarm: string): readonly 
   });
 }
 
-/** Parses a decimal id. Returns null if it is 0 or exceeds 64 bits, as an id in the text of an alarm can. */
+/** Parses a decimal id. Returns null if it is 0 or exceeds 64 bits. A number in an alarm's text can be that large. */
 function parseId(decimal: string): MemberId | null {
   return BigInt(decimal) > MAX_ID ? null : parseDecimalMemberId(decimal);
 }

@@ -46,7 +46,7 @@ export interface ConnectionContext {
   readonly lookup: (host: string) => Promise<unknown>;
 }
 
-// Enough for one lost connection, and for others that break while it is being replaced.
+// Allows one retry after a lost connection, and two more in case the replacement connections break too.
 const MAX_ATTEMPTS = 4;
 const INVALID_TOKEN = 'invalid auth token';
 
@@ -145,8 +145,8 @@ export class MemberConnection {
   }
 
   /**
-   * Opens a session. The host name is resolved here before grpc-js resolves it, so that a failure has an error code,
-   * and so that a hung look-up occupies only one libuv thread instead of another thread in each round.
+   * Opens a session. The host name is resolved here before grpc-js resolves it, so that a failure has an error code.
+   * Requests share a pending look-up. Otherwise, while DNS hangs, each round would block one more libuv thread.
    */
   #open(): Promise<Session | Failure> {
     const host = parseHost(this.#target.address);

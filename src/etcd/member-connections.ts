@@ -12,7 +12,7 @@ interface PoolEntry {
   cancelIdleTimer: () => void;
 }
 
-/** The idle connections of all clusters, least recently used first, and their maximum number. */
+/** The idle connections of all clusters, least recently used first. Above `maxIdle`, the first is closed. */
 export interface IdlePool {
   readonly idle: Set<PoolEntry>;
   readonly maxIdle: number;

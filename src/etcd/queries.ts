@@ -84,7 +84,7 @@ export const askStatus: MemberQuery<Answer> = async (connection, context) => {
           : outcome),
     ),
   ]);
-  // A timed-out request would drop its connection by itself, but possibly only after the next round has reused it.
+  // Drop the connection now. The timed-out request drops it too, but the next round might reuse the connection first.
   if ((await timesOut(requests, context)) && responses.status === undefined) connection.discard();
   return buildAnswer(responses, connection, timeoutMs);
 };
@@ -139,8 +139,8 @@ export const askProof: MemberQuery<ProofAnswer> = async (connection, context) =>
   const { authentication, window, timeoutMs } = context;
   const responses: { read?: Outcome<IRangeResponse>; status?: Outcome<IStatusResponse> } = {};
   const prove = async (): Promise<void> => {
-    // The read is sent without a token, so that an invalid one can't make it fail. A permission error still proves the
-    // read, because etcd checks permissions only after it has confirmed the read index.
+    // The read is sent without a token, because an invalid token would make the read fail. A permission error still
+    // counts as a served read, because etcd confirms the read index before it checks permissions.
     responses.read = await connection.request(LINEARIZABLE_READ, window, null);
     if (!wasServed(responses.read)) return;
     responses.status = await authentication.request(connection, STATUS, window, () => undefined);

@@ -19,10 +19,12 @@ import type { TlsSettings } from './types.ts';
 
 /*
  * Removes the listeners from closed HTTP/2 streams, for all clients in this process. That is safe, because a stream
- * emits nothing after 'close'. Otherwise about 18 KB that grpc-js attaches to each request would stay in memory until
- * the next major GC: V8 allocates a function literal that is assigned to a property directly in the old generation
- * (CheckAssigningFunctionLiteralToProperty in its parser), and each writable stream of Node has such a function,
- * `onwrite`, which references the stream.
+ * emits nothing after 'close'.
+ *
+ * The listeners hold about 18 KB that grpc-js attaches to each request, and a closed stream stays in memory until the
+ * next major GC. The cause is `onwrite`, a function of each writable stream in Node that references the stream. V8
+ * allocates `onwrite` directly in the old generation, because it is a function literal assigned to a property (see
+ * CheckAssigningFunctionLiteralToProperty in V8's parser).
  */
 subscribe('http2.client.stream.created', (message) => {
   if (typeof message !== 'object' || message === null || !('stream' in message)) return;
@@ -147,8 +149,8 @@ export function buildClientOptions(target: MemberTarget, tls: TlsSettings | null
         'grpc.ssl_target_name_override':
           names.find((name) => isIP(name) === 0) ?? FALLBACK_SERVER_NAME,
       }),
-      // The channel gets our TLS credentials, because those that etcd3 builds can check the certificate only against
-      // the server name that is sent (SNI).
+      // The channel gets our TLS credentials, which accept a certificate for any of `names`. The credentials that etcd3
+      // builds accept only a certificate for the server name that is sent (SNI).
       channelFactoryOverride: createSharedChannelFactory(tlsCredentials),
     },
   };

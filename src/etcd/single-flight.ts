@@ -6,7 +6,7 @@ const MAX_BLOCK_MS = 250;
 
 /**
  * Runs one round at a time for each key; a semaphore limits the rounds across all keys. Callers that arrive during a
- * round share the next one, because the running round could show etcd as it was before they read the ledger.
+ * round share the next round. The running round may have got its answers before those callers read the ledger.
  */
 export class SingleFlight<T> {
   readonly #semaphore: Semaphore;
@@ -21,7 +21,7 @@ export class SingleFlight<T> {
     this.#clock = clock;
   }
 
-  /** Returns the result of the next round for the key. Uses `round` unless another round is already queued. */
+  /** Returns the result of the next round for the key. If that round is already queued, `round` is not called. */
   join(key: string, round: () => Promise<T>): Promise<T> {
     const next = this.#next.get(key) ?? this.#runNext(key, round);
     this.#next.set(key, next);

@@ -8,7 +8,7 @@ export interface MemberEndpoint {
   readonly pod: string;
   /** host:port, or null if the pod has no address yet. The member then counts as silent. */
   readonly address: string | null;
-  /** The pod's DNS names, if known. Its certificate may have one of them instead of the address. */
+  /** The pod's DNS names, if known. The member's certificate may be issued for one of them instead of the address. */
   readonly dnsNames?: readonly string[];
 }
 
@@ -35,7 +35,7 @@ export interface TlsSettings {
 }
 
 export interface RoundOptions {
-  /** The minimum time for which the connections stay open. Defaults to the idle timeout that applies after a review. */
+  /** How long the connections should stay open for reuse, at least. Defaults to `IDLE_TIMEOUT_MS`. */
   readonly keepOpenMs?: number;
 }
 

@@ -1,6 +1,6 @@
 import type { Container, ContainerStatus, PodSpec, PodStatus } from '../objects/pod.ts';
 
-/** Returns the containers that run as long as the pod does, including native sidecars (restarted init containers). */
+/** Returns the regular containers and the native sidecars (init containers with `restartPolicy: Always`). */
 export function getLongRunningContainers({
   containers = [],
   initContainers = [],

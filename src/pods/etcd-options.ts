@@ -4,7 +4,10 @@ import { getCommandLine } from './containers.ts';
 
 /** The etcd options that a container sets. */
 export interface OptionLookup {
-  /** Returns an option's value, or null if it is not set. Parts that the pod does not show become UNKNOWN_VALUE. */
+  /**
+   * Returns an option's value, or null if the option is not set. Any part of the value that can't be read from the pod
+   * object is replaced by UNKNOWN_VALUE.
+   */
   readonly getValue: (name: string) => string | null;
   /** True if a boolean option such as `client-cert-auth` is enabled. */
   readonly isOn: (name: string) => boolean;

@@ -44,7 +44,8 @@ function buildFlagsWithoutPlainLoopback(
 ): readonly string[] | null {
   const ca = etcd.getValue('trusted-ca-file');
   const advertisedUrls = etcd.getValue('advertise-client-urls')?.split(',') ?? [];
-  // With a CA, prefer the advertised URLs: the server certificate has those names, but may lack the loopback address.
+  // With a CA, etcdctl verifies the server certificate. Prefer the advertised URLs then, because the certificate should
+  // cover their hosts but may lack the loopback address.
   const urls = ca === null ? [loopbackUrls, advertisedUrls] : [advertisedUrls, loopbackUrls];
   const url = urls.flat().find((candidate) => !candidate.includes(UNKNOWN_VALUE));
   if (url === undefined) return null;

@@ -21,7 +21,10 @@ export function findMountedKey(
   return sources.find(hasKey) ?? sources[0] ?? null;
 }
 
-/** Returns every key that a file may come from. In a projected volume, any source without `items` may have the file. */
+/**
+ * Returns every key that a file may come from. A projected volume can yield several: a source without `items` mounts
+ * all of its keys, and the pod spec does not list them.
+ */
 export function listFileSources(path: string, mounts: readonly Mount[]): readonly KeySource[] {
   const mount = findContainingMount(path, mounts);
   if (mount === undefined) return [];

@@ -7,7 +7,8 @@ const STATE_SETTING = /-initial-cluster-state\b|\bETCD_INITIAL_CLUSTER_STATE=/g;
 
 /**
  * Returns whether the member in this container needs `etcdctl member add` and ETCD_INITIAL_CLUSTER_STATE=existing to
- * rejoin without its data. Returns null if that is unknown, or if its command line or config file would need an edit.
+ * rejoin without its data. Returns null if that is unknown, or if rejoining would require an edit of the container's
+ * command line or of etcd's config file.
  */
 export function getRejoinRequirements(container: Container, { getValue }: OptionLookup) {
   const state = getValue('initial-cluster-state');
@@ -23,7 +24,7 @@ export function getRejoinRequirements(container: Container, { getValue }: Option
     startsEtcdByCommandOrEntrypoint(container) &&
     !commandLine.includes('etcdctl') &&
     getValue('config-file') === null;
-  // A state on the command line would conflict with ETCD_INITIAL_CLUSTER_STATE, if that variable has to be set.
+  // If ETCD_INITIAL_CLUSTER_STATE has to be set, the command line must not set the state too: the two would conflict.
   if (!isPlainEtcd || stateSettingCount > (needsStateVariable ? 0 : 1)) return null;
   return { needsMemberAdd: true, needsStateVariable };
 }

@@ -11,9 +11,9 @@ import { getCommandLine } from './containers.ts';
 const PORTS: ReadonlySet<number | undefined> = new Set([2379, 2380]);
 
 /**
- * Substrings of a command or script that indicate a member: the program, its variables and its flags. Plain `etcd`
- * would also match the API server's `--etcd-servers`. These are plain substrings because, with a regular expression,
- * the CEL version of the rule would exceed the API server's cost limit on a long script.
+ * Substrings of a command or script that indicate a member: the program, its variables and its flags. The whitespace
+ * after `etcd` keeps the API server's `--etcd-servers` from matching. A regular expression is not used, because the CEL
+ * version of the rule would then exceed the API server's cost limit on a long script.
  */
 const COMMAND_SIGNS: readonly string[] = ['etcd ', 'etcd\n', 'ETCD_', 'client-url', 'peer-urls'];
 

@@ -40,7 +40,9 @@ export interface AddOnContext extends Telemetry {
   readonly reader: ClusterReader;
   readonly checkOperator: CheckOperator;
   readonly recordEvent: RecordEvent;
-  /** The name of the ValidatingWebhookConfiguration for pods. Add-ons use it as a prefix for their own. */
+  /**
+   * The name of the ValidatingWebhookConfiguration for pods. Add-ons name their own configurations with this prefix.
+   */
   readonly webhookConfiguration: string;
   /** True if this replica holds the Lease right now. Call it immediately before each write. */
   readonly mayWrite: () => boolean;
@@ -58,7 +60,9 @@ export interface RunningAddOn {
   readonly handle?: ReviewHandler;
   /** The add-on's own webhook configuration, whose caBundle must trust the serving certificate. */
   readonly configurationRef?: WebhookConfigurationRef;
-  /** Returns a warning about settings that have no effect, when one of etcd-guard's custom resources is written. */
+  /**
+   * Called when one of etcd-guard's custom resources is written. Returns a warning about settings that have no effect.
+   */
   readonly advise?: Adviser;
   /** Creates a listener that acts on the result each time a guard's status is reconciled. */
   createReconcileHook?(context: WriteContext): ReconcileHook;

@@ -115,7 +115,8 @@ function buildLeaseConfig({ namespace, environment }: ControllersContext): Lease
   return {
     namespace: namespace ?? DEFAULT_NAMESPACE,
     name: LEASE_NAME,
-    // The random suffix makes a restarted container wait for its predecessor's Lease to expire.
+    // A restarted container has the same pod name. The random suffix keeps it from mistaking the previous container's
+    // Lease for its own.
     identity: `${environment['POD_NAME'] || hostname()}_${randomBytes(4).toString('hex')}`,
   };
 }

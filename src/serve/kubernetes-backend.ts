@@ -34,8 +34,8 @@ interface KubernetesBackendContext extends Telemetry, Pick<CommandContext, 'envi
 const EVENT_FLUSH_TIMEOUT_MS = 2_000;
 
 /**
- * Opens the backend that reads EtcdGuards from Kubernetes. Throws a CommandError without a usable
- * configuration.
+ * Opens the backend that reads EtcdGuards from Kubernetes. Throws a CommandError if the Kubernetes configuration is
+ * missing or unusable.
  */
 export async function openKubernetesBackend(
   kubeconfig: string | null,
@@ -146,7 +146,7 @@ function createStatusSource(
   // The webhook configuration rarely changes, so it is cached for longer.
   const configurationApi = withCachedReads(api, CONFIGURATION_CACHE_MS);
   return {
-    // Lower than when guards come from files, since each observation costs about ten API reads.
+    // Each observation costs about ten API reads, so this limit is lower than the limit for guards from files.
     observationsPerSecond: 10,
     listGuards,
     async observe({ namespace, name }) {

@@ -109,8 +109,8 @@ async function run(config: ServeConfig, backend: Backend, context: ServeContext)
 }
 
 /**
- * Also listens on the address in the environment variable SERVICE_LISTEN, where the Service sends reviews. Manifests
- * written for an earlier version may pass a different port in `--listen`.
+ * Adds a listener on the address in the environment variable SERVICE_LISTEN, where the Service sends reviews. It is
+ * needed if `--listen` names a different port, as it may in manifests written for an earlier version.
  */
 async function listenForService(
   servers: RunningServers,

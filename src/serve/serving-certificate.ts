@@ -16,7 +16,7 @@ import type { WebhookServer } from '../webhook/server/webhook-server.ts';
 import { WorkQueue } from '../concurrency/work-queue.ts';
 import type { Telemetry } from './telemetry.ts';
 
-/** What is needed to keep the certificate in a Secret. `namespace` is only the default. */
+/** What is needed to keep the certificate in a Secret. `ServeConfig.certificate.namespace` overrides `namespace`. */
 export interface CertificateStorage extends Pick<
   CertificateLocation,
   'namespace' | 'addOnConfigurations'

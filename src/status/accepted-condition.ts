@@ -59,8 +59,8 @@ function checkOverlap({
   const overlappingGuards = namespaceGuards
     .filter((other) => other.namespace === namespace && other.name !== ownName)
     .filter(({ autoMade }) => isAutoGuard || !autoMade)
-    // As in `keepGuardsWithPrecedence`, an auto-made guard that has seen a quorum or is suspended yields only to user guards of
-    // which the same is true.
+    // If this guard is auto-made and has seen a quorum or is suspended, ignore the user guards that have neither seen a
+    // quorum nor been suspended. They don't take precedence over it (see `keepGuardsWithPrecedence`).
     .filter(
       (other) =>
         !isAutoGuard ||
@@ -78,8 +78,8 @@ function checkOverlap({
 }
 
 /**
- * Builds the condition of an auto-made guard over which user guards take precedence. Unlike other overlaps, this one
- * does not cause deletions to be denied.
+ * Builds the condition of an auto-made guard that shares pods with user guards. The user guards take precedence, so
+ * this overlap does not cause deletions to be denied.
  */
 function buildYieldCondition(userGuards: readonly string[]): AcceptedCondition {
   const message = `auto-protect created it, and EtcdGuard ${userGuards.join(', ')} takes precedence for the pods that both select`;

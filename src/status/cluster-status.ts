@@ -103,7 +103,7 @@ interface ObservedCluster extends RoundResult {
 
 /**
  * The conditions about the etcd's StatefulSet rollouts and Services. Only the etcd-guard replica that holds the Lease
- * determines them. Each is null unless its status is False.
+ * determines them. Each field holds a condition with status False, or is null.
  */
 export interface WorkloadConditions {
   readonly Progressing: ConditionState | null;
@@ -225,7 +225,8 @@ export function withTransitionTimes(
  * - Accepted and InForce follow, because a guard that fails either might protect nothing.
  * - Progressing precedes the conditions about etcd's health, because its reason also says why the rollout is blocked.
  * - Reachable precedes Healthy, because the health of an unreachable cluster is unknown.
- * - ServiceFound precedes Healthy, because a missing Service makes voters unhealthy, but must not hide a lost quorum.
+ * - ServiceFound precedes Healthy, because a missing Service makes voters unhealthy. ServiceFound follows NoLeader and
+ *   LeaderUnclear, so that it does not hide a lost quorum.
  */
 const SEVERITY_ORDER: readonly (ObservedCondition['type'] | 'NoLeader' | 'LeaderUnclear')[] = [
   'DataKept',

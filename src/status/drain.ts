@@ -8,8 +8,8 @@ export function isSkippedByDrain({ mirror, owner }: PodSnapshot): boolean {
 }
 
 /**
- * Wraps the source from which a review reads its data. The result has a reservation for each of `deletedPods` other
- * than the pod under review, as if their deletions had just been allowed.
+ * Wraps the source from which a review reads its data. The wrapper adds a reservation for each of `deletedPods`, as if
+ * its deletion had just been allowed. The pod under review gets no added reservation.
  */
 export function withAssumedDeletions(
   source: GuardSource,

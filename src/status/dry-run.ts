@@ -73,7 +73,7 @@ function appendAdvice(message: string): string {
   return `${messageWithPeriod} What to look at: ${commands.join('; ')}.`;
 }
 
-/** False if the result is Unverifiable, or if no voter answered, since they may only be unreachable from here. */
+/** False if the result is Unverifiable or no voter answered. Silent voters may be healthy but unreachable from here. */
 export function isConclusive({ reason, view }: DryRunResult): boolean {
   return reason !== 'Unverifiable' && !(view !== null && hasNoAnswers(view));
 }
@@ -84,9 +84,8 @@ export function hasNoAnswers(view: ClusterView): boolean {
 }
 
 /**
- * Turns the result into an allow if the API server would not call the webhook for this pod. A
- * result that came from the webhook is returned unchanged, because it proves that the webhook is
- * called.
+ * Turns the result into an allow if the API server would not call the webhook for this pod. A result with a verdict
+ * from the webhook is returned unchanged, because that verdict proves that the webhook is called.
  */
 export function overrideIfUnprotected(
   result: DryRunResult,

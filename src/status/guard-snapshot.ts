@@ -94,8 +94,8 @@ function getQuorumSeenTime(
 
 /**
  * Fills in voters, quorum and members from the stored status while no quorum agrees on a member list. The number of
- * healthy voters is 0 if the members were asked, and unknown otherwise. This also preserves the voter count from which
- * `getFormerVoters` later learns that etcd has lost voters.
+ * healthy voters is then 0 if the members were asked, and unknown otherwise. A later review needs the stored voter
+ * count to notice that etcd has lost voters (see `getFormerVoters`).
  */
 function withLastKnownVoters(status: ClusterStatus, resolved: GuardWithContext): ClusterStatus {
   const { voters = 0, expectedVoters = null, quorum = 0, members = [] } = resolved.storedStatus;

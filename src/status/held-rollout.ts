@@ -95,7 +95,7 @@ export class RolloutMonitor {
         nullIfUnreadable(this.#context.api.get(statefulSetsIn(namespace), name, API_TIMEOUT_MS)),
       ),
     );
-    // If the first check finds the condition stored, the previous Lease holder has already waited HELD_AFTER_MS.
+    // If the status already has Progressing=False at the first check, the previous Lease holder waited HELD_AFTER_MS.
     const isAlreadyOverdue = this.#pending === null && wasHeld;
     return sets.flatMap((set) => {
       const pod = set && findNextDeletion(set, livePods);
@@ -121,7 +121,7 @@ export class RolloutMonitor {
   }
 }
 
-/** Maps a denial's reason to that of the Progressing condition. Other denials get RolloutHeldUnverifiable. */
+/** The Progressing condition's reason for each denial reason. Unlisted denial reasons get RolloutHeldUnverifiable. */
 const HELD_REASONS: Partial<Readonly<Record<Reason, Pick<ConditionState, 'reason'>>>> = {
   AmbiguousGuard: { reason: 'RolloutHeldAmbiguousGuard' },
   LeaderProtected: { reason: 'RolloutHeldLeaderProtected' },

@@ -32,8 +32,8 @@ export interface ReconcileSchedule {
 
 /**
  * Returns the delay until a cluster's next reconcile. An unchanged cluster is reconciled once per interval, at its
- * random offset. Changes tend to come in bursts, so after one the delay is the time since that change, until the
- * cluster counts as unchanged again.
+ * random offset. Changes tend to come in bursts, so after a change the delay starts short and roughly doubles with each
+ * reconcile. IDLE_INTERVAL_MS after its last change, the cluster counts as unchanged again.
  */
 export function getReconcileDelayMs(
   schedule: ReconcileSchedule,
@@ -70,7 +70,8 @@ const RENEWALS_PER_SECOND = 4;
 
 /**
  * Returns the age at which `lastCheckTime` must be renewed, or Infinity if the status was written recently. With an
- * older CRD the API server prunes the field, which would otherwise cause a write on every reconcile.
+ * older CRD, the API server prunes `lastCheckTime`. Without the Infinity case, every reconcile would then find the
+ * field missing and write the status again.
  */
 export function getStatusMaxAgeMs(objectCount: number, sinceWrittenMs: number): number {
   const renewMs = Math.max(MIN_RENEW_INTERVAL_MS, (objectCount * 1_000) / RENEWALS_PER_SECOND);

@@ -8,9 +8,9 @@ import {
 import type { StatefulSet } from '../objects/kinds.ts';
 
 /**
- * Returns the pod that the StatefulSet controller is trying to delete, to update it or to scale down.
- * Returns null if it has nothing to delete, or waits for a pod to start or to end. This mirrors
- * `updateStatefulSet` in Kubernetes' pkg/controller/statefulset.
+ * Returns the pod that the StatefulSet controller is trying to delete for an update or a scale-down. Returns null if
+ * the controller has nothing to delete, or is waiting for a pod to start or to end. This mirrors `updateStatefulSet` in
+ * Kubernetes' pkg/controller/statefulset.
  */
 export function findNextDeletion(set: StatefulSet, pods: readonly LivePod[]): LivePod | null {
   const { metadata = {} } = set;

@@ -33,7 +33,7 @@ export interface GuardSnapshot {
   readonly cluster: GuardedCluster;
   /** The pods that the guard selects. */
   readonly pods: readonly PodSnapshot[];
-  /** Why deletions of these pods are not reviewed. Null if they are, as far as is known. */
+  /** Why deletions of these pods are not reviewed. Null if no such gap is known. */
   readonly protectionGap: ProtectionGap | null;
   readonly accepted: AcceptedCondition;
   /** Builds the status from etcd's answers (null if etcd was not asked). `now` is RFC 3339. */
@@ -58,7 +58,7 @@ export interface PodVerdict extends BriefVerdict {
   readonly terminating: boolean;
   /** True if the pod has an active reservation. */
   readonly reserved: boolean;
-  /** False if the review was Unverifiable, or if no voter answered, since they may only be unreachable from here. */
+  /** False if the review was Unverifiable or no voter answered. Silent voters may be running but out of reach. */
   readonly conclusive: boolean;
 }
 

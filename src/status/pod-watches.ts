@@ -74,8 +74,8 @@ export class PodWatches {
   }
 
   /**
-   * Starts or stops the namespace's own watch, which is needed if a selector does not require a usual etcd label. A
-   * null in `selectors` stands for an invalid selector.
+   * Starts or stops the namespace's own watch. That watch is needed if any selector could match pods without a usual
+   * etcd label. A null in `selectors` stands for an invalid selector.
    */
   syncNamespace(namespace: string, selectors: readonly (LabelSelector | null)[]): void {
     const watch = this.#namespaceWatches.get(namespace);

@@ -1,6 +1,9 @@
 import { toSentence } from '../text/sentence.ts';
 
-/** The conditions that exist only while they are False, and that no status column or member's health shows. */
+/**
+ * Conditions for problems that neither the status columns nor the members' health show. Each condition is in the status
+ * only while it is False.
+ */
 const PROBLEM_CONDITIONS: ReadonlySet<string> = new Set([
   'DataKept',
   'Writable',

@@ -78,8 +78,8 @@ export class ProtectedNamespaces {
   }
 
   /**
-   * Resolves once the initial reads have finished, failed or timed out. Never rejects. A missing
-   * configuration is read again, because it may have been applied just before an EtcdGuard.
+   * Resolves once the initial reads have finished, failed or timed out. Never rejects. If the last poll found no
+   * webhook configuration, polls again: the configuration may have been applied since, just before an EtcdGuard.
    */
   async waitForSync(): Promise<void> {
     await this.#synced.promise;

@@ -14,7 +14,7 @@ type Role = 'leader' | 'follower' | 'learner';
 /**
  * Updates `etcd-guard.io/role` on the members' pods. While no leader is confirmed, the last known
  * labels stay, because admission policies rely on them when etcd can't be asked. The new leader is labelled
- * before the old one is relabelled, so that one pod always has the leader label.
+ * before the old one is relabelled, so that the change leaves no moment without a pod labelled as leader.
  */
 export async function syncRoleLabels(
   { cluster, snapshot }: ResolvedGuard,
@@ -76,7 +76,7 @@ async function patchRoleLabel(
   }
 }
 
-/** Reports the error and returns false, unless the error means that the pod was deleted or replaced. */
+/** Returns true if the error means that the pod was deleted or replaced. Reports any other error and returns false. */
 function reportUnlessDeleted(error: unknown, { onFailed }: WriteContext): boolean {
   const failure = toApiError(error, 'role labels could not be updated');
   if (failure.code === 'not-found' || failure.code === 'conflict') return true;

@@ -136,8 +136,9 @@ export class StatusReconciler {
   }
 
   /**
-   * The number of unprotected pods in each protected namespace: running pods that look like etcd
-   * but have no guard, and guarded pods that don't look like etcd, for whose deletion the webhook is not called.
+   * The number of unprotected pods in each protected namespace. Two kinds of pods count:
+   * - running pods that look like etcd but have no guard;
+   * - guarded pods that don't look like etcd. The API server deletes these without calling the webhook.
    */
   get unguardedPods(): ReadonlyMap<string, number> {
     const counts = new Map(countUnguardedPods(this.#context.guards, this.#pods, this.#namespaces));
@@ -158,7 +159,7 @@ export class StatusReconciler {
       oldGuard.hasSeenQuorumOrIsSuspended !== guard.hasSeenQuorumOrIsSuspended &&
       !guard.autoMade
     ) {
-      // This can change whether the guard takes precedence over auto-made guards, which their status must show.
+      // This user guard may have gained or lost precedence over auto-made guards, so their status may be outdated.
       const autoMade = this.#context.guards
         .listInNamespace(guard.namespace)
         .filter((other) => other.autoMade);

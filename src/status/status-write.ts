@@ -39,14 +39,15 @@ interface StatusWrite {
 }
 
 /**
- * A member's stored lag is updated only if it changes tenfold, and the larger of the two values reaches this minimum.
+ * A member's stored lag is updated only if the larger of the old and new lag is at least this minimum, and at least ten
+ * times the smaller one.
  */
 const MIN_SIGNIFICANT_LAG = 1_000;
 
 /**
  * Returns the EtcdGuard with its new status, or null if nothing significant has changed. Members' lags and the
- * durations in condition messages differ on every reconcile, so they keep their stored values. `lastCheckTime` causes a
- * write only when the stored one needs renewing.
+ * numbers in condition messages fluctuate between reconciles, so insignificant changes in them are ignored. A new
+ * `lastCheckTime` causes a write only when the stored time needs renewing.
  */
 export function buildStatusWrite(update: StatusUpdate): StatusWrite | null {
   const { object, storedStatus: previous } = update;

@@ -66,7 +66,7 @@ function toLearnerWeakness(learner: MemberView): Weakness {
  */
 export type OverallHealth = 'trouble' | 'unknown' | 'fine';
 
-/** Returns the overall health for a view, which is null if etcd could not be asked. */
+/** Returns the cluster's overall health. `view` is null if etcd could not be asked. */
 export function getOverallHealth(view: ClusterView | null): OverallHealth {
   if (view === null || view.leader.kind !== 'confirmed') return 'trouble';
   const isHealthy = view.healthyVoters === view.voters && findWeaknesses(view, []).length === 0;

@@ -2,8 +2,8 @@ import { monitorEventLoopDelay, type Histogram } from 'node:perf_hooks';
 import { Gauge, type Registry } from 'prom-client';
 
 /**
- * The sampling interval. Each sample wakes the process: prom-client's default of 10 ms accounted for a third of its CPU
- * time when idle.
+ * The sampling interval. Each sample wakes the process. With prom-client's default of 10 ms, sampling took a third of
+ * the CPU time of an idle etcd-guard.
  */
 const SAMPLE_INTERVAL_MS = 100;
 

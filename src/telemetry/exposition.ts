@@ -42,8 +42,8 @@ function parseMediaRange(text: string) {
 }
 
 /**
- * Converts to OpenMetrics. prom-client can't serve both formats, as it permanently renames a registry's
- * counters.
+ * Converts Prometheus text to OpenMetrics. prom-client can't serve both formats from one registry: rendering
+ * OpenMetrics permanently renames the registry's counters.
  */
 function toOpenMetrics(text: string): string {
   const lines: string[] = [];

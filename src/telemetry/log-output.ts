@@ -40,7 +40,7 @@ export class LogOutput {
       this.#blocked = false;
       this.#flush();
     });
-    // The reader has closed the pipe, so 'drain' won't come. A new reader may appear, so try again with the next line.
+    // If the reader has closed the pipe, 'drain' won't come. Try again with the next line, in case of a new reader.
     stream.on('error', () => {
       this.#blocked = false;
     });

@@ -29,7 +29,7 @@ interface AdmissionRecord {
   readonly seconds: number;
 }
 
-/** The outcome of a hand-off. `refused` is counted only for callers that the policy makes eligible for one. */
+/** The outcome of a hand-off. `refused` means that the request was eligible for a hand-off, but none was attempted. */
 export type HandOffOutcome = (typeof METRICS.handOffs.labels.outcome)[number];
 
 const DAY_MS = 86_400_000;
@@ -56,7 +56,10 @@ export interface GuardGauges extends GuardRef {
 /** The last observed state of an etcd cluster. */
 interface ClusterGauges extends Pick<ClusterView, 'members'> {
   readonly labels: GuardLabels;
-  /** The voters to report as `unknown`: 0 while a quorum agrees on a member list, else those of the last such list. */
+  /**
+   * The number of voters whose health is reported as `unknown`. It is 0 while a quorum agrees on a member list.
+   * Otherwise it is the number of voters in the last agreed list.
+   */
   readonly unknownVoters: number;
   readonly disruptionsAllowed: number;
   readonly hasLeader: boolean;
@@ -87,7 +90,7 @@ export class Metrics implements EtcdRequestObserver {
   constructor(version: string, monotonicMs: () => number = () => performance.now()) {
     this.#monotonicMs = monotonicMs;
     this.#metrics = this.add(METRICS);
-    // We replace prom-client's event loop gauges, so make its own sampling as rare as possible.
+    // `measureEventLoopLag` replaces prom-client's event loop gauges, so let prom-client sample only once a day.
     collectDefaultMetrics({ register: this.#registry, eventLoopMonitoringPrecision: DAY_MS });
     for (const name of MISNAMED_DEFAULT_METRICS) this.#registry.removeSingleMetric(name);
     this.#beforeScrape.push(

@@ -43,7 +43,7 @@ export function shortenDenial(denial: string, maxBytes: number, omittedCommand?:
     .split(/\n(?! {2})/)
     .filter((part) => omittedCommand === undefined || !part.endsWith(`\n  ${omittedCommand}`))
     .map(flattenDenial);
-  // A UTF-16 unit takes at most three bytes.
+  // `truncateLine` counts UTF-16 units, and each takes at most three bytes in UTF-8.
   if (Buffer.byteLength(first) > maxBytes) return truncateLine(first, Math.floor(maxBytes / 3));
   let line = first;
   for (const part of parts) {

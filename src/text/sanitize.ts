@@ -1,6 +1,6 @@
 /**
  * Characters that move a terminal's cursor, break a line or change the writing direction.
- * Zero-width joiners are excluded, because some scripts and emoji need them.
+ * Zero-width joiners are excluded, because some writing systems and emoji need them.
  */
 const CONTROL = String.raw`[[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]--[\u200C\u200D]]`;
 const CONTROLS = new RegExp(`${CONTROL}+`, 'gv');
@@ -59,7 +59,7 @@ export function escapeJsonControls(json: string): string {
   );
 }
 
-/** Escapes control characters in a YAML text. The text may contain them only inside double-quoted strings. */
+/** Escapes control characters in a YAML text. The caller must double-quote every string that contains any. */
 export function escapeYamlControls(yaml: string): string {
   return yaml.replaceAll(CONTROLS_WITHIN_LINES, (controls) =>
     // YAML escapes are code points, not surrogate pairs.

@@ -33,8 +33,8 @@ export function checkIdentities(
 }
 
 /**
- * Throws unless every certificate in the PEM bundle parses. OpenSSL would silently skip a broken
- * one and then trust nothing.
+ * Throws unless every certificate in the PEM bundle parses. Without this check, OpenSSL would silently ignore a broken
+ * certificate, and might be left with no authority to trust.
  */
 export function validateCaBundle(ca: string): void {
   const blocks = ca.match(

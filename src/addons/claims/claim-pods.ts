@@ -24,14 +24,14 @@ interface GuardedPod {
 }
 
 /**
- * The maximum number of LIST requests for pods per claim. If a single request had to cover two EtcdGuards whose
- * selectors share no label key, it would list all pods of the namespace.
+ * The maximum number of pod LIST requests per claim. More than one is allowed because a single request for two
+ * EtcdGuards whose selectors share no label key would list all pods of the namespace.
  */
 const MAX_POD_LISTS = 3;
 
 /**
  * Lists the guarded pods that mount the claim. `selectors` are the guards' selectors; null matches all pods. A failed
- * LIST is an error only if no other finds such a pod, so that one guard's failure does not affect another's claims.
+ * LIST is ignored if another LIST finds such a pod, so that one guard's failure does not affect another guard's claims.
  */
 export async function listMountingPods(
   claim: { readonly namespace: string; readonly name: string },
@@ -84,9 +84,9 @@ export async function keepsDataOn(
 }
 
 /**
- * True if the pod is already certain to lose its data because one of its claims is being deleted. A possible loss
- * returns false: it is enough to leave the member out of the remaining voters (`PodFacts.dataAtRisk`), but is no reason
- * to allow deleting the member's data.
+ * True if the pod is already certain to lose its data because one of its claims is being deleted. False if the loss is
+ * only possible. A possible loss excludes the member from the remaining voters (`PodFacts.dataAtRisk`), but does not
+ * justify deleting the member's data.
  */
 export async function isAlreadyLosingData({
   pod,
@@ -95,7 +95,7 @@ export async function isAlreadyLosingData({
   remainingMs,
 }: GuardedPod): Promise<boolean> {
   const port = getMemberPort(spec, pod);
-  // A claim that would only be garbage-collected with its owner is not lost yet: this review decides that.
+  // A claim that would only be garbage-collected with its owner is not lost yet: a review can still deny that deletion.
   const states = [...(await readClaimStates(api, pod, port, remainingMs))];
   const claimStates = new Map(states.filter(([, state]) => state?.isDeletedWithOwner !== true));
   const data = await readCurrentDataRetention(

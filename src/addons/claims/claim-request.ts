@@ -21,8 +21,8 @@ export interface ClaimRequest extends Omit<
 }
 
 /**
- * Parses the request of a review. Returns null if the request is not the deletion of a claim, and an error message
- * if it lacks the claim's name or namespace. Never throws.
+ * Parses the request of a review. Returns null if the request is not the deletion of a claim. Returns an error message
+ * if the claim's name or namespace is missing. Never throws.
  */
 export function parseClaimRequest(uid: string, request: Json): ClaimRequest | string | null {
   if (!isClaimDeletion(request)) return null;

@@ -155,7 +155,7 @@ function describeShutdown(evaluation: ClaimEvaluation): DenialParts | null {
   };
 }
 
-/** Describes the denial of a claim that a custom resource owns, while its etcd has no pods. Returns null otherwise. */
+/** Describes the denial if etcd has no pods and a custom resource owns the claim. Returns null otherwise. */
 function describePausedEtcd(evaluation: ClaimEvaluation): DenialParts | null {
   const { shutDown, customOwner } = evaluation.situation.claim;
   if (shutDown !== true || customOwner === undefined) return null;
@@ -189,7 +189,7 @@ function describeLastCopy(evaluation: ClaimEvaluation): DenialParts | null {
   };
 }
 
-/** Explains why a member that reports no status still counts as in use. Returns an empty string for other members. */
+/** Explains why the claim counts as in use if its member gives no status but the pod is Ready. Otherwise empty. */
 function describeUnreachable(evaluation: ClaimEvaluation): string {
   const [member] = evaluation.members;
   // `lag` is null if the member did not answer.

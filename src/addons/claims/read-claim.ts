@@ -142,8 +142,9 @@ async function readUsedClaim(
 }
 
 /**
- * Tells when an edit of the StatefulSet's template would apply to the recreated pod. Returns undefined if replacing
- * the member needs no such edit, if the edit can't be applied, or if the StatefulSet can't be read.
+ * Replacing a member may require `ETCD_INITIAL_CLUSTER_STATE=existing` in the StatefulSet's template. Returns when that
+ * edit would reach the recreated pod. Returns undefined if the edit is not needed or can't be applied, or if the
+ * StatefulSet can't be read.
  */
 async function readTemplateUpdate(
   { setup }: PodFacts,
@@ -158,8 +159,8 @@ async function readTemplateUpdate(
 }
 
 /**
- * Returns a (guard, pod) pair for each guard that selects the pod, if the claim holds the pod's etcd data. That depends
- * on the guard, because its spec identifies the etcd container.
+ * Returns a (guard, pod) pair for each guard that selects the pod, if the claim holds the pod's etcd data. The claim is
+ * checked per guard, because a guard's spec determines which container runs etcd.
  */
 async function findGuardsWithDataOnClaim(
   pod: LivePod,

@@ -44,15 +44,15 @@ export interface ClaimFacts {
   readonly customOwner?: CustomResourceOwner;
   /** The pods that keep etcd data on the claim, including those about to be created. */
   readonly pods: readonly string[];
-  /** True if these pods lose their data anyway, because another of their claims is being deleted. */
+  /** True if all of `pods` lose their data anyway, because another of their claims is being deleted. */
   readonly dataAlreadyLost: boolean;
-  /** True if nothing in these pods suggests that they run etcd. */
+  /** True if none of `pods` shows a sign of running etcd. */
   readonly noSignOfEtcd: boolean;
   /** The claim's entry in `status.volumes`; absent if it has none. */
   readonly dataRecord?: DataRecord;
   /** Set if no pod uses the claim or is about to. Then `pods` holds the last pod that `status.volumes` recorded. */
   readonly unused?: true;
-  /** Set if the claim is unused, no pod of its etcd runs, and no StatefulSet is going to create such a pod. */
+  /** Set if the claim is unused and its etcd is shut down: no etcd pod runs, and no StatefulSet will create one. */
   readonly shutDown?: true;
   /** Whether a deleted pod is recreated from an edited template, if known. Used only for advice in denials. */
   readonly templateUpdate?: TemplateUpdate | undefined;
@@ -244,7 +244,10 @@ export function decideClaim(situation: ClaimSituation): ClaimDecision | QuerySte
   throw new Error('the last row applies to everything');
 }
 
-/** True if etcd's operator might still need the claim, because the etcd's pods might be absent only for a moment. */
+/**
+ * True if etcd's operator might still need the claim although etcd has no pods. The operator might have removed the
+ * pods only temporarily.
+ */
 function isKeptForOperator(situation: ClaimSituation): boolean {
   return situation.claim.customOwner !== undefined && !isGarbageCollectionAllowed(situation);
 }
@@ -275,7 +278,7 @@ function evaluateClaim(situation: ClaimSituation): ClaimEvaluation {
     ({ id, learner, dataAtRisk }) => !learner && !ids.has(id) && dataAtRisk === null,
   );
   const remainingHealthyVoters = others.filter(({ health }) => health === 'Healthy');
-  // The last pod that used an unused claim may be running on another volume by now, so that pod is left out.
+  // For an unused claim, `claim.pods` names its former pod. Leave that pod out: it may run on another volume by now.
   const volume = { pods: claim.unused ? [] : claim.pods, dataRecord: claim.dataRecord };
   // If a CORRUPT alarm names no member, the other voters may be the ones with the damaged data.
   const mayBeUndamagedCopy =
@@ -290,7 +293,7 @@ function evaluateClaim(situation: ClaimSituation): ClaimEvaluation {
 function getMemberIds(claim: ClaimFacts, view: ClusterView): readonly (MemberId | null)[] {
   // Several members may share a claim (ReadWriteMany), and a pod that does not answer may match several members.
   if (claim.unused !== true) return claim.pods.flatMap((pod) => view.candidateMemberIds(pod));
-  // A member that answers (it has a `lag`) while no pod uses the claim has its data elsewhere.
+  // No pod uses the claim. So if the recorded member answers (`lag` is not null), its data is on another volume.
   const member = view.members.find(({ id }) => id === claim.dataRecord?.member);
   return member?.lag === null ? [member.id] : [];
 }

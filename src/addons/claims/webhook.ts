@@ -47,7 +47,7 @@ export function serveKubernetes(
   const handle = createReviewHandler<ClaimRequest>({
     parse: parseClaimRequest,
     async evaluate({ reviewId, request, timing }) {
-      // Such a claim has no data left to protect, whichever pod uses it.
+      // A claim that is already being deleted or has no volume has no data left to protect, so its pods are not read.
       if (request.terminating || request.hasNoVolume) return allowed(reviewId);
       const deadline = createDeadline(timing.timeoutMs, timing.arrivedAtMs, () =>
         performance.now(),

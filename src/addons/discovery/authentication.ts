@@ -43,8 +43,8 @@ export function deriveAuth({ object }: Member, namespaceData: NamespaceData): Sp
 
 /**
  * True if the variable holds the user name for this password. A variable with the same prefix as the password always
- * qualifies. A variable with a different prefix is ignored if the password is root's. It is also ignored if it comes
- * from a Secret: it might hold `root:PASSWORD`, which would leak into messages that quote the user name.
+ * qualifies. A variable with a different prefix is ignored if the password is root's or the variable comes from a
+ * Secret. Such a Secret might hold `root:PASSWORD`, which would leak into messages that quote the user name.
  */
 function isUserForPassword(password: EnvVariable, { name, secret }: EnvVariable): boolean {
   const [passwordPrefix, userPrefix] = [

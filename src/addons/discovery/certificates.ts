@@ -60,7 +60,7 @@ export async function preloadCertificates(namespaceData: NamespaceData): Promise
   }
 }
 
-/** Returns where the same Secret holds the certificate's unencrypted private key, or null if it does not. */
+/** Looks for the certificate's unencrypted private key in the certificate's Secret. Returns its location, or null. */
 function findPrivateKey(
   source: KeySource,
   certificate: X509Certificate,
@@ -130,9 +130,9 @@ interface ClientCertRequirements {
 }
 
 /**
- * Finds the least privileged client certificate in the Secrets that the members would accept. If there is none,
- * `problems` says why the certificates from a trusted CA are unusable, such as `the certificate in Secret old expired
- * on 2026-01-31`.
+ * Searches the Secrets for client certificates that the members would accept, and returns the least privileged one. If
+ * there is none, `problems` says why the certificates from a trusted CA are unusable, such as `the certificate in
+ * Secret old expired on 2026-01-31`.
  */
 export function findClientCertificate(
   namespaceData: NamespaceData,

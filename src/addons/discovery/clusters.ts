@@ -60,7 +60,10 @@ export function findClusters(
   return clusters.toSorted((a, b) => compareNames(a.name, b.name));
 }
 
-/** Returns the selector of the members' headless Service, without pods of Jobs, if it matches exactly the members. */
+/**
+ * Returns the selector of the members' headless Service, narrowed to exclude the pods of Jobs. Returns null unless the
+ * narrowed selector matches exactly the members.
+ */
 function findServiceSelector(
   members: DiscoveredCluster['members'],
   otherPodLabels: readonly Labels[],
@@ -83,9 +86,8 @@ export function findMembers(pods: readonly Pod[], configMaps: ConfigSources): re
 }
 
 /**
- * Groups members into clusters. Members belong together if they share an owner or an operator's
- * Service, or list each other as peers, because one cluster may have several StatefulSets, or a
- * Deployment per member.
+ * Groups members into clusters. The owner alone is not enough, because one cluster may have several StatefulSets, or a
+ * Deployment per member. So members are also grouped by an operator's Service and by the peers that they list.
  */
 function groupMembers(members: readonly Member[]): readonly DiscoveredCluster['members'][] {
   const groups: [Member, ...Member[]][] = [];

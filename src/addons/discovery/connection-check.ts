@@ -19,7 +19,7 @@ export type ConnectionTestResult =
        * in a pod that was discovered as part of another etcd.
        */
       readonly absentVoters?: readonly string[];
-      /** The number of pods that the test queried. It lists them itself, so the caller's count might be older. */
+      /** The number of pods that the test queried. Pods may have been added since the caller listed them. */
       readonly podCount?: number;
       readonly message: string;
     }
@@ -49,7 +49,7 @@ export function createConnectionTest(
   labels = {},
 ): ConnectionTest {
   return async ({ name, namespace, selector }, members) => {
-    // Connections are cached by the guard's uid. A random one keeps concurrent tests from closing each other's.
+    // Connections are cached by the guard's uid. With a random uid, no test closes the connection of another test.
     const metadata = { name, namespace, labels, uid: randomUUID(), resourceVersion: '0' };
     const guard = { metadata, spec: { selector, members } };
     const { cluster } = await reader.resolve(guard, () => READ_TIMEOUT_MS);
@@ -94,9 +94,10 @@ export function classifyAnswers(
 }
 
 /**
- * Returns the host names of the voters that don't seem to be running. Such a voter has no pod, and either has never
- * started (its name is empty), or has an address under the same Service as a member that has a pod. Any other voter
- * without a pod may be running elsewhere.
+ * Returns the host names of the voters that don't seem to be running. A voter without a pod counts as absent if:
+ * - it has never started (its name is empty), or
+ * - its address is under the same Service as the address of a member with a pod.
+ * Any other voter without a pod may be running elsewhere.
  */
 function findAbsentVoters(members: readonly MemberView[]): readonly string[] {
   const domains = members.flatMap((member) =>

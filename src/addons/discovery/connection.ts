@@ -70,10 +70,7 @@ export function deriveConnection(
 
 const NOT_ONE_CLUSTER = "they don't form one cluster, so an EtcdGuard would refuse every deletion";
 
-/**
- * Returns why an EtcdGuard would deny every deletion and protect nothing, or null if no reason is
- * known.
- */
+/** Returns why an EtcdGuard for these members would not work, or null if no reason is known. */
 function findObstacle(members: readonly Member[], testResult: ConnectionTestResult): string | null {
   if (testResult.kind === 'reached' && testResult.voters > 1) return null;
   if (testResult.kind === 'separate-clusters') return `${testResult.message}: ${NOT_ONE_CLUSTER}`;

@@ -3,10 +3,7 @@ import { getEtcdOptions } from '../../pods/etcd-options.ts';
 import type { ConfiguredContainer } from './namespace-data.ts';
 import type { Container, Pod } from '../../objects/pod.ts';
 
-/**
- * Finds the first container whose etcdctl connects over TLS, with its settings. Returns null if
- * there is none.
- */
+/** Returns the first container whose etcdctl uses TLS, and that etcdctl's settings. Null if there is none. */
 export function findTlsEtcdctl(object: Pod): ConfiguredContainer | null {
   const candidates = getLongRunningContainers(object.spec ?? {}).map((container) => {
     // The options of etcdctl come from the probes' command lines and the container's environment.

@@ -8,8 +8,8 @@ import { nonEmpty } from '../../text/json.ts';
 
 /**
  * The `policy.handOff` of discovered guards: the callers for whom etcd-guard moves leadership instead of denying the
- * leader's deletion. It includes all service accounts, because operators and autoscalers act through them and would
- * retry a denied deletion forever.
+ * leader's deletion. The list includes all service accounts, because operators and autoscalers run as service accounts
+ * and would retry a denied deletion forever.
  */
 export const AUTOMATED_CALLERS = ['Evictions', 'Controllers', 'group:system:serviceaccounts'];
 
@@ -25,7 +25,8 @@ export function isOwnedByOperator(object: AnyObject): boolean {
 
 /**
  * Returns the name of the Service that gives an operator's pod its DNS name, or null for other pods. That Service
- * identifies the etcd. Owners and labels don't: they may differ for each member, and change while a member joins.
+ * identifies the pod's etcd cluster. The pod's owner and labels are unsuitable for this: they may differ between
+ * members, and may change while a member joins.
  */
 export function getOperatorServiceName(pod: Pod): string | null {
   return isOwnedByOperator(pod) ? nonEmpty(pod.spec?.subdomain) : null;

@@ -26,7 +26,7 @@ export function buildIncompleteFragment<Spec>(reason: string): SpecFragment<Spec
   return { spec: {}, notes: [], incompleteReason: reason };
 }
 
-/** Merges fragments. If any are incomplete, the result has the first one's reason. */
+/** Merges fragments. The result has the reason of the first incomplete fragment, if there is one. */
 export function mergeFragments<Spec>(
   ...fragments: readonly SpecFragment<Spec>[]
 ): SpecFragment<Spec> {

@@ -226,8 +226,9 @@ function findCaSource(member: Member, serverCert: KeySource | null, namespaceDat
 }
 
 /**
- * Returns the server name to verify: a DNS name from the certificate, with `{pod}` for the pod's name or a wildcard.
- * Returns undefined if the certificate covers the pod's IP or one of its usual names, or has no DNS name to use.
+ * Returns the server name to verify: a DNS name from the certificate, in which `{pod}` replaces a leading `*` or the
+ * pod's name. Returns undefined if the certificate already covers the pod's IP or one of the pod's usual DNS names.
+ * Also returns undefined if the certificate has no usable DNS name.
  */
 function findServerName(certificate: X509Certificate, { pod, object }: Member): string | undefined {
   const { hostname, subdomain = '' } = object.spec ?? {};

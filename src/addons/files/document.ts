@@ -106,7 +106,7 @@ function validateDocument(
   try {
     content = yamlDocument.toJS();
   } catch (error) {
-    // The library detects unresolved or excessively expanding aliases only at this point.
+    // `toJS` throws if a YAML alias is unresolved or expands too much. Parsing does not detect either problem.
     const cause = error instanceof Error ? getFirstLine(error.message) : 'unknown';
     return { specProblems: [{ path: '', message: `can't be read: ${cause}` }] };
   }

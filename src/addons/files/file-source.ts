@@ -21,7 +21,7 @@ import {
   isJobPod,
 } from '../../kubernetes/members/pod-facts.ts';
 
-/** If this process was busy for this long during a round, a member's timeout may be the fault of this process. */
+/** If the event loop was busy for this long during a round, a member may have timed out although it answered. */
 const BUSY_THRESHOLD_MS = 1_000;
 
 /** The placeholder for the pod's name when no pod is under review. No pod has the empty name. */

@@ -53,7 +53,7 @@ export class MemoryLedger {
     return this.#entries.size;
   }
 
-  /** Returns a snapshot in which the reservation of `targetPod`, if there is one, is marked as the target's. */
+  /** Returns a snapshot of the ledger. The reservation of `targetPod`, if there is one, has `isForTarget` set. */
   read(targetPod: string): LedgerSnapshot {
     this.#expire();
     const now = performance.now();
@@ -70,7 +70,7 @@ export class MemoryLedger {
 
   /**
    * Adds a reservation and returns a function that releases it, or `conflict` if the version is stale. Releasing
-   * restores any reservation that this one replaced, because a request may have been allowed under it.
+   * restores the pod's previous reservation, if any, because that reservation may already have allowed a request.
    */
   reserve(pod: string, version: number, entry: NewReservation): (() => void) | 'conflict' {
     if (version !== this.#version) return 'conflict';

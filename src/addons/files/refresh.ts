@@ -21,7 +21,7 @@ export function startPollingClusters(
   const timer = setInterval(() => {
     const { guards } = source;
     const intervalTicks = Math.ceil(getIdleIntervalMs(guards.length) / 1_000);
-    // One tick is one second. Each guard is due once per interval, and its index spreads the polls over the interval.
+    // One tick is one second. Each guard is due once per interval. Its index picks the tick, to spread the load.
     const due = guards.filter((_, index) => index % intervalTicks === tick % intervalTicks);
     const urgent = guards.filter(isUrgent);
     const oldestFirst = urgent.toSorted((a, b) => getLastPollTick(a) - getLastPollTick(b));

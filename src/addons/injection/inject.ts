@@ -76,8 +76,8 @@ export function inject({ metadata, spec }: Pod, injection: Injection): Injection
 }
 
 /**
- * Adds the readiness gate. Warns if the pod already has it, unless an earlier injection may have
- * added it.
+ * Adds the readiness gate. Warns if the pod already has the gate but is not labeled as injected. On a labeled pod, the
+ * gate may come from the earlier injection.
  */
 function injectReadinessGate(spec: PodSpec, wanted: boolean, wasInjected: boolean): FeatureResult {
   if (!wanted) return NOTHING_TO_INJECT;
@@ -127,7 +127,7 @@ interface MountTarget {
 /** The volumes and mounts planned so far. */
 interface MountPlan {
   readonly containers: readonly MountTarget[];
-  /** Maps each volume name to the ConfigMap that it mounts in full, or to '' for any other volume. */
+  /** Maps each volume's name to the name of its ConfigMap, or to '' if the volume is not a whole ConfigMap. */
   readonly configMapsByVolume: Map<string, string>;
   readonly addedVolumes: Wire<V1Volume>[];
 }

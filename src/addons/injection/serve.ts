@@ -5,7 +5,7 @@ import { createInjectionWebhook } from './cluster/webhook.ts';
 
 /**
  * Serves the mutating webhook that applies an EtcdGuard's `spec.inject` to new pods. Without the injection component,
- * only warns about EtcdGuards that set it.
+ * serves no webhook, and warns about EtcdGuards that set `spec.inject`.
  */
 export function serveKubernetes(context: AddOnContext): RunningAddOn {
   if (context.config.optionalFeatures.includes('injection')) return createInjectionWebhook(context);

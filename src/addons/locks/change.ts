@@ -96,8 +96,8 @@ export function parseChange(requestId: string, request: Json): Change | null {
 }
 
 /**
- * Subresources whose reviews include the whole object. The others include a different kind, such as
- * Scale.
+ * Subresources whose reviews include the whole object. Reviews of other subresources include an object of a different
+ * kind, such as Scale.
  */
 const SUBRESOURCES_WITH_OBJECT: ReadonlySet<string> = new Set([
   '',

@@ -101,7 +101,7 @@ function isKubelet({ user }: Change): boolean {
 }
 
 const KUBE_SYSTEM_ACCOUNT_PREFIX = 'system:serviceaccount:kube-system:';
-/** The user that controllers run as if they have no service accounts of their own. */
+/** When controllers have no service accounts of their own, they all run as this user. */
 const CONTROLLER_MANAGER = 'system:kube-controller-manager';
 const SCHEDULER = 'system:kube-scheduler';
 /** etcd-guard's default service account, which sets the readiness gate conditions of pods. */

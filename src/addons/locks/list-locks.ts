@@ -58,7 +58,7 @@ function buildLockReport(object: KubernetesObject, nowMs: number): ObjectReport 
   };
 }
 
-/** Formats the IN FORCE column from the spec if that decides it, and otherwise from the status. */
+/** Formats the IN FORCE column. Uses the InForce condition unless the lock is invalid, terminating or expired. */
 function formatInForce(
   { enforceable, terminating, status: { conditions = [] } }: ReturnType<typeof parseLock>,
   nowMs: number,

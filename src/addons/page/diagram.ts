@@ -18,8 +18,8 @@ interface Point {
 }
 
 /**
- * Renders the cluster as SVG, with voters around the leader and learners below. Screen readers get it as one image with
- * `description`, because the table next to it has the same information.
+ * Renders the cluster as SVG, with voters around the leader and learners below. Screen readers announce the diagram as
+ * one image, labelled with `description`. The details are in the table next to the diagram.
  */
 export function renderDiagram(
   rows: readonly PodRow[],

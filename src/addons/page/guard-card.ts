@@ -12,7 +12,7 @@ import { formatGuardQuery } from './query.ts';
 import { buildRows, type PodRow } from './rows.ts';
 import { buildHeadline, formatHealth, formatLag, formatRole, describeReason } from './messages.ts';
 
-/** No etcd cluster has this many members. Further pods appear only in `/api/status`. */
+/** The row limit of a card's pod table, far above the size of an etcd cluster. `/api/status` lists all pods. */
 const MAX_ROWS = 30;
 
 /** Results are immutable and shared by all clients, so each card is rendered once. */

@@ -55,7 +55,7 @@ export function formatRole({ role, isPod }: PodRow): string {
   return isPod ? (role ?? 'No known member') : `${role}, in no known pod`;
 }
 
-/** A lag of fewer log entries is shown as up to date, because every write makes followers lag briefly. */
+/** A member whose lag is below this is shown as up to date, because every write makes followers lag briefly. */
 const NOTABLE_LAG = 10n;
 
 /**

@@ -84,7 +84,7 @@ export class ObservationCache {
     this.#entries.delete(key);
     for (const [oldKey, { running }] of this.#entries) {
       if (this.#entries.size < MAX_ENTRIES) break;
-      // Keep entries with a pending observation. Evicting one would queue it a second time.
+      // Keep entries with a pending observation. Without the entry, the next refresh would queue a second observation.
       if (running === null) this.#entries.delete(oldKey);
     }
     this.#entries.set(key, entry);

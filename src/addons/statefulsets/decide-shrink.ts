@@ -91,9 +91,9 @@ export function decideWithoutEtcd(shrink: Shrink): ShrinkVerdict | null {
 }
 
 /**
- * Denies a change up front if the reviews of its pod deletions would stop it halfway (see "StatefulSets" in
- * docs/decision.md). Those reviews still take place and are the real protection, so this one needs no proof and writes
- * no reservation.
+ * Denies a StatefulSet change up front if it would stop halfway because a pod deletion is denied (see "StatefulSets" in
+ * docs/decision.md). Each pod deletion is still reviewed, and that is the real protection. So the review of the
+ * StatefulSet needs no proof and writes no reservation.
  */
 export function decideWithEtcd(shrink: Shrink, observation: ClusterObservation): ShrinkVerdict {
   const { removedPods, view, failure, lastCopyRisk } = observation;
@@ -218,7 +218,7 @@ function getVotersInPods(pods: readonly string[], view: ClusterView): readonly M
   return view.members.filter(({ id, learner }) => !learner && ids.has(id));
 }
 
-/** True if the member remains as a healthy voter. A lagging one counts: the pod reviews check that it has caught up. */
+/** True if the member remains as a healthy voter. Lag is ignored here, because the review of each pod checks it. */
 function isRemainingVoter(member: MemberView, removedVoters: readonly MemberView[]): boolean {
   const isHealthyVoter = !member.learner && (member.health === 'Healthy' || member.isOnlyLagging);
   return isHealthyVoter && !removedVoters.includes(member);

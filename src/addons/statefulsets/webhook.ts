@@ -211,8 +211,8 @@ function decideShrink(
   if (evidence.answers === null && obstacle === null) return null;
   const answers = evidence.answers ?? new Map<string, Answer>();
   const view = buildClusterView({ ...evidence, guard }, answers);
-  // Without a member list that the members agree on, etcd may never have started. Ignore its stopped pods then: the
-  // deletion of each pod is reviewed separately.
+  // If the members don't agree on a member list, etcd may never have started. In that case, ignore the stopped pods.
+  // The deletion of each pod is still reviewed separately.
   const pods =
     view.memberListState === 'agreed' ? evidence.pods : getRunningPods(evidence.pods, answers);
   const removedPods = pods.filter(({ name }) => removedNames?.has(name));

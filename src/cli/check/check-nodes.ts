@@ -145,8 +145,8 @@ interface CheckedNode {
 type DrainContext = Pick<DryRunRequest, 'guards' | 'via' | 'printNote'>;
 
 /**
- * Checks the eviction of each etcd pod on the node. A second member of the same cluster is checked
- * as if the first had been evicted, provided that eviction is allowed.
+ * Checks the eviction of each etcd pod on the node. If one member may be evicted, the next member of the same cluster
+ * is checked as if the first had already been evicted.
  */
 export async function checkNode(
   node: string,
@@ -189,8 +189,9 @@ export function planDrainOrder(
 }
 
 /**
- * Returns the verdict for a pod, assuming that the allowed pods of the same cluster among `others` were evicted first.
- * The API server cannot simulate that, so if there are any, a verdict obtained through it becomes a denial.
+ * Returns the verdict for a pod, assuming that its peers were evicted first. Its peers are the pods in `others` that
+ * belong to the same cluster and may be evicted. The API server cannot simulate those evictions. So if the pod has such
+ * peers, an allow that came through the API server becomes a denial.
  */
 async function checkAfterEvictions(
   others: readonly CheckedPod[],

@@ -120,7 +120,8 @@ function describeExpectedVoters({ voters, expectedVoters }: ClusterView): string
 function describeRemoval(pod: string, view: ClusterView, healthy: readonly MemberView[]): string {
   const candidateIds = view.candidateMemberIds(pod);
   const countedVoters = healthy.filter(({ dataAtRisk }) => dataAtRisk === null);
-  // Pick the candidate whose removal leaves the smallest margin. With no candidate, no voter is removed.
+  // The candidates are the members that the pod might run. Pick the one whose removal leaves the fewest voters to
+  // spare. If there is no candidate, no voter is removed.
   const [{ remaining, needed } = { remaining: countedVoters.length, needed: view.quorum }] =
     candidateIds
       .map((candidateId) => {

@@ -101,7 +101,9 @@ async function listValues(
   return readNamesWithTimeout(completes, parsedArgs, context);
 }
 
-/** The names to complete: those of EtcdGuards, of the pods they select, or of all etcd clusters, guarded or not. */
+/**
+ * What to complete: the names of EtcdGuards, of the pods that EtcdGuards select, or of etcd clusters (guarded or not).
+ */
 type NameKind = 'guards' | 'pods' | 'etcds';
 
 /** The timeout for reading names. It is short because the user is waiting at the prompt. */

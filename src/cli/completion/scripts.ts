@@ -2,7 +2,7 @@ import type { ConfigOf } from '../options.ts';
 
 /**
  * The scripts printed by `etcd-guard completion SHELL`. Each calls `etcd-guard __complete` for candidates. The last
- * line that this command prints is a Cobra completion directive, where `:0` means to complete file names.
+ * line that `__complete` prints is a Cobra completion directive, where `:0` means to complete file names.
  */
 export const COMPLETION_SCRIPTS: Readonly<Record<ConfigOf<'completion'>['shell'], string>> = {
   bash: String.raw`# etcd-guard completion for bash: source <(etcd-guard completion bash)

@@ -31,7 +31,7 @@ interface KubernetesGuardAccess extends GuardAccess {
   readonly reader: ClusterReader;
 }
 
-/** This is longer than the timeout of one write, so that a failed write of the Event is reported. */
+/** How long to wait for an Event to be written. Longer than the write's own timeout, so that a failure is reported. */
 const EVENT_TIMEOUT_MS = 6_000;
 const MAX_CONCURRENT_READS = 8;
 
@@ -105,7 +105,7 @@ function resolveAccess(
     (kubeconfigVariable === '' && home !== '' && existsSync(homeKubeconfig)
       ? homeKubeconfig
       : null);
-  // HOME is passed as empty because its kubeconfig was already considered above.
+  // An empty HOME stops `findClusterAccess` from falling back to ~/.kube/config, which was already checked above.
   const access = findClusterAccess(file, { ...environment, HOME: '' });
   if (access === null || context === null) return access;
   if (access.kind === 'kubeconfig') return { ...access, context };

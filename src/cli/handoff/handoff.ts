@@ -135,8 +135,8 @@ async function queryAndPlan(request: MoveRequest, selectedCluster: SelectedClust
 }
 
 /**
- * Reads the EtcdGuard, its ledger, pods and nodes as a review of the leader's pod would, and plans the move again. If
- * `to` is null, any eligible member may be chosen.
+ * Plans the move again from fresh data. Reads the EtcdGuard, its ledger, the pods and the nodes in the same way as a
+ * review of the leader's pod. If `to` is null, any eligible member may be chosen.
  */
 async function refreshPlan(
   from: Move['from'],

@@ -8,8 +8,8 @@ const POLL_INTERVAL_MS = 50;
 /** How long members have to answer. */
 export const MEMBER_TIMEOUT_MS = 2_000;
 /**
- * The number of attempts to write the reservation. A conflict means that another reservation was written, and a cluster
- * has only a few of those, so a few attempts are enough.
+ * The number of attempts to write the reservation. An attempt conflicts if another reservation was written first. An
+ * etcd cluster has only a few reservations at a time, so a few attempts are enough.
  */
 const MAX_ATTEMPTS = 10;
 
@@ -23,8 +23,8 @@ export interface MoveOptions {
 
 /**
  * Moves leadership and returns the new leader's pod. Like the webhook's hand-off, it first writes a reservation for the
- * leader that names the successor (one compare-and-swap), so that the successor cannot be deleted meanwhile. It
- * releases the reservation once a quorum confirms the new leader or the move fails.
+ * leader (one compare-and-swap). The reservation names the successor, so that the successor cannot be deleted during
+ * the move. The reservation is released once a quorum confirms the new leader or the move fails.
  */
 export async function executeMove(options: MoveOptions): Promise<string> {
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt += 1) {

@@ -173,7 +173,7 @@ function describeIneligibleMember(member: MemberView): string {
   return `${getMemberName(member)} (${learner ? 'a learner' : reason})`;
 }
 
-/** Returns advice for when no member is reachable from here, based on the EtcdGuard's recorded status. */
+/** Returns advice for when this process can't reach any member. The advice is based on the EtcdGuard's status. */
 export function describeManualSteps(selectedCluster: SelectedCluster): string {
   const { cluster, object } = selectedCluster;
   const { members: recordedMembers = [] } = parseGuardStatus(object);

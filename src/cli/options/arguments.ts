@@ -151,8 +151,8 @@ export class Arguments {
   }
 
   /**
-   * Consumes the next argument as an option's value. Returns undefined if there is no next argument, or if it is `--`
-   * or another option, which means that the value was forgotten.
+   * Consumes the next argument as an option's value. Returns undefined if the user forgot the value: the next argument
+   * is missing, is `--`, or is a known option.
    */
   #nextValue(): string | undefined {
     const [next = '--'] = this.#unparsed;

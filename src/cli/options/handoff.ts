@@ -7,7 +7,7 @@ import {
   parsePodName,
 } from './kubernetes.ts';
 
-/** The webhook treats a hand-off that stays in the ledger much longer than this as abandoned. */
+/** The upper limit of --timeout. The webhook treats a hand-off as abandoned a few seconds after this limit. */
 const TIMEOUT_LIMIT = {
   ms: 30_000,
   problem:

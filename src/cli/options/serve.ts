@@ -153,8 +153,8 @@ Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards
       /** The settings of auto-protect. Null if it is off. */
       autoProtect: parseAutoProtect(args, parseKubernetesOnlyFlag('auto-protect')),
       /**
-       * Whether etcd-guard is permitted to read all Secrets. Independent of `autoProtect`, because EtcdGuards that
-       * auto-protect created earlier still refer to their Secrets.
+       * Whether etcd-guard is permitted to read all Secrets. This can be true while auto-protect is off, because the
+       * EtcdGuards that auto-protect created earlier still refer to their Secrets.
        */
       readsAllSecrets: parseKubernetesOnlyFlag('auto-protect-secrets'),
       /** Whether the status page is served at `/` on the metrics port. */

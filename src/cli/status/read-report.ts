@@ -42,8 +42,8 @@ const MAX_CONCURRENCY = 8;
 export type StatusQuery = Pick<ConfigOf<'status'>, 'name' | 'namespace' | 'via'>;
 
 /**
- * Reads the status of the guards and, unless one guard is named, the add-ons' objects. Members get as long to answer
- * as in a review whose timeout is `timeoutMs` (by default, the API server's default for webhooks).
+ * Reads the status of the guards. If the query names no guard, also lists the add-ons' objects. `timeoutMs` is the
+ * webhook timeout from which each member's timeout is derived. It defaults to the API server's default for webhooks.
  */
 export async function readStatusReport(
   guardAccess: GuardAccess,
@@ -98,8 +98,8 @@ async function readFromEtcd(
   const observation = await observe(snapshot, { source: guardAccess.source, timeoutMs });
   if (via !== 'auto' || !isUnreachable(observation) || !hasRecordedStatus(snapshot))
     return buildGuardReport(observation);
-  // The members may be unreachable only from here, so hide the verdicts that depend on their answers, unless deletions
-  // are not reviewed anyway.
+  // The members may be healthy and just unreachable from this machine, so hide the verdicts that depend on their
+  // answers. If there is a protection gap, keep all verdicts.
   const pods = observation.pods.map((pod) =>
     pod.conclusive || observation.protectionGap !== null
       ? toPodReport(pod)

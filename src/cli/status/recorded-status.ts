@@ -69,7 +69,7 @@ function formatAge(ms: number): string {
   return hours < 48 ? `${hours} h` : `${Math.round(hours / 24)} days`;
 }
 
-/** Returns the stored `status.disruptedPods` (the ledger), which a status built from etcd's answers lacks. */
+/** Returns the stored `status.disruptedPods` (the ledger). A status built from etcd's answers lacks this field. */
 export function getDisruptedPodsField({ status }: StoredObject): object {
   const { disruptedPods } = toRecord(status);
   return disruptedPods === undefined ? {} : { disruptedPods };

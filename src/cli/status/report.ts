@@ -30,7 +30,7 @@ export function buildDocument(kind: string, object: StoredObject) {
 /** One guard in the output of `etcd-guard status -o json`. */
 interface GuardItem extends ReturnType<typeof buildDocument> {
   readonly status: DisplayedStatus;
-  /** Present if `status` is the stored one instead of a live one. Says when it was written, and why it is shown. */
+  /** Present if `status` is the EtcdGuard's stored status, not a live observation. `why` says why it is shown. */
   readonly recorded?: { readonly lastWritten: string | null; readonly why: string };
   readonly pods: readonly PodReport[];
 }

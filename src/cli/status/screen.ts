@@ -57,8 +57,8 @@ function renderFrame(lines: readonly Line[], terminal: Terminal): string {
   const renderedLines = visibleLines.map(
     (line) => `${CLEAR_LINE}${terminal.color ? applyStyle(line) : line.text}`,
   );
-  // Move to the next line before clearing. After a full-width line the cursor stays on the last character, which
-  // would be erased too.
+  // Move to the next line before clearing. After a full-width line the cursor stays on the last character, so clearing
+  // from there would erase that character.
   const clearRest = visibleLines.length < rows ? `\r\n${CLEAR_BELOW}` : '';
   return `${CURSOR_HOME}${renderedLines.join('\r\n')}${clearRest}`;
 }

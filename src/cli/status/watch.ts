@@ -24,7 +24,7 @@ const SLOW_POLL_MS = 5_000;
 const HEARTBEAT_MS = 10_000;
 
 interface WatchSource {
-  /** Reads the status. Members get as long to answer as in a review with this timeout. */
+  /** Reads the status. The timeout for each member is derived from `timeoutMs`, as in a review. */
   readonly poll: (timeoutMs: number) => Promise<StatusReport>;
   /** The report that was read before the watch began. */
   readonly first: StatusReport;
@@ -118,9 +118,8 @@ function toAlertLine(text: string): Line {
 }
 
 /**
- * Watches without a terminal screen: prints the full report once, then the changes since the last
- * output. Table output continues as one line per change. The heartbeat between documents is an
- * empty line.
+ * Watches without a terminal screen. After the first full report, table output prints one line per change. JSON and
+ * YAML output prints the full report again when it changes, and an empty line as the heartbeat.
  */
 async function watchStream(
   { poll, first }: WatchSource,

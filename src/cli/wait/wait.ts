@@ -66,10 +66,7 @@ async function poll(guards: GuardAccess, config: ConfigOf<'wait'>): Promise<Poll
   }
 }
 
-/**
- * The condition is met if a delete would be allowed, unless that is only because the policy allows unverifiable
- * deletions.
- */
+/** The condition is met if a delete would be allowed. An allow with the reason Unverifiable does not count. */
 async function checkDeletable(
   guards: GuardAccess,
   { pod, via }: ConfigOf<'wait'>,

@@ -103,8 +103,8 @@ export function formatExpectedVotersSuffix({ view }: RuleContext): string {
 }
 
 /**
- * Explains why the target is not healthy. If the target pod did not answer, that cause is preferred to the member's
- * health, because the health may come from another pod that reports the same member id.
+ * Explains why the target is not healthy. If the target pod did not answer, returns why it did not. The member's
+ * `unhealthyReason` could mislead in that case: it may describe another pod that reports the same member id.
  */
 export function describeUnhealthyTarget({ answer, member }: RuleContext): string {
   if (answer !== null && answer.kind !== 'status') return answer.cause;

@@ -1,8 +1,8 @@
 import type { Guard } from '../situation.ts';
 
 /**
- * Formats an etcd-guard command that runs in etcd-guard's own pod, so that it needs only kubectl. For EtcdGuards
- * loaded from files it formats a plain command: there might be no such pod, but the user has the binary.
+ * Formats an etcd-guard command that runs in etcd-guard's own pod, so that the user needs only kubectl. Omits
+ * `kubectl exec` for an EtcdGuard loaded from a file: there might be no such pod, but the user has the binary.
  */
 export function formatGuardCommand(
   args: string,

@@ -24,7 +24,7 @@ interface MissingVoter {
   readonly next: readonly [Advice, ...Advice[]];
   /** Set if the voter was taken down on purpose and will come back by itself. */
   readonly isTransient?: true;
-  /** Set if the first step in `next` says only that the voter has to come back. */
+  /** Set if the first step in `next` says no more than that the voter has to come back. */
   readonly hasGenericAdvice?: true;
 }
 
@@ -191,8 +191,8 @@ function describeUnselectedMember(member: MemberView, context: RuleContext): Mis
 }
 
 /**
- * Returns a warning if the leader has no pod, or an empty string. Most likely the pod exists but the EtcdGuard does
- * not select it.
+ * Returns a warning if the leader matches none of the EtcdGuard's pods, and otherwise an empty string. The likely cause
+ * is that the leader's pod exists but the EtcdGuard does not select it.
  */
 export function describeLeaderWithoutPod(context: RuleContext): string {
   const leader = context.view?.members.find(({ id }) => isLeader(context.view, id));

@@ -8,8 +8,8 @@ import { formatRepairLink } from './repair-page.ts';
 const REPAIR_LINK = formatRepairLink('the-certificate-authority-or-the-password-changes');
 
 /**
- * Explains why members that etcd-guard once reached now reject its certificate or its login. Returns null if no member
- * rejects them, or if the connection settings might never have been right.
+ * Explains why members now reject etcd-guard's certificate or login, although connecting worked before. Returns null if
+ * no member rejects these credentials, or if the connection settings might never have been right.
  */
 export function describeChangedCredentials(
   context: RuleContext,
@@ -54,7 +54,7 @@ export function describeChangedCredentials(
   };
 }
 
-/** Returns the advice for a member that rejects a certificate that the others accept. Null for any other answer. */
+/** Returns the advice for a single member whose TLS connection with etcd-guard fails. Null for any other answer. */
 export function buildCertificateAdvice(
   pod: string,
   { guard, situation }: RuleContext,

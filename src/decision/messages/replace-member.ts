@@ -74,8 +74,9 @@ function planReplacement(member: MemberView, { situation, view, templateUpdate }
 }
 
 /**
- * Returns the pod of another voter. Returns undefined unless all other voters are healthy and not about to lose their
- * data: etcd adds no member while one is down, and a rollout would erase the members whose claims are being deleted.
+ * Returns the pod of another voter. Returns undefined if any other voter is unhealthy, because etcd adds no member
+ * while a voter is down. Also returns undefined if another voter's data is at risk, because a rollout would erase the
+ * members whose claims are being deleted.
  */
 function findPodForEtcdctl(member: MemberView, view: ClusterView): string | undefined {
   const others = view.members.filter(({ id, learner }) => !learner && id !== member.id);
@@ -92,7 +93,7 @@ function isAddable({ name, peerUrls }: MemberView): boolean {
   return /^\w[\w.-]{0,252}$/.test(name) && peerUrls.length > 0;
 }
 
-/** True if a StatefulSet owns the pod, and would recreate its claims, which no other member uses. */
+/** True if the pod's StatefulSet would recreate the pod's claims, and no other member uses those claims. */
 function areClaimsRecreated({ name, setup }: PodFacts, pods: readonly PodFacts[]): boolean {
   if (!setup?.statefulSet || setup.claims.length === 0) return false;
   // Claims from a volumeClaimTemplate are named TEMPLATE-POD. Nothing recreates other claims, so the pod would stay

@@ -25,7 +25,8 @@ export function describeSeveralClusters(answers: ReadonlyMap<string, Answer> | n
   const founders = groups.flatMap((group) =>
     groups.some((other) => hasFoundedOwnCluster(group, other)) ? group.pods : [],
   );
-  // A member that was removed before it lost its data is no longer listed, so it looks like a separate etcd.
+  // `founders` misses a member that was removed from its cluster and then lost its data. The other members no longer
+  // list that member, so it looks like a separate etcd.
   const advice =
     founders.length > 0
       ? `check that the others have the data, then replace ${formatNames(founders)}, which has founded its own cluster: see ${link}`

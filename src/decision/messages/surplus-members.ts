@@ -56,8 +56,8 @@ function hasNoPod({ id }: MemberView, view: ClusterView, { pods }: GuardsAndPods
 
 /**
  * Returns the name that the member's pod would have. Prefers the peer URL, since a member that never started has no
- * name. Returns an empty string if no member with a pod has that URL's domain, because the member may then run
- * in another namespace.
+ * name. Returns an empty string if the URL's domain differs from the domains of all members that have a pod. This
+ * member may then run in another namespace.
  */
 function guessPodName(member: MemberView, view: ClusterView): string {
   const [label, domain] = splitPeerHost(member);

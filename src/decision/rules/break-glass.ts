@@ -52,7 +52,7 @@ export function formatBreakGlassCommand({ target, request, nowMs }: Situation): 
   // kubectl changes an existing annotation only with --overwrite.
   const overwrite = reason === null && !(isRestart && until !== null) ? '' : ' --overwrite';
   const removeExpiryArg = until === null ? '' : ` ${BREAK_GLASS_UNTIL_ANNOTATION}-`;
-  // A restarted pod keeps its annotations, so without an expiry it would stay unprotected.
+  // A container restart keeps the pod and its annotations. Without an expiry, the pod would stay unprotected.
   const expiryArg = isRestart
     ? ` ${BREAK_GLASS_UNTIL_ANNOTATION}=${formatSuggestedExpiry(nowMs)}`
     : removeExpiryArg;

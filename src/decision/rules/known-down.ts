@@ -15,8 +15,8 @@ export const rule: Rule = {
   reason: 'KnownDown',
   description:
     'its container is down on a Ready node, or its node is out of service, and its member is silent; its data outlives it, or a quorum of healthy voters is left',
-  // If the pod's claim is deleted too, the case is left to later rules, which require a proof: the other members may
-  // lag behind this one.
+  // If the pod's claim is deleted too, data may be lost, because the other members may lag behind this member. That
+  // case is left to later rules, which require a proof.
   applies: (context) =>
     isKnownDown(context) &&
     !losesVolume(context) &&

@@ -91,8 +91,8 @@ function handOffOrDeny(context: RuleContext): RuleResult | HandOffStep | ProofSt
 }
 
 /**
- * True if the conditions for a hand-off that don't depend on a proof are met, so that a denial need not wait for a
- * proof. A review attempts at most one hand-off: `handOff.kind` is `not-attempted` until it has done so.
+ * Checks the hand-off conditions that need no proof. If one fails, the request can be denied without waiting for a
+ * proof. A review attempts at most one hand-off, so `handOff.kind` must still be `not-attempted`.
  */
 function canAttemptHandOff(context: RuleContext): boolean {
   const { handOff, obstacle } = context.situation;
@@ -109,8 +109,8 @@ function isCallerEligibleForHandOff({ guard, situation }: RuleContext): boolean 
 }
 
 /**
- * True if the leader answers, its pod matches exactly one member, leadership is not being handed to that member, and
- * any CORRUPT alarm names its member.
+ * True if the leader answers, its pod matches exactly one member, and leadership is not being handed to that member.
+ * False while there is a CORRUPT alarm that names no member.
  */
 function canTransferLeadership(context: RuleContext): boolean {
   // If a CORRUPT alarm does not say which member is damaged, the successor might be that member.

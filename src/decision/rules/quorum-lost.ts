@@ -40,8 +40,8 @@ export const messages: RuleMessages = {
 
 /**
  * Splits the pod names into those that answered Status and those that did not (`missing`). If etcd lists more voters
- * than there are pods, `missing` ends with a phrase for those voters, because no election can succeed while most voters
- * are missing.
+ * than there are pods, `missing` ends with a phrase for the voters without a pod. Otherwise the denial could advise
+ * waiting for an election that has too few voters to succeed.
  */
 function groupPodsByAnswer({ situation: { answers, pods } }: RuleContext) {
   const podNames = pods.map(({ name }) => name);

@@ -27,7 +27,7 @@ export type AllowOutcome = Pick<Allow, 'kind' | 'reason' | 'reserve' | 'successo
  */
 export interface RuleMessages {
   readonly message: (context: RuleContext) => string;
-  /** Replaces `message` when only the policy allows a request that would otherwise be denied. */
+  /** Replaces `message` when a request would be denied, but the EtcdGuard's policy allows it. */
   readonly allowedByPolicyMessage?: (context: RuleContext) => string;
   /** The warnings for an allowed request. Each must fit the 256-character limit for warnings. */
   readonly warnings?: (context: RuleContext) => readonly string[];
@@ -42,8 +42,8 @@ export function deny(reason: Reason): RuleResult {
 }
 
 /**
- * Evaluates a condition that needs etcd's answers. If etcd has not been queried yet, returns the
- * `ask` step, or false if etcd can't be queried, for example because the review is out of time.
+ * Evaluates a condition that needs etcd's answers. If there are no answers yet, returns the `ask` step. Returns false
+ * instead of that step if etcd can't be queried, for example because the review is out of time.
  */
 export function evaluateAfterQuery(
   context: RuleContext,

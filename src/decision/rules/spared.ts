@@ -29,7 +29,7 @@ export const messages: RuleMessages = {
       : [],
 };
 
-/** Describes the target's role. A leader gets here only in a dry run, where it is evaluated as a follower. */
+/** Describes the target's role. The target can be the leader in a dry run, where leadership is not really moved. */
 function describeRole(context: RuleContext): string {
   if (isConfirmedLeader(context))
     return `leads ${formatClusterName(context)} but would hand over first`;

@@ -20,7 +20,8 @@ export const statefulSetShutdown: Rule = {
     'its StatefulSet is deleted, scaled to 0 or recreates its pods, and each EtcdGuard that selects the pod has `shutdown: Allow`',
   applies: ({ situation: { guards, target } }) =>
     target.shutDown === true && guards.every(({ policy }) => policy.shutdown === 'Allow'),
-  // Try to write a reservation, because the StatefulSet may be scaled up again before this pod is removed.
+  // The StatefulSet may be scaled up again before this pod is removed. Try to write a reservation, so that later
+  // reviews count the pod as deleted.
   outcome: () => allow('Suspended', { reserve: 'ifPossible' }),
 };
 

@@ -131,8 +131,8 @@ export const unproven: Rule = {
 
 /**
  * Applies `policy.unknown`. A review that has attempted a hand-off is always denied, because the target was the leader
- * and may still be. A pod whose claim would be deleted too may hold the last good copy, so it is denied even under
- * `Allow`; only `AllowUntilSeen` allows it, if no quorum has ever been seen.
+ * and may still be. `Allow` does not cover a pod whose claim might be deleted with it, because the claim may hold the
+ * last good copy. `AllowUntilSeen` does cover such a pod, as long as no quorum has ever been seen.
  */
 export function applyUnknownPolicy(context: RuleContext): RuleResult {
   const { guard, situation } = context;

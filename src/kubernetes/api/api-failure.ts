@@ -89,7 +89,10 @@ export function buildResponseError(action: ApiAction, response: ApiReply): ApiEr
   }
 }
 
-/** Describes a 403. Names the missing permission only if RBAC sent it; admission webhooks and quotas answer 403 too. */
+/**
+ * Describes a 403. Names a missing permission only if the 403 came from RBAC, because admission webhooks and quotas
+ * also answer 403.
+ */
 function describeForbidden(action: ApiAction, detail: string): string {
   if (!/ cannot \w+ /.test(detail)) return `may not ${describeAction(action)}: ${detail}`;
   const { verb, resource, subresource } = action;

@@ -31,7 +31,7 @@ export interface ListOptions<T extends KubernetesObject = KubernetesObject> {
   readonly fieldSelector?: string;
   /** Requests only the metadata of the objects. */
   readonly metadataOnly?: boolean;
-  /** Reads from the API server's cache. That is fast and usually milliseconds old, but the staleness has no bound. */
+  /** Reads from the API server's cache, which is fast. The data is usually milliseconds old, but may be of any age. */
   readonly cached?: boolean;
   /** Reduces each listed object as its page arrives, to save memory on lists of thousands of pods. */
   readonly transform?: (object: T) => T;
@@ -45,7 +45,7 @@ export interface ListOptions<T extends KubernetesObject = KubernetesObject> {
 
 export interface ListSizeLimit {
   readonly maxObjects: number;
-  /** The maximum size of the JSON of all objects after `transform`, and of each page that the API server sends. */
+  /** Limits two sizes: the total JSON of the objects after `transform`, and each page that the API server sends. */
   readonly maxBytes: number;
 }
 

@@ -21,8 +21,8 @@ export interface KubernetesConnection extends KubernetesApi, ResourceDiscovery, 
    */
   dryRun(request: DryRunRequest, timeoutMs: number): Promise<DryRunAnswer>;
   /**
-   * Makes requests fail instead of waiting out a long Retry-After, which an API server sends while it starts. This is
-   * for callers that retry anyway and report progress meanwhile.
+   * Makes requests fail instead of waiting out a long Retry-After. An API server sends such a header while it starts.
+   * Use this in callers that have their own retry loop and report progress between attempts.
    */
   failFast(): void;
 }

@@ -39,7 +39,7 @@ const RELOAD_INTERVAL_MS = 10_000;
 
 /**
  * Provides credentials through client-node: certificates, tokens and credential plugins. client-node creates a TLS
- * agent for each request; this class keeps one until the certificates or keys change.
+ * agent for each request. This class instead reuses its agent until the TLS options or the proxy change.
  */
 export class CredentialSource {
   readonly #access: ClusterAccess;
@@ -205,7 +205,7 @@ async function createAgent(
 ): Promise<Agent> {
   const options: AgentOptions = {
     ...tls,
-    // kubectl accepts an IP as tls-server-name. SNI can't carry an IP, so it is only checked against the certificate.
+    // kubectl accepts an IP as tls-server-name, but SNI can't carry an IP. The certificate is still checked for the IP.
     ...(servername !== undefined && { servername: isIP(servername) === 0 ? servername : '' }),
     checkServerIdentity: (host, certificate) => checkIdentity(servername ?? host, certificate),
     keepAlive: true,

@@ -16,7 +16,7 @@ import { podsIn } from './resources.ts';
 export interface DryRunRequest {
   readonly namespace: string;
   readonly name: string;
-  /** The uid precondition, which excludes a replacement pod of the same name. Null matches any pod of that name. */
+  /** Sent as a precondition, so that a replacement pod of the same name does not match. Null matches any uid. */
   readonly uid: string | null;
   readonly operation: Operation;
 }

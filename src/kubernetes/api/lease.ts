@@ -13,8 +13,8 @@ import { leasesIn } from './resources.ts';
 /** How long a Lease stays valid for other replicas after its last renewal. */
 const DURATION_MS = 15_000;
 /**
- * How long the holder keeps leading without a renewal. Shorter than the duration, so that there are never two
- * leaders.
+ * How long the holder keeps leading without a renewal. Shorter than `DURATION_MS`, so that the holder stops before
+ * another replica can take over.
  */
 const RENEW_DEADLINE_MS = 10_000;
 /** The interval between attempts to acquire or renew the Lease. */

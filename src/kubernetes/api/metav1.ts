@@ -3,7 +3,7 @@ import { labelKey, labelSelector, labelValue, requirement } from '../guards/sche
 
 /*
  * Schemas of the metav1 types that our CRDs use. zod's `refine` has no JSON Schema form, so `meta` states the same
- * rule in JSON Schema. That way, a CRD can be compared in full with the checks that this program makes.
+ * rule in JSON Schema. That way, the rule also reaches the CRDs, whose structure is generated from these schemas.
  */
 
 export const dateTime = z.iso.datetime({

@@ -2,8 +2,8 @@ import { BlockList, isIP, isIPv6 } from 'node:net';
 import { domainToASCII } from 'node:url';
 
 /**
- * Returns the URL of the proxy that kubectl would use for this server, or null. Follows Go's httpproxy, because
- * Node does not support CIDR ranges in NO_PROXY, and cluster addresses are usually given that way.
+ * Returns the URL of the proxy that kubectl would use for this server, or null. Follows Go's httpproxy. Node's own
+ * proxy support can't be used: NO_PROXY usually lists cluster addresses as CIDR ranges, which Node does not support.
  */
 export function findProxy(
   server: URL,

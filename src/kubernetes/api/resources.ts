@@ -64,8 +64,8 @@ export function untypedResource(
 const keepObject: Resource['parse'] = (object) => object;
 
 /**
- * True for a StatefulSet of `apps/v1`. OpenKruise also has a kind named StatefulSet. Its objects would not be
- * found in `apps/v1`, and so would seem to be deleted.
+ * True for a StatefulSet of `apps/v1`. OpenKruise also has a kind named StatefulSet. Callers look the owner up in
+ * `apps/v1`, so an OpenKruise StatefulSet would seem to have been deleted.
  */
 export function isStatefulSet({ apiVersion, kind }: OwnerReference): boolean {
   return kind === 'StatefulSet' && apiVersion === 'apps/v1';

@@ -160,7 +160,7 @@ export class Transport {
     this.#credentials.close();
   }
 
-  /** Sends the request. After a 401 it refreshes the credentials, and sends it again if they have changed. */
+  /** Sends the request. After a 401, refreshes the credentials and, if they have changed, resends the request. */
   async #sendWithCredentials(call: Call, signal: AbortSignal): Promise<IncomingMessage> {
     const credentials = await raceWithSignal(this.#credentials.getCredentials(), signal);
     const response = await this.#send(call, credentials, signal);

@@ -29,7 +29,7 @@ export interface WatchTiming {
   readonly relistMs: readonly [min: number, max: number];
   /** The range of the timeout after which the server ends a watch. */
   readonly watchSeconds: readonly [min: number, max: number];
-  /** How long after that timeout an open watch is considered dead. */
+  /** The grace period after `watchSeconds`. A watch that is still open after this period is considered dead. */
   readonly overdueMs: number;
 }
 
@@ -68,7 +68,9 @@ export class Watch<T extends KubernetesObject> {
   /** The resourceVersion to resume from, or null if a list is needed first. */
   #resourceVersion: string | null = null;
   #relistAt = 0;
-  /** The number of attempts since a watch last stayed open for as long as the maximum backoff. */
+  /**
+   * The number of attempts, which determines the backoff. Reset after a watch that lasted at least the maximum backoff.
+   */
   #attempts = 0;
 
   constructor(transport: Transport, config: WatchConfig<T>, events: WatchEvents<T>) {

@@ -125,8 +125,8 @@ function getValue(data: Contents['data'], key: string): string {
 const MAX_LISTED_KEYS = 8;
 
 /**
- * Lists the non-empty keys for an error message. Usually the EtcdGuard names the wrong key, and the right one is among
- * them.
+ * Lists the object's non-empty keys for the error about a missing key. Usually the EtcdGuard names the wrong key, and
+ * the list shows the right one.
  */
 function describeExistingKeys(object: Contents): string {
   const data = { ...object.data, ...object.binaryData };

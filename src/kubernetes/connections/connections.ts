@@ -195,8 +195,8 @@ function buildSettings(
     auth: password && {
       username: username === null ? (auth?.user ?? DEFAULT_USER) : requireCredential(username),
       password: requireCredential(password),
-      // Hide the user name, or anyone who can write an EtcdGuard could read any Secret of its namespace from the
-      // status.
+      // Keep the user name out of messages. Otherwise anyone who can write an EtcdGuard could point `auth.username` at
+      // any Secret of the namespace, and read the value in the EtcdGuard's status.
       ...(canReadAllSecrets &&
         username && { shownAs: `(${username.key} of Secret ${username.name})` }),
     },

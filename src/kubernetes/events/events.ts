@@ -122,7 +122,7 @@ export class EventRecorder {
     return true;
   }
 
-  /** Stores the series as the most recently used, and evicts the oldest ones above MAX_SERIES that are not pending. */
+  /** Stores the series as the most recently used. Above MAX_SERIES, evicts the oldest series that are not pending. */
   #remember(key: string, entry: QueuedSeries): void {
     this.#entries.delete(key);
     this.#entries.set(key, entry);
@@ -171,8 +171,8 @@ export class EventRecorder {
   async #put(entry: QueuedSeries): Promise<void> {
     let sent = entry.series;
     if (entry.storedCount > 0 && !(await this.#patch(sent))) {
-      // The Event is gone: Events expire after about an hour. Create a new Event, which counts only the occurrences
-      // that the expired Event did not.
+      // The Event is gone: Events expire after about an hour. Create a new Event, and leave out the occurrences that
+      // the expired Event had counted.
       const count = entry.series.count - entry.storedCount;
       sent = {
         ...entry.series,

@@ -41,8 +41,8 @@ export function preferUserGuards<T extends HasGuardObject>(guards: readonly T[])
 }
 
 /**
- * True if another guard of the same pods might take precedence over this guard, so that reservations would be in the
- * other guard's ledger.
+ * True if another guard of the same pods might take precedence over this guard. Reservations would then be in the other
+ * guard's ledger.
  */
 export function mayBeSuperseded({
   object,
@@ -58,8 +58,8 @@ export function hasSeenQuorumOrIsSuspended({ object }: HasGuardObject): boolean 
 }
 
 /**
- * Returns the pods with only the IPs that etcd-guard is allowed to connect to. Under an auto-made EtcdGuard, pods on
- * the host network have none, so that a tenant's pod can't point etcd-guard at the ports of a node.
+ * If the EtcdGuard is auto-made, removes the IPs of pods on the host network. Those IPs belong to a node, so a tenant's
+ * pod could otherwise make etcd-guard connect to the node's ports.
  */
 export function hideHostNetworkIps(
   { metadata }: KubernetesObject,

@@ -76,7 +76,7 @@ export interface ClusterSnapshot extends LedgerSnapshot {
    * The `PodFacts.dataAtRisk` values by pod name: data on a persistent volume that would still be lost with its pod.
    */
   readonly dataAtRiskByPod: ReadonlyMap<string, string>;
-  /** An API reader that serves the PersistentVolumeClaims that were read with the pods from a cache. */
+  /** A caching API reader. It already holds the PersistentVolumeClaims that were read along with the pods. */
   readonly api: ApiGetter;
 }
 
@@ -144,7 +144,7 @@ export class ClusterReader {
   }
 
   /**
-   * Reads a guard's pods, their claims and its Secrets. Returns an ApiError if the pods can't be read. `target`, the
+   * Reads a guard's Secrets, its pods and their claims. Returns an ApiError if the pods can't be read. `target`, the
    * pod under review, is included even if the guard doesn't select it. If `names` is given, the pods with these names
    * are read one by one; otherwise the pods are listed.
    */

@@ -108,7 +108,8 @@ const MAX_ADDRESSES = 1000;
 const members = z.strictObject({
   port: z.int().min(1).max(65_535).optional(),
   voters: voters.optional(),
-  // This field has no default, because older versions of etcd-guard would then report it as ignored on every guard.
+  // No default: the API server would add the field to every guard, and older etcd-guard versions would report the field
+  // as ignored.
   runOn: z.enum(['Pods', 'Nodes']).optional(),
   tls: tls.optional(),
   auth: auth.optional(),
@@ -164,7 +165,8 @@ const inject = z.strictObject({
 export const guardSpec = z.strictObject({
   // An empty selector is rejected, because it would also protect pods that are not etcd.
   selector: nonEmptySelector.superRefine(requireSatisfiable('pod')),
-  // This field has no default, because older versions of etcd-guard would then report it as ignored on every guard.
+  // No default: the API server would add the field to every guard, and older etcd-guard versions would report the field
+  // as ignored.
   suspend: z.boolean().optional(),
   members: members.prefault({}),
   policy: policy.prefault({}),

@@ -23,7 +23,7 @@ export type GuardStatus = z.output<typeof statusSchema> & { disruptedPods?: Ledg
 /** `status.disruptedPods`, by the uid of the pod or claim to be deleted. */
 export type Ledger = Readonly<Record<string, LedgerEntry>>;
 
-/** A reservation. `time` is RFC 3339 with fractional seconds. `reason` may be one that only another version knows. */
+/** A reservation. `time` is RFC 3339 with fractional seconds. `reason` may be unknown to this version of etcd-guard. */
 export type LedgerEntry = Readonly<z.output<typeof ledgerSchema.valueType>>;
 
 /** A row of `status.members`. */
@@ -44,7 +44,7 @@ export interface EtcdGuard {
   readonly spec: GuardSpec;
   readonly ledger: Ledger;
   /**
-   * True if a quorum has ever been seen. Earlier versions recorded that only by storing `voters`.
+   * True if a quorum has ever been seen. Earlier versions wrote no `quorumSeenTime`, so `status.voters` also counts.
    */
   readonly hasSeenQuorum: boolean;
   /** The stored status, without fields that another version wrote in a different format. */
@@ -131,9 +131,9 @@ function parseKnownFields(content: unknown, ignoredFields: readonly string[]): P
 }
 
 /**
- * True for an unknown field that can be ignored. The API server prunes unknown fields, so they occur only if the CRD is
- * newer than this program, which is no reason to deny every deletion. Unknown selector fields are not ignored, because
- * that would change which pods are selected.
+ * True for an unknown field that can be ignored. The API server prunes fields that are not in the CRD, so an unknown
+ * field means that the CRD is newer than this program. That is no reason to deny every deletion. Unknown selector
+ * fields are not ignored, because ignoring them would change which pods are selected.
  */
 function isIgnorableUnknownField(
   issue: z.core.$ZodIssue,

@@ -197,7 +197,8 @@ export class KubernetesSource implements GuardSource {
     const { spec } = loadedGuard.guard;
     const snapshot = await this.#reader.read(loadedGuard, remainingMs, pod, names);
     if (snapshot instanceof ApiError) {
-      // Still read the claims: no policy allows an unverified deletion that also deletes the pod's data.
+      // The pods could not be read, but the target's claims are still needed: no policy allows an unverified deletion
+      // that also deletes the pod's data.
       const state = { spec, port: getMemberPort(spec, pod), downCause: null };
       const target = await readTargetFacts(pod, state, this.#reader.api, remainingMs);
       return { target, clusters: [buildClusterWithoutPods(loadedGuard, snapshot)] };
@@ -239,7 +240,7 @@ export class KubernetesSource implements GuardSource {
   }
 }
 
-/** Sets `target.shutDown` from the result of `readShutdown`, unless a `Recreate` update would lose the pod's data. */
+/** Sets `target.shutDown` if the StatefulSet is stopping. A `Recreate` update counts too, unless it loses the data. */
 function withShutdown(result: GuardedTarget, shutdown: 'stop' | 'recreate' | null): GuardedTarget {
   const { target } = result;
   const isShutDown =

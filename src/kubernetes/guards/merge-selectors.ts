@@ -6,7 +6,7 @@ import {
 } from './label-selector.ts';
 
 /**
- * The limit on the values of one key, in characters. Selectors are sent in the URL, which proxies often limit to 8 KiB.
+ * The maximum total length of one key's values. Selectors are sent in the URL, which proxies often limit to 8 KiB.
  */
 const MAX_VALUES_LENGTH = 3_000;
 

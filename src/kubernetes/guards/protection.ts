@@ -190,9 +190,7 @@ function getPodDeleteWebhooks({ webhooks }: WebhookScope): readonly Webhook[] {
   );
 }
 
-/**
- * True if, in this namespace, the API server calls the webhook only for pods that look like etcd.
- */
+/** True if the API server skips the webhook for pods of this namespace that don't look like etcd. */
 export function filtersForEtcdPods(scope: WebhookScope, { labels }: NamespaceLabels): boolean {
   const podWebhooks = getPodDeleteWebhooks(scope).filter((candidate) =>
     matchesLabels(candidate.namespaceSelector, labels),
@@ -253,15 +251,15 @@ export function describeExcludedNamespace(
   return `namespace ${name} ${problem}, ${consequence}: ${command.join(' ')}`;
 }
 
-/** True if only a label that is present can meet the requirement. */
+/** True if the requirement can't be met without the label. */
 function isPositive({ operator }: LabelRequirement): boolean {
   return operator === 'In' || operator === 'Exists';
 }
 
 /**
- * True if the namespace is being deleted; false if it can't be read. Guards in a terminating namespace protect nothing:
- * the namespace's deletion can't be undone, and since Kubernetes 1.33 its pods must be deleted before its EtcdGuards
- * are.
+ * True if the namespace is being deleted; false if it can't be read. Guards in a terminating namespace protect nothing,
+ * because the deletion can't be undone. A denial would also leave the namespace stuck: since Kubernetes 1.33, its
+ * EtcdGuards are deleted only after its pods.
  */
 export async function isNamespaceTerminating(
   api: ApiGetter,

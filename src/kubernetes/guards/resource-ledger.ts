@@ -103,7 +103,7 @@ export class ResourceLedger {
 
   /**
    * Returns 'persisted' if the entry is unchanged since it was read, so that this review can rely on it. A hand-off
-   * entry is also rewritten, so that its original writer can't release it if the leadership transfer fails.
+   * entry is also rewritten. Otherwise the review that wrote it would release it if the leadership transfer failed.
    */
   async confirm({ guard }: LedgerSnapshot, uid: string): Promise<'persisted' | 'conflict'> {
     const object = await this.#readGuard(guard);
@@ -209,10 +209,11 @@ export type LedgerPod = Pick<PodSnapshot, 'uid' | 'terminating'>;
 const ENTRY_TTL_MS = 120_000;
 
 /**
- * Returns the entries that still count. An entry counts if it was less than 120 s old when the ledger was read, and is
- * either for a claim or for a pod that exists and is not terminating. (A terminating pod counts as unhealthy anyway.)
- * Ages are measured at `readAtMs`, because a later time could expire an entry whose pod was read just before its
- * deletion. The clocks of replicas differ, so a timestamp in the future counts as age 0.
+ * Returns the entries that still count. An entry expires after 120 s. A pod's entry also stops counting once the pod is
+ * gone or terminating. (A terminating pod counts as unhealthy anyway.)
+ * Ages are measured at `readAtMs`, before the pods were read. A pod may be deleted just after it was read. If its entry
+ * had expired by a later time of measurement, neither `pods` nor the ledger would show that deletion.
+ * The clocks of replicas differ, so a timestamp in the future counts as age 0.
  */
 export function getActiveEntries(
   ledger: Ledger,
@@ -276,7 +277,7 @@ function getAgeMs({ time }: LedgerEntry, atMs: number): number {
   return Number.isNaN(writtenMs) ? 0 : Math.max(0, atMs - writtenMs);
 }
 
-/** Parses a stored reason. One that only another version knows becomes 'Spared', as for an ordinary deletion. */
+/** Parses a stored reason. A reason that this version does not know becomes 'Spared' (an ordinary deletion). */
 function parseReason(text: string): Reason {
   return REASONS.find((reason) => reason === text) ?? 'Spared';
 }

@@ -8,9 +8,9 @@ import type { ParsedGuardObject } from './cluster-reader.ts';
 import { parseGuard, parseSelector } from './guard-resource.ts';
 
 /**
- * Returns the guards that select the pod, sorted by name. If none does and the pod has an etcd
- * label, returns the guards with an invalid selector, which may be meant for it. `choose` decides between
- * guards that auto-protect made and guards that users wrote, because two guards on one pod would deny every deletion.
+ * Returns the guards that select the pod, sorted by name. If none does and the pod has an etcd label, returns the
+ * guards with an invalid selector, because they may be meant for this pod. `choose` decides between guards that
+ * auto-protect made and guards that users wrote, because two guards on one pod would deny every deletion.
  */
 export function findSelectingGuards(
   objects: readonly KubernetesObject[],
@@ -29,7 +29,7 @@ export function findSelectingGuards(
   }
   const chosen = choose(matching);
   const selected = chosen.length > 0 || !isLabelledAsEtcd(labels) ? chosen : withInvalidSelector;
-  // The API server's cache returns objects in any order, and messages must not depend on it.
+  // The API server's cache returns objects in any order, and messages must not depend on that order.
   return selected.toSorted((a, b) => compareNames(a.object.metadata.name, b.object.metadata.name));
 }
 

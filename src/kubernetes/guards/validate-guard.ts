@@ -14,7 +14,7 @@ export function validateGuard({ kind, metadata = {}, spec }: AnyObject): readonl
     metadata: { namespace, name, uid: '', resourceVersion: '' },
     spec,
   });
-  // `spec.members.tls.fromNode` is allowed in only one namespace, which the schema can't check.
+  // The schema can't check that only EtcdGuards in the control-plane namespace set `spec.members.tls.fromNode`.
   const fromNodeProblem = guard === undefined ? null : findNodeCertificateProblem(guard);
   return fromNodeProblem === null
     ? problems.map(({ path, message }) => `${path}: ${message}`)

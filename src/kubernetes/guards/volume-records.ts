@@ -97,8 +97,8 @@ export async function updateVolumeRecords(
       if (claimObject === null || claimObject === 'unreadable') return {};
       return { [claimObject.metadata.uid]: { ...record, claim } };
     });
-    // A claim that is not known to hold the data might be shared by all pods, which would overwrite each other's
-    // record. So unless the data is known to be on a claim, the pod also gets a record under its own uid.
+    // Unless the data is known to be on a claim, the pod also gets a record under its own uid. All pods might share a
+    // claim, and would then overwrite each other's record under that claim's uid.
     const isOnClaim = claims.length > 0 && getDataRetention(pod, port).kind === 'retained';
     return isOnClaim ? claimRecords : [...claimRecords, Promise.resolve({ [pod.uid]: record })];
   });

@@ -15,7 +15,7 @@ import { claimsIn, statefulSetsIn, isStatefulSet } from '../api/resources.ts';
 import { formatSelector, type LabelSelector } from '../guards/label-selector.ts';
 import type { TimeBudget } from '../../webhook/admission/deadline.ts';
 
-/** The fields that override those of a pod's volume if its claim might not outlive the pod. Otherwise null. */
+/** Null if the claim is expected to outlive the pod. Otherwise, the fields to override in the pod's volume. */
 type ClaimState =
   | (Pick<Mount['volume'], 'outlivesPod' | 'description'> & {
       readonly isDeletedWithOwner?: boolean;
@@ -100,8 +100,8 @@ export class ClaimCache {
   }
 
   /**
-   * Lists the claims that match the pods' selector, at most once. `get` reads any claim that this misses. A LIST
-   * without the selector would also return the claims of all other etcd clusters in the namespace.
+   * Lists the claims that match the pods' selector, at most once. `get` later reads any claim that the LIST misses. A
+   * LIST without the selector would also return the claims of all other etcd clusters in the namespace.
    */
   async #prefetchLabelled(timeoutMs: number): Promise<void> {
     if (this.#hasListed) return;

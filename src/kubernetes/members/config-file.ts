@@ -29,8 +29,8 @@ export async function readDataRetention(
 }
 
 /**
- * Returns the pod with the paths from etcd's config file applied, if it has one. Returns an Error if the file can't
- * be read.
+ * Returns the pod with the data and WAL directories from etcd's config file. Returns the pod unchanged if etcd has no
+ * config file, and an Error if the file can't be read.
  */
 export async function applyConfigFile(
   pod: PodSnapshot,

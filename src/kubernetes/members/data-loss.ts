@@ -49,8 +49,8 @@ export async function readCurrentDataRetention(
       claimStates,
     );
   }
-  // Reading etcd's config file takes another request. Unless the member is down, that is worthwhile only for a
-  // cluster's only voter, which `policy.quorum: Warn` allows to be deleted with a warning.
+  // Reading etcd's config file takes another request. That is worthwhile in two cases: the member is down, or
+  // `policy.quorum` is `Warn`, which allows deleting a cluster's only voter.
   if (downCause === null && policy.quorum !== 'Warn') return getDataRetention(pod, port);
   return readDataRetention(pod, port, readConfigMap);
 }
@@ -105,8 +105,8 @@ export async function readDataAtRisk(
     if (retention.kind === 'retained' || retention.viaClaimDeletion !== true) return [];
     return [[pod.name, retention.kind === 'lost' ? retention.where : retention.why]];
   });
-  // A claim whose deletion was allowed counts as lost until it is seen to be removed or replaced. Passing no
-  // pods to `getActiveEntries` leaves only the ledger's entries for claims.
+  // A claim that has a reservation may be deleted at any moment, so its data is at risk. The reservation is ignored
+  // once the claim is gone or replaced. Given no pods, `getActiveEntries` returns only the entries for claims.
   const lossesByReservation = Object.entries(getActiveEntries(ledger, [], readAtMs)).map(
     async ([uid, { pod, claim = '' }]): Promise<readonly DataLoss[]> => {
       // Null if the claim does not exist, and undefined if it can't be read.

@@ -26,8 +26,8 @@ export function getDataRetention(pod: PodSnapshot, memberPort: number | null): D
 
 /**
  * Returns the containers that may run etcd: those that declare the member port, or else those with a data directory or
- * config file option, or else all. A sidecar may declare the port on etcd's behalf, so if the port is declared only by
- * containers without etcd options, the containers with listen URLs are preferred.
+ * config file option, or else all. If the containers that declare the port have no etcd options, they may be sidecars.
+ * The containers with `--listen-client-urls`, if any, are then returned instead.
  */
 export function getEtcdContainers(
   { containers }: PodSnapshot,

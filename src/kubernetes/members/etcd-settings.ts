@@ -47,8 +47,8 @@ export function getEtcdSettings(
 const MAX_PARSED_FILES = 4;
 
 /**
- * Returns the config file that is mounted at this path. If there is none, a script may copy it there or a wrapper may
- * fetch it from a sidecar, so the pod's other files are tried, starting with those that the command names.
+ * Returns the config file that is mounted at `path`. If none is, searches the pod's other files, starting with those
+ * that the command names. A script may copy one of them to `path`, or a wrapper may fetch one from a sidecar.
  */
 function findConfigFile(
   path: string | null,
@@ -180,7 +180,10 @@ function getFileContents(
   });
 }
 
-/** Escapes `$` as `$$`, because Kubernetes does not expand `$(NAME)` in text from a ConfigMap. */
+/**
+ * Escapes `$` as `$$`, so that `$(NAME)` stays literal once the text is inlined into `env` or `args`. Kubernetes does
+ * not expand `$(NAME)` in text from a ConfigMap.
+ */
 function escapeDollars(text: string): string {
   return text.replaceAll('$', '$$$$');
 }

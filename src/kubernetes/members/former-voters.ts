@@ -9,9 +9,9 @@ import { statefulSetsIn, isStatefulSet } from '../api/resources.ts';
 const STATEFUL_SET_TIMEOUT_MS = 1_000;
 
 /**
- * Returns the voter count in the guard's status, and a reader of the StatefulSets' replicas, which show whether a
- * smaller cluster was scaled down on purpose. Returns an empty object if the status has no count, or if the spec sets
- * `members.voters`.
+ * Returns the voter count in the guard's status, and a function that reads the StatefulSets' `spec.replicas`. If etcd
+ * now has fewer voters, the replica count shows whether it was scaled down on purpose. Returns an empty object if the
+ * status has no count, or if the spec sets `members.voters`.
  */
 export function getFormerVoters(
   { namespace, spec, status }: EtcdGuard,

@@ -14,7 +14,10 @@ import { explainStoppedMember, type StoppedMemberExplanation } from './stopped-m
 /** The client port if neither the EtcdGuard nor the pod names one. */
 const CLIENT_PORT = 2379;
 
-/** The default cluster domain. Where it differs, certificates usually also list the name without a domain. */
+/**
+ * The default cluster domain. In clusters with another domain, certificates usually also list the name ending in
+ * `.svc`.
+ */
 const CLUSTER_DOMAIN = 'cluster.local';
 
 /** A pod snapshot, plus what is needed to reach its member and to explain why the member does not answer. */
@@ -128,8 +131,9 @@ function getSetupFacts(pod: LivePod, port: number): Pick<PodFacts, 'setup'> {
 }
 
 /**
- * Looks up the address in `spec.members.addresses`, by node name for a stand-in and otherwise by pod name. Returns
- * null for a pod that has stopped or not yet started: a force-deleted pod of the same name might still answer there.
+ * Looks up the address in `spec.members.addresses`, by node name for a stand-in and otherwise by pod name. The lookup
+ * by pod name returns null if the pod has stopped or not yet started, because a force-deleted pod of the same name
+ * might still answer at that address.
  */
 function findConfiguredAddress(pod: LivePod, { members }: GuardSpec): string | null {
   const { name, nodeName, phase, podIps } = pod;
@@ -143,8 +147,8 @@ function findConfiguredAddress(pod: LivePod, { members }: GuardSpec): string | n
 }
 
 /**
- * Removes from finished pods the IPs that may have been reassigned to any other pod, whose answer would otherwise be
- * taken for theirs. A stand-in has its node's IP, which is not reassigned.
+ * Removes a finished pod's IPs if they may have been reassigned. Otherwise an answer from an IP's new owner would be
+ * attributed to the finished pod. A stand-in has its node's IP, so it keeps the IP unless an unfinished pod has it too.
  */
 export function withoutReusedIps(
   pods: readonly LivePod[],

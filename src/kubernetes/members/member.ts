@@ -36,8 +36,8 @@ export function mayRunEtcd(object: Pod): boolean {
 }
 
 /**
- * Drops a pod's managed fields, and reduces a pod that runs no etcd to its metadata without annotations. The labels of
- * such a pod are still needed to build a selector that excludes it.
+ * Drops a pod's managed fields. If the pod shows no sign of etcd, also drops its spec, status and annotations. Its
+ * labels are kept, because they are needed to build a selector that excludes the pod.
  */
 export function stripUnlessEtcd(pod: Stored<Pod>): Stored<Pod> {
   const { managedFields: _managedFields, ...metadata } = pod.metadata;
@@ -46,7 +46,7 @@ export function stripUnlessEtcd(pod: Stored<Pod>): Stored<Pod> {
   return { metadata: identity };
 }
 
-/** Returns the etcd member that a pod runs, or null if it runs none, whatever its labels say. */
+/** Returns the etcd member that a pod runs, or null if it runs none. Labels alone don't make a pod a member. */
 export function findMember(object: Pod, configMaps: ConfigSources): Member | null {
   const pod = toPodSnapshot(object);
   // Pods of Jobs take snapshots or defragment; they are not members.

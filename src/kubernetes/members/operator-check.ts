@@ -9,8 +9,9 @@ import type { ResourceDiscovery } from '../api/discovery.ts';
 const NONEXISTENT_API_GROUP = 'unused.etcd-guard.io';
 
 /**
- * Creates the check for whether a caller is the operator of a custom resource. It is if it may update that resource's
- * status, unless it has that right in every API group, as administrators and deployment tools do.
+ * Creates the check for whether a caller is the operator of a custom resource. A caller that may update the
+ * resource's status counts as its operator. The exception is a caller with that right in every API group, such as an
+ * administrator or a deployment tool.
  */
 export function createOperatorCheck(api: AccessReviews & ResourceDiscovery): CheckOperator {
   return async (query, timeoutMs): Promise<OperatorCheck> => {

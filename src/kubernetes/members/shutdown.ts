@@ -14,8 +14,9 @@ import {
 } from './stateful-set.ts';
 
 /**
- * Returns `stop` if the pod's StatefulSet is scaled to 0, gone, or being deleted together with its pods, and `recreate`
- * if it replaces all its pods at once. Returns null otherwise, or if the StatefulSet can't be read.
+ * Returns `stop` if the pod's StatefulSet is scaled to 0, gone, or being deleted together with its pods. Returns
+ * `recreate` if the pod is outdated and the StatefulSet replaces all outdated pods at once. Returns null otherwise, or
+ * if the StatefulSet can't be read.
  */
 export async function readShutdown(
   pod: PodSnapshot,

@@ -70,8 +70,9 @@ export function isDeletedWithPods({ metadata = {} }: StatefulSet): boolean {
 }
 
 /**
- * Returns when an edit of the template applies to a single pod that is deleted and recreated. Returns undefined if the
- * update strategy rules that out, or if the StatefulSet has an owner, such as an operator, that may revert the edit.
+ * Returns whether a deleted pod is recreated from an edited template at once, or only after `partition: 0` is set.
+ * Returns undefined for the Recreate strategy or a partition above 0. Also returns undefined if the StatefulSet has an
+ * owner, such as an operator, because the owner may revert the edit.
  */
 export function getTemplateUpdate({ metadata, spec }: StatefulSet): TemplateUpdate | undefined {
   const { type, rollingUpdate } = spec?.updateStrategy ?? {};

@@ -79,8 +79,8 @@ function getReason({ reason = '' }: { readonly reason?: string } = {}): string {
 }
 
 /**
- * Wraps an etcd cluster so that a member that does not answer gets the explanation from its pod's status as the
- * cause.
+ * Wraps an etcd cluster. If a member is silent and its pod has an entry in `explanations`, `ask` reports that
+ * explanation as the cause.
  */
 export function withStoppedMemberExplanations(
   etcd: EtcdCluster,

@@ -27,7 +27,7 @@ const WRITE_BURST = 5;
 export class CaBundles {
   readonly #monotonicMs: () => number;
   readonly #configurations: readonly ConfigurationBundles[];
-  /** For each CA that all our webhooks trust, by fingerprint, when that was first observed. */
+  /** Maps a CA's fingerprint to the time at which all our webhooks were first seen to trust the CA. */
   #trustedSinceMs: ReadonlyMap<string, number> = new Map();
   #trusted: readonly X509Certificate[] = [];
 
@@ -86,7 +86,7 @@ export class CaBundles {
     return this.#monotonicMs() - sinceMs >= SETTLE_MS;
   }
 
-  /** Sets all caBundles to exactly these CAs. Returns true if any was written or hit a conflict. */
+  /** Sets all caBundles to exactly these CAs. Returns true if any write succeeded or hit a conflict. */
   async publish(authorities: readonly X509Certificate[]): Promise<boolean> {
     if (authorities.length === 0) return false;
     const written = await Promise.all(
@@ -273,8 +273,8 @@ function isEmpty({ trusted }: OwnWebhook): boolean {
 }
 
 /**
- * Builds a merge patch that sets the caBundle of these webhooks. It fails if the object has changed since it
- * was read.
+ * Builds a merge patch that sets the caBundle of the `changed` webhooks. The API server rejects the patch if the
+ * configuration has changed since it was read.
  */
 function buildBundlePatch(
   { metadata: { resourceVersion }, webhooks }: Stored<WebhookConfiguration>,

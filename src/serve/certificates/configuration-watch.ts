@@ -21,7 +21,8 @@ export function getConfigurationResource({ kind }: WebhookConfigurationRef) {
 
 /**
  * Calls `onChanged` when a webhook configuration changes, because a change may empty the caBundle, which fails every
- * review. The periodic reconcile catches changes that are missed without the watch permission or over the rate limit.
+ * review. Changes are missed if the watch is forbidden or if they exceed the rate limit. The periodic reconcile catches
+ * the missed changes.
  */
 export function watchWebhookConfigurations(
   api: Pick<KubernetesApi, 'watch'>,

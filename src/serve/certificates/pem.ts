@@ -6,7 +6,7 @@ const PEM_BLOCK = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 /** The prefix of the common name of every CA that etcd-guard creates. */
 export const CA_NAME_PREFIX = 'etcd-guard CA';
 
-/** Parses the distinct certificates in a PEM text. `hasOnlyCertificates` is false if it contains anything else. */
+/** Parses the distinct certificates in a PEM text. `hasOnlyCertificates` is false if the text has anything else. */
 export function parseCertificates(pem: string) {
   const blocks = pem.match(PEM_BLOCK) ?? [];
   const parsed = blocks.flatMap((block) => tryParse(() => new X509Certificate(block)) ?? []);

@@ -92,8 +92,8 @@ async function planInitialContent(state: RotationState): Promise<SecretChange> {
 
 /**
  * Returns an update that adds CAs that are in use but missing from the Secret, so that the next caBundle keeps them.
- * The issuer of this replica's certificate counts as in use. While the Secret has no serving certificate, so does every
- * etcd-guard CA that the webhooks trust, because other replicas may be using it.
+ * The issuer of this replica's certificate counts as in use. While the Secret has no serving certificate, every
+ * etcd-guard CA that the webhooks trust also counts as in use, because another replica may serve a certificate from it.
  */
 function planMissingAuthorities({
   stored,
@@ -130,7 +130,7 @@ function buildMissingAuthoritiesChange(
   };
 }
 
-/** Appends CAs, and keeps them at least until `until`, when their last certificate may expire. */
+/** Appends CAs and keeps them at least until `until`, the time by which the certificates they issued have expired. */
 function appendAuthorities(
   stored: SecretContent,
   others: readonly X509Certificate[],
@@ -166,8 +166,8 @@ function canIssueFrom({ stored, trust, nowMs }: RotationState, signer: X509Certi
   const { serving } = stored;
   if (serving !== null && isSameCertificate(serving.issuer, signer)) return true;
   if (trust.isSettled(signer)) return true;
-  // Keep the current certificate until `signer` is settled. Without a writable caBundle that may never happen, so in
-  // that case wait only until the certificate has expired.
+  // Keep the current certificate until `signer` is settled. If no caBundle is writable, `signer` may never settle, so
+  // stop waiting when the current certificate expires.
   if (serving !== null) return trust.hasNoWritableBundle && hasExpired(serving.leaf, nowMs);
   // If there is another CA, some replica may be serving a certificate from it, so wait until `signer` is settled.
   const knownAuthorities = [...stored.authorities, ...trust.trusted];

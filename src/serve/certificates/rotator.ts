@@ -51,8 +51,8 @@ export class CertificateRotator {
   }
 
   /**
-   * Performs one step. The webhook configuration is read before the Secret and written with the resourceVersion from
-   * that read, so a caBundle based on an older Secret can't replace one based on a newer Secret.
+   * Performs one step. The webhook configuration is read before the Secret, and the write fails if the configuration
+   * has changed since. So a caBundle from an older Secret can't replace a caBundle from a newer Secret.
    */
   async #step(): Promise<'repeat' | 'stop'> {
     await this.#caBundles.read();

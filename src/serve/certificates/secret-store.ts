@@ -23,7 +23,7 @@ export interface SecretContent {
   /** The private key of the first CA in PEM, or null if a new CA is needed. */
   readonly key: string | null;
   readonly serving: SignedCertificate | null;
-  /** When the last certificate signed by the other CAs expires, so that they can be dropped. Null if unknown. */
+  /** When the older CAs can be dropped, because the certificates that they signed have expired. Null if unknown. */
   readonly retireAfter: Date | null;
 }
 
@@ -162,8 +162,8 @@ export class SecretStore {
   }
 
   /**
-   * Writes the Secret. Returns 'conflict' if another client changed it first, or 'failed' after logging the error
-   * followed by `consequence`.
+   * Writes the Secret. Returns 'conflict' if another client changed it first. On other API errors, logs the error with
+   * `consequence` appended, and returns 'failed'.
    */
   async write(
     { object }: SecretSnapshot,

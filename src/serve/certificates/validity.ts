@@ -5,7 +5,7 @@ export type Validity = Pick<X509Certificate, 'validFromDate' | 'validToDate'>;
 
 const DAY_MS = 86_400_000;
 
-/** The lifetimes of a CA and of a serving certificate. Each is renewed when a third of it remains. */
+/** The lifetimes of a CA and of a serving certificate. Each is renewed when a third of its lifetime remains. */
 export const CA_LIFETIME_MS = 3_652 * DAY_MS;
 export const SERVING_LIFETIME_MS = 90 * DAY_MS;
 
@@ -28,8 +28,8 @@ export function findRenewalReason(
 }
 
 /**
- * Returns the validity of a new certificate, which includes the whole validity period of the previous one. A
- * replica with a wrong clock then can't issue a certificate that is invalid for the other replicas, and two replicas
+ * Returns the validity period of a new certificate. The period covers the whole period of the previous certificate. So
+ * even if this replica's clock is wrong, the new certificate is valid whenever the previous one was. Also, two replicas
  * whose clocks disagree don't keep renewing each other's certificates.
  */
 export function buildNextValidity(

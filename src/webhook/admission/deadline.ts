@@ -19,16 +19,16 @@ export class Deadline {
     return Math.max(0, this.#endsAtMs - this.#nowMs());
   }
 
-  /** Returns the timeout for any other single call: the member timeout, capped at the remaining time. */
+  /** Returns the timeout for one call to the API server or to etcd: `memberTimeoutMs`, capped at the remaining time. */
   callTimeoutMs(): number {
     return Math.min(this.memberTimeoutMs, this.remainingMs());
   }
 }
 
 /**
- * Creates the deadline of a review. It leaves a tenth of the timeout (at most a second) for sending the response,
- * because timers fire half a second late on a busy node, and a drain retries after a denial but gives up after a
- * timeout.
+ * Creates the deadline of a review. A tenth of the timeout (at most a second) is left for sending the response, because
+ * timers can fire half a second late on a busy node. A late response is worse than a denial: a drain retries after a
+ * denial, but gives up after a webhook timeout.
  */
 export function createDeadline(
   timeoutMs: number,

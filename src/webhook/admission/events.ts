@@ -26,7 +26,7 @@ export interface DecisionRecord {
   readonly operation: Operation;
   readonly namespace: string;
   readonly pod: string;
-  /** The EtcdGuard that selects the pod. Null if the review failed, in which case that is unknown. */
+  /** The EtcdGuard that selects the pod. Null if the review failed, because the EtcdGuard is then unknown. */
   readonly guard: Pick<Guard, 'namespace' | 'name'> | null;
   readonly decision: 'allow' | 'deny' | 'error';
   readonly reason: Reason | 'InternalError';
@@ -117,7 +117,7 @@ export function buildFailureEvents(request: GuardedRequest, message: string): re
   ];
 }
 
-/** Returns the Event reason for a denial. Failed and refused hand-offs each have their own, as their causes differ. */
+/** Returns the Event reason for a denial. Failed and refused hand-offs get separate reasons: their causes differ. */
 function getDenialEventReason(
   { reason }: ReviewResult['verdict'],
   handOff: HandOffOutcome | null,

@@ -8,9 +8,10 @@ export function hasLostVoters({ formerVoters }: GuardedCluster, view: ClusterVie
 }
 
 /**
- * Returns the cluster's guard. If voters were lost, it expects their former number, or the replica count of the
- * StatefulSets if that is lower, as after a scale-down. `fallbackReplicas` stands in for a count that can't be read;
- * with 0, only the voters in the member list are expected.
+ * Returns the cluster's guard. If the member list has lost voters, sets the guard's `voters` to the former voter count
+ * or the StatefulSets' replica count, whichever is lower. The replica count is lower after a scale-down. If
+ * `readReplicas` fails, `fallbackReplicas` is used. A count of 0 means that no more voters are expected than the member
+ * list has.
  */
 export async function readGuardWithExpectedVoters(
   cluster: GuardedCluster,

@@ -72,7 +72,7 @@ export interface GuardedCluster {
   readonly isTransient?: boolean;
   /** True if the pods were read by name, so that some may be missing. */
   readonly mayLackPods?: boolean;
-  /** The pods that the EtcdGuard selects. Only `withSuccessorFacts` finds out which are cordoned or outdated. */
+  /** The pods that the EtcdGuard selects, without the facts that `withSuccessorFacts` adds. */
   readonly pods: readonly PodFacts[];
   /**
    * Returns `pods` with the facts by which a hand-off chooses the next leader: which pods, other than the target, are
@@ -80,8 +80,9 @@ export interface GuardedCluster {
    */
   readonly withSuccessorFacts?: (timeoutMs: number) => Promise<readonly PodFacts[]>;
   /**
-   * How many voters the cluster has had, and a function that reads the current replicas of its StatefulSets (it
-   * returns null on failure and never rejects). Absent if the count is unknown or the EtcdGuard specifies it.
+   * `count` is the number of voters according to the EtcdGuard's status. `readReplicas` reads the current replica count
+   * of the cluster's StatefulSets; it returns null on failure and never rejects. Absent if the status has no count, or
+   * if the EtcdGuard sets `members.voters`.
    */
   readonly formerVoters?: {
     readonly count: number;
@@ -108,8 +109,8 @@ export interface GuardedCluster {
   readonly recordQuorum?: () => Promise<'recorded' | 'conflict'>;
   /**
    * Called after each round that queried all members. With guards from files, it ends reservations based on etcd's
-   * answers; in Kubernetes, the answers end none. Returns true if any of `reservations` has ended, in which case the
-   * review has to read again.
+   * answers. In Kubernetes, it does not end any reservation. Returns true if any of `reservations` has ended, in which
+   * case the review has to call `GuardSource.read` again.
    */
   endReservations(answers: ReadonlyMap<string, Answer>, view: ClusterView): boolean;
 }

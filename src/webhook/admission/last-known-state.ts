@@ -7,9 +7,9 @@ const STOPPED_ANSWERING: Obstacle = {
 };
 
 /**
- * Remembers the last situation of one review in which etcd had a confirmed leader or was known to have none. If a later
- * read or round fails, that situation can still deny the request. Otherwise `policy.unknown: Allow` would allow
- * removing a member that was just seen to be the leader or to be needed for the quorum.
+ * During one review, remembers the last situation in which etcd had a confirmed leader or was known to have none. If a
+ * later read or round fails, that situation can still deny the request. Without this fallback, `policy.unknown: Allow`
+ * would allow removing a member that was just seen to be the leader or to be needed for the quorum.
  */
 export class LastKnownState {
   #recorded: Situation | null = null;

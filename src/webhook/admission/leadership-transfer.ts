@@ -82,7 +82,7 @@ export class LeadershipTransfer {
 
   /** Sleeps while another review of the same pod moves leadership. The next read shows the outcome. */
   async #waitForOtherReview(): Promise<void> {
-    // Leave time for one more poll, or the denial would report a timeout instead of the hand-off.
+    // Give up if there is no time for another poll. Otherwise the denial would report a timeout, not a failed hand-off.
     const pollDurationMs = this.#deadline.memberTimeoutMs / 4;
     if (this.#deadline.remainingMs() <= OTHER_REVIEW_POLL_MS + pollDurationMs)
       throw createUnconfirmedError();

@@ -61,7 +61,7 @@ export function reportVerdict(
       message: `${verb} of ${object.kind} ${name} by ${formatUserName(user.name)} ${action.toLowerCase()}: ${message}`,
     });
   }
-  // `operation: 'delete'` gives a 403, which suits every verb here: retrying is useless until something is changed.
+  // Every verb is denied as a 'delete', so that the client gets a final 403 and not the 429 that asks for a retry.
   return decision === 'allow'
     ? allowed(reviewId, { warnings, audit })
     : denied(reviewId, { operation: 'delete', message, warnings, audit });

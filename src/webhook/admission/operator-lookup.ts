@@ -24,7 +24,10 @@ type OperatorSituation = Pick<Situation, 'guards' | 'operatorCheck'> & {
   readonly request: { readonly user: Caller };
 };
 
-/** Finds out whether the caller is etcd's operator. It checks at most once per review, and only before a denial. */
+/**
+ * Finds out whether the caller is etcd's operator. The check runs only if the request would otherwise be denied, and
+ * its result is reused for the rest of the review.
+ */
 export class OperatorLookup<S extends OperatorSituation> {
   readonly #checkOperator: CheckOperator | undefined;
   readonly #deadline: Deadline;

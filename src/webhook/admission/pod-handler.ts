@@ -45,7 +45,7 @@ const UNVERIFIED_REASONS: ReadonlySet<Reason> = new Set([
 ]);
 
 /**
- * Creates the handler for reviews of pods, which also counts and logs each one. The handler never throws or rejects.
+ * Creates the handler for reviews of pods. The handler also counts and logs each review, and never throws or rejects.
  */
 export function createPodReviewHandler(context: PodHandlerContext): ReviewHandler {
   return createReviewHandler<GuardedRequest>({

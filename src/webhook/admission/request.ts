@@ -94,8 +94,8 @@ function parseUpdateRequest(uid: string, request: Json): GuardedRequest | string
   if (activeDeadlineAtMs === null && !restarts) return null;
   const eviction = parseEvictionRequest(uid, request);
   if (typeof eviction === 'string') return eviction;
-  // If the update does both, the termination counts: a terminated pod loses its ephemeral data, unlike a pod whose
-  // containers are only restarted.
+  // An update that both sets a deadline and restarts etcd counts as a termination. A terminated pod loses its ephemeral
+  // data, whereas a container restart keeps the pod's volumes.
   return {
     ...eviction,
     ...(activeDeadlineAtMs === null ? { restart: true } : { activeDeadlineAtMs }),

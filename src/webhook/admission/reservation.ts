@@ -40,8 +40,8 @@ export async function persistReservation(
 }
 
 /**
- * True if a repeated request is allowed under the reservation of an earlier one. That reservation has to be confirmed,
- * since it may have ended or be about to be released.
+ * True if the request is allowed under a reservation that an earlier request made for the same pod. That reservation
+ * has to be confirmed, since it may have ended or be about to be released.
  */
 function reliesOnEarlierReservation({
   request,

@@ -7,7 +7,10 @@ export interface ReviewId {
   readonly uid: string;
 }
 
-/** Annotations for the API server's audit log. Values should not change between two reviews of one request. */
+/**
+ * Annotations for the API server's audit log. The API server may review one request twice and does not overwrite an
+ * annotation, so the values should be the same in both reviews.
+ */
 export type AuditAnnotations = Partial<
   Readonly<Record<'decision' | 'reason' | 'guard' | 'member' | 'lock', string>>
 >;

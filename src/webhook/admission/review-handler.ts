@@ -23,8 +23,8 @@ export interface ReceivedReview<Request> {
 /** The part of handling a review that is specific to one webhook. */
 interface Reviewer<Request extends object> {
   /**
-   * Parses the request. Returns null if this webhook has nothing to check, which allows the request, and an error
-   * message if it is malformed. Never throws.
+   * Parses the request. Returns an error message if the request is malformed. Returns null if this webhook has nothing
+   * to check; the request is then allowed. Never throws.
    */
   parse(uid: string, request: Json): Request | string | null;
   evaluate(review: ReceivedReview<Request>): Promise<ReviewResponse>;

@@ -16,7 +16,7 @@ export interface ReviewSnapshot {
   readonly clusters: readonly GuardedCluster[];
 }
 
-/** A verdict, and the write to the ledger that has to succeed before it is returned. */
+/** A verdict, and a write to the ledger. The write has to succeed before the verdict is returned. */
 export interface Conclusion<Result> {
   readonly kind: 'conclude';
   readonly result: Result;
@@ -155,15 +155,15 @@ export class ReviewLoop<R extends ReviewSnapshot, S extends Evidence, Result> {
     const view = getClusterView(situationWithAnswers);
     if (view === null || this.#rounds.isCutShort) return null;
     if (await this.#recordFirstQuorum(cluster, view)) return 'reread';
-    // Only a round that queried every member may end reservations. Other rounds reuse earlier timeouts, which may be
-    // older than the reservations.
+    // Only a round that queried every member may end reservations. Other rounds skip the members that timed out
+    // earlier and report them as silent. That information may be older than the reservations.
     if (queriesAllMembers && cluster.endReservations(answers, view)) return 'reread';
     return this.#kind.needsReread?.(situationWithAnswers, cluster, view) === true
       ? 'reread'
       : this.#withStatefulSets(cluster, situationWithAnswers, view);
   }
 
-  /** Adds the StatefulSets if a pod is missing or terminating, so that a denial can say whether it will come back. */
+  /** Adds the StatefulSets if a pod is missing or terminating, so a denial can say whether the pod will come back. */
   async #withStatefulSets(cluster: GuardedCluster, situation: S, view: ClusterView): Promise<S> {
     const [guard] = situation.guards;
     const isPodMissingOrTerminating =

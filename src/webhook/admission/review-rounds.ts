@@ -10,8 +10,8 @@ const REMAINING_TIME_SHARE = 0.9;
 
 /**
  * Queries the etcd members during one review. Once a member has timed out, later rounds skip it. Near the deadline, a
- * round gets less than the full `memberTimeoutMs`. If a member times out then, it does not count as silent, and the
- * round returns the answers that arrived but is the last one.
+ * round gets less than the full `memberTimeoutMs`. A member that times out in such a shortened round does not count as
+ * silent. That round still returns the answers that arrived, but no further round runs.
  */
 export class ReviewRounds {
   readonly #deadline: Deadline;

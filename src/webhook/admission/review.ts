@@ -150,7 +150,8 @@ class PodReview implements PodReviewKind {
     }
     const prepared = await this.#withSuccessorFacts(cluster, situation);
     const withFallback = this.#lastKnownState.fallback(prepared);
-    // The operator check runs only before a denial, and the earlier answers might deny what the current ones did not.
+    // `addTo` checks for the operator only if the request would be denied. Falling back on etcd's earlier answers can
+    // turn an allow into a denial, so call `addTo` again.
     return withFallback === prepared ? prepared : this.#operator.addTo(withFallback, target);
   }
 
@@ -175,7 +176,7 @@ class PodReview implements PodReviewKind {
     this.#lastKnownState.record(situation);
   }
 
-  /** True if a pod that the read by name missed could change the verdict. The next read then lists the pods. */
+  /** True if the pods were read by name and a missed pod could change the verdict. The next read then lists them. */
   needsReread({ answers, target }: Situation, cluster: GuardedCluster, view: ClusterView): boolean {
     if (cluster.mayLackPods !== true) return false;
     // If voters were lost, all pods are needed: their StatefulSets determine how many voters are expected.
@@ -195,7 +196,7 @@ class PodReview implements PodReviewKind {
     return handOff.kind === 'failed' ? { ...situation, handOff } : 'reread';
   }
 
-  /** Adds the facts by which the next leader is chosen, if one is needed, at most once per read from Kubernetes. */
+  /** If a successor is needed, adds the facts for choosing it: which pods are outdated or on a cordoned node. */
   async #withSuccessorFacts(
     cluster: GuardedCluster | undefined,
     situation: Situation,

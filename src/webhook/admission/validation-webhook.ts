@@ -18,10 +18,11 @@ interface ValidationResult {
 }
 
 /**
- * Creates the webhook that checks etcd-guard's custom resources when they are written. It denies an invalid object
- * unless the stored one is invalid too, which users must still be able to label, delete or correct step by step. CEL
- * rules in the CRD can't replace this webhook: older API servers ignore them, or apply them to stored objects and block
- * writes of their status.
+ * Creates the webhook that denies writes of invalid etcd-guard custom resources. If the stored object is already
+ * invalid, the webhook only warns, so that users can still label that object, delete it or correct it step by step.
+ *
+ * CEL rules in the CRD can't replace this webhook. Older API servers either ignore the rules, or also apply them to
+ * status updates, which blocks the status of an invalid stored object.
  */
 export function createValidationWebhook(advisers: readonly Adviser[], validate: Validator) {
   const handle = createReviewHandler<ValidationResult>({

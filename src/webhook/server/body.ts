@@ -46,8 +46,8 @@ export class ByteBudget {
 }
 
 /**
- * Reads a request's body and calls `done` exactly once, possibly synchronously. Data beyond `limit` is
- * discarded. It takes a callback because a promise would keep the body alive as long as the request.
+ * Reads a request's body and calls `done` exactly once, possibly synchronously. A body larger than `limit` is rejected.
+ * This function takes a callback because a promise would keep the body in memory for as long as the request exists.
  */
 export function readBody(
   request: IncomingMessage,
@@ -97,8 +97,8 @@ function freeBuffer(buffer: Buffer<ArrayBuffer>): void {
 }
 
 /**
- * The most JSON values that a request body may have: about a pod of 3 MiB with one value in every six bytes. Without a
- * limit, parsing 8 MiB of only keys or brackets would take 300 MiB of heap and crash the process.
+ * The most JSON values that a request body may have. A pod of 3 MiB has about this many, at six bytes per value.
+ * Without a limit, parsing 8 MiB of only keys or brackets would take 300 MiB of heap and crash the process.
  */
 export const MAX_JSON_VALUES = 500_000;
 

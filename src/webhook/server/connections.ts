@@ -34,7 +34,7 @@ export function trackConnections(server: Server | PlainServer, maxConnections = 
     if (connections.size > maxConnections) evictConnection(socket);
   }
   function evictConnection(newest: Socket): void {
-    // The map is ordered oldest first, counted from the TCP accept or, once the TLS handshake is done, from its end.
+    // The map is ordered oldest first. A connection's age starts at the TCP accept, and restarts after the handshake.
     for (const [peer, { socket }] of connections) {
       if (socket !== newest && !isUnused(socket)) continue;
       connections.delete(peer);

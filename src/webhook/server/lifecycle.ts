@@ -59,7 +59,7 @@ export async function startServers(setup: ServerSetup) {
       await closeWebhook(webhook, listeners, timeoutMs);
       // The metrics server closes last, so that probes and Prometheus get answers while reviews finish.
       const closed = close(metricsServer);
-      // Includes connections still in the TLS handshake, which Node's own list lacks.
+      // Unlike Node's `closeAllConnections()`, this also closes connections that are still in the TLS handshake.
       metricsConnections.closeAll();
       await closed;
     },
@@ -77,7 +77,7 @@ async function closeWebhook(
     server.closeIdleConnections();
     connections.closeUnused(UNUSED_GRACE_MS);
   }, SWEEP_INTERVAL_MS);
-  // Each listener waits for the connections that it accepted.
+  // A listener finishes closing once all connections that it accepted have ended.
   await Promise.all(listeners.map(close));
   clearTimeout(forceCloseTimer);
   clearInterval(sweep);

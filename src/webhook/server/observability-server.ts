@@ -28,7 +28,10 @@ interface ObservabilityOptions {
 }
 
 const REQUEST_TIMEOUT_MS = 10_000;
-/** The limit on responses that clients have not read. It fits hundreds of scrapes of a thousand etcd clusters. */
+/**
+ * The limit on the total size of responses that clients have not read yet. It leaves room for hundreds of `/metrics`
+ * responses, each covering a thousand etcd clusters.
+ */
 const MAX_UNREAD_BYTES = 32 * 1024 * 1024;
 
 const STYLE =
@@ -64,7 +67,7 @@ export function createObservabilityServer(options: ObservabilityOptions): Server
     if (reason === null) response.type('text').send('ok\n');
     else response.status(503).type('text').send(`not ready: ${reason}\n`);
   });
-  // Probes carry no token. The routes below expose information about clusters.
+  // Authorization starts here: the probes above carry no token, and the routes below expose information about clusters.
   app.use((request, response, next) => {
     if (options.isAuthorized?.(request.headers.authorization) ?? true) next();
     else
@@ -126,9 +129,8 @@ function renderIndexPage(version: string, unreadyReason: string | null): string 
 }
 
 /**
- * Returns a function to call with the socket of each request. Unread responses stay in memory while
- * their connection is open, so above MAX_UNREAD_BYTES it closes the connections with the most
- * unread data.
+ * Returns a function to call with the socket of each request. Unread responses stay in memory while their connection is
+ * open. When their total exceeds MAX_UNREAD_BYTES, the function closes the connections with the most unread data.
  */
 function createUnreadLimiter(): (socket: Socket) => void {
   const sockets = new Set<Socket>();

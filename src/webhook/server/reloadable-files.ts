@@ -40,7 +40,7 @@ export async function loadFiles<T>(
       let failedVersion: string | null = null;
       let reportedVersion: string | null = null;
       async function poll(): Promise<void> {
-        // This placeholder remains the version if reading fails, so that read errors are also reported only once.
+        // If reading fails, 'unreadable' serves as the version, so that read errors are also reported only once.
         let version = 'unreadable';
         try {
           const contents = await read();

@@ -33,9 +33,10 @@ export function parseGoDuration(text: string): number | null {
 const ROUNDING_MS = 1_000;
 
 /**
- * Estimates how long the API server waits for one webhook. It sends its request's remaining time, rounded up to whole
- * seconds and capped at `timeoutSeconds`. The longest timeout seen so far is assumed to be that cap, and therefore
- * exact. A shorter one may have been rounded, and so may expire up to a second early.
+ * Estimates how long the API server waits for one webhook. The API server puts a `timeout` in the URL: the time that is
+ * left for its own request, rounded up to whole seconds and capped at `timeoutSeconds`. The longest timeout seen so far
+ * is assumed to be that cap, and therefore exact. A shorter timeout may have been rounded up, so the API server may
+ * stop waiting up to a second earlier.
  */
 export class RequestTimeouts {
   #longestMs = 0;

@@ -47,8 +47,8 @@ const MAX_BODY_BYTES = 8 * MIB;
 // The budget for all bodies that are being received at one time. It fits four bodies of the maximum size; normal
 // reviews are a few KiB. Under a flood of requests the process grows by about 80 MiB, not 32: Node allocates a Buffer
 // for every chunk that it reads, even a discarded chunk, and V8 lets tens of MiB of dead Buffers pile up before it
-// collects them. The Buffers that a body has outgrown, and the Buffers of rejected bodies, would add 40 MiB more, so
-// readBody frees them explicitly.
+// collects them. readBody explicitly frees a large Buffer when it replaces the Buffer with a bigger one or rejects the
+// body. Otherwise the process would grow by another 40 MiB.
 const BODY_BUDGET_BYTES = 32 * MIB;
 
 const LIMITS = {
@@ -64,7 +64,7 @@ const LIMITS = {
   idleTimeoutMs: 120_000,
 };
 
-/** Twice the header size that an API server needs with long bearer tokens or with proxies in between. */
+/** Twice what an API server's request headers need, even with long bearer tokens or proxies in between. */
 const MAX_HEADER_BYTES = 32 * 1024;
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 

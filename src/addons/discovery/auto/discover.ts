@@ -90,7 +90,7 @@ function hasNeighbourNamed(
     .some(({ object, pods }) => [object, ...pods].some(({ metadata }) => names.has(metadata.name)));
 }
 
-/** True if the connection needs a Secret that can't be read. If etcd answered the test, no access is missing. */
+/** True if the connection needs a Secret that can't be read. Returns false if etcd answered the connection test. */
 async function lacksSecrets(
   { connection, testResult, obstacle }: DiscoveredConnection,
   membersWithoutSecrets: readonly Member[],
@@ -105,8 +105,8 @@ async function lacksSecrets(
 }
 
 /**
- * Returns the problem as text for an Event. A problem may quote etcd's settings, so it is replaced by a general
- * sentence if such a setting may have come from a Secret.
+ * Returns the problem as text for an Event. The problem may quote a setting of etcd. If that setting may have come from
+ * a Secret, returns a general message instead.
  */
 function describeWithoutSecrets(
   problem: string,
@@ -165,7 +165,8 @@ function buildConnection(
   // The members of a new cluster join one by one.
   if (voters !== null && voters < getQuorumSize(etcd.replicas)) return { reason: 'NotReady' };
   const { port, tls, auth } = connection.spec;
-  // A guard without a port takes it from each pod, so the port can change during a rollout.
+  // Leave the port out if the guard would choose it by itself. The guard then reads the port from each pod, which
+  // keeps working when a rollout changes the port.
   const isPodPort = getPodPorts(etcd).some((podPort) => podPort === port);
   const { revision } = etcd;
   return { fields: { port: isPodPort ? undefined : port, tls, auth, revision }, voters };

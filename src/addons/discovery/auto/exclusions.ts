@@ -46,7 +46,7 @@ export function findNamespaceLabelProblem({
   autoGuards,
 }: NamespaceState): ReconcileResult | null {
   const value = namespace.metadata.labels?.[PROTECT_LABEL];
-  // The namespace is labelled before its first guard is created, so an auto-made guard shows that it had the label.
+  // Auto-protect labels a namespace before it creates a guard. So if an auto-made guard exists, the label was removed.
   if (value === undefined) return autoGuards.length > 0 ? { reason: 'LabelRemoved' } : null;
   return ['auto', 'enabled'].includes(value)
     ? null

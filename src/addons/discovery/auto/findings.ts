@@ -4,7 +4,10 @@ import { formatGuardCommand } from '../../../decision/messages/guard-command.ts'
 import type { NewEvent } from '../../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../../webhook/admission/guard-source.ts';
 
-/** The label that turns protection on for a namespace. With `disabled` a namespace, StatefulSet or Service opts out. */
+/**
+ * The label that turns protection on for a namespace. The value `disabled` excludes a namespace, StatefulSet or
+ * Service.
+ */
 export const PROTECT_LABEL = 'etcd-guard.io/protect';
 
 const formatInitCommand = ({ namespace, name }: NamespacedName): string =>

@@ -22,7 +22,10 @@ export interface FoundEtcd {
   readonly pods: readonly Stored<Pod>[];
   /** Changes whenever the settings of its pods may have changed. */
   readonly revision: string;
-  /** Returns the other pods of the namespace, and the templates of other StatefulSets, that a selector matches. */
+  /**
+   * Returns the namespace's pods that match the selector but don't belong to this etcd. If this etcd is a StatefulSet,
+   * the pod templates of other StatefulSets count as pods too.
+   */
   readonly selectOtherPods: (selector: LabelSelector) => readonly Pod[];
 }
 
@@ -57,8 +60,8 @@ export function selectsExactly(selector: LabelSelector, etcd: FoundEtcd): boolea
 }
 
 /**
- * Builds the guard's selector from the selector of the StatefulSet or Service, and narrows it only if it also matches
- * other pods. Returns null if no selector tells the etcd's pods from the other pods.
+ * Builds the guard's selector from the selector of the StatefulSet or Service. If the result also matches other pods,
+ * tries to narrow it. Returns null if no selector is found that matches exactly the etcd's pods.
  */
 export function buildGuardSelector(etcd: FoundEtcd): LabelSelector | null {
   const { matchLabels, matchExpressions = [] } = etcd.selector;

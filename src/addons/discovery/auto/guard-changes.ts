@@ -78,7 +78,8 @@ async function findNewConnection(
   // `voters` is null if etcd did not answer.
   const workingCandidate = candidates.find(({ voters }) => voters !== null);
   if (workingCandidate !== undefined) return workingCandidate.fields;
-  // Keep settings that have worked: etcd might just be down, and might reject the untested ones derived from its pods.
+  // No candidate is known to work. If the current settings have worked before, etcd might just be down, so prefer them
+  // to untested settings.
   const mayUseUntestedSettings =
     isOutdated(object, etcd) &&
     (!guard.hasSeenQuorum || (await referencesMissingObject(guard, sources)));
@@ -86,8 +87,9 @@ async function findNewConnection(
 }
 
 /**
- * Returns the pods as they will be after a rollout, then as they are now. The future pods come first because the
- * current pods may name a deleted Secret. A guard that uses that Secret would block the rollout to the new Secret.
+ * Returns two lists: the pods as they will be after a rollout (if there is a template), and as they are now. The future
+ * pods come first because the current pods may refer to a deleted Secret. A guard that used the deleted Secret could
+ * not reach etcd, and would block the rollout that switches to the new Secret.
  */
 function listFutureAndCurrentPods({ pods, template }: FoundEtcd): readonly (readonly Pod[])[] {
   if (template === null) return [pods];
@@ -110,8 +112,8 @@ async function referencesMissingObject(
 }
 
 /**
- * True if a test would use the connection on which the guard already gets no answer. Such tests are skipped: in an
- * outage of many etcds, new connections to all of them would slow down reviews.
+ * True if a test would use the same port, TLS settings and login with which the guard already gets no answer. Such
+ * tests are skipped: in an outage of many etcds, new connections to all of them would slow down reviews.
  */
 function repeatsUnansweredConnection(
   candidate: MembersSpec,

@@ -25,8 +25,8 @@ export interface DiscoveredFields {
 }
 
 /**
- * The annotation with the values that auto-protect wrote last. A field that differs from it was edited by a user.
- * Unlike managedFields, an annotation survives backup and restore.
+ * The annotation with the values that auto-protect wrote last. A spec field that now has another value counts as edited
+ * by a user. Unlike managedFields, an annotation survives backup and restore.
  */
 const DISCOVERED_ANNOTATION = 'etcd-guard.io/discovered';
 
@@ -151,8 +151,9 @@ function buildMergePatch(before: unknown, after: unknown): unknown {
 }
 
 /**
- * Builds a merge patch that turns an auto-made guard into a user guard, if a user has applied one of the same name,
- * such as the output of `init`. Only the policy fields that the user applied are kept. Returns null otherwise.
+ * Builds a merge patch that turns an auto-made guard into a user guard. Returns null unless a user has applied their
+ * own EtcdGuard over it, such as the output of `init`. The patch removes auto-protect's policy fields, except those
+ * that the user applied.
  */
 export function buildUserGuardPatch(guard: KubernetesObject): Json | null {
   const applied = [getLastApplied(guard), ...getServerSideAppliedFields(guard)]
@@ -160,7 +161,7 @@ export function buildUserGuardPatch(guard: KubernetesObject): Json | null {
     .find(
       ({ metadata, spec }) =>
         spec.selector !== undefined &&
-        // An exported copy of the auto-made guard still has the annotation, and applying it only counts as an edit.
+        // An exported copy of the auto-made guard still has the annotation. Applying that copy is just an edit.
         metadata.annotations[DISCOVERED_ANNOTATION] === undefined,
     );
   if (applied === undefined) return null;

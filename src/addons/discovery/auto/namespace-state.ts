@@ -56,8 +56,8 @@ export async function readNamespaceState(
   api: ApiReader,
   name: string,
 ): Promise<NamespaceState | null> {
-  // Guards and pods are read before the objects that own them. Otherwise, if an owner were deleted between two reads,
-  // the result would show a live StatefulSet whose guard is deleted or orphaned, as if a user had done that.
+  // Read guards and pods before their owners. In the opposite order, a StatefulSet that is deleted between the two
+  // reads would still appear to exist, and it would look as if a user had deleted or orphaned its guard.
   const [guardObjects, { pods, podsError }] = await Promise.all([
     api.list(guardsIn(name), {}, REQUEST_TIMEOUT_MS),
     listPods(api, name),
@@ -72,7 +72,7 @@ export async function readNamespaceState(
   const statefulEtcds = findStatefulEtcds(statefulSets, pods);
   // If a StatefulSet and a Service have the same name, the StatefulSet gets the guard.
   const statefulEtcdNames = getNames(statefulEtcds);
-  // If no etcd StatefulSet has the name of a guard that auto-protect created, the guard may belong to a Service.
+  // Auto-protect names each guard after a StatefulSet or a Service, so these guards may belong to Services.
   const unmatchedGuardNames = getNames(
     autoGuards.filter(({ object }) => !statefulEtcdNames.has(object.metadata.name)),
   );

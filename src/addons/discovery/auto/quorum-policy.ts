@@ -11,9 +11,9 @@ export class QuorumPolicy {
   readonly #smallSinceMs = new Map<string, number>();
 
   /**
-   * Returns the `policy.quorum` that the guard should have. It becomes `Warn` only if etcd was shrunk below three
-   * voters on purpose. The member list alone does not show that, because it lacks a member during every replacement.
-   * The replica count alone does not show it either, because a scale-down does not remove members from etcd.
+   * Returns the `policy.quorum` that the guard should have. The policy becomes `Warn` only if etcd was shrunk below
+   * three voters on purpose. A short member list is not enough, because the list also shrinks while a member is
+   * replaced. A low replica count is not enough either, because a scale-down does not remove members from etcd.
    */
   choose(etcd: FoundEtcd, { spec, status }: EtcdGuard): 'Enforce' | 'Warn' {
     const { voters = Infinity, expectedVoters = voters, healthyVoters = 0 } = status;

@@ -111,7 +111,7 @@ class Reconciliation {
   /**
    * Creates, updates or deletes the auto-made guard of one etcd, and returns the etcd's state. Returns null if the
    * pods run no etcd, or if user guards protect the etcd. Also returns null after deleting the auto-made guard or
-   * turning it into a user guard, which triggers another reconcile.
+   * turning it into a user guard. Either write triggers another reconcile.
    */
   async #reconcileEtcd(etcd: FoundEtcd): Promise<ReconcileResult | null> {
     const { name, uid } = etcd.object.metadata;
@@ -164,7 +164,8 @@ class Reconciliation {
     }
     // `guard` is undefined if the EtcdGuard's spec is invalid. Its status already reports that.
     if (autoGuard.guard === undefined) return null;
-    // A Service has no replica count, so only the pod list would show whether an operator's etcd is paused.
+    // An operator's etcd is found by its Service, which has no replica count. Only the pod list shows whether such an
+    // etcd is paused, and that list may be missing here.
     const isScaledToZero = etcd.kind === 'StatefulSet' && etcd.replicas === 0;
     const result =
       findNamespaceLabelProblem(this.#state) ??

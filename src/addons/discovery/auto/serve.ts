@@ -6,11 +6,11 @@ import { isUnprotected, type Finding } from './findings.ts';
 import { metricDescriptions } from './metrics.ts';
 
 /**
- * The timeout of a connection test, which gives each member about half a second. It is short because etcd-guard's own
- * NetworkPolicy might drop all packets to the etcd until its namespace is labelled `etcd-guard.io/protect`.
+ * The timeout of a connection test. It gives each member about half a second, since a longer wait may be in vain:
+ * etcd-guard's own NetworkPolicy might drop all packets until the etcd's namespace is labelled `etcd-guard.io/protect`.
  */
 const CONNECTION_TEST_TIMEOUT_MS = 1_700;
-/** With a finding of one of these reasons, a guard is not expected to reach its etcd, so alerts skip it as idle. */
+/** A guard whose finding has one of these reasons is idle: it is not expected to reach its etcd. Alerts skip it. */
 const IDLE_REASONS: ReadonlySet<Finding['reason']> = new Set([
   'Pending',
   'NotReached',
@@ -41,7 +41,7 @@ export function serveKubernetes(context: AddOnContext): RunningAddOn {
           [involvedObject.namespace, pods, reason] as const,
       ),
   );
-  // These labels keep the connection test, like an auto-made guard, from connecting to pods on the host network.
+  // Auto-made guards don't connect to pods on the host network. Their labels put the same limit on the connection test.
   const testConnection = createConnectionTest(reader, CONNECTION_TEST_TIMEOUT_MS, AUTO_MADE_LABELS);
   return {
     onStartedLeading() {

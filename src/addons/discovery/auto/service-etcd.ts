@@ -10,8 +10,9 @@ import type { FoundEtcd } from './found-etcd.ts';
 
 /**
  * Finds the etcd clusters that operators run: one for each headless Service that gives an operator's etcd pods their
- * DNS names. A Service that selects no pod counts as a paused etcd if auto-protect has made a guard with the same name
- * (`guardNames`). The pods must have gone through `stripUnlessEtcd`, which removes the spec of pods that run no etcd.
+ * DNS names. A Service that selects no pod counts as a paused etcd if its name is in `guardNames`: the
+ * auto-protect guards that match no StatefulSet. The pods must have gone through `stripUnlessEtcd`, which removes the
+ * spec of pods that run no etcd.
  */
 export function findServiceEtcds(
   services: readonly Stored<Service>[],

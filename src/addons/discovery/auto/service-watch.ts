@@ -18,7 +18,7 @@ import { stripService } from './service-etcd.ts';
 const ETCD_PORTS: ReadonlySet<number | undefined> = new Set([2379, 2380]);
 const FIRST_RETRY_MS = 1_000;
 const MAX_RETRY_MS = 600_000;
-/** A Service may also select pods that run no etcd, such as clients, so its first pod alone does not decide. */
+/** A Service may also select pods that run no etcd, such as clients, so reading just one pod could miss etcd. */
 const MAX_PODS_TO_READ = 10;
 
 /** A headless Service that may belong to an operator's etcd. */
@@ -32,7 +32,10 @@ interface CandidateService {
   readonly digest: string;
 }
 
-/** Returns null unless the Service is headless, and either has an etcd port or is an operator's and has no ports. */
+/**
+ * Returns null if the Service is not a candidate. A candidate is a headless Service with an etcd port, or an operator's
+ * headless Service without ports.
+ */
 function toCandidateService(service: Stored<Service>): CandidateService | null {
   const selector = getHeadlessSelector(service);
   const ports = service.spec?.ports ?? [];

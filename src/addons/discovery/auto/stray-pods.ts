@@ -7,7 +7,8 @@ import type { Finding } from './findings.ts';
 import { isSelected, type NamespaceState } from './namespace-state.ts';
 
 /**
- * Returns a finding for each owner of running etcd pods that no guard selects and that are in none of `state.etcds`.
+ * Finds the running etcd pods that no guard selects and that belong to none of `state.etcds`. Groups these pods by
+ * owner, and returns one finding per group.
  */
 export function findStrayPods(state: NamespaceState): readonly Finding[] {
   const foundPods = new Set(state.etcds.flatMap(({ pods }) => pods));
@@ -29,7 +30,7 @@ export function findStrayPods(state: NamespaceState): readonly Finding[] {
   );
 }
 
-/** True if the pod's StatefulSet, or for an operator's pod the Service in its peer URL, has been deleted. */
+/** True if the pod's StatefulSet is gone. For an operator's pod, checks the Service in the pod's peer URL instead. */
 function awaitsGarbageCollection(
   { pod: { owner }, object, settings }: Member,
   { statefulSets, services }: NamespaceState,

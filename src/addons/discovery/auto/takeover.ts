@@ -42,7 +42,10 @@ export function getTakeoverState(
   return isComplete ? { kind: 'complete', guardNames } : { kind: 'incomplete' };
 }
 
-/** Returns the desired number of pods. A Service has no replica count, so its pods or its voters are counted. */
+/**
+ * Returns the desired number of pods. A Service has no `spec.replicas`, so the result for a Service is the number of
+ * its pods or of etcd's voters, whichever is larger.
+ */
 function countWantedPods({ kind, replicas }: FoundEtcd, { guard }: StoredGuard): number {
   return kind === 'Service' ? Math.max(replicas, guard?.status.voters ?? 0) : replicas;
 }

@@ -52,7 +52,7 @@ export function watchTriggers(
         parseGuardStatus(guard);
       return [observedGeneration, health, expectedVoters, leader === undefined, quorumSeenTime];
     }),
-    // Find etcds that have no StatefulSet by their pods' labels, since watching all pods would be too expensive.
+    // For etcds without a StatefulSet, watch the pods that have an etcd label. Watching all pods is too expensive.
     ...['app=etcd', 'app.kubernetes.io/name=etcd'].map((label) => {
       const labelSelector = `${label},!statefulset.kubernetes.io/pod-name`;
       return watch(podsIn(null), { labelSelector }, ({ status }) => status?.phase);

@@ -38,7 +38,7 @@ export function buildBudget(
   if (members.some(({ pod }) => others.some((budget) => selectsLabels(budget, pod.labels))))
     return null;
   const isScalable = members.every(({ owner }) => SCALABLE_OWNER.test(owner ?? ''));
-  // Both values are the quorum. The percentage stays correct when the cluster is resized.
+  // Kubernetes rounds 51% up, which gives the quorum. Unlike a number, it stays correct when the cluster is resized.
   const minAvailable = isScalable ? '51%' : getQuorumSize(size);
   return {
     apiVersion: 'policy/v1',

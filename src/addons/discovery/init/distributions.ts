@@ -20,8 +20,8 @@ export interface ControlPlane {
   readonly nodes: readonly string[];
   readonly settings: NodeEtcdSettings;
   /**
-   * The host:port, by node, of members that don't listen on their node's address and the default
-   * port.
+   * Each member's host:port, by node name. Members that listen on their node's address with the default port are left
+   * out.
    */
   readonly addresses: Readonly<Record<string, string>>;
   /** The reasons why etcd-guard would be unable to reach this etcd, each with its fix. */
@@ -107,10 +107,7 @@ export function detectControlPlane(
   };
 }
 
-/**
- * Returns the nodes of the static pods or, if there are none, the nodes with the distribution's
- * label.
- */
+/** Returns the nodes of the static pods. Without static pods, returns the nodes that have the distribution's label. */
 function findEtcdNodes(
   staticPods: readonly Member[],
   nodes: readonly Stored<Node>[],

@@ -15,8 +15,8 @@ export interface EtcdNode {
 }
 
 /**
- * Returns the member's host:port, or null if it is unknown or is the node's address with the
- * default port.
+ * Returns the member's host:port if it differs from the default, which is the node's address with etcd's default client
+ * port. Returns null otherwise, or if the member's address is unknown.
  */
 export function findCustomAddress(etcdNode: EtcdNode): string | null {
   const nodeHost = getNodeHost(etcdNode);
@@ -39,7 +39,7 @@ const ANY_ADDRESS = /^(0\.0\.0\.0|\[::\])$/;
 /** The annotation in which kubeadm records the client URLs of a node's etcd. */
 export const ADVERTISED_URLS_ANNOTATION = 'kubeadm.kubernetes.io/etcd.advertise-client-urls';
 
-/** Returns the client URLs that are not on loopback, and those that kubeadm advertises. */
+/** Returns the member's client URLs without those on loopback. A loopback URL is kept if kubeadm advertises it. */
 function getExternalUrls(etcdNode: EtcdNode): readonly ClientUrl[] {
   const advertisedUrls = parseUrls(etcdNode.member?.pod.annotations[ADVERTISED_URLS_ANNOTATION]);
   const advertised = new Set(advertisedUrls.map(({ host }) => host));

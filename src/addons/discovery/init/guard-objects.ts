@@ -47,9 +47,9 @@ function buildReadRbac(
 }
 
 /**
- * Builds a Namespace with these labels. Previously applied labels and annotations are repeated with
- * their current values, because `kubectl apply` would remove them otherwise. `live` is the Namespace
- * in the cluster, or null if it can't be read.
+ * Builds a Namespace with these labels. It also includes the labels and annotations of the last `kubectl apply`, with
+ * their current values, because the next apply would remove any that are left out. `live` is the Namespace in the
+ * cluster, or null if it can't be read.
  */
 export function buildNamespace(name: string, labels: Json, live: Namespace | null = null): Json {
   const applied = parseNamespace(getLastApplied(live)).metadata;

@@ -23,8 +23,8 @@ const EXIT_NOTHING_FOUND = 4;
 /** How many clusters are tested concurrently. */
 const CONCURRENCY = 8;
 /**
- * The review timeout that a connection test assumes, which gives each member two seconds to answer. It is short because
- * every test times out when the command runs outside the pod network.
+ * A connection test gives each member as long to answer as a review with this timeout would: two seconds. The wait is
+ * kept short because every test times out when the command runs outside the pod network.
  */
 const TEST_TIMEOUT_MS = 7_000;
 /** The namespace of a control plane's static pods. */

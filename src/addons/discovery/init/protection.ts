@@ -94,7 +94,8 @@ function describeExcludedNamespace({ name, object }: EtcdNamespace): string {
 
 /**
  * Returns the name of an existing EtcdGuard that selects any of the pods. Prefers a guard that is not named after the
- * cluster: the proposed guard would not replace that one, and pods that two guards select can't be deleted.
+ * cluster, because the proposed guard would be added next to it instead of replacing it. Pods that two guards select
+ * can't be deleted.
  */
 function findExistingGuard(
   { name, members }: DiscoveredCluster,

@@ -28,8 +28,8 @@ export interface EtcdNamespace {
 }
 
 /**
- * Reads the namespaces that may run etcd, sorted by name: the given one, or all if null. Rejects if
- * listing pods is forbidden; other forbidden reads are skipped.
+ * Reads the namespaces that may run etcd, sorted by name. `scope` limits the search to one namespace; null means all
+ * namespaces. Rejects if listing pods is forbidden; other forbidden reads are skipped.
  */
 export async function readEtcdNamespaces(
   api: ApiReader,

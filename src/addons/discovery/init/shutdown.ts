@@ -19,8 +19,8 @@ const TOOL_KEYS: readonly (readonly [key: string, tool: string])[] = [
 
 /**
  * Decides whether the guard gets `policy.shutdown: Allow`, with a note for the user. Returns null if no tool or
- * operator manages the etcd. Without that policy the StatefulSet's deletion is denied, which stops a tool's uninstall
- * halfway, when the etcd's Service is already gone.
+ * operator manages the etcd. Without `shutdown: Allow`, deleting the StatefulSet is denied. A tool's uninstall then
+ * stops halfway, after it has deleted the etcd's Service.
  */
 export function proposeShutdown(
   { name, namespace, members }: DiscoveredCluster,

@@ -28,10 +28,7 @@ const ROLE_TOLERATIONS = [
   { key: 'CriticalAddonsOnly', operator: 'Exists' },
 ];
 
-/**
- * Tolerations that keep a stand-in on an unhealthy node. etcd-guard checks the etcd member, not the
- * kubelet.
- */
+/** Tolerations that keep a stand-in on an unhealthy node, because the node's etcd member may still be healthy. */
 const NODE_CONDITION_TOLERATIONS = [
   { key: 'node.kubernetes.io/not-ready', operator: 'Exists', effect: 'NoExecute' },
   { key: 'node.kubernetes.io/unreachable', operator: 'Exists', effect: 'NoExecute' },
@@ -217,7 +214,7 @@ function buildWebhookPodSpec(settings: NodeEtcdSettings, args: readonly string[]
         volumeMounts: [{ name: volume, mountPath: CERT_MOUNT_PATH, readOnly: true }],
       },
     ],
-    // With type Directory, a missing directory would block the pod and the rollout.
+    // Not type Directory: on a node that lacks the directory, the pod would not start and the rollout would stall.
     volumes: [{ name: volume, hostPath: { path: directory, type: 'DirectoryOrCreate' } }],
   };
 }

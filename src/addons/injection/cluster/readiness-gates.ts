@@ -21,9 +21,9 @@ import { IN_SYNC_CONDITION } from '../inject.ts';
 import { podsIn } from '../../../kubernetes/api/resources.ts';
 
 /**
- * How long a member must be unhealthy before its ready pod is marked unready. An unready pod is
- * removed from Services, and a healthy member can briefly appear to lag if a burst of writes falls
- * between its answer and the leader's.
+ * How long a member must be unhealthy before its ready pod is marked unready, and so removed from Services. The delay
+ * is needed because a healthy member can briefly appear to lag: a burst of writes may arrive after the member has
+ * answered and before the leader answers.
  */
 export const UNHEALTHY_GRACE_MS = 10_000;
 
@@ -80,7 +80,8 @@ export class ReadinessGates implements ReconcileHook {
       const unhealthyMs = now - (unhealthySince.get(pod.uid) ?? now);
       if (needsUpdate(pod, state, unhealthyMs)) await this.#write(pod, state);
     }
-    // An unhealthy member of a ready pod, or one whose pod still waits for its gate, may change without a watch event.
+    // A member's health can change without a watch event. So poll again while a ready pod has an unhealthy member, or
+    // while a pod still waits for its gate.
     return (
       unhealthy.length > 0 ||
       observations.some(({ pod, state }) => !isGateTrue(pod) && state.status !== 'True')

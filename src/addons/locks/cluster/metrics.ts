@@ -25,8 +25,8 @@ interface Denial {
 }
 
 /**
- * A series is removed after this long without a denial. It can't be removed when its lock is deleted, because only the
- * replica that holds the leader-election Lease learns of the deletion.
+ * A series is removed after this long without a denial. Removing it when its lock is deleted would not work: every
+ * replica has its own series, but only the holder of the leader-election Lease learns of the deletion.
  */
 const SERIES_TTL_MS = 86_400_000;
 

@@ -87,7 +87,7 @@ async function readMissingObject(
   return object && { ...change, before: toObjectFacts(object), object: getIdentity(object) };
 }
 
-/** True if the object as it was before the change does not have to be read from the API server. */
+/** True if the change already includes the old object, or is a creation and has no old object. */
 function isOldObjectKnown(change: Change): change is ChangeWithOldObject {
   return change.before !== 'unread';
 }

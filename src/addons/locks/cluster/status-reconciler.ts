@@ -39,8 +39,8 @@ interface LockStatusContext extends Pick<AddOnContext, 'mayWrite' | 'log'> {
   /** The ValidatingWebhookConfiguration of the webhook that enforces locks. */
   readonly configurationRef: WebhookConfigurationRef;
   /**
-   * True if this process serves the lock webhook (--exclusive-locks). If false, and reading the webhook configuration
-   * is forbidden, the configuration counts as absent.
+   * True if this process serves the lock webhook (--exclusive-locks). If false, a webhook configuration that etcd-guard
+   * is forbidden to read counts as absent.
    */
   readonly isEnabled: boolean;
 }
@@ -181,7 +181,8 @@ export class LockStatusReconciler {
         enforcementGap: null,
       };
     }
-    // If reading the configuration is forbidden, assume the default webhook, or none while locks are disabled.
+    // If reading the configuration is forbidden, assume that it has the default webhook. While locks are disabled,
+    // assume instead that it has no webhook.
     const [scope, namespace] = await Promise.all([
       readWebhookScope(api, configurationRef.name, 'locks', isEnabled ? undefined : []),
       api.get(NAMESPACES, enforceable.namespace, API_TIMEOUT_MS),
@@ -211,7 +212,7 @@ function buildStatusUpdate(
   const { lastCheckTime: checkedAt, ...before } = parsedLock.status;
   if (isDeepStrictEqual(before, status) && !needsStatusRefresh(checkedAt, Date.now(), maxAgeMs))
     return null;
-  // Drop the stored `reason`, because the new status has that field only while Accepted or InForce is not True.
+  // The new status omits `reason` if both Accepted and InForce are True. Drop the stored one, or it would stay.
   const { reason: _reason, ...rest } = getRawStatus(object);
   const lastCheckTime = new Date().toISOString();
   return { ...object, status: { ...rest, ...status, lastCheckTime } };

@@ -60,8 +60,8 @@ export function serveLocks({ api, metrics, log, recordEvent }: LocksContext) {
       report(change, verdict);
       const { kind: decision, reason, message, warnings, lock } = verdict;
       const audit = lock === null ? {} : { decision, reason, lock: toObjectKey(lock) };
-      // Every denial passes `operation: 'delete'`, so that evictions too get HTTP 403 instead of 429. A lock stays
-      // until it is removed, so retries would not help.
+      // `operation: 'delete'` selects HTTP 403, also for an eviction. A 429 would invite retries, which don't help
+      // while the lock applies.
       return message === null
         ? allowed(reviewId, { warnings: [...warnings, ...request.specWarnings], audit })
         : denied(reviewId, { operation: 'delete', message, warnings, audit });
@@ -88,7 +88,7 @@ function parseRequest(uid: string, request: Json) {
   };
 }
 
-/** Builds the log fields. They hold only names, because the review of a Secret includes its data. */
+/** Builds the log fields. The object's content is left out, because the object may be a Secret. */
 function buildLogFields(change: Change): Json {
   const { requestId, operation, location, user, dryRun } = change;
   return {
