@@ -182,7 +182,7 @@ export const METRICS = {
     name: 'etcdguard_cluster_alarm',
     type: 'gauge',
     summary:
-      '1 if etcd had this alarm when last asked, for any member, even a removed one, else 0. etcd refuses writes until it is disarmed.',
+      '1 if etcd had this alarm when last asked, for any member, even a removed one, else 0. etcd refuses writes until the alarm is disarmed.',
     absent:
       'Absent while no quorum gives a member list, until the cluster was checked, and on other replicas.',
     labels: { ...GUARD_LABELS, alarm: ['NOSPACE', 'CORRUPT'] },

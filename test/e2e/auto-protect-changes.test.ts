@@ -296,7 +296,7 @@ describe('an auto-made guard', { timeout: 180_000 }, () => {
       await site.waitForGuard({ status: { observedGeneration: 1 } }, 'mine');
       await site.waitForEvent('NotReplaced');
       await site.waitForReconcile();
-      expect(await site.readEvents()).toContain('EtcdGuard mine leaves out etcd-0');
+      expect(await site.readEvents()).toContain('EtcdGuard mine does not select etcd-0');
       expect(await site.tryDelete('pods/etcd-0')).toMatch(LEADER_DENIED);
     },
   );

@@ -922,7 +922,7 @@ describe('the command line against a cluster', () => {
       expect(result).toMatchObject({ exitCode: 3, stdout: '' });
       expect(result.stderr).toMatch(
         new RegExp(
-          `^etcd-guard: shop/etcd can't be asked from here: .*: kubectl -n shop exec ${leader.name} -c etcd -- etcdctl .*move-leader [0-9a-f]+, which is etcd-\\d\\.\n$`,
+          `^etcd-guard: shop/etcd can't be asked from here: .*: kubectl -n shop exec ${leader.name} -c etcd -- etcdctl .*move-leader [0-9a-f]+, which moves leadership to etcd-\\d\\.\n$`,
         ),
       );
       const args = ['wait', leader.name, '--for=healthy', '--timeout=0'];

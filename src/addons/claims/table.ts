@@ -173,7 +173,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'Unverifiable',
-    when: 'etcd can’t be judged: not asked in time, no agreed member list, or no leader named by a quorum. Or it may be the [last good copy](#the-last-good-copy)',
+    when: 'etcd can’t be judged: not asked in time, no agreed member list, or no leader named by a quorum. Or the claim may hold the [last good copy](#the-last-good-copy)',
     kind: 'deny',
     applies: (evaluation) => evaluation.lastCopyRisk !== null || isUnverifiable(evaluation),
   },
@@ -192,7 +192,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'QuorumLost',
-    when: 'voters answer, but none reports a leader: it may be the last copy',
+    when: 'voters answer, but none reports a leader: the claim may hold the last copy',
     kind: 'deny',
     applies: ({ view }) => view?.leader.kind === 'leaderless',
   },
@@ -204,7 +204,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'DataInUse',
-    when: 'its member leads, or answers and follows, or its pod is Ready: it has to leave the member list first',
+    when: 'its member leads, or answers and follows, or its pod is Ready: the member has to leave the member list first',
     kind: 'deny',
     applies: (evaluation) =>
       isPodReady(evaluation) ||

@@ -67,7 +67,7 @@ export const ESSENTIAL_REQUESTS: readonly EssentialRequest[] = [
   },
   {
     id: 'volume',
-    why: 'the volume controller binds a claim to its volume, and the scheduler chooses its node, without which its pod never starts',
+    why: 'the volume controller binds a claim to a volume, and the scheduler chooses a node for the claim; otherwise the pod that uses the claim never starts',
     applies: (change) =>
       (isController(change, 'persistent-volume-binder') || change.user.name === SCHEDULER) &&
       formatResourceName(change.location) === 'persistentvolumeclaims' &&

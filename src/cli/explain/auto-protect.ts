@@ -74,7 +74,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   ],
   LabelRemoved: [
     NOT_PROTECTED,
-    'The namespace has lost its label, which is not restored while its EtcdGuards exist, or the label has an unknown value.',
+    "The namespace's label was removed or has an unknown value. Auto-protect does not restore a removed label while the namespace has auto-made EtcdGuards.",
     'Set `etcd-guard.io/protect` to `auto` or `disabled`, in Git if the namespace comes from there.',
   ],
   TooManyGuards: [

@@ -51,7 +51,7 @@ export const FAILURE_REASONS: Explanations = {
   ],
   Invalid: [
     'deletions of its pods are refused',
-    'The spec is invalid, for example handOff: [Eviction] or a selector that no pod can match. It was written while no guard answered, or before this version: otherwise it is refused at once.',
+    'The spec is invalid, for example handOff: [Eviction] or a selector that no pod can match. etcd-guard normally refuses such a spec. This spec was stored while no replica of etcd-guard answered, or under an earlier version.',
     'Correct the field that the message names.',
     'To list a user in handOff whose name resembles Evictions or Controllers, use one of their groups: group:NAME.',
   ],
@@ -104,13 +104,13 @@ export const FAILURE_REASONS: Explanations = {
   ],
   CorruptAlarm: [
     'etcd refuses writes',
-    "etcd has found that the data of its members differs, and has raised a CORRUPT alarm. It stays until it is disarmed, also after its member was replaced. While the alarm names no member, no voter's data may be deleted, and leadership is not handed off.",
+    "etcd has found that the data of its members differs, and has raised a CORRUPT alarm. The alarm stays until it is disarmed, even if the member is replaced. While the alarm names no member, no voter's data may be deleted, and leadership is not handed off.",
     'Find the member whose hash differs from the others: `etcdctl endpoint hashkv --cluster`. On etcd 3.6 the alarm may name a healthy follower.',
     `Remove that member, run \`etcdctl alarm disarm\`, then replace it: ${formatRepairLink('an-alarm-is-raised')}.`,
   ],
   NoSpaceAlarm: [
     'etcd refuses writes',
-    "A member's database has reached its quota, and etcd has raised a NOSPACE alarm. It stays until it is disarmed, also after its member was replaced. Reads and deletions of keys still work, and pods are judged as usual.",
+    "A member's database has reached its quota, and etcd has raised a NOSPACE alarm. The alarm stays until it is disarmed, even if the member is replaced. Reads and deletions of keys still work, and pods are judged as usual.",
     `Compact and defragment, or raise the quota, then run \`etcdctl alarm disarm\`: ${formatRepairLink('an-alarm-is-raised')}.`,
   ],
   RolloutHeldUnverifiable: explainHeldRollout(
@@ -350,7 +350,7 @@ export const LOCK_CONDITION_REASONS: Explanations = {
   Enforced: ['changes by others are refused', 'The lock is in force.'],
   NotCounted: [
     'locked, but not counted',
-    'MATCHED leaves out resources that etcd-guard has no right to list, such as Secrets, since that includes reading them. While the lock is in force they are locked, too.',
+    'MATCHED leaves out resources that etcd-guard has no right to list, such as Secrets (the right to list Secrets would also reveal their contents). While the lock is in force, these resources are locked too.',
     'Nothing. To count resources of your own, grant list for them.',
   ],
   Counted: ['MATCHED is right', 'It counts everything that the lock covers.'],

@@ -31,7 +31,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
   QuorumAtRisk: [
     [
       'POD has to wait',
-      'Nothing is broken: another member is being deleted, or was just allowed to go. If that pod stays after all, it counts again after two minutes.',
+      'Nothing is broken: another member is being deleted, or was just allowed to go. If its pod is not deleted after all, that member counts as healthy again after two minutes.',
       `Retry once that member is healthy. To wait for it: \`${formatGuardCommand('wait POD -n NS --for=deletable --timeout=5m')}\`.`,
     ],
     [
@@ -98,7 +98,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
     ],
     [
       '… StatefulSet NAME … would stop etcd cluster NAME',
-      'Or "would leave … too few voters". Scaling, renumbering or deleting it, or a new template with updateStrategy Recreate, would remove more pods than etcd can spare.',
+      'Or "would leave … too few voters". The change would remove more pods than etcd can spare: it scales, renumbers or deletes the StatefulSet, or sets a new template with updateStrategy Recreate.',
       'For fewer members, remove them from etcd first. To keep the pods of a StatefulSet that you delete, add --cascade=orphan. To replace them one at a time, set updateStrategy to RollingUpdate.',
       `To stop etcd, suspend its guard, then retry: \`kubectl patch etcdguard GUARD -n NS --type=merge -p '{"spec":{"suspend":true}}'\`.`,
     ],
@@ -131,7 +131,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
     ],
     [
       "… StatefulSet NAME … is refused: etcd cluster NAME can't be judged",
-      'It would lose pods, and whether etcd can spare them is not known.',
+      'The StatefulSet would lose pods, and it is not known whether etcd can spare them.',
       'As above. To stop this etcd anyway, set spec.suspend of its EtcdGuard.',
     ],
     [

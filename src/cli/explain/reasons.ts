@@ -59,7 +59,7 @@ const POD_DECISION_REASONS: Explanations<Reason> = {
   ],
   KnownDown: [
     'allowed',
-    'The member is down for certain: it does not answer, and its container is not running on a Ready Node, or its Node has the taint node.kubernetes.io/out-of-service. Its data outlives its pod, or a quorum of healthy voters is left without it and it does not hold the last good copy.',
+    'The member does not answer, and is down for certain: either its Node is Ready and reports that the container is not running, or its Node has the taint node.kubernetes.io/out-of-service. Either its data outlives its pod, or the other healthy voters are a quorum and the member does not hold the last good copy.',
     'Nothing. Wait until its replacement is healthy before you delete the next one.',
   ],
   Unverifiable: [

@@ -19,8 +19,8 @@ export const HAND_OFF = {
   help: `Usage: etcd-guard handoff [POD] [options]
 
 Moves leadership off POD, or off the current leader, to the healthy follower that will stay longest:
-if possible one on a node that is not being drained, updated already, and created last. Meanwhile
-neither pod may be deleted.
+preferably one whose node is not being drained, then one whose pod is up to date, then the newest.
+Meanwhile neither pod may be deleted.
 Ends once a quorum of voters confirms the new leader. Does nothing if POD does not lead.
 
 Refused while the leader is not known, no other member can lead, or another hand-off is in progress.

@@ -11,7 +11,7 @@ export const INIT = {
   help: `Usage: etcd-guard init [NAME]... [options]
 
 Finds the etcd clusters that run in a namespace, whatever installed them, and prints what protects
-them: an EtcdGuard each, the right to read the Secrets that it names, and the namespace's label.
+them: an EtcdGuard each, RBAC for etcd-guard to read their Secrets, and the namespace's label.
 It reports on stderr what it found, and why it skips an etcd. Nothing changes until you apply it.
 
 NAME is the name of an etcd, of its pods' owner, or of a pod. Without NAME, all are printed.

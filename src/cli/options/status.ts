@@ -16,7 +16,7 @@ export const STATUS = {
   help: `Usage: etcd-guard status [NAME] [options]
 
 Asks etcd, and prints the leader, the health of each member, and whether its pod may be deleted now.
-Without NAME it also lists the ExclusiveLocks there.
+Without NAME it shows all EtcdGuards and ExclusiveLocks of the namespace.
 
 OPTIONS
 
