@@ -39,8 +39,8 @@ async function run(config: Config, streams: Streams): Promise<number> {
     case 'wait':
       return (await import('./cli/wait/wait.ts')).wait(config, commandContext);
     case 'init': {
-      const { requireHook } = await import('./cli/hooks.ts');
-      return (await requireHook(ADD_ONS, 'init', 'init'))(config, commandContext);
+      const { requireAddOnHook } = await import('./cli/hooks.ts');
+      return (await requireAddOnHook(ADD_ONS, 'init', 'init'))(config, commandContext);
     }
     case 'handoff':
       return (await import('./cli/handoff/handoff.ts')).handOff(config, commandContext);

@@ -12,5 +12,5 @@ export const ADD_ONS: readonly AddOn[] = [
   { serveKubernetes: () => import('./injection/serve.ts'), metricDescriptions: () => import('./injection/cluster/metrics.ts') },
   { serveKubernetes: () => import('./discovery/auto/serve.ts'), metricDescriptions: () => import('./discovery/auto/metrics.ts'), init: () => import('./discovery/init/init.ts'), listEtcdNames: () => import('./discovery/clusters.ts') },
   { servePage: () => import('./page/status-page.ts') },
-  { serveFiles: () => import('./files/serve.ts'), openFiles: () => import('./files/commands.ts') },
+  { serveFiles: () => import('./files/serve.ts'), openGuardFiles: () => import('./files/commands.ts') },
 ];

@@ -13,7 +13,7 @@ export function loadHooks<Hooks, Name extends keyof Hooks>(
  * Imports the named hook from the first add-on that has it. Throws a CommandError naming `feature`
  * if none does.
  */
-export async function requireHook<Hooks, Name extends keyof Hooks>(
+export async function requireAddOnHook<Hooks, Name extends keyof Hooks>(
   addOns: readonly LazyHooks<Hooks>[],
   name: Name,
   feature: string,

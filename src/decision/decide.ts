@@ -99,7 +99,7 @@ function evaluateRules(context: RuleContext): Decision {
       ? buildVerdict(context, result)
       : result;
   }
-  throw new Error('the last rule of the table applies to everything');
+  throw new Error('no rule applied; the last rule must match everything');
 }
 
 /**

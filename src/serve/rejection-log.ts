@@ -3,6 +3,7 @@ import type { Logger } from '../telemetry/logger.ts';
 
 /** Log lines per minute for each kind of rejection, as documented in docs/observability.md. */
 const MAX_LINES_PER_MINUTE = 10;
+/** Log queries match the two messages below, so they keep their wording. This field says it more plainly. */
 const SUMMARY = 'invalid request rejected';
 const MINUTE_MS = 60_000;
 
@@ -21,7 +22,7 @@ export class RejectionLog {
   }
 
   record(kind: RejectionKind): void {
-    this.#timer ??= setTimeout(() => this.close(), MINUTE_MS).unref();
+    this.#timer ??= setTimeout(() => this.flush(), MINUTE_MS).unref();
     const count = (this.#counts.get(kind) ?? 0) + 1;
     this.#counts.set(kind, count);
     if (count <= MAX_LINES_PER_MINUTE)
@@ -29,7 +30,7 @@ export class RejectionLog {
   }
 
   /** Ends the current minute and logs how many lines were suppressed. */
-  close(): void {
+  flush(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;
     for (const [kind, count] of this.#counts) {

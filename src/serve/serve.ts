@@ -11,7 +11,7 @@ import { createObservabilityServer } from '../webhook/server/observability-serve
 import { WebhookServer } from '../webhook/server/webhook-server.ts';
 import type { LogStream } from '../telemetry/log-output.ts';
 import { Metrics } from '../telemetry/metrics.ts';
-import { requireHook, loadHooks } from '../cli/hooks.ts';
+import { requireAddOnHook, loadHooks } from '../cli/hooks.ts';
 import type { DecisionRecord } from '../webhook/admission/events.ts';
 import { loadAccess, type Access } from './access.ts';
 import type { Backend } from './backend.ts';
@@ -51,7 +51,10 @@ export async function serve(
 async function openBackend(config: ServeConfig, context: ServeContext): Promise<Backend> {
   const { guards } = config;
   if (guards.kind === 'files') {
-    return (await requireHook(context.addOns, 'serveFiles', '--guards'))(guards.files, context);
+    return (await requireAddOnHook(context.addOns, 'serveFiles', '--guards'))(
+      guards.files,
+      context,
+    );
   }
   // Imported lazily: loading client-node costs 0.4 s and 40 MiB.
   const { openKubernetesBackend } = await import('./kubernetes-backend.ts');
@@ -101,7 +104,7 @@ async function run(config: ServeConfig, backend: Backend, context: ServeContext)
   certificate.stop();
   fileWatch.stop();
   await servers.shutdown(config.shutdownDelayMs);
-  rejectionLog.close();
+  rejectionLog.flush();
   page?.stop();
   await backend.close();
   await context.traces.close();

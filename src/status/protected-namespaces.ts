@@ -27,7 +27,7 @@ interface NamespaceEvents {
 /** How often the webhook configuration is polled. Some installations lack the permission to watch it. */
 const POLL_INTERVAL_MS = 30_000;
 /** The poll interval while the configuration is missing, as it is during installation. */
-const MISSING_POLL_INTERVAL_MS = 2_000;
+const POLL_INTERVAL_WHILE_MISSING_MS = 2_000;
 /** The maximum wait for the initial reads. */
 const SYNC_TIMEOUT_MS = 5_000;
 
@@ -119,7 +119,7 @@ export class ProtectedNamespaces {
     } catch (error) {
       this.#handleError(toApiError(error, 'the configuration of the webhook could not be used'));
     }
-    return this.#isConfigurationMissing ? MISSING_POLL_INTERVAL_MS : POLL_INTERVAL_MS;
+    return this.#isConfigurationMissing ? POLL_INTERVAL_WHILE_MISSING_MS : POLL_INTERVAL_MS;
   }
 
   #handleError(error: ApiError): void {

@@ -202,11 +202,11 @@ export class Metrics implements EtcdRequestObserver {
     this.#metrics.statusWriter.set(isWriter ? 1 : 0);
   }
 
-  reviewStarted(): void {
+  recordReviewStarted(): void {
     this.#metrics.inFlight.inc();
   }
 
-  reviewEnded({ operation, decision, reason, dryRun, ...record }: AdmissionRecord): void {
+  recordReviewEnded({ operation, decision, reason, dryRun, ...record }: AdmissionRecord): void {
     const { inFlight, duration, requests, denials, breakGlass } = this.#metrics;
     const guard = getGuardLabels(record.guard);
     inFlight.dec();

@@ -92,7 +92,7 @@ describe('requests that hold no review', () => {
   it('that were left out are told of when the program ends, once, and nothing waits any more', async () => {
     flood('NotFound', 13);
     flood('TooSlow', 2);
-    refused.close();
+    refused.flush();
     expect(clock.timers).toBe(0);
     await clock.advance(MINUTE_MS);
     expect(lines).toEqual([...said('NotFound', 10), ...said('TooSlow', 2), more('NotFound', 3)]);

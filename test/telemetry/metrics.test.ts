@@ -65,8 +65,8 @@ function namesOf(samples: readonly string[]): readonly string[] {
 }
 
 function refuse(guard: typeof GUARD): void {
-  metrics.reviewStarted();
-  metrics.reviewEnded({
+  metrics.recordReviewStarted();
+  metrics.recordReviewEnded({
     operation: 'delete',
     decision: 'deny',
     reason: 'QuorumAtRisk',
@@ -77,8 +77,8 @@ function refuse(guard: typeof GUARD): void {
 }
 
 function allowUnguarded(operation: 'delete' | 'eviction', dryRun: boolean): void {
-  metrics.reviewStarted();
-  metrics.reviewEnded({
+  metrics.recordReviewStarted();
+  metrics.recordReviewEnded({
     operation,
     decision: 'allow',
     reason: 'NotGuarded',

@@ -136,7 +136,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'BreakGlass',
-    when: 'a person annotated the claim itself with a reason, and that has not expired',
+    when: 'a person annotated the claim itself with a reason, and the annotation has not expired',
     kind: 'allow',
     applies: ({ situation: { claim, nowMs } }) => isBreakGlassActive(claim.breakGlass, nowMs),
   },

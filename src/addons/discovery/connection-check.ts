@@ -24,10 +24,13 @@ export type ConnectionTestResult =
       readonly message: string;
     }
   /**
-   * `separate-clusters`: the pods belong to different clusters. `refused`: the members permanently reject these
+   * `separate-clusters`: the pods belong to different clusters. `settings-rejected`: the members permanently reject these
    * connection settings. `inconclusive`: too few members answered to tell.
    */
-  | { readonly kind: 'separate-clusters' | 'refused' | 'inconclusive'; readonly message: string };
+  | {
+      readonly kind: 'separate-clusters' | 'settings-rejected' | 'inconclusive';
+      readonly message: string;
+    };
 
 export const NOT_TESTED: ConnectionTestResult = { kind: 'inconclusive', message: '' };
 
@@ -87,7 +90,7 @@ export function classifyAnswers(
   }
   for (const [pod, answer] of answers) {
     if (answer.kind !== 'error' || answer.rejectedSetting === undefined) continue;
-    return { kind: 'refused', message: `${pod} can't be queried: ${answer.cause}` };
+    return { kind: 'settings-rejected', message: `${pod} can't be queried: ${answer.cause}` };
   }
   const message = `${describeNoAnswers(answers)}; kubectl get etcdguards shows whether the guard reaches them`;
   return { kind: 'inconclusive', message };

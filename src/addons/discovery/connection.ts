@@ -44,7 +44,7 @@ export async function discoverConnection(
   const [member] = etcd.members;
   await preloadCertificates(namespaceData);
   const firstAttempt = await attempt(deriveConnection(member, namespaceData));
-  if (firstAttempt.testResult.kind !== 'refused') return firstAttempt;
+  if (firstAttempt.testResult.kind !== 'settings-rejected') return firstAttempt;
   // The members rejected the derived settings. Try plain HTTP, then the mounted certificates.
   for (const tls of [null, deriveTlsFromMounts(member, namespaceData)]) {
     const retry = await attempt(deriveConnection(member, namespaceData, tls));
@@ -78,7 +78,7 @@ function findObstacle(members: readonly Member[], testResult: ConnectionTestResu
     return `each of its pods runs an etcd of its own, without peers (--initial-cluster): ${NOT_ONE_CLUSTER}`;
   }
   if (testResult.kind === 'reached') return null;
-  if (testResult.kind === 'refused') {
+  if (testResult.kind === 'settings-rejected') {
     return `${testResult.message}. Its pods don't show which connection settings it needs, so write its EtcdGuard by hand (docs/etcdguard.md)`;
   }
   const [unreadableFile] = members.flatMap(({ settings }) => settings.unreadableConfigFile ?? []);

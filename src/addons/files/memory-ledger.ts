@@ -125,7 +125,7 @@ export class MemoryLedger {
     { reason, handOffTo, gracePeriodSeconds }: NewReservation,
   ): MemoryReservation {
     const createdAtMs = performance.now();
-    // The API server treats a negative grace period as one second.
+    // The grace period can be negative. The API server then waits one second, which RESERVATION_TTL_MS covers.
     const graceMs = Math.max(0, gracePeriodSeconds ?? DEFAULT_GRACE_SECONDS) * 1000;
     return {
       pod,

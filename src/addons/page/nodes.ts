@@ -40,7 +40,7 @@ export function groupByNode(observations: readonly Observation[]): readonly Node
 /** The most nodes that the table shows. Further nodes appear only in `/api/status`. */
 const MAX_NODES = 100;
 
-const COLUMNS = ['Node', 'Pod', 'May it be drained now?', 'Message to the drain'];
+const COLUMNS = ['Node', 'Pod', 'May it be drained now?', 'Eviction message'];
 
 /** Renders the node table. It is empty if no nodes are known, as with guards from files. */
 export function renderNodeTable(nodes: readonly NodeDrainVerdict[]): Html {
@@ -54,7 +54,8 @@ function renderNodesSection(nodes: readonly NodeDrainVerdict[]): Html {
   return html`<section aria-labelledby="nodes-title">
     <h2 id="nodes-title">Nodes</h2>
     <p class="aside">
-      Covers the guards above. Each node is judged alone: for the order of several, see
+      Covers the guards above. Each node is judged alone: to check draining several nodes in order,
+      see
       <code>${formatGuardCommand('check node/NAME node/NAME')}</code>.
     </p>
     <div class="scrolls" role="region" aria-labelledby="nodes-title" tabindex="0">

@@ -68,8 +68,8 @@ function formatNodes(nodes: readonly CheckedNode[], order: DrainOrder, width?: n
       ? [[node, '', RESULT_LABELS[decision], '']]
       : pods.map((pod) => buildRow(node, pod)),
   );
-  const details = nodes.flatMap(({ node, pods, hasHiddenMember }) => [
-    ...(hasHiddenMember ? [`${node}: ${MEMBER_OUTSIDE_POD_NOTE}\n`] : []),
+  const details = nodes.flatMap(({ node, pods, hasMemberWithoutPod }) => [
+    ...(hasMemberWithoutPod ? [`${node}: ${MEMBER_OUTSIDE_POD_NOTE}\n`] : []),
     ...pods.flatMap(formatPodDetails),
   ]);
   const parts = [formatTable(COLUMNS, rows, width), details.join(''), formatOrder(nodes, order)];
@@ -111,10 +111,10 @@ function formatOrder(nodes: readonly CheckedNode[], order: DrainOrder): string {
 /** Builds the JSON or YAML output. */
 function buildNodesReport(nodes: readonly CheckedNode[], order: DrainOrder): object {
   return {
-    nodes: nodes.map(({ node, decision, hasHiddenMember, pods }) => ({
+    nodes: nodes.map(({ node, decision, hasMemberWithoutPod, pods }) => ({
       node,
       decision,
-      hasHiddenMember,
+      hasMemberWithoutPod,
       pods: pods.map(({ pod: { namespace, name }, guard, dryRun }) => {
         const { reason, message, warnings, successor = null } = dryRun;
         const verdict = { decision: dryRun.decision, reason, message, warnings, successor };
@@ -135,7 +135,7 @@ interface CheckedNode {
   /** In the recommended eviction order, with a leader last. */
   readonly pods: readonly CheckedPod[];
   /** True if the node runs a member outside any pod, which a drain does not evict. */
-  readonly hasHiddenMember: boolean;
+  readonly hasMemberWithoutPod: boolean;
   /** The most severe result among the pods. */
   readonly decision: CheckResult;
   /** True if one of the pods runs the leader of its cluster. */
@@ -150,7 +150,7 @@ type DrainContext = Pick<DryRunRequest, 'guards' | 'via' | 'printNote'>;
  */
 export async function checkNode(
   node: string,
-  { pods: etcdPods, hasHiddenMember }: NodeContents,
+  { pods: etcdPods, hasMemberWithoutPod }: NodeContents,
   context: DrainContext,
 ): Promise<CheckedNode> {
   const individualResults = await Promise.all(
@@ -168,8 +168,8 @@ export async function checkNode(
   const pods: CheckedPod[] = [];
   for (const pod of sorted)
     pods.push({ ...pod, dryRun: await checkAfterEvictions(pods, pod, context) });
-  const decision = hasHiddenMember ? 'unknown' : getWorstResult(pods);
-  return { node, pods, hasHiddenMember, decision, hostsLeader: pods.some(isLeader) };
+  const decision = hasMemberWithoutPod ? 'unknown' : getWorstResult(pods);
+  return { node, pods, hasMemberWithoutPod, decision, hostsLeader: pods.some(isLeader) };
 }
 
 /** Groups the nodes that can be drained now into batches; see `planDrainBatches`. */

@@ -34,7 +34,7 @@ export interface NodeContents {
   /** The node's etcd pods, sorted by name. Unguarded static pods are left out if the node has a stand-in. */
   readonly pods: readonly EtcdPod[];
   /** True if a control-plane member runs outside any pod and has no stand-in. */
-  readonly hasHiddenMember: boolean;
+  readonly hasMemberWithoutPod: boolean;
 }
 
 /**
@@ -58,7 +58,7 @@ export async function createNodeReader(
       .toSorted((a, b) => compareNames(formatNamespacedName(a), formatNamespacedName(b)));
     const runsMember = Object.hasOwn(labels, ETCD_ROLE_LABEL);
     const isMemberVisible = hasStandIn || pods.some(({ pod }) => pod.mirror);
-    return { pods, hasHiddenMember: namespace === null && runsMember && !isMemberVisible };
+    return { pods, hasMemberWithoutPod: namespace === null && runsMember && !isMemberVisible };
   };
 }
 

@@ -169,7 +169,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
   InternalError: [
     [
       "Refused, since etcd-guard can't find out …",
-      'The API server does not answer the guard, or a right or the CRD is missing.',
+      'The API server does not answer the guard, or a permission or the CRD is missing.',
       'Retry. If it lasts: `kubectl logs -n etcd-guard deploy/etcd-guard`.',
     ],
   ],

@@ -37,18 +37,18 @@ const POD_DECISION_REASONS: Explanations<Reason> = {
   ],
   PreconditionStale: [
     'allowed',
-    'The request is for an earlier pod of that name: its uid precondition does not match. The API server refuses it itself.',
+    'The request is for an earlier pod of that name: its uid precondition does not match. The API server itself rejects the request.',
     'Nothing. If it keeps happening, the client is working with stale data.',
   ],
   BreakGlass: [
     'allowed, with a warning, an Event and a metric',
-    'The pod has the annotation etcd-guard.io/break-glass with a reason, and that has not expired. etcd was not asked.',
+    'The pod has the annotation etcd-guard.io/break-glass with a reason, and the annotation has not expired. etcd was not asked.',
     'If that was not intended, remove it: `kubectl annotate pod POD -n NS etcd-guard.io/break-glass-`.',
     'Next time set an expiry: etcd-guard.io/break-glass-until takes a time such as 2030-01-31T12:00:00Z.',
   ],
   ExemptCaller: [
     'allowed, with a warning and an Event',
-    'The EtcdGuard names the caller, or one of its groups, in policy.exempt, and etcd was not asked. Or the EtcdGuard has policy.shutdown: Allow and the caller is etcd’s own operator, which gets a warning where anybody else is refused. Other deletions are judged as if the pod were gone.',
+    'The EtcdGuard names the caller, or one of its groups, in policy.exempt, and etcd was not asked. Or the EtcdGuard has policy.shutdown: Allow and the caller is etcd’s own operator, which gets a warning where anybody else is refused. Deletions of other pods are then judged as if this pod were gone.',
     'Nothing, if that caller is an operator that protects the quorum itself.',
     'Otherwise remove the caller from policy.exempt, or set policy.shutdown: Deny. To replace the leader, policy.handOff is enough.',
   ],
@@ -70,7 +70,7 @@ const POD_DECISION_REASONS: Explanations<Reason> = {
   NotAMember: [
     'allowed',
     'The pod runs no member of the cluster: its etcd is not in the member list, every member is known to run in another pod, or it shows no sign of etcd and its EtcdGuard has never seen a quorum.',
-    'If it should be a member, compare `etcdctl member list`, and read in its log why it never joined.',
+    "If it should be a member, check whether `etcdctl member list` shows it, and look in the pod's log for why it never joined.",
   ],
   Learner: [
     'allowed',
@@ -89,7 +89,7 @@ const POD_DECISION_REASONS: Explanations<Reason> = {
   ],
   NothingToLose: [
     'allowed',
-    'The member is unhealthy, and a quorum of healthy voters has proven that it works without it.',
+    'The member is unhealthy, and a quorum of the other voters has proven to be healthy.',
     'Nothing. Wait until its replacement is healthy before you delete the next one.',
   ],
   QuorumAtRisk: [
@@ -101,7 +101,7 @@ const POD_DECISION_REASONS: Explanations<Reason> = {
   ],
   Spared: [
     'allowed',
-    "A healthy follower, and a quorum of healthy voters has proven that it works without it. The deletion is recorded in the EtcdGuard, so that concurrent deletions can't break the quorum.",
+    "etcd can spare this member: it is a healthy follower, and a quorum of the other voters has proven to be healthy. The deletion is recorded in the EtcdGuard, so that concurrent deletions can't break the quorum.",
     'Nothing. Wait until it is healthy again before you delete the next one.',
   ],
 };
@@ -131,7 +131,7 @@ const OTHER_REASONS: Explanations = {
     'refused (Event)',
     'etcd-guard tried to move leadership, but etcd refused or timed out, or the new leader was not confirmed in time.',
     'Try again: leadership may have moved late.',
-    'If a right is missing, the message names it: some versions of etcd require the role root for MoveLeader.',
+    'If a permission is missing, the message names it: some versions of etcd require the role root for MoveLeader.',
   ],
   LeadershipMoved: [
     'leadership was moved (Event)',
@@ -149,7 +149,7 @@ const OTHER_REASONS: Explanations = {
   ],
   RolloutHeld: [
     'a rollout or a scale-down is blocked (Event)',
-    'The StatefulSet has waited for over 30 s to delete its next pod, because the guard refuses that, or has refused it. The message has the cause.',
+    'The StatefulSet has waited for over 30 s to delete its next pod, because the guard refuses the deletion, or refused it earlier. The message has the cause.',
     'Remove the cause, then run the last command of the message, which makes the controller retry at once (docs/operating.md#a-rollout-is-held-up).',
   ],
   Locked: [

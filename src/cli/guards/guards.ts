@@ -4,7 +4,7 @@ import { keepGuardsWithPrecedence } from '../../kubernetes/guards/auto-made.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 import type { CommandContext } from '../context.ts';
 import type { GuardAccess } from './access.ts';
-import { requireHook } from '../hooks.ts';
+import { requireAddOnHook } from '../hooks.ts';
 
 /** How long a command waits for one read of the API server. */
 export const READ_TIMEOUT_MS = 10_000;
@@ -23,7 +23,10 @@ export async function openGuards(
   context: Omit<CommandContext, 'streams'>,
 ): Promise<GuardAccess> {
   if (guards.kind === 'files') {
-    return (await requireHook(context.addOns, 'openFiles', '--guards'))(guards.files, namespace);
+    return (await requireAddOnHook(context.addOns, 'openGuardFiles', '--guards'))(
+      guards.files,
+      namespace,
+    );
   }
   // Imported lazily, because loading @kubernetes/client-node takes 0.4 s.
   const { openKubernetes, NO_CONFIG_HINT } = await import('./from-kubernetes.ts');

@@ -18,8 +18,8 @@ export const CHECK = {
   help: `Usage: etcd-guard check POD [options]
        etcd-guard check node/NAME [node/NAME]... [options]
 
-Says whether POD may be deleted now, and why. Nothing is deleted, reserved or moved. If etcd could
-be asked from here, the numbers behind the verdict follow.
+Says whether POD may be deleted now, and why. Nothing is deleted, reserved or moved. If etcd can
+be reached from here, it also prints the numbers behind the verdict.
 
 With node/NAME: whether each node could be drained now, who would take over leadership, and in
 which order to drain them.
@@ -39,10 +39,10 @@ protected (the API server does not ask the guard), 4 no such pod or node. The mo
     ...GUARDS_OPTIONS,
     '--eviction': 'judge an eviction, as by kubectl drain, instead of a delete',
     '-o, --output FORMAT': ['text, json or yaml', { choices: OUTPUTS, default: 'text' }],
-    '--via WHO': [
+    '--via MODE': [
       `auto: ask etcd, and decide here as the webhook would; if etcd can't be judged from here, ask the API server
 direct: ask etcd only
-webhook: ask the API server, by a delete or an eviction with dryRun=All; it passes through the webhook, and you need the right to delete POD`,
+webhook: send the API server a delete or an eviction with dryRun=All, which it passes to the webhook; needs permission to delete POD`,
       VIA_OPTION,
     ],
   }),

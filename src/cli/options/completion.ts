@@ -22,7 +22,7 @@ Examples:
   # kubectl 1.26 and newer: an executable file kubectl_complete-etcd_guard in the PATH
   printf '#!/bin/sh\\nexec kubectl etcd-guard __complete "$@"\\n'
 
-Exit codes: 0, 2 wrong usage.
+Exit codes: 0 success, 2 wrong usage.
 `,
   options: [],
   positional: {

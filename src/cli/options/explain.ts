@@ -10,7 +10,7 @@ it. Without REASON it lists all of them. REASON is case-insensitive.
 Examples:
   etcd-guard explain QuorumAtRisk
 
-Exit codes: 0, 2 no such reason.
+Exit codes: 0 success, 2 no such reason.
 `,
   options: [],
   positional: { completes: 'reasons' },

@@ -34,7 +34,7 @@ Examples:
   etcd-guard handoff --guard etcd --to etcd-0 --yes
 
 Exit codes: 0 moved, or nothing to do, 1 refused or failed, 2 wrong usage, 3 the leader is not
-known, 4 no such guard or pod, 130 by Ctrl-C.
+known, 4 no such guard or pod, 130 on Ctrl-C.
 `,
   options: defineOptions({
     ...GUARDS_OPTIONS,

@@ -10,9 +10,9 @@ import {
 export const INIT = {
   help: `Usage: etcd-guard init [NAME]... [options]
 
-Finds the etcd clusters that run in a namespace, whatever installed them, and prints what protects
-them: an EtcdGuard each, RBAC for etcd-guard to read their Secrets, and the namespace's label.
-It reports on stderr what it found, and why it skips an etcd. Nothing changes until you apply it.
+Finds the etcd clusters that run in a namespace, whatever installed them, and prints manifests to
+protect them: an EtcdGuard each, RBAC for etcd-guard to read their Secrets, and a namespace label.
+It reports on stderr what it found, and why it skips an etcd. Nothing changes until you apply them.
 
 NAME is the name of an etcd, of its pods' owner, or of a pod. Without NAME, all are printed.
 The control plane's etcd is named control-plane, and is found with -A or -n kube-system.
@@ -26,7 +26,8 @@ Examples:
   # Preview what that would change
   etcd-guard init -n shop | kubectl diff -f -
 
-Exit codes: 0, 2 wrong usage, 3 the API server can't be asked, 4 no etcd that can be protected.
+Exit codes: 0 success, 2 wrong usage, 3 the API server can't be reached,
+4 no etcd that can be protected.
 `,
   options: defineOptions({ ...CLUSTER_OPTIONS, ...ALL_NAMESPACES }),
   positional: { completes: 'etcds', repeatable: true },

@@ -37,7 +37,7 @@ export const GUARDS_OPTIONS = {
 
 export const ALL_NAMESPACES = { '-A, --all-namespaces': 'all namespaces' };
 
-/** The shared settings of `--via WHO`. Each command supplies its own description. */
+/** The shared settings of `--via MODE`. Each command supplies its own description. */
 export const VIA_OPTION = { choices: VIA_CHOICES, default: 'auto' };
 
 /** The positional argument of commands that take one pod. */

@@ -29,7 +29,7 @@ Examples:
   # The guards of the cluster that the kubeconfig names
   etcd-guard serve --kubeconfig ~/.kube/config --tls-cert tls.crt --tls-key tls.key
 
-Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards.
+Exit codes: 0 stopped by a signal, 1 could not start, 2 wrong usage or invalid guards.
 `,
   options: defineOptions({
     '--guards FILE': [
@@ -48,7 +48,7 @@ Exit codes: 0 stopped as asked, 1 could not start, 2 wrong usage or wrong guards
       { choices: ON_OFF, default: 'on' },
     ],
     '--tls-cert FILE':
-      'certificate in PEM, reloaded when it changes; without it etcd-guard [makes its own](certificates.md): kept in a Secret, renewed in time, and written to the caBundle of its webhooks; with `--guards` in memory only',
+      'certificate in PEM, reloaded when it changes; without it etcd-guard [makes its own](certificates.md): kept in a Secret, renewed before it expires, and written to the caBundle of its webhooks; with `--guards` it is kept in memory only',
     '--tls-key FILE': 'its private key, also reloaded',
     '--certificate-secret NAME': [
       'the Secret for the generated certificate, shared by all replicas',

@@ -27,19 +27,19 @@ Examples:
   # Who leads?
   etcd-guard status etcd -n shop -o json | jq -r '.items[].status.leader'
 
-Exit codes: 0, 2 wrong usage, 3 a cluster can't be judged or reached, 4 no such guard;
---watch ends with 130 by Ctrl-C, 143 by SIGTERM.
+Exit codes: 0 success, 2 wrong usage, 3 a cluster can't be judged or reached, 4 no such guard;
+--watch exits with 130 on Ctrl-C, 143 on SIGTERM.
 `,
   options: defineOptions({
     ...GUARDS_OPTIONS,
     ...ALL_NAMESPACES,
     '-o, --output FORMAT': ['table, json, yaml or name', { choices: OUTPUTS, default: 'table' }],
     '-w, --watch':
-      'refresh every second, until interrupted. On a terminal the table is drawn in place, and a new leader is highlighted; elsewhere it is printed once, and then a line for each change (json and yaml: a document, one a second at most)',
-    '--via WHO': [
-      `auto: ask etcd; if no member answers from here, show what the guard has recorded
+      'refresh every second, until interrupted. On a terminal the table is drawn in place, and a new leader is highlighted; otherwise it is printed once, followed by a line for each change. With json or yaml, each change prints a new document',
+    '--via MODE': [
+      `auto: ask etcd; if no member answers from here, show the stored status of the EtcdGuard
 direct: ask etcd only
-webhook: show what the guard has recorded, and ask the API server by a dry run, which deletes nothing, if each pod may be deleted`,
+webhook: show the stored status, and check each pod with a server-side dry run, which deletes nothing`,
       VIA_OPTION,
     ],
   }),

@@ -7,8 +7,8 @@ const CONDITIONS = ['deletable', 'healthy'] as const;
 export const WAIT = {
   help: `Usage: etcd-guard wait POD --for=CONDITION [options]
 
-Waits until POD may be deleted, or is healthy, and reports on stderr what is missing. It also waits
-for a pod that does not exist yet, and for an API server that does not answer.
+Waits until POD may be deleted, or is healthy, and reports on stderr why it is waiting. It also
+waits for a pod that does not exist yet, and for an API server that does not answer.
 
 OPTIONS
 
@@ -19,7 +19,7 @@ Examples:
       etcd-guard wait $pod --for=healthy --timeout=5m || break
   done
 
-Exit codes: 0 the condition holds, 1 timeout, 2 wrong usage, 130 by Ctrl-C.
+Exit codes: 0 the condition holds, 1 timeout, 2 wrong usage, 130 on Ctrl-C.
 `,
   options: defineOptions({
     ...GUARDS_OPTIONS,
@@ -29,7 +29,10 @@ healthy: its member is a healthy voter; this command asks etcd directly`,
       { choices: CONDITIONS },
     ],
     '--timeout DURATION': ['how long to wait; 0 checks once', { default: '30s' }],
-    '--via WHO': ['auto, direct or webhook (see etcd-guard check); only for deletable', VIA_OPTION],
+    '--via MODE': [
+      'auto, direct or webhook (see etcd-guard check); only for deletable',
+      VIA_OPTION,
+    ],
   }),
   positional: POD_ARGUMENT,
   parse(args) {

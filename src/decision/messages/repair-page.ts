@@ -11,7 +11,7 @@ export const REPAIR_ANCHORS = [
   'a-member-will-never-come-back',
 ] as const;
 
-/** Returns the link by which a message names a repair, such as `docs/repair.md#the-quorum-is-lost`. */
+/** Returns a link to a section of docs/repair.md, such as `docs/repair.md#the-quorum-is-lost`. */
 export function formatRepairLink(repair: (typeof REPAIR_ANCHORS)[number]): string {
   return `docs/repair.md#${repair}`;
 }

@@ -17,7 +17,7 @@ const SUGGESTED_DURATION_MS = 15 * 60_000;
 export const rule: Rule = {
   id: 'break-glass',
   reason: 'BreakGlass',
-  description: 'a person annotated the pod with a reason, and that has not expired',
+  description: 'a person annotated the pod with a reason, and the annotation has not expired',
   applies: ({ situation: { target, nowMs } }) => isBreakGlassActive(target.breakGlass, nowMs),
   outcome: () => allow('BreakGlass', { reserve: 'ifPossible' }),
 };

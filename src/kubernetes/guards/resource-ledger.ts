@@ -211,8 +211,8 @@ const ENTRY_TTL_MS = 120_000;
 /**
  * Returns the entries that still count. An entry expires after 120 s. A pod's entry also stops counting once the pod is
  * gone or terminating. (A terminating pod counts as unhealthy anyway.)
- * Ages are measured at `readAtMs`, before the pods were read. A pod may be deleted just after it was read. If its entry
- * had expired by a later time of measurement, neither `pods` nor the ledger would show that deletion.
+ * Ages are measured at `readAtMs`, before the pods were read. A pod may be deleted just after it was read. If ages
+ * were measured later, its entry could have expired, and neither `pods` nor the ledger would show that deletion.
  * The clocks of replicas differ, so a timestamp in the future counts as age 0.
  */
 export function getActiveEntries(

@@ -52,7 +52,7 @@ export function createPodReviewHandler(context: PodHandlerContext): ReviewHandle
     parse: parsePodRequest,
     async evaluate(review) {
       const { request, timing } = review;
-      context.metrics.reviewStarted();
+      context.metrics.recordReviewStarted();
       const deadline = createDeadline(timing.timeoutMs, timing.arrivedAtMs, context.monotonicMs);
       return finishReview(review, await reviewPodRequest(request, context, deadline), context);
     },
@@ -126,7 +126,7 @@ function recordMetrics(
   { metrics, monotonicMs }: PodHandlerContext,
 ): number {
   const durationMs = monotonicMs() - timing.arrivedAtMs;
-  metrics.reviewEnded({
+  metrics.recordReviewEnded({
     operation: request.operation,
     decision,
     reason,

@@ -11,17 +11,23 @@ function refusedWith(message: string): Answer {
 }
 
 it.each([
-  ['Failed to connect', 'refused'],
+  ['Failed to connect', 'settings-rejected'],
   [
     '14 UNAVAILABLE: No connection established. Last error: Error: write EPROTO 80:error:0A00010B:SSL routines:ssl3_get_record:wrong version number',
-    'refused',
+    'settings-rejected',
   ],
   [
     '14 UNAVAILABLE: No connection established. Last error: Client network socket disconnected before secure TLS connection was established',
-    'refused',
+    'settings-rejected',
   ],
-  ['14 UNAVAILABLE: No connection established. Last error: self-signed certificate', 'refused'],
-  ['2 UNKNOWN: etcdserver: authentication failed, invalid user ID or password', 'refused'],
+  [
+    '14 UNAVAILABLE: No connection established. Last error: self-signed certificate',
+    'settings-rejected',
+  ],
+  [
+    '2 UNKNOWN: etcdserver: authentication failed, invalid user ID or password',
+    'settings-rejected',
+  ],
   ['14 UNAVAILABLE: etcdserver: no leader', 'inconclusive'],
   ['8 RESOURCE_EXHAUSTED: too many gRPC requests of this user', 'inconclusive'],
 ])('a member that answers "%s" is %s', (message, kind) => {

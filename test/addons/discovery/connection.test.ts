@@ -384,7 +384,7 @@ volumes: [{name: auth, projected: {sources: [{secret: {name: auth}}]}}]`,
     const env = 'env: [{name: ETCD_ROOT_PASSWORD, value: hunter2}]';
     const { incompleteReason, spec } = connection(`${PLAIN_FLAGS}    ${env}\n`, {});
     expect(spec).toStrictEqual({});
-    expect(incompleteReason).toContain('is written in the pod spec (ETCD_ROOT_PASSWORD)');
+    expect(incompleteReason).toContain('does not come from a Secret (ETCD_ROOT_PASSWORD)');
     expect(incompleteReason).not.toContain('hunter2');
   });
 });

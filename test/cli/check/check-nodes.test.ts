@@ -27,7 +27,7 @@ function setUp(count: number) {
       standIn: false,
       isRecordedLeader: false,
     }));
-    return checkNode(node, { pods: found, hasHiddenMember: false }, context);
+    return checkNode(node, { pods: found, hasMemberWithoutPod: false }, context);
   };
   return { context, check };
 }

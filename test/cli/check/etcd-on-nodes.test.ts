@@ -29,7 +29,10 @@ const GUARD = guardObject({
 async function found(kubernetes: FakeKubernetes) {
   const find = await createNodeReader(kubernetes, null);
   const there = await find('cp-1');
-  return { pods: there.pods.map(formatNamespacedName), hasHiddenMember: there.hasHiddenMember };
+  return {
+    pods: there.pods.map(formatNamespacedName),
+    hasMemberWithoutPod: there.hasMemberWithoutPod,
+  };
 }
 
 describe('what of etcd is on a node', () => {
@@ -37,7 +40,7 @@ describe('what of etcd is on a node', () => {
     const pods = ['default/etcd'];
     expect(await found(new FakeKubernetes(NODE, ETCD, API_SERVER))).toEqual({
       pods,
-      hasHiddenMember: false,
+      hasMemberWithoutPod: false,
     });
   });
 
@@ -45,7 +48,7 @@ describe('what of etcd is on a node', () => {
     const pods = ['default/etcd-stand-in-x'];
     expect(await found(new FakeKubernetes(ETCD_NODE, ETCD, STAND_IN, GUARD))).toEqual({
       pods,
-      hasHiddenMember: false,
+      hasMemberWithoutPod: false,
     });
   });
 
@@ -61,7 +64,7 @@ describe('what of etcd is on a node', () => {
   it('may be a member that runs in no pod', async () => {
     expect(await found(new FakeKubernetes(ETCD_NODE, API_SERVER))).toEqual({
       pods: [],
-      hasHiddenMember: true,
+      hasMemberWithoutPod: true,
     });
   });
 

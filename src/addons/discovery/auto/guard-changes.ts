@@ -35,7 +35,7 @@ export async function discoverChanges(
   const { selector } = guard.spec;
   const quorum = quorumPolicy.choose(etcd, guard);
   // Change the selector only while pods exist. The template lacks the labels that the controller adds, so a selector
-  // narrowed by the template alone could miss every pod.
+  // built from the template could require a label to be absent that every pod will have.
   if (etcd.pods.length > 0 && !selectsExactly(selector, etcd) && !wouldDropMembers(etcd, guard)) {
     return { quorum, selector: buildGuardSelector(etcd) ?? selector };
   }

@@ -23,8 +23,8 @@ const EXIT_NOTHING_FOUND = 4;
 /** How many clusters are tested concurrently. */
 const CONCURRENCY = 8;
 /**
- * A connection test gives each member as long to answer as a review with this timeout would: two seconds. The wait is
- * kept short because every test times out when the command runs outside the pod network.
+ * The per-member timeout of a connection test is derived from this value, as in a review, and comes to two seconds. It
+ * is kept short because every test times out when the command runs outside the pod network.
  */
 const TEST_TIMEOUT_MS = 7_000;
 /** The namespace of a control plane's static pods. */
@@ -62,7 +62,7 @@ export async function propose(
   const controlPlaneProposals = isControlPlaneWanted(scope, names)
     ? await proposeForControlPlane(namespaces, reader)
     : [];
-  const podProposals = namespaces.map((etcdNamespace) => {
+  const namespaceProposals = namespaces.map((etcdNamespace) => {
     // The proposal for the control plane covers its static pods, so they need no EtcdGuard of their own.
     const isControlPlaneCluster = ({ members }: DiscoveredCluster) =>
       controlPlaneProposals.length > 0 &&
@@ -73,7 +73,7 @@ export async function propose(
     );
     return proposeForNamespace(clusters, etcdNamespace, reader, testConnection);
   });
-  const proposals = [...controlPlaneProposals, ...(await Promise.all(podProposals))];
+  const proposals = [...controlPlaneProposals, ...(await Promise.all(namespaceProposals))];
   for (const { report } of proposals) err(report);
   err(describeForbiddenReads(reader));
   const objects = proposals.flatMap((proposal) => proposal.objects);

@@ -61,7 +61,7 @@ const actor = z
 /** `spec` of an ExclusiveLock, with its defaults. */
 export const lockSpec = z.strictObject({
   operations: z.array(operation).min(1).max(3).default(['UPDATE', 'DELETE']),
-  // To lock every object, use `key: x, operator: DoesNotExist`.
+  // To lock every object, use `operator: DoesNotExist` with a label key that no object has.
   selector: nonEmptySelector.superRefine(requireSatisfiable('object')),
   resources: z
     .array(resource)
@@ -70,7 +70,7 @@ export const lockSpec = z.strictObject({
     .default([...DEFAULT_RESOURCES]),
   // The only actors that may change the locked objects.
   exclusive: z.array(actor).max(64).default([]),
-  // No default, because API servers before 1.21 treat an empty default as null.
+  // This field has no default: API servers before 1.21 treat an empty string as a default of null.
   reason: z.string().max(1024).optional(),
   until: dateTime.optional(),
   enforcement: z.enum(['Deny', 'Warn']).default('Deny'),

@@ -219,7 +219,7 @@ describe('a new etcd', () => {
       'a config file',
       'listen-client-urls: http://0.0.0.0:2379\ninitial-cluster: a,canary',
       ['etcd', '--config-file=/config/file'],
-      'refused',
+      'settings-rejected',
     ],
     [
       'a script',
@@ -715,7 +715,7 @@ describe('the connection of a guard', () => {
         if (!isUp) return { kind: 'inconclusive', message: '' };
         return tls === undefined
           ? { kind: 'reached', voters: 3, message: '' }
-          : { kind: 'refused', message: 'TLS' };
+          : { kind: 'settings-rejected', message: 'TLS' };
       },
     });
     install({ args: SELF_SIGNED });

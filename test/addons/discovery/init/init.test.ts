@@ -229,7 +229,7 @@ etcd-guard: no etcd to protect in namespace default (-A for all)
       [
         'it refuses the guard',
         PLAIN_FLAGS,
-        { kind: 'refused', message: 'etcd-0 does not tell' },
+        { kind: 'settings-rejected', message: 'etcd-0 does not tell' },
         "etcd-0 does not tell. Its pods don't show which connection settings it needs",
       ],
     ])('prints nothing if %s', async (_title, spec, trial, why) => {
@@ -257,7 +257,7 @@ containers:
         data: Object.fromEntries(data),
       });
       const { out } = await run(kubernetes, {}, ({ tls }) =>
-        tls?.keySecret ? reached(3) : { kind: 'refused', message: 'it refuses our side' },
+        tls?.keySecret ? reached(3) : { kind: 'settings-rejected', message: 'it refuses our side' },
       );
       expect(out).toContain('keySecret:\n        name: pki\n        key: tls.key\n');
     });
