@@ -182,8 +182,8 @@ spec:
                             a client certificate needs both cert and keySecret: add the one that is missing
                         - rule: '!has(self.insecureSkipVerify) || !self.insecureSkipVerify || !(has(self.secretName) || has(self.ca))'
                           message: >-
-                            with insecureSkipVerify no CA is used: leave it out, or leave out ca and name a
-                            client certificate by cert and keySecret, not by secretName
+                            with insecureSkipVerify no CA is used: remove insecureSkipVerify, or remove ca
+                            and name a client certificate by cert and keySecret, not by secretName
                       properties:
                         secretName:
                           type: string

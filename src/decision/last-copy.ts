@@ -28,7 +28,8 @@ export function findNewerData(
   view: ClusterView,
   answers: ReadonlyMap<string, Answer>,
 ): LastCopyRisk | null {
-  // This check also runs without a confirmed leader. Otherwise a denied deletion could be allowed during an election.
+  // Require only an agreed member list, not a confirmed leader. Otherwise a deletion that is normally denied would be
+  // allowed during an election.
   if (view.memberListState !== 'agreed') return null;
   const record = getLatestRecord(volume, view, answers);
   if (record === undefined) return null;

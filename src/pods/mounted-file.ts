@@ -30,7 +30,7 @@ export function listFileSources(path: string, mounts: readonly Mount[]): readonl
   if (mount === undefined) return [];
   const file = `${mount.subPath}${path.slice(mount.path.length)}`.replace(/^\//, '');
   return listVolumeSources(mount.volume.definition).flatMap((source) =>
-    findKeyForFile(source, file),
+    findKeysForFile(source, file),
   );
 }
 
@@ -65,7 +65,7 @@ function toVolumeSources(
   return name === '' ? [] : [{ kind, name, items }];
 }
 
-function findKeyForFile({ kind, name, items }: VolumeSource, file: string): readonly KeySource[] {
+function findKeysForFile({ kind, name, items }: VolumeSource, file: string): readonly KeySource[] {
   if (items.length === 0) return [{ kind, name, key: file }];
   const item = items.find(({ path }) => path === file);
   return item === undefined ? [] : [{ kind, name, key: item.key }];

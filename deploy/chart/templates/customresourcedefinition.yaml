@@ -326,7 +326,7 @@ spec:
                           rule: '!has(self.fromNode) || !self.fromNode || !(has(self.secretName) || has(self.ca) || has(self.cert) || has(self.insecureSkipVerify))'
                         - message: 'a client certificate needs both cert and keySecret: add the one that is missing'
                           rule: has(self.cert) == has(self.keySecret)
-                        - message: 'with insecureSkipVerify no CA is used: leave it out, or leave out ca and name a client certificate by cert and keySecret, not by secretName'
+                        - message: 'with insecureSkipVerify no CA is used: remove insecureSkipVerify, or remove ca and name a client certificate by cert and keySecret, not by secretName'
                           rule: '!has(self.insecureSkipVerify) || !self.insecureSkipVerify || !(has(self.secretName) || has(self.ca))'
                       {{- end }}
                     voters:

@@ -43,6 +43,11 @@ function formatContent(content: string | DenialParts, { situation }: ClaimEvalua
   return formatDenial({ ...content, why: [...content.why, describeOperatorCheck(situation)] });
 }
 
+/*
+ * Claims reuse the reason codes of pod deletions, so two codes don't read literally. `NotRunningHere` means that no
+ * running etcd uses the claim. `NothingToLose` means that the other voters have all of the claim's data.
+ */
+
 const NEVER_REACHED_QUORUM = 'its EtcdGuard has never reached a quorum of this etcd';
 
 /** A deletion that is allowed for one of these reasons destroys a member's data, so the caller gets a warning. */

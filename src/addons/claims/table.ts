@@ -106,6 +106,9 @@ const QUERY_STEP: QueryStep = { kind: 'ask' };
 /**
  * The decision table for claims; the first matching row wins. `quorum: Warn` and `unknown: Allow` have no effect here,
  * because they accept downtime but not data loss. docs/claims.md lists the same rows.
+ *
+ * The rows reuse the reason codes of pod deletions, so two codes don't read literally. `NotRunningHere` means that no
+ * running etcd uses the claim. `NothingToLose` means that the other voters have all of the claim's data.
  */
 export const ROWS: readonly Row[] = [
   {
@@ -122,7 +125,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'NotRunningHere',
-    when: 'it has no volume, or has lost it; or no pod uses it, no operator keeps it, and its etcd is scaled to 0 or deleted (with a warning)',
+    when: 'it has no volume, or has lost it; or no pod uses it, no operator might still need it, and its etcd is scaled to 0 or deleted (with a warning)',
     kind: 'allow',
     applies: ({ situation }) =>
       situation.claim.hasNoVolume ||
@@ -164,7 +167,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'Unverifiable',
-    when: 'its EtcdGuard has never seen a quorum of this etcd, sees neither a quorum nor voters without a leader now, and `unknown: AllowUntilSeen`',
+    when: 'the policy is `unknown: AllowUntilSeen`, no quorum of this etcd has ever answered, and etcd is not known to be leaderless',
     kind: 'allow',
     reserves: true,
     applies: (evaluation) =>
@@ -173,7 +176,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'Unverifiable',
-    when: 'etcd can’t be judged: not asked in time, no agreed member list, or no leader named by a quorum. Or the claim may hold the [last good copy](#the-last-good-copy)',
+    when: 'etcd can’t be judged: time ran out, its members don’t agree on a member list, or no quorum names a leader. Or the claim may hold the [last good copy](#the-last-good-copy)',
     kind: 'deny',
     applies: (evaluation) => evaluation.lastCopyRisk !== null || isUnverifiable(evaluation),
   },
@@ -223,7 +226,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'NothingToLose',
-    when: 'a voter that is not healthy, while a quorum of the others has all of its data',
+    when: 'its member is an unhealthy voter, and a quorum of the other voters has all of its data',
     kind: 'allow',
     reserves: true,
     applies: () => true,

@@ -218,7 +218,7 @@ async function checkAfterEvictions(
  * the pod's member without a review.
  */
 function buildNotEvictedResult({ name, mirror }: PodSnapshot): DryRunResult {
-  const kind = mirror ? 'a static pod' : 'of a DaemonSet';
+  const kind = mirror ? 'a static pod' : 'a DaemonSet pod';
   return {
     decision: 'allow',
     reason: 'Unverifiable',

@@ -32,7 +32,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   ],
   NotReached: [
     NOT_PROTECTED,
-    'It has an EtcdGuard, but the guard has not reached a quorum yet.',
+    'It has an EtcdGuard, but the guard has not yet been able to contact a quorum of its members.',
     'See why: `kubectl describe etcdguard NAME -n NS`.',
     'Let the guard through the NetworkPolicies of that namespace.',
   ],
@@ -43,7 +43,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   ],
   UnknownConnection: [
     NOT_PROTECTED,
-    "Its pods don't show enough to generate a working EtcdGuard.",
+    "Its pod specs don't say how to connect to etcd, so no working EtcdGuard can be generated.",
     'The Event has the cause.',
   ],
   HostNetwork: [NOT_PROTECTED, 'Its pods use the host network.', PROTECT_BY_HAND_STEP],

@@ -177,7 +177,7 @@ function selectContext(
   if (!name) {
     throw buildKubeconfigError(
       location,
-      `it has no current-context; ${describeContexts(contexts)}. kubectl config use-context NAME sets one, and status and check take --context NAME`,
+      `it has no current-context; ${describeContexts(contexts)}. kubectl config use-context NAME sets one, or pass --context NAME to etcd-guard status or check`,
     );
   }
   const context = contexts.find((entry) => entry.name === name);

@@ -68,7 +68,7 @@ const tls = z
       !insecureSkipVerify || !isAnySet(secretName, ca),
     {
       message:
-        'with insecureSkipVerify no CA is used: leave it out, or leave out ca and name a client certificate by cert and keySecret, not by secretName',
+        'with insecureSkipVerify no CA is used: remove insecureSkipVerify, or remove ca and name a client certificate by cert and keySecret, not by secretName',
     },
   );
 

@@ -143,7 +143,7 @@ describe('a kubeconfig', () => {
     [
       'no current context',
       { ...WHOLE, 'current-context': '' },
-      'it has no current-context; its contexts are x. kubectl config use-context NAME sets one, and status and check take --context NAME',
+      'it has no current-context; its contexts are x. kubectl config use-context NAME sets one, or pass --context NAME to etcd-guard status or check',
     ],
     [
       'a missing context',

@@ -40,7 +40,7 @@ export const FULL_SPEC = {
 const AT = { name: 'etcd', key: 'tls.pem' };
 const CA = { secret: AT };
 const CA_UNUSED =
-  'with insecureSkipVerify no CA is used: leave it out, or leave out ca and name a client certificate by cert and keySecret, not by secretName';
+  'with insecureSkipVerify no CA is used: remove insecureSkipVerify, or remove ca and name a client certificate by cert and keySecret, not by secretName';
 
 /** How real installations keep what it takes to reach them. */
 export const VALID_MEMBERS: readonly { readonly name: string; readonly members: object }[] = [

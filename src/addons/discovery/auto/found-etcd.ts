@@ -26,7 +26,7 @@ export interface FoundEtcd {
    * Returns the namespace's pods that match the selector but don't belong to this etcd. If this etcd is a StatefulSet,
    * the pod templates of other StatefulSets count as pods too.
    */
-  readonly selectOtherPods: (selector: LabelSelector) => readonly Pod[];
+  readonly selectPodsOutsideEtcd: (selector: LabelSelector) => readonly Pod[];
 }
 
 export function isOwnedBy({ metadata }: KubernetesObject, uid: string): boolean {
@@ -55,7 +55,8 @@ export function getPodsOrTemplate({ pods, template }: FoundEtcd): readonly Pod[]
 export function selectsExactly(selector: LabelSelector, etcd: FoundEtcd): boolean {
   const selects = (labels: Readonly<Record<string, string>>) => matchesLabels(selector, labels);
   return (
-    getPodAndTemplateLabels(etcd).every(selects) && etcd.selectOtherPods(selector).length === 0
+    getPodAndTemplateLabels(etcd).every(selects) &&
+    etcd.selectPodsOutsideEtcd(selector).length === 0
   );
 }
 
@@ -65,7 +66,7 @@ export function selectsExactly(selector: LabelSelector, etcd: FoundEtcd): boolea
  */
 export function buildGuardSelector(etcd: FoundEtcd): LabelSelector | null {
   const { matchLabels, matchExpressions = [] } = etcd.selector;
-  const overlappingLabels = etcd.selectOtherPods(etcd.selector).map(getLabels);
+  const overlappingLabels = etcd.selectPodsOutsideEtcd(etcd.selector).map(getLabels);
   // Without a template it is unknown which labels the next member will have, so the selector is not narrowed.
   const narrowing =
     etcd.template === null ? null : buildSelector(getPodAndTemplateLabels(etcd), overlappingLabels);

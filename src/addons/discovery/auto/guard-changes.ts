@@ -35,7 +35,7 @@ export async function discoverChanges(
   const { selector } = guard.spec;
   const quorum = quorumPolicy.choose(etcd, guard);
   // Change the selector only while pods exist. The template lacks the labels that the controller adds, so a selector
-  // built from the template could require a label to be absent that every pod will have.
+  // built from the template could exclude a label that every pod gets, and so match no pod.
   if (etcd.pods.length > 0 && !selectsExactly(selector, etcd) && !wouldDropMembers(etcd, guard)) {
     return { quorum, selector: buildGuardSelector(etcd) ?? selector };
   }
@@ -49,12 +49,12 @@ export async function discoverChanges(
  * selector, so that those members stay protected.
  */
 function wouldDropMembers(
-  { kind, object, selectOtherPods }: FoundEtcd,
+  { kind, object, selectPodsOutsideEtcd }: FoundEtcd,
   { spec }: EtcdGuard,
 ): boolean {
   return (
     kind === 'Service' &&
-    selectOtherPods(spec.selector).some(
+    selectPodsOutsideEtcd(spec.selector).some(
       (pod) => getOperatorServiceName(pod) === object.metadata.name,
     )
   );

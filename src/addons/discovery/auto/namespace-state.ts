@@ -25,7 +25,7 @@ import { getOperatorServiceName } from '../operators.ts';
 import type { FoundEtcd } from './found-etcd.ts';
 import { findServiceEtcds, stripService } from './service-etcd.ts';
 import { isTooLarge, LIST_SIZE_LIMIT } from './list-size-limit.ts';
-import { findStatefulEtcds, stripSetUnlessEtcd } from './stateful-etcd.ts';
+import { findStatefulSetEtcds, stripSetUnlessEtcd } from './stateful-etcd.ts';
 
 /** The timeout of each request that auto-protect sends to the API server. */
 export const REQUEST_TIMEOUT_MS = 10_000;
@@ -69,9 +69,9 @@ export async function readNamespaceState(
   );
   const guards = guardObjects.map((object) => ({ object, ...parseGuard(object) }));
   const autoGuards = guards.filter(({ object }) => isAutoMade(object.metadata));
-  const statefulEtcds = findStatefulEtcds(statefulSets, pods);
+  const statefulSetEtcds = findStatefulSetEtcds(statefulSets, pods);
   // If a StatefulSet and a Service have the same name, the StatefulSet gets the guard.
-  const statefulEtcdNames = getNames(statefulEtcds);
+  const statefulEtcdNames = getNames(statefulSetEtcds);
   // Auto-protect names each guard after a StatefulSet or a Service, so these guards may belong to Services.
   const unmatchedGuardNames = getNames(
     autoGuards.filter(({ object }) => !statefulEtcdNames.has(object.metadata.name)),
@@ -89,7 +89,7 @@ export async function readNamespaceState(
     namespace,
     statefulSets,
     services,
-    etcds: [...statefulEtcds, ...findServiceEtcds(otherServices, pods, unmatchedGuardNames)],
+    etcds: [...statefulSetEtcds, ...findServiceEtcds(otherServices, pods, unmatchedGuardNames)],
     pods,
     podsError,
     autoGuards,

@@ -43,7 +43,7 @@ export function findServiceEtcds(
       pods,
       // A pod's etcd options are immutable, so a hash of the pods' uids changes whenever the options do.
       revision: hash('sha256', pods.map(({ metadata }) => metadata.uid).join()).slice(0, 16),
-      selectOtherPods: (other) => index.select(other).filter((pod) => !memberPods.has(pod)),
+      selectPodsOutsideEtcd: (other) => index.select(other).filter((pod) => !memberPods.has(pod)),
     };
     return [etcd];
   });

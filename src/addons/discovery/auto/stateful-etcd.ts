@@ -10,7 +10,7 @@ import { isOwnedBy, type FoundEtcd } from './found-etcd.ts';
  * Returns the StatefulSets of a namespace that may run etcd, each with its pods. An owner reference can be forged, so a
  * pod counts only if it is also named after the StatefulSet.
  */
-export function findStatefulEtcds(
+export function findStatefulSetEtcds(
   sets: readonly Stored<StatefulSet>[],
   namespacePods: readonly Stored<Pod>[],
 ): readonly FoundEtcd[] {
@@ -33,7 +33,8 @@ export function findStatefulEtcds(
       template,
       pods,
       revision: `${uid}/${generation}`,
-      selectOtherPods: (selector) => index.select(selector).filter((pod) => !setPods.has(pod)),
+      selectPodsOutsideEtcd: (selector) =>
+        index.select(selector).filter((pod) => !setPods.has(pod)),
     };
   });
 }

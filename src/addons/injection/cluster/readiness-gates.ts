@@ -60,7 +60,7 @@ export class ReadinessGates implements ReconcileHook {
   ): Promise<boolean> {
     const previous = this.#unhealthySince.get(guardKey);
     this.forget(guardKey);
-    const gatedPods = (snapshot?.livePods ?? []).filter(hasReadinessGate);
+    const gatedPods = (snapshot?.livePods ?? []).filter(needsGateUpdates);
     if (gatedPods.length === 0) return false;
     // Ignore reservations: they are etcd-guard's bookkeeping and do not affect a member's health.
     const view = buildClusterView({ ...cluster, reservations: [] }, answers);
@@ -121,7 +121,7 @@ function needsUpdate(pod: LivePod, state: ConditionState, unhealthyMs: number): 
   return stored?.status !== toPodConditionStatus(state) || stored.reason !== state.reason;
 }
 
-function hasReadinessGate({ readinessGates = [], terminating }: LivePod): boolean {
+function needsGateUpdates({ readinessGates = [], terminating }: LivePod): boolean {
   return readinessGates.includes(IN_SYNC_CONDITION) && !terminating;
 }
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { findStatefulEtcds } from '../../../../src/addons/discovery/auto/stateful-etcd.ts';
+import { findStatefulSetEtcds } from '../../../../src/addons/discovery/auto/stateful-etcd.ts';
 
 it('lists the pods of a StatefulSet by descending ordinal, not by name', () => {
   const spec = {
@@ -11,6 +11,6 @@ it('lists the pods of a StatefulSet by descending ordinal, not by name', () => {
   const pods = ['etcd-10', 'etcd-8', 'etcd-9'].map((name) => ({
     metadata: { name, uid: name, resourceVersion: '1', ownerReferences },
   }));
-  const [etcd] = findStatefulEtcds([set], pods);
+  const [etcd] = findStatefulSetEtcds([set], pods);
   expect(etcd?.pods.map((pod) => pod.metadata.name)).toEqual(['etcd-10', 'etcd-9', 'etcd-8']);
 });
