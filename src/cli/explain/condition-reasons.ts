@@ -177,7 +177,7 @@ export const FAILURE_REASONS: Explanations = {
   ],
   VotersLost: [
     'a quorum of the expected voters has to remain',
-    'All voters are healthy, but members were removed, so etcd has fewer voters than expected. The expected number is spec.members.voters, or the number it once had, up to the replicas of its StatefulSet. A healthy voter may be deleted only if a quorum of that number remains.',
+    'All voters are healthy, but members were removed, so etcd has fewer voters than expected. The expected number is spec.members.voters if that is set. Otherwise it is the earlier number of voters, capped at the replicas of the StatefulSet. A healthy voter may be deleted only if a quorum of that number remains.',
     'Add the missing members, one at a time: `etcdctl member add NAME --peer-urls=URL`, then start it.',
     'If you want fewer members, lower the replicas of the StatefulSet, or spec.members.voters if that is set.',
   ],
