@@ -35,7 +35,7 @@ const DESCRIPTION_COLUMN = 28;
 export function formatHelp(topic: string | null): string {
   const command = COMMANDS.get(topic ?? '');
   if (command === undefined) return OVERVIEW;
-  // The line `OPTIONS` in a command's help text is a placeholder for its list of options.
+  // The line `OPTIONS` in a command's help text is replaced by its list of options.
   return command.help.replace('OPTIONS\n', () => command.options.map(formatOption).join(''));
 }
 

@@ -24,7 +24,7 @@ import {
 /** If the event loop was busy for this long during a round, a member may have timed out although it answered. */
 const BUSY_THRESHOLD_MS = 1_000;
 
-/** The placeholder for the pod's name when no pod is under review. No pod has the empty name. */
+/** The pod name to use when no pod is under review. No pod has the empty name. */
 const NO_POD = '';
 
 export interface FileSourceContext {

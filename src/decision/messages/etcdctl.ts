@@ -2,7 +2,7 @@ import { quoteForShell } from '../../text/shell.ts';
 import type { MemberSetup } from '../member-setup.ts';
 import type { Evidence, Guard, SecretKey } from '../situation.ts';
 
-/** Placeholder flags, used if etcd has TLS and its pod does not show where the certificate files are. */
+/** Flags for the user to fill in, printed if etcd has TLS and its pod does not show where the certificate files are. */
 const GENERIC_TLS_FLAGS = ['--endpoints=URL', '--cacert=FILE', '--cert=FILE', '--key=FILE'];
 
 /**

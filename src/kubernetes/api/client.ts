@@ -90,7 +90,7 @@ export async function connectKubernetes(
       ),
     listResources(group, timeoutMs) {
       const prefix = group === '' ? '/api/v1' : `/apis/${group}`;
-      // Each request below sets its own `path`, so the resource `API` is only a placeholder for error messages.
+      // Each request below sets its own `path`, so the resource `API` is used only in error messages.
       const call: Call = { verb: 'get', resource: untypedResource(prefix, 'API', null) };
       return transport.withDeadline(call, timeoutMs, (deadline) =>
         discoverResources(group, async (path) => {

@@ -80,7 +80,7 @@ export interface ClusterSnapshot extends LedgerSnapshot {
   readonly api: ApiGetter;
 }
 
-/** The placeholder for when no pod is under review. */
+/** The target to use when no pod is under review. */
 const NO_TARGET: ReservationTarget = { uid: '', name: '' };
 
 /** An EtcdGuard and its etcd cluster, read while no particular pod is under review. */

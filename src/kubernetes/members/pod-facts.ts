@@ -8,7 +8,7 @@ import { toCustomResourceOwner } from './custom-owner.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
 import { getDataRetention, UNKNOWN_DATA_RETENTION } from './data-retention.ts';
 
-/** Returns placeholder facts for a pod of which only the name is known. All other facts are false, null or unknown. */
+/** Returns the facts of a pod of which only the name is known. All other facts are false, null or unknown. */
 export function buildFactsFromName(namespace: string, name: string): TargetFacts {
   return {
     namespace,
