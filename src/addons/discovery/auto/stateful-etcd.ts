@@ -4,6 +4,7 @@ import { labelSelector } from '../../../kubernetes/guards/schema.ts';
 import { mayRunEtcd } from '../../../kubernetes/members/member.ts';
 import type { StatefulSet } from '../../../objects/kinds.ts';
 import type { Pod } from '../../../objects/pod.ts';
+import { compareNames } from '../../../text/compare-names.ts';
 import { isOwnedBy, type FoundEtcd } from './found-etcd.ts';
 
 /**
@@ -22,7 +23,7 @@ export function findStatefulSetEtcds(
     const { name, uid, generation } = object.metadata;
     const pods = (podsBySetName.get(name) ?? [])
       .filter((pod) => isOwnedBy(pod, uid))
-      .toSorted((a, b) => getOrdinal(b) - getOrdinal(a));
+      .toSorted((a, b) => compareNames(b.metadata.name, a.metadata.name));
     const setPods = new Set([template, ...pods]);
     return {
       kind: 'StatefulSet',
@@ -37,10 +38,6 @@ export function findStatefulSetEtcds(
         index.select(selector).filter((pod) => !setPods.has(pod)),
     };
   });
-}
-
-function getOrdinal({ metadata }: Stored<Pod>): number {
-  return Number(/-(\d+)$/.exec(metadata.name)?.[1] ?? 0);
 }
 
 export function mayBeEtcd(set: Stored<StatefulSet>): boolean {
