@@ -55,7 +55,7 @@ function toOpenMetrics(text: string): string {
     lines.push(`# TYPE ${family} ${type}\n`);
     if (unit !== undefined) lines.push(`# UNIT ${family} ${unit}\n`);
     // OpenMetrics writes whole-number bucket bounds as floats: le="1" becomes le="1.0".
-    lines.push(samples.replaceAll(/(\ble=")(\d+)(")/g, '$1$2.0$3'));
+    lines.push(samples.replaceAll(/(le=")(\d+)(")/g, '$1$2.0$3'));
   }
   return `${lines.join('')}# EOF\n`;
 }
