@@ -132,13 +132,37 @@ export function allMembersAnswer({ members }: ClusterView, target: Answer | unde
   return isListed && members.every(({ lag }) => lag !== null);
 }
 
-/**
- * Returns the number of healthy voters above the quorum of expected voters, or 0 without a
- * confirmed leader.
- */
+/** The voters that are left when some members go. Those that are down or otherwise unhealthy are in no list. */
+export interface RemainingVoters {
+  /** The voters that count towards the quorum: they are healthy, and their data is not at risk. */
+  readonly healthy: readonly MemberView[];
+  /** The voters that would count if they did not lag. */
+  readonly lagging: readonly MemberView[];
+  /** The voters that would count, or only lag, if their data were not at risk. Any end of their pods destroys it. */
+  readonly losingData: readonly MemberView[];
+}
+
+/** Returns the voters that remain without the given members. Reviews, status and commands all count with this. */
+export function findRemainingVoters(
+  view: ClusterView | null,
+  removedIds: readonly (MemberId | null)[] = [],
+): RemainingVoters {
+  const working = (view?.members ?? []).filter(
+    ({ id, learner, health, isOnlyLagging }) =>
+      !learner && !removedIds.includes(id) && (health === 'Healthy' || isOnlyLagging),
+  );
+  const keepingData = working.filter(({ dataAtRisk }) => dataAtRisk === null);
+  return {
+    healthy: keepingData.filter(({ health }) => health === 'Healthy'),
+    lagging: keepingData.filter(({ health }) => health !== 'Healthy'),
+    losingData: working.filter(({ dataAtRisk }) => dataAtRisk !== null),
+  };
+}
+
+/** Returns how many of the remaining voters exceed the quorum of expected voters, or 0 without a confirmed leader. */
 export function countAllowedDisruptions(view: ClusterView): number {
   if (view.leader.kind !== 'confirmed') return 0;
-  return Math.max(0, view.healthyVoters - getQuorumSize(view.expectedVoters));
+  return Math.max(0, findRemainingVoters(view).healthy.length - getQuorumSize(view.expectedVoters));
 }
 
 /**

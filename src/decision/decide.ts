@@ -1,5 +1,5 @@
 import type { RuleContext } from './rule-context.ts';
-import { buildClusterView, type ClusterView } from './cluster-view.ts';
+import { buildClusterView, findRemainingVoters, type ClusterView } from './cluster-view.ts';
 import { wouldHandOff } from './rules/leader-protected.ts';
 import type { Evidence, Guard, Situation } from './situation.ts';
 import { RULES } from './table.ts';
@@ -75,16 +75,13 @@ function buildRuleContexts(situation: Situation): readonly RuleContext[] {
   // A member id of null stands for a pod that runs no known member.
   const ids = candidateIds.length === 0 ? [null] : candidateIds;
   return ids.map((memberId) => {
-    // Members whose volume is being deleted don't count towards the quorum.
-    const otherVoters = (view?.members ?? []).filter(
-      ({ id, learner, dataAtRisk }) => !learner && id !== memberId && dataAtRisk === null,
-    );
+    const { healthy, lagging } = findRemainingVoters(view, [memberId]);
     return {
       ...common,
       memberId,
       member: view?.members.find(({ id }) => id === memberId) ?? null,
-      remainingHealthyVoters: otherVoters.filter(({ health }) => health === 'Healthy'),
-      laggingVoters: otherVoters.filter(({ isOnlyLagging }) => isOnlyLagging),
+      remainingHealthyVoters: healthy,
+      laggingVoters: lagging,
     };
   });
 }

@@ -1,16 +1,19 @@
 import {
+  findRemainingVoters,
   getMemberName,
+  getQuorumSize,
   listAlarms,
   type ClusterView,
   type MemberView,
 } from '../decision/cluster-view.ts';
 import { formatNames } from '../decision/messages/format.ts';
+import { formatGuardCommand } from '../decision/messages/guard-command.ts';
 
 /**
  * A reason why a cluster would not survive the loss of a member, even if all voters are healthy.
  */
 interface Weakness {
-  readonly reason: 'TooFewVoters' | 'VotersLost' | 'LearnerNotInSync';
+  readonly reason: 'ClaimTerminating' | 'TooFewVoters' | 'VotersLost' | 'LearnerNotInSync';
   /** The explanation, without a trailing full stop. */
   readonly sentence: string;
 }
@@ -25,10 +28,19 @@ export function findWeaknesses(view: ClusterView, pods: readonly string[]): read
   if (view.memberListState !== 'agreed') return [];
   const learners = view.members.filter(({ learner, health }) => learner && health !== 'Healthy');
   return [
+    ...checkDataAtRisk(view),
     ...checkTooFewVoters(view, pods),
     ...checkVotersLost(view),
     ...learners.map(toLearnerWeakness),
   ];
+}
+
+function checkDataAtRisk(view: ClusterView): readonly Weakness[] {
+  const { losingData } = findRemainingVoters(view);
+  const keepingCount = view.voters - losingData.length;
+  if (losingData.length === 0 || keepingCount > getQuorumSize(view.expectedVoters)) return [];
+  const sentence = `etcd can spare no voter while the data of ${formatNames(losingData.map(getMemberName))} is about to be deleted: ${formatGuardCommand('explain ClaimTerminating')}`;
+  return [{ reason: 'ClaimTerminating', sentence }];
 }
 
 function checkTooFewVoters(view: ClusterView, pods: readonly string[]): readonly Weakness[] {

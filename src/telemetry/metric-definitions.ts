@@ -200,7 +200,8 @@ export const METRICS = {
   disruptionsAllowed: {
     name: 'etcdguard_cluster_disruptions_allowed',
     type: 'gauge',
-    summary: 'Healthy voters beyond the quorum when last asked; 0 while no leader is confirmed.',
+    summary:
+      'Healthy voters beyond the quorum when last asked, without those whose claims are being deleted; 0 while no leader is confirmed.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
     exportedBy: STATUS_REPLICA,

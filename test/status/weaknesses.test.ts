@@ -45,6 +45,10 @@ test.each([
     'voters=(a*,b,c) expected=5',
     'VotersLost False/VotersLost: etcd has 3 of 5 expected voters: add the missing ones',
   ],
+  [
+    'voters=(a*,b,c) losing=(a,b,c)',
+    'ClaimTerminating False/ClaimTerminating: etcd can spare no voter while the data of a, b, c is about to be deleted: kubectl exec -n etcd-guard deploy/etcd-guard -- etcd-guard explain ClaimTerminating',
+  ],
   // What is worse comes first.
   [
     'voters=(a*,b) lag=(b:5000) learners=(d) pods=(a,b)',

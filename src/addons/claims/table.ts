@@ -4,6 +4,7 @@ import type { RuleContext } from '../../decision/rule-context.ts';
 import {
   hasQuorum,
   buildClusterView,
+  findRemainingVoters,
   type ClusterView,
   type MemberView,
   isLeader,
@@ -73,6 +74,8 @@ export interface ClaimEvaluation {
   readonly members: readonly MemberView[];
   /** Healthy voters that would keep their data. */
   readonly remainingHealthyVoters: readonly MemberView[];
+  /** Voters that would keep their data, and are unhealthy only because they lag. */
+  readonly laggingVoters: readonly MemberView[];
   /** Why the remaining voters could not prove that they have all data. Empty if they proved it, or did not have to. */
   readonly proofFailure: string;
   /** Why the claim may hold the last good copy although a quorum answers; null if nothing suggests that. */
@@ -270,17 +273,18 @@ function evaluateClaim(situation: ClaimSituation): ClaimEvaluation {
     view: null,
     members: [],
     remainingHealthyVoters: [],
+    laggingVoters: [],
     proofFailure: '',
     lastCopyRisk: null,
   };
   if (guard === undefined || answers === null) return defaults;
   const view = buildClusterView({ guard, pods, reservations }, answers, proof);
-  const ids = new Set(getMemberIds(claim, view));
-  const members = view.members.filter(({ id }) => ids.has(id));
-  const others = view.members.filter(
-    ({ id, learner, dataAtRisk }) => !learner && !ids.has(id) && dataAtRisk === null,
+  const ids = getMemberIds(claim, view);
+  const members = view.members.filter(({ id }) => ids.includes(id));
+  const { healthy: remainingHealthyVoters, lagging: laggingVoters } = findRemainingVoters(
+    view,
+    ids,
   );
-  const remainingHealthyVoters = others.filter(({ health }) => health === 'Healthy');
   // For an unused claim, `claim.pods` names its former pod. Leave that pod out: it may run on another volume by now.
   const volume = { pods: claim.unused ? [] : claim.pods, dataRecord: claim.dataRecord };
   // If a CORRUPT alarm names no member, the other voters may be the ones with the damaged data.
@@ -289,7 +293,7 @@ function evaluateClaim(situation: ClaimSituation): ClaimEvaluation {
   const lastCopyRisk =
     findNewerData(volume, view, answers) ??
     (mayBeUndamagedCopy ? CORRUPT_ALARM_WITHOUT_MEMBER : null);
-  return { ...defaults, view, members, remainingHealthyVoters, lastCopyRisk };
+  return { ...defaults, view, members, remainingHealthyVoters, laggingVoters, lastCopyRisk };
 }
 
 /** Returns the ids of the members whose data may be on the claim. A null means that a pod might run no member. */
@@ -345,24 +349,14 @@ function isUnverifiable({ situation, view }: ClaimEvaluation): boolean | QuerySt
  * proof first: a voter that serves the linearizable read no longer counts as lagging.
  */
 function hasTooFewVoters(evaluation: ClaimEvaluation): boolean | ProofStep {
-  const { situation, view, remainingHealthyVoters } = evaluation;
+  const { situation, view, remainingHealthyVoters, laggingVoters } = evaluation;
   const needed = view?.quorum ?? 0;
   if (remainingHealthyVoters.length >= needed) return false;
   const { proof, obstacle } = situation;
-  const mayBeEnough = remainingHealthyVoters.length + getLaggingVoters(evaluation).length >= needed;
+  const mayBeEnough = remainingHealthyVoters.length + laggingVoters.length >= needed;
   return proof === null && obstacle === null && mayBeEnough
     ? buildClaimProofStep(evaluation)
     : true;
-}
-
-function getLaggingVoters({ view, members }: ClaimEvaluation): readonly MemberView[] {
-  return (view?.members ?? []).filter(
-    (member) =>
-      member.isOnlyLagging &&
-      !member.learner &&
-      member.dataAtRisk === null &&
-      !members.includes(member),
-  );
 }
 
 /**
@@ -397,7 +391,7 @@ function describeProofFailure(evaluation: ClaimEvaluation): string {
  * the rules for pods.
  */
 function buildRuleContext(evaluation: ClaimEvaluation, memberId: MemberId | null): RuleContext {
-  const { situation, view, remainingHealthyVoters, members } = evaluation;
+  const { situation, view, remainingHealthyVoters, laggingVoters, members } = evaluation;
   const { namespace, name } = situation.claim;
   const pod = situation.claim.pods[0] ?? name;
   return {
@@ -417,7 +411,7 @@ function buildRuleContext(evaluation: ClaimEvaluation, memberId: MemberId | null
     memberId,
     candidateIds: members.map(({ id }) => id),
     remainingHealthyVoters,
-    laggingVoters: getLaggingVoters(evaluation),
+    laggingVoters,
     targetReservation: null,
   };
 }

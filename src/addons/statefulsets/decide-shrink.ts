@@ -4,6 +4,7 @@ import { isExempt } from '../../decision/callers.ts';
 import {
   getMemberName,
   countVotersToKeep,
+  findRemainingVoters,
   type ClusterView,
   type MemberView,
 } from '../../decision/cluster-view.ts';
@@ -138,18 +139,16 @@ function decideByVoters(
   if (removedVoters.length === 0) {
     return allow('NotAMember', `${describeShrink(shrink)} removes no voter of ${cluster}.`);
   }
-  const remainingVoters = view.members.filter((member) => isRemainingVoter(member, removedVoters));
-  // As in pod reviews, members whose volume is being deleted don't count towards the quorum.
-  const votersLosingData = remainingVoters
-    .filter((member) => member.dataAtRisk !== null)
-    .map(getMemberName);
-  const remainingCount = remainingVoters.length - votersLosingData.length;
+  const removedIds = removedVoters.map(({ id }) => id);
+  const { healthy, lagging, losingData } = findRemainingVoters(view, removedIds);
+  // Lag is ignored here, because the review of each pod checks it.
+  const remainingCount = healthy.length + lagging.length;
   const requiredCount = Math.max(...removedVoters.map((member) => countVotersToKeep(view, member)));
   if (remainingCount < requiredCount) {
     const dataLossNote =
-      votersLosingData.length === 0
+      losingData.length === 0
         ? ''
-        : ` besides ${formatNames(votersLosingData)}, whose data is about to be deleted`;
+        : ` besides ${formatNames(losingData.map(getMemberName))}, whose data is about to be deleted`;
     const voterSummary = `${remainingCount} of ${view.voters} voters would stay healthy${dataLossNote}; it needs ${requiredCount}`;
     return decideTooFewVoters(
       shrink,
@@ -216,12 +215,6 @@ function canAllowUnverified(
 function getVotersInPods(pods: readonly string[], view: ClusterView): readonly MemberView[] {
   const ids = new Set(pods.flatMap((pod) => view.candidateMemberIds(pod)));
   return view.members.filter(({ id, learner }) => !learner && ids.has(id));
-}
-
-/** True if the member remains as a healthy voter. Lag is ignored here, because the review of each pod checks it. */
-function isRemainingVoter(member: MemberView, removedVoters: readonly MemberView[]): boolean {
-  const isHealthyVoter = !member.learner && (member.health === 'Healthy' || member.isOnlyLagging);
-  return isHealthyVoter && !removedVoters.includes(member);
 }
 
 function describeMissingLeader({ leader }: ClusterView): string | null {

@@ -3,10 +3,12 @@ import {
   isLeader,
   getMemberName,
   countVotersToKeep,
+  findRemainingVoters,
   type ClusterView,
   type MemberView,
   getQuorumSize,
 } from '../../decision/cluster-view.ts';
+import type { MemberId } from '../../decision/member-id.ts';
 import { formatNames } from '../../decision/messages/format.ts';
 import type { DryRunResult } from '../../status/dry-run.ts';
 import { compareNames } from '../../text/compare-names.ts';
@@ -85,9 +87,11 @@ export function explainQuorum(pod: string, view: ClusterView | null): readonly s
   const unhealthy = voters
     .filter(({ health }) => health !== 'Healthy')
     .map((member) => `${formatMemberName(member)} (${toSingleLine(member.unhealthyReason)})`);
-  // As in the webhook's decision, members whose volume is being deleted don't count towards the quorum.
-  const losingData = healthy.filter(({ dataAtRisk }) => dataAtRisk !== null);
-  const losingDataNames = formatNames(losingData.map(formatMemberName), MAX_NAMES);
+  const { losingData } = findRemainingVoters(view);
+  const losingDataNames = formatNames(
+    losingData.map(formatMemberName).sort(compareNames),
+    MAX_NAMES,
+  );
   return [
     `leader: ${describeLeader(view)}`,
     `voters: ${view.voters}, so the quorum is ${view.quorum}${describeExpectedVoters(view)}`,
@@ -96,7 +100,7 @@ export function explainQuorum(pod: string, view: ClusterView | null): readonly s
     ...(losingData.length === 0
       ? []
       : [`not counted, as their claims are being deleted: ${losingDataNames}`]),
-    describeRemoval(pod, view, healthy),
+    describeRemoval(pod, view),
   ];
 }
 
@@ -117,19 +121,17 @@ function describeExpectedVoters({ voters, expectedVoters }: ClusterView): string
  * Describes whether the quorum would hold without the pod. If it is unclear which member the pod runs, describes the
  * worst case.
  */
-function describeRemoval(pod: string, view: ClusterView, healthy: readonly MemberView[]): string {
+function describeRemoval(pod: string, view: ClusterView): string {
   const candidateIds = view.candidateMemberIds(pod);
-  const countedVoters = healthy.filter(({ dataAtRisk }) => dataAtRisk === null);
   // The candidates are the members that the pod might run. Pick the one whose removal leaves the fewest voters to
   // spare. If there is no candidate, no voter is removed.
-  const [{ remaining, needed } = { remaining: countedVoters.length, needed: view.quorum }] =
-    candidateIds
-      .map((candidateId) => {
-        const removedMember = healthy.find(({ id }) => id === candidateId) ?? null;
-        const remainingCount = countedVoters.filter((member) => member !== removedMember).length;
-        return { remaining: remainingCount, needed: countVotersToKeep(view, removedMember) };
-      })
-      .toSorted((a, b) => a.remaining - a.needed - (b.remaining - b.needed));
+  const countWithout = (memberId: MemberId | null) => ({
+    remaining: findRemainingVoters(view, [memberId]).healthy.length,
+    needed: countVotersToKeep(view, view.members.find(({ id }) => id === memberId) ?? null),
+  });
+  const [{ remaining, needed } = countWithout(null)] = candidateIds
+    .map(countWithout)
+    .toSorted((a, b) => a.remaining - a.needed - (b.remaining - b.needed));
   const qualifier = candidateIds.length > 1 ? ' (whichever member it is)' : '';
   return `without ${pod}${qualifier}: ${remaining} ${remaining >= needed ? '>=' : '<'} ${needed}, so ${describeOutcome(remaining, needed, view.quorum)}`;
 }

@@ -3,6 +3,7 @@ import {
   isLeader,
   getMemberName,
   buildClusterView,
+  findRemainingVoters,
   type ClusterView,
   type MemberView,
 } from '../../decision/cluster-view.ts';
@@ -137,14 +138,13 @@ function findObstacle(
 function resolveSuccessor(
   { id: leader }: LeaderRef,
   to: string | null,
-  { members }: ClusterView,
+  view: ClusterView,
   cluster: GuardedCluster,
 ): LeaderRef {
-  const others = members.filter(({ id }) => id !== leader);
+  const others = view.members.filter(({ id }) => id !== leader);
   const candidates = to === null ? others : others.filter(({ pods }) => pods.includes(to));
-  const healthyVoters = candidates.filter(
-    ({ learner, health, dataAtRisk }) => !learner && health === 'Healthy' && dataAtRisk === null,
-  );
+  const { healthy } = findRemainingVoters(view, [leader]);
+  const healthyVoters = candidates.filter((member) => healthy.includes(member));
   const candidate = chooseSuccessor(healthyVoters, cluster.pods);
   if (candidate !== null) return candidate;
   throw buildNotMovedError(
@@ -188,16 +188,16 @@ export function describeManualSteps(selectedCluster: SelectedCluster): string {
 
 /**
  * Returns advice with an etcdctl command to run in the leader's pod. Empty if the recorded status
- * lacks a leader or a healthy follower.
+ * lacks a leader, or a healthy follower whose data is not at risk.
  */
 export function describeEtcdctlFallback({ cluster, object }: SelectedCluster): string {
   const { members: recordedMembers = [] } = parseGuardStatus(object);
   const leader = recordedMembers.find(({ role }) => role === 'Leader')?.pod;
-  const successor = recordedMembers.find(
-    ({ role, health, pod, id }) => role === 'Follower' && health === 'Healthy' && pod && id,
-  );
-  if (!leader || !successor?.id) return '';
   const { guard, pods } = cluster;
+  const successor = recordedMembers
+    .filter(({ pod }) => pods.find(({ name }) => name === pod)?.dataAtRisk === undefined)
+    .find(({ role, health, pod, id }) => role === 'Follower' && health === 'Healthy' && pod && id);
+  if (!leader || !successor?.id) return '';
   const command = formatEtcdctl(
     { guards: [guard], pods },
     leader,

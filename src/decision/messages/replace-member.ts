@@ -1,6 +1,11 @@
 import type { Advice } from '../../text/denial.ts';
 import { quoteForShell } from '../../text/shell.ts';
-import { isLeader, type ClusterView, type MemberView } from '../cluster-view.ts';
+import {
+  findRemainingVoters,
+  isLeader,
+  type ClusterView,
+  type MemberView,
+} from '../cluster-view.ts';
 import type { MemberSetup, TemplateUpdate } from '../member-setup.ts';
 import type { Evidence, PodFacts } from '../situation.ts';
 import { formatEtcdctl } from './etcdctl.ts';
@@ -80,9 +85,7 @@ function planReplacement(member: MemberView, { situation, view, templateUpdate }
  */
 function findPodForEtcdctl(member: MemberView, view: ClusterView): string | undefined {
   const others = view.members.filter(({ id, learner }) => !learner && id !== member.id);
-  const areOthersHealthy = others.every(
-    ({ health, dataAtRisk }) => health === 'Healthy' && dataAtRisk === null,
-  );
+  const areOthersHealthy = findRemainingVoters(view, [member.id]).healthy.length === others.length;
   // A null lag means that the member did not answer. A leader that does not answer can't hand leadership over.
   const isSilentLeader = isLeader(view, member.id) && member.lag === null;
   return areOthersHealthy && !isSilentLeader ? others.flatMap(({ pods }) => pods)[0] : undefined;

@@ -26,6 +26,18 @@ it('says what to run in the pod of the leader that the guard has recorded', () =
   expect(describeEtcdctlFallback(one)).toContain(command);
 });
 
+it('names no successor whose claim is being deleted', () => {
+  const one = found([LEADER, FOLLOWER, { ...FOLLOWER, pod: 'etcd-2', id: 'a3' }]);
+  const pods = one.cluster.pods.map((pod) => ({
+    ...pod,
+    name: 'etcd-1',
+    dataAtRisk: 'on a claim',
+  }));
+  expect(describeEtcdctlFallback({ ...one, cluster: { ...one.cluster, pods } })).toContain(
+    'move-leader a3, which moves leadership to etcd-2.',
+  );
+});
+
 it('says that the members have to come back where the guard reaches none either', () => {
   expect(describeManualSteps(found([SILENT]))).toBe(
     "The EtcdGuard's status lists no healthy member either: bring the members back first (kubectl get pods -n default, and their logs).",
