@@ -21,8 +21,8 @@
 #   --help         this text
 #
 # The first run takes some minutes longer: it fetches npm packages, etcd, Kubernetes and Helm.
-# `all` also needs Prometheus, Chromium and some shells (installed as root, otherwise it names the
-# packages), an older Kubernetes and other releases of Node.
+# `all` also needs Prometheus, Chromium, strace and some shells (installed as root, otherwise it names
+# the packages), an older Kubernetes and other releases of Node.
 #
 # The last line counts the tests. With CI set, a missing program is a failure. Without CI, the tests
 # that need it are left out, each with a notice. FUZZ_SEED=random gives the random tests a new seed.
@@ -324,6 +324,7 @@ if runs integration || runs e2e; then
   for line in 20 22 26; do scripts/other-node.sh "$line" >/dev/null || lacking "Node $line"; done
 fi
 if runs e2e; then setup_programs jq || lacking jq; fi
+if runs integration || runs e2e || runs chaos; then setup_programs strace || lacking strace; fi
 # The API server also uses the newer etcd, as its store.
 if needs_processes; then provide NEWER_ETCD scripts/newer-etcd.sh 'a newer etcd'; fi
 if runs integration || runs e2e || runs chaos; then

@@ -9,6 +9,7 @@ import { otherNode } from './other-node.ts';
 import { requirePlatform } from './platform.ts';
 import { WrongSetting } from './provided.ts';
 import { MissingBinary, requireBinary } from './require-binary.ts';
+import { requireStallableDisk } from './stalled-disk.ts';
 
 /** Parts that are more than a program in the PATH; each throws if it is missing. */
 const BEYOND_PATH: Readonly<Record<string, () => unknown>> = {
@@ -23,6 +24,7 @@ const BEYOND_PATH: Readonly<Record<string, () => unknown>> = {
   'newer etcd': newerEtcd,
   'other Nodes': () => Promise.all([otherNode(20), otherNode(22), otherNode(26)]),
   history: requireHistory,
+  strace: requireStallableDisk,
   linux: () => {
     requirePlatform('linux');
   },
@@ -96,7 +98,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/integration/etcd-tokens.test.ts': [...ETCD, 'login etcd'],
   'test/integration/etcd-unreachable.test.ts': ETCD,
   'test/integration/etcd-upgrade.test.ts': [...ETCD, 'newer etcd'],
-  'test/integration/harness.test.ts': [...ETCD, 'prometheus', 'promtool'],
+  'test/integration/harness.test.ts': [...ETCD, 'prometheus', 'promtool', 'strace'],
   'test/integration/leader-change.test.ts': [...ETCD, 'prometheus', 'tmux'],
   'test/integration/member-addresses.test.ts': [...ETCD, 'linux'],
   'test/integration/node-releases.test.ts': ['other Nodes'],

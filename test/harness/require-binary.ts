@@ -8,6 +8,7 @@ const SOURCES: Readonly<Record<string, string>> = {
   chromium: 'apt-get install chromium',
   prometheus: 'apt-get install prometheus, or brew install prometheus',
   promtool: 'apt-get install prometheus, or brew install prometheus',
+  strace: 'apt-get install strace',
   tmux: 'apt-get install tmux, or brew install tmux',
   zsh: 'apt-get install zsh, or brew install zsh',
   fish: 'apt-get install fish, or brew install fish',

@@ -8,6 +8,7 @@ import { resettingListener, silentListener } from '../harness/loopback.ts';
 import { ManagedProcess } from '../harness/managed-process.ts';
 import { startPrometheus } from '../harness/prometheus.ts';
 import { checkMetrics } from '../harness/promtool.ts';
+import { stallDisk, WITH_FSYNC } from '../harness/stalled-disk.ts';
 import { until } from '../harness/until.ts';
 
 function runs(pid: number): boolean {
@@ -134,6 +135,28 @@ describe('EtcdCluster', () => {
     await expect(cluster.status(leader.name)).resolves.toBeUndefined();
     cluster.resumeMember(leader.name);
     await cluster.waitHealthy();
+  });
+
+  it('stalls the disk of a member, until the stall is ended or the member is killed', async () => {
+    cluster = await startEtcdCluster({ args: [WITH_FSYNC] });
+    const { name, process } = cluster.member((await cluster.followers())[0]?.name ?? '');
+    const others = cluster.members.map((member) => member.name).filter((other) => other !== name);
+    const stall = await stallDisk(process.pid);
+    await cluster.etcdctlAt(others, 'put', 'key', 'value');
+    await expect(cluster.etcdctlAt([name], 'get', 'key')).resolves.toMatchObject({ exitCode: 1 });
+    await expect(cluster.status(name)).resolves.toBeDefined();
+    await stall.end();
+    await cluster.waitHealthy();
+
+    await stallDisk(process.pid);
+    await cluster.etcdctlAt(others, 'put', 'key', 'another');
+    await cluster.killMember(name);
+    expect(runs(process.pid)).toBe(false);
+  });
+
+  it('refuses to stall a member that never syncs', async () => {
+    cluster = await startEtcdCluster({ members: 1, args: ['--unsafe-no-fsync'] });
+    await expect(stallDisk(cluster.member('etcd-0').process.pid)).rejects.toThrow(WITH_FSYNC);
   });
 
   it('takes a learner, and promotes it', async () => {
