@@ -347,6 +347,7 @@ function answerOf(words: Words, pod: string, { members, now }: Now): Answer {
   const other = buildRejection(words, pod) ?? untold(words, pod);
   if (other !== null) return other;
   const lag = BigInt(words.of('lag', pod) ?? '0');
+  const raftIndex = BigInt(words.of('index', pod) ?? '100000');
   const tells = !words.has('corruptBy') || words.lists('corruptBy', pod);
   return {
     kind: 'status',
@@ -355,8 +356,8 @@ function answerOf(words: Words, pod: string, { members, now }: Now): Answer {
     memberList: listOf(words, pod, members),
     leader: namedBy(words, pod, now),
     term: 7n,
-    raftIndex: 100_000n,
-    appliedIndex: 100_000n - lag,
+    raftIndex,
+    appliedIndex: raftIndex - lag,
     corrupt: tells ? words.names('corrupt').map(idOf) : [],
     ...(words.has('hasCorruptAlarmWithoutMember') && {
       hasCorruptAlarmWithoutMember: true as const,

@@ -46,6 +46,7 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   ownReason: 'the reason of that reservation',
   ownCandidate: 'the member that it hands leadership to',
   lag: 'entries that members are behind',
+  index: 'the raft index of members, in place of 100000',
   corrupt: 'members with a CORRUPT alarm',
   corruptBy: 'the only pods that tell of it',
   hasCorruptAlarmWithoutMember: 'there is a CORRUPT alarm that names no member',

@@ -1,6 +1,6 @@
 import { getMemberName } from '../../decision/cluster-view.ts';
 import { BREAK_GLASS_ANNOTATION } from '../../decision/rules/break-glass.ts';
-import { formatRepairLink, RESTORE_ADVICE } from '../../decision/messages/repair-page.ts';
+import { buildRestoreAdvice, formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { buildReplaceAdvice } from '../../decision/messages/replace-member.ts';
 import { describeSeveralClusters } from '../../decision/messages/several-clusters.ts';
 import { describeSurplusMembers } from '../../decision/messages/surplus-members.ts';
@@ -101,7 +101,7 @@ const MESSAGES: Readonly<
     why: [`${describeClaimData(evaluation)}, which has no leader: this may be the last copy.`],
     next: [
       ["bring back the members that don't answer"],
-      RESTORE_ADVICE,
+      buildRestoreAdvice(evaluation.situation),
       buildOverrideAdvice(evaluation),
     ],
   }),

@@ -7,7 +7,7 @@ import {
   formatClusterSummary,
   getTargetName,
 } from '../messages/format.ts';
-import { RESTORE_ADVICE } from '../messages/repair-page.ts';
+import { buildRestoreAdvice } from '../messages/repair-page.ts';
 import { deny, type Rule, type RuleMessages } from './rule.ts';
 
 export const rule: Rule = {
@@ -31,7 +31,10 @@ export const messages: RuleMessages = {
       next:
         missing.length === 0
           ? [['retry once the election has ended']]
-          : [[`bring back ${formatNames(missing)}`, listPodsCommand], RESTORE_ADVICE],
+          : [
+              [`bring back ${formatNames(missing)}`, listPodsCommand],
+              buildRestoreAdvice(context.situation),
+            ],
       offersOverride: true,
       details: describeSilentPods(context) || formatClusterSummary(context),
     });
