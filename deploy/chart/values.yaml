@@ -114,7 +114,7 @@ autoProtect:
   enabled: false
   # Lets the guard read the Secrets of all namespaces, to protect etcds that ask for a certificate or a password.
   secrets: false
-  # What happens to deletions and evictions in the namespaces that it has labelled while no replica answers: `Fail` refuses them.
+  # What happens to deletions and evictions in the namespaces that it has labelled while no replica answers in time: `Ignore` lets them through, `FailForEtcd` refuses those of etcd, `Fail` also other evictions and claims.
   failurePolicy: Ignore
 
 clientCertificate:

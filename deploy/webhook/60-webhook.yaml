@@ -128,7 +128,7 @@ webhooks:
     sideEffects: None
     admissionReviewVersions: [v1]
   # The same three for namespaces that a guard has labelled by itself (components/auto-protect). Nobody there has asked
-  # for one, so while none answers nothing waits for it.
+  # for one, so while none answers nothing waits for it; components/fail-for-etcd changes that.
   - name: pods.auto.etcd-guard.io
     clientConfig:
       service:

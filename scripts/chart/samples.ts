@@ -12,8 +12,8 @@ const OVERLAYS = ['cert-manager', 'legacy'];
 const NOT_IN_THE_CHART = ['secrets'];
 /** Others change what these add, and so come after them. */
 const FIRST = ['monitoring', 'match-conditions'];
-/** It adds to the conditions of others, and needs some. */
-const LAST = 'etcd-only';
+/** They add to the conditions of others, and need some. */
+const LAST = ['etcd-only', 'fail-for-etcd'];
 /** One of them is part of the other. */
 const EXCLUSIVE = ['cert-manager', 'given-certificate'];
 const AT_ONCE = 4;
@@ -30,8 +30,8 @@ export type Objects = Readonly<Record<string, z.infer<typeof objectSchema>>>;
 /** The components of deploy/webhook that the chart has a switch for, in the order in which they are applied. */
 export async function components(root: string): Promise<readonly string[]> {
   const all = await readdir(join(root, 'deploy/webhook/components'));
-  const rest = all.filter((name) => ![...FIRST, LAST, ...NOT_IN_THE_CHART].includes(name));
-  return [...FIRST, ...rest.toSorted(), LAST];
+  const rest = all.filter((name) => ![...FIRST, ...LAST, ...NOT_IN_THE_CHART].includes(name));
+  return [...FIRST, ...rest.toSorted(), ...LAST];
 }
 
 /** The manifests as they ship, with each component and overlay, and with every two of them. */
@@ -68,8 +68,9 @@ export async function renderWith(
   const folder = await mkdtemp(join(root, '.chart.'));
   try {
     const overlay = on.find((name) => OVERLAYS.includes(name));
-    const others = new Set(on.filter((name) => name !== overlay && name !== LAST));
-    const wanted = on.includes(LAST) ? new Set(['match-conditions', ...others, LAST]) : others;
+    const others = new Set(on.filter((name) => name !== overlay && !LAST.includes(name)));
+    const last = LAST.filter((name) => on.includes(name));
+    const wanted = last.length > 0 ? new Set(['match-conditions', ...others, ...last]) : others;
     const kustomization = {
       resources: [`../deploy/${overlay === undefined ? 'webhook' : `overlays/webhook/${overlay}`}`],
       components: [...wanted].map((name) => `../deploy/webhook/components/${name}`),

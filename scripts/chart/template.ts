@@ -32,6 +32,7 @@ const CHOSEN: Readonly<Record<string, string>> = {
   'evictions-by-budget': 'eq .Values.webhook.evictionFailurePolicy "Ignore"',
   'auto-protect-secrets': '.Values.autoProtect.secrets',
   'etcd-only': 'include "etcd-guard.etcdOnly" .',
+  'fail-for-etcd': 'eq .Values.autoProtect.failurePolicy "FailForEtcd"',
 };
 
 export function hasSwitch(component: string): boolean {
@@ -160,6 +161,7 @@ export class TemplateWriter {
     if (found === undefined) return undefined;
     const value = valueAt(this.#values, place, found);
     if (value === undefined) return selectorTemplate(found);
+    if (value.template !== undefined) return value.template;
     if (node.kind !== 'value') return `toYaml .Values.${value.name}`;
     return `.Values.${value.name}${value.schema.type === 'string' ? ' | quote' : ''}`;
   }

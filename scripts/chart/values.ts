@@ -22,6 +22,8 @@ export interface Value {
   readonly at?: string;
   /** The same for webhooks, whose names have dots: `NAME FIELD` of each. */
   readonly ofWebhooks?: readonly string[];
+  /** What stands in those places, if that is not the value as it is. */
+  readonly template?: string;
   /** Where it is put if it is set; manifests have nothing there. */
   readonly into?: string;
   /** Without `at`. */
@@ -126,7 +128,8 @@ export const VALUES: readonly Value[] = [
     name: 'webhook.failurePolicy',
     description: 'What happens to deletions while no replica answers: `Ignore` lets them through.',
     schema: { enum: ['Fail', 'Ignore'] },
-    at: `${WEBHOOK}.failurePolicy`,
+    ofWebhooks: ['pods', 'restarts'].map((name) => `${name}.etcd-guard.io failurePolicy`),
+    fallback: 'Fail',
   },
   {
     name: 'webhook.evictionFailurePolicy',
@@ -247,9 +250,13 @@ export const OF_COMPONENTS: readonly Value[] = [
   {
     name: 'autoProtect.failurePolicy',
     description:
-      'What happens to deletions and evictions in the namespaces that it has labelled while no replica answers: `Fail` refuses them.',
-    schema: { enum: ['Fail', 'Ignore'] },
-    ofWebhooks: ['pods', 'restarts'].map((name) => `${name}.auto.etcd-guard.io failurePolicy`),
+      'What happens to deletions and evictions in the namespaces that it has labelled while no replica answers in time: `Ignore` lets them through, `FailForEtcd` refuses those of etcd, `Fail` also other evictions and claims.',
+    schema: { enum: ['Fail', 'FailForEtcd', 'Ignore'] },
+    ofWebhooks: ['pods', 'claims', 'restarts'].map(
+      (name) => `${name}.auto.etcd-guard.io failurePolicy`,
+    ),
+    // Kubernetes has no FailForEtcd. What that closes is in the component fail-for-etcd.
+    template: 'eq .Values.autoProtect.failurePolicy "Fail" | ternary "Fail" "Ignore"',
     fallback: 'Ignore',
   },
   {

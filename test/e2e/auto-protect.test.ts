@@ -157,9 +157,11 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
     }
   });
 
-  it('blocks nothing while it is down', async () => {
+  it('holds up etcd while it is down, and with autoProtect.failurePolicy=Ignore nothing', async () => {
     await cluster.stopReplica();
-    expect(await answerIn('flags')).toBe('allowed');
+    expect(await answerIn('flags')).toContain('failed calling webhook');
+    await cluster.upgrade('autoProtect.failurePolicy=Ignore');
+    await expect.poll(() => answerIn('flags'), { timeout: PATIENT.timeoutMs }).toBe('allowed');
   });
 
   it('with autoProtect.secrets protects the rest, rewrites nothing, and shows no Secret', async () => {

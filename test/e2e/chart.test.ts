@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
+import { z } from 'zod';
 import { CHART, generated } from '../../scripts/chart/files.ts';
 import { identityOf } from '../../scripts/chart/merge.ts';
 import { components, objectsIn, renderWith, type Objects } from '../../scripts/chart/samples.ts';
@@ -76,6 +77,18 @@ function without(map: unknown): Values {
   return Object.fromEntries(entries.filter(([name]) => !HELM.has(name)));
 }
 
+const FAIL_FOR_ETCD = set(['autoProtect.failurePolicy', 'FailForEtcd']);
+
+/** The failurePolicy of each webhook by its name less the domain, in their order. */
+function listPolicies(objects: Objects): ReadonlyMap<string, string> {
+  const webhooks = z
+    .array(z.object({ name: z.string(), failurePolicy: z.string() }))
+    .parse(objects['ValidatingWebhookConfiguration/etcd-guard']?.['webhooks']);
+  return new Map(
+    webhooks.map((one) => [one.name.replace('.etcd-guard.io', ''), one.failurePolicy]),
+  );
+}
+
 function lockRule(group: string, name: string) {
   return {
     apiGroups: [group],
@@ -119,6 +132,60 @@ describe('the chart', () => {
     );
     await expect(chart({ values, kubernetes: '1.29.0' })).rejects.toThrow('needs Kubernetes 1.30');
   });
+
+  it.each([
+    [{}, DEFAULTS],
+    [set(['webhook.etcdOnly', false]), ['match-conditions']],
+    [
+      set(
+        ['webhook.evictionFailurePolicy', 'Ignore'],
+        ['restarts.enabled', true],
+        ['hibernation.enabled', true],
+      ),
+      [...DEFAULTS, 'evictions-by-budget', 'hibernation', 'restarts'],
+    ],
+  ])(
+    'with FailForEtcd and %j is what fail-for-etcd gives, whose webhooks come last',
+    async (others, names) => {
+      const objects = await chart({ values: { ...others, ...FAIL_FOR_ETCD } });
+      expect(plain(objects)).toEqual(
+        plain(await renderWith(ROOT, kubectl, [...names, 'fail-for-etcd'])),
+      );
+      expect([...listPolicies(objects).keys()]).toEqual([
+        ...listPolicies(await chart({ values: others })).keys(),
+        'other-pods.auto',
+        'other-claims.auto',
+      ]);
+    },
+  );
+
+  it.each<Release>([
+    { kubernetes: '1.29.9' },
+    { kubernetes: '1.29.9', values: set(['matchConditions.enabled', true]) },
+    { values: set(['matchConditions.enabled', false]) },
+  ])('refuses FailForEtcd without match conditions: %j', async (release) => {
+    const values = { ...release.values, ...FAIL_FOR_ETCD };
+    await expect(text({ ...release, values })).rejects.toThrow('FailForEtcd needs Kubernetes 1.30');
+  });
+
+  it.each([
+    [undefined, []],
+    ['FailForEtcd', ['pods.auto', 'claims.auto']],
+    ['Fail', ['pods.auto', 'claims.auto', 'restarts.auto']],
+  ])(
+    'with autoProtect.failurePolicy %s closes %j, whatever webhook.failurePolicy is',
+    async (failurePolicy, closed) => {
+      const values = {
+        autoProtect: { failurePolicy },
+        webhook: { failurePolicy: 'Ignore' },
+        restarts: { enabled: true },
+      };
+      const policies = [...listPolicies(await chart({ values }))];
+      expect(policies.filter(([, policy]) => policy !== 'Ignore')).toEqual(
+        closed.map((name) => [name, 'Fail']),
+      );
+    },
+  );
 
   it('takes all components together', async () => {
     const values = set(...switches.map((name) => [switchOf(name), true] as const));

@@ -32,6 +32,7 @@ import { until } from '../harness/until.ts';
 /** Components that add to what others bring. */
 const NEEDED: Readonly<Record<string, readonly string[]>> = {
   'webhook/components/etcd-only': ['webhook/components/match-conditions'],
+  'webhook/components/fail-for-etcd': ['webhook/components/match-conditions'],
 };
 const UNINSTALL = join(ROOT, 'scripts/uninstall.sh');
 const AS_GUARD = '--as=system:serviceaccount:etcd-guard:etcd-guard';

@@ -17,6 +17,7 @@ const operationsSchema = z.array(z.looseObject({ op: z.string(), path: z.string(
 /** Components that change what others bring, with these. */
 const ADDS_TO: Readonly<Record<string, readonly string[]>> = {
   'webhook/components/etcd-only': ['webhook/components/match-conditions'],
+  'webhook/components/fail-for-etcd': ['webhook/components/match-conditions'],
   'webhook/components/exclusive-locks-conditions': ['webhook/components/exclusive-locks'],
 };
 

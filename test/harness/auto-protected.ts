@@ -22,10 +22,15 @@ const workloadSchema = z.object({
     metadata: z.object({ labels: z.record(z.string(), z.string()) }),
     spec: z.looseObject({
       volumes: z.array(z.unknown()).default([]),
-      containers: z.array(z.looseObject({ args: z.array(z.string()).default([]) })),
+      containers: z.array(
+        z.looseObject({ name: z.string(), args: z.array(z.string()).default([]) }),
+      ),
     }),
   }),
 });
+
+/** What the README's command sets besides `autoProtect.enabled`. */
+export const FAIL_FOR_ETCD = 'autoProtect.failurePolicy=FailForEtcd';
 
 /** Installs or upgrades the chart with `autoProtect.enabled` and these values. */
 export async function installChart(api: KubeApiserver, values: readonly string[]): Promise<void> {
@@ -67,7 +72,7 @@ export async function startChartReplica(options: {
 }
 
 /**
- * An API server with the chart installed and `autoProtect.enabled`, and one replica with the chart's arguments and rights.
+ * An API server with the chart installed as the README does, and one replica with the chart's arguments and rights.
  * Pods are made here and not by their controller, which takes minutes for hundreds.
  */
 export class AutoProtected {
@@ -101,8 +106,13 @@ export class AutoProtected {
   /** Installs or upgrades with these values besides, and starts the replica anew. */
   async install(...values: readonly string[]): Promise<void> {
     await this.stopReplica();
-    await installChart(this.api, values);
+    await this.upgrade(...values);
     await this.startReplica();
+  }
+
+  /** As `install`, but leaves the replica as it is. */
+  async upgrade(...values: readonly string[]): Promise<void> {
+    await installChart(this.api, [FAIL_FOR_ETCD, ...values]);
   }
 
   async startReplica(program = this.#program): Promise<void> {
@@ -124,6 +134,16 @@ export class AutoProtected {
       await action();
     } finally {
       this.#controllers?.resume();
+    }
+  }
+
+  /** Runs an action while the replica accepts connections and answers nothing. */
+  async withReplicaPaused(action: () => Promise<void>): Promise<void> {
+    this.#replicas.at(-1)?.pause();
+    try {
+      await action();
+    } finally {
+      this.#replicas.at(-1)?.resume();
     }
   }
 
@@ -172,7 +192,13 @@ export class AutoProtected {
       metadata: { name: hostname, labels, ownerReferences },
       spec: { ...template.spec, volumes, hostname, subdomain, nodeName: `node-${ordinal}` },
     });
-    const status = { phase: 'Running', podIP, conditions: [{ type: 'Ready', status: 'True' }] };
+    const containerStatuses = template.spec.containers.map((container) => ({
+      name: container.name,
+      ready: true,
+      state: { running: {} },
+    }));
+    const conditions = [{ type: 'Ready', status: 'True' }];
+    const status = { phase: 'Running', podIP, conditions, containerStatuses };
     await admin.patch(`${pods}/${hostname}/status`, { status });
   }
 

@@ -24,6 +24,9 @@ export const FIRST_CHART = 'fcda85231b93057e17305d283983fe96a26fcb24';
 /** The last release of version 0.1.0. */
 export const LAST_RELEASE = '407ae75a03374a6ff255115e36093657770bc96b';
 
+/** The release before `autoProtect.failurePolicy=FailForEtcd`. */
+export const BEFORE_FAIL_FOR_ETCD = '455f744485257c0f6207642bd8047fe2f4249475';
+
 /** Where the program of an earlier revision is taken from and kept. */
 export interface EarlierProgramOptions {
   readonly revision?: string;

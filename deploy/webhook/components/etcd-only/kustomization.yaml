@@ -7,7 +7,8 @@
 #
 # It includes the component exclusive-locks-conditions.
 #
-# It adds to what match-conditions, hibernation and exclusive-locks have: list it after them, as the last one.
+# It adds to what match-conditions, hibernation and exclusive-locks have: list it after them. Only
+# fail-for-etcd comes later.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 components:

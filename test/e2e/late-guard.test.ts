@@ -1,0 +1,325 @@
+import { execa } from 'execa';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { CHART } from '../../scripts/chart/files.ts';
+import { AutoProtected } from '../harness/auto-protected.ts';
+import { BEFORE_FAIL_FOR_ETCD, earlierProgram, earlierTree } from '../harness/earlier-program.ts';
+import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
+import { helmBinary } from '../harness/helm.ts';
+import type { KubeApiserver } from '../harness/kube-apiserver.ts';
+import type { KubeClient } from '../harness/kube-client.ts';
+import { freePort } from '../harness/loopback.ts';
+import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { statefulSet } from '../harness/stateful-etcd.ts';
+import { until } from '../harness/until.ts';
+
+const POLL = { timeout: 60_000, interval: 200 };
+const SHOP = '/api/v1/namespaces/shop';
+const GUARD = '/apis/etcd-guard.io/v1alpha1/namespaces/shop/etcdguards/etcd';
+const CONFIGURATION =
+  '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard';
+const DRY_RUN = { dryRun: ['All'] };
+const LEADER_DENIED = /"pods\.auto\.etcd-guard\.io" denied the request: .*\blead/;
+
+let cluster: AutoProtected;
+let admin: KubeClient;
+let etcd: EtcdCluster;
+let directory: TemporaryDirectory;
+
+async function helm({ kubeconfig }: KubeApiserver, ...args: readonly string[]): Promise<void> {
+  await execa(await helmBinary(), [...args, '-n', 'etcd-guard', `--kubeconfig=${kubeconfig}`]);
+}
+
+beforeAll(async () => {
+  directory = await temporaryDirectory('late-guard');
+  await earlierTree(BEFORE_FAIL_FOR_ETCD, CHART, directory.path);
+  const earlier = ['etcd-guard', join(directory.path, CHART), '--set=autoProtect.enabled=true'];
+  cluster = await AutoProtected.start(inject('program'), {
+    prepare: (api) => helm(api, 'install', '--create-namespace', ...earlier),
+  });
+  ({ admin } = cluster.api);
+  const hosts = ['127.0.0.187', '127.0.0.188', '127.0.0.189'];
+  etcd = await startEtcdCluster({ members: 3, hosts, clientPort: await freePort(hosts[0]) });
+  await etcd.moveLeader('etcd-0');
+  await admin.create('/api/v1/namespaces', { metadata: { name: 'shop' } });
+  for (const { name } of etcd.members) await createClaim(SHOP, { name: `data-${name}` });
+  await cluster.run('shop', buildStatefulSet(), etcd);
+  const isInForce = async () => (await admin.get(GUARD)).status?.['quorumSeenTime'] !== undefined;
+  await until('the guard is in force', isInForce, { timeoutMs: POLL.timeout });
+}, 300_000);
+
+afterAll(async () => {
+  await cluster?.stop();
+  await etcd?.stop();
+  await directory?.remove();
+});
+
+function buildStatefulSet(): unknown {
+  const { port } = etcd.member('etcd-0');
+  const peers = etcd.members.map(({ name }) => `${name}=http://${name}.etcd:2380`);
+  const command = [
+    'etcd',
+    '--data-dir=/data/etcd',
+    `--listen-client-urls=http://0.0.0.0:${port}`,
+    `--initial-cluster=${peers.join(',')}`,
+  ];
+  const volumeMounts = [{ name: 'data', mountPath: '/data' }];
+  const spec = { containers: [{ name: 'etcd', image: 'etcd:test', command, volumeMounts }] };
+  const manifest = statefulSet({ name: 'etcd', claims: true }, { replicas: 3, port, spec });
+  return { ...Object(manifest), metadata: { name: 'etcd' } };
+}
+
+async function createClaim(namespace: string, metadata: { readonly name: string }): Promise<void> {
+  const claims = `${namespace}/persistentvolumeclaims`;
+  const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+  await admin.create(claims, { metadata, spec });
+  await admin.patch(`${claims}/${metadata.name}/status`, { status: { phase: 'Bound' } });
+}
+
+/** Returns `allowed`, or the refusal. */
+const getAnswer = (request: Promise<unknown>) => request.then(() => 'allowed', String);
+const tryDelete = (path: string, client = admin) => getAnswer(client.delete(path, DRY_RUN));
+const tryEvict = (pod: string, client = admin) =>
+  getAnswer(
+    client.text('POST', `${pod}/eviction?dryRun=All`, {
+      metadata: { name: pod.split('/').at(-1) },
+    }),
+  );
+
+/** Returns the API server's count of a metric for each of the guard's webhooks. */
+async function readCounts(metric: string): Promise<ReadonlyMap<string, number>> {
+  const lines = new RegExp(`^${metric}{.*?name="(.+?)\\.etcd-guard\\.io".*} (\\d+)$`, 'gm');
+  const counts = new Map<string, number>();
+  for (const [, name = '', count] of (await admin.text('GET', '/metrics')).matchAll(lines)) {
+    counts.set(name, (counts.get(name) ?? 0) + Number(count));
+  }
+  return counts;
+}
+
+/** Returns the answer to a request, and the name of a webhook for each call that the API server made for it. */
+async function traceCalls(request: () => Promise<string>) {
+  const metric = 'apiserver_admission_webhook_admission_duration_seconds_count';
+  const before = await readCounts(metric);
+  const answer = await request();
+  const calls = [...(await readCounts(metric))].flatMap(([name, count]) =>
+    Array.from({ length: count - (before.get(name) ?? 0) }, () => name),
+  );
+  return { answer, calls };
+}
+
+describe('with autoProtect.failurePolicy=FailForEtcd', { timeout: 180_000 }, () => {
+  it('a rollback to the release before it, and the next upgrade, keep the protection', async () => {
+    const isServed = async () => {
+      const text = await admin.text('GET', CONFIGURATION);
+      return text.match(/"caBundle":/g)?.length === text.match(/"clientConfig":/g)?.length;
+    };
+    await expect.poll(isServed, POLL).toBe(true);
+    await cluster.stopReplica();
+    await helm(cluster.api, 'rollback', 'etcd-guard');
+    expect(await admin.text('GET', CONFIGURATION)).not.toMatch(/other-|-for-guard/);
+    await expect.poll(() => tryDelete(`${SHOP}/pods/etcd-0`), POLL).toBe('allowed');
+    await cluster.startReplica(await earlierProgram({ revision: BEFORE_FAIL_FOR_ETCD }));
+    await expect.poll(() => tryDelete(`${SHOP}/pods/etcd-0`), POLL).toMatch(LEADER_DENIED);
+
+    // The earlier replicas answer until the rollout has replaced them.
+    await cluster.upgrade();
+    expect(await tryDelete(`${SHOP}/pods/etcd-0`)).toMatch(LEADER_DENIED);
+    await expect.poll(isServed, POLL).toBe(true);
+    await cluster.stopReplica();
+    await cluster.startReplica();
+    await expect.poll(() => tryDelete(`${SHOP}/pods/etcd-0`), POLL).toMatch(LEADER_DENIED);
+  });
+
+  it('a drain that retries, and a claim whose denial comes late, take nothing that the quorum needs', async () => {
+    const [pod, claim] = [`${SHOP}/pods/etcd-1`, `${SHOP}/persistentvolumeclaims/data-etcd-1`];
+    await etcd.killMember('etcd-2');
+    await admin.create('/api/v1/nodes', { metadata: { name: 'node-1' } });
+    await expect.poll(() => tryDelete(claim), POLL).toContain('denied the request');
+    const start = cluster.log.length;
+    const drain = cluster.api.kubectl('drain', 'node-1', '--timeout=40s');
+    await expect.poll(() => cluster.log.slice(start), POLL).toMatch(/"deny".*evict|evict.*"deny"/i);
+
+    await cluster.withReplicaPaused(async () => {
+      expect(await getAnswer(admin.delete(claim))).toContain('failed calling webhook');
+      expect((await drain).stderr).toContain('failed calling webhook');
+    });
+
+    await expect.poll(() => tryDelete(claim), POLL).toContain('denied the request');
+    for (const path of [pod, claim]) {
+      expect((await admin.get(path)).metadata.deletionTimestamp).toBeUndefined();
+    }
+  });
+});
+
+const MIXED = '/api/v1/namespaces/mixed';
+const ETCD = { name: 'main', image: 'etcd:test' };
+const WEB = { name: 'main', image: 'web:test' };
+const RUNNING = [{ name: 'main', state: { running: {} } }];
+const READY = { containerStatuses: RUNNING, conditions: [{ type: 'Ready', status: 'True' }] };
+const BREAK_GLASS = { annotations: { 'etcd-guard.io/break-glass': 'INC-1' } };
+const DISABLED = { labels: { 'etcd-guard.io/protect': 'disabled' } };
+const JOB = { apiVersion: 'batch/v1', kind: 'Job', name: 'backup', uid: 'none', controller: true };
+
+/** What each pod has other than a Ready container with etcd's image. */
+const PODS: Readonly<Record<string, { metadata?: object; spec?: object; status?: object }>> = {
+  'etcd-0': {},
+  'kv-0': {},
+  annotated: { metadata: { annotations: { a: 'b' }, labels: { 'etcd-guard.io/protect': 'yes' } } },
+  sidecar: {
+    spec: {
+      containers: [{ ...WEB, name: 'web' }],
+      initContainers: [{ ...ETCD, restartPolicy: 'Always' }],
+    },
+    status: { initContainerStatuses: RUNNING },
+  },
+  'not-ready': { status: { ...READY, conditions: [{ type: 'Ready', status: 'False' }] } },
+  'no-conditions': { status: { containerStatuses: RUNNING } },
+  'etcd-crashed': { status: { containerStatuses: [{ name: 'main', state: { waiting: {} } }] } },
+  pending: { status: {} },
+  'break-glass': { metadata: BREAK_GLASS },
+  disabled: { metadata: DISABLED },
+  backup: { metadata: { ownerReferences: [JOB] } },
+  web: { spec: { containers: [WEB] } },
+};
+const CLAIMS = {
+  'data-etcd-0': {},
+  'data-etcd-1': BREAK_GLASS,
+  'data-etcd-2': DISABLED,
+  'data-etcd-3': { annotations: { a: 'b' }, labels: { a: 'b' } },
+  'data-postgres-0': {},
+};
+
+const ACCOUNT = 'system:serviceaccount:kube-system:';
+const REQUESTS = {
+  'delete pod': (name: string, client: KubeClient) => tryDelete(`${MIXED}/pods/${name}`, client),
+  'evict pod': (name: string, client: KubeClient) => tryEvict(`${MIXED}/pods/${name}`, client),
+  'delete claim': (name: string, client: KubeClient) =>
+    tryDelete(`${MIXED}/persistentvolumeclaims/${name}`, client),
+  'delete collection of': (name: string, client: KubeClient) => {
+    const [resource, object] = name.split('/');
+    return tryDelete(`${MIXED}/${resource}?fieldSelector=metadata.name=${object}`, client);
+  },
+};
+type Case = readonly [user: string, request: keyof typeof REQUESTS, name: string];
+
+const CLOSED: readonly Case[] = [
+  ['alice', 'delete pod', 'etcd-0'],
+  ['alice', 'delete pod', 'kv-0'],
+  ['alice', 'delete pod', 'annotated'],
+  ['alice', 'delete pod', 'sidecar'],
+  ['alice', 'delete pod', 'not-ready'],
+  ['alice', 'delete collection of', 'pods/etcd-0'],
+  [`${ACCOUNT}node-controller`, 'delete pod', 'etcd-0'],
+  [`${ACCOUNT}statefulset-controller`, 'delete pod', 'not-ready'],
+  ['system:kube-controller-manager', 'delete pod', 'etcd-0'],
+  ['alice', 'evict pod', 'etcd-0'],
+  ['alice', 'evict pod', 'etcd-crashed'],
+  ['alice', 'delete claim', 'data-etcd-0'],
+  ['alice', 'delete claim', 'data-etcd-3'],
+  ['alice', 'delete collection of', 'persistentvolumeclaims/data-etcd-0'],
+  [`${ACCOUNT}generic-garbage-collector`, 'delete claim', 'data-etcd-0'],
+];
+const OPEN: readonly Case[] = [
+  ['alice', 'delete pod', 'web'],
+  ['alice', 'delete pod', 'backup'],
+  ['alice', 'delete pod', 'etcd-crashed'],
+  ['alice', 'delete pod', 'pending'],
+  ['alice', 'delete pod', 'break-glass'],
+  ['alice', 'delete pod', 'disabled'],
+  [`${ACCOUNT}namespace-controller`, 'delete collection of', 'pods/etcd-0'],
+  [`${ACCOUNT}pod-garbage-collector`, 'delete pod', 'etcd-0'],
+  [`${ACCOUNT}node-controller`, 'delete pod', 'not-ready'],
+  [`${ACCOUNT}node-controller`, 'delete pod', 'no-conditions'],
+  ['system:kube-controller-manager', 'delete pod', 'not-ready'],
+  ['alice', 'evict pod', 'web'],
+  ['alice', 'evict pod', 'kv-0'],
+  ['alice', 'delete claim', 'data-etcd-1'],
+  ['alice', 'delete claim', 'data-etcd-2'],
+  ['alice', 'delete claim', 'data-postgres-0'],
+  [`${ACCOUNT}namespace-controller`, 'delete collection of', 'persistentvolumeclaims/data-etcd-0'],
+];
+
+async function createPod(
+  namespace: string,
+  name: string,
+  pod: (typeof PODS)[string],
+): Promise<void> {
+  const { metadata, spec = { containers: [ETCD] }, status = READY } = pod;
+  await admin.create(`${namespace}/pods`, { metadata: { name, ...metadata }, spec });
+  await admin.patch(`${namespace}/pods/${name}/status`, { status });
+}
+
+async function send([user, request, name]: Case): Promise<string> {
+  const client = await cluster.api.client({ user, groups: ['system:masters'] });
+  return REQUESTS[request](name, client).finally(() => {
+    client.close();
+  });
+}
+
+const getWebhook = ([, request, name]: Case) =>
+  `${request} ${name}`.includes('claim') ? 'claims.auto' : 'pods.auto';
+
+describe('while the guard is down', { timeout: 120_000 }, () => {
+  const labels = { 'etcd-guard.io/protect': 'auto' };
+
+  beforeAll(async () => {
+    await cluster.stopReplica();
+    // The API server then asks about every pod, so that a request which both webhooks miss shows.
+    await cluster.upgrade('webhook.etcdOnly=false', 'restarts.enabled=true');
+    const namespace = await admin.create('/api/v1/namespaces', {
+      metadata: { name: 'mixed', labels },
+    });
+    const job = await admin.create(`/apis/batch/v1/namespaces/${namespace.metadata.name}/jobs`, {
+      metadata: { name: JOB.name },
+      spec: { template: { spec: { containers: [ETCD], restartPolicy: 'Never' } } },
+    });
+    JOB.uid = job.metadata.uid ?? '';
+    for (const [name, pod] of Object.entries(PODS)) await createPod(MIXED, name, pod);
+    for (const [name, metadata] of Object.entries(CLAIMS))
+      await createClaim(MIXED, { name, ...metadata });
+  }, 120_000);
+
+  const tryRestart = () =>
+    getAnswer(
+      admin.merge(`${MIXED}/pods/web?dryRun=All`, {
+        spec: { containers: [{ ...WEB, image: 'web:next' }] },
+      }),
+    );
+
+  it.each(CLOSED)('FailForEtcd does not let %s %s %s', async (...request) => {
+    const { answer, calls } = await traceCalls(() => send(request));
+    expect(answer).toContain(`failed calling webhook "${getWebhook(request)}.etcd-guard.io"`);
+    expect(calls).toEqual([getWebhook(request)]);
+  });
+
+  it.each(OPEN)('FailForEtcd lets %s %s %s', async (...request) => {
+    expect(await traceCalls(() => send(request))).toEqual({
+      answer: 'allowed',
+      calls: [`other-${getWebhook(request)}`],
+    });
+  });
+
+  it('FailForEtcd lets the images of pods change', async () => {
+    expect(await traceCalls(tryRestart)).toEqual({ answer: 'allowed', calls: ['restarts.auto'] });
+  });
+
+  it("the guard's own pods can go, even if their namespace has the label", async () => {
+    const own = '/api/v1/namespaces/etcd-guard';
+    await admin.patch(own, { metadata: { labels } });
+    await createPod(own, 'etcd-guard-abc', {});
+    expect(await tryEvict(`${own}/pods/etcd-guard-abc`)).toBe('allowed');
+    expect(await tryDelete(`${own}/pods/etcd-guard-abc`)).toBe('allowed');
+  });
+
+  it('Fail refuses all that FailForEtcd does, and other evictions, claims and images', async () => {
+    await cluster.upgrade('autoProtect.failurePolicy=Fail', 'restarts.enabled=true');
+    await expect.poll(tryRestart, POLL).toContain('failed calling webhook');
+    const others: readonly Case[] = [
+      ['alice', 'evict pod', 'kv-0'],
+      ['alice', 'delete claim', 'data-postgres-0'],
+    ];
+    for (const request of [...CLOSED, ...others]) {
+      expect(await send(request), request.join(' ')).toContain('failed calling webhook');
+    }
+  });
+});
