@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { Agent, request as httpsRequest } from 'node:https';
 import { createInterface } from 'node:readline';
+import { createSecureContext } from 'node:tls';
 import { z } from 'zod';
 import type { Certificate } from './certificates.ts';
 import { changesTo } from './changes.ts';
@@ -113,7 +114,9 @@ export class KubeClient {
 
   constructor({ server, ca, identity }: KubeClientOptions) {
     this.#server = new URL(server);
-    this.#agent = new Agent({ ca, cert: identity.cert, key: identity.key, keepAlive: true });
+    // Otherwise each connection parses the certificates anew, and a burst of requests blocks this process.
+    const secureContext = createSecureContext({ ca, cert: identity.cert, key: identity.key });
+    this.#agent = new Agent({ secureContext, keepAlive: true });
   }
 
   get(path: string): Promise<KubeObject> {
