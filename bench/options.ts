@@ -6,6 +6,9 @@ export interface Lengths {
   /** `clients`: etcds side by side for each setting, and for how long they repeat the scenes. */
   readonly etcdsAtOnce: number;
   readonly scenesMs: number;
+  /** `clients`: how often each of those etcds plays a scene with a fault, and how often the guard is starved. */
+  readonly faultRounds: number;
+  readonly starvedRounds: number;
   readonly starts: number;
   readonly warmUpMs: number;
   /** At one connection: turns of every measure, and how often it is asked in each. */
@@ -39,7 +42,9 @@ export interface Options {
 
 const FULL: Lengths = {
   etcdsAtOnce: 3,
-  scenesMs: 420_000,
+  scenesMs: 300_000,
+  faultRounds: 2,
+  starvedRounds: 5,
   starts: 9,
   warmUpMs: 2_000,
   turns: 40,
@@ -59,6 +64,8 @@ const FULL: Lengths = {
 const QUICK: Lengths = {
   etcdsAtOnce: 1,
   scenesMs: 0,
+  faultRounds: 1,
+  starvedRounds: 1,
   starts: 3,
   warmUpMs: 1_000,
   turns: 10,
@@ -78,7 +85,7 @@ const QUICK: Lengths = {
 export const USAGE = `Usage: npm run bench -- [--quick] [--only PART,...] [--placement WHERE] [--json [FILE]]
 
 Measures what etcd-guard costs, and what it saves etcd's clients. All parts together take up to
-20 minutes.
+25 minutes.
   --quick              shorter, and so less exact
   --only PART,...      these parts only
   --placement WHERE    apart: load on one processor, what is compared on another (the default);

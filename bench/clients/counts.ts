@@ -20,6 +20,7 @@ export interface Counts {
   readonly hurtWrites: number;
   readonly secondsWithoutQuorum: number;
   readonly lostWrites: number;
+  readonly membersLeftDown: number;
 }
 
 /** Counts the writes that failed or were slow. */

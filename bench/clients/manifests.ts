@@ -1,15 +1,18 @@
 import { claim } from '../../test/harness/etcd-pods.ts';
+import { buildTolerations } from '../../test/harness/lost-node.ts';
 
 /** What protects an etcd. */
 export const SETTINGS = ['nothing', 'PodDisruptionBudget', 'etcd-guard'] as const;
 export type Setting = (typeof SETTINGS)[number];
 
 export const PODS = ['etcd-0', 'etcd-1', 'etcd-2'] as const;
-export const NODE = 'node-of-the-bench';
 /** Keeps auto-protect, and with it the guard's webhooks, out of a namespace. */
 export const OPT_OUT = { 'etcd-guard.io/protect': 'disabled' };
 
 const LABELS = { app: 'etcd' };
+export const CONTAINER = { name: 'etcd', image: 'etcd:bench' };
+/** How long a pod stays on a lost node; five minutes by default. */
+const TOLERATION_SECONDS = 3;
 
 /** Returns a namespace with an etcd as a chart would install it. For `etcd-guard`, auto-protect makes the EtcdGuard. */
 export function buildManifests(namespace: string, setting: Setting, port: number): unknown[] {
@@ -43,8 +46,7 @@ function buildPodSpec(namespace: string, port: number): unknown {
   const domain = `etcd.${namespace}.svc`;
   const peers = PODS.map((pod) => `${pod}=http://${pod}.${domain}:2380`);
   const container = {
-    name: 'etcd',
-    image: 'etcd:bench',
+    ...CONTAINER,
     command: [
       'etcd',
       '--name=$(POD_NAME)',
@@ -57,5 +59,5 @@ function buildPodSpec(namespace: string, port: number): unknown {
     ports: [{ name: 'client', containerPort: port }],
     volumeMounts: [{ name: 'data', mountPath: '/data' }],
   };
-  return { nodeName: NODE, containers: [container] };
+  return { containers: [container], tolerations: buildTolerations(TOLERATION_SECONDS) };
 }

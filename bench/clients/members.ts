@@ -6,6 +6,7 @@ import { etcdEnvironment } from '../../test/harness/etcd-cluster.ts';
 import type { RunningPod } from '../../test/harness/kubelet.ts';
 import { ManagedProcess } from '../../test/harness/managed-process.ts';
 import { requireBinary } from '../../test/harness/require-binary.ts';
+import { stallDisk, type StalledDisk } from '../../test/harness/stalled-disk.ts';
 import { until } from '../../test/harness/until.ts';
 import { callEtcd } from './gateway.ts';
 import { PODS } from './manifests.ts';
@@ -26,6 +27,8 @@ export interface MembersOptions {
   readonly peerPort: number;
   /** For their volumes and their log. */
   readonly directory: string;
+  /** The pod whose member really syncs, so that its disk can stall. */
+  readonly withFsync: string | undefined;
 }
 
 /** The etcd processes behind the pods of one StatefulSet. */
@@ -35,7 +38,10 @@ export class Members {
   readonly #options: MembersOptions;
   readonly #ready = new Set<string>();
   readonly #processes = new Map<string, ManagedProcess>();
+  readonly #volumes = new Map<string, string>();
+  readonly #frozen = new Set<ManagedProcess>();
   readonly #stopped = new AbortController();
+  #stalledDisk: StalledDisk | undefined;
 
   constructor(options: MembersOptions) {
     this.#options = options;
@@ -49,24 +55,61 @@ export class Members {
   /** Runs a pod's member on a volume, and restarts it until it serves a linearizable read. */
   async run(pod: string, volume: string): Promise<RunningPod> {
     const { signal } = this.#stopped;
+    this.#volumes.set(pod, volume);
     let member: ManagedProcess | undefined;
     const probe = async (): Promise<ManagedProcess> => {
       if (member?.running !== true) {
         await sleep(POD_START_MS, undefined, { signal });
         member = await this.#start(pod, volume);
       }
-      await callEtcd(this.#getClientUrl(pod), 'kv/range', { key: btoa('health') });
+      await this.#probe(pod);
       return member;
     };
     const running = await until(`${pod} is ready`, probe, { ...PROBE, signal });
     this.#ready.add(pod);
     const stop = async (graceMs: number): Promise<unknown> => {
+      if (this.#frozen.has(running)) return undefined;
       this.#ready.delete(pod);
       if (this.getsSigterm) return running.stop(graceMs);
       await sleep(GRACE_WITHOUT_SIGTERM_MS);
       return running.kill();
     };
     return { podIP: this.#getHost(pod), stop };
+  }
+
+  /** Stops a member where it is, as when its node is lost: nothing answers, and its kubelet can't end it. */
+  freeze(pod: string): void {
+    const member = this.#takeOutOfService(pod);
+    member.pause();
+    this.#frozen.add(member);
+  }
+
+  /** Lets the frozen members that have no successor run on. */
+  thaw(): void {
+    for (const member of this.#frozen) member.resume();
+  }
+
+  /** Makes a member's fsync hang. */
+  async stallDisk(pod: string): Promise<void> {
+    this.#stalledDisk = await stallDisk(this.#takeOutOfService(pod).pid);
+  }
+
+  /** Ends the stall, and resolves once the member serves again. */
+  async repairDisk(pod: string): Promise<void> {
+    await this.#stalledDisk?.end();
+    await until(`${pod} is ready`, () => this.#probe(pod), PROBE);
+    this.#ready.add(pod);
+  }
+
+  async kill(pod: string): Promise<void> {
+    await this.#takeOutOfService(pod).kill();
+  }
+
+  /** Runs a member that was killed again, in the same pod. */
+  async restart(pod: string): Promise<void> {
+    const volume = this.#volumes.get(pod);
+    if (volume === undefined) throw new Error(`${pod} has never run`);
+    await this.run(pod, volume);
   }
 
   /** Resolves once all members name this pod's as their leader. */
@@ -105,8 +148,21 @@ export class Members {
     await Promise.all([...this.#processes.values()].map((member) => member.kill()));
   }
 
+  #takeOutOfService(pod: string): ManagedProcess {
+    const member = this.#processes.get(pod);
+    if (member === undefined) throw new Error(`${pod} has never run`);
+    this.#ready.delete(pod);
+    return member;
+  }
+
+  #probe(pod: string): Promise<unknown> {
+    return callEtcd(this.#getClientUrl(pod), 'kv/range', { key: btoa('health') });
+  }
+
   async #start(pod: string, volume: string): Promise<ManagedProcess> {
-    const { directory, peerPort } = this.#options;
+    const { directory, peerPort, withFsync } = this.#options;
+    // A frozen predecessor still holds the volume and the ports.
+    await this.#processes.get(pod)?.kill();
     const getPeerUrl = (name: string): string => `http://${this.#getHost(name)}:${peerPort}`;
     const args = [
       `--name=${pod}`,
@@ -119,7 +175,7 @@ export class Members {
       // The default from 3.5 on: a member that comes back does not unseat the leader.
       '--pre-vote',
       // The etcds that run side by side would otherwise wait for each other at the disk.
-      '--unsafe-no-fsync',
+      `--unsafe-no-fsync=${pod !== withFsync}`,
       '--logger=zap',
       `--log-outputs=${join(directory, 'log')}`,
     ];

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { KubeError, type KubeClient, type KubeObject } from '../../test/harness/kube-client.ts';
 import { until } from '../../test/harness/until.ts';
-import { PODS, type Setting } from './manifests.ts';
+import { CONTAINER, PODS, type Setting } from './manifests.ts';
 
 const RETRY_MS = 500;
 const WAIT = { timeoutMs: 90_000, intervalMs: 250 };
@@ -28,7 +28,7 @@ export class Namespace {
    */
   async replace(pod: string, first: 'delete' | 'evict'): Promise<void> {
     const path = `${this.#core}/pods/${pod}`;
-    const { uid } = (await this.#admin.get(path)).metadata;
+    const before = await this.getPod(pod);
     const evict = () => this.#admin.text('POST', `${path}/eviction`, { metadata: { name: pod } });
     const deadline = performance.now() + WAIT.timeoutMs;
     let request: Promise<unknown> = first === 'delete' ? this.#admin.delete(path) : evict();
@@ -37,11 +37,49 @@ export class Namespace {
       await sleep(RETRY_MS);
       request = evict();
     }
+    await this.waitUntilReplaced(before);
+  }
+
+  getPod(pod: string): Promise<KubeObject> {
+    return this.#admin.get(`${this.#core}/pods/${pod}`);
+  }
+
+  /** Resolves once another pod of that name runs. */
+  async waitUntilReplaced(
+    { metadata: { name, uid } }: KubeObject,
+    timeoutMs = WAIT.timeoutMs,
+  ): Promise<void> {
     const isReplaced = async (): Promise<boolean> => {
-      const current = await this.#admin.get(path);
+      const current = await this.getPod(name);
       return current.metadata.uid !== uid && current.status?.['phase'] === 'Running';
     };
-    await until(`${pod} is replaced`, isReplaced, WAIT);
+    await until(`${name} is replaced`, isReplaced, { ...WAIT, timeoutMs });
+  }
+
+  /** Creates pods that are no etcd on a node, and resolves once they run. */
+  async runOtherPods(names: readonly string[], nodeName: string): Promise<void> {
+    // Without a grace period they go at once: their kubelet runs in this process, and would delay the writes.
+    const spec = {
+      nodeName,
+      terminationGracePeriodSeconds: 0,
+      containers: [{ name: 'web', image: 'web' }],
+    };
+    for (const name of names) {
+      await this.#admin.create(`${this.#core}/pods`, { metadata: { name }, spec });
+    }
+    const pending = `${this.#core}/pods?fieldSelector=status.phase%3DPending`;
+    await until('all pods run', async () => (await this.#admin.list(pending)).length === 0, WAIT);
+  }
+
+  /** Reports a member's fault as its kubelet would, and resolves once the controllers know of it. */
+  async reportFault(pod: string, fault: 'not ready' | 'crashed'): Promise<void> {
+    const crashed = { waiting: { reason: 'CrashLoopBackOff' } };
+    await this.#report(pod, false, fault === 'crashed' ? crashed : { running: {} });
+    await this.#waitForControllers(PODS.length - 1);
+  }
+
+  async reportReady(pod: string): Promise<void> {
+    await this.#report(pod, true, { running: {} });
   }
 
   /** As `kubectl rollout restart` and `kubectl rollout status`. */
@@ -72,29 +110,41 @@ export class Namespace {
 
   /** Resolves once all pods are Ready, and what protects them knows that. */
   async waitUntilSettled(): Promise<void> {
-    const waitFor = (path: string, field: string, expected: (value: unknown) => boolean) => {
-      const isThere = ({ status }: KubeObject): boolean => expected(status?.[field]);
-      return until(`${field} of ${path}`, () => this.#admin.get(path).then(isThere), WAIT);
-    };
-    await waitFor(
-      this.#getPath('apps/v1', 'statefulsets'),
-      'readyReplicas',
-      (n) => n === PODS.length,
-    );
-    if (this.#setting === 'PodDisruptionBudget') {
-      await waitFor(
-        this.#getPath('policy/v1', 'poddisruptionbudgets'),
-        'disruptionsAllowed',
-        (n) => n === 1,
-      );
-    }
+    await this.#waitForControllers(PODS.length);
     if (this.#setting === 'etcd-guard') {
-      await waitFor(
-        this.#getPath('etcd-guard.io/v1alpha1', 'etcdguards'),
-        'quorumSeenTime',
-        Boolean,
-      );
+      const path = this.#getPath('etcd-guard.io/v1alpha1', 'etcdguards');
+      await this.#waitFor(path, 'quorumSeenTime', Boolean);
     }
+  }
+
+  async #waitForControllers(readyPods: number): Promise<void> {
+    const isCounted = (count: unknown): boolean => count === readyPods;
+    await this.#waitFor(this.#getPath('apps/v1', 'statefulsets'), 'readyReplicas', isCounted);
+    if (this.#setting === 'PodDisruptionBudget') {
+      const allowed = readyPods === PODS.length ? 1 : 0;
+      const path = this.#getPath('policy/v1', 'poddisruptionbudgets');
+      await this.#waitFor(path, 'disruptionsAllowed', (count) => count === allowed);
+    }
+  }
+
+  async #waitFor(
+    path: string,
+    field: string,
+    expected: (value: unknown) => boolean,
+  ): Promise<void> {
+    const isThere = ({ status }: KubeObject): boolean => expected(status?.[field]);
+    await until(`${field} of ${path}`, () => this.#admin.get(path).then(isThere), WAIT);
+  }
+
+  #report(pod: string, ready: boolean, state: object): Promise<void> {
+    const conditions = ['ContainersReady', 'Ready'].map((type) => ({
+      type,
+      status: ready ? 'True' : 'False',
+      lastTransitionTime: new Date().toISOString(),
+    }));
+    const containerStatuses = [{ ...CONTAINER, imageID: '', restartCount: 0, ready, state }];
+    const status = { conditions, containerStatuses };
+    return this.#admin.merge(`${this.#core}/pods/${pod}/status`, { status });
   }
 
   #getPath(apiVersion: string, resource: string): string {

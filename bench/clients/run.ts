@@ -7,6 +7,7 @@ import {
   countSecondsWithoutQuorum,
   type Counts,
 } from './counts.ts';
+import { PODS } from './manifests.ts';
 import type { Scene } from './scenes.ts';
 import type { Etcd } from './world.ts';
 import { Writer } from './writer.ts';
@@ -16,16 +17,18 @@ const BEFORE_MS = 1_000;
 const AFTER_MS = 200;
 
 /** Plays a scene once, and returns what the etcd's clients went through. */
-export async function runScene(scene: Scene, { namespace, members }: Etcd): Promise<Counts> {
+export async function runScene(scene: Scene, etcd: Etcd): Promise<Counts> {
+  const { namespace, members } = etcd;
   await namespace.waitUntilSettled();
   await members.makeLeader(scene.leader);
+  await scene.prepare?.(etcd);
   members.getsSigterm = scene.getsSigterm;
   const changesBefore = countLeaderChanges(await members.readLog());
   const prefix = `${randomUUID()}/`;
   const writer = new Writer(prefix, () => members.listReadyUrls());
   try {
     await sleep(BEFORE_MS);
-    await scene.play(namespace);
+    await scene.play(etcd);
     await sleep(AFTER_MS);
   } catch (error) {
     await writer.stop();
@@ -37,5 +40,6 @@ export async function runScene(scene: Scene, { namespace, members }: Etcd): Prom
     hurtWrites: countHurtWrites(writes),
     secondsWithoutQuorum: countSecondsWithoutQuorum(writes),
     lostWrites: countLostWrites(writes, await members.readKeys(prefix)),
+    membersLeftDown: PODS.length - members.listReadyUrls().length,
   };
 }

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Counts } from './counts.ts';
 import { PODS } from './manifests.ts';
-import type { Namespace } from './namespace.ts';
+import type { Etcd } from './world.ts';
 
 /** Something that is done to a healthy etcd while its clients write. */
 export interface Scene {
@@ -14,15 +14,17 @@ export interface Scene {
   readonly leaderChanges: number | null;
   /** The count that the README shows, if it shows this scene. */
   readonly headline?: keyof Counts;
+  /** Runs before the clients begin to write. */
+  readonly prepare?: (etcd: Etcd) => Promise<void>;
   /** Resolves once each pod that it took is back. */
-  readonly play: (namespace: Namespace) => Promise<unknown>;
+  readonly play: (etcd: Etcd) => Promise<unknown>;
 }
 
 const [FIRST, SECOND, LAST] = PODS;
 const DEFAULTS = { leader: FIRST, getsSigterm: true };
 
 function replaceAtOnce(pods: readonly string[], how: 'delete' | 'evict'): Scene['play'] {
-  return (namespace) => Promise.all(pods.map((pod) => namespace.replace(pod, how)));
+  return ({ namespace }) => Promise.all(pods.map((pod) => namespace.replace(pod, how)));
 }
 
 function buildRollouts(getsSigterm: boolean): Scene[] {
@@ -33,7 +35,7 @@ function buildRollouts(getsSigterm: boolean): Scene[] {
     // The last pod goes first, when there is no updated member to hand over to.
     leaderChanges: leader === LAST ? 2 : 1,
     ...(leader === SECOND && { headline: getsSigterm ? 'leaderChanges' : 'hurtWrites' }),
-    play: (namespace) => namespace.rollOut(),
+    play: ({ namespace }) => namespace.rollOut(),
   }));
 }
 
@@ -75,7 +77,7 @@ export const SCENES: readonly Scene[] = [
     title: `all are evicted in turn, ${SECOND} leads`,
     leader: SECOND,
     leaderChanges: 1,
-    async play(namespace) {
+    async play({ namespace }) {
       for (const pod of PODS) await namespace.replace(pod, 'evict');
     },
   },
@@ -87,9 +89,9 @@ export const SCENES: readonly Scene[] = [
     title: 'all claims are deleted, then all pods',
     leaderChanges: null,
     headline: 'lostWrites',
-    async play(namespace) {
-      await namespace.deleteClaims();
-      await replaceAtOnce(PODS, 'delete')(namespace);
+    async play(etcd) {
+      await etcd.namespace.deleteClaims();
+      await replaceAtOnce(PODS, 'delete')(etcd);
     },
   },
 ];

@@ -1,43 +1,76 @@
 import { execa } from 'execa';
 import { randomInt } from 'node:crypto';
 import { z } from 'zod';
-import { installChart, startChartReplica } from '../../test/harness/auto-protected.ts';
+import {
+  FAIL_FOR_ETCD,
+  installChart,
+  startChartReplica,
+} from '../../test/harness/auto-protected.ts';
 import { CLAIM_PROTECTION, claimOf } from '../../test/harness/claims.ts';
 import { GUARD_USER } from '../../test/harness/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kube-apiserver.ts';
 import type { KubeObject } from '../../test/harness/kube-client.ts';
-import { startKubelet, type RunningPod } from '../../test/harness/kubelet.ts';
+import type { RunningPod } from '../../test/harness/kubelet.ts';
 import { freePort } from '../../test/harness/loopback.ts';
+import { TAINT_CONTROLLERS } from '../../test/harness/lost-node.ts';
 import { requirePlatform } from '../../test/harness/platform.ts';
 import { temporaryDirectory } from '../../test/harness/reaper.ts';
 import { requireBinary } from '../../test/harness/require-binary.ts';
 import { serviceNetwork } from '../../test/harness/service-network.ts';
+import { starveProcess } from '../../test/harness/starved-process.ts';
 import { limitsOfTheImage } from '../stage.ts';
-import { buildManifests, NODE, OPT_OUT, type Setting } from './manifests.ts';
+import { buildManifests, OPT_OUT, PODS, type Setting } from './manifests.ts';
 import { Members } from './members.ts';
 import { Namespace } from './namespace.ts';
+import { Node, startScheduler } from './nodes.ts';
 
 const REPLICAS = 2;
-const CONTROLLERS = ['statefulset', 'disruption', CLAIM_PROTECTION];
+const DEPLOYMENT = '/apis/apps/v1/namespaces/etcd-guard/deployments/etcd-guard';
+/** Runs the pods of all etcds, and is never lost or drained. */
+const COMMON_NODE = 'node-of-the-bench';
+const CONTROLLERS = ['statefulset', 'disruption', CLAIM_PROTECTION, ...TAINT_CONTROLLERS];
 /** At the default rate the StatefulSets that roll side by side would wait for each other. */
 const CONTROLLER_ARGS = ['--kube-api-qps=500', '--kube-api-burst=500'];
+
+const containerSchema = z.object({
+  resources: z.object({ requests: z.object({ cpu: z.string() }) }),
+});
+const deploymentSchema = z.object({
+  template: z.object({ spec: z.object({ containers: z.tuple([containerSchema]) }) }),
+});
+
+/** How an etcd is set up. */
+export interface Layout {
+  /** The pods that begin on the etcd's own node. Their successors go to the common one. */
+  readonly onOwnNode: readonly string[];
+  /** The pod whose member really syncs. */
+  readonly withFsync?: string;
+}
 
 /** One etcd: its objects and its processes. */
 export interface Etcd {
   readonly namespace: Namespace;
   readonly members: Members;
+  /** No other etcd has a pod on it. */
+  readonly node: Node;
+  /** Leaves the guard only the CPU that it requests during the work, if it protects this etcd. All that it protects feel that. */
+  readonly withStarvedGuard: (work: () => Promise<void>) => Promise<void>;
 }
 
-/** An API server with real controllers, a stand-in kubelet, and the README's installation of the guard. */
+/** An API server with real controllers, stand-ins for scheduler and kubelets, and the README's installation of the guard. */
 export class World {
   readonly #api: KubeApiserver;
+  readonly #replicaPids: readonly number[];
   readonly #members = new Map<string, Members>();
+  /** The node for the next pod of each `namespace/name` that does not go to the common node. */
+  readonly #placements = new Map<string, string>();
   /** Another bench may run on this machine. */
   readonly #network = `127.${randomInt(10, 250)}`;
   #made = 0;
 
-  private constructor(api: KubeApiserver) {
+  private constructor(api: KubeApiserver, replicaPids: readonly number[]) {
     this.#api = api;
+    this.#replicaPids = replicaPids;
   }
 
   /** Starts a world, and stops it after the work. */
@@ -51,11 +84,12 @@ export class World {
       const api = await startKubeApiserver({ args: network.args });
       stops.push(() => api.stop());
       await Promise.all([
-        installChart(api, []),
+        installChart(api, [FAIL_FOR_ETCD]),
         api.startControllerManager(CONTROLLERS, CONTROLLER_ARGS),
       ]);
       const kubeconfig = await api.kubeconfigFor({ user: GUARD_USER });
       const { execArgv } = await limitsOfTheImage();
+      const replicaPids: number[] = [];
       while (network.endpoints.size < REPLICAS) {
         const replica = await startChartReplica({
           api,
@@ -66,10 +100,14 @@ export class World {
         });
         stops.push(() => replica.process.kill());
         network.endpoints.add(replica.reviews);
+        replicaPids.push(replica.process.pid);
       }
-      const world = new World(api);
-      const kubelet = await startKubelet({ api, nodeName: NODE, run: (pod) => world.#run(pod) });
-      stops.push(() => kubelet.stop());
+      const world = new World(api, replicaPids);
+      const node = await world.#startNode(COMMON_NODE);
+      stops.push(
+        () => node.stop(),
+        startScheduler(api, (pod) => world.#chooseNode(pod)),
+      );
       return await work(world);
     } finally {
       for (const stop of stops.toReversed()) await stop();
@@ -77,19 +115,39 @@ export class World {
   }
 
   /** Installs a new etcd in a namespace of its own, and stops it after the work. */
-  async useEtcd(setting: Setting, work: (etcd: Etcd) => Promise<void>): Promise<void> {
+  async useEtcd(
+    setting: Setting,
+    { onOwnNode, withFsync }: Layout,
+    work: (etcd: Etcd) => Promise<void>,
+  ): Promise<void> {
     const { admin } = this.#api;
     this.#made += 1;
     const [name, network] = [`etcd-${this.#made}`, `${this.#network}.${this.#made}`];
     const [clientPort, peerPort] = [await freePort(), await freePort()];
     const directory = await temporaryDirectory('etcd-guard-bench');
-    const members = new Members({ network, clientPort, peerPort, directory: directory.path });
+    const members = new Members({
+      network,
+      clientPort,
+      peerPort,
+      directory: directory.path,
+      withFsync,
+    });
     this.#members.set(name, members);
+    const node = await this.#startNode(`node-of-${name}`);
+    for (const pod of onOwnNode) this.#placements.set(`${name}/${pod}`, node.name);
+    const withStarvedGuard: Etcd['withStarvedGuard'] = (during) =>
+      setting === 'etcd-guard' ? this.#withStarvedGuard(during) : during();
     try {
       await this.#api.apply(...buildManifests(name, setting, clientPort));
-      await work({ namespace: new Namespace(admin, name, setting), members });
+      await work({
+        namespace: new Namespace(admin, name, setting),
+        members,
+        node,
+        withStarvedGuard,
+      });
     } finally {
       await members.stop();
+      await node.stop();
       await directory.remove();
       // Otherwise the guard would go on checking it.
       await admin.patch(`/api/v1/namespaces/${name}`, { metadata: { labels: OPT_OUT } });
@@ -105,8 +163,32 @@ export class World {
     return `etcd ${etcd}, Kubernetes ${kubernetes}`;
   }
 
+  async #withStarvedGuard(work: () => Promise<void>): Promise<void> {
+    const { template } = deploymentSchema.parse((await this.#api.admin.get(DEPLOYMENT)).spec);
+    const { cpu } = template.spec.containers[0].resources.requests;
+    const millicores = Number.parseFloat(cpu) * (cpu.endsWith('m') ? 1 : 1_000);
+    const starvations = await Promise.all(
+      this.#replicaPids.map((pid) => starveProcess(pid, millicores)),
+    );
+    try {
+      await work();
+    } finally {
+      await Promise.all(starvations.map((starvation) => starvation.end()));
+    }
+  }
+
+  #startNode(nodeName: string): Promise<Node> {
+    return Node.start({ api: this.#api, nodeName, run: (pod) => this.#run(pod) });
+  }
+
+  #chooseNode({ metadata: { namespace, name } }: KubeObject): string {
+    return this.#placements.get(`${namespace}/${name}`) ?? COMMON_NODE;
+  }
+
   /** Binds the pod's claim, as a provisioner would. A new claim is an empty volume. */
   async #run({ metadata: { name, namespace = '' } }: KubeObject): Promise<RunningPod> {
+    if (!PODS.some((pod) => pod === name)) return { stop: () => Promise.resolve() };
+    this.#placements.delete(`${namespace}/${name}`);
     const members = this.#members.get(namespace);
     if (members === undefined) throw new Error(`there is no etcd in ${namespace}`);
     const path = `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${claimOf(name)}/status`;

@@ -1,9 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import type { Bench } from '../bench.ts';
+import { LOST_NODE, STALLED_DISK, STARVED_GUARD, type FaultScene } from '../clients/faults.ts';
 import { SETTINGS, type Setting } from '../clients/manifests.ts';
 import { runScene } from '../clients/run.ts';
-import { SCENES } from '../clients/scenes.ts';
+import { SCENES, type Scene } from '../clients/scenes.ts';
 import {
   describeRuns,
   formatAllCounts,
@@ -11,7 +12,7 @@ import {
   judge,
   type Run,
 } from '../clients/summary.ts';
-import { World, type Etcd } from '../clients/world.ts';
+import { World, type Etcd, type Layout } from '../clients/world.ts';
 import { WRITES_PER_SECOND } from '../clients/writer.ts';
 import { failed, type PartResult, type Row } from '../result.ts';
 
@@ -20,8 +21,10 @@ const STAGGER_MS = 700;
 /** After so many errors a new etcd is unlikely to do better. */
 const MAX_FAILURES = 5;
 
-/** What all etcds add their results to. */
-interface Results {
+/** What all etcds share, and add their results to. */
+interface Session {
+  readonly bench: Bench;
+  readonly world: World;
   readonly runs: Run[];
   readonly failures: Row[];
 }
@@ -32,18 +35,20 @@ interface Results {
  */
 export async function clients(bench: Bench): Promise<PartResult> {
   const program = await bench.program();
+  const { etcdsAtOnce, faultRounds, starvedRounds } = bench.options.lengths;
   const runs: Run[] = [];
   const failures: Row[] = [];
   bench.progress('starting an API server');
   const versions = await World.use(program, async (world) => {
-    const { etcdsAtOnce } = bench.options.lengths;
-    const settings = Array.from({ length: etcdsAtOnce }, () => SETTINGS).flat();
-    await Promise.all(
-      settings.map(async (setting, index) => {
-        await sleep(index * STAGGER_MS);
-        await repeatScenes(bench, world, setting, { runs, failures });
-      }),
+    const session = { bench, world, runs, failures };
+    // Alone, as all etcds share the guard; and first, before its code is warm.
+    await runSideBySide(1, (setting) =>
+      repeatFaults(session, setting, [STARVED_GUARD], starvedRounds),
     );
+    await runSideBySide(etcdsAtOnce, (setting) =>
+      repeatFaults(session, setting, [LOST_NODE, STALLED_DISK], faultRounds),
+    );
+    await runSideBySide(etcdsAtOnce, (setting) => repeatScenes(session, setting));
     return world.readVersions();
   });
   const setUp = `${describeRuns(runs)} of each scene and setting, ${WRITES_PER_SECOND} writes a second; ${versions}`;
@@ -56,31 +61,64 @@ export async function clients(bench: Bench): Promise<PartResult> {
   return { rows: [...judge(runs), ...failures], tables: [], passages, data: runs };
 }
 
-/** Takes one new etcd after the other through all scenes, until the time is over. The first always goes through all. */
-async function repeatScenes(
-  bench: Bench,
-  world: World,
-  setting: Setting,
-  { runs, failures }: Results,
+async function runSideBySide(
+  etcdsOfEachSetting: number,
+  work: (setting: Setting) => Promise<void>,
 ): Promise<void> {
+  const settings = Array.from({ length: etcdsOfEachSetting }, () => SETTINGS).flat();
+  await Promise.all(
+    settings.map((setting, index) => sleep(index * STAGGER_MS).then(() => work(setting))),
+  );
+}
+
+async function repeatFaults(
+  session: Session,
+  setting: Setting,
+  scenes: readonly FaultScene[],
+  rounds: number,
+): Promise<void> {
+  for (const scene of Array.from({ length: rounds }, () => scenes).flat()) {
+    await useEtcd(session, setting, scene.layout, (etcd) => record(session, setting, scene, etcd));
+  }
+}
+
+/** Takes one new etcd after the other through all scenes, until the time is over. The first always goes through all. */
+async function repeatScenes(session: Session, setting: Setting): Promise<void> {
+  const { bench, failures } = session;
   const endMs = performance.now() + bench.options.lengths.scenesMs;
+  const maxFailures = failures.length + MAX_FAILURES;
   let isFirst = true;
   const hasTime = (): boolean => isFirst || performance.now() < endMs;
-  const play = async (etcd: Etcd): Promise<void> => {
-    for (const scene of SCENES) {
-      if (!hasTime()) return;
-      const startMs = performance.now();
-      const counts = await runScene(scene, etcd);
-      const seconds = (performance.now() - startMs) / 1_000;
-      runs.push({ scene: scene.title, setting, seconds, ...counts });
-      bench.progress(`${setting}: ${scene.title} (${seconds.toFixed(0)} s)`);
-    }
-  };
-  while (hasTime() && failures.length < MAX_FAILURES) {
-    await world.useEtcd(setting, play).catch((error: unknown) => {
-      bench.progress(inspect(error));
-      failures.push(failed(`an etcd with ${setting}`, error));
+  while (hasTime() && failures.length < maxFailures) {
+    await useEtcd(session, setting, { onOwnNode: [] }, async (etcd) => {
+      for (const scene of SCENES) if (hasTime()) await record(session, setting, scene, etcd);
     });
     isFirst = false;
   }
+}
+
+/** Never throws: an error becomes a row. */
+async function useEtcd(
+  { bench, world, failures }: Session,
+  setting: Setting,
+  layout: Layout,
+  work: (etcd: Etcd) => Promise<void>,
+): Promise<void> {
+  await world.useEtcd(setting, layout, work).catch((error: unknown) => {
+    bench.progress(inspect(error));
+    failures.push(failed(`an etcd with ${setting}`, error));
+  });
+}
+
+async function record(
+  { bench, runs }: Session,
+  setting: Setting,
+  scene: Scene,
+  etcd: Etcd,
+): Promise<void> {
+  const startMs = performance.now();
+  const counts = await runScene(scene, etcd);
+  const seconds = (performance.now() - startMs) / 1_000;
+  runs.push({ scene: scene.title, setting, seconds, ...counts });
+  bench.progress(`${setting}: ${scene.title} (${seconds.toFixed(0)} s)`);
 }

@@ -1,4 +1,10 @@
 import { expect, test } from 'vitest';
+import {
+  FAULT_SCENES,
+  LOST_NODE,
+  STALLED_DISK,
+  STARVED_GUARD,
+} from '../../bench/clients/faults.ts';
 import { SETTINGS } from '../../bench/clients/manifests.ts';
 import { SCENES } from '../../bench/clients/scenes.ts';
 import {
@@ -15,9 +21,10 @@ const ZEROS = {
   hurtWrites: 0,
   secondsWithoutQuorum: 0,
   lostWrites: 0,
+  membersLeftDown: 0,
   seconds: 1,
 };
-const CALM: readonly Run[] = SCENES.flatMap(({ title }) =>
+const CALM: readonly Run[] = [...SCENES, ...FAULT_SCENES].flatMap(({ title }) =>
   SETTINGS.map((setting) => ({ ...ZEROS, scene: title, setting })),
 );
 
@@ -55,6 +62,39 @@ test('a lost write misses the aim with the guard only', () => {
   expect(listMissed([...CALM, { ...run, setting: 'etcd-guard' }])).toEqual([
     'with the guard, acknowledged writes lost',
   ]);
+});
+
+test.each([
+  // A review of 3 s, and the budget's spread of 1 s.
+  [LOST_NODE, 'secondsWithoutQuorum', [8, 9], 13, 'seconds without a quorum'],
+  [LOST_NODE, 'hurtWrites', [450, 500], 740, 'writes failed or slow'],
+  [LOST_NODE, 'membersLeftDown', [0, 0], 0, 'members left down'],
+  // In a drain a review costs the clients nothing.
+  [STALLED_DISK, 'hurtWrites', [0, 1], 12, 'writes failed or slow'],
+  [STARVED_GUARD, 'secondsWithoutQuorum', [0, 0], 0, 'seconds without a quorum'],
+] as const)(
+  'case %#: one run with the guard may exceed those with a budget by their spread and a review',
+  ({ title }, count, budget, limit, label) => {
+    const buildRun = (setting: Run['setting'], value: number): Run => ({
+      ...ZEROS,
+      scene: title,
+      setting,
+      [count]: value,
+    });
+    const others = [
+      ...CALM.filter((run) => run.scene !== title || run.setting !== 'PodDisruptionBudget'),
+      ...budget.map((value) => buildRun('PodDisruptionBudget', value)),
+    ];
+    expect(listMissed([...others, buildRun('etcd-guard', limit)])).toEqual([]);
+    expect(listMissed([...others, buildRun('etcd-guard', limit + 1)])).toEqual([
+      `with the guard, ${label}: ${title}`,
+    ]);
+  },
+);
+
+test('the guard is not compared with a budget that has no run', () => {
+  const runs = CALM.filter(({ setting }) => setting !== 'PodDisruptionBudget');
+  expect(listMissed(runs)).toContain(`with the guard, members left down: ${LOST_NODE.title}`);
 });
 
 test('the number of runs is that of the scenes that were played least and most', () => {

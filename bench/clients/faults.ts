@@ -1,0 +1,135 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { requireStallableDisk } from '../../test/harness/stalled-disk.ts';
+import { PODS } from './manifests.ts';
+import type { Scene } from './scenes.ts';
+import type { Etcd, Layout } from './world.ts';
+
+/** A scene in which something is broken. Each run has a new etcd, with a node of its own to lose or to drain. */
+export interface FaultScene extends Scene {
+  readonly layout: Layout;
+  /** How long a review may keep etcd down. 0 where the pod under review runs on meanwhile. */
+  readonly reviewSeconds: number;
+}
+
+const [FIRST, SECOND, LAST] = PODS;
+/** Kubernetes takes 50 s to notice that a node is lost. */
+const UNNOTICED_MS = 2_000;
+/** Three times what Kubernetes needs: the taint controller has long given up by then. */
+const HEALING_MS = 25_000;
+/** etcd commits to its database within 100 ms of a write. */
+const COMMIT_MS = 500;
+/** With the member they fill a node. */
+const OTHER_PODS = Array.from({ length: 109 }, (_, index) => `web-${index}`);
+/** As `kubectl drain` waits after a refusal. */
+const DRAIN_RETRY_MS = 5_000;
+const DRAIN_TRIES = 12;
+const TRIES_BEFORE_REPAIR = 2;
+
+export const LOST_NODE: FaultScene = {
+  title: 'a node with two members is lost',
+  layout: { onOwnNode: [SECOND, LAST] },
+  leader: SECOND,
+  getsSigterm: true,
+  leaderChanges: null,
+  // A review waits 2 s for members that are silent.
+  reviewSeconds: 3,
+  headline: 'secondsWithoutQuorum',
+  async play({ namespace, members, node }) {
+    const pods = await Promise.all([SECOND, LAST].map((pod) => namespace.getPod(pod)));
+    for (const { metadata } of pods) members.freeze(metadata.name);
+    await sleep(UNNOTICED_MS);
+    await node.lose();
+    // An etcd that does not heal is a result, and shows in the counts.
+    await Promise.allSettled(pods.map((pod) => namespace.waitUntilReplaced(pod, HEALING_MS)));
+    // Its keys are read afterwards.
+    members.thaw();
+  },
+};
+
+export const STALLED_DISK: FaultScene = {
+  title: "the leader's node is drained beside a stalled disk",
+  layout: { onOwnNode: [FIRST], withFsync: LAST },
+  leader: FIRST,
+  getsSigterm: true,
+  leaderChanges: 1,
+  reviewSeconds: 0,
+  headline: 'hurtWrites',
+  async prepare({ namespace, members }) {
+    await requireStallableDisk();
+    // The newest pod is the guard's first choice for a hand-off.
+    await namespace.replace(LAST, 'evict');
+    await namespace.waitUntilSettled();
+    // A member that stalls while it commits to its database is silent, which is easy to tell. This one answers Status.
+    await sleep(COMMIT_MS);
+    await members.stallDisk(LAST);
+    await namespace.reportFault(LAST, 'not ready');
+  },
+  play: (etcd) =>
+    drain(etcd, { member: FIRST, others: [] }, async () => {
+      await etcd.members.repairDisk(LAST);
+      await etcd.namespace.reportReady(LAST);
+    }),
+};
+
+export const STARVED_GUARD: FaultScene = {
+  title: 'a full node is drained beside a dead member, the guard is starved',
+  layout: { onOwnNode: [SECOND] },
+  leader: FIRST,
+  getsSigterm: true,
+  leaderChanges: 0,
+  reviewSeconds: 0,
+  headline: 'secondsWithoutQuorum',
+  prepare: ({ namespace, node }) => namespace.runOtherPods(OTHER_PODS, node.name),
+  async play(etcd) {
+    const { namespace, members } = etcd;
+    await members.kill(LAST);
+    await namespace.reportFault(LAST, 'crashed');
+    await etcd.withStarvedGuard(() =>
+      drain(etcd, { member: SECOND, others: OTHER_PODS }, async () => {
+        await members.restart(LAST);
+        await namespace.reportReady(LAST);
+      }),
+    );
+  },
+};
+
+export const FAULT_SCENES: readonly FaultScene[] = [LOST_NODE, STALLED_DISK, STARVED_GUARD];
+
+/**
+ * Cordons the etcd's own node, and evicts all of its pods at once. The fault is repaired once the member is back or has
+ * been refused twice, so that each setting gets the same job done.
+ */
+async function drain(
+  { namespace, node }: Etcd,
+  { member, others }: { readonly member: string; readonly others: readonly string[] },
+  repair: () => Promise<void>,
+): Promise<void> {
+  const pod = await namespace.getPod(member);
+  await node.drain((evictor) => {
+    const tryToEvict = (name: string, tries: number): Promise<boolean> =>
+      retry(() => evictor.evict(namespace.name, name), tries);
+    const evict = async (name: string): Promise<void> => {
+      if (!(await tryToEvict(name, DRAIN_TRIES))) throw new Error(`${name} holds the drain`);
+    };
+    const replaceMember = async (): Promise<void> => {
+      const isEvicted = await tryToEvict(member, TRIES_BEFORE_REPAIR);
+      if (!isEvicted) {
+        await Promise.all([repair(), sleep(DRAIN_RETRY_MS)]);
+        await evict(member);
+      }
+      await namespace.waitUntilReplaced(pod);
+      if (isEvicted) await repair();
+    };
+    // The member is the last in the queue.
+    return Promise.all([...others.map((other) => evict(other)), replaceMember()]);
+  });
+}
+
+/** Returns false if no try succeeds. */
+async function retry(attempt: () => Promise<boolean>, tries: number): Promise<boolean> {
+  for (let tried = 0; tried < tries; tried += 1) {
+    if (tried > 0) await sleep(DRAIN_RETRY_MS);
+    if (await attempt()) return true;
+  }
+  return false;
+}
