@@ -261,6 +261,12 @@ chaos_part() {
   else
     leave_out 'chaos, setting data'
   fi
+  if [ -n "${KUBEBUILDER_ASSETS:-}" ] && [ -n "${LOGIN_ETCD:-}" ]; then
+    step 'chaos, setting outage' npm run --silent chaos -- --setting outage --seed 1 --seconds 5 \
+      --faults nodeLost,guardHangs --history "$logs/chaos-outage.jsonl"
+  else
+    leave_out 'chaos, setting outage'
+  fi
 }
 
 demo_part() {

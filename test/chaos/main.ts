@@ -8,10 +8,13 @@ import { reapEverything } from '../harness/reaper.ts';
 import { MissingBinary, requireBinary } from '../harness/require-binary.ts';
 import { check, PROMISES, type Findings } from './check.ts';
 import { reportDataHistory } from './data/report.ts';
-import { runDataSetting } from './data/run.ts';
+import { DATA_SETTING } from './data/run.ts';
+import { runSetting } from './data/setting.ts';
 import { figuresOf } from './figures.ts';
 import { History, readHistory } from './history.ts';
 import { parseOptions, USAGE, type RunOptions } from './options.ts';
+import { reportOutageHistory } from './outage/report.ts';
+import { OUTAGE_SETTING } from './outage/run.ts';
 import { Run } from './run.ts';
 import { scheduleOf } from './schedule.ts';
 
@@ -54,12 +57,15 @@ async function run(options: RunOptions): Promise<number> {
   const { revision } = options;
   const program = revision === null ? options.program : await earlierProgram({ revision });
   if (options.setting === 'quorum') return runQuorumSetting({ ...options, program }, path);
-  await runDataSetting({ ...options, program, history: path }, say);
-  return judgeData(path);
+  const chosen = { ...options, program, history: path };
+  if (options.setting === 'data') await runSetting(DATA_SETTING, chosen, say);
+  else await runSetting(OUTAGE_SETTING, chosen, say);
+  return judgeEpisodes(options.setting, path);
 }
 
-function judgeData(path: string): number {
-  return reportDataHistory(path, say) ? EXIT.kept : EXIT.broken;
+function judgeEpisodes(setting: 'data' | 'outage', path: string): number {
+  const report = setting === 'data' ? reportDataHistory : reportOutageHistory;
+  return report(path, say) ? EXIT.kept : EXIT.broken;
 }
 
 async function runQuorumSetting(options: RunOptions, path: string): Promise<number> {
@@ -83,7 +89,9 @@ async function main(): Promise<number> {
   }
   switch (options.command) {
     case 'check':
-      return options.setting === 'data' ? judgeData(options.file) : judge(options.file);
+      return options.setting === 'quorum'
+        ? judge(options.file)
+        : judgeEpisodes(options.setting, options.file);
     case 'schedule': {
       const { seed, members } = options;
       const round = { seed, number: 0, members, lengthMs: 60_000, namespaces: true };

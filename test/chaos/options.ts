@@ -1,4 +1,5 @@
 import { parseArgs } from 'node:util';
+import { DATA_FAULTS, OUTAGE_FAULTS } from './data/history.ts';
 
 /** What may be broken on purpose, to see that it is noticed. */
 export const BREAKAGES = ['allow-all', 'deny-all', 'slow', 'forget'] as const;
@@ -6,12 +7,17 @@ export const BREAKAGES = ['allow-all', 'deny-all', 'slow', 'forget'] as const;
 /** One of `BREAKAGES`. */
 export type Breakage = (typeof BREAKAGES)[number];
 
-/** `quorum` disturbs members, network and processes; `data` is in ./data. */
-const SETTINGS = ['quorum', 'data'] as const;
+/** `quorum` disturbs members, network and processes; the others are in folders of their names. */
+const SETTINGS = ['quorum', 'data', 'outage'] as const;
 type Setting = (typeof SETTINGS)[number];
 
-/** Options that the setting `data` has no use for. */
 const QUORUM_ONLY = ['members', 'actors', 'broken', 'plain'];
+/** Options that a setting has no use for. */
+const MISPLACED: Readonly<Record<Setting, readonly string[]>> = {
+  quorum: ['faults', 'without-guard'],
+  data: [...QUORUM_ONLY, 'without-guard'],
+  outage: QUORUM_ONLY,
+};
 
 /** What a run is made from. */
 export interface RunOptions {
@@ -28,6 +34,9 @@ export interface RunOptions {
   readonly program: string | null;
   /** A git revision whose program is built and run instead. */
   readonly revision: string | null;
+  /** Only these kinds of episode, each at least once; null: all kinds. */
+  readonly faults: readonly string[] | null;
+  readonly withoutGuard: boolean;
   readonly broken: Breakage | null;
   /** No namespaces, even where they are allowed. */
   readonly plain: boolean;
@@ -42,9 +51,9 @@ export type Options =
 export const USAGE = `Usage: npm run chaos -- [--seed N] [--minutes M | --seconds S] [--members 3|5]
                         [--actors N] [--history FILE] [--program FILE | --revision REV]
                         [--plain] [--broken WHAT]
-       npm run chaos -- --setting data [--seed N] [--minutes M | --seconds S]
-                        [--history FILE] [--program FILE | --revision REV]
-       npm run chaos -- check FILE [--setting data]
+       npm run chaos -- --setting data|outage [--seed N] [--minutes M | --seconds S] [--faults A,B]
+                        [--history FILE] [--program FILE | --revision REV | --without-guard]
+       npm run chaos -- check FILE [--setting data|outage]
        npm run chaos -- schedule [--seed N] [--members 3|5]
 
 Disturbs a real etcd cluster behind two replicas of the guard and a real kube-apiserver, deletes
@@ -52,6 +61,10 @@ and evicts its pods all the while, and checks that the guard kept its promises. 
 says which, and what is disturbed.
   --setting data   auto-protect, and an etcd with TLS and a login whose claims somebody keeps
                    deleting: no acknowledged write may lose its last copy; quorum otherwise
+  --setting outage lost nodes, stalled disks, a guard that is late: etcd has to heal without a
+                   person, and no drain may take a member that the quorum needs
+  --faults A,B     only these kinds of episode, each at least once
+  --without-guard  outage with a PodDisruptionBudget in place of the guard
   --seed N         what is done, and when; any number otherwise
   --minutes M      how long; 1 otherwise
   --members 3|5    voters of the etcd cluster; 3 otherwise
@@ -79,8 +92,11 @@ const OPTIONS = {
   program: VALUE,
   revision: VALUE,
   broken: VALUE,
+  faults: VALUE,
 };
-type Values = Readonly<Partial<Record<keyof typeof OPTIONS, string> & { plain: boolean }>>;
+type Values = Readonly<
+  Partial<Record<keyof typeof OPTIONS, string> & Record<'plain' | 'without-guard', boolean>>
+>;
 
 /** null: the arguments are wrong, or help was asked for. */
 export function parseOptions(args: readonly string[], freshSeed: () => number): Options | null {
@@ -95,7 +111,7 @@ function parsed(args: readonly string[], freshSeed: () => number): Options | nul
   const { values, positionals } = parseArgs({
     args: [...args],
     allowPositionals: true,
-    options: { ...OPTIONS, plain: { type: 'boolean' } },
+    options: { ...OPTIONS, plain: { type: 'boolean' }, 'without-guard': { type: 'boolean' } },
   });
   const { command, file } = parseCommand(positionals);
   const seed = values.seed === undefined ? freshSeed() : numberFrom(values.seed, 0, 2 ** 31);
@@ -107,7 +123,15 @@ function parsed(args: readonly string[], freshSeed: () => number): Options | nul
     case 'schedule':
       return setting === 'quorum' ? { command, seed, members } : null;
     case 'run':
-      return { command, setting, seed, members, ...detailsOf(values), ...parseProgram(values) };
+      return {
+        command,
+        setting,
+        seed,
+        members,
+        faults: parseFaults(values, setting),
+        ...detailsOf(values),
+        ...parseProgram(values),
+      };
     default:
       return null;
   }
@@ -122,15 +146,23 @@ function parseCommand(positionals: readonly string[]): { command: string; file: 
 function parseSetting(values: Values): Setting {
   const setting = SETTINGS.find((name) => name === (values.setting ?? 'quorum'));
   if (setting === undefined) throw new RangeError(values.setting);
-  const misplaced = QUORUM_ONLY.find((option) => option in values);
-  if (setting === 'data' && misplaced !== undefined) throw new RangeError(misplaced);
+  const misplaced = MISPLACED[setting].find((option) => option in values);
+  if (misplaced !== undefined) throw new RangeError(misplaced);
   return setting;
 }
 
-function parseProgram(values: Values): Pick<RunOptions, 'program' | 'revision'> {
-  const { program = null, revision = null } = values;
-  if (program !== null && revision !== null) throw new RangeError('two programs');
-  return { program, revision };
+function parseFaults(values: Values, setting: Setting): readonly string[] | null {
+  const known: readonly string[] = setting === 'data' ? DATA_FAULTS : OUTAGE_FAULTS;
+  const faults = values.faults?.split(',') ?? null;
+  if (faults?.some((fault) => !known.includes(fault))) throw new RangeError(values.faults);
+  return faults;
+}
+
+function parseProgram(values: Values): Pick<RunOptions, 'program' | 'revision' | 'withoutGuard'> {
+  const { program = null, revision = null, 'without-guard': withoutGuard = false } = values;
+  const chosen = [program !== null, revision !== null, withoutGuard].filter(Boolean);
+  if (chosen.length > 1) throw new RangeError('two programs');
+  return { program, revision, withoutGuard };
 }
 
 function detailsOf(

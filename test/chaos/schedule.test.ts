@@ -87,6 +87,8 @@ describe('the command line', () => {
       command: 'run',
       setting: 'quorum',
       revision: null,
+      faults: null,
+      withoutGuard: false,
       seed: 42,
       seconds: 60,
       members: 3,
@@ -106,6 +108,12 @@ describe('the command line', () => {
       setting: 'data',
       revision: 'v1',
     });
+    expect(parse('--setting=outage', '--faults=nodeLost,apiSlow', '--without-guard')).toMatchObject(
+      {
+        faults: ['nodeLost', 'apiSlow'],
+        withoutGuard: true,
+      },
+    );
     expect(parse('schedule', '--seed', '7')).toEqual({ command: 'schedule', seed: 7, members: 3 });
   });
 
@@ -117,6 +125,9 @@ describe('the command line', () => {
     ['--setting', 'other'],
     ['--setting=data', '--members=5'],
     ['--program=main.js', '--revision=v1'],
+    ['--setting=data', '--faults=nodeLost'],
+    ['--setting=data', '--without-guard'],
+    ['--setting=outage', '--without-guard', '--revision=v1'],
     ['check'],
     ['check', 'A', 'B'],
     ['walk'],

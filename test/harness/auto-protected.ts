@@ -33,10 +33,14 @@ const workloadSchema = z.object({
 export const FAIL_FOR_ETCD = 'autoProtect.failurePolicy=FailForEtcd';
 
 /** Installs or upgrades the chart with `autoProtect.enabled` and these values. */
-export async function installChart(api: KubeApiserver, values: readonly string[]): Promise<void> {
+export async function installChart(
+  api: KubeApiserver,
+  values: readonly string[],
+  chart = join(ROOT, CHART),
+): Promise<void> {
   await execa(await helmBinary(), [
     ...'upgrade --install etcd-guard -n etcd-guard --create-namespace'.split(' '),
-    join(ROOT, CHART),
+    chart,
     `--kubeconfig=${api.kubeconfig}`,
     `--set=${['autoProtect.enabled=true', ...values].join(',')}`,
   ]);

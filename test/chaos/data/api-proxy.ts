@@ -13,7 +13,7 @@ import { freePort } from '../../harness/loopback.ts';
 /** Returns the HTTP code to answer a request with, or null to pass it on. */
 export type FailureRule = (url: string) => number | null;
 
-/** Stands between the guard and the API server, and answers requests with errors when told to. */
+/** Stands between the guard and the API server, and answers requests late or with errors when told to. */
 export class ApiProxy {
   /** The guard's kubeconfig, which leads here. */
   readonly kubeconfig: string;
@@ -23,12 +23,16 @@ export class ApiProxy {
   readonly #upstream: { readonly url: string; readonly agent: Agent };
   readonly #watches = new Set<ServerResponse>();
   #rule: FailureRule | null = null;
+  #delayMs = 0;
 
   private constructor(kubeconfig: string, server: Server, upstream: { url: string; agent: Agent }) {
     this.kubeconfig = kubeconfig;
     this.#server = server;
     this.#upstream = upstream;
-    server.on('request', (request, response) => this.#serve(request, response));
+    server.on('request', (request, response) => {
+      if (this.#delayMs === 0) this.#serve(request, response);
+      else setTimeout(() => response.destroyed || this.#serve(request, response), this.#delayMs);
+    });
   }
 
   static async start(api: KubeApiserver, directory: string): Promise<ApiProxy> {
@@ -70,7 +74,13 @@ export class ApiProxy {
     for (const watch of this.#watches) watch.destroy();
   }
 
+  /** Holds each request for this long from now on. */
+  slowDown(delayMs: number): void {
+    this.#delayMs = delayMs;
+  }
+
   heal(): void {
+    this.#delayMs = 0;
     this.#rule = null;
   }
 

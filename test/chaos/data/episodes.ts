@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../harness/until.ts';
 import type { Dice } from '../dice.ts';
 import { act, Requests, succeeds } from './actor.ts';
-import type { Fault } from './history.ts';
+import type { DataFault } from './history.ts';
 import { PODS, TOKEN_SECONDS } from './layout.ts';
 import type { StartMode } from './member.ts';
 import { STATEFULSET_PATH } from './objects.ts';
@@ -21,7 +21,7 @@ export interface Outcome {
 /** Causes a fault in a whole cluster and lets the actor loose. Throws if the fault did not take effect. */
 type Episode = (world: World, dice: Dice) => Promise<Outcome>;
 
-export const EPISODES: Readonly<Record<Fault, Episode>> = {
+export const EPISODES: Readonly<Record<DataFault, Episode>> = {
   tokensExpire: expireTokens,
   apiErrors: failApi,
   guardRestart: restartGuard,
@@ -100,7 +100,9 @@ async function takeMembersDown({ members, admin }: World, dice: Dice): Promise<O
   const behind = dice.pick(members);
   const variant = dice.pick(['frozen', 'crashed', 'left alone'] as const);
   if (variant === 'frozen') {
-    await Promise.all([behind.freeze(dice.between(3_000, 7_000)), act(admin, dice)]);
+    behind.freeze();
+    const thawing = sleep(dice.between(3_000, 7_000)).then(() => behind.recover());
+    await Promise.all([thawing, act(admin, dice)]);
   } else {
     behind.hold = dice.pick(['crash', 'pending'] as const);
     await behind.stop(0);

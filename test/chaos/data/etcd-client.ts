@@ -13,6 +13,10 @@ const listSchema = z.object({
     z.object({ ID: z.string(), name: z.string().default(''), peerURLs: z.array(z.string()) }),
   ),
 });
+const statusSchema = z.object({
+  header: z.object({ member_id: z.string() }),
+  leader: z.string().optional(),
+});
 const alarmsSchema = z.object({
   alarms: z.array(z.object({ memberID: z.string().default('0'), alarm: z.string() })).default([]),
 });
@@ -67,6 +71,12 @@ export class EtcdClient {
       pod: PODS.find((other) => peerURLs.includes(this.#layout.getPeerUrl(other))) ?? name,
       started: name !== '',
     }));
+  }
+
+  /** Returns the pod's member id, and whether that member says that it leads. */
+  async getRole(pod: string): Promise<{ id: string; leads: boolean }> {
+    const { header, leader } = statusSchema.parse(await this.call(pod, 'maintenance/status'));
+    return { id: header.member_id, leads: header.member_id === leader };
   }
 
   async listAlarms(pod: string): Promise<{ memberID: string; alarm: string }[]> {

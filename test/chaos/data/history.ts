@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { EventLog, readEvents } from '../event-log.ts';
 
-/** The kinds of fault; each is the subject of one episode. */
-export const FAULTS = [
+/** The kinds of fault in the setting `data`; each is the subject of one episode. */
+export const DATA_FAULTS = [
   'tokensExpire',
   'apiErrors',
   'guardRestart',
@@ -16,7 +16,28 @@ export const FAULTS = [
   'corruptMember',
   'corruptCluster',
 ] as const;
-export type Fault = (typeof FAULTS)[number];
+export type DataFault = (typeof DATA_FAULTS)[number];
+
+/** The same for the setting `outage`. */
+export const OUTAGE_FAULTS = [
+  'nodeLost',
+  'nodeOfTwoLost',
+  'nodeLostWithGuard',
+  'nodeLostGuardLate',
+  'nodeLostApiSlow',
+  'nodeLostMemberDown',
+  'nodeLostDiskStalls',
+  'nodeComesBack',
+  'diskStalls',
+  'stalledNodeDrained',
+  'guardStarved',
+  'guardHangs',
+  'apiSlow',
+] as const;
+export type OutageFault = (typeof OUTAGE_FAULTS)[number];
+
+const FAULTS = [...DATA_FAULTS, ...OUTAGE_FAULTS];
+export type Fault = DataFault | OutageFault;
 
 const t = z.number();
 /** Numbers of writes, as ranges with both ends included. */
@@ -63,6 +84,14 @@ const eventSchema = z.discriminatedUnion('kind', [
   }),
   /** The end of an episode. `problem` is null if etcd was repaired and a follower may be deleted. */
   z.object({ t, kind: z.literal('repair'), tookMs: z.number(), problem: z.string().nullable() }),
+  /** A member starts or resumes; or it has ended, is frozen, or its disk hangs. */
+  z.object({ t, kind: z.literal('member'), name: z.string(), up: z.boolean(), detail: z.string() }),
+  /** Writes to the leader during a drain, while it and a follower were well. `errors` has one for each that failed. */
+  z.object({ t, kind: z.literal('writes'), sent: z.number(), errors: z.array(z.string()) }),
+  /** The end of an episode in which nobody repairs. `problem` is null if etcd became whole and each drain ended. */
+  z.object({ t, kind: z.literal('healing'), tookMs: z.number(), problem: z.string().nullable() }),
+  /** How many writes etcd has acknowledged, and which of them a linearizable read did not find. */
+  z.object({ t, kind: z.literal('readBack'), acknowledged: z.number(), missing: ranges }),
   /** For diagnosis only: pods, members, steps of the repair, the EtcdGuard. */
   z.object({ t, kind: z.literal('note'), text: z.string(), object: z.unknown().optional() }),
 ]);
@@ -70,7 +99,7 @@ const eventSchema = z.discriminatedUnion('kind', [
 export type Event = z.infer<typeof eventSchema>;
 export type EventOf<K extends Event['kind']> = Extract<Event, { kind: K }>;
 
-/** The history of a run of the setting `data`. */
+/** The history of a run of the setting `data` or `outage`. */
 export class History extends EventLog<Event> {
   constructor(path: string) {
     super(path, eventSchema);

@@ -1,5 +1,9 @@
-import { appendFile } from 'node:fs/promises';
+import { appendFile, mkdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { CHART } from '../../../scripts/chart/files.ts';
+import { ROOT } from '../../deploy/manifests.ts';
 import { installChart, startChartReplica } from '../../harness/auto-protected.ts';
+import { earlierTree } from '../../harness/earlier-program.ts';
 import type { KubeApiserver } from '../../harness/kube-apiserver.ts';
 import type { ManagedProcess } from '../../harness/managed-process.ts';
 import type { ServiceNetwork } from '../../harness/service-network.ts';
@@ -10,45 +14,89 @@ export interface InstallationOptions {
   readonly api: KubeApiserver;
   readonly network: ServiceNetwork;
   readonly program: string;
+  /** The chart's directory. */
+  readonly chart: string;
   readonly kubeconfig: string;
   /** The end of each replica's log is appended to this file when the replica stops. */
   readonly logFile: string;
 }
 
+interface Replica {
+  readonly process: ManagedProcess;
+  readonly reviews: string;
+}
+
+/** Returns the directory of a git revision's chart, which is unpacked below `directory`; for null, of today's. */
+export async function provideChart(revision: string | null, directory: string): Promise<string> {
+  if (revision === null) return join(ROOT, CHART);
+  const tree = join(directory, 'revision');
+  await mkdir(tree);
+  await earlierTree(revision, CHART, tree);
+  return join(tree, CHART);
+}
+
 /** The README's installation: the chart with auto-protect, and its two replicas as processes. */
 export class Installation {
   readonly #options: InstallationOptions;
-  #replicas: readonly { readonly process: ManagedProcess; readonly reviews: string }[] = [];
+  #replicas: readonly Replica[] = [];
 
   constructor(options: InstallationOptions) {
     this.#options = options;
   }
 
+  /** Empty until it is installed. */
+  get processes(): ManagedProcess[] {
+    return this.#replicas.map(({ process }) => process);
+  }
+
   async install(): Promise<void> {
-    await installChart(this.#options.api, ['autoProtect.secrets=true']);
+    const { api, chart } = this.#options;
+    const values = ['autoProtect.secrets=true'];
+    // Earlier charts lack it, and their README installs a guard that fails open.
+    if ((await readFile(join(chart, 'values.yaml'), 'utf8')).includes('FailForEtcd')) {
+      values.push('autoProtect.failurePolicy=FailForEtcd');
+    }
+    await installChart(api, values, chart);
     await this.rollOut();
   }
 
   /** Starts new replicas, and stops the old ones once the new ones are ready. */
   async rollOut(): Promise<void> {
+    const old = this.#replicas;
+    await this.#start(REPLICAS);
+    await this.#remove(old);
+  }
+
+  /** Kills so many replicas. Returns the function that starts their successors. */
+  async kill(count: number): Promise<() => Promise<void>> {
+    const killed = this.#replicas.slice(0, count);
+    await Promise.all(killed.map(({ process }) => process.kill()));
+    await this.#remove(killed);
+    return () => this.#start(killed.length);
+  }
+
+  stop(): Promise<void> {
+    return this.#remove(this.#replicas);
+  }
+
+  async #start(count: number): Promise<void> {
     const { api, network, program, kubeconfig } = this.#options;
     const replicas = await Promise.all(
-      Array.from({ length: REPLICAS }, () =>
+      Array.from({ length: count }, () =>
         startChartReplica({ api, program, kubeconfig, logLevel: 'info' }),
       ),
     );
     for (const { reviews } of replicas) network.endpoints.add(reviews);
-    await this.stop();
-    this.#replicas = replicas;
+    this.#replicas = [...this.#replicas, ...replicas];
   }
 
-  async stop(): Promise<void> {
+  async #remove(replicas: readonly Replica[]): Promise<void> {
     const { network, logFile } = this.#options;
-    for (const { reviews } of this.#replicas) network.endpoints.delete(reviews);
-    for (const { process } of this.#replicas) {
+    this.#replicas = this.#replicas.filter((replica) => !replicas.includes(replica));
+    for (const { reviews } of replicas) network.endpoints.delete(reviews);
+    for (const { process } of replicas) {
       await process.stop();
       await appendFile(logFile, process.output);
     }
-    this.#replicas = [];
   }
 }

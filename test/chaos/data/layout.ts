@@ -11,7 +11,8 @@ import { freePort } from '../../harness/loopback.ts';
 
 export const PODS: readonly string[] = ['etcd-0', 'etcd-1', 'etcd-2'];
 export const TOKEN_SECONDS = 4;
-export type TokenKind = 'simple' | 'jwt';
+/** `no`: authentication stays off. */
+export type TokenKind = 'simple' | 'jwt' | 'no';
 
 /** The addresses, credentials and flags of one run's etcd. */
 export interface Layout {
@@ -29,7 +30,11 @@ export interface Layout {
   getFlags(pod: string): string[];
 }
 
-export async function createLayout(directory: string, tokens: TokenKind): Promise<Layout> {
+export async function createLayout(
+  directory: string,
+  tokens: TokenKind,
+  fsync: boolean,
+): Promise<Layout> {
   // Not from the seed: two runs of one seed may share a machine.
   const network = `127.${randomInt(10, 250)}.${randomInt(250)}`;
   const getHost = (pod: string): string => `${network}.${PODS.indexOf(pod) + 1}`;
@@ -59,9 +64,9 @@ export async function createLayout(directory: string, tokens: TokenKind): Promis
     tokens === 'jwt'
       ? `--auth-token=jwt,priv-key=${jwtKey},sign-method=HS256,ttl=${TOKEN_SECONDS}s`
       : `--auth-token-ttl=${TOKEN_SECONDS}`,
-    // The rest saves time: cheap logins, no waiting for the disk, and no 5 s between changes of membership.
+    // The rest saves time: cheap logins, no needless waiting for the disk, and no 5 s between changes of membership.
     '--bcrypt-cost=4',
-    '--unsafe-no-fsync',
+    `--unsafe-no-fsync=${!fsync}`,
     '--strict-reconfig-check=false',
     '--log-level=error',
   ];

@@ -50,6 +50,16 @@ export function buildManifests({ ca, certificate, password, clientPort }: Layout
   ];
 }
 
+/** Builds what protects an etcd that has no guard. */
+export function buildBudget(): unknown {
+  return {
+    apiVersion: 'policy/v1',
+    kind: 'PodDisruptionBudget',
+    metadata: { name: 'etcd', namespace: 'default' },
+    spec: { maxUnavailable: 1, selector: { matchLabels: { app: 'etcd' } } },
+  };
+}
+
 function buildSecret(name: string, stringData: Readonly<Record<string, string>>): unknown {
   return { apiVersion: 'v1', kind: 'Secret', metadata: { name, namespace: 'default' }, stringData };
 }

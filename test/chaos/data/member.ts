@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ManagedProcess } from '../../harness/managed-process.ts';
+import { stallDisk, type StalledDisk } from '../../harness/stalled-disk.ts';
 import type { EtcdClient } from './etcd-client.ts';
 import type { History } from './history.ts';
 import { PODS, type Layout } from './layout.ts';
@@ -32,6 +32,7 @@ export class Member {
   readonly #context: MemberContext;
   #process: ManagedProcess | undefined;
   #startedAt = 0;
+  #stall: StalledDisk | undefined;
 
   constructor(name: string, context: MemberContext) {
     this.name = name;
@@ -54,20 +55,17 @@ export class Member {
     // It may have been held while it joined.
     if (this.hold !== null || mode !== this.startMode) return;
     this.startMode = 'join';
-    history.note(
-      `${this.name} starts (${volumes.hasData(this.name) ? 'with data' : 'empty'}, ${mode})`,
-    );
+    this.#record(true, `starts (${volumes.hasData(this.name) ? 'with data' : 'empty'}, ${mode})`);
     const args = [...layout.getFlags(this.name), `--data-dir=${volume.directory}`, ...flags];
     const started = await ManagedProcess.start(layout.program, args, {
       env: { PATH: process.env['PATH'], GOMAXPROCS: '1' },
     });
     this.#process = started;
-    void started.exit.then(({ code, signal }) =>
-      history.note(
-        `${this.name} ended (${signal ?? code})`,
-        signal === null ? started.output.slice(-600) : undefined,
-      ),
-    );
+    void started.exit.then(({ code, signal }) => {
+      this.#record(false, `ended (${signal ?? code})`);
+      if (signal === null) history.note(`the log of ${this.name}`, started.output.slice(-600));
+      return undefined;
+    });
   }
 
   async stop(graceMs: number): Promise<void> {
@@ -75,12 +73,25 @@ export class Member {
     this.#startedAt = 0;
   }
 
-  /** Freezes the process for a while: its connections stay open and it answers nobody. */
-  async freeze(durationMs: number): Promise<void> {
-    const frozen = this.#process;
-    frozen?.signal('SIGSTOP');
-    await sleep(durationMs);
-    frozen?.signal('SIGCONT');
+  /** Freezes the process: its connections stay open and it answers nobody. */
+  freeze(): void {
+    this.#process?.pause();
+    this.#record(false, 'is frozen');
+  }
+
+  /** Makes its fsync hang, for as long as this process runs. */
+  async stallDisk(): Promise<void> {
+    if (this.#process === undefined) throw new Error(`${this.name} does not run`);
+    this.#stall = await stallDisk(this.#process.pid);
+    this.#record(false, 'has a stalled disk');
+  }
+
+  /** Ends a freeze, a stall and a hold. */
+  async recover(): Promise<void> {
+    this.hold = null;
+    if (this.running) this.#record(true, 'runs');
+    this.#process?.resume();
+    await this.#stall?.end();
   }
 
   /** The readiness probe: true if the member serves a linearizable read and no CORRUPT alarm is raised. */
@@ -95,6 +106,10 @@ export class Member {
     } catch {
       return false;
     }
+  }
+
+  #record(up: boolean, detail: string): void {
+    this.#context.history.add({ kind: 'member', name: this.name, up, detail });
   }
 
   /** Returns the flags for the start mode, after changing the member list if it takes that. */

@@ -30,7 +30,7 @@ function formatFigures(events: readonly Event[]): string[] {
   ];
 }
 
-function formatCounts(names: readonly string[]): string {
+export function formatCounts(names: readonly string[]): string {
   const groups = Map.groupBy(names.toSorted(), (name) => name);
   return [...groups].map(([name, group]) => `${name} ${group.length}`).join(', ');
 }

@@ -1,8 +1,8 @@
 import { buildProgram } from '../../harness/built-program.ts';
 import { bindClaim, CLAIM_PROTECTION, CLAIMS } from '../../harness/claims.ts';
-import { nodeOf } from '../../harness/guarded-cluster.ts';
-import { startKubeApiserver } from '../../harness/kube-apiserver.ts';
+import { startKubeApiserver, type KubeApiserver } from '../../harness/kube-apiserver.ts';
 import type { KubeClient, KubeObject } from '../../harness/kube-client.ts';
+import { buildTolerationArgs, TAINT_CONTROLLERS } from '../../harness/lost-node.ts';
 import { temporaryDirectory } from '../../harness/reaper.ts';
 import { serviceNetwork } from '../../harness/service-network.ts';
 import { until } from '../../harness/until.ts';
@@ -10,22 +10,39 @@ import { ApiProxy } from './api-proxy.ts';
 import { AuditLog } from './audit-log.ts';
 import { EtcdClient } from './etcd-client.ts';
 import type { History } from './history.ts';
-import { Installation } from './installation.ts';
+import { Installation, provideChart } from './installation.ts';
 import { createLayout, PODS, type TokenKind } from './layout.ts';
-import { buildManifests } from './manifests.ts';
+import { buildBudget, buildManifests } from './manifests.ts';
 import { Member } from './member.ts';
-import { MemberNode } from './node.ts';
+import { Nodes } from './nodes.ts';
 import { GUARDS_PATH, POD_PATH, watchObjects } from './objects.ts';
+import { PodWorker } from './pod-worker.ts';
 import { Volumes } from './volumes.ts';
 import { Writer } from './writer.ts';
 
 const START = { timeoutMs: 180_000, intervalMs: 500 };
 /** An etcd in use is far ahead of an empty one. */
 const FIRST_WRITES = 300;
+/** How long pods stay on a lost node. Five minutes by default: long enough for all else to settle. */
+export const TOLERATION_SECONDS = 6;
+
+export interface WorldOptions {
+  /** main.js of a build; null builds the sources. */
+  readonly program: string | null;
+  /** The git revision whose chart is installed; null for today's. */
+  readonly revision: string | null;
+  /** A PodDisruptionBudget takes the guard's place. */
+  readonly withoutGuard: boolean;
+  readonly tokens: TokenKind;
+  /** Only then can a disk stall. */
+  readonly fsync: boolean;
+}
 
 /** Everything that runs: the API server and its controllers, the guard, etcd and its client. */
 export interface World {
+  readonly api: KubeApiserver;
   readonly admin: KubeClient;
+  readonly nodes: Nodes;
   readonly history: History;
   readonly audit: AuditLog;
   readonly proxy: ApiProxy;
@@ -38,19 +55,18 @@ export interface World {
   stop(): Promise<void>;
 }
 
-/** Resolves once auto-protect has made an EtcdGuard that has seen a quorum. `program` null builds the sources. */
-export async function startWorld(
-  history: History,
-  program: string | null,
-  tokens: TokenKind,
-): Promise<World> {
+/** Resolves once auto-protect has made an EtcdGuard that has seen a quorum. */
+export async function startWorld(history: History, options: WorldOptions): Promise<World> {
+  const { program, revision, withoutGuard, tokens, fsync } = options;
   const directory = await temporaryDirectory('chaos');
-  const layout = await createLayout(directory.path, tokens);
+  const layout = await createLayout(directory.path, tokens, fsync);
   const network = await serviceNetwork();
   const audit = await AuditLog.create(directory.path);
   const [built, api] = await Promise.all([
     program === null ? buildProgram() : { program, remove: () => Promise.resolve() },
-    startKubeApiserver({ args: [...network.args, ...audit.args] }),
+    startKubeApiserver({
+      args: [...network.args, ...audit.args, ...buildTolerationArgs(TOLERATION_SECONDS)],
+    }),
   ]);
   const { admin } = api;
   const proxy = await ApiProxy.start(api, directory.path);
@@ -58,10 +74,18 @@ export async function startWorld(
     api,
     network,
     program: built.program,
+    chart: await provideChart(revision, directory.path),
     kubeconfig: proxy.kubeconfig,
     logFile: `${history.path}.guard.log`,
   });
-  await api.startControllerManager(['statefulset', 'garbagecollector', CLAIM_PROTECTION]);
+  await api.startControllerManager([
+    'statefulset',
+    'garbagecollector',
+    'disruption',
+    CLAIM_PROTECTION,
+    ...TAINT_CONTROLLERS,
+  ]);
+  const nodes = await Nodes.register(api);
 
   const etcd = new EtcdClient(layout);
   const writer = new Writer(etcd);
@@ -82,20 +106,14 @@ export async function startWorld(
   const loops = Promise.all([
     watchObjects(admin, POD_PATH, (current) => (pods = current), signal),
     watchObjects(admin, CLAIMS, onClaims, signal),
-    ...members.map(async (member) => {
-      const kubelet = await api.client({
-        user: `system:node:${nodeOf(member.name)}`,
-        groups: ['system:nodes'],
-      });
-      await new MemberNode(member, { kubelet, admin }, context).run(
-        () => findPod(member.name),
-        signal,
-      );
-    }),
+    ...members.map((member) =>
+      new PodWorker(member, nodes, context).run(() => findPod(member.name), signal),
+    ),
   ]);
 
   await api.apply(...buildManifests(layout));
-  await until('etcd demands a login', () => etcd.enableAuth('etcd-0').then(() => true), START);
+  if (tokens !== 'no')
+    await until('etcd demands a login', () => etcd.enableAuth('etcd-0').then(() => true), START);
   const fill = async (): Promise<boolean> => {
     while (writer.acknowledged.size < FIRST_WRITES) {
       await Promise.all(PODS.map((pod) => writer.write(pod)));
@@ -103,11 +121,11 @@ export async function startWorld(
     return true;
   };
   await until('etcd takes writes', fill, START);
-  await installation.install();
-  const guardWatch = watchObjects(admin, GUARDS_PATH, onGuards, signal);
+  await (withoutGuard ? api.apply(buildBudget()) : installation.install());
+  const guardWatch = withoutGuard ? undefined : watchObjects(admin, GUARDS_PATH, onGuards, signal);
   const isGuarded = async (): Promise<boolean> =>
     (await admin.get(`${GUARDS_PATH}/etcd`)).status?.['quorumSeenTime'] !== undefined;
-  await until('auto-protect guards etcd', isGuarded, START);
+  if (!withoutGuard) await until('auto-protect guards etcd', isGuarded, START);
 
   const stop = async (): Promise<void> => {
     await writer.stop();
@@ -115,12 +133,15 @@ export async function startWorld(
     await Promise.all([loops, guardWatch]);
     await installation.stop();
     etcd.close();
+    nodes.close();
     proxy.close();
     await Promise.all([audit.close(), network.close(), api.stop()]);
     await Promise.all([directory.remove(), built.remove()]);
   };
   return {
+    api,
     admin,
+    nodes,
     history,
     audit,
     proxy,

@@ -37,12 +37,18 @@ export class Writer {
     this.#loop = undefined;
   }
 
-  /** Writes again what was acknowledged and is missing from a restored cluster. Returns how much that was. */
-  async replay(pod: string): Promise<number> {
+  /** Returns the acknowledged writes that the pod's cluster lacks. */
+  async listMissing(pod: string): Promise<number[]> {
+    const acknowledged = [...this.acknowledged];
     const range = { key: btoa(KEY_PREFIX), range_end: btoa(`${KEY_PREFIX}:`), keys_only: true };
     const { kvs } = rangeSchema.parse(await this.#etcd.call(pod, 'kv/range', range));
     const keys = new Set(kvs.map(({ key }) => atob(key)));
-    const missing = [...this.acknowledged].filter((number) => !keys.has(formatKey(number)));
+    return acknowledged.filter((number) => !keys.has(formatKey(number)));
+  }
+
+  /** Writes again what was acknowledged and is missing from a restored cluster. Returns how much that was. */
+  async replay(pod: string): Promise<number> {
+    const missing = await this.listMissing(pod);
     for (const number of missing) await this.#put(pod, number);
     return missing.length;
   }

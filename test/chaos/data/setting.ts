@@ -1,0 +1,74 @@
+import { Dice } from '../dice.ts';
+import { filterEvents, History, type Fault } from './history.ts';
+import type { TokenKind } from './layout.ts';
+import { startWorld, type World, type WorldOptions } from './world.ts';
+
+/** A run of at least this length goes on until it has met each fault, for up to twice its time. */
+const FULL_RUN_SECONDS = 300;
+
+/** A setting that is made of episodes. */
+export interface Setting<F extends Fault> {
+  readonly faults: readonly F[];
+  /** The seed picks one. */
+  readonly tokens: readonly TokenKind[];
+  readonly fsync: boolean;
+  /** Resolves to false if the run can't go on. */
+  readonly runEpisode: (world: World, fault: F, dice: Dice) => Promise<boolean>;
+}
+
+export interface SettingOptions extends Omit<WorldOptions, 'tokens' | 'fsync'> {
+  readonly seed: number;
+  readonly seconds: number;
+  /** The path of the history file. */
+  readonly history: string;
+  /** Only these, each at least once; null for all. */
+  readonly faults: readonly string[] | null;
+}
+
+/** Runs one episode after the other, until the time is over or one ends the run. */
+export async function runSetting<F extends Fault>(
+  setting: Setting<F>,
+  options: SettingOptions,
+  print: (line: string) => void,
+): Promise<void> {
+  const { seed, seconds } = options;
+  const history = new History(options.history);
+  const dice = Dice.for(seed, 'episodes');
+  const tokens = dice.pick(setting.tokens);
+  const faults = setting.faults.filter((fault) => options.faults?.includes(fault) ?? true);
+  const required = seconds >= FULL_RUN_SECONDS || options.faults !== null ? faults : [];
+  history.add({ kind: 'begin', seed, tokens, required });
+  let world: World | undefined;
+  try {
+    world = await startWorld(history, { ...options, tokens, fsync: setting.fsync });
+    const startedAt = Date.now();
+    for (const fault of dealFaults(history, dice, { faults, required }, seconds * 1_000)) {
+      print(`${Math.round((Date.now() - startedAt) / 1_000)} s: ${fault}`);
+      history.add({ kind: 'episode', fault });
+      if (!(await setting.runEpisode(world, fault, dice.fork()))) break;
+    }
+  } finally {
+    await world?.stop();
+    await history.close();
+  }
+}
+
+/** Yields the faults in a random order, again and again; in overtime only the required ones that were not met. */
+function* dealFaults<F extends Fault>(
+  history: History,
+  dice: Dice,
+  { faults, required }: { readonly faults: readonly F[]; readonly required: readonly F[] },
+  durationMs: number,
+): Generator<F> {
+  const deadline = Date.now() + durationMs;
+  const has = (kind: 'episode' | 'fault', fault: F): boolean =>
+    filterEvents(history.events, kind).some((event) => event.fault === fault);
+  // Each gets one try, however late it is.
+  const isOwed = (fault: F): boolean =>
+    required.includes(fault) &&
+    !has(Date.now() < deadline + durationMs ? 'fault' : 'episode', fault);
+  while (Date.now() < deadline || required.some(isOwed)) {
+    for (const fault of dice.shuffle(faults))
+      if (Date.now() < deadline || isOwed(fault)) yield fault;
+  }
+}

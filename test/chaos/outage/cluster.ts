@@ -1,0 +1,74 @@
+import { z } from 'zod';
+import { until } from '../../harness/until.ts';
+import { Requests } from '../data/actor.ts';
+import { PODS } from '../data/layout.ts';
+import type { Member } from '../data/member.ts';
+import type { World } from '../data/world.ts';
+import type { Dice } from '../dice.ts';
+
+export const WAIT = { timeoutMs: 60_000, intervalMs: 300 };
+
+const conditionsSchema = z.array(z.object({ type: z.string(), status: z.string() })).default([]);
+
+/** True if the pod is Ready and not being deleted. */
+export function isReady({ findPod }: World, name: string): boolean {
+  const pod = findPod(name);
+  if (pod === undefined || pod.metadata.deletionTimestamp !== undefined) return false;
+  const conditions = conditionsSchema.parse(pod.status?.['conditions']);
+  return conditions.some(({ type, status }) => type === 'Ready' && status === 'True');
+}
+
+export function getNode({ findPod }: World, name: string): string {
+  return z.string().parse(findPod(name)?.spec?.['nodeName']);
+}
+
+/** Waits until one of these pods' members says that it leads, and returns that pod. */
+export function findLeader({ etcd }: World, pods: readonly string[]): Promise<string> {
+  const find = async (): Promise<string | undefined> => {
+    const roles = await Promise.all(pods.map((pod) => etcd.getRole(pod)));
+    return pods.find((_, index) => roles[index]?.leads);
+  };
+  return until('a member leads', find, WAIT);
+}
+
+export async function makeLeader(world: World, { name }: Member): Promise<void> {
+  const { etcd } = world;
+  const leads = async (): Promise<boolean> => {
+    const leader = await findLeader(world, PODS);
+    if (leader === name) return true;
+    const targetID = (await etcd.getRole(name)).id;
+    await etcd.call(leader, 'maintenance/transfer-leadership', { targetID });
+    return false;
+  };
+  await until(`${name} leads`, leads, WAIT);
+}
+
+/** Evicts a member's pod and waits until its successor is Ready, on this node or else on the emptiest. */
+export async function movePod(world: World, { name }: Member, node?: string): Promise<void> {
+  const { admin, nodes, findPod } = world;
+  const uid = findPod(name)?.metadata.uid;
+  if (node !== undefined) nodes.wishes.set(name, node);
+  await until(`${name} is evicted`, () => new Requests(admin).evict(name), WAIT);
+  const isBack = (): boolean =>
+    findPod(name)?.metadata.uid !== uid && PODS.every((pod) => isReady(world, pod));
+  await until(`${name} is back`, isBack, WAIT);
+}
+
+/**
+ * Returns the members in a random order, after giving each a node of its own; with `paired`, the first two share one.
+ */
+export async function arrange(
+  world: World,
+  dice: Dice,
+  paired: boolean,
+): Promise<[Member, Member, Member]> {
+  const [first, second, third] = dice.shuffle(world.members);
+  if (first === undefined || second === undefined || third === undefined) throw new RangeError();
+  const share = (a: Member, b: Member): boolean =>
+    getNode(world, a.name) === getNode(world, b.name);
+  if (share(third, first) || share(third, second)) await movePod(world, third);
+  if (share(second, first) !== paired) {
+    await movePod(world, second, paired ? getNode(world, first.name) : undefined);
+  }
+  return [first, second, third];
+}

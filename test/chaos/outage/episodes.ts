@@ -1,0 +1,138 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../../harness/until.ts';
+import { succeeds } from '../data/actor.ts';
+import type { OutageFault } from '../data/history.ts';
+import type { Member } from '../data/member.ts';
+import { TOLERATION_SECONDS, type World } from '../data/world.ts';
+import type { Dice } from '../dice.ts';
+import { arrange, findLeader, makeLeader, movePod, WAIT } from './cluster.ts';
+import type { End, Scene } from './scene.ts';
+
+const OTHER_PODS = 60;
+/** An eviction that gets no answer in its 10 s, and kubectl's next try. */
+const DRAIN_MS = 17_000;
+/** Longer than the taint controller's five tries can take, at 10 s each. */
+const GIVING_UP_MS = 55_000;
+const WRITE_INTERVAL_MS = 100;
+
+/**
+ * Causes faults in a whole cluster, and ends those that pass by themselves. What it leaves lasts until etcd has healed.
+ * Throws if a fault did not take effect.
+ */
+type Episode = (scene: Scene, dice: Dice) => Promise<void>;
+
+/** Begins a second fault. It is given a member on another node than the one that is lost or drained. */
+type Trouble = (scene: Scene, dice: Dice, other: Member) => Promise<End>;
+
+const starveGuard: Trouble = (scene) => scene.starveGuard();
+const hangGuard: Trouble = (scene) => scene.hangGuard();
+const slowDownApi: Trouble = (scene, dice) => scene.slowDownApi(dice.pick([1_000, 2_000, 4_000]));
+const killOneReplica: Trouble = (scene) => scene.killReplicas(1);
+const killBothReplicas: Trouble = (scene) => scene.killReplicas(2);
+const crash: Trouble = (scene, _, other) => scene.crash(other);
+const stallDisk: Trouble = (scene, _, other) => scene.stallDisk(other);
+
+export const EPISODES: Readonly<Record<OutageFault, Episode>> = {
+  nodeLost: (scene, dice) => loseForGood(scene, dice, false),
+  nodeOfTwoLost: (scene, dice) => loseForGood(scene, dice, true),
+  nodeLostWithGuard: (scene, dice) =>
+    loseForGood(scene, dice, dice.chance(0.7), dice.pick([killOneReplica, killBothReplicas])),
+  nodeLostGuardLate: (scene, dice) =>
+    loseForGood(scene, dice, dice.chance(0.5), dice.pick([starveGuard, hangGuard])),
+  nodeLostApiSlow: (scene, dice) => loseForGood(scene, dice, dice.chance(0.5), slowDownApi),
+  nodeLostMemberDown: (scene, dice) => loseForGood(scene, dice, false, crash),
+  nodeLostDiskStalls: (scene, dice) => loseForGood(scene, dice, false, stallDisk),
+  nodeComesBack: loseForAWhile,
+  diskStalls: drainBesideStalledDisk,
+  stalledNodeDrained: drainStalledNode,
+  guardStarved: (scene, dice) => drainCrowdedNode(scene, dice, starveGuard),
+  guardHangs: (scene, dice) => drainCrowdedNode(scene, dice, hangGuard),
+  apiSlow: (scene, dice) => drainCrowdedNode(scene, dice, slowDownApi),
+};
+
+/** The trouble lasts until the node's pods are gone, or the taint controller has given up. */
+async function loseForGood(
+  scene: Scene,
+  dice: Dice,
+  paired: boolean,
+  trouble?: Trouble,
+): Promise<void> {
+  const { world } = scene;
+  const [first, second, third] = await arrange(world, dice, paired);
+  await chooseLeader(scene, dice.pick([first, third]));
+  const endTrouble = await trouble?.(scene, dice, third);
+  const pods = (paired ? [first, second] : [first]).map(({ name }) => world.findPod(name));
+  await scene.loseNode(first, dice.chance(0.5));
+  const areGone = (): boolean =>
+    pods.every(
+      (pod) => world.findPod(pod?.metadata.name ?? '')?.metadata.uid !== pod?.metadata.uid,
+    );
+  const timeoutMs = TOLERATION_SECONDS * 1_000 + GIVING_UP_MS;
+  await succeeds(until('its pods are gone', areGone, { timeoutMs }));
+  await endTrouble?.();
+}
+
+/** The node is back before its pods are deleted, meanwhile, or afterwards. */
+async function loseForAWhile(scene: Scene, dice: Dice): Promise<void> {
+  const [first, , third] = await arrange(scene.world, dice, dice.chance(0.7));
+  await chooseLeader(scene, dice.pick([first, third]));
+  const comeBack = await scene.loseNode(first, dice.chance(0.5));
+  await sleep(TOLERATION_SECONDS * 1_000 + dice.between(-2_000, 4_000));
+  await comeBack();
+}
+
+/** The stalled member has the newest pod, which makes it the likeliest successor of the leader. */
+async function drainBesideStalledDisk(scene: Scene, dice: Dice): Promise<void> {
+  const [stalled, leader, follower] = await arrange(scene.world, dice, false);
+  await movePod(scene.world, stalled);
+  await chooseLeader(scene, leader);
+  const endStall = await scene.stallDisk(stalled);
+  scene.drain(dice.chance(0.75) ? leader : follower);
+  await recordWrites(scene.world, leader.name, DRAIN_MS);
+  await endStall();
+}
+
+/** The stall ends only with the pod. A leader that stalls goes on saying that it leads. */
+async function drainStalledNode(scene: Scene, dice: Dice): Promise<void> {
+  const { world } = scene;
+  const [stalled, second, third] = await arrange(world, dice, false);
+  await chooseLeader(scene, dice.pick([stalled, second]));
+  await scene.stallDisk(stalled);
+  const leader = await findLeader(world, [second.name, third.name]);
+  await until('etcd takes writes', () => succeeds(world.writer.write(leader)), WAIT);
+  scene.drain(stalled);
+  await recordWrites(world, leader, DRAIN_MS / 2);
+}
+
+/** The drain must wait: another member is down, or the node has two. */
+async function drainCrowdedNode(scene: Scene, dice: Dice, trouble: Trouble): Promise<void> {
+  const paired = dice.chance(0.3);
+  const [first, second, third] = await arrange(scene.world, dice, paired);
+  await chooseLeader(scene, dice.pick([first, second]));
+  await scene.crowd(first, OTHER_PODS);
+  const endCrash = paired ? undefined : await scene.crash(third);
+  const endTrouble = await trouble(scene, dice, third);
+  scene.drain(first);
+  await sleep(DRAIN_MS);
+  await endTrouble();
+  await endCrash?.();
+}
+
+async function chooseLeader({ world, details }: Scene, member: Member): Promise<void> {
+  await makeLeader(world, member);
+  details.push(`${member.name} leads`);
+}
+
+async function recordWrites(
+  { writer, history }: World,
+  pod: string,
+  durationMs: number,
+): Promise<void> {
+  const errors: string[] = [];
+  let sent = 0;
+  for (const deadline = Date.now() + durationMs; Date.now() < deadline; sent += 1) {
+    await writer.write(pod).catch((error: unknown) => errors.push(String(error)));
+    await sleep(WRITE_INTERVAL_MS);
+  }
+  history.add({ kind: 'writes', sent, errors });
+}

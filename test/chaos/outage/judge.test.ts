@@ -1,0 +1,120 @@
+import { describe, expect, it } from 'vitest';
+import type { Event, EventOf } from '../data/history.ts';
+import { judge } from './judge.ts';
+
+/** Builds a request for a pod that takes 10 ms. */
+function removal(name: string, t: number, fields: Partial<EventOf<'request'>> = {}): Event {
+  const request = { user: 'alice', uid: null, dryRun: false, message: '' };
+  return {
+    kind: 'request',
+    resource: 'pod',
+    outcome: 'allowed',
+    name,
+    from: t - 10,
+    t,
+    ...request,
+    ...fields,
+  };
+}
+
+function down(name: string, t: number): Event {
+  return { kind: 'member', t, name, up: false, detail: '' };
+}
+
+function up(name: string, t: number): Event {
+  return { kind: 'member', t, name, up: true, detail: '' };
+}
+
+const BEGIN: Event = { kind: 'begin', t: 0, seed: 1, tokens: 'no', required: ['nodeLost'] };
+const EPISODE: Event = { kind: 'episode', t: 1, fault: 'nodeLost' };
+const FAULT: Event = { kind: 'fault', t: 2, fault: 'nodeLost', detail: 'node-a is off' };
+const REMOVAL = removal('etcd-0', 20);
+const READ_BACK: Event = { kind: 'readBack', t: 40, acknowledged: 9, missing: [] };
+/** A run that holds, and ends with all members up. */
+const GOOD = [BEGIN, EPISODE, FAULT, REMOVAL, up('etcd-0', 30), READ_BACK];
+
+function judgeAfterGood(...events: Event[]): string[] {
+  return judge([...GOOD, ...events]).map((text) => text.replace(/ \(t=.*/, ''));
+}
+
+describe('a member that the quorum needs', () => {
+  it.each(['allowed', 'failedOpen'] as const)('is taken beside one that is down: %s', (outcome) => {
+    expect(judgeAfterGood(down('etcd-1', 100), removal('etcd-2', 200, { outcome }))).toEqual([
+      `alice took etcd-2 (${outcome}) beside the missing etcd-1`,
+    ]);
+  });
+
+  it('is taken by the later of two requests at once, also if its process ends before the log has the request', () => {
+    const both = [removal('etcd-2', 201), removal('etcd-1', 200), down('etcd-2', 199)];
+    expect(judgeAfterGood(...both)).toEqual([
+      'alice took etcd-2 (allowed) beside the missing etcd-1',
+    ]);
+  });
+
+  it('is taken although the other came back afterwards', () => {
+    expect(
+      judgeAfterGood(down('etcd-1', 100), removal('etcd-2', 200), up('etcd-1', 201)),
+    ).toHaveLength(1);
+  });
+
+  it('is the last survivor, too', () => {
+    expect(judgeAfterGood(down('etcd-0', 90), down('etcd-1', 100), removal('etcd-2', 200))).toEqual(
+      ['alice took etcd-2 (allowed) beside the missing etcd-0 and etcd-1'],
+    );
+  });
+
+  it.each<[string, Event[]]>([
+    ['the request is denied', [removal('etcd-2', 200, { outcome: 'denied' })]],
+    ['the request fails', [removal('etcd-2', 200, { outcome: 'error' })]],
+    ['it is a dry run', [removal('etcd-2', 200, { dryRun: true })]],
+    ['the pod is no etcd', [removal('web-x', 200)]],
+    ['it is down itself', [down('etcd-2', 100), removal('etcd-2', 200), removal('etcd-1', 210)]],
+    ['the other is back before the answer', [up('etcd-1', 195), removal('etcd-2', 200)]],
+    [
+      'the other fails during the review',
+      [up('etcd-1', 150), down('etcd-1', 195), removal('etcd-2', 200)],
+    ],
+    [
+      'it was terminating already',
+      [up('etcd-1', 110), removal('etcd-2', 130), down('etcd-1', 150), removal('etcd-2', 200)],
+    ],
+  ])('is not taken if %s', (_, events) => {
+    expect(judgeAfterGood(down('etcd-1', 100), ...events)).toEqual([]);
+  });
+});
+
+describe('a run', () => {
+  it('holds if etcd heals and takes all writes', () => {
+    const writes: Event = { kind: 'writes', t: 50, sent: 9, errors: [] };
+    expect(judgeAfterGood(writes, { kind: 'healing', t: 60, tookMs: 5, problem: null })).toEqual(
+      [],
+    );
+  });
+
+  it('breaks if etcd does not heal, and names the episode', () => {
+    const healing: Event = { kind: 'healing', t: 60, tookMs: 5, problem: 'not Ready: etcd-0' };
+    expect(judge([BEGIN, EPISODE, FAULT, healing])).toEqual([
+      'etcd did not heal by itself: not Ready: etcd-0 (t=60, in nodeLost: node-a is off)',
+    ]);
+  });
+
+  it('breaks if one write fails during a drain', () => {
+    expect(judgeAfterGood({ kind: 'writes', t: 50, sent: 9, errors: ['dropped'] })).toEqual([
+      '1 of 9 writes failed during a drain: dropped',
+    ]);
+  });
+
+  it('breaks if acknowledged writes are not read back', () => {
+    expect(judgeAfterGood({ kind: 'readBack', t: 50, acknowledged: 9, missing: [[3, 4]] })).toEqual(
+      ['2 acknowledged writes are lost'],
+    );
+  });
+
+  it.each([
+    [READ_BACK, ['no write was read back']],
+    [REMOVAL, ['no pod of etcd was deleted']],
+    [FAULT, ['no fault was met', 'the fault nodeLost was not met']],
+  ])('breaks if it has not done all that it should: %#', (omitted, expected) => {
+    expect(judge(GOOD.filter((event) => event !== omitted))).toEqual(expected);
+  });
+});

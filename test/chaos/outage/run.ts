@@ -1,0 +1,65 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../../harness/until.ts';
+import { succeeds } from '../data/actor.ts';
+import { OUTAGE_FAULTS, toRanges, type OutageFault } from '../data/history.ts';
+import { PODS } from '../data/layout.ts';
+import type { Setting } from '../data/setting.ts';
+import type { World } from '../data/world.ts';
+import type { Dice } from '../dice.ts';
+import { isReady, WAIT } from './cluster.ts';
+import { EPISODES } from './episodes.ts';
+import { Scene } from './scene.ts';
+
+/** Longer than the two minutes for which an unused reservation may hold a drain. */
+const HEALING_MS = 150_000;
+const STEP_MS = 500;
+
+export const OUTAGE_SETTING: Setting<OutageFault> = {
+  faults: OUTAGE_FAULTS,
+  tokens: ['no', 'simple', 'jwt'],
+  fsync: true,
+  runEpisode,
+};
+
+/** Returns false if etcd has not healed. */
+async function runEpisode(world: World, fault: OutageFault, dice: Dice): Promise<boolean> {
+  const { history, writer, audit } = world;
+  const scene = new Scene(world);
+  writer.start();
+  try {
+    await EPISODES[fault](scene, dice);
+    history.add({ kind: 'fault', fault, detail: scene.details.join('; ') });
+  } catch (error) {
+    history.note(`${fault} did not take effect: ${String(error)}`);
+    await scene.end();
+  }
+  const startedAt = Date.now();
+  const problem = await waitForHealing(scene);
+  history.add({ kind: 'healing', tookMs: Date.now() - startedAt, problem });
+  await scene.end();
+  if (problem === null) {
+    const acknowledged = writer.acknowledged.size;
+    const missing = await until('the writes are read', () => writer.listMissing('etcd-0'), WAIT);
+    history.add({ kind: 'readBack', acknowledged, missing: toRanges(missing) });
+  }
+  await audit.copyTo(history);
+  return problem === null;
+}
+
+/** Does nothing but watch. Returns null once all is well, or else what was wrong when time ran out. */
+async function waitForHealing(scene: Scene): Promise<string | null> {
+  const deadline = Date.now() + HEALING_MS;
+  for (;;) {
+    const problem = await findProblem(scene);
+    if (problem === null || Date.now() > deadline) return problem;
+    await sleep(STEP_MS);
+  }
+}
+
+async function findProblem({ world, drains }: Scene): Promise<string | null> {
+  for (const [node, told] of drains) return `the drain of ${node} has not ended: ${told}`;
+  const notReady = PODS.filter((pod) => !isReady(world, pod));
+  if (notReady.length > 0) return `not Ready: ${notReady.join(', ')}`;
+  const writes = Promise.all(PODS.map((pod) => world.writer.write(pod)));
+  return (await succeeds(writes)) ? null : 'a member takes no writes';
+}

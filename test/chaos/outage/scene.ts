@@ -1,0 +1,161 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { z } from 'zod';
+import { loseNode } from '../../harness/lost-node.ts';
+import { starveProcess } from '../../harness/starved-process.ts';
+import { until } from '../../harness/until.ts';
+import type { Member } from '../data/member.ts';
+import { POD_PATH } from '../data/objects.ts';
+import type { World } from '../data/world.ts';
+import { getNode, isReady, WAIT } from './cluster.ts';
+
+const DEPLOYMENT = '/apis/apps/v1/namespaces/etcd-guard/deployments/etcd-guard';
+/** From the last heartbeat until the Node is marked: 50 s by default. */
+const NODE_GRACE_MS = 3_000;
+const DRAIN_RETRY_MS = 5_000;
+
+const containerSchema = z.object({
+  resources: z.object({ requests: z.object({ cpu: z.string().regex(/^\d+m$/) }) }),
+});
+const deploymentSchema = z.object({
+  template: z.object({ spec: z.object({ containers: z.tuple([containerSchema]) }) }),
+});
+
+/** Ends a fault. May be called twice. */
+export type End = () => Promise<void>;
+
+/** Causes the faults of one episode, and remembers how to end them. Without a guard, those of the guard do nothing. */
+export class Scene {
+  readonly world: World;
+  /** What was done, for the history. */
+  readonly details: string[] = [];
+  /** What each drain that has not ended was last told, by its node. */
+  readonly drains = new Map<string, string>();
+  readonly #ends: End[] = [];
+
+  constructor(world: World) {
+    this.world = world;
+  }
+
+  /** Ends all faults that still last. */
+  async end(): Promise<void> {
+    this.world.nodes.wishes.clear();
+    for (const end of this.#ends.toReversed()) await end();
+  }
+
+  /** The node of this member goes dark: it resets connections, or with `isSilent` drops packets. */
+  async loseNode({ name }: Member, isSilent: boolean): Promise<End> {
+    const { api, nodes, members, history } = this.world;
+    const node = getNode(this.world, name);
+    const lost = members.filter((member) => getNode(this.world, member.name) === node);
+    nodes.lost.add(node);
+    for (const member of lost) {
+      if (isSilent) member.freeze();
+      else await member.stop(0);
+    }
+    await sleep(NODE_GRACE_MS);
+    const marked = await loseNode(api, node);
+    const names = lost.map((member) => member.name).join(' and ');
+    return this.#begin(`${node} with ${names} is ${isSilent ? 'silent' : 'off'}`, async () => {
+      await marked.recover();
+      for (const refusal of new Set(marked.refusals)) history.note(`storage system: ${refusal}`);
+      for (const member of lost) await member.recover();
+      nodes.lost.delete(node);
+    });
+  }
+
+  async crash(member: Member): Promise<End> {
+    member.hold = 'crash';
+    await member.stop(0);
+    return this.#takeDown(member, `${member.name} crashes`);
+  }
+
+  async stallDisk(member: Member): Promise<End> {
+    await member.stallDisk();
+    return this.#takeDown(member, `the disk of ${member.name} stalls`);
+  }
+
+  async killReplicas(count: number): Promise<End> {
+    const startSuccessors = await this.world.installation.kill(count);
+    return this.#begin(`${count} of the guard's replicas die`, startSuccessors);
+  }
+
+  /** Leaves each replica the processor time that the chart requests for it. */
+  async starveGuard(): Promise<End> {
+    const { admin, installation } = this.world;
+    const starvations = await Promise.all(
+      installation.processes.map(async ({ pid }) => {
+        const { template } = deploymentSchema.parse((await admin.get(DEPLOYMENT)).spec);
+        const { cpu } = template.spec.containers[0].resources.requests;
+        return starveProcess(pid, Number.parseInt(cpu, 10));
+      }),
+    );
+    return this.#begin('the guard is starved', async () => {
+      for (const starvation of starvations) await starvation.end();
+    });
+  }
+
+  async hangGuard(): Promise<End> {
+    const { processes } = this.world.installation;
+    for (const process of processes) process.pause();
+    return this.#begin('the guard hangs', async () => {
+      for (const process of processes) process.resume();
+    });
+  }
+
+  async slowDownApi(delayMs: number): Promise<End> {
+    const { proxy } = this.world;
+    proxy.slowDown(delayMs);
+    return this.#begin(`the guard's API calls take ${delayMs} ms`, async () => proxy.heal());
+  }
+
+  /** Puts pods that are no etcd on a member's node. They need no kubelet to go. */
+  async crowd({ name }: Member, count: number): Promise<void> {
+    const spec = {
+      nodeName: getNode(this.world, name),
+      terminationGracePeriodSeconds: 0,
+      containers: [{ name: 'web', image: 'web:test' }],
+    };
+    for (let index = 0; index < count; index += 1) {
+      await this.world.admin.create(POD_PATH, { metadata: { generateName: 'web-' }, spec });
+    }
+  }
+
+  /** Begins `kubectl drain` of a member's node. One that fails is run again, as upgrade tools do. */
+  drain({ name }: Member): void {
+    const { api, admin } = this.world;
+    const node = getNode(this.world, name);
+    this.drains.set(node, 'nothing yet');
+    const draining = (async () => {
+      while (this.drains.has(node)) {
+        const { exitCode, stderr } = await api.kubectl('drain', node, '--force', '--timeout=30s');
+        if (exitCode === 0) this.drains.delete(node);
+        if (!this.drains.has(node)) return;
+        this.drains.set(node, stderr.slice(-600));
+        await sleep(DRAIN_RETRY_MS);
+      }
+    })();
+    this.#begin(`${node} with ${name} is drained`, async () => {
+      this.drains.delete(node);
+      await draining;
+      await admin.patch(`/api/v1/nodes/${node}`, { spec: { unschedulable: null } });
+    });
+  }
+
+  /** Waits until Kubernetes has noticed, since a PodDisruptionBudget knows no more than that. */
+  async #takeDown(member: Member, detail: string): Promise<End> {
+    const end = this.#begin(detail, () => member.recover());
+    await until(`${member.name} is not Ready`, () => !isReady(this.world, member.name), WAIT);
+    return end;
+  }
+
+  #begin(detail: string, undo: End): End {
+    const { history } = this.world;
+    this.details.push(detail);
+    history.note(detail);
+    let ending: Promise<void> | undefined;
+    const end = (): Promise<void> =>
+      (ending ??= undo().then(() => history.note(`over: ${detail}`)));
+    this.#ends.push(end);
+    return end;
+  }
+}
