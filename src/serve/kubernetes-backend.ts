@@ -14,7 +14,7 @@ import { createNodeFilesReader } from '../kubernetes/connections/connection-sour
 import { guardsIn } from '../kubernetes/guards/guard-resource.ts';
 import { KubernetesSource } from '../kubernetes/guards/kubernetes-source.ts';
 import { readWebhookScope } from '../kubernetes/guards/protection.ts';
-import { readProtectionGap } from '../kubernetes/guards/unprotected-pods.ts';
+import { readProtection } from '../kubernetes/guards/unprotected-pods.ts';
 import { createOperatorCheck } from '../kubernetes/members/operator-check.ts';
 import { buildGuardSnapshot } from '../status/guard-snapshot.ts';
 import { observe, type StatusSource } from '../status/observation.ts';
@@ -158,8 +158,8 @@ function createStatusSource(
       );
       const scope = readWebhookScope(configurationApi, webhookConfiguration);
       const pods = resolved.snapshot?.livePods ?? [];
-      const protectionGap = await readProtectionGap(reader.api, namespace, scope, pods);
-      const guardWithContext = { ...resolved, namespaceGuards: listGuards(), protectionGap };
+      const protection = await readProtection(reader.api, namespace, scope, pods);
+      const guardWithContext = { ...resolved, namespaceGuards: listGuards(), ...protection };
       return observe(buildGuardSnapshot(guardWithContext), { source });
     },
     close: () => reader.close(),

@@ -2,7 +2,10 @@ import { isAutoMade, hasSeenQuorumOrIsSuspended } from '../kubernetes/guards/aut
 import { matchesLabels, formatSelector } from '../kubernetes/guards/label-selector.ts';
 import type { ClusterSnapshot, ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
 import type { EtcdGuard } from '../kubernetes/guards/guard-resource.ts';
-import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
+import type { Protection } from '../kubernetes/guards/unprotected-pods.ts';
+import { getClaimNames } from '../kubernetes/members/claims.ts';
+import { getMemberPort } from '../kubernetes/members/live-pod.ts';
+import { formatNames } from '../decision/messages/format.ts';
 import {
   buildFalseCondition,
   buildTrueCondition,
@@ -12,11 +15,9 @@ import {
 import type { CachedGuard } from './watched-guards.ts';
 
 /** A resolved EtcdGuard, with the context needed to compute its conditions. */
-export interface GuardWithContext extends ResolvedGuard {
+export interface GuardWithContext extends ResolvedGuard, Protection {
   /** All guards of its namespace. Any guards of other namespaces in the list are ignored. */
   readonly namespaceGuards: readonly CachedGuard[];
-  /** Why deletions in its namespace are not reviewed. Null if they are reviewed, or if that is not known. */
-  readonly protectionGap: ProtectionGap | null;
   /** True if the injection webhook is installed. If this field is absent, the stored Injects condition is used. */
   readonly isInjectionInstalled?: boolean;
 }
@@ -29,7 +30,7 @@ export interface AcceptedCondition extends ConditionState {
 
 /** Builds the Accepted condition, which says whether the spec can protect its pods. */
 export function buildAcceptedCondition(resolved: GuardWithContext): AcceptedCondition {
-  const { guard, problem, snapshot, protectionGap } = resolved;
+  const { guard, problem, snapshot, protectionGap, isClosedByName } = resolved;
   if (guard === null) return buildFalseCondition('Invalid', problem);
   if (guard.spec.suspend === true) return checkOverlap(resolved) ?? buildSuspendedCondition();
   if (protectionGap !== null)
@@ -41,7 +42,35 @@ export function buildAcceptedCondition(resolved: GuardWithContext): AcceptedCond
       describeNoPodSelected(formatSelector(guard.spec.selector)),
     );
   }
-  return checkOverlap(resolved) ?? checkSpecWarnings(guard, snapshot);
+  const accepted = checkSpecWarnings(guard, snapshot);
+  return (
+    checkOverlap(resolved) ??
+    (isClosedByName === true ? withMissedNames(accepted, guard, snapshot) : accepted)
+  );
+}
+
+/**
+ * Adds the pods and claims that don't wait for a guard that is down. The condition stays True: names are hard to
+ * change, and as `status.reason` this would hide a lost quorum for good.
+ */
+function withMissedNames(
+  accepted: AcceptedCondition,
+  { spec }: EtcdGuard,
+  { livePods }: ClusterSnapshot,
+): AcceptedCondition {
+  const pods = livePods.map(({ name }) => name);
+  const claims = livePods.flatMap((pod) => getClaimNames(pod, getMemberPort(spec, pod)));
+  const missed = Object.entries({ evict: pods, 'delete the claims': claims }).flatMap(
+    ([action, names]) => {
+      const others = names.filter((name) => !name.includes('etcd'));
+      return others.length === 0 ? [] : [`${action} ${formatNames(others)}`];
+    },
+  );
+  if (missed.length === 0) return accepted;
+  const message = `${accepted.message}; but while etcd-guard is late or down, nothing stops a request to ${missed.join(' or to ')}, since "etcd" is not in these names: set autoProtect.failurePolicy=Fail to refuse those, too`;
+  return accepted.reason === 'Accepted'
+    ? buildTrueCondition('NoEtcdInName', message)
+    : { ...accepted, message };
 }
 
 /**

@@ -11,9 +11,8 @@ import {
   findNamespaceGap,
   type NamespaceLabels,
   type WebhookScope,
-  type ProtectionGap,
 } from '../kubernetes/guards/protection.ts';
-import { findProtectionGap } from '../kubernetes/guards/unprotected-pods.ts';
+import { findProtection, type Protection } from '../kubernetes/guards/unprotected-pods.ts';
 import type { PodSnapshot } from '../pods/pod.ts';
 import { WorkQueue } from '../concurrency/work-queue.ts';
 import { NAMESPACES } from '../kubernetes/api/resources.ts';
@@ -86,14 +85,11 @@ export class ProtectedNamespaces {
     if (this.#isConfigurationMissing) await this.#pollScope();
   }
 
-  /**
-   * Returns why deletions of these pods in the namespace `name` are not reviewed. Returns null if they are reviewed, or
-   * if the initial reads have not finished.
-   */
-  findProtectionGap(name: string, pods: readonly PodSnapshot[]): ProtectionGap | null {
-    if (this.#scope === null || !this.#namespaces.hasSynced) return null;
+  /** Returns the protection of these pods in the namespace `name`. Reports no gap until the initial reads have finished. */
+  findProtection(name: string, pods: readonly PodSnapshot[]): Protection {
+    if (this.#scope === null || !this.#namespaces.hasSynced) return { protectionGap: null };
     const namespace = this.#namespaces.get({ name }) ?? { name, labels: {} };
-    return findProtectionGap(this.#scope, namespace, pods);
+    return findProtection(this.#scope, namespace, pods);
   }
 
   /** True if deletions in the namespace are known to be reviewed and it is not terminating. */

@@ -298,7 +298,7 @@ export class StatusReconciler {
     // Leave the etcd connections open if the next reconcile comes soon.
     const keepOpenMs =
       this.#getDelayMs(object, state) < UNTIL_NEXT_POLL_MS ? UNTIL_NEXT_POLL_MS : 0;
-    const protectionGap = this.#namespaces.findProtectionGap(
+    const { protectionGap, isClosedByName } = this.#namespaces.findProtection(
       guard.namespace,
       resolved.snapshot?.livePods ?? [],
     );
@@ -313,6 +313,7 @@ export class StatusReconciler {
         ...resolved,
         namespaceGuards: guards.listInNamespace(guard.namespace),
         protectionGap,
+        isClosedByName,
         isInjectionInstalled,
       },
       failure === undefined ? roundResult : null,

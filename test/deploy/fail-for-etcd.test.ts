@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
+import { WAITS_FOR_GUARD } from '../../src/kubernetes/guards/protection.ts';
 import { matchConditions, type MatchCondition } from '../harness/match-conditions.ts';
 import { DEPLOY } from './manifests.ts';
 
@@ -17,7 +18,7 @@ const conditions: readonly MatchCondition[] = z
 
 const listExpressions = (wanted: string) =>
   conditions.filter(({ name }) => name === wanted).map(({ expression }) => expression);
-const closed = listExpressions('waits-for-guard');
+const closed = listExpressions(WAITS_FOR_GUARD);
 
 test('each request is for exactly one half of a webhook: their conditions negate each other', () => {
   expect(closed).toHaveLength(2);

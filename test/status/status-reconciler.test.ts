@@ -13,7 +13,7 @@ import {
 } from '../../src/kubernetes/api/api.ts';
 import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
 import { guardsIn } from '../../src/kubernetes/guards/guard-resource.ts';
-import { LOOKS_LIKE_ETCD } from '../../src/kubernetes/guards/protection.ts';
+import { LOOKS_LIKE_ETCD, WAITS_FOR_GUARD } from '../../src/kubernetes/guards/protection.ts';
 import { FakeEtcd } from '../fakes/etcd.ts';
 import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
 import {
@@ -946,6 +946,56 @@ describe('pods that do not look like etcd', () => {
     await start();
     expect(conditionsOf()).toContain('Accepted=True/Accepted');
     expect([...reconciler.unguardedPods]).toEqual([]);
+  });
+});
+
+/** As the component fail-for-etcd does, for namespaces with this label. */
+function closeByName(protect: string): void {
+  const { webhooks, ...others } = webhookObject();
+  const closed = {
+    ...webhooks[0],
+    namespaceSelector: { matchLabels: { 'etcd-guard.io/protect': protect } },
+    matchConditions: [{ name: WAITS_FOR_GUARD, expression: 'true' }],
+  };
+  api.put({ ...others, webhooks: [...webhooks, closed] });
+}
+
+/** Adds a pod that keeps its data on a claim. */
+function addPodOnClaim(pod: string, claim: string): void {
+  api.put(podObject(pod, { spec: claimingSpec(pod, claim) }));
+}
+
+describe('names without etcd, where only the others wait for a guard that is down,', () => {
+  test.each([
+    ['kv-3', 'data-etcd-3', 'request to evict kv-3, since'],
+    ['etcd-3', 'data-3', 'request to delete the claims data-3, since'],
+    ['kv-3', 'data-3', 'request to evict kv-3 or to delete the claims data-3, since'],
+  ])('are told, and take no place in REASON: pod %s on %s', async (pod, claim, message) => {
+    closeByName('enabled');
+    addPodOnClaim(pod, claim);
+    await start();
+    expect(conditionsOf()).toContain('Accepted=True/NoEtcdInName');
+    expect(messages()).toContain(message);
+    expect(statusOf()).not.toMatchObject({ reason: 'NoEtcdInName' });
+  });
+
+  test('are told beside another warning', async () => {
+    closeByName('enabled');
+    addPodOnClaim('kv-3', 'data-3');
+    api.put(guardObject({ spec: { members: { tls: { insecureSkipVerify: true } } } }));
+    await start();
+    expect(conditionsOf()).toContain('Accepted=True/CertificatesNotChecked');
+    expect(messages()).toContain('evict kv-3');
+  });
+
+  test.each([
+    ['there are none', 'enabled', 'etcd-3'],
+    ['that holds for other namespaces', 'auto', 'kv-3'],
+  ])('are not told if %s', async (_case, protect, pod) => {
+    closeByName(protect);
+    addPodOnClaim(pod, `data-${pod}`);
+    await start();
+    expect(conditionsOf()).toContain('Accepted=True/Accepted');
   });
 });
 

@@ -5,7 +5,7 @@ import type { Guard, Operation } from '../../decision/situation.ts';
 import { formatNames } from '../../decision/messages/format.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { discoverWebhookScope } from '../../kubernetes/guards/protection.ts';
-import { readProtectionGap } from '../../kubernetes/guards/unprotected-pods.ts';
+import { readProtection } from '../../kubernetes/guards/unprotected-pods.ts';
 import {
   toDryRunResult,
   isConclusive,
@@ -82,9 +82,9 @@ export async function dryRunPod(request: DryRunRequest): Promise<DryRunResult | 
   // For a deletion, the webhook's match conditions may filter out the pod. For an eviction the API server cannot match
   // on the pod's fields, so it always calls the webhook.
   const podsToMatch = request.operation === 'delete' ? [pod] : [];
-  const [result, protectionGap] = await Promise.all([
+  const [result, { protectionGap }] = await Promise.all([
     dryRunInKubernetes(request, api),
-    readProtectionGap(api, pod.namespace, discoverWebhookScope(api), podsToMatch),
+    readProtection(api, pod.namespace, discoverWebhookScope(api), podsToMatch),
   ]);
   return result === null ? null : overrideIfUnprotected(result, pod.name, protectionGap);
 }

@@ -213,6 +213,12 @@ const OTHER_REASONS: Explanations = {
     'Nothing, if the members use self-signed certificates (--auto-tls): there is no CA to verify them.',
     'Otherwise name the CA in spec.members.tls.ca and remove insecureSkipVerify.',
   ],
+  NoEtcdInName: [
+    'accepted',
+    'With autoProtect.failurePolicy=FailForEtcd, evictions and deletions of claims wait for a guard that is late or down only if "etcd" is in the name of the pod or claim. The message lists those that pass unchecked meanwhile. While the guard answers, they are protected like any other.',
+    'Set autoProtect.failurePolicy=Fail, with which all evictions and claims of these namespaces wait.',
+    'Or give this etcd a PodDisruptionBudget, which keeps its quorum in drains.',
+  ],
   Accepted: [
     'all is well',
     'The guard is valid, selects pods, and the API server asks about their deletions.',

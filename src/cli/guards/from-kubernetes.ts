@@ -15,7 +15,7 @@ import { ClusterReader } from '../../kubernetes/guards/cluster-reader.ts';
 import { guardsIn } from '../../kubernetes/guards/guard-resource.ts';
 import { KubernetesSource } from '../../kubernetes/guards/kubernetes-source.ts';
 import { discoverWebhookScope } from '../../kubernetes/guards/protection.ts';
-import { readProtectionGap } from '../../kubernetes/guards/unprotected-pods.ts';
+import { readProtection } from '../../kubernetes/guards/unprotected-pods.ts';
 import { buildGuardSnapshot } from '../../status/guard-snapshot.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 import { Semaphore } from '../../concurrency/semaphore.ts';
@@ -129,13 +129,13 @@ async function readGuards(
       createTimeBudget(READ_TIMEOUT_MS, READ_TIMEOUT_MS),
     );
     const pods = resolved.snapshot?.livePods ?? [];
-    const protectionGap = await readProtectionGap(
+    const protection = await readProtection(
       cachingApi,
       namespace,
       discoverWebhookScope(cachingApi),
       pods,
     );
-    return buildGuardSnapshot({ ...resolved, namespaceGuards, protectionGap });
+    return buildGuardSnapshot({ ...resolved, namespaceGuards, ...protection });
   };
   const semaphore = new Semaphore(MAX_CONCURRENT_READS);
   const selected = objects.filter(

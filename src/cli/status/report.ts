@@ -156,6 +156,7 @@ const REASONS_SHOWN_AS_NOTES: ReadonlySet<string> = new Set([
   'OverlapsAnotherGuard',
   'FieldsIgnored',
   'CertificatesNotChecked',
+  'NoEtcdInName',
 ]);
 
 /** Returns the notes about the guard's spec. */

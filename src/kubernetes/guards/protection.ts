@@ -86,7 +86,7 @@ export interface WebhookScope {
 const MATCH_ALL_RULE = { apiGroups: ['*'], operations: ['*'], resources: ['*'] };
 /**
  * Selects the protected namespaces. Users set the value `enabled`, and etcd-guard itself sets `auto`. In a namespace
- * labelled `auto`, pods can be deleted while the webhook is down.
+ * labelled `auto`, pods can by default be deleted while the webhook is down.
  */
 const PROTECTED_NAMESPACE_SELECTOR = {
   matchExpressions: [{ key: 'etcd-guard.io/protect', operator: 'In', values: ['enabled', 'auto'] }],
@@ -96,6 +96,11 @@ const PROTECTED_NAMESPACE_SELECTOR = {
  * deploy/webhook/components/etcd-only.
  */
 export const LOOKS_LIKE_ETCD = 'looks-like-etcd';
+/**
+ * The name of the match condition by which the API server picks the requests that wait for a guard that is down. See
+ * deploy/webhook/components/fail-for-etcd.
+ */
+export const WAITS_FOR_GUARD = 'waits-for-guard';
 
 /** Returns the webhook to assume if the configuration can't be read or parsed. */
 function buildAssumedWebhook(endpoint: keyof typeof PATHS): Webhook {
@@ -197,6 +202,15 @@ export function filtersForEtcdPods(scope: WebhookScope, { labels }: NamespaceLab
   );
   return podWebhooks.every(({ matchConditions }) =>
     matchConditions.some(({ name }) => name === LOOKS_LIKE_ETCD),
+  );
+}
+
+/** True if, in this namespace, evictions and claims wait for a guard that is down only if `etcd` is in their name. */
+export function failsClosedByName(scope: WebhookScope, { labels }: NamespaceLabels): boolean {
+  return scope.webhooks.some(
+    ({ namespaceSelector, matchConditions }) =>
+      matchesLabels(namespaceSelector, labels) &&
+      matchConditions.some(({ name }) => name === WAITS_FOR_GUARD),
   );
 }
 

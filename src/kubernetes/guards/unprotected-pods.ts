@@ -3,6 +3,7 @@ import type { PodSnapshot } from '../../pods/pod.ts';
 import { looksLikeMember } from '../../pods/signs.ts';
 import { onApiError, type ApiGetter, API_TIMEOUT_MS } from '../api/api.ts';
 import {
+  failsClosedByName,
   filtersForEtcdPods,
   findNamespaceGap,
   type NamespaceLabels,
@@ -17,11 +18,30 @@ import { NAMESPACES } from '../api/resources.ts';
  */
 const SUGGESTED_LABEL = 'etcd-guard.io/runs=etcd';
 
+/** What the webhook configuration means for the pods of one guard. */
+export interface Protection {
+  /** Why their deletions are not reviewed. Null if they are reviewed, or if that is not known. */
+  readonly protectionGap: ProtectionGap | null;
+  /** True if their evictions and claims wait for a guard that is down only if `etcd` is in their name. */
+  readonly isClosedByName?: boolean | undefined;
+}
+
+export function findProtection(
+  scope: WebhookScope,
+  namespace: NamespaceLabels,
+  pods: readonly PodSnapshot[],
+): Protection {
+  return {
+    protectionGap: findProtectionGap(scope, namespace, pods),
+    isClosedByName: failsClosedByName(scope, namespace),
+  };
+}
+
 /**
  * Returns why deletions of these pods are not reviewed: their namespace is excluded, or they don't
  * look like etcd. Returns null if they are reviewed.
  */
-export function findProtectionGap(
+function findProtectionGap(
   scope: WebhookScope,
   namespace: NamespaceLabels,
   pods: readonly PodSnapshot[],
@@ -42,20 +62,17 @@ export function findProtectionGap(
   return { reason: 'NoSignOfEtcd', message, pods: names };
 }
 
-/**
- * Reads the namespace and returns why deletions of these pods are not reviewed. Returns null if
- * they are reviewed or a read fails.
- */
-export async function readProtectionGap(
+/** Reads the namespace and returns the protection of these pods. Reports no gap if a read fails. */
+export async function readProtection(
   api: ApiGetter,
   namespaceName: string,
   scope: Promise<WebhookScope>,
   pods: readonly PodSnapshot[],
-): Promise<ProtectionGap | null> {
+): Promise<Protection> {
   const requests = Promise.all([scope, api.get(NAMESPACES, namespaceName, API_TIMEOUT_MS)]);
   const [webhookScope, namespace] = await requests.catch(onApiError([null, null]));
-  if (namespace === null) return null;
-  return findProtectionGap(
+  if (namespace === null) return { protectionGap: null };
+  return findProtection(
     webhookScope,
     { name: namespaceName, labels: namespace.metadata.labels ?? {} },
     pods,
