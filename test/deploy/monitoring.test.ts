@@ -22,9 +22,10 @@ const TARGET = ['job', 'instance'];
 
 type Labels = MetricDescription['labels'];
 
-/** By the names of their samples: what the guard has, and what Prometheus adds. */
-const known: ReadonlyMap<string, Labels> = new Map([
+/** By the names of their samples: what the guard has, what Prometheus adds, and one of the API server. */
+const known: ReadonlyMap<string, Labels> = new Map<string, Labels>([
   ['up', {}],
+  ['apiserver_admission_webhook_fail_open_count', { name: 'the webhook' }],
   ...(await defaultMetrics()).map((name) => [name, {}] as const),
   ...ALL_METRICS.flatMap(({ name, type, labels }) =>
     type === 'histogram'

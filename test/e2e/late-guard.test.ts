@@ -2,6 +2,10 @@ import { execa } from 'execa';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 import { CHART } from '../../scripts/chart/files.ts';
+import { RULES } from '../../scripts/monitoring/files.ts';
+import { alertsIn } from '../../scripts/monitoring/rules.ts';
+import { ROOT } from '../deploy/manifests.ts';
+import { parseExpression } from '../deploy/promql.ts';
 import { AutoProtected } from '../harness/auto-protected.ts';
 import { BEFORE_FAIL_FOR_ETCD, earlierProgram, earlierTree } from '../harness/earlier-program.ts';
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
@@ -18,6 +22,7 @@ const SHOP = '/api/v1/namespaces/shop';
 const GUARD = '/apis/etcd-guard.io/v1alpha1/namespaces/shop/etcdguards/etcd';
 const CONFIGURATION =
   '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard';
+const FAILED_OPEN = 'apiserver_admission_webhook_fail_open_count';
 const DRY_RUN = { dryRun: ['All'] };
 const LEADER_DENIED = /"pods\.auto\.etcd-guard\.io" denied the request: .*\blead/;
 
@@ -140,9 +145,14 @@ describe('with autoProtect.failurePolicy=FailForEtcd', { timeout: 180_000 }, () 
     await expect.poll(() => cluster.log.slice(start), POLL).toMatch(/"deny".*evict|evict.*"deny"/i);
 
     await cluster.withReplicaPaused(async () => {
-      expect(await getAnswer(admin.delete(claim))).toContain('failed calling webhook');
+      const [answer] = await Promise.all([
+        getAnswer(admin.delete(claim)),
+        tryEvict(`${SHOP}/pods/web`),
+      ]);
+      expect(answer).toContain('failed calling webhook');
       expect((await drain).stderr).toContain('failed calling webhook');
     });
+    expect((await readCounts(FAILED_OPEN)).get('other-pods.auto')).toBe(1);
 
     await expect.poll(() => tryDelete(claim), POLL).toContain('denied the request');
     for (const path of [pod, claim]) {
@@ -259,6 +269,13 @@ async function send([user, request, name]: Case): Promise<string> {
 const getWebhook = ([, request, name]: Case) =>
   `${request} ${name}`.includes('claim') ? 'claims.auto' : 'pods.auto';
 
+const tryRestart = () =>
+  getAnswer(
+    admin.merge(`${MIXED}/pods/web?dryRun=All`, {
+      spec: { containers: [{ ...WEB, image: 'web:next' }] },
+    }),
+  );
+
 describe('while the guard is down', { timeout: 120_000 }, () => {
   const labels = { 'etcd-guard.io/protect': 'auto' };
 
@@ -266,10 +283,10 @@ describe('while the guard is down', { timeout: 120_000 }, () => {
     await cluster.stopReplica();
     // The API server then asks about every pod, so that a request which both webhooks miss shows.
     await cluster.upgrade('webhook.etcdOnly=false', 'restarts.enabled=true');
-    const namespace = await admin.create('/api/v1/namespaces', {
+    await admin.create('/api/v1/namespaces', {
       metadata: { name: 'mixed', labels },
     });
-    const job = await admin.create(`/apis/batch/v1/namespaces/${namespace.metadata.name}/jobs`, {
+    const job = await admin.create('/apis/batch/v1/namespaces/mixed/jobs', {
       metadata: { name: JOB.name },
       spec: { template: { spec: { containers: [ETCD], restartPolicy: 'Never' } } },
     });
@@ -278,13 +295,6 @@ describe('while the guard is down', { timeout: 120_000 }, () => {
     for (const [name, metadata] of Object.entries(CLAIMS))
       await createClaim(MIXED, { name, ...metadata });
   }, 120_000);
-
-  const tryRestart = () =>
-    getAnswer(
-      admin.merge(`${MIXED}/pods/web?dryRun=All`, {
-        spec: { containers: [{ ...WEB, image: 'web:next' }] },
-      }),
-    );
 
   it.each(CLOSED)('FailForEtcd does not let %s %s %s', async (...request) => {
     const { answer, calls } = await traceCalls(() => send(request));
@@ -299,8 +309,21 @@ describe('while the guard is down', { timeout: 120_000 }, () => {
     });
   });
 
-  it('FailForEtcd lets the images of pods change', async () => {
+  it('FailForEtcd lets images change, and the series that the alert reads begins at 1', async () => {
+    expect((await readCounts(FAILED_OPEN)).get('restarts.auto')).toBeUndefined();
     expect(await traceCalls(tryRestart)).toEqual({ answer: 'allowed', calls: ['restarts.auto'] });
+    expect((await readCounts(FAILED_OPEN)).get('restarts.auto')).toBe(1);
+  });
+
+  it('the alert selects each webhook that has failed open', async () => {
+    const alerts = await alertsIn(join(ROOT, RULES));
+    const { expr = '' } = alerts.find(({ alert }) => alert === 'EtcdGuardReviewSkipped') ?? {};
+    const [selector] = parseExpression(expr).selectors;
+    const selected = new RegExp(`^(?:${selector?.matchers[0]?.value})$`);
+    const names = [...(await readCounts(selector?.metric ?? '')).keys()];
+    expect(names.filter((name) => selected.test(`${name}.etcd-guard.io`))).toEqual(
+      expect.arrayContaining(['other-pods.auto', 'other-claims.auto', 'restarts.auto']),
+    );
   });
 
   it("the guard's own pods can go, even if their namespace has the label", async () => {
@@ -319,7 +342,7 @@ describe('while the guard is down', { timeout: 120_000 }, () => {
       ['alice', 'delete claim', 'data-postgres-0'],
     ];
     for (const request of [...CLOSED, ...others]) {
-      expect(await send(request), request.join(' ')).toContain('failed calling webhook');
+      expect(`${request.join(' ')}: ${await send(request)}`).toContain('failed calling webhook');
     }
   });
 });

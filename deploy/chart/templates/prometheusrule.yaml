@@ -209,6 +209,25 @@ spec:
             ) > 0
           labels:
             severity: warning
+        - alert: EtcdGuardReviewSkipped
+          annotations:
+            description: 'etcd-guard was late or could not be called in the last 15 minutes. The API server does not count whether the request was about etcd: check that each etcd has a leader, its members and its claims.'
+            runbook: docs/runbooks/EtcdGuardReviewSkipped.md
+            summary: The API server let a request pass unreviewed, since the webhook {{ "{{" }} $labels.name }} failed.
+          expr: |-
+            sum by (name) (
+            
+              increase(apiserver_admission_webhook_fail_open_count{name=~"(other-)?(pods|evictions|restarts|claims|statefulsets)([.]auto)?[.]etcd-guard[.]io"}[15m]) > 0
+                or
+              apiserver_admission_webhook_fail_open_count{name=~"(other-)?(pods|evictions|restarts|claims|statefulsets)([.]auto)?[.]etcd-guard[.]io"}
+                and on (job, instance) (up offset 15m == 1)
+                unless apiserver_admission_webhook_fail_open_count offset 15m
+                or
+              apiserver_admission_webhook_fail_open_count{name=~"(other-)?(pods|evictions|restarts|claims|statefulsets)([.]auto)?[.]etcd-guard[.]io"}
+                and on (job, instance) (process_start_time_seconds > time() - 900)
+            )
+          labels:
+            severity: warning
         - alert: EtcdGuardHandOffsFail
           annotations:
             description: '{{ "{{" }} printf "%.0f" $value }} hand-offs failed in 15 minutes. Drains and rolling updates wait at the leader''s pod.'
@@ -230,7 +249,7 @@ spec:
             severity: warning
         - alert: EtcdGuardReviewsSlow
           annotations:
-            description: One in a hundred takes more than {{ "{{" }} $value | humanizeDuration }}; the webhook's timeout is 10 s, and slower reviews are refused.
+            description: One in a hundred takes more than {{ "{{" }} $value | humanizeDuration }}; the webhook's timeout is 10 s, and slower reviews are refused (failurePolicy Fail), or pass unchecked (Ignore).
             runbook: docs/runbooks/EtcdGuardReviewsSlow.md
             summary: Reviews of kind {{ "{{" }} $labels.operation }} take nearly as long as the API server waits.
           expr: |-

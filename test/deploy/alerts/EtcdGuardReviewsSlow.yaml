@@ -22,7 +22,7 @@ tests:
           - exp_labels: { severity: warning, operation: delete }
             exp_annotations:
               summary: 'Reviews of kind delete take nearly as long as the API server waits.'
-              description: "One in a hundred takes more than 9.95s; the webhook's timeout is 10 s, and slower reviews are refused."
+              description: "One in a hundred takes more than 9.95s; the webhook's timeout is 10 s, and slower reviews are refused (failurePolicy Fail), or pass unchecked (Ignore)."
               runbook: docs/runbooks/EtcdGuardReviewsSlow.md
       - alertname: EtcdGuardReviewsSlow
         eval_time: 35m

@@ -254,6 +254,27 @@ spec:
               'It had the annotation etcd-guard.io/break-glass in the last 15 minutes. etcd was not
               asked: check that it has a leader, and that its members are back.'
             runbook: docs/runbooks/EtcdGuardBreakGlassUsed.md
+        - alert: EtcdGuardReviewSkipped
+          expr: >-
+            sum by (name) (
+              increase(apiserver_admission_webhook_fail_open_count{name=~"(other-)?(pods|evictions|restarts|claims|statefulsets)([.]auto)?[.]etcd-guard[.]io"}[15m]) > 0
+                or
+              apiserver_admission_webhook_fail_open_count{name=~"(other-)?(pods|evictions|restarts|claims|statefulsets)([.]auto)?[.]etcd-guard[.]io"}
+                and on (job, instance) (up offset 15m == 1)
+                unless apiserver_admission_webhook_fail_open_count offset 15m
+                or
+              apiserver_admission_webhook_fail_open_count{name=~"(other-)?(pods|evictions|restarts|claims|statefulsets)([.]auto)?[.]etcd-guard[.]io"}
+                and on (job, instance) (process_start_time_seconds > time() - 900)
+            )
+          labels:
+            severity: warning
+          annotations:
+            summary: The API server let a request pass unreviewed, since the webhook {{ $labels.name }} failed.
+            description:
+              'etcd-guard was late or could not be called in the last 15 minutes. The API server does
+              not count whether the request was about etcd: check that each etcd has a leader, its
+              members and its claims.'
+            runbook: docs/runbooks/EtcdGuardReviewSkipped.md
         - alert: EtcdGuardHandOffsFail
           expr: sum by (namespace, guard) (increase(etcdguard_handoffs_total{outcome="failed"}[15m])) > 2
           labels:
@@ -289,7 +310,8 @@ spec:
             summary: Reviews of kind {{ $labels.operation }} take nearly as long as the API server waits.
             description:
               One in a hundred takes more than {{ $value | humanizeDuration }}; the webhook's timeout
-              is 10 s, and slower reviews are refused.
+              is 10 s, and slower reviews are refused (failurePolicy Fail), or pass unchecked
+              (Ignore).
             runbook: docs/runbooks/EtcdGuardReviewsSlow.md
         - alert: EtcdGuardEtcdCallsSlow
           expr: >-
