@@ -20,6 +20,9 @@ const KUBE_SYSTEM_ACCOUNT_PREFIX = 'system:serviceaccount:kube-system:';
 
 export const STATEFUL_SET_CONTROLLER = `${KUBE_SYSTEM_ACCOUNT_PREFIX}statefulset-controller`;
 
+/** The account of the taint controller, which deletes the pods of lost nodes. */
+export const NODE_CONTROLLER = `${KUBE_SYSTEM_ACCOUNT_PREFIX}node-controller`;
+
 /** The account of the garbage collector, which deletes the objects whose owners are deleted. */
 export const GARBAGE_COLLECTOR = `${KUBE_SYSTEM_ACCOUNT_PREFIX}generic-garbage-collector`;
 
@@ -38,7 +41,7 @@ export const CONTROLLERS: ReadonlySet<string> = new Set([
   `${KUBE_SYSTEM_ACCOUNT_PREFIX}job-controller`,
   // NoExecute node taints. This controller tries five times within 50 ms, then not again until taints or tolerations
   // change.
-  `${KUBE_SYSTEM_ACCOUNT_PREFIX}node-controller`,
+  NODE_CONTROLLER,
   // Device taints.
   `${KUBE_SYSTEM_ACCOUNT_PREFIX}device-taint-eviction-controller`,
   // Preemption by a pod of higher priority.

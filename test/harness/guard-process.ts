@@ -296,6 +296,7 @@ export interface DeletionOptions {
   readonly dryRun?: boolean;
   readonly metadata?: Readonly<Record<string, unknown>>;
   readonly spec?: Readonly<Record<string, unknown>>;
+  readonly status?: Readonly<Record<string, unknown>>;
   readonly user?: string;
 }
 
@@ -313,7 +314,7 @@ export function deleteReview(pod: string, options: DeletionOptions = {}): unknow
       kind: 'Pod',
       metadata: { name: pod, namespace, uid: options.uid ?? `uid-${pod}`, ...options.metadata },
       spec: { nodeName: 'node', containers: [{ name: 'etcd' }], ...options.spec },
-      status: { phase: 'Running' },
+      status: { phase: 'Running', ...options.status },
     },
     dryRun,
     options: { kind: 'DeleteOptions', apiVersion: 'meta.k8s.io/v1', gracePeriodSeconds: 30 },

@@ -15,6 +15,7 @@ import {
   allowed,
   denied,
   errored,
+  withRetry,
   type ReviewId,
   type ReviewResponse,
 } from './response.ts';
@@ -75,7 +76,7 @@ function finishReview(
   const outcome = getHandOffOutcome(request, result);
   if (outcome !== null) context.metrics.recordHandOff(guard, outcome);
   reportSafely(context, () => reportDecision(request, result, { outcome, durationMs }, context));
-  return response;
+  return withRetry(response, request.retryAfterSeconds);
 }
 
 function failReview(
@@ -92,7 +93,7 @@ function failReview(
     context.recordDecision?.({ ...getRecordFields(request), ...failure, message });
     for (const event of buildFailureEvents(request, message)) context.recordEvent(event);
   });
-  return errored(reviewId, message);
+  return withRetry(errored(reviewId, message), request.retryAfterSeconds);
 }
 
 function buildVerdictResponse(

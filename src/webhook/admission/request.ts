@@ -4,6 +4,7 @@ import { parsePod } from '../../objects/pod.ts';
 import { parsePodSnapshot, type PodSnapshot } from '../../pods/pod.ts';
 import { getNewDeadlineMs, restartsEtcd } from '../../pods/running-pod-updates.ts';
 import { asRecord, toList, nonEmpty, toRecord, toText, type Json } from '../../text/json.ts';
+import { getRetryAfterSeconds } from './lost-node-retry.ts';
 import type { ReviewId } from './response.ts';
 
 /** The timing of a review: the caller's timeout, and `performance.now()` when the request arrived. */
@@ -69,6 +70,8 @@ export interface GuardedRequest extends RequestFacts, TargetPod {
   readonly user: Caller;
   readonly uid: string;
   readonly gracePeriodSeconds: number | null;
+  /** If set, a denial tells the caller to ask again after this time. */
+  readonly retryAfterSeconds?: number;
 }
 
 /**
@@ -109,7 +112,9 @@ function parseDeleteRequest(uid: string, request: Json): GuardedRequest | string
   }
   const { namespace, name } = pod;
   const common = parseCommonFields(request, parseDeleteOptions(request['options']));
-  return { uid, operation: 'delete', namespace, name, pod, ...common };
+  const retryAfterSeconds = getRetryAfterSeconds(common.user, request['oldObject']);
+  const retry = retryAfterSeconds !== null && { retryAfterSeconds };
+  return { uid, operation: 'delete', namespace, name, pod, ...common, ...retry };
 }
 
 function parseEvictionRequest(uid: string, request: Json): GuardedRequest | string {

@@ -81,13 +81,22 @@ export function denied(reviewId: ReviewId, denial: Denial): ReviewResponse {
       buildFailureStatus(message, 'Forbidden', 403, reasonCauses),
       denial,
     );
-  // Never set details.retryAfterSeconds: client-go would silently retry ten times.
+  // No details.retryAfterSeconds: client-go would silently retry ten times.
   const causes = [{ reason: 'DisruptionBudget', message }, ...reasonCauses];
   return buildResponse(
     reviewId,
     buildFailureStatus(message, 'TooManyRequests', 429, causes),
     denial,
   );
+}
+
+/** Makes client-go repeat a denied request after this time, up to ten times. It does so for 429, but never for 403. */
+export function withRetry(review: ReviewResponse, retryAfterSeconds?: number): ReviewResponse {
+  const { status } = review.response;
+  if (status === undefined || retryAfterSeconds === undefined) return review;
+  const details = { causes: [], ...status.details, retryAfterSeconds };
+  const retried = { ...status, reason: 'TooManyRequests', code: 429, details };
+  return { ...review, response: { ...review.response, status: retried } };
 }
 
 /** Builds the denial for a review that has a uid but is otherwise malformed. */

@@ -11,7 +11,7 @@ import type { End, Scene } from './scene.ts';
 const OTHER_PODS = 60;
 /** An eviction that gets no answer in its 10 s, and kubectl's next try. */
 const DRAIN_MS = 17_000;
-/** Longer than the taint controller's five tries can take, at 10 s each. */
+/** Longer than the taint controller's five tries can take at 10 s each, unless it is told to wait. */
 const GIVING_UP_MS = 55_000;
 const WRITE_INTERVAL_MS = 100;
 
@@ -50,7 +50,7 @@ export const EPISODES: Readonly<Record<OutageFault, Episode>> = {
   apiSlow: (scene, dice) => drainCrowdedNode(scene, dice, slowDownApi),
 };
 
-/** The trouble lasts until the node's pods are gone, or the taint controller has given up. */
+/** The trouble lasts until the node's pods are gone, or for as long as the taint controller would try. */
 async function loseForGood(
   scene: Scene,
   dice: Dice,

@@ -99,3 +99,51 @@ describe('a review', () => {
     expect(await sumOf(metrics, IN_FLIGHT)).toBe(0);
   });
 });
+
+describe('the taint controller, which gives up after five tries', () => {
+  const refusing = sourceOf(
+    new FakeEtcd(PODS),
+    loadedGuard({ pods: PODS, policy: { handOff: [] } }),
+  );
+  const LOST = {
+    user: 'system:serviceaccount:kube-system:node-controller',
+    spec: { volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data-etcd-0' } }] },
+    status: { conditions: [{ type: 'Ready', status: 'False' }] },
+  };
+
+  it.each<[string, GuardSource, string]>([
+    ['a denial', refusing, 'etcd-0 leads'],
+    ['a failure', rejecting, away.message],
+  ])('is told to ask again for a pod that is not Ready, after %s', async (_what, source, text) => {
+    const answer = await handlerOf(source).handle(deleteReview('etcd-0', LOST), arrived());
+    const status = {
+      code: 429,
+      reason: 'TooManyRequests',
+      message: expect.stringContaining(text),
+      details: { retryAfterSeconds: 20 },
+    };
+    expect(answer.body).toMatchObject({ response: { allowed: false, status } });
+  });
+
+  it.each<[string, string, object, object]>([
+    [
+      'the pod is Ready',
+      'etcd-0',
+      { status: { conditions: [{ type: 'Ready', status: 'True' }] } },
+      REFUSED,
+    ],
+    [
+      'the pod has no claim',
+      'etcd-0',
+      { spec: { volumes: [{ name: 'data', emptyDir: {} }] } },
+      REFUSED,
+    ],
+    ['somebody else asks', 'etcd-0', { user: 'alice' }, REFUSED],
+    ['the pod may go', 'other', {}, ALLOWED],
+  ])('is not if %s', async (_what, pod, change, response) => {
+    const review = deleteReview(pod, { ...LOST, ...change });
+    const { body } = await handlerOf(refusing).handle(review, arrived());
+    expect(body).toMatchObject({ response });
+    expect(JSON.stringify(body)).not.toContain('retryAfterSeconds');
+  });
+});
