@@ -14,7 +14,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   ],
   QuorumNotEnforced: [
     'protected',
-    "Its StatefulSet and its member list have both shrunk below three, or an operator's etcd has had fewer than three members for ten minutes, so its EtcdGuard now has `policy.quorum: Warn`: a deletion that stops etcd is allowed with a warning.",
+    "Its StatefulSet and its member list have both shrunk below three, or an operator's etcd has had fewer than three members and pods for ten minutes, and etcd lists no learner. So its EtcdGuard now has `policy.quorum: Warn`: a deletion that stops etcd is allowed with a warning.",
     'Grow it to three members. `Enforce` returns once three voters are healthy.',
   ],
   GuardRemoved: [

@@ -7,18 +7,24 @@ const REPLACEMENT_MS = 600_000;
 
 /** Chooses `policy.quorum` for the guards that auto-protect creates. */
 export class QuorumPolicy {
-  /** Since when each operator-managed etcd has had fewer than three voters, by the UID of its Service. */
+  /** Since when each operator-managed etcd has had fewer than three voters and pods, by the UID of its Service. */
   readonly #smallSinceMs = new Map<string, number>();
 
   /**
    * Returns the `policy.quorum` that the guard should have. The policy becomes `Warn` only if etcd was shrunk below
    * three voters on purpose. A short member list is not enough, because the list also shrinks while a member is
    * replaced. A low replica count is not enough either, because a scale-down does not remove members from etcd.
+   * A learner shows that a replacement is still under way, however long it takes.
    */
   choose(etcd: FoundEtcd, { spec, status }: EtcdGuard): 'Enforce' | 'Warn' {
-    const { voters = Infinity, expectedVoters = voters, healthyVoters = 0 } = status;
+    const { voters = Infinity, expectedVoters = voters, healthyVoters = 0, members = [] } = status;
     const { uid } = etcd.object.metadata;
-    if (expectedVoters >= MIN_FAULT_TOLERANT_SIZE) this.forget(uid);
+    // Without a quorum the status keeps the members' ids, but not their roles.
+    const hasLearner = members.filter(({ id }) => id !== undefined).length > voters;
+    // Pods that are terminating count, since an operator may wait for them to end before it adds their successors.
+    const podCount = etcd.kind === 'StatefulSet' ? etcd.replicas : etcd.pods.length;
+    if (hasLearner || Math.max(expectedVoters, podCount) >= MIN_FAULT_TOLERANT_SIZE)
+      this.forget(uid);
     else if (this.#isMeantToBeSmall(etcd)) return 'Warn';
     return healthyVoters >= MIN_FAULT_TOLERANT_SIZE ? 'Enforce' : spec.policy.quorum;
   }
@@ -38,11 +44,11 @@ export class QuorumPolicy {
   }
 
   /**
-   * True if the etcd seems to be below three voters on purpose. For a StatefulSet, the replica count shows that. For an
+   * True if a small etcd seems to be so on purpose. For a StatefulSet, the replica count has shown that. For an
    * operator's etcd, the first call starts a wait, and the result is true once REPLACEMENT_MS have passed.
    */
-  #isMeantToBeSmall({ kind, object, replicas }: FoundEtcd): boolean {
-    if (kind === 'StatefulSet') return replicas < MIN_FAULT_TOLERANT_SIZE;
+  #isMeantToBeSmall({ kind, object }: FoundEtcd): boolean {
+    if (kind === 'StatefulSet') return true;
     const sinceMs = this.#smallSinceMs.get(object.metadata.uid) ?? performance.now();
     this.#smallSinceMs.set(object.metadata.uid, sinceMs);
     return performance.now() - sinceMs >= REPLACEMENT_MS;

@@ -211,7 +211,9 @@ class Reconciliation {
     const connection = await discover(etcd, { pods: etcd.pods, selector }, this.#sources);
     if ('reason' in connection) return connection;
     const quorum =
-      (connection.voters ?? etcd.replicas) < MIN_FAULT_TOLERANT_SIZE ? 'Warn' : 'Enforce';
+      Math.max(connection.voters ?? 0, etcd.replicas) < MIN_FAULT_TOLERANT_SIZE
+        ? 'Warn'
+        : 'Enforce';
     const guard = buildGuard(etcd, { ...connection.fields, selector, quorum });
     const { name, uid } = etcd.object.metadata;
     const error = await orApiError(this.#writer.create(name, guard));

@@ -48,9 +48,24 @@ export function watchTriggers(
       mayBeEtcd(set) ? [set.status] : null,
     ),
     watch(guardsIn(null), {}, (guard) => {
-      const { observedGeneration, health, expectedVoters, leader, quorumSeenTime } =
-        parseGuardStatus(guard);
-      return [observedGeneration, health, expectedVoters, leader === undefined, quorumSeenTime];
+      const {
+        observedGeneration,
+        health,
+        expectedVoters,
+        leader,
+        quorumSeenTime,
+        members = [],
+      } = parseGuardStatus(guard);
+      // Learners and pods without a member count for `policy.quorum`, and change no other field.
+      const counts = [members.filter(({ id }) => id !== undefined).length, members.length];
+      return [
+        observedGeneration,
+        health,
+        expectedVoters,
+        leader === undefined,
+        quorumSeenTime,
+        counts,
+      ];
     }),
     // For etcds without a StatefulSet, watch the pods that have an etcd label. Watching all pods is too expensive.
     ...['app=etcd', 'app.kubernetes.io/name=etcd'].map((label) => {

@@ -189,7 +189,7 @@ describe('a new etcd', () => {
     expect([guard(), reasons()]).toEqual([null, ['NotReady']]);
     trial = async () => ({ kind: 'reached', voters: 2, message: '' });
     await pass(30);
-    expect(guard()).toHaveProperty('spec.policy.quorum', 'Warn');
+    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
   });
 
   const password = { name: 'ETCD_ROOT_PASSWORD' };

@@ -83,6 +83,20 @@ async function seeVoters(voters: number, more: Json = {}): Promise<void> {
 }
 
 describe("an operator's etcd", () => {
+  it('has its quorum enforced if it is found with three pods, one of them still a learner', async () => {
+    testConnection = async () => ({
+      kind: 'reached',
+      voters: 2,
+      absentVoters: [],
+      podCount: 3,
+      message: '',
+    });
+    api.put(headlessService());
+    putMembers();
+    await pass();
+    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+  });
+
   it.each([
     ['with a port of etcd', {}],
     ['without ports', PORTLESS],
@@ -346,6 +360,36 @@ describe("the guard of an operator's etcd", () => {
     await pass(20);
     expect(guard()).toHaveProperty('spec.policy.quorum', 'Warn');
     expect(eventReasons()).toEqual(['QuorumNotEnforced']);
+  });
+
+  const VOTERS = ['a', 'b'].map((id) => ({ pod: `kv-${id}`, id, health: 'Healthy' }));
+  const UNMATCHED_POD = { pod: 'kv-c', health: 'Unknown' };
+
+  it.each([
+    ['a learner with a Pending pod', { ...UNMATCHED_POD, id: 'c', role: 'Learner' }],
+    ['a learner without a pod', { id: 'c', role: 'Learner', health: 'Unknown' }],
+    ['a learner whose role is not known for want of a quorum', { id: 'c', health: 'Unknown' }],
+    ['a third pod that is not yet a member', UNMATCHED_POD],
+  ])('enforces the quorum beside %s, until ten minutes after it has gone', async (_, third) => {
+    if ('pod' in third) putMembers({ ready: 'False' }, ['kv-c']);
+    else api.remove('Pod', 'kv-c');
+    await seeVoters(2, { members: [...VOTERS, third] });
+    await pass(3_600);
+    expect([guard()?.spec, events]).toMatchObject([{ policy: { quorum: 'Enforce' } }, []]);
+    if ('pod' in third) api.remove('Pod', 'kv-c');
+    await seeVoters(2, { members: VOTERS });
+    await pass(580);
+    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+    await pass(30);
+    expect(guard()).toHaveProperty('spec.policy.quorum', 'Warn');
+  });
+
+  it('enforces the quorum while the pod of a removed member hangs in Terminating', async () => {
+    const pod = memberPod('kv-c');
+    api.put({ ...pod, metadata: { ...pod.metadata, deletionTimestamp: '2026-01-01T00:00:00Z' } });
+    await seeVoters(2, { members: [...VOTERS, UNMATCHED_POD] });
+    await pass(3_600);
+    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
   });
 
   it('enforces the quorum while listed members have no pods', async () => {
