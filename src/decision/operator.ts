@@ -50,6 +50,6 @@ export function describeOperatorCheck({ request, operatorCheck }: OperatorFacts)
     return `etcd-guard could not check whether the caller is ${role}, which would be allowed: ${operatorCheck.cause}.`;
   }
   return operatorCheck.kind === 'administrator'
-    ? `If ${request.user.name} is ${role}, add it to policy.exempt: with rights on all API groups it counts as an administrator.`
+    ? `If ${request.user.name} is ${role}, add it to policy.exempt, or name the API groups and resources in its role: with a wildcard (*) there it counts as an administrator.`
     : '';
 }

@@ -23,7 +23,7 @@ export interface CustomResourceOwner {
 /** The result of checking whether the caller is the operator of a `CustomResourceOwner`, judged by its RBAC rights. */
 export type OperatorCheck = { readonly owner: CustomResourceOwner } & (
   | { readonly kind: 'operator' | 'not-operator' }
-  /** The caller has rights on every API group, so its rights don't show whether it is the operator. */
+  /** The caller has rights on every API group or resource, so its rights don't show whether it is the operator. */
   | { readonly kind: 'administrator' }
   | { readonly kind: 'failed'; readonly cause: string }
 );

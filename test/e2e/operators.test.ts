@@ -4,7 +4,7 @@ import { AutoProtected } from '../harness/auto-protected.ts';
 import { claimOf, CLAIMS } from '../harness/claims.ts';
 import { isGone } from '../harness/gone.ts';
 import type { KubeClient } from '../harness/kube-client.ts';
-import { CLUSTERS, INSTALLATION, MEMBERS } from '../harness/operator/manifests.ts';
+import { CLUSTERS, GROUP, INSTALLATION, MEMBERS } from '../harness/operator/manifests.ts';
 import { OperatedEtcd } from '../harness/operator/operated-etcd.ts';
 import { PODS, SERVICES } from '../harness/operator/operator.ts';
 import { until } from '../harness/until.ts';
@@ -25,6 +25,8 @@ let cluster: AutoProtected;
 let admin: KubeClient;
 /** A service account that may do anything, as those of deployment tools do. */
 let deployer: KubeClient;
+/** A service account that may do anything in a few API groups, the operator's among them. */
+let pipeline: KubeClient;
 
 beforeAll(async () => {
   cluster = await AutoProtected.start(inject('program'), {
@@ -36,10 +38,24 @@ beforeAll(async () => {
     ...`create clusterrolebinding deployer --clusterrole=cluster-admin --user=${user}`.split(' '),
   );
   deployer = await cluster.api.client({ user, groups: ['system:serviceaccounts'] });
+  const pipelineUser = 'system:serviceaccount:tools:pipeline';
+  await cluster.api.apply({
+    apiVersion: 'rbac.authorization.k8s.io/v1',
+    kind: 'ClusterRole',
+    metadata: { name: 'pipeline' },
+    rules: [{ apiGroups: ['', 'apps', GROUP], resources: ['*'], verbs: ['*'] }],
+  });
+  await cluster.api.kubectl(
+    ...`create clusterrolebinding pipeline --clusterrole=pipeline --user=${pipelineUser}`.split(
+      ' ',
+    ),
+  );
+  pipeline = await cluster.api.client({ user: pipelineUser, groups: ['system:serviceaccounts'] });
 });
 
 afterAll(async () => {
   deployer?.close();
+  pipeline?.close();
   await cluster?.stop();
 });
 
@@ -106,6 +122,14 @@ describe.concurrent.each([
     for (const pod of pods) expect(await tryToDelete(`${CLAIMS}/${claimOf(pod)}`)).toMatch(DENIED);
   });
 
+  it('takes no account with a wildcard for the operator', inOrder, async ({ expect }) => {
+    for (const pod of await settle(3)) {
+      expect(await tryToDelete(`${CLAIMS}/${claimOf(pod)}`, pipeline)).toContain(
+        `is the operator of EtcdMember ${pod}, add it to policy.exempt`,
+      );
+    }
+  });
+
   it('moves leadership for a drain', inOrder, async ({ expect }) => {
     const leader = await etcd.findLeader();
     const { spec } = await admin.get(`${PODS}/${leader}`);
@@ -170,7 +194,7 @@ describe.concurrent.each([
       await etcd.operator.stop();
       await until('a follower goes', () => admin.delete(`${PODS}/${first}`).then(() => true), WAIT);
       await isGone(cluster.api, `${PODS}/${first}`, WAIT.timeoutMs);
-      for (const client of [admin, deployer]) {
+      for (const client of [admin, deployer, pipeline]) {
         expect(await tryToDelete(`${PODS}/${second}`, client)).toMatch(DENIED);
       }
 

@@ -7,11 +7,13 @@ import type { ResourceDiscovery } from '../api/discovery.ts';
 
 /** An API group that does not exist. A caller has rights in it only through an RBAC rule with `apiGroups: ['*']`. */
 const NONEXISTENT_API_GROUP = 'unused.etcd-guard.io';
+/** A resource that does not exist. A caller has rights on it only through `resources: ['*']`, or that of all statuses. */
+const NONEXISTENT_RESOURCE = 'unused-by-etcd-guard';
 
 /**
  * Creates the check for whether a caller is the operator of a custom resource. A caller that may update the
- * resource's status counts as its operator. The exception is a caller with that right in every API group, such as an
- * administrator or a deployment tool.
+ * resource's status counts as its operator. The exception is a caller that has this right through a wildcard, such as
+ * an administrator or a deployment tool.
  */
 export function createOperatorCheck(api: AccessReviews & ResourceDiscovery): CheckOperator {
   return async (query, timeoutMs): Promise<OperatorCheck> => {
@@ -35,19 +37,24 @@ async function readCallerKind(
   const [resource, { clusterScoped }] = entry;
   const action = {
     verb: 'update',
+    group: owner.group,
     resource,
     subresource: 'status',
     namespace: clusterScoped ? '' : namespace,
     name: owner.name,
   };
-  const [mayUpdateOwner, mayUpdateAnything] = await Promise.all(
-    [owner.group, NONEXISTENT_API_GROUP].map((group) =>
+  const [mayUpdateOwner, ...wildcards] = await Promise.all(
+    [
+      action,
+      { ...action, group: NONEXISTENT_API_GROUP },
+      { ...action, resource: NONEXISTENT_RESOURCE },
+    ].map((resourceAttributes) =>
       api.isAuthorized(
-        { user: caller.name, groups: caller.groups, resourceAttributes: { ...action, group } },
+        { user: caller.name, groups: caller.groups, resourceAttributes },
         remainingMs(),
       ),
     ),
   );
   if (mayUpdateOwner !== true) return 'not-operator';
-  return mayUpdateAnything === true ? 'administrator' : 'operator';
+  return wildcards.includes(true) ? 'administrator' : 'operator';
 }

@@ -2,7 +2,7 @@ import { claimOf } from '../claims.ts';
 import { claim } from '../etcd-pods.ts';
 import type { KubeObject } from '../kube-client.ts';
 
-const GROUP = 'operator.example.test';
+export const GROUP = 'operator.example.test';
 export const API_VERSION = `${GROUP}/v1`;
 export const CLUSTERS = `/apis/${API_VERSION}/namespaces/default/etcdclusters`;
 export const MEMBERS = `/apis/${API_VERSION}/namespaces/default/etcdmembers`;

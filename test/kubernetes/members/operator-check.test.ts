@@ -43,5 +43,5 @@ it('allows the operator the leader if leadership can’t be moved', async () => 
   etcd.whenMoved = 'fails';
   expect(await review(PODS, 'etcd-0', OPERATOR)).toMatchObject({ reason: 'ExemptCaller' });
   expect(listReservedPods()).toEqual(['etcd-0']);
-  expect(accessReviews).toHaveLength(2);
+  expect(accessReviews).toHaveLength(3);
 });

@@ -23,14 +23,18 @@ const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const GROUP = 'etcd.example.com';
 export const OPERATOR = 'system:serviceaccount:kv:operator';
 const ARGO_CD = 'system:serviceaccount:argocd:controller';
+const PIPELINE = 'system:serviceaccount:ci:pipeline';
+const ALL_GROUPS = 'system:serviceaccount:ci:all-groups';
 const KUBE_SYSTEM = 'system:serviceaccount:kube-system:';
 
-/** The API groups in which each user may update a status. */
-const RIGHTS: Readonly<Record<string, string>> = {
-  [OPERATOR]: GROUP,
-  [ARGO_CD]: '*',
-  [`${KUBE_SYSTEM}generic-garbage-collector`]: '*',
-  jane: GROUP,
+/** The API group and the resources whose status each user may update. */
+const RIGHTS: Readonly<Record<string, readonly string[]>> = {
+  [OPERATOR]: [GROUP, 'etcdmembers', 'sharedetcds'],
+  [ARGO_CD]: ['*', '*'],
+  [PIPELINE]: [GROUP, '*'],
+  [ALL_GROUPS]: ['*', 'etcdmembers'],
+  [`${KUBE_SYSTEM}generic-garbage-collector`]: ['*', '*'],
+  jane: [GROUP, 'etcdmembers'],
 };
 
 /** etcd-0 leads. */
@@ -67,7 +71,11 @@ const checkOperator = createOperatorCheck({
   async isAuthorized(query) {
     accessReviews.push(query);
     if (accessFailure !== null) throw accessFailure;
-    return ['*', query.resourceAttributes.group].includes(RIGHTS[query.user] ?? '');
+    const { group, resource } = query.resourceAttributes;
+    const [ruleGroup = '', ...ruleResources] = RIGHTS[query.user] ?? [];
+    return (
+      ['*', group].includes(ruleGroup) && ruleResources.some((one) => ['*', resource].includes(one))
+    );
   },
 });
 
@@ -127,7 +135,7 @@ export function testNeededObject(webhook: Webhook, name: string): void {
       warnings: [expect.stringMatching(/^etcd's operator is not refused .*etcd-1/)],
     });
     expect(listReservedPods()).toEqual(['etcd-1']);
-    expect(accessReviews).toHaveLength(2);
+    expect(accessReviews).toHaveLength(3);
     expect(accessReviews[0]).toEqual({
       user: OPERATOR,
       groups: ['system:serviceaccounts'],
@@ -157,14 +165,17 @@ export function testNeededObject(webhook: Webhook, name: string): void {
     expect(listReservedPods()).toEqual([]);
   });
 
-  it('is denied to an administrator’s account, which is told about policy.exempt', async () => {
-    expect(await review(webhook, name, ARGO_CD)).toMatchObject({
-      allowed: false,
-      message: expect.stringContaining(
-        `If ${ARGO_CD} is the operator of EtcdMember etcd-1, add it to policy.exempt`,
-      ),
-    });
-  });
+  it.each([ARGO_CD, PIPELINE, ALL_GROUPS])(
+    'is denied to %s, which has a wildcard and is told about policy.exempt',
+    async (user) => {
+      expect(await review(webhook, name, user)).toMatchObject({
+        allowed: false,
+        message: expect.stringContaining(
+          `If ${user} is the operator of EtcdMember etcd-1, add it to policy.exempt`,
+        ),
+      });
+    },
+  );
 
   it('is denied to any other account', async () => {
     const { allowed, message } = await review(webhook, name, 'system:serviceaccount:ci:runner');
