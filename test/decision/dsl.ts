@@ -54,6 +54,7 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   recordedCluster: 'the cluster id of these records, if it is another',
   ready: 'pods that are Ready',
   unused: "no pod uses the target's claim",
+  volumeLost: "the target's claim is in phase Lost",
   noSpace: 'members with a NOSPACE alarm',
   leader: 'policy.leader',
   handOff: 'policy.handOff',

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Etcd3 } from 'etcd3';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 import { z } from 'zod';
-import { bindClaim, CLAIM_PROTECTION, CLAIMS, onClaims } from '../harness/claims.ts';
+import { bindClaim, CLAIM_PROTECTION, claimOf, CLAIMS, onClaims } from '../harness/claims.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';
 import { claim as claimManifest, runsMembersOf } from '../harness/etcd-pods.ts';
 import { GuardedCluster } from '../harness/guarded-cluster.ts';
@@ -82,7 +82,9 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
   }
 
   function bindClaims(): void {
-    const bind = (claim: KubeObject): void => void bindClaim(api, claim);
+    const bind = (claim: KubeObject): void => {
+      if (claim.status?.['phase'] !== 'Lost') void bindClaim(api, claim);
+    };
     const synced = (claims: readonly KubeObject[]): void => claims.forEach(bind);
     const handlers = { synced, changed: bind, deleted: () => undefined };
     void api.admin.watch(CLAIMS, handlers, ended.signal).catch(() => undefined);
@@ -92,6 +94,21 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
   function remove(claim: string): Promise<string> {
     return api.admin.delete(`${CLAIMS}/${claim}`, DRY_RUN).then(() => '', String);
   }
+
+  it('stay in phase Lost while their members serve', async () => {
+    const claims = db.etcd.members.map(({ name }) => claimOf(name));
+    const setPhase = (phase: string) =>
+      Promise.all(
+        claims.map((name) => api.admin.patch(`${CLAIMS}/${name}/status`, { status: { phase } })),
+      );
+    await setPhase('Lost');
+    try {
+      for (const claim of claims)
+        expect(await remove(claim)).toContain('Its PersistentVolume is gone');
+    } finally {
+      await setPhase('Bound');
+    }
+  });
 
   it('are replaced with the commands that the refusal names', async () => {
     const [follower] = await db.etcd.followers();

@@ -95,9 +95,9 @@ export async function isAlreadyLosingData({
   remainingMs,
 }: GuardedPod): Promise<boolean> {
   const port = getMemberPort(spec, pod);
-  // A claim that would only be garbage-collected with its owner is not lost yet: a review can still deny that deletion.
+  // A claim that would only be garbage-collected with its owner, or is in phase Lost, is not being deleted yet.
   const states = [...(await readClaimStates(api, pod, port, remainingMs))];
-  const claimStates = new Map(states.filter(([, state]) => state?.isDeletedWithOwner !== true));
+  const claimStates = new Map(states.filter(([, state]) => state?.mayBeKept !== true));
   const data = await readCurrentDataRetention(
     pod,
     { spec, port, downCause: null, claimStates },

@@ -42,7 +42,7 @@ export function parseClaimRequest(uid: string, request: Json): ClaimRequest | st
     claimUid: nonEmpty(metadata.uid),
     labels: toStringMap(metadata.labels),
     terminating: nonEmpty(metadata.deletionTimestamp) !== null,
-    hasNoVolume: hasNoVolume(claim),
+    ...getVolumeFacts(claim),
     breakGlass: getBreakGlass(toStringMap(metadata.annotations)),
     ...(customOwner !== null && { customOwner }),
     user: parseCaller(request),
@@ -56,8 +56,9 @@ function isClaimDeletion({ operation, subResource, resource: groupResource }: Js
   return isClaim && operation === 'DELETE' && toText(subResource) === '';
 }
 
-function hasNoVolume({ spec, status }: PersistentVolumeClaim): boolean {
-  const phase = status?.phase;
-  if (phase === 'Lost') return true;
-  return phase === 'Pending' && nonEmpty(spec?.volumeName) === null;
+function getVolumeFacts({ spec, status }: PersistentVolumeClaim) {
+  return {
+    hasNoVolume: status?.phase === 'Pending' && nonEmpty(spec?.volumeName) === null,
+    isVolumeLost: status?.phase === 'Lost',
+  };
 }

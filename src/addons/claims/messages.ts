@@ -1,4 +1,4 @@
-import { getMemberName } from '../../decision/cluster-view.ts';
+import { findRemainingVoters, getMemberName } from '../../decision/cluster-view.ts';
 import { BREAK_GLASS_ANNOTATION } from '../../decision/rules/break-glass.ts';
 import { buildRestoreAdvice, formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { buildReplaceAdvice } from '../../decision/messages/replace-member.ts';
@@ -33,15 +33,19 @@ export function formatVerdict({ kind, reason, evaluation, overriddenReason }: Cl
     ? describeUncheckedAllow(evaluation, NEVER_REACHED_QUORUM)
     : ((kind === 'deny' ? describeShutdown(evaluation) : null) ?? MESSAGES[reason](evaluation));
   const message = formatContent(content, evaluation);
-  const isShutDown = reason === 'NotRunningHere' && !evaluation.situation.claim.hasNoVolume;
-  const losesData = kind === 'allow' && (DATA_LOSS_REASONS.has(reason) || isShutDown);
+  const hadVolume = reason === 'NotRunningHere' && !evaluation.situation.claim.hasNoVolume;
+  const losesData = kind === 'allow' && (DATA_LOSS_REASONS.has(reason) || hadVolume);
   return { message, warnings: losesData ? [message] : [] };
 }
 
 function formatContent(content: string | DenialParts, { situation }: ClaimEvaluation): string {
   if (typeof content === 'string') return toSingleLine(content);
-  return formatDenial({ ...content, why: [...content.why, describeOperatorCheck(situation)] });
+  const lostVolumeNote = situation.claim.isVolumeLost ? LOST_VOLUME_NOTE : '';
+  const why = [...content.why, lostVolumeNote, describeOperatorCheck(situation)];
+  return formatDenial({ ...content, why });
 }
+
+const LOST_VOLUME_NOTE = `Its PersistentVolume is gone, but the member may still run on that disk: save a snapshot while it does (${formatRepairLink('save-a-snapshot')}).`;
 
 /*
  * Claims reuse the reason codes of pod deletions, so two codes don't read literally. `NotRunningHere` means that no
@@ -68,7 +72,12 @@ const MESSAGES: Readonly<
   NotRunningHere: (evaluation) =>
     evaluation.situation.claim.hasNoVolume
       ? `${formatClaim(evaluation)} has no volume.`
-      : describeUncheckedAllow(evaluation, 'its etcd is scaled to 0 or deleted'),
+      : describeUncheckedAllow(
+          evaluation,
+          evaluation.situation.claim.isVolumeLost
+            ? 'its volume is lost'
+            : 'its etcd is scaled to 0 or deleted',
+        ),
   NotAMember: (evaluation) =>
     evaluation.situation.claim.unused
       ? `${formatClaim(evaluation)} is not used by any member that etcd lists.`
@@ -218,6 +227,13 @@ function buildRepairAdvice(evaluation: ClaimEvaluation): readonly Advice[] {
   );
   const surplus = describeSurplusMembers(others, evaluation);
   if (surplus !== null) return surplus.next;
+  // If all voters work, the claims of the others are refused like this one, so none of them can be repaired first.
+  const { healthy, losingData } = findRemainingVoters(view);
+  if (losingData.length > 1 && healthy.length + losingData.length === view?.voters) {
+    const names = formatNames(losingData.map(getMemberName));
+    const link = formatRepairLink('replace-a-member-and-its-volume');
+    return [[`replace ${names} one at a time, each by removing its member first: see ${link}`]];
+  }
   const descriptions = others.flatMap((member) => {
     const why =
       member.health === 'Healthy'

@@ -38,8 +38,10 @@ export interface ClaimFacts {
   readonly namespace: string;
   readonly name: string;
   readonly terminating: boolean;
-  /** True if the claim has never had a volume, or has lost it. */
+  /** True if the claim has never had a volume. */
   readonly hasNoVolume: boolean;
+  /** True if the claim's phase is Lost: its PersistentVolume is gone. A member may still run on the disk behind it. */
+  readonly isVolumeLost: boolean;
   readonly breakGlass: BreakGlass | null;
   /** The custom resource that is the claim's controller; absent if there is none. */
   readonly customOwner?: CustomResourceOwner;
@@ -128,11 +130,12 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'NotRunningHere',
-    when: 'it has no volume, or has lost it; or no pod uses it, no operator might still need it, and its etcd is scaled to 0 or deleted (with a warning)',
+    when: 'it has never had a volume; or it [has lost its volume](#claims-in-phase-lost), and no pod of it is Ready or answers; or no pod uses it, no operator might still need it, and its etcd is scaled to 0 or deleted (with a warning)',
     kind: 'allow',
-    applies: ({ situation }) =>
-      situation.claim.hasNoVolume ||
-      (situation.claim.shutDown === true && !isKeptForOperator(situation)),
+    applies: (evaluation) =>
+      evaluation.situation.claim.hasNoVolume ||
+      (evaluation.situation.claim.shutDown === true && !isKeptForOperator(evaluation.situation)) ||
+      isLostAndIdle(evaluation),
   },
   {
     reason: 'Suspended',
@@ -256,6 +259,18 @@ export function decideClaim(situation: ClaimSituation): ClaimDecision | QuerySte
  */
 function isKeptForOperator(situation: ClaimSituation): boolean {
   return situation.claim.customOwner !== undefined && !isGarbageCollectionAllowed(situation);
+}
+
+/** True if the claim has lost its PersistentVolume, and no member shows that it still runs on that disk. */
+function isLostAndIdle(evaluation: ClaimEvaluation): boolean | QueryStep {
+  const { claim, guards, answers, obstacle } = evaluation.situation;
+  if (!claim.isVolumeLost || isPodReady(evaluation)) return false;
+  if (claim.unused === true) return true;
+  // The survivor of a lost quorum is not Ready, but answers.
+  if (answers !== null)
+    return claim.pods.every((pod) => (answers.get(pod)?.kind ?? 'silent') === 'silent');
+  const canAsk = obstacle === null && guards.length === 1 && guards[0]?.suspended !== true;
+  return canAsk && QUERY_STEP;
 }
 
 /** Allows etcd's operator a deletion that the table denies. Asks for a reservation if the ledger can be written. */

@@ -18,13 +18,15 @@ import type { TimeBudget } from '../../webhook/admission/deadline.ts';
 /** Null if the claim is expected to outlive the pod. Otherwise, the fields to override in the pod's volume. */
 type ClaimState =
   | (Pick<Mount['volume'], 'outlivesPod' | 'description'> & {
-      readonly isDeletedWithOwner?: boolean;
+      /** True if the claim's deletion has not begun, and a review can still deny it. */
+      readonly mayBeKept?: boolean;
     })
   | null;
 
 // Reasons why a claim will be lost. In messages they follow the claim's name.
 const OWNED_BY_POD = 'which goes with the pod';
 const OWNED_BY_DELETED_SET = 'which goes with its StatefulSet';
+const VOLUME_LOST = 'whose volume is lost';
 
 /** The states of a pod's claims, by claim name. */
 export type ClaimStates = ReadonlyMap<string, ClaimState>;
@@ -136,7 +138,7 @@ export async function readClaimStates(
             : {
                 outlivesPod: false,
                 description: `claim ${name}, ${reason}`,
-                isDeletedWithOwner: reason === OWNED_BY_POD || reason === OWNED_BY_DELETED_SET,
+                mayBeKept: [OWNED_BY_POD, OWNED_BY_DELETED_SET, VOLUME_LOST].includes(reason),
               },
         ];
       } catch (error) {
@@ -159,7 +161,7 @@ async function readClaimLossReason(
   if (claim === null) return 'which is gone';
   const { namespace = '', deletionTimestamp, ownerReferences: owners = [] } = claim.metadata;
   if (deletionTimestamp !== undefined) return 'which is being deleted';
-  if (claim.status?.phase === 'Lost') return 'whose volume is lost';
+  if (claim.status?.phase === 'Lost') return VOLUME_LOST;
   // persistentVolumeClaimRetentionPolicy sets an owner, and the claim is deleted with that owner.
   if (owners.some(({ kind }) => kind === 'Pod')) return OWNED_BY_POD;
   for (const { name, uid } of owners.filter(isStatefulSet)) {

@@ -19,6 +19,7 @@ function buildSituation(cluster: Cluster, parsed: Description): ClaimSituation {
   const byRecord = {
     ...(dataRecord && { dataRecord }),
     ...(isUnused && { unused: true as const }),
+    isVolumeLost: parsed.words.has('volumeLost'),
     ...(target.customOwner && { customOwner: target.customOwner }),
     ...(target.shutDown && { shutDown: true as const }),
   };

@@ -92,6 +92,7 @@ function buildClaim({ target, pods }: Situation, findings: readonly Finding[]): 
     name: 'data-a',
     terminating: false,
     hasNoVolume: false,
+    isVolumeLost: false,
     breakGlass: null,
     pods: ['a'],
     dataAlreadyLost: false,

@@ -15,6 +15,7 @@ function oneIn(n: number): fc.Arbitrary<boolean> {
 const claims = fc.record({
   terminating: oneIn(40),
   hasNoVolume: oneIn(40),
+  isVolumeLost: oneIn(10),
   lost: oneIn(40),
   shared: oneIn(20),
   unused: oneIn(6),
@@ -40,6 +41,7 @@ function situationOf(scene: Scene, claim: typeof claims extends fc.Arbitrary<inf
       name: `data-${name}`,
       terminating,
       hasNoVolume,
+      isVolumeLost: claim.isVolumeLost,
       dataAlreadyLost: lost,
       breakGlass,
       pods: isUnused ? [name] : users,

@@ -56,10 +56,24 @@ function withoutEtcd(s: ClaimSituation): Core | null {
   const { claim, guards } = s;
   if (claim.terminating || claim.dataAlreadyLost) return may('AlreadyGoing');
   if (claim.hasNoVolume || isLeftOver(s)) return may('NotRunningHere');
+  const lost = judgeLost(s);
+  if (lost !== null) return lost;
   if (!guards.some(({ suspended }) => !suspended)) return may('Suspended');
   const early = withoutEtcdOrPhase(asPods(s, ''));
   if (early?.kind !== 'allow') return null;
   return may(early.reason === 'BreakGlass' ? 'BreakGlass' : 'ExemptCaller');
+}
+
+/** Row 3, for a claim in phase Lost. */
+function judgeLost(s: ClaimSituation): Core | null {
+  if (!s.claim.isVolumeLost || isServing(s)) return null;
+  if (s.claim.unused) return may('NotRunningHere');
+  if (s.answers === null) {
+    const isAskable = s.guards.length === 1 && !s.guards.some(({ suspended }) => suspended);
+    return isAskable && s.obstacle === null ? { kind: 'ask' } : null;
+  }
+  const heard = [...s.answers].filter(([, { kind }]) => kind !== 'silent');
+  return heard.some(([pod]) => s.claim.pods.includes(pod)) ? null : may('NotRunningHere');
 }
 
 function judge(s: ClaimSituation, w: World): Core {

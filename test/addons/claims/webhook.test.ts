@@ -241,6 +241,30 @@ it('between two pods of a StatefulSet the claim is as much in use as before', as
   expect(await isFor('data-etcd-2')).toBe('allowed');
 });
 
+describe('claims in phase Lost', () => {
+  beforeEach(() => {
+    for (const pod of PODS) api.put(claimObject(`data-${pod}`, { phase: 'Lost' }));
+  });
+
+  it('stay while their members serve', async () => {
+    for (const pod of PODS) expect(await isFor(`data-${pod}`)).toBe('QuorumAtRisk');
+  });
+
+  it('go with a warning once their members are down, also without a quorum', async () => {
+    for (const pod of PODS.slice(1)) etcd.stop(pod);
+    expect(await answerTo('data-etcd-2')).toMatchObject({
+      is: 'allowed',
+      warnings: [expect.stringContaining('its volume is lost')],
+    });
+    expect(await isFor('data-etcd-0')).toBe('QuorumLost');
+  });
+
+  it('go if they are not etcd’s', async () => {
+    const claim = api.put(claimObject('postgres-0', { phase: 'Lost' }));
+    expect(await answerTo(claim)).toMatchObject({ is: 'allowed', warnings: [] });
+  });
+});
+
 describe('what goes without a question to etcd', () => {
   // Who waits for it is refused, as time runs out.
   beforeEach(() => {
@@ -249,7 +273,6 @@ describe('what goes without a question to etcd', () => {
 
   it.each([
     ['a claim that is being deleted', claimObject('data-etcd-2', { terminating: true })],
-    ['one that has lost its volume', claimObject('data-etcd-2', { phase: 'Lost' })],
     ['one that never had a volume', claimObject('data-etcd-2', { phase: 'Pending' })],
   ])('%s', async (_, claim) => {
     expect(await answerTo(api.put(claim))).toMatchObject({ is: 'allowed', warnings: [] });
