@@ -20,6 +20,7 @@ const REFUSED = 'admission webhook "claims.etcd-guard.io" denied the request: ';
 const SLIPS = 8;
 const PODS = '/api/v1/namespaces/default/pods';
 const STATEFUL_SETS = '/apis/apps/v1/namespaces/default/statefulsets';
+const GUARDS = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards';
 const DRY_RUN = { dryRun: ['All'] };
 const CONFIGURATION =
   '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard';
@@ -182,6 +183,37 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
     const { stdout } = await db.etcd.etcdctl('get', 'key-', '--prefix', '--keys-only');
     const kept = new Set(stdout.split('\n'));
     expect(written.filter((key) => !kept.has(key))).toEqual([]);
+  });
+
+  it('are not taken by the deletion of a StatefulSet that was stopped under suspend', async () => {
+    const stopped = await StatefulEtcd.start(api, {
+      name: 'stopped',
+      firstHost: 217,
+      claims: true,
+      podManagementPolicy: 'Parallel',
+    });
+    const [set, guard] = [`${STATEFUL_SETS}/stopped`, `${GUARDS}/stopped`];
+    const setPolicy = (whenDeleted: string) =>
+      api.admin.patch(set, { spec: { persistentVolumeClaimRetentionPolicy: { whenDeleted } } });
+    const isOwned = async () =>
+      (await api.admin.text('GET', `${CLAIMS}/data-stopped-0`)).includes('"kind":"StatefulSet"');
+    try {
+      await stopped.apply();
+      await setPolicy('Delete');
+      await until('its claims are owned', isOwned);
+      await until('a quorum was seen', async () => (await api.admin.get(guard)).status?.['voters']);
+      await api.admin.patch(guard, { spec: { suspend: true } });
+      await api.admin.patch(set, { spec: { replicas: 0 } });
+      await until('no pod is left', async () => (await stopped.pods()).length === 0);
+      await api.admin.patch(guard, { spec: { suspend: false } });
+      for (const whenDeleted of ['Delete', 'Retain']) {
+        await setPolicy(whenDeleted);
+        await expect(api.admin.delete(set, DRY_RUN)).rejects.toThrow('it has no replicas');
+      }
+      expect(await isOwned()).toBe(true);
+    } finally {
+      await stopped.stop();
+    }
   });
 
   function mayGo(pod: string): Promise<boolean> {

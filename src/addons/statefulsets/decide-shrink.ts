@@ -32,7 +32,7 @@ export interface Shrink {
   readonly to: number;
   /** `spec.ordinals.start` before and after the request; absent if it does not change. */
   readonly firstOrdinals?: readonly [before: number, after: number];
-  /** True if the retention policy deletes the PersistentVolumeClaims along with the pods. */
+  /** True if the retention policy deletes the PersistentVolumeClaims along with the pods or the StatefulSet. */
   readonly deletesClaims?: boolean;
   /** Set only if all of etcd's data is lost with the removed pods. Says where the data is, such as `on an emptyDir`. */
   readonly lostDataLocation?: string | undefined;
@@ -121,12 +121,15 @@ export function decideWithEtcd(shrink: Shrink, observation: ClusterObservation):
 }
 
 /**
- * True if the request deletes claims that might hold data. A claim holds data even while its pod does not run. False if
- * the StatefulSet already has 0 replicas: etcd-guard then allows even a direct deletion of the claims, with a warning.
+ * True if the request deletes claims that might hold data. A claim holds data even while its pod does not run.
+ * `whenScaled` deletes a claim only with its pod, so it takes none from a StatefulSet without replicas.
  */
-function mayDeleteData({ deletesClaims, from, guards }: Shrink, view: ClusterView): boolean {
+function mayDeleteData(
+  { operation, deletesClaims, from, guards }: Shrink,
+  view: ClusterView,
+): boolean {
   const hasSeenEtcd = guards[0].neverSawQuorum !== true || view.leader.kind === 'leaderless';
-  return deletesClaims === true && from > 0 && hasSeenEtcd;
+  return deletesClaims === true && (from > 0 || operation === 'delete') && hasSeenEtcd;
 }
 
 /** Decides by the number of healthy voters that would remain. */
@@ -183,9 +186,27 @@ function decideUnverifiable(
 ): ShrinkVerdict {
   if (canAllowUnverified(shrink, observation) || mayRemoveOnlyVoter(shrink, observation))
     return allowWithWarning(shrink, 'Unverifiable', `by policy, although ${why}`);
+  if (shrink.from === 0 && shrink.deletesClaims) return denyClaimsOfStoppedSet(shrink);
   return deny('Unverifiable', {
     why: [`${describeShrink(shrink)} is refused: ${why}.`, describeDataLoss(shrink)],
     next: [['retry once etcd can be judged'], ...buildAdvice(shrink)],
+  });
+}
+
+/** Denies the deletion of a StatefulSet that has no replicas but owns claims. No retry would find its members. */
+function denyClaimsOfStoppedSet({ name, guards: [guard] }: Shrink): ShrinkVerdict {
+  return deny('Unverifiable', {
+    why: [
+      `Deleting StatefulSet ${name} is refused: it has no replicas, but its claims would be deleted with it (persistentVolumeClaimRetentionPolicy).`,
+      `They may hold the only data of etcd cluster ${toObjectKey(guard)}.`,
+    ],
+    next: [
+      ['to keep the claims, add --cascade=orphan'],
+      [
+        'if you mean to delete the data, suspend its guard, then retry',
+        formatSuspendCommand(guard),
+      ],
+    ],
   });
 }
 

@@ -44,8 +44,13 @@ import {
   type ShrinkRequest,
   type StatefulSetFacts,
 } from './shrink-request.ts';
-import { statefulSetsIn } from '../../kubernetes/api/resources.ts';
-import { API_TIMEOUT_MS } from '../../kubernetes/api/api.ts';
+import { claimsIn, statefulSetsIn } from '../../kubernetes/api/resources.ts';
+import {
+  API_TIMEOUT_MS,
+  onApiError,
+  type ApiReader,
+  type KubernetesObject,
+} from '../../kubernetes/api/api.ts';
 
 /** A StatefulSet whose pods are guarded. */
 interface GuardedStatefulSet {
@@ -54,6 +59,8 @@ interface GuardedStatefulSet {
   readonly clusters: readonly [GuardedCluster, ...GuardedCluster[]];
   /** The names of the pods that the request would remove. Null if the pods were not read. */
   readonly removedPods: ReadonlySet<string> | null;
+  /** True if claims would be deleted with the pods or the StatefulSet. */
+  readonly deletesClaims: boolean;
   /** Where etcd keeps its data, if the data of all members would be lost with the removed pods. Otherwise undefined. */
   readonly lostDataLocation?: string | undefined;
 }
@@ -137,10 +144,44 @@ async function readStatefulSet(
     return null;
   if (others.length > 0) {
     const clusters = [buildEmptyCluster(first), ...others.map(buildEmptyCluster)] as const;
-    return { facts, clusters, removedPods: null };
+    return {
+      facts,
+      clusters,
+      removedPods: null,
+      deletesClaims: facts.deletesClaims[request.operation],
+    };
   }
-  const { cluster, snapshot } = await reader.resolve(first.object, remainingMs);
-  return { facts, clusters: [cluster], ...findRemovedPods(snapshot, request, facts) };
+  const [{ cluster, snapshot }, deletesClaims] = await Promise.all([
+    reader.resolve(first.object, remainingMs),
+    readDeletesClaims(request, facts, api, remainingMs()),
+  ]);
+  return {
+    facts,
+    clusters: [cluster],
+    deletesClaims,
+    ...findRemovedPods(snapshot, request, facts),
+  };
+}
+
+/**
+ * True if the request deletes claims. The controller writes the retention policy only to claims that have a pod, so
+ * without replicas their owners tell, not the policy: it may have changed since, or the claims may be gone.
+ */
+async function readDeletesClaims(
+  { operation, from, namespace, objectUid }: ShrinkRequest,
+  facts: StatefulSetFacts,
+  api: ApiReader,
+  timeoutMs: number,
+): Promise<boolean> {
+  const byPolicy = facts.deletesClaims[operation];
+  if (operation !== 'delete' || from > 0) return byPolicy;
+  const filter = ({ metadata }: KubernetesObject): boolean =>
+    metadata.deletionTimestamp === undefined &&
+    (metadata.ownerReferences ?? []).some(({ uid }) => uid === objectUid);
+  const claims = await api
+    .list(claimsIn(namespace), { filter, metadataOnly: true }, timeoutMs)
+    .catch(onApiError(null));
+  return claims === null ? byPolicy : claims.length > 0;
 }
 
 /** Finds the pods that the request would remove, and whether all of etcd's data is lost with them. */
@@ -194,12 +235,16 @@ function buildShrinkReview(
 /** Returns the verdict, or null if etcd's members have to be queried first. */
 function decideShrink(
   request: ShrinkRequest,
-  { facts, clusters: [cluster], removedPods: removedNames, lostDataLocation }: GuardedStatefulSet,
+  {
+    deletesClaims,
+    clusters: [cluster],
+    removedPods: removedNames,
+    lostDataLocation,
+  }: GuardedStatefulSet,
   evidence: Evidence,
 ): ShrinkVerdict | null {
   const { obstacle } = evidence;
   const [guard = cluster.guard, ...others] = evidence.guards;
-  const deletesClaims = facts.deletesClaims[request.operation];
   const shrink = {
     ...request,
     guards: [guard, ...others] as const,

@@ -313,23 +313,85 @@ describe('a scale-down that deletes claims', () => {
     expect(await answerTo(scaling(1))).toEqual(['Unverifiable']);
   });
 
-  it('is allowed if the StatefulSet has no replicas already', async () => {
-    api.put(guardObject({ status: { voters: 3 } }));
-    for (const pod of PODS) api.remove('Pod', pod);
-    const policy = { persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete' } };
-    const stopped = setOf({
-      ...policy,
-      replicas: 0,
-      volumeClaimTemplates: [{ metadata: { name: 'data' } }],
-    });
-    expect(await answerTo(deleting({}, stopped))).toEqual(['allowed']);
-  });
-
   it('is denied while the other voters are behind a volume that it deletes', async () => {
     const record = { pod: 'etcd-2', member: 'a3', clusterId: 'c1', raftIndex: '1000001' };
     api.put(guardObject({ status: { voters: 3, volumes: { 'uid-of-etcd-2': record } } }));
     etcd.stop('etcd-2');
     expect(await answerTo(scaling(2))).toEqual(['Unverifiable']);
+  });
+});
+
+const stoppedSet = (whenDeleted: string, spec: object = {}) =>
+  setOf({
+    replicas: 0,
+    persistentVolumeClaimRetentionPolicy: { whenDeleted, whenScaled: whenDeleted },
+    volumeClaimTemplates: [{ metadata: { name: 'data' } }],
+    ...spec,
+  });
+
+describe('a StatefulSet without replicas that owns its claims', () => {
+  const request = deleting({}, stoppedSet('Delete'));
+
+  beforeEach(() => {
+    api.put(guardObject({ status: { voters: 3 } }));
+    const owner = { kind: 'StatefulSet', name: 'etcd', uid: 'uid-of-set' };
+    for (const pod of PODS) {
+      api.remove('Pod', pod);
+      api.put(claimObject(`data-${pod}`, { owner }));
+    }
+  });
+
+  it('is not deleted, and the refusal names both ways on', async () => {
+    expect(await answerTo(request)).toEqual(['Unverifiable']);
+    expect(denial?.split('\n')).toEqual([
+      'Deleting StatefulSet etcd is refused: it has no replicas, but its claims would be deleted with it (persistentVolumeClaimRetentionPolicy).',
+      'They may hold the only data of etcd cluster default/etcd.',
+      'Next: to keep the claims, add --cascade=orphan.',
+      'If you mean to delete the data, suspend its guard, then retry:',
+      `  kubectl patch etcdguard etcd -n default --type=merge -p '{"spec":{"suspend":true}}'`,
+    ]);
+    const orphaning = deleting({ propagationPolicy: 'Orphan' }, stoppedSet('Delete'));
+    expect(await answerTo(orphaning)).toEqual(['allowed']);
+    api.put(guardObject({ spec: { suspend: true }, status: { voters: 3 } }));
+    expect((await answerTo(request))[0]).toBe('allowed');
+  });
+
+  it('nor if its policy has become Retain since, nor under a policy that accepts downtime', async () => {
+    api.put(policyOf({ unknown: 'Allow', quorum: 'Warn' }));
+    expect(await answerTo(deleting({}, stoppedSet('Retain')))).toEqual(['Unverifiable']);
+  });
+
+  it('is judged by its policy while the claims can’t be listed', async () => {
+    api.fault = ({ plural }) =>
+      plural === 'persistentvolumeclaims' ? new ApiError('timeout', 'it did not answer') : null;
+    expect(await answerTo(request)).toEqual(['Unverifiable']);
+    expect(await answerTo(deleting({}, stoppedSet('Retain')))).toEqual(['allowed']);
+  });
+
+  it('is deleted with a warning of the loss under shutdown: Allow', async () => {
+    api.put(policyOf({ shutdown: 'Allow' }));
+    expect(await answerTo(deleting({}, stoppedSet('Retain')))).toEqual([
+      'allowed',
+      expect.stringContaining('its data is deleted with its claims'),
+    ]);
+  });
+
+  it('is deleted once its claims are gone, or no longer its own', async () => {
+    api.remove('PersistentVolumeClaim', 'data-etcd-0');
+    for (const pod of PODS.slice(1)) api.put(claimObject(`data-${pod}`));
+    expect(await answerTo(request)).toEqual(['allowed']);
+  });
+
+  it('is deleted if etcd has moved to another StatefulSet', async () => {
+    const others = ['new-0', 'new-1', 'new-2'];
+    etcd = new FakeEtcd(others);
+    for (const pod of others) putPod(pod);
+    expect(await answerTo(request)).toEqual(['allowed']);
+  });
+
+  it('may get other ordinals, which takes no claim', async () => {
+    const renumbered = stoppedSet('Delete', { ordinals: { start: 3 } });
+    expect(await answerTo(updating(stoppedSet('Delete'), renumbered))).toEqual(['allowed']);
   });
 });
 
