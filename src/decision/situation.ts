@@ -125,6 +125,8 @@ export interface TargetFacts {
   readonly finished: boolean;
   /** Set if the pod's StatefulSet was read and is scaled to 0, being deleted with its pods, or recreating them. */
   readonly shutDown?: true;
+  /** Set with `shutDown` if the StatefulSet only recreates its pods, so that etcd is meant to go on with its data. */
+  readonly recreated?: true;
   /** Set if the pod's controller is a custom resource. */
   readonly customOwner?: CustomResourceOwner;
   readonly breakGlass: BreakGlass | null;

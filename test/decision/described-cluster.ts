@@ -202,6 +202,7 @@ function targetOf(words: Words, name: string): Situation['target'] {
     hasEtcdLabel: words.has('looksLikeEtcd'),
     ...(words.has('owned') && { customOwner: CUSTOM_OWNER }),
     ...(words.has('setGoes') && { shutDown: true as const }),
+    ...(words.has('recreated') && { shutDown: true as const, recreated: true as const }),
     ...(words.has('noSign') && { noSignOfEtcd: true as const }),
   };
 }

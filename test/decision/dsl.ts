@@ -96,6 +96,7 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   owned: 'a custom resource controls the target',
   caller: 'what the check for its operator finds: operator, administrator, other or failed',
   setGoes: 'the StatefulSet of the target is deleted or scaled to 0',
+  recreated: 'the StatefulSet of the target recreates it',
   standIns: 'the pods stand for members that run on their nodes',
   pending: 'stand-ins that do not run',
   restart: 'an update that restarts etcd in its pod',

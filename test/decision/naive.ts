@@ -82,12 +82,17 @@ function withoutAnswers(s: Situation, guard: Guard): Core {
   return nobodys(s, guard, null) ?? unverifiable(s, guard, null, null);
 }
 
+function isShutDown({ target, request }: Situation): boolean {
+  if (!target.recreated) return target.shutDown === true;
+  return !request.restart && !['lost', 'unknown'].includes(target.data.kind);
+}
+
 function withoutEtcd(s: Situation): Core | null {
   if (s.guards.length === 0) return allow(s, 'NotGuarded', null, 'no');
   if (s.target.terminating) return allow(s, 'AlreadyGoing', null, 'no');
   if (s.guards.filter(({ suspended }) => suspended).length === s.guards.length)
     return allow(s, 'Suspended', null, 'no');
-  if (s.target.shutDown && !s.guards.some(({ policy }) => policy.shutdown !== 'Allow'))
+  if (isShutDown(s) && !s.guards.some(({ policy }) => policy.shutdown !== 'Allow'))
     return allow(s, 'Suspended', null, 'ifPossible');
   if (s.target.mirror || s.target.unscheduled)
     return allow(s, 'NotRunningHere', null, 'ifPossible');

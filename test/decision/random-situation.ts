@@ -116,12 +116,18 @@ const CALLERS: readonly Caller[] = [
   { name: 'system:kube-scheduler', groups: [] },
 ];
 
-const requestSketch = fc.record({
-  operation: fc.constantFrom('delete' as const, 'eviction' as const),
-  dryRun: oneIn(8),
-  user: fc.constantFrom(...CALLERS),
-  preconditionUid: weighted([40, null], [1, 'uid'], [1, 'another']),
-});
+const requestSketch = fc
+  .record({
+    operation: fc.constantFrom('delete' as const, 'eviction' as const),
+    dryRun: oneIn(8),
+    user: fc.constantFrom(...CALLERS),
+    preconditionUid: weighted([40, null], [1, 'uid'], [1, 'another']),
+    isRestart: oneIn(8),
+  })
+  .map(({ isRestart, ...request }) => ({
+    ...request,
+    ...(isRestart && { restart: true as const }),
+  }));
 
 const policySketch = fc.record({
   leader: weighted([4, 'Deny' as const], [1, 'HandOff' as const]),
@@ -189,6 +195,7 @@ function scenesOf(voters: fc.Arbitrary<number>): fc.Arbitrary<Scene> {
       neverSawQuorum: oneIn(4),
       hadOneVoter: fc.boolean(),
       shutDown: oneIn(12),
+      recreated: fc.boolean(),
       operatorCheck: operatorChecks,
       facts: targetSketch,
       pods: fc.array(podSketch, { minLength: 9, maxLength: 9 }),
@@ -231,6 +238,7 @@ interface SceneSketch {
   readonly neverSawQuorum: boolean;
   readonly hadOneVoter: boolean;
   readonly shutDown: boolean;
+  readonly recreated: boolean;
   readonly operatorCheck: OperatorCheck | null;
   readonly facts: Omit<Situation['target'], 'namespace' | 'name' | 'uid' | 'noSignOfEtcd'> & {
     readonly hasSign: boolean;
@@ -266,7 +274,10 @@ function buildScene(sketch: SceneSketch): Scene {
         name: podName(target),
         uid: 'uid',
         ...facts,
-        ...(sketch.shutDown && { shutDown: true as const }),
+        ...(sketch.shutDown && {
+          shutDown: true as const,
+          ...(sketch.recreated && { recreated: true as const }),
+        }),
         ...(sketch.operatorCheck !== null && { customOwner: OWNER }),
         ...(!hasSign && { noSignOfEtcd: true as const }),
       },

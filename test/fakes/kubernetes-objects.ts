@@ -160,6 +160,31 @@ export function claimingSpec(pod: string, claim = `data-${pod}`) {
   };
 }
 
+/** Like `claimingSpec`, but only the file `etcd.yaml` of the ConfigMap `etcd` says where the data is. */
+export function configFileSpec(pod: string) {
+  const { containers, volumes, ...spec } = claimingSpec(pod);
+  return {
+    ...spec,
+    volumes: [...volumes, { name: 'config', configMap: { name: 'etcd' } }],
+    containers: containers.map((container) => ({
+      ...container,
+      args: ['--config-file=/config/etcd.yaml'],
+      volumeMounts: [...container.volumeMounts, { name: 'config', mountPath: '/config' }],
+    })),
+  };
+}
+
+/** The ConfigMap of `configFileSpec`. */
+export function configFileObject(dataDir: string) {
+  const metadata = { name: 'etcd', namespace: 'default' };
+  return {
+    apiVersion: 'v1',
+    kind: 'ConfigMap',
+    metadata,
+    data: { 'etcd.yaml': `data-dir: ${dataDir}` },
+  };
+}
+
 export function secretObject(name: string, data: Readonly<Record<string, string>>) {
   return {
     apiVersion: 'v1',

@@ -11,7 +11,7 @@ import {
 import { formatSuspendCommand } from '../../decision/messages/guard-command.ts';
 import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 import type { LastCopyRisk } from '../../decision/last-copy.ts';
-import type { Caller, Guard, Reason } from '../../decision/situation.ts';
+import type { Caller, DataRetention, Guard, Reason } from '../../decision/situation.ts';
 import type { Verdict } from '../../decision/verdict.ts';
 import {
   formatNames,
@@ -34,11 +34,19 @@ export interface Shrink {
   readonly firstOrdinals?: readonly [before: number, after: number];
   /** True if the retention policy deletes the PersistentVolumeClaims along with the pods or the StatefulSet. */
   readonly deletesClaims?: boolean;
-  /** Set only if all of etcd's data is lost with the removed pods. Says where the data is, such as `on an emptyDir`. */
-  readonly lostDataLocation?: string | undefined;
+  /** Absent if the data of all removed pods is known to outlive them. */
+  readonly dataLoss?: DataLoss | undefined;
   readonly user: Caller;
   /** The guards that select the pods. */
   readonly guards: readonly [Guard, ...Guard[]];
+}
+
+/** The first of the removed pods whose data is, or may be, lost with it. */
+export interface DataLoss {
+  readonly pod: string;
+  readonly data: Exclude<DataRetention, { readonly kind: 'retained' }>;
+  /** True if the data of all of etcd's pods is known to be lost. */
+  readonly isTotal: boolean;
 }
 
 /** The observed state of the etcd cluster, when exactly one guard selects the pods. */
@@ -173,9 +181,9 @@ function decideByVoters(
   };
 }
 
-/** True if the change stops etcd on purpose. A Recreate update that would lose all data is assumed to be a mistake. */
-function isShutdown({ operation, to, lostDataLocation }: Shrink): boolean {
-  return operation === 'recreate' ? lostDataLocation === undefined : to === 0;
+/** True if the change stops etcd on purpose. A Recreate update that may lose data is assumed to be a mistake. */
+function isShutdown({ operation, to, dataLoss }: Shrink): boolean {
+  return operation === 'recreate' ? dataLoss === undefined : to === 0;
 }
 
 /** Decides by the policy when etcd's health can't be determined. */
@@ -212,11 +220,11 @@ function denyClaimsOfStoppedSet({ name, guards: [guard] }: Shrink): ShrinkVerdic
 
 /** True if etcd has a single voter whose data outlives its pod, and the policy accepts downtime. */
 function mayRemoveOnlyVoter(
-  { guards: [guard], from, deletesClaims, lostDataLocation }: Shrink,
+  { guards: [guard], from, deletesClaims, dataLoss }: Shrink,
   { failure }: ClusterObservation,
 ): boolean {
   const isOnlyVoter = from === 1 && guard.hadOneVoter === true && (guard.voters ?? 1) === 1;
-  const keepsData = deletesClaims !== true && lostDataLocation === undefined;
+  const keepsData = deletesClaims !== true && dataLoss === undefined;
   return guard.policy.quorum === 'Warn' && failure === null && isOnlyVoter && keepsData;
 }
 
@@ -271,19 +279,29 @@ function decideTooFewVoters(
   return deny('QuorumAtRisk', { why, next: buildAdvice(shrink), details: voterSummary });
 }
 
-function describeDataLoss({ deletesClaims, lostDataLocation }: Shrink): string {
-  if (lostDataLocation !== undefined)
-    return `All of its data would be lost: it is ${lostDataLocation}.`;
+function describeDataLoss(shrink: Shrink): string {
+  const { deletesClaims, dataLoss } = shrink;
+  if (dataLoss?.isTotal) return `All of its data would be lost: ${describeLocation(dataLoss)}.`;
   return deletesClaims
     ? 'The claims of its pods would be deleted with them (persistentVolumeClaimRetentionPolicy).'
-    : '';
+    : describeLossByRecreation(shrink);
+}
+
+/** Says why a Recreate update does not count as a shutdown. Empty for any other request. */
+function describeLossByRecreation({ operation, dataLoss }: Shrink): string {
+  if (operation !== 'recreate' || dataLoss === undefined) return '';
+  const verb = dataLoss.data.kind === 'lost' ? 'is' : 'may be';
+  return `The data of ${dataLoss.pod} ${verb} lost with its pod: ${describeLocation(dataLoss)}.`;
+}
+
+function describeLocation({ data }: DataLoss): string {
+  return data.kind === 'lost' ? `it is ${data.where}` : data.why;
 }
 
 /** Returns advice on how to reduce the number of members safely, or to stop etcd. */
 function buildAdvice(shrink: Shrink): readonly Advice[] {
   const { operation, to, firstOrdinals, guards } = shrink;
-  const intent =
-    shrink.lostDataLocation === undefined ? 'stop etcd' : 'stop etcd and lose its data';
+  const intent = shrink.dataLoss?.isTotal ? 'stop etcd and lose its data' : 'stop etcd';
   const stopAdvice = [
     `if you mean to ${intent}, suspend its guard, then retry`,
     formatSuspendCommand(guards[0]),
@@ -302,9 +320,14 @@ function buildAdvice(shrink: Shrink): readonly Advice[] {
 /** Builds a verdict that allows the request and shows the reason to the caller as a warning. */
 function allowWithWarning(shrink: Shrink, reason: Reason, why: string): ShrinkVerdict {
   const verdict = allow(reason, `${describeShrink(shrink)} is allowed ${why}.`);
-  const { lostDataLocation: where } = shrink;
-  const dataLoss = `All data of etcd cluster ${toObjectKey(shrink.guards[0])} is lost with its pods: it is ${where}.`;
-  return { ...verdict, warnings: [verdict.message, ...(where === undefined ? [] : [dataLoss])] };
+  const { dataLoss } = shrink;
+  const lossWarning = dataLoss?.isTotal
+    ? `All data of etcd cluster ${toObjectKey(shrink.guards[0])} is lost with its pods: ${describeLocation(dataLoss)}.`
+    : describeLossByRecreation(shrink);
+  return {
+    ...verdict,
+    warnings: [verdict.message, toSingleLine(lossWarning)].filter((text) => text !== ''),
+  };
 }
 
 function allow(reason: Reason, message: string): ShrinkVerdict {

@@ -26,10 +26,7 @@ export interface StatefulSetFacts {
 }
 
 /** A request that removes pods from a StatefulSet. */
-export interface ShrinkRequest extends Omit<
-  Shrink,
-  'guards' | 'deletesClaims' | 'lostDataLocation'
-> {
+export interface ShrinkRequest extends Omit<Shrink, 'guards' | 'deletesClaims' | 'dataLoss'> {
   /** For the operation `recreate`, the revision of the pods that are kept. Absent if any pod may be replaced. */
   readonly keptRevision?: string;
   /** The UID of the review. */

@@ -18,14 +18,18 @@ import {
   type ObjectRequest,
   type ObjectReporter,
 } from '../../webhook/admission/object-reviews.ts';
-import { decideWithEtcd, decideWithoutEtcd, type ShrinkVerdict } from './decide-shrink.ts';
+import {
+  decideWithEtcd,
+  decideWithoutEtcd,
+  type DataLoss,
+  type ShrinkVerdict,
+} from './decide-shrink.ts';
 import { buildClusterView, type ClusterView } from '../../decision/cluster-view.ts';
 import { findNewerData, CORRUPT_ALARM_WITHOUT_MEMBER } from '../../decision/last-copy.ts';
 import type { Answer, Evidence, PodFacts } from '../../decision/situation.ts';
 import { formatNames } from '../../decision/messages/format.ts';
 import { formatRepairLink } from '../../decision/messages/repair-page.ts';
-import { getDataRetention } from '../../kubernetes/members/data-retention.ts';
-import { getMemberPort } from '../../kubernetes/members/live-pod.ts';
+import { readExactDataRetention } from '../../kubernetes/members/data-loss.ts';
 import {
   buildEmptyCluster,
   type ClusterReader,
@@ -61,8 +65,7 @@ interface GuardedStatefulSet {
   readonly removedPods: ReadonlySet<string> | null;
   /** True if claims would be deleted with the pods or the StatefulSet. */
   readonly deletesClaims: boolean;
-  /** Where etcd keeps its data, if the data of all members would be lost with the removed pods. Otherwise undefined. */
-  readonly lostDataLocation?: string | undefined;
+  readonly dataLoss?: DataLoss;
 }
 
 /**
@@ -159,7 +162,7 @@ async function readStatefulSet(
     facts,
     clusters: [cluster],
     deletesClaims,
-    ...findRemovedPods(snapshot, request, facts),
+    ...(await readRemovedPods(snapshot, request, facts, remainingMs)),
   };
 }
 
@@ -184,24 +187,30 @@ async function readDeletesClaims(
   return claims === null ? byPolicy : claims.length > 0;
 }
 
-/** Finds the pods that the request would remove, and whether all of etcd's data is lost with them. */
-function findRemovedPods(
+/** Finds the pods that the request would remove, and what happens to their data. */
+async function readRemovedPods(
   snapshot: ClusterSnapshot | null,
   request: ShrinkRequest,
   facts: StatefulSetFacts,
-): Pick<GuardedStatefulSet, 'removedPods' | 'lostDataLocation'> {
+  remainingMs: () => number,
+): Promise<Pick<GuardedStatefulSet, 'removedPods' | 'dataLoss'>> {
   if (snapshot === null) return { removedPods: null };
-  const { livePods, guard } = snapshot;
+  const { livePods, guard, api } = snapshot;
   const removed = livePods.filter((pod) => isPodRemoved(pod, request, facts));
-  const lostLocations = removed.flatMap((pod) => {
-    const data = getDataRetention(pod, getMemberPort(guard.spec, pod));
-    return data.kind === 'lost' ? [data.where] : [];
-  });
-  // Stand-in pods hold no etcd data.
-  const losesAll = lostLocations.length === livePods.length && guard.spec.members.runOn !== 'Nodes';
+  const losses = await Promise.all(
+    removed.map(async (pod) => {
+      const data = await readExactDataRetention({ pod, spec: guard.spec }, api, remainingMs);
+      return data.kind === 'retained' ? [] : [{ pod: pod.name, data }];
+    }),
+  );
+  const [first] = losses.flat();
+  // Claims that are being deleted get a warning of their own.
+  const lostCount = losses
+    .flat()
+    .filter(({ data }) => data.kind === 'lost' && !data.viaClaimDeletion).length;
   return {
     removedPods: new Set(removed.map(({ name }) => name)),
-    lostDataLocation: losesAll ? lostLocations[0] : undefined,
+    ...(first !== undefined && { dataLoss: { ...first, isTotal: lostCount === livePods.length } }),
   };
 }
 
@@ -235,12 +244,7 @@ function buildShrinkReview(
 /** Returns the verdict, or null if etcd's members have to be queried first. */
 function decideShrink(
   request: ShrinkRequest,
-  {
-    deletesClaims,
-    clusters: [cluster],
-    removedPods: removedNames,
-    lostDataLocation,
-  }: GuardedStatefulSet,
+  { deletesClaims, clusters: [cluster], removedPods: removedNames, dataLoss }: GuardedStatefulSet,
   evidence: Evidence,
 ): ShrinkVerdict | null {
   const { obstacle } = evidence;
@@ -249,7 +253,7 @@ function decideShrink(
     ...request,
     guards: [guard, ...others] as const,
     deletesClaims,
-    lostDataLocation,
+    dataLoss,
   };
   const earlyVerdict = decideWithoutEtcd(shrink);
   if (earlyVerdict !== null) return earlyVerdict;

@@ -17,9 +17,12 @@ export const statefulSetShutdown: Rule = {
   id: 'shut-down',
   reason: 'Suspended',
   description:
-    'its StatefulSet is deleted, scaled to 0 or recreates its pods, and each EtcdGuard that selects the pod has `shutdown: Allow`',
-  applies: ({ situation: { guards, target } }) =>
-    target.shutDown === true && guards.every(({ policy }) => policy.shutdown === 'Allow'),
+    'its StatefulSet is deleted, scaled to 0, or recreates it and its data outlives it; and each EtcdGuard that selects the pod has `shutdown: Allow`',
+  applies: ({ situation: { guards, target, request } }) =>
+    target.shutDown === true &&
+    // A restart is no part of the update, and keeps data that the pod's recreation would lose.
+    (target.recreated !== true || (target.data.kind === 'retained' && request.restart !== true)) &&
+    guards.every(({ policy }) => policy.shutdown === 'Allow'),
   // The StatefulSet may be scaled up again before this pod is removed. Try to write a reservation, so that later
   // reviews count the pod as deleted.
   outcome: () => allow('Suspended', { reserve: 'ifPossible' }),

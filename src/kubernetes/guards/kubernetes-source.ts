@@ -30,7 +30,7 @@ import {
   getMemberPort,
   type LivePod,
 } from '../members/live-pod.ts';
-import { readShutdown } from '../members/shutdown.ts';
+import { readShutdown, readShutdownFacts } from '../members/shutdown.ts';
 import type { LoadedGuard } from './resource-ledger.ts';
 import { isSuspended, findSelectingGuards } from './selecting-guards.ts';
 import { podsIn } from '../api/resources.ts';
@@ -172,7 +172,9 @@ export class KubernetesSource implements GuardSource {
     // suppresses the warning about an unprotected etcd pod.
     if (namespaceIsTerminating)
       return { target: { ...resultWithoutPods.target, hasEtcdLabel: false }, clusters: [] };
-    return withShutdown(result, shutdown);
+    if (shutdown === null || guard === null) return result;
+    const facts = await readShutdownFacts(shutdown, { pod, spec: guard.spec }, api, remainingMs);
+    return { ...result, target: { ...result.target, ...facts } };
   }
 
   /**
@@ -238,14 +240,6 @@ export class KubernetesSource implements GuardSource {
     if (isOutOfService(node)) return 'NodeOutOfService';
     return stopped && isNodeReady(node) ? 'ContainersEnded' : null;
   }
-}
-
-/** Sets `target.shutDown` if the StatefulSet is stopping. A `Recreate` update counts too, unless it loses the data. */
-function withShutdown(result: GuardedTarget, shutdown: 'stop' | 'recreate' | null): GuardedTarget {
-  const { target } = result;
-  const isShutDown =
-    shutdown === 'stop' || (shutdown === 'recreate' && target.data.kind !== 'lost');
-  return isShutDown ? { ...result, target: { ...target, shutDown: true } } : result;
 }
 
 /** Reads the pod's claims and returns the facts about the pod and its data. */

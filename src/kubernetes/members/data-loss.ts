@@ -34,7 +34,8 @@ export async function readCurrentDataRetention(
     port,
     downCause,
     claimStates,
-  }: PodState & { readonly claimStates: ClaimStates },
+    needsConfigFile = false,
+  }: PodState & { readonly claimStates: ClaimStates; readonly needsConfigFile?: boolean },
   api: ApiGetter,
   remainingMs: TimeBudget,
 ): Promise<DataRetention> {
@@ -49,10 +50,29 @@ export async function readCurrentDataRetention(
       claimStates,
     );
   }
-  // Reading etcd's config file takes another request. That is worthwhile in two cases: the member is down, or
+  // Reading etcd's config file takes another request. Unless asked for, that is worthwhile in two cases: the member is down, or
   // `policy.quorum` is `Warn`, which allows deleting a cluster's only voter.
-  if (downCause === null && policy.quorum !== 'Warn') return getDataRetention(pod, port);
+  if (!needsConfigFile && downCause === null && policy.quorum !== 'Warn')
+    return getDataRetention(pod, port);
   return readDataRetention(pod, port, readConfigMap);
+}
+
+/** A pod, and the spec of its EtcdGuard. */
+export interface PodWithSpec {
+  readonly pod: LivePod;
+  readonly spec: GuardSpec;
+}
+
+/** Like `readCurrentDataRetention`, but reads the pod's claims itself, and etcd's config file in any case. */
+export async function readExactDataRetention(
+  { pod, spec }: PodWithSpec,
+  api: ApiGetter,
+  remainingMs: TimeBudget,
+): Promise<DataRetention> {
+  const port = getMemberPort(spec, pod);
+  const claimStates = await readClaimStates(api, pod, port, remainingMs);
+  const state = { spec, port, downCause: null, claimStates, needsConfigFile: true };
+  return readCurrentDataRetention(pod, state, api, remainingMs);
 }
 
 /** Returns what happens to the data of a pod that has a PersistentVolumeClaim which might not outlive the pod. */

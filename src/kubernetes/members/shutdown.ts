@@ -1,10 +1,12 @@
 import { STATEFUL_SET_CONTROLLER } from '../../decision/callers.ts';
-import type { Caller } from '../../decision/situation.ts';
+import type { Caller, TargetFacts } from '../../decision/situation.ts';
 import type { StatefulSet } from '../../objects/kinds.ts';
 import { isOutOfRange } from '../../decision/ordinals.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import type { ApiGetter } from '../api/api.ts';
 import { statefulSetsIn, isStatefulSet } from '../api/resources.ts';
+import type { TimeBudget } from '../../webhook/admission/deadline.ts';
+import { readExactDataRetention, type PodWithSpec } from './data-loss.ts';
 import {
   getFirstOrdinal,
   getPodRevision,
@@ -35,6 +37,21 @@ export async function readShutdown(
   } catch {
     return null;
   }
+}
+
+/** Returns the facts about a pod that its StatefulSet stops or recreates. The latter depends on where its data is. */
+export async function readShutdownFacts(
+  shutdown: 'stop' | 'recreate',
+  pod: PodWithSpec,
+  api: ApiGetter,
+  remainingMs: TimeBudget,
+): Promise<Partial<TargetFacts>> {
+  if (shutdown === 'stop') return { shutDown: true };
+  return {
+    shutDown: true,
+    recreated: true,
+    data: await readExactDataRetention(pod, api, remainingMs),
+  };
 }
 
 function isStopped(set: StatefulSet): boolean {

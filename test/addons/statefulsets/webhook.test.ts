@@ -11,6 +11,8 @@ import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import {
   claimingSpec,
   claimObject,
+  configFileObject,
+  configFileSpec,
   guardObject,
   podObject,
   type PodOptions,
@@ -487,6 +489,52 @@ describe('updateStrategy: Recreate', () => {
     ]);
     const smaller = setUpdatedBy('Recreate', 'etcd:2', { replicas: 1 });
     expect(await answerTo(updating(recreating, smaller))).toEqual(['QuorumAtRisk']);
+  });
+
+  it('is no shutdown while it is unknown where the data is', async () => {
+    api.put(policyOf({ shutdown: 'Allow' }));
+    for (const pod of PODS) putPod(pod, 'old', { spec: configFileSpec(pod) });
+    const risk =
+      "The data of etcd-0 may be lost with its pod: its config file /config/etcd.yaml can't be read: there is no ConfigMap etcd.";
+    expect(await answerTo(NEW_TEMPLATE)).toEqual(['QuorumAtRisk']);
+    expect(denial).toContain(`\n${risk}\nNext: to replace one pod at a time`);
+    api.put(guardObject({ spec: { suspend: true } }));
+    expect(await answerTo(NEW_TEMPLATE)).toEqual(['allowed', expect.any(String), risk]);
+    api.put(policyOf({ shutdown: 'Allow' }));
+    api.put(configFileObject('/data/etcd'));
+    expect(await answerTo(NEW_TEMPLATE)).toEqual(['allowed', expect.stringContaining('may stop')]);
+  });
+
+  it.each([
+    [
+      'on an emptyDir',
+      () =>
+        putPod('etcd-1', 'old', {
+          spec: { ...claimingSpec('etcd-1'), volumes: [{ name: 'data', emptyDir: {} }] },
+        }),
+    ],
+    [
+      'on claim data-etcd-1, which is being deleted',
+      () => api.put(claimObject('data-etcd-1', { terminating: true })),
+    ],
+  ])(
+    'is no shutdown if the data of one pod is %s, whose review would stop it halfway',
+    async (where, arrange) => {
+      api.put(policyOf({ shutdown: 'Allow' }));
+      arrange();
+      expect(await answerTo(NEW_TEMPLATE)).toEqual(['QuorumAtRisk']);
+      expect(denial).toContain(`The data of etcd-1 is lost with its pod: it is ${where}.`);
+    },
+  );
+
+  it('with quorum: Warn does not take an only voter that hangs if its data is in an unknown place', async () => {
+    api.put(guardObject({ spec: { policy: { quorum: 'Warn' } }, status: { voters: 1 } }));
+    for (const pod of PODS) etcd.stop(pod);
+    for (const pod of PODS.slice(1)) api.remove('Pod', pod);
+    putPod('etcd-0', 'old', { spec: configFileSpec('etcd-0') });
+    const before = setUpdatedBy('Recreate', 'etcd:1', { replicas: 1 });
+    const after = setUpdatedBy('Recreate', 'etcd:2', { replicas: 1 });
+    expect(await answerTo(updating(before, after))).toEqual(['Unverifiable']);
   });
 
   it('denies a new template that comes with a scale-down which etcd could spare', async () => {

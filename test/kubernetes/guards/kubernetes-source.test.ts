@@ -16,6 +16,8 @@ import { FakeKubernetes, type FakeApiCall } from '../../fakes/fake-kubernetes.ts
 import {
   claimingSpec,
   claimObject,
+  configFileObject,
+  configFileSpec,
   guardObject,
   nodeObject,
   podObject,
@@ -809,6 +811,21 @@ describe('with updateStrategy: Recreate', () => {
       'deny LeaderProtected',
     );
   });
+
+  test.each([
+    ['can’t be read', null, 'deny LeaderProtected'],
+    ['names no volume', '/tmp/etcd', 'deny LeaderProtected'],
+    ['names the claim', '/data/etcd', 'allow Suspended'],
+  ])(
+    'a leader whose config file %s is judged by where its data is',
+    async (_, dataDir, verdict) => {
+      putRecreatingSet('Allow', 2);
+      api.put(claimObject('data-etcd-0'));
+      if (dataDir !== null) api.put(configFileObject(dataDir));
+      const pod = { ...podOfRevision('old'), spec: configFileSpec('etcd-0') };
+      expect(await verdictOn(deleting('etcd-0', pod))).toBe(verdict);
+    },
+  );
 
   test.each([
     ['without shutdown: Allow', () => putRecreatingSet('Deny', 2), 'old', CONTROLLER],
