@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { needsSuccessor, decide, getClusterView } from '../../src/decision/decide.ts';
 import type { MemberId } from '../../src/decision/member-id.ts';
 import { parseMemberId } from '../../src/decision/member-id.ts';
+import { formatOperatorWarning } from '../../src/decision/operator.ts';
 import type {
   Answer,
   ListedMember,
@@ -74,7 +75,9 @@ describe('every decision', () => {
       expect(message).toMatch(kind === 'allow' ? /^.+$/ : /^(.+\w\)*\.\n)+Next: \w/);
       for (const text of [...message.split(/\n(?: {2})?/), ...warnings])
         expect(text).not.toMatch(/[\r\n\p{Cc}]| {2}|undefined|null|\?/u);
-      for (const warning of warnings) expect(warning.length).toBeLessThanOrEqual(256);
+      // An operator's warning quotes a refusal, whose list of causes the response cuts off.
+      const ownWarnings = warnings.filter((text) => !text.startsWith(formatOperatorWarning('')));
+      expect(ownWarnings.filter(({ length }) => length > 256)).toEqual([]);
     });
   });
 
@@ -140,7 +143,7 @@ function newText(text: string): string {
     text
       .replaceAll(/\betcd-(?=\d)/g, 'db-member-')
       // The cluster id c1 looks like a member id.
-      .replaceAll(/(?<!answer have )\b(?=(?:[a-f]1|1[0-2]1)\b)/g, '7')
+      .replaceAll(/(?<!answer have |cluster id )\b(?=(?:[a-f]1|1[0-2]1)\b)/g, '7')
   );
 }
 
