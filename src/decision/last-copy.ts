@@ -1,6 +1,6 @@
 import type { Advice } from '../text/denial.ts';
 import { isLeader, type ClusterView } from './cluster-view.ts';
-import type { Answer, DataRecord, Guard, StatusAnswer } from './situation.ts';
+import type { Answer, DataRecord, Evidence, Guard, StatusAnswer } from './situation.ts';
 import { formatSuspendCommand } from './messages/guard-command.ts';
 import { formatRepairLink } from './messages/repair-page.ts';
 
@@ -27,11 +27,19 @@ export function findNewerData(
   volume: Volume,
   view: ClusterView,
   answers: ReadonlyMap<string, Answer>,
+  proof: Evidence['proof'] = null,
 ): LastCopyRisk | null {
   // Require only an agreed member list, not a confirmed leader. Otherwise a deletion that is normally denied would be
   // allowed during an election.
   if (view.memberListState !== 'agreed') return null;
-  const record = getLatestRecord(volume, view, answers);
+  const ownAnswer = volume.pods
+    .map((pod) => answers.get(pod))
+    .find((answer) => answer?.kind === 'status');
+  // A follower may have a higher index than the others just because it answered a moment later. The leader's Status
+  // after the proof comes later still.
+  if (ownAnswer !== undefined && followsAgreedCluster(ownAnswer, view))
+    return compareIndexes(ownAnswer.raftIndex, findLeaderIndexAfterRead(view, proof));
+  const record = ownAnswer ?? volume.dataRecord;
   if (record === undefined) return null;
   if (record.clusterId !== view.clusterId) {
     const cause = `its data is of cluster id ${record.clusterId}, and the members that answer have ${view.clusterId}`;
@@ -43,26 +51,28 @@ export function findNewerData(
     return isVoter && !volume.pods.includes(pod) ? [answer.raftIndex] : [];
   });
   const highestIndex = indexes.reduce((a, b) => (a > b ? a : b), 0n);
-  if (highestIndex >= record.raftIndex) return null;
-  const cause = `its data had reached raft index ${record.raftIndex}, and the other voters only ${highestIndex}`;
+  return compareIndexes(record.raftIndex, highestIndex);
+}
+
+function compareIndexes(own: bigint, others: bigint | null): LastCopyRisk | null {
+  if (others === null || others >= own) return null;
+  const cause = `its data had reached raft index ${own}, and the other voters only ${others}`;
   return { cause, buildAdvice: buildNewerDataAdvice };
 }
 
 /**
- * Returns the latest known state of the volume's data: the answer of the member that uses the volume, or else
- * `dataRecord`. Returns undefined if that member follows the agreed cluster. A higher raft index then just means that
- * the member answered a moment later than the others.
+ * Returns the leader's raft index after it has served a linearizable read, or null if it has served none. No member of
+ * the same history can have reported a higher index before that read.
  */
-function getLatestRecord(
-  { pods, dataRecord }: Volume,
+export function findLeaderIndexAfterRead(
   view: ClusterView,
-  answers: ReadonlyMap<string, Answer>,
-): Omit<DataRecord, 'member'> | undefined {
-  const answer = pods
-    .map((pod) => answers.get(pod))
-    .find((podAnswer) => podAnswer?.kind === 'status');
-  if (answer === undefined) return dataRecord;
-  return followsAgreedCluster(answer, view) ? undefined : answer;
+  proof: Evidence['proof'],
+): bigint | null {
+  for (const { served, statusAfterRead: status } of proof?.values() ?? []) {
+    if (served && status?.clusterId === view.clusterId && isLeader(view, status.id))
+      return status.raftIndex;
+  }
+  return null;
 }
 
 /** True if the member belongs to the agreed cluster, and follows the confirmed leader if there is one. */

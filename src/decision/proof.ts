@@ -27,18 +27,22 @@ export function evaluateProof(context: RuleContext): Proof {
   if (context.memberId !== leader.id && isNamedLeaderAfterReads(context)) {
     return { holds: false, why: 'it has just been elected leader' };
   }
-  const failures = remainingHealthyVoters.flatMap((member) => {
-    const pods = getAnsweringPods(member, context);
-    const podFailures = pods.flatMap(
-      (pod) => findProofFailure(context.situation.proof?.get(pod), member, view) ?? [],
-    );
-    return podFailures.slice(0, 1).map((why) => `${pods.join('/')} ${why}`);
-  });
+  const failures = remainingHealthyVoters.flatMap(
+    (member) => describeFailure(member, view, context) ?? [],
+  );
   const provenCount = remainingHealthyVoters.length - failures.length;
   // The proof fails if no voter would remain.
   const holds =
     provenCount > 0 && provenCount >= Math.min(view.quorum, remainingHealthyVoters.length);
   return { holds, why: holds ? '' : (failures[0] ?? 'no healthy voter would be left') };
+}
+
+/** Returns the remaining healthy voters that have passed the proof. */
+export function listProvenVoters(context: RuleContext): readonly MemberView[] {
+  const { view, remainingHealthyVoters } = context;
+  return remainingHealthyVoters.filter(
+    (member) => view !== null && describeFailure(member, view, context) === null,
+  );
 }
 
 /** Builds the step that requests a proof from the remaining healthy voters and the lagging voters. */
@@ -74,6 +78,19 @@ function isNamedLeaderAfterReads({ memberId, view, situation }: RuleContext): bo
     ([, { statusAfterRead }]) =>
       statusAfterRead?.clusterId === view?.clusterId && statusAfterRead?.leader === memberId,
   );
+}
+
+/** Returns the member's name and how it has failed the proof, or null if it has passed. */
+function describeFailure(
+  member: MemberView,
+  view: ClusterView,
+  context: RuleContext,
+): string | null {
+  const pods = getAnsweringPods(member, context);
+  const [failure] = pods.flatMap(
+    (pod) => findProofFailure(context.situation.proof?.get(pod), member, view) ?? [],
+  );
+  return failure === undefined ? null : `${pods.join('/')} ${failure}`;
 }
 
 function findProofFailure(

@@ -108,12 +108,12 @@ export function isOnlyVoter(context: RuleContext): boolean {
  * the pod, or the members have not agreed on a member list.
  */
 export function findLastCopyRisk({ situation, view, member }: RuleContext): LastCopyRisk | null {
-  const { target, pods, answers } = situation;
+  const { target, pods, answers, proof } = situation;
   if (target.data.kind === 'retained' || view?.memberListState !== 'agreed' || answers === null) {
     return null;
   }
   const dataRecord = pods.find(({ name }) => name === target.name)?.dataRecord;
-  const newerData = findNewerData({ pods: [target.name], dataRecord }, view, answers);
+  const newerData = findNewerData({ pods: [target.name], dataRecord }, view, answers, proof);
   if (newerData !== null) return newerData;
   return view.hasCorruptAlarmWithoutMember === true && member?.learner === false
     ? CORRUPT_ALARM_WITHOUT_MEMBER

@@ -132,6 +132,11 @@ export interface TargetFacts {
   readonly breakGlass: BreakGlass | null;
   /** Why the pod's member can't be running, or null if it might be running. */
   readonly downCause: DownCause | null;
+  /**
+   * Set if neither the pod nor its node is Ready, as when the node is unreachable. Unlike with a `downCause`, the member
+   * might be running.
+   */
+  readonly onLostNode?: true;
   readonly data: DataRetention;
   /** True if the pod is labelled as etcd, whether or not a guard selects it. */
   readonly hasEtcdLabel: boolean;
@@ -144,8 +149,8 @@ export interface TargetFacts {
  * should outlive the pod, but whose PersistentVolumeClaim will or might be deleted too.
  */
 export type DataRetention =
-  /** The data is on a volume that outlives the pod. */
-  | { readonly kind: 'retained' }
+  /** The data is on a volume that outlives the pod. With `onHostPath`, only a pod on the same node finds it again. */
+  | { readonly kind: 'retained'; readonly onHostPath?: true }
   /**
    * The data is lost. `where` is a phrase such as `on an emptyDir`. `inContainer` is set if the
    * data is not on any volume, so a restart loses it too.
@@ -192,6 +197,8 @@ export interface PodFacts {
   readonly dataAtRisk?: string;
   /** Set if the pod's Ready condition is True. */
   readonly ready?: true;
+  /** Set if the pod has a Ready condition that is not True. A guard from a file knows neither this nor `ready`. */
+  readonly unready?: true;
   /** The last recorded state of the pod's data; absent if its volume has no record. */
   readonly dataRecord?: DataRecord;
   /** How the member is configured, for the commands that denials suggest. Absent if no container looks like etcd. */
@@ -275,7 +282,7 @@ export interface ProofAnswer {
   /** True if the member served the linearizable read. */
   readonly served: boolean;
   /** The Status response after the read, or null if there was none. */
-  readonly statusAfterRead: Pick<StatusAnswer, 'id' | 'clusterId' | 'leader'> | null;
+  readonly statusAfterRead: Pick<StatusAnswer, 'id' | 'clusterId' | 'leader' | 'raftIndex'> | null;
   /** Why the read or the Status call failed, or null if both succeeded. */
   readonly cause: string | null;
 }

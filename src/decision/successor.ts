@@ -4,6 +4,7 @@ import type { PodFacts } from './situation.ts';
 import type { LeaderRef } from './verdict.ts';
 
 interface Candidate extends LeaderRef {
+  readonly unready: boolean;
   readonly cordoned: boolean;
   /** True if the pod's StatefulSet has a newer template, so that a rolling update will replace the pod. */
   readonly outdated: boolean;
@@ -12,8 +13,8 @@ interface Candidate extends LeaderRef {
 }
 
 /**
- * Chooses the next leader among healthy voters: the one whose pod will probably stay longest, because
- * every change of leader can stall writes. Returns null if none of them has a pod.
+ * Chooses the next leader among voters that have just served a read: the one whose pod is Ready and will probably stay
+ * longest, because every change of leader can stall writes. Returns null if none of them has a pod.
  */
 export function chooseSuccessor(
   voters: readonly MemberView[],
@@ -22,14 +23,15 @@ export function chooseSuccessor(
   const candidates = voters.flatMap(({ id, lag, pods: [pod] }): readonly Candidate[] => {
     if (pod === undefined) return [];
     const facts: Partial<PodFacts> = pods.find(({ name }) => name === pod) ?? {};
-    const { cordoned = false, outdated = false, createdAtMs = 0 } = facts;
-    return [{ id, pod, cordoned, outdated, createdAtMs, lag: lag ?? 0n }];
+    const { unready = false, cordoned = false, outdated = false, createdAtMs = 0 } = facts;
+    return [{ id, pod, unready, cordoned, outdated, createdAtMs, lag: lag ?? 0n }];
   });
   const [best] = candidates.toSorted(compareCandidates);
   return best === undefined ? null : { pod: best.pod, id: best.id };
 }
 
 function compareCandidates(a: Candidate, b: Candidate): number {
+  if (a.unready !== b.unready) return a.unready ? 1 : -1;
   if (a.cordoned !== b.cordoned) return a.cordoned ? 1 : -1;
   if (a.outdated !== b.outdated) return a.outdated ? 1 : -1;
   // If both pods are outdated, prefer the lower ordinal, which a rolling update replaces last.

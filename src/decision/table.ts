@@ -35,7 +35,7 @@ const ROWS: readonly (readonly Rule[])[] = [
   [breakGlass.rule],
   [exemptCaller.rule],
   [ambiguousGuard.rule],
-  [knownDown.rule, knownDown.garbageCollectionRule],
+  [knownDown.rule, knownDown.garbageCollectionRule, knownDown.lostNodeRule],
   [notAMember.noSignOfEtcd],
   [
     unverifiable.notQueried,

@@ -27,13 +27,12 @@ const CORRUPT_ALARM_WITHOUT_MEMBER = /^(?:memberID:0)?\s*alarm:CORRUPT\b/;
 export function parseStatus(status: IStatusResponse): StatusAnswer | null {
   const identity = parseIdentity(status);
   if (identity === null) return null;
-  const raftIndex = BigInt(status.raftIndex);
+  const { raftIndex } = identity;
   return {
     kind: 'status',
     ...identity,
     memberList: null,
     term: BigInt(status.raftTerm),
-    raftIndex,
     appliedIndex: reportsAppliedIndex(status.version) ? BigInt(status.raftAppliedIndex) : raftIndex,
     corrupt: findAlarmedMembers(status.errors, 'CORRUPT'),
     ...(status.errors.some((error) => CORRUPT_ALARM_WITHOUT_MEMBER.test(error)) && {
@@ -43,7 +42,7 @@ export function parseStatus(status: IStatusResponse): StatusAnswer | null {
   };
 }
 
-/** Returns the member, cluster and leader ids of a Status response, or null if one of the first two is missing. */
+/** Returns the ids and the raft index of a Status response, or null if the member id or cluster id is missing. */
 export function parseIdentity(status: IStatusResponse): ProofAnswer['statusAfterRead'] {
   // The type says that the header is always present, but a response can omit it.
   const header: IStatusResponse['header'] | null = status.header;
@@ -51,7 +50,7 @@ export function parseIdentity(status: IStatusResponse): ProofAnswer['statusAfter
   const id = parseId(header.member_id);
   const clusterId = parseId(header.cluster_id);
   if (id === null || clusterId === null) return null;
-  return { id, clusterId, leader: parseId(status.leader) };
+  return { id, clusterId, leader: parseId(status.leader), raftIndex: BigInt(status.raftIndex) };
 }
 
 /** Parses a member list. Returns null if an id is missing or duplicated, or if the list is implausibly long. */

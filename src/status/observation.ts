@@ -9,6 +9,7 @@ import type { ObjectMeta } from '../kubernetes/api/api.ts';
 import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
 import type { NamespacedName } from '../kubernetes/guards/names.ts';
 import type { RoundResult, ClusterStatus } from './cluster-status.ts';
+import { checkByReadsIfInDoubt } from './check-by-reads.ts';
 import { isSkippedByDrain } from './drain.ts';
 import {
   isConclusive,
@@ -116,7 +117,10 @@ export async function askMembers(
     memberTimeoutMs,
     cluster.formerVoters?.count,
   );
-  return { answers, view };
+  return {
+    answers,
+    view: await checkByReadsIfInDoubt(cluster, { answers, view }, memberTimeoutMs),
+  };
 }
 
 /** Dry-runs the deletion of the pod, and also its eviction if that might get a different verdict. */

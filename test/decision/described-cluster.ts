@@ -198,6 +198,7 @@ function targetOf(words: Words, name: string): Situation['target'] {
     finished: words.has('finished'),
     breakGlass: reason === null && until === null ? null : { reason, until },
     downCause: downCause(words),
+    ...(words.has('lostNode') && { onLostNode: true as const }),
     data: dataOf(words),
     hasEtcdLabel: words.has('looksLikeEtcd'),
     ...(words.has('owned') && { customOwner: CUSTOM_OWNER }),
@@ -221,6 +222,7 @@ function dataOf(words: Words): DataRetention {
   }
   const why = words.text('dataUntold');
   if (why !== null) return { kind: 'unknown', why };
+  if (words.has('hostPath')) return { kind: 'retained', onHostPath: true };
   return words.has('emptyDir') ? { kind: 'lost', where: 'on an emptyDir' } : { kind: 'retained' };
 }
 
@@ -244,6 +246,7 @@ function whole({ name, value }: Item): string {
 function getSuccessorFacts(words: Words, name: string) {
   return {
     cordoned: words.lists('cordoned', name),
+    ...(words.lists('unready', name) && { unready: true as const }),
     ...(words.lists('outdated', name) && { outdated: true as const }),
     ...(words.lists('newest', name) && { createdAtMs: NOW_MS }),
   };
@@ -348,7 +351,7 @@ function answerOf(words: Words, pod: string, { members, now }: Now): Answer {
   const other = buildRejection(words, pod) ?? untold(words, pod);
   if (other !== null) return other;
   const lag = BigInt(words.of('lag', pod) ?? '0');
-  const raftIndex = BigInt(words.of('index', pod) ?? '100000');
+  const raftIndex = getRaftIndex(words, pod);
   const tells = !words.has('corruptBy') || words.lists('corruptBy', pod);
   return {
     kind: 'status',
@@ -365,6 +368,10 @@ function answerOf(words: Words, pod: string, { members, now }: Now): Answer {
     }),
     noSpace: words.names('noSpace').map(idOf),
   };
+}
+
+function getRaftIndex(words: Words, pod: string): bigint {
+  return BigInt(words.of('index', pod) ?? '100000');
 }
 
 function answeredId(words: Words, pod: string): MemberId {
@@ -390,7 +397,12 @@ function listOf(
 
 function proofOf(words: Words, pod: string, now: MemberId | null): ProofAnswer | null {
   const id = answeredId(words, pod);
-  const statusAfterRead = { id, clusterId: CLUSTER, leader: namedBy(words, pod, now) };
+  const statusAfterRead = {
+    id,
+    clusterId: CLUSTER,
+    leader: namedBy(words, pod, now),
+    raftIndex: getRaftIndex(words, pod),
+  };
   const good: ProofAnswer = { served: true, statusAfterRead, cause: null };
   const faults: Readonly<Record<string, ProofAnswer | null>> = {
     unserved: { served: false, statusAfterRead, cause: 'etcdserver: request timed out' },

@@ -83,7 +83,7 @@ function situation(target: string, changes: Partial<Situation> = {}): Situation 
         `etcd-${i}`,
         {
           served: true,
-          statusAfterRead: { id, clusterId: 'ef37ad9dc622a7c4', leader: LEADER },
+          statusAfterRead: { id, clusterId: 'ef37ad9dc622a7c4', leader: LEADER, raftIndex: 4711n },
           cause: null,
         },
       ]),

@@ -4,7 +4,7 @@ import { decide } from '../../src/decision/decide.ts';
 import { REASONS, type Situation } from '../../src/decision/situation.ts';
 import type { Decision } from '../../src/decision/verdict.ts';
 import { decideNaively, type Core } from './naive.ts';
-import { scenes, smallScenes, type Scene } from './random-situation.ts';
+import { lostNodeScenes, scenes, smallScenes, type Scene } from './random-situation.ts';
 
 /** NAIVE_RUNS=500000 for a long look; each run compares three situations. */
 const RUNS = Number(process.env['NAIVE_RUNS'] ?? 20_000);
@@ -80,6 +80,23 @@ test('they agree on an only voter that hangs', () => {
     { numRuns: 3_000 },
   );
   expect(allowed).toBeGreaterThan(10);
+}, 600_000);
+
+test('they agree on a lost node', () => {
+  const seen = new Set<string>();
+  fc.assert(
+    fc.property(lostNodeScenes, (scene) => {
+      for (const situation of stages(scene)) {
+        const real = comparable(coreOf(decide(situation)));
+        const isFreed = real.kind === 'allow' && real.reason === 'KnownDown';
+        if (isFreed && situation.target.downCause === null) seen.add('freed');
+        if (real.kind === 'prove' && real.pods.length === 1) seen.add('read');
+        expect(real).toEqual(comparable(decideNaively(situation)));
+      }
+    }),
+    { numRuns: 1_500 },
+  );
+  expect(seen).toEqual(new Set(['freed', 'read']));
 }, 600_000);
 
 function table(seen: ReadonlyMap<string, number>): string {

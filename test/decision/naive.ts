@@ -389,14 +389,8 @@ export function podsAnsweringAs(w: World, id: MemberId): string[] {
     .map(({ pod }) => pod);
 }
 
-export function proofStands(w: World, target: MemberId, after: After): boolean {
-  const going = w.s.pods.some(
-    (pod) =>
-      w.leader !== null &&
-      claims(w, pod).includes(w.leader) &&
-      (pod.terminating || isReserved(w.s, pod.name)),
-  );
-  const proven = after.members.filter((id) =>
+function listProven(w: World, after: After): readonly MemberId[] {
+  return after.members.filter((id) =>
     podsAnsweringAs(w, id).every((pod) => {
       const given = w.s.proof?.get(pod);
       return (
@@ -407,6 +401,16 @@ export function proofStands(w: World, target: MemberId, after: After): boolean {
       );
     }),
   );
+}
+
+export function proofStands(w: World, target: MemberId, after: After): boolean {
+  const going = w.s.pods.some(
+    (pod) =>
+      w.leader !== null &&
+      claims(w, pod).includes(w.leader) &&
+      (pod.terminating || isReserved(w.s, pod.name)),
+  );
+  const proven = listProven(w, after);
   const need = Math.min(majority(votersOf(w.list ?? []).length), after.members.length);
   const words = [...(w.s.proof?.values() ?? [])].map((given) => given.statusAfterRead);
   const elected =
@@ -422,6 +426,7 @@ function judge(w: World, id: Reading, alone: boolean): Core {
     finishedForGood(w, id) ??
     withoutEtcdOrPhase(w.s, id) ??
     knownDown(w, id) ??
+    leavesLostNode(w, id) ??
     nobodys(w.s, w.guard, w) ??
     (isLastCopy(w, id) ? { kind: 'deny', reason: 'Unverifiable', member: id } : null) ??
     hangsAlone(w, id) ??
@@ -456,6 +461,25 @@ function knownDown(w: World, id: Reading): Core | null {
     : null;
 }
 
+/** Clause "A lost node". */
+function leavesLostNode(w: World, id: Reading): Core | null {
+  const { target, pods, proof, obstacle } = w.s;
+  const naming = w.heard.filter(({ status }) => status.leader !== null).map(({ pod }) => pod);
+  const conditions = [
+    target.onLostNode === true && targetIsSilent(w) && !w.guard.membersRunOnNodes,
+    target.data.kind === 'retained' && !('onHostPath' in target.data),
+    w.leader === null,
+    pods.every(({ name, unready }) => unready === true || !naming.includes(name)),
+  ];
+  if (conditions.includes(false)) return null;
+  if (naming.length > 0 && proof === null)
+    return obstacle === null ? { kind: 'prove', pods: naming } : null;
+  const mayRun =
+    naming.some((pod) => proof?.get(pod)?.served !== false) ||
+    pods.some(({ name, ready }) => ready && statusOf(w, name) === null);
+  return mayRun ? null : allow(w.s, 'KnownDown', id, 'ifPossible');
+}
+
 /** Clause "etcd's own operator": what the garbage collector finds when etcd has stopped. */
 function leftByPause({ s, guard }: World): boolean {
   if (s.request.user.name !== 'system:serviceaccount:kube-system:generic-garbage-collector')
@@ -483,7 +507,12 @@ export function isAheadOfOthers(w: World, pods: readonly string[], recorded?: Da
   const [live] = pods.flatMap((pod) => statusOf(w, pod) ?? []);
   const follows = (status: StatusAnswer): boolean =>
     w.leader === null || status.leader === w.leader;
-  if (live?.clusterId === w.clusterId && follows(live)) return false;
+  if (live?.clusterId === w.clusterId && follows(live)) {
+    const leaders = [...(w.s.proof?.values() ?? [])]
+      .flatMap(({ served, statusAfterRead }) => (served ? (statusAfterRead ?? []) : []))
+      .filter(({ id, clusterId }) => id === w.leader && clusterId === w.clusterId);
+    return leaders.some(({ raftIndex }) => raftIndex < live.raftIndex);
+  }
   const known = live ?? recorded;
   if (known === undefined) return false;
   return !w.heard.some(
@@ -581,13 +610,30 @@ function isCandidate(w: World, id: MemberId): boolean {
 
 function leaderRow(w: World, id: MemberId, after: After, alone: boolean): Core {
   const refusal: Core = { kind: 'deny', reason: 'LeaderProtected', member: id };
-  if (!mayHandOff(w, id, alone)) return refusal;
+  if (!mayHandOff(w, id, alone)) return askDoubtful(w, after) ?? refusal;
   const step = askLaggards(w, after);
   if (step !== null) return step;
+  if (mustRefuse(w, after) || after.members.length === 0) return refusal;
+  return askForProof(w, after) ?? handOverIfProven(w, id, after) ?? refusal;
+}
+
+function handOverIfProven(w: World, id: MemberId, after: After): Core | null {
   const to = candidate(w, after);
-  if (to === null || mustRefuse(w, after)) return refusal;
+  if (to === null || !proofStands(w, id, after)) return null;
   if (w.s.request.dryRun) return asFollower(w, id, after);
   return { kind: 'handOff', reason: followerReason(w, id, after), to };
+}
+
+/** Clause "Members in doubt": before the leader is refused. */
+function askDoubtful(w: World, after: After): Core | null {
+  const isInDoubt = (id: MemberId): boolean =>
+    w.s.pods.some((pod) => pod.unready === true && claims(w, pod).includes(id)) ||
+    w.heard.some(
+      ({ status }) =>
+        status.id === id && status.clusterId === w.clusterId && behind(w, status) > 0n,
+    );
+  const mayBeEnough = after.members.length + after.laggards.length >= after.quorum;
+  return mayBeEnough && after.members.some(isInDoubt) ? askForProof(w, after) : null;
 }
 
 function mayHandOff(w: World, id: MemberId, alone: boolean): boolean {
@@ -606,7 +652,7 @@ function mayHandOff(w: World, id: MemberId, alone: boolean): boolean {
 
 /** Clause "The successor": each criterion keeps the best of those that are left. */
 function candidate(w: World, after: After): MemberId | null {
-  const all = after.members.map((id) => {
+  const all = listProven(w, after).map((id) => {
     const [name = ''] = podsAnsweringAs(w, id);
     const answers = w.heard.filter(
       ({ status }) => status.id === id && status.clusterId === w.clusterId,
@@ -614,7 +660,8 @@ function candidate(w: World, after: After): MemberId | null {
     const lag = Math.max(0, ...answers.map(({ status }) => Number(behind(w, status))));
     return { id, name, lag, pod: w.s.pods.find((pod) => pod.name === name) };
   });
-  const uncordoned = keepLowest(all, ({ pod }) => Number(pod?.cordoned === true));
+  const ready = keepLowest(all, ({ pod }) => Number(pod?.unready === true));
+  const uncordoned = keepLowest(ready, ({ pod }) => Number(pod?.cordoned === true));
   const updated = uncordoned.filter(({ pod }) => pod?.outdated !== true);
   const newest = keepLowest(updated, ({ pod }) => -(pod?.createdAtMs ?? 0));
   const best = updated.length === 0 ? uncordoned : keepLowest(newest, ({ lag }) => lag);

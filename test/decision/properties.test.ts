@@ -284,7 +284,7 @@ function withRecovered(scene: Scene): Scene | null {
     appliedIndex: model.raftIndex,
     corrupt: [],
   };
-  const statusAfterRead = { id: member.id, clusterId: model.clusterId, leader: model.leader };
+  const statusAfterRead = { ...sound, raftIndex: 100_000n };
   return {
     situation,
     answers: new Map([...answers, [pod.name, sound]]),

@@ -29,7 +29,8 @@ interface PodSketch {
   readonly createdAtMs: number;
   readonly pending: boolean;
   readonly losing: boolean;
-  readonly ready: boolean;
+  readonly readiness: 'ready' | 'unready' | 'unknown';
+  readonly ahead: boolean;
   readonly record: 'none' | 'older' | 'same' | 'newer' | 'otherCluster';
   readonly hasCorruptAlarmWithoutMember: boolean;
   readonly reserved: boolean;
@@ -69,7 +70,8 @@ const podSketch: fc.Arbitrary<PodSketch> = fc.record({
   createdAtMs: fc.nat(2),
   pending: oneIn(8),
   losing: oneIn(25),
-  ready: oneIn(4),
+  readiness: weighted([2, 'ready'], [1, 'unready'], [5, 'unknown']),
+  ahead: oneIn(20),
   record: weighted([4, 'none'], [4, 'older'], [2, 'same'], [1, 'newer'], [1, 'otherCluster']),
   hasCorruptAlarmWithoutMember: oneIn(80),
   reserved: oneIn(25),
@@ -166,6 +168,7 @@ const targetSketch = fc.record({
   ),
   data: weighted(
     [4, { kind: 'retained' as const }],
+    [1, { kind: 'retained' as const, onHostPath: true as const }],
     [1, { kind: 'lost' as const, where: 'on an emptyDir' }],
     [1, { kind: 'lost' as const, where: 'on claim data', viaClaimDeletion: true as const }],
     [1, { kind: 'unknown' as const, why: 'its pod does not tell' }],
@@ -176,48 +179,65 @@ const targetSketch = fc.record({
 });
 
 /** An arbitrary cluster, and a request for one of its pods. */
-function scenesOf(voters: fc.Arbitrary<number>): fc.Arbitrary<Scene> {
-  return fc
-    .record({
-      voters,
-      learners: weighted([8, 0], [2, 1]),
-      extraPods: weighted([12, 0], [1, 1]),
-      missingPods: weighted([12, 0], [1, 1]),
-      guards: weighted([1, 0], [40, 1], [1, 2]),
-      suspended: weighted([60, 0], [1, 1], [1, 2]),
-      leader: fc.nat(6),
-      mood: weighted([12, 'usual'], [1, 'leaderless'], [1, 'mostlySilent']),
-      target: fc.nat(8),
-      request: requestSketch,
-      policy: policySketch,
-      expected: weighted([6, null], [1, 3], [1, 5], [1, 7]),
-      standIns: oneIn(4),
-      neverSawQuorum: oneIn(4),
-      hadOneVoter: fc.boolean(),
-      shutDown: oneIn(12),
-      recreated: fc.boolean(),
-      operatorCheck: operatorChecks,
-      facts: targetSketch,
-      pods: fc.array(podSketch, { minLength: 9, maxLength: 9 }),
-      own: weighted([12, null], [1, 5_000], [1, 59_999], [1, 60_001], [1, 100_000]),
-      ownReason: fc.constantFrom('Spared' as const, 'NothingToLose' as const, 'KnownDown' as const),
-      handOffTo: weighted([10, null], [1, 0], [1, 1]),
-      handOff: weighted([10, 'none'], [1, 'moved'], [1, 'failed']),
-      obstacle: weighted(
-        [12, null],
-        [1, 'OutOfTime'],
-        [1, 'LedgerUnavailable'],
-        [1, 'ReadFailed'],
-        [1, 'Misconfigured'],
-      ),
-    })
-    .map(buildScene);
+function sketchesOf(voters: fc.Arbitrary<number>): fc.Arbitrary<SceneSketch> {
+  return fc.record({
+    voters,
+    learners: weighted([8, 0], [2, 1]),
+    extraPods: weighted([12, 0], [1, 1]),
+    missingPods: weighted([12, 0], [1, 1]),
+    guards: weighted([1, 0], [40, 1], [1, 2]),
+    suspended: weighted([60, 0], [1, 1], [1, 2]),
+    leader: fc.nat(6),
+    mood: weighted([12, 'usual'], [1, 'leaderless'], [1, 'mostlySilent']),
+    target: fc.nat(8),
+    request: requestSketch,
+    policy: policySketch,
+    expected: weighted([6, null], [1, 3], [1, 5], [1, 7]),
+    standIns: oneIn(4),
+    neverSawQuorum: oneIn(4),
+    hadOneVoter: fc.boolean(),
+    shutDown: oneIn(12),
+    recreated: fc.boolean(),
+    onLostNode: oneIn(6),
+    operatorCheck: operatorChecks,
+    facts: targetSketch,
+    pods: fc.array(podSketch, { minLength: 9, maxLength: 9 }),
+    own: weighted([12, null], [1, 5_000], [1, 59_999], [1, 60_001], [1, 100_000]),
+    ownReason: fc.constantFrom('Spared' as const, 'NothingToLose' as const, 'KnownDown' as const),
+    handOffTo: weighted([10, null], [1, 0], [1, 1]),
+    handOff: weighted([10, 'none'], [1, 'moved'], [1, 'failed']),
+    obstacle: weighted(
+      [12, null],
+      [1, 'OutOfTime'],
+      [1, 'LedgerUnavailable'],
+      [1, 'ReadFailed'],
+      [1, 'Misconfigured'],
+    ),
+  });
 }
 
-export const scenes = scenesOf(weighted([1, 1], [2, 2], [8, 3], [2, 4], [4, 5], [1, 7]));
+export const scenes = sketchesOf(weighted([1, 1], [2, 2], [8, 3], [2, 4], [4, 5], [1, 7])).map(
+  buildScene,
+);
 
 /** Clusters of one voter, or of two that may have one pod. Few of `scenes` are that small. */
-export const smallScenes = scenesOf(weighted([3, 1], [1, 2]));
+export const smallScenes = sketchesOf(weighted([3, 1], [1, 2])).map(buildScene);
+
+/** The target and most other pods are silent on a lost node, and many pods are not Ready or serve no read. */
+export const lostNodeScenes = sketchesOf(weighted([3, 3], [1, 5])).map((sketch) =>
+  buildScene({
+    ...sketch,
+    mood: 'mostlySilent',
+    target: 1,
+    onLostNode: true,
+    pods: sketch.pods.map((one) => ({
+      ...one,
+      ...(one.readiness === 'unknown' && { readiness: 'unready' }),
+      ...(one.outdated && { proof: 'unserved' }),
+      ...(one.createdAtMs === 0 && { names: 'nobody' }),
+    })),
+  }),
+);
 
 /** What the record above generates. */
 interface SceneSketch {
@@ -239,6 +259,7 @@ interface SceneSketch {
   readonly hadOneVoter: boolean;
   readonly shutDown: boolean;
   readonly recreated: boolean;
+  readonly onLostNode: boolean;
   readonly operatorCheck: OperatorCheck | null;
   readonly facts: Omit<Situation['target'], 'namespace' | 'name' | 'uid' | 'noSignOfEtcd'> & {
     readonly hasSign: boolean;
@@ -274,6 +295,7 @@ function buildScene(sketch: SceneSketch): Scene {
         name: podName(target),
         uid: 'uid',
         ...facts,
+        ...(sketch.onLostNode && { onLostNode: true as const }),
         ...(sketch.shutDown && {
           shutDown: true as const,
           ...(sketch.recreated && { recreated: true as const }),
@@ -336,12 +358,17 @@ function listed(sketch: SceneSketch, i: number, size: number): ListedMember {
   };
 }
 
-function getSuccessorFacts({ cordoned, createdAtMs, outdated }: PodSketch) {
-  return { cordoned, createdAtMs, ...(outdated && { outdated: true as const }) };
+function getSuccessorFacts({ cordoned, createdAtMs, outdated, readiness }: PodSketch) {
+  return {
+    cordoned,
+    createdAtMs,
+    ...(readiness === 'unready' && { unready: true as const }),
+    ...(outdated && { outdated: true as const }),
+  };
 }
 
 function podFacts(sketch: SceneSketch, i: number, size: number): PodFacts {
-  const { address, hosts, terminating, pending, losing, ready, record } = pod(sketch, i);
+  const { address, hosts, terminating, pending, losing, readiness, record } = pod(sketch, i);
   const next = (i + 1) % size;
   const own = address === 'own' ? i : next;
   return {
@@ -352,7 +379,7 @@ function podFacts(sketch: SceneSketch, i: number, size: number): PodFacts {
     ...getSuccessorFacts(pod(sketch, i)),
     ...(sketch.standIns && pending && { pending: true as const }),
     ...(losing && { dataAtRisk: 'on claim data' }),
-    ...(ready && { ready: true as const }),
+    ...(readiness === 'ready' && { ready: true as const }),
     ...(record !== 'none' && { dataRecord: { member: idOf(i), ...RECORDS[record] } }),
   };
 }
@@ -419,7 +446,7 @@ function answerOf({ sketch, members, leader }: Numbered, i: number): Answer {
     memberList: lists[one.list],
     leader: sketch.mood === 'leaderless' ? null : named[one.names],
     term: 7n,
-    raftIndex: 100_000n - unreceived(one.lag),
+    raftIndex: one.ahead ? 100_001n : 100_000n - unreceived(one.lag),
     appliedIndex: 100_000n - BigInt(one.lag),
     corrupt: one.corrupt ? [idOf((i + 1) % members.length)] : [],
     ...(one.hasCorruptAlarmWithoutMember && { hasCorruptAlarmWithoutMember: true as const }),
@@ -434,7 +461,12 @@ function unreceived(lag: number): bigint {
 
 function proofOf({ sketch, leader }: Numbered, i: number): ProofAnswer | null {
   const one = pod(sketch, i);
-  const statusAfterRead = { id: idOf(one.twin ? i + 1 : i), clusterId: 'c1', leader };
+  const statusAfterRead = {
+    id: idOf(one.twin ? i + 1 : i),
+    clusterId: 'c1',
+    leader,
+    raftIndex: 100_000n,
+  };
   switch (one.proof) {
     case 'good':
       return { served: true, statusAfterRead, cause: null };

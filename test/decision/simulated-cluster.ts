@@ -57,6 +57,8 @@ export interface Member {
   activeAt: number;
   /** Its data has gone with its pod. */
   empty: boolean;
+  /** The moment since which its disk stalls: it answers Status, and serves no read. Null while the disk works. */
+  stalledSince: number | null;
 }
 
 /** How somebody came to lead. */
@@ -91,6 +93,7 @@ export class SimulatedCluster {
       uselessSince: null,
       activeAt: 0,
       empty: false,
+      stalledSince: null,
     }));
     const [first] = this.members;
     if (first !== undefined) this.elect(first, 'cluster');
@@ -226,6 +229,7 @@ export class SimulatedCluster {
 
   /** A read is served if its leader has a quorum of its own term at that moment. */
   serves(member: Member): boolean {
+    if (member.stalledSince !== null) return false;
     const leader = this.members.find(({ id }) => id === member.names);
     if (leader === undefined || !active(member) || !reaches(member, leader)) return false;
     return this.#leads(leader) && leader.term === member.term;
@@ -234,7 +238,12 @@ export class SimulatedCluster {
   afterRead(member: Member): ProofAnswer['statusAfterRead'] {
     const status = this.status(member);
     if (status.kind !== 'status') return null;
-    return { id: status.id, clusterId: status.clusterId, leader: status.leader };
+    return {
+      id: status.id,
+      clusterId: status.clusterId,
+      leader: status.leader,
+      raftIndex: status.raftIndex,
+    };
   }
 }
 

@@ -73,6 +73,12 @@ export interface Surroundings {
    * have readiness probes. Now and then all members crash, or a guard is cut off from all.
    */
   readonly collector?: true;
+  /**
+   * Nodes become unreachable with one member or two, which stop or run on. Pods have readiness probes, and now and then
+   * a guard is cut off from all.
+   */
+  readonly lostNodes?: true;
+  readonly stalledDisks?: true;
 }
 
 /** An API request lives 60 s. */
@@ -97,6 +103,10 @@ export interface World {
   readonly cutOff: readonly Set<number>[];
   /** Pods whose container does not run, as their status says. */
   readonly containersDown: Set<string>;
+  /** Uids of the pods on lost nodes. */
+  readonly onLostNodes: Set<string | null>;
+  /** Called before a guard, which began to ask etcd at that moment, asks for a move of leadership. */
+  readonly onMove: (to: Member, askedAt: number) => void;
   /** For the history of a run. */
   readonly note: (text: string) => void;
 }
@@ -119,6 +129,11 @@ export interface Permit {
   /** The moment at which the guard began to ask etcd, and that of its last read. */
   readonly askedAt: number;
   readonly seenAt: number;
+}
+
+/** No pod on a lost node is Ready, whatever its member does. */
+export function isShownReady(member: Member, { onLostNodes }: World): boolean {
+  return isReady(member) && !onLostNodes.has(member.uid);
 }
 
 const LIVES_MS = 120_000;
@@ -234,8 +249,12 @@ export class SimulatedGuard {
   #podFacts(): readonly PodFacts[] {
     const { cluster, surroundings } = this.#world;
     const pods = cluster.podFacts();
-    if (surroundings.collector !== true) return pods;
-    return pods.map((pod) => (isReady(cluster.of(pod.name)) ? { ...pod, ready: true } : pod));
+    if (surroundings.collector !== true && surroundings.lostNodes !== true) return pods;
+    return pods.map((pod) =>
+      isShownReady(cluster.of(pod.name), this.#world)
+        ? { ...pod, ready: true }
+        : { ...pod, unready: true },
+    );
   }
 
   #targetFacts(target: Member): Situation['target'] {
@@ -254,6 +273,7 @@ export class SimulatedGuard {
           ? { kind: 'lost', where: 'on an emptyDir' }
           : { kind: 'retained' },
       hasEtcdLabel: true,
+      ...(this.#world.onLostNodes.has(target.uid) && { onLostNode: true }),
       ...(this.#world.nowMs < this.#world.atZeroUntilMs && { shutDown: true }),
       ...(this.#world.surroundings.collector && { customOwner: OPERATOR.owner }),
     };
@@ -402,6 +422,7 @@ export class SimulatedGuard {
   *#isMoved(from: HandOffStep['from'], to: HandOffStep['to']): Generator<void, boolean> {
     const { cluster, dice } = this.#world;
     const late = dice.below(4);
+    this.#world.onMove(cluster.of(to.pod), this.#askedAt);
     for (let wait = 0; wait < 6; wait += 1) {
       if (wait === late && cluster.moveLeader(cluster.of(from.pod), cluster.of(to.pod)))
         this.#world.note(`guard ${this.#ask.guard} moved leadership ${from.pod} -> ${to.pod}`);

@@ -11,7 +11,15 @@ const RUNS = Number(process.env['SIMULATION_RUNS'] ?? 1_500);
  * looks for them). That the candidate of a hand-off is protected has no such seed: while its leader
  * is reserved no proof stands, and afterwards it leads.
  */
-const SEEDS = { proof: 36, ledger: 17, keep: 493, restore: 11_235, clocks: 69, data: 3 } as const;
+const SEEDS = {
+  proof: 36,
+  ledger: 17,
+  keep: 17,
+  restore: 11_235,
+  clocks: 69,
+  data: 3,
+  stalled: 4,
+} as const;
 const SEARCH = Number(process.env['SIMULATION_SEARCH'] ?? 0);
 
 function seeds(count: number): readonly number[] {
@@ -91,6 +99,27 @@ test.each(['Allow', 'Deny'] as const)(
   },
   600_000,
 );
+
+test.each([
+  ['on claims', {}, true],
+  ['on emptyDirs', { onEmptyDirs: true }, false],
+] as const)(
+  'pods leave a lost node only while etcd is not known to run, with data %s',
+  (_, data, areFreed) => {
+    const surroundings = { ...USUAL, ...data, lostNodes: true } as const;
+    const outcomes = seeds(RUNS / 2).map((seed) => simulate(seed, WHOLE, surroundings));
+    expect(outcomes.some(({ freed }) => freed > 0)).toBe(areFreed);
+  },
+  600_000,
+);
+
+test('leadership is not handed to a member whose disk stalls, unless the proof is left out', () => {
+  const surroundings = { ...USUAL, stalledDisks: true } as const;
+  expect(breakOf(WHOLE, RUNS / 2, surroundings)).toBeNull();
+  expect(() => simulate(SEEDS.stalled, { ...WHOLE, proof: false }, surroundings)).toThrow(
+    /whose disk stalls/,
+  );
+}, 600_000);
 
 describe('data that goes with its pod', () => {
   const surroundings = { ...USUAL, onEmptyDirs: true } as const;

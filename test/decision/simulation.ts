@@ -1,5 +1,6 @@
 import { active, Dice, isReady, SimulatedCluster, type Member } from './simulated-cluster.ts';
 import {
+  isShownReady,
   SimulatedGuard,
   USUAL,
   WHOLE,
@@ -18,6 +19,8 @@ export interface Outcome {
   readonly resumed: number;
   /** Pods that went with their data only because etcd had stopped. */
   readonly collected: number;
+  /** Pods that were let go from a lost node while no member led. */
+  readonly freed: number;
   readonly reasons: ReadonlyMap<string, number>;
 }
 
@@ -43,6 +46,9 @@ export class BrokenError extends Error {
  *   unless the pod itself, or another that is Ready or within reach, has run during the whole review; or
  * - a member goes unjudged, though some guard has seen a quorum, unless it is the only one, keeps its
  *   data, and downtime is accepted; or
+ * - a pod leaves a lost node, though all through the review another member has followed a leader, and has been Ready or
+ *   within reach; or
+ * - leadership is handed to a member whose disk has stalled since before the guard began to ask; or
  * - a member goes unchecked, though its StatefulSet has had replicas ever since it was asked for.
  */
 export function simulate(
@@ -77,6 +83,9 @@ class Simulation {
   readonly #taken = new Set<number>();
   #refusals = 0;
   #collected = 0;
+  #freed = 0;
+  /** Uids of the pods whose status has shown their container down at some time. */
+  readonly #everDown = new Set<string | null>();
   /** When each pod was last let go whatever the ledger had; kept in runs with shutdowns. */
   readonly #regardlessMs = new Map<string, number>();
 
@@ -99,6 +108,8 @@ class Simulation {
       quorumSeen: surroundings.neverSawQuorum !== true,
       cutOff: [new Set(cutOff), new Set(cutOff)],
       containersDown: new Set(),
+      onLostNodes: new Set(),
+      onMove: (to, askedAt) => this.#checkSuccessor(to, askedAt),
       note: (text) => this.#note(text),
     };
   }
@@ -108,13 +119,15 @@ class Simulation {
       this.#world.nowMs += this.#dice.oneIn(80) ? this.#dice.below(50_000) : this.#dice.below(100);
       this.#next();
       this.#cluster.tick();
+      for (const pod of this.#world.containersDown) this.#everDown.add(this.#cluster.of(pod).uid);
       if (this.#world.surroundings.collector) this.#dropWitnesses();
+      if (this.#world.surroundings.lostNodes) this.#dropWitnessesOfLeader();
     }
     const reasons = this.#reasons;
     const permits = [...reasons.values()].reduce((sum, times) => sum + times, 0);
     const moves = [...this.#cluster.elections.values()].filter(({ by }) => by === 'guard');
     const { resumed } = this.#world;
-    const counts = { refusals: this.#refusals, collected: this.#collected };
+    const counts = { refusals: this.#refusals, collected: this.#collected, freed: this.#freed };
     return { ...counts, permits, handOffs: moves.length, resumed, reasons };
   }
 
@@ -125,6 +138,18 @@ class Simulation {
         if (member.pod === pod) return member.up;
         return isReady(member) || (active(member) && !this.#world.cutOff[guard]?.has(member.index));
       });
+    }
+  }
+
+  #dropWitnessesOfLeader(): void {
+    for (const running of this.#running) {
+      const isInReach = ({ index }: Member) => !this.#world.cutOff[running.ask.guard]?.has(index);
+      running.witnesses = running.witnesses.filter(
+        (member) =>
+          member.uid !== null &&
+          this.#cluster.serves(member) &&
+          (isShownReady(member, this.#world) || isInReach(member)),
+      );
     }
   }
 
@@ -200,7 +225,20 @@ class Simulation {
     if (this.#world.surroundings.acceptsDowntime) return;
     if (reason === 'Spared' || reason === 'NothingToLose') this.#checkQuorum(permit);
     if (this.#world.surroundings.shutdown === 'Allow') this.#checkShutdown(permit);
-    if (reason === 'KnownDown') this.#checkData(permit, hasStopped);
+    if (reason !== 'KnownDown') return;
+    this.#checkData(permit, hasStopped);
+    this.#checkLostNode(permit, hasStopped);
+  }
+
+  #checkLostNode({ ask }: Permit, hasStopped: boolean): void {
+    if (!this.#world.onLostNodes.has(ask.uid) || this.#everDown.has(ask.uid)) return;
+    if (!hasStopped) this.#broken(`${ask.pod} may leave its node, though etcd is known to run`);
+    if (this.#cluster.leader() === null) this.#freed += 1;
+  }
+
+  #checkSuccessor({ pod, stalledSince }: Member, askedAt: number): void {
+    if (stalledSince !== null && stalledSince < askedAt)
+      this.#broken(`leadership is handed to ${pod}, whose disk stalls`);
   }
 
   #risksOnlyDowntime(): boolean {
@@ -300,7 +338,7 @@ class Simulation {
       () => this.#replace(member),
       () => this.#replace(member),
       () => this.#restart(member),
-      () => (member.paused = false),
+      () => Object.assign(member, { paused: false, stalledSince: null }),
       () => this.#cluster.members.forEach((one) => (one.group = 0)),
       () => this.#world.cutOff.forEach((cut) => cut.clear()),
     ];
@@ -349,6 +387,7 @@ class Simulation {
       () => this.#cluster.elect(member, 'cluster'),
       () => this.#kill(),
       ...this.#listShutdowns(),
+      ...this.#listNodeFaults(member),
     ];
     this.#dice.pick(deeds)();
     this.#note(`${member.pod}: up ${active(member)}, group ${member.group}, names ${member.names}`);
@@ -359,6 +398,25 @@ class Simulation {
     const { collector, shutdown } = this.#world.surroundings;
     if (collector) return [() => this.#crashAll(), () => this.#cutOffFromAll()];
     return shutdown === undefined ? [] : [() => this.#scaleToZero()];
+  }
+
+  #listNodeFaults(member: Member): readonly (() => void)[] {
+    const { lostNodes, stalledDisks } = this.#world.surroundings;
+    const stall = () => (member.stalledSince ??= this.#cluster.moment);
+    if (stalledDisks) return [stall, stall, stall];
+    const lose = () => this.#loseNode([member, this.#dice.pick(this.#cluster.members)]);
+    return lostNodes ? [lose, lose, () => this.#cutOffFromAll()] : [];
+  }
+
+  /** The guards can't reach the node. Its members stop, or run on with the others. */
+  #loseNode(members: readonly Member[]): void {
+    const runsOn = this.#dice.oneIn(2);
+    for (const member of members.filter(({ uid }) => uid !== null)) {
+      this.#world.onLostNodes.add(member.uid);
+      for (const cut of this.#world.cutOff) cut.add(member.index);
+      if (!runsOn) this.#cluster.stop(member);
+      this.#note(`the node of ${member.pod} is lost`);
+    }
   }
 
   #crashAll(): void {

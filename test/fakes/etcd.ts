@@ -198,7 +198,7 @@ export class FakeEtcd implements EtcdCluster {
     const leader = this.#namedBy(member);
     return {
       served: this.#leaderNow() !== null,
-      statusAfterRead: { id: member.id, clusterId: CLUSTER_ID, leader },
+      statusAfterRead: { id: member.id, clusterId: CLUSTER_ID, leader, raftIndex: RAFT_INDEX },
       cause: null,
     };
   }

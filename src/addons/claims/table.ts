@@ -306,7 +306,7 @@ function evaluateClaim(situation: ClaimSituation): ClaimEvaluation {
   const mayBeUndamagedCopy =
     view.hasCorruptAlarmWithoutMember === true && members.some(({ learner }) => !learner);
   const lastCopyRisk =
-    findNewerData(volume, view, answers) ??
+    findNewerData(volume, view, answers, proof) ??
     (mayBeUndamagedCopy ? CORRUPT_ALARM_WITHOUT_MEMBER : null);
   return { ...defaults, view, members, remainingHealthyVoters, laggingVoters, lastCopyRisk };
 }

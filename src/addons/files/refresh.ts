@@ -1,5 +1,6 @@
 import { buildClusterView } from '../../decision/cluster-view.ts';
 import { UNTIL_NEXT_POLL_MS } from '../../etcd/types.ts';
+import { checkByReadsIfInDoubt } from '../../status/check-by-reads.ts';
 import { URGENT_RECONCILES_PER_SECOND, getIdleIntervalMs } from '../../status/intervals.ts';
 import type { FileGuard, FileSource } from './file-source.ts';
 
@@ -47,5 +48,9 @@ async function pollCluster(guard: FileGuard): Promise<void> {
   const answers = await cluster.etcd.ask(cluster.endpoints, MEMBER_TIMEOUT_MS, { keepOpenMs });
   // Read the ledger again after the answers, so that reservations made in the meantime count.
   const { reservations } = guard.getCluster(null);
-  cluster.endReservations(answers, buildClusterView({ ...cluster, reservations }, answers));
+  const view = buildClusterView({ ...cluster, reservations }, answers);
+  cluster.endReservations(
+    answers,
+    await checkByReadsIfInDoubt(cluster, { answers, view }, MEMBER_TIMEOUT_MS),
+  );
 }

@@ -18,6 +18,11 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
       `Or move leadership yourself, then retry: \`${formatGuardCommand('handoff POD -n NS --yes')}\`.`,
     ],
     [
+      '… MEMBER did not serve a linearizable read',
+      'That member answers, but applies no writes, as when its disk stalls. The quorum needs the others, and leadership is not moved.',
+      'Check its disk and its log. The pod of MEMBER may be deleted while the others are healthy.',
+    ],
+    [
       'POD claims to lead etcd cluster NAME',
       'It has just won or lost an election, or it is cut off from the others.',
       'Retry in a few seconds.',
@@ -109,6 +114,12 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
       'An election takes seconds. If it lasts, too few members run, and etcd takes no writes.',
       "Bring back the members that don't answer. Their pods can be deleted once they are known to be down.",
       `If they are lost for good, restore etcd from a survivor or a snapshot: ${formatRepairLink('the-quorum-is-lost')}.`,
+    ],
+    [
+      '… Its node NODE is not Ready',
+      'A pod on a lost node may go while etcd has no leader, unless its data would stay behind or etcd may still be running. The message says which.',
+      'Bring the node back.',
+      'Only once that machine is off for good: `kubectl taint node NODE node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`. That frees each pod whose data outlives it.',
     ],
   ],
   Unverifiable: [

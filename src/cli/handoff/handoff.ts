@@ -1,7 +1,9 @@
+import { buildClusterView } from '../../decision/cluster-view.ts';
 import type { NewEvent } from '../../webhook/admission/events.ts';
 import { toGuardReference, type ObjectReference } from '../../webhook/admission/guard-source.ts';
 import type { ConfigOf } from '../options.ts';
 import { isAutoMade } from '../../kubernetes/guards/auto-made.ts';
+import { checkByReads } from '../../status/check-by-reads.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
@@ -118,15 +120,14 @@ function listEffectiveGuards(
   throw new CommandError([message], 4);
 }
 
-/** Asks etcd and plans the move. Rejects with a CommandError if leadership cannot be moved. */
+/** Asks etcd and plans the move to a member that has just served a read. Rejects with a CommandError if there is none. */
 async function queryAndPlan(request: MoveRequest, selectedCluster: SelectedCluster): Promise<Plan> {
   const { cluster } = selectedCluster;
   if (cluster.failure === undefined) {
-    return planMove(
-      request,
-      selectedCluster,
-      await cluster.etcd.ask(cluster.endpoints, MEMBER_TIMEOUT_MS),
-    );
+    const answers = await cluster.etcd.ask(cluster.endpoints, MEMBER_TIMEOUT_MS);
+    const round = { answers, view: buildClusterView(cluster, answers) };
+    const view = await checkByReads(cluster, round, MEMBER_TIMEOUT_MS);
+    return planMove(request, selectedCluster, { answers, view });
   }
   const advice = describeEtcdctlFallback(selectedCluster);
   const suffix = advice === '' ? '' : ` Meanwhile you can run this ${advice}`;

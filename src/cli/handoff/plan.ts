@@ -2,7 +2,6 @@ import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import {
   isLeader,
   getMemberName,
-  buildClusterView,
   findRemainingVoters,
   type ClusterView,
   type MemberView,
@@ -15,6 +14,7 @@ import { formatEtcdctl } from '../../decision/messages/etcdctl.ts';
 import { describeMissingMemberList } from '../../decision/messages/format.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
+import type { RoundResult } from '../../status/cluster-status.ts';
 import { hasNoAnswers } from '../../status/dry-run.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 import { quoteForShell } from '../../text/shell.ts';
@@ -49,11 +49,10 @@ export type SelectedCluster = Pick<GuardSnapshot, 'cluster' | 'object'>;
 export function planMove(
   { pod, to }: MoveRequest,
   selectedCluster: SelectedCluster,
-  answers: ReadonlyMap<string, Answer>,
+  { view, answers }: RoundResult,
 ): Plan {
   const { cluster } = selectedCluster;
   const guardKey = toObjectKey(cluster.guard);
-  const view = buildClusterView(cluster, answers);
   const leader = requireLeader(view, selectedCluster, answers);
   const unknownPod = [pod, to].find((name) => name !== null && !hasPod(name, cluster, view));
   if (typeof unknownPod === 'string')

@@ -10,6 +10,7 @@ import {
 import { describeOperatorCheck } from '../operator.ts';
 import { formatBreakGlassCommand, describeInactiveBreakGlass } from '../rules/break-glass.ts';
 import type { TargetFacts } from '../situation.ts';
+import { describeLostNode } from './lost-node.ts';
 import { describeMissingVoters } from './missing-voters.ts';
 import {
   formatExpectedVotersSuffix,
@@ -17,6 +18,7 @@ import {
   formatNames,
   formatHealthyVoterCount,
   formatClusterSummary,
+  formatRetrySuffix,
 } from './format.ts';
 
 /** The parts of the message that denies a pod's deletion or eviction. */
@@ -37,13 +39,16 @@ export function formatPodDenial(
   { offersOverride = false, ...parts }: PodDenial,
 ): string {
   const breakGlassProblem = describeInactiveBreakGlass(context.situation);
-  const next =
-    offersOverride || breakGlassProblem !== ''
-      ? [...parts.next, buildOverrideAdvice(context)]
-      : parts.next;
+  const lostNode = describeLostNode(context);
+  const override = offersOverride || breakGlassProblem !== '' ? [buildOverrideAdvice(context)] : [];
   return formatDenial({
-    why: [...parts.why, breakGlassProblem, describeOperatorCheck(context.situation)],
-    next,
+    why: [
+      ...parts.why,
+      ...lostNode.why,
+      breakGlassProblem,
+      describeOperatorCheck(context.situation),
+    ],
+    next: [...lostNode.next, ...parts.next, ...override],
     details: parts.details ?? formatClusterSummary(context),
   });
 }
@@ -117,6 +122,21 @@ function buildRejoinAdvice({ situation, view }: RuleContext): Advice {
   return [
     `wait for ${awaitedNames} to join again. If that does not happen, add the missing voters to etcd`,
   ];
+}
+
+/** Advises on a proof that has failed. A member that answers but serves no read often waits for its disk. */
+export function buildFailedProofAdvice(context: RuleContext): readonly Advice[] {
+  const { proof, target } = context.situation;
+  const stalledPods = context.remainingHealthyVoters
+    .flatMap(({ pods }) => pods)
+    .filter((pod) => proof?.get(pod)?.served === false);
+  const [first] = stalledPods;
+  if (first === undefined)
+    return [['retry in a few seconds; if that does not help, read the logs of etcd']];
+  const text = `check the disk and the log of ${formatNames(stalledPods)}${formatRetrySuffix(context)}`;
+  return context.guard?.podsFrom === 'addresses' || context.guard?.membersRunOnNodes === true
+    ? [[text]]
+    : [[text, `kubectl logs ${first} -n ${target.namespace} --all-containers --tail=50`]];
 }
 
 /** Returns a clause that compares the healthy voters that would remain with the number that is required. */

@@ -1,5 +1,6 @@
 import type { RuleContext } from '../rule-context.ts';
 import type { MemberListState } from '../cluster-view.ts';
+import { withReadResults } from '../read-results.ts';
 import type { PodFacts, Reservation } from '../situation.ts';
 
 // Phrases that the messages of several rules share.
@@ -81,11 +82,17 @@ export function describeMissingMemberList(
  * Returns, for example, `member 950d1acfbb4914e5, term 2; 3/3 voters healthy, quorum 2`, or an
  * empty string without an agreed member list.
  */
-export function formatClusterSummary({ memberId, candidateIds, view }: RuleContext): string {
+export function formatClusterSummary({
+  memberId,
+  candidateIds,
+  view,
+  situation,
+}: RuleContext): string {
   if (view === null || view.memberListState !== 'agreed') return '';
   const qualifier = candidateIds.length > 1 ? 'perhaps ' : '';
   const id = memberId === null ? '' : `${qualifier}member ${memberId}, `;
-  return `${id}term ${view.term ?? '?'}; ${view.healthyVoters}/${view.voters} voters healthy, quorum ${view.quorum}`;
+  const { healthyVoters } = withReadResults(view, situation);
+  return `${id}term ${view.term ?? '?'}; ${healthyVoters}/${view.voters} voters healthy, quorum ${view.quorum}`;
 }
 
 export function describeRemainingVoters({ remainingHealthyVoters }: RuleContext): string {

@@ -4,6 +4,7 @@ import {
   losesVolume,
   type RuleContext,
 } from '../rule-context.ts';
+import { buildStallCheck, findReasonToStay, isSilentOnLostNode } from '../lost-node.ts';
 import { isGarbageCollectionAllowed } from '../operator.ts';
 import type { DownCause } from '../situation.ts';
 import { formatClusterName, getTargetName } from '../messages/format.ts';
@@ -37,6 +38,27 @@ export const garbageCollectionRule: Rule = {
     evaluateAfterQuery(context, isEtcdStopped),
   outcome: () => allow('KnownDown', { reserve: 'ifPossible' }),
 };
+
+/**
+ * Allows the deletion of a pod on a lost node while etcd is down. Kubernetes then starts the member elsewhere, but its
+ * taint controller gives up after a denial. At worst the member ran on behind a partition, and restarts with its data.
+ */
+export const lostNodeRule: Rule = {
+  id: 'lost-node',
+  reason: 'KnownDown',
+  description:
+    'neither it nor its node is Ready, and its member is silent; no member names a leader, every Ready pod answers, and its data outlives it, other than on a hostPath',
+  applies: (context) => {
+    if (context.situation.target.onLostNode !== true) return false;
+    const stallCheck = isSilentOnLostNode(context) ? buildStallCheck(context) : null;
+    return stallCheck ?? evaluateAfterQuery(context, mayLeaveLostNode);
+  },
+  outcome: () => allow('KnownDown', { reserve: 'ifPossible' }),
+};
+
+function mayLeaveLostNode(context: RuleContext): boolean {
+  return isSilentOnLostNode(context) && findReasonToStay(context) === null;
+}
 
 /** True if no member answers and no pod is Ready. A Ready pod might serve clients even if etcd-guard can't reach it. */
 function isEtcdStopped({ situation: { answers, pods } }: RuleContext): boolean {
@@ -75,6 +97,9 @@ const DOWN_CAUSE_TEXTS: Readonly<Record<DownCause, string>> = {
 export const messages: RuleMessages = {
   message: (context) => {
     const { downCause } = context.situation.target;
+    if (downCause === null && mayLeaveLostNode(context)) {
+      return `${getTargetName(context)} of ${formatClusterName(context)} may start on another node: its own is not Ready, its member does not answer, and etcd has no leader.`;
+    }
     const cause = downCause === null ? '' : `${DOWN_CAUSE_TEXTS[downCause]}, `;
     return `${getTargetName(context)} of ${formatClusterName(context)} is down already (${cause}its member does not answer).`;
   },

@@ -14,11 +14,14 @@ import {
   evaluateProof,
   buildProofStep,
   canRequestProof,
+  listProvenVoters,
 } from '../proof.ts';
+import { isInDoubt } from '../read-results.ts';
 import type { Reason } from '../situation.ts';
 import { chooseSuccessor } from '../successor.ts';
-import type { LeaderRef, HandOffStep, ProofStep } from '../verdict.ts';
+import type { HandOffStep, ProofStep } from '../verdict.ts';
 import {
+  buildFailedProofAdvice,
   describeDataAtRisk,
   formatPodDenial,
   describeVoterShortage,
@@ -35,7 +38,6 @@ import {
   getTargetName,
 } from '../messages/format.ts';
 import { allow, deny, type RuleResult, type Rule, type RuleMessages } from './rule.ts';
-import { applyUnknownPolicy } from './unverifiable.ts';
 
 // The rules and messages for the reason LeaderProtected: the target pod runs the leader, or a member that may be the
 // leader or is about to become the leader.
@@ -75,19 +77,35 @@ function isHandOffTarget({ situation, memberId }: RuleContext): boolean {
   );
 }
 
+/**
+ * The leader drops writes while it hands over, also if that fails. So a hand-off begins only after the proof that the
+ * deletion will need, and goes to a member that has passed it.
+ */
 function handOffOrDeny(context: RuleContext): RuleResult | HandOffStep | ProofStep {
-  const { request, target } = context.situation;
-  if (!canAttemptHandOff(context)) return deny('LeaderProtected');
+  const { request, target, proof } = context.situation;
+  if (!canAttemptHandOff(context)) return denyWithCheckedAdvice(context);
   if (dependsOnLaggingVoters(context)) return buildProofStep(context);
-  const candidate = findSuccessor(context);
-  if (candidate === null || context.memberId === null) return deny('LeaderProtected');
-  if (request.dryRun) return evaluateDryRunHandOff(context, candidate.pod);
+  if (!wouldBeAllowedAsFollower(context)) return deny('LeaderProtected');
+  if (proof === null) return buildProofStep(context);
+  const successor = chooseSuccessor(listProvenVoters(context), context.situation.pods);
+  if (!evaluateProof(context).holds || successor === null || context.memberId === null)
+    return deny('LeaderProtected');
+  const reason = getAllowReasonAsFollower(context);
+  if (request.dryRun)
+    return { ...allow(reason, { reserve: 'required' }), successor: successor.pod };
   return {
     kind: 'handOff',
-    reason: getAllowReasonAsFollower(context),
+    reason,
     from: { pod: target.name, id: context.memberId },
-    to: candidate,
+    to: successor,
   };
+}
+
+/** The denial offers to evict the leader or to delete a follower. If a follower is in doubt, a proof tells whether to. */
+function denyWithCheckedAdvice(context: RuleContext): RuleResult | ProofStep {
+  const { remainingHealthyVoters, situation } = context;
+  const hasDoubt = remainingHealthyVoters.some((member) => isInDoubt(member, situation.pods));
+  return hasDoubt && canRequestProof(context) ? buildProofStep(context) : deny('LeaderProtected');
 }
 
 /**
@@ -122,27 +140,17 @@ function canTransferLeadership(context: RuleContext): boolean {
   );
 }
 
-/** True if the target is the leader, the caller gets a hand-off, and a successor exists. */
+/** True if the target is the leader, and only a failed proof could prevent its hand-off. */
 export function wouldHandOff(context: RuleContext): boolean {
   return (
-    isConfirmedLeader(context) && canAttemptHandOff(context) && findSuccessor(context) !== null
+    isConfirmedLeader(context) && canAttemptHandOff(context) && wouldBeAllowedAsFollower(context)
   );
 }
 
-/**
- * Returns the member that should lead next. Returns null if there is none, or if the deletion would still be denied
- * after the hand-off because too few voters would remain.
- */
-function findSuccessor(context: RuleContext): LeaderRef | null {
-  if (hasTooFewVoters(context) && !acceptsDowntime(context)) return null;
-  return chooseSuccessor(context.remainingHealthyVoters, context.situation.pods);
-}
-
-/** Evaluates a hand-off in a dry run. Leadership is not moved, but allowing the request still needs a proof. */
-function evaluateDryRunHandOff(context: RuleContext, successor: string): RuleResult | ProofStep {
-  if (context.situation.proof === null) return buildProofStep(context);
-  if (!evaluateProof(context).holds) return applyUnknownPolicy(context);
-  return { ...allow(getAllowReasonAsFollower(context), { reserve: 'required' }), successor };
+/** True if enough voters would remain after a hand-off, going by their answers to Status. */
+function wouldBeAllowedAsFollower(context: RuleContext): boolean {
+  if (context.remainingHealthyVoters.length === 0) return false;
+  return !hasTooFewVoters(context) || acceptsDowntime(context);
 }
 
 /** Returns the reason the request would be allowed with if the leader were a follower. */
@@ -207,6 +215,17 @@ function describeAnsweringLeader(
     return {
       why: [`${leaderClause}, and leadership is not handed off: ${cause}.`],
       next: buildAdvice(context.guard),
+    };
+  }
+  const { holds, why } = evaluateProof(context);
+  if (context.situation.proof !== null && !holds) {
+    return {
+      why: [
+        `${leaderClause} and can't be ${describeRequest(context).verb}.`,
+        `The others have not shown that they work without it: ${why}.`,
+        handOffFailure,
+      ],
+      next: buildFailedProofAdvice(context),
     };
   }
   const followers = context.remainingHealthyVoters

@@ -1,3 +1,4 @@
+import type { Advice } from '../../text/denial.ts';
 import { hasQuorum } from '../cluster-view.ts';
 import {
   answersForAnotherCluster,
@@ -8,7 +9,12 @@ import {
 } from '../rule-context.ts';
 import { evaluateProof, buildProofStep } from '../proof.ts';
 import type { Obstacle } from '../situation.ts';
-import { describeDataAtRisk, formatPodDenial, type PodDenial } from '../messages/advice.ts';
+import {
+  buildFailedProofAdvice,
+  describeDataAtRisk,
+  formatPodDenial,
+  type PodDenial,
+} from '../messages/advice.ts';
 import {
   describeSilentPods,
   formatClusterName,
@@ -220,7 +226,7 @@ function withCredentialsAdvice(denial: PodDenial, context: RuleContext): PodDeni
 
 function describeUnverifiedDenial(context: RuleContext): PodDenial {
   const summary = `Can't tell whether ${formatClusterName(context)} can spare ${getTargetName(context)}: ${describeCause(context)}.`;
-  return { why: [summary, describeDataAtRisk(context)], next: [[suggestNextStep(context)]] };
+  return { why: [summary, describeDataAtRisk(context)], next: suggestNextSteps(context) };
 }
 
 function describeNotInForce(context: RuleContext): string {
@@ -264,17 +270,19 @@ const OBSTACLE_ADVICE: Readonly<Record<Obstacle['kind'], string>> = {
   Misconfigured: 'fix that, then retry',
 };
 
-/** Returns the suggested next step for the cause. */
-function suggestNextStep(context: RuleContext): string {
+/** Returns the suggested steps for the cause. */
+function suggestNextSteps(context: RuleContext): readonly Advice[] {
   const { obstacle: currentObstacle } = context.situation;
-  if (currentObstacle !== null) return OBSTACLE_ADVICE[currentObstacle.kind];
+  if (currentObstacle !== null) return [[OBSTACLE_ADVICE[currentObstacle.kind]]];
   if (context.view?.memberListState === 'conflicting')
-    return describeSeveralClusters(context.situation.answers).advice;
-  if (answersForAnotherCluster(context))
-    return `check what it runs, and which cluster it has joined: see ${formatRepairLink('a-member-has-founded-its-own-cluster')}`;
+    return [[describeSeveralClusters(context.situation.answers).advice]];
+  if (answersForAnotherCluster(context)) {
+    const link = formatRepairLink('a-member-has-founded-its-own-cluster');
+    return [[`check what it runs, and which cluster it has joined: see ${link}`]];
+  }
   if (context.view?.leader.kind !== 'confirmed' && describeSilentPods(context) !== '')
-    return 'retry once they answer';
-  return 'retry in a few seconds; if that does not help, read the logs of etcd';
+    return [['retry once they answer']];
+  return buildFailedProofAdvice(context);
 }
 
 function formatSilentPodsSuffix(context: RuleContext): string {

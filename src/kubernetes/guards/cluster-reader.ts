@@ -43,9 +43,8 @@ import {
 import type { ReadNodeFiles } from '../connections/connection-sources.ts';
 import { withStoppedMemberExplanations } from '../members/stopped-member.ts';
 import { readSuccessorFacts } from '../members/successor-facts.ts';
-import { podsIn, NODES } from '../api/resources.ts';
+import { podsIn } from '../api/resources.ts';
 import type { TimeBudget } from '../../webhook/admission/deadline.ts';
-import type { Node } from '../../objects/kinds.ts';
 
 export interface ClusterReaderContext {
   readonly api: Pick<KubernetesApi, 'get' | 'list' | 'replace'>;
@@ -62,9 +61,6 @@ export interface ClusterReaderContext {
   /** Called with the cluster view after each round of a review. */
   readonly onView: (guard: Guard, view: ClusterView) => void;
 }
-
-/** The timeout for reading a Node. It is short because no decision requires the Node. */
-const NODE_TIMEOUT_MS = 1_000;
 
 /** An EtcdGuard with its pods and its connection to etcd. The EtcdGuard was read before the pods. */
 export interface ClusterSnapshot extends LedgerSnapshot {
@@ -180,11 +176,6 @@ export class ClusterReader {
       connection,
       mayLackPods: names !== null,
     };
-  }
-
-  /** Reads a Node. Returns null if it does not exist or the read fails or times out. */
-  async readNode(name: string, timeoutMs: number): Promise<Node | null> {
-    return this.api.get(NODES, name, Math.min(NODE_TIMEOUT_MS, timeoutMs)).catch(() => null);
   }
 
   /** Builds the cluster that a review works with. Without a target, `reserve` rejects. */

@@ -6,7 +6,7 @@ import {
   type GuardLookup,
 } from '../../webhook/admission/guard-source.ts';
 import type { TargetPod } from '../../webhook/admission/request.ts';
-import type { DownCause, TargetFacts } from '../../decision/situation.ts';
+import type { TargetFacts } from '../../decision/situation.ts';
 import { buildFactsFromName, getTargetFacts, isJobPod } from '../members/pod-facts.ts';
 import { ApiError, type KubernetesObject, type ApiGetter, API_TIMEOUT_MS } from '../api/api.ts';
 import {
@@ -21,15 +21,8 @@ import { isNamespaceTerminating } from './protection.ts';
 import { guardsIn } from './guard-resource.ts';
 import { mayBeSuperseded } from './auto-made.ts';
 import { getKnownPodNames } from './pod-names.ts';
-import {
-  areContainersDown,
-  isOutOfService,
-  isNodeReady,
-  isUnready,
-  toLivePod,
-  getMemberPort,
-  type LivePod,
-} from '../members/live-pod.ts';
+import { toLivePod, getMemberPort, type LivePod } from '../members/live-pod.ts';
+import { readNodeFacts } from '../members/node-facts.ts';
 import { readShutdown, readShutdownFacts } from '../members/shutdown.ts';
 import type { LoadedGuard } from './resource-ledger.ts';
 import { isSuspended, findSelectingGuards } from './selecting-guards.ts';
@@ -211,34 +204,21 @@ export class KubernetesSource implements GuardSource {
     const target = requestTarget.pod === null ? currentPod : pod;
     const port = getMemberPort(spec, currentPod);
     // If the pod was replaced, the new pod's status must not justify deleting the old one.
-    const downCause =
+    const nodeFacts =
       target.uid === currentPod.uid
-        ? await this.#readDownCause(currentPod, port, remainingMs)
-        : null;
+        ? await readNodeFacts(currentPod, port, this.#reader.api, remainingMs())
+        : { downCause: null };
     return {
-      target: await readTargetFacts(target, { spec, port, downCause }, snapshot.api, remainingMs),
+      target: await readTargetFacts(
+        target,
+        { spec, port, ...nodeFacts },
+        snapshot.api,
+        remainingMs,
+      ),
       clusters: [
         this.#reader.buildCluster(snapshot, { uid: target.uid ?? currentPod.uid ?? '', name }),
       ],
     };
-  }
-
-  /**
-   * Returns why the member is certainly down, or null if it may just be unreachable. The node is
-   * read only if the pod is stopped or not ready.
-   */
-  async #readDownCause(
-    pod: LivePod,
-    port: number,
-    remainingMs: TimeBudget,
-  ): Promise<DownCause | null> {
-    const stopped = areContainersDown(pod, port);
-    const { nodeName } = pod;
-    if (nodeName === null || !(stopped || isUnready(pod))) return null;
-    const node = await this.#reader.readNode(nodeName, remainingMs());
-    if (node === null) return null;
-    if (isOutOfService(node)) return 'NodeOutOfService';
-    return stopped && isNodeReady(node) ? 'ContainersEnded' : null;
   }
 }
 
@@ -251,7 +231,8 @@ async function readTargetFacts(
 ): Promise<TargetFacts> {
   const claimStates = await readClaimStates(api, pod, state.port, remainingMs);
   const data = await readCurrentDataRetention(pod, { ...state, claimStates }, api, remainingMs);
-  return { ...getTargetFacts(pod, state.port), downCause: state.downCause, data };
+  const { downCause, onLostNode } = state;
+  return { ...getTargetFacts(pod, state.port), downCause, ...(onLostNode && { onLostNode }), data };
 }
 
 /**

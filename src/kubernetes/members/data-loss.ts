@@ -1,7 +1,7 @@
 import type { ApiGetter } from '../api/api.ts';
 import { getDataRetention } from './data-retention.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
-import type { DataRetention, DownCause } from '../../decision/situation.ts';
+import type { DataRetention } from '../../decision/situation.ts';
 import {
   allOutlivePod,
   getClaimNames,
@@ -13,17 +13,16 @@ import {
 import { applyConfigFile, readDataRetention } from './config-file.ts';
 import type { GuardSpec } from '../guards/guard-resource.ts';
 import { getMemberPort, type LivePod } from './live-pod.ts';
+import type { NodeFacts } from './node-facts.ts';
 import { getActiveEntries, type LoadedGuard } from '../guards/resource-ledger.ts';
 import { claimsIn, configMapsIn } from '../api/resources.ts';
 import type { TimeBudget } from '../../webhook/admission/deadline.ts';
 
 /** The inputs for locating a pod's data, besides the pod itself. */
-export interface PodState {
+export interface PodState extends NodeFacts {
   readonly spec: GuardSpec;
   /** The member's client port. */
   readonly port: number;
-  /** Why the member is certainly down, or null if it may be running. */
-  readonly downCause: DownCause | null;
 }
 
 /** Returns what happens to a pod's data when the pod is deleted, given its volumes and the state of their claims. */
@@ -33,6 +32,7 @@ export async function readCurrentDataRetention(
     spec: { members, policy },
     port,
     downCause,
+    onLostNode,
     claimStates,
     needsConfigFile = false,
   }: PodState & { readonly claimStates: ClaimStates; readonly needsConfigFile?: boolean },
@@ -50,9 +50,9 @@ export async function readCurrentDataRetention(
       claimStates,
     );
   }
-  // Reading etcd's config file takes another request. Unless asked for, that is worthwhile in two cases: the member is down, or
-  // `policy.quorum` is `Warn`, which allows deleting a cluster's only voter.
-  if (!needsConfigFile && downCause === null && policy.quorum !== 'Warn')
+  // Reading etcd's config file takes another request. Unless asked for, that is worthwhile in two cases: the member is
+  // down or its node is lost, or `policy.quorum` is `Warn`, which allows deleting a cluster's only voter.
+  if (!needsConfigFile && downCause === null && !onLostNode && policy.quorum !== 'Warn')
     return getDataRetention(pod, port);
   return readDataRetention(pod, port, readConfigMap);
 }

@@ -16,6 +16,8 @@ const ON_NO_VOLUME: DataRetention = {
   inContainer: true,
 };
 
+const ON_HOST_PATH: DataRetention = { kind: 'retained', onHostPath: true };
+
 /** Returns what happens to a member's data when its pod is deleted. `memberPort` identifies the etcd container. */
 export function getDataRetention(pod: PodSnapshot, memberPort: number | null): DataRetention {
   const retentions = getEtcdContainers(pod, memberPort).map((container) =>
@@ -152,10 +154,10 @@ function findMountSharedWithBackup(
 }
 
 function getPathDataRetention(path: string, mounts: readonly Mount[]): DataRetention {
-  const [retention = ON_NO_VOLUME, ...others] = listMountsAt(path, mounts).map(
-    getMountDataRetention,
-  );
-  return others.every(({ kind }) => kind === retention.kind)
+  const retentions = listMountsAt(path, mounts).map(getMountDataRetention);
+  const [retention = ON_NO_VOLUME] = retentions;
+  if (retentions.every(({ kind }) => kind === 'retained')) return getWorstRetention(retentions);
+  return retentions.every(({ kind }) => kind === retention.kind)
     ? retention
     : buildUnknownRetention('its data directory depends on values that its pod spec does not show');
 }
@@ -171,17 +173,19 @@ function listMountsAt(path: string, mounts: readonly Mount[]): readonly (Mount |
 
 function getMountDataRetention(mount: Mount | undefined): DataRetention {
   if (mount === undefined) return ON_NO_VOLUME;
-  const { outlivesPod, description } = mount.volume;
+  const { outlivesPod, description, definition } = mount.volume;
+  if (definition.hostPath !== undefined) return ON_HOST_PATH;
   if (outlivesPod === null) return buildUnknownRetention(`it is on ${description}`);
   return outlivesPod ? { kind: 'retained' } : { kind: 'lost', where: `on ${description}` };
 }
 
-/** Returns the worst retention. From worst to best, they are `lost`, `unknown` and `retained`. */
+/** Returns the worst retention. From worst to best, they are `lost`, `unknown`, on a hostPath and `retained`. */
 function getWorstRetention(retentions: readonly DataRetention[]): DataRetention {
   return (
     retentions.find((retention) => retention === ON_NO_VOLUME) ??
     retentions.find(({ kind }) => kind === 'lost') ??
     retentions.find(({ kind }) => kind === 'unknown') ??
+    retentions.find((retention) => retention === ON_HOST_PATH) ??
     retentions[0] ??
     UNKNOWN_DATA_RETENTION
   );

@@ -95,9 +95,9 @@ export function getMemberPort(
   return members.port ?? listenPort ?? namedPort ?? CLIENT_PORT;
 }
 
-/** True if the pod has a Ready condition that is not True, as all pods on a lost node do. */
-export function isUnready(pod: LivePod): boolean {
-  const ready = findCondition(pod, 'Ready');
+/** True if the pod or node has a Ready condition that is not True, as a lost node and all its pods do. */
+export function isUnready(object: LivePod | Node): boolean {
+  const ready = findCondition(object, 'Ready');
   return ready !== null && ready.status !== 'True';
 }
 
@@ -116,6 +116,7 @@ export function getPodFacts(pod: LivePod, spec: GuardSpec): PodFacts {
     terminating,
     cordoned: false,
     ...(findCondition(pod, 'Ready')?.status === 'True' && { ready: true }),
+    ...(isUnready(pod) && { unready: true }),
     ...(spec.members.runOn === 'Nodes' && pod.phase !== 'Running' && { pending: true }),
     ...getSetupFacts(pod, port),
   };

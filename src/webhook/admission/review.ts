@@ -1,5 +1,6 @@
 import { allMembersAnswer, type ClusterView } from '../../decision/cluster-view.ts';
 import { needsSuccessor, decide, getClusterView } from '../../decision/decide.ts';
+import { withReadResults } from '../../decision/read-results.ts';
 import type {
   DataRetention,
   Evidence,
@@ -216,10 +217,11 @@ class PodReview implements PodReviewKind {
       { kind: 'Pod', namespace, name, uid },
       ...clusters.map(toGuardReference),
     ];
+    const view = getClusterView(situation);
     return {
       verdict,
       guard,
-      view: getClusterView(situation),
+      view: view && withReadResults(view, situation),
       handOff: this.#transfer.state,
       involvedObjects,
     };

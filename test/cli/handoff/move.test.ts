@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { buildClusterView } from '../../../src/decision/cluster-view.ts';
 import type { GuardedCluster } from '../../../src/webhook/admission/guard-source.ts';
 import { CommandError } from '../../../src/cli/command.ts';
 import { executeMove, type MoveOptions } from '../../../src/cli/handoff/move.ts';
@@ -23,12 +24,11 @@ function setUp(etcd = new FakeEtcd(PODS)) {
   const [guard] = source.guards;
   if (guard === undefined) throw new Error('there is one');
   const read = (pod = 'etcd-0'): GuardedCluster => guard.clusterFor(pod);
-  const plan = async (wanted: MoveRequest = ANYBODY, cluster = read()): Promise<Plan> =>
-    planMove(
-      wanted,
-      { cluster, object: { metadata: {} } },
-      await etcd.ask(cluster.endpoints, 1_000),
-    );
+  const plan = async (wanted: MoveRequest = ANYBODY, cluster = read()): Promise<Plan> => {
+    const answers = await etcd.ask(cluster.endpoints, 1_000);
+    const round = { answers, view: buildClusterView(cluster, answers) };
+    return planMove(wanted, { cluster, object: { metadata: {} } }, round);
+  };
   return { etcd, ledger: guard.ledger, read, plan };
 }
 

@@ -1,0 +1,61 @@
+import type { RuleContext } from './rule-context.ts';
+import type { PodFacts } from './situation.ts';
+import type { ProofStep } from './verdict.ts';
+
+/** Why the pod of a silent member has to stay, although its node is lost. */
+export type ReasonToStay =
+  /** The member runs on the node itself, and the machine may be deleted once its stand-in is gone. */
+  | { readonly kind: 'StandIn' }
+  | { readonly kind: 'DataGoesWithPod' }
+  /** The next pod would start empty on another node. */
+  | { readonly kind: 'DataOnHostPath' }
+  /** The member may still run behind a partition, and be part of the quorum that has this leader. */
+  | { readonly kind: 'LeaderNamed'; readonly pod: string }
+  /** A guard that can't talk to etcd sees no leader either. */
+  | { readonly kind: 'ReadyPodUnheard'; readonly pod: string };
+
+/** True if the target's member is silent, and the target is not Ready on a node that is not Ready. */
+export function isSilentOnLostNode({ situation, answer }: RuleContext): boolean {
+  return situation.target.onLostNode === true && answer?.kind === 'silent';
+}
+
+/** Returns why a silent pod on a lost node has to stay, or null if a denial would keep nothing. */
+export function findReasonToStay(context: RuleContext): ReasonToStay | null {
+  const { target, pods, answers } = context.situation;
+  if (context.guard?.membersRunOnNodes === true) return { kind: 'StandIn' };
+  if (target.data.kind !== 'retained') return { kind: 'DataGoesWithPod' };
+  if (target.data.onHostPath === true) return { kind: 'DataOnHostPath' };
+  const follower = listPodsNamingLeader(context).find((pod) => !isStalled(pod, context));
+  if (follower !== undefined) return { kind: 'LeaderNamed', pod: follower.name };
+  const unheard = pods.find(({ name, ready }) => ready && answers?.get(name)?.kind !== 'status');
+  return unheard === undefined ? null : { kind: 'ReadyPodUnheard', pod: unheard.name };
+}
+
+/**
+ * A member whose disk stalls goes on naming its last leader. If only members that are not Ready name one, returns the
+ * step that has them serve a read.
+ */
+export function buildStallCheck(context: RuleContext): ProofStep | null {
+  const { proof, obstacle } = context.situation;
+  if (proof !== null || obstacle !== null || findReasonToStay(context)?.kind !== 'LeaderNamed')
+    return null;
+  const pods = listPodsNamingLeader(context);
+  return pods.every((pod) => mayBeStalled(pod, context))
+    ? { kind: 'prove', pods: pods.map(({ name }) => name) }
+    : null;
+}
+
+function listPodsNamingLeader({ situation: { pods, answers } }: RuleContext): readonly PodFacts[] {
+  return pods.filter(({ name }) => {
+    const answer = answers?.get(name);
+    return answer?.kind === 'status' && answer.leader !== null;
+  });
+}
+
+function mayBeStalled({ unready }: PodFacts, { view }: RuleContext): boolean {
+  return unready === true && view?.leader.kind !== 'confirmed';
+}
+
+function isStalled(pod: PodFacts, context: RuleContext): boolean {
+  return mayBeStalled(pod, context) && context.situation.proof?.get(pod.name)?.served === false;
+}

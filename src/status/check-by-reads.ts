@@ -1,0 +1,27 @@
+import type { ClusterView } from '../decision/cluster-view.ts';
+import { isInDoubt, listHealthyVoters, withReadResults } from '../decision/read-results.ts';
+import type { GuardedCluster } from '../webhook/admission/guard-source.ts';
+import type { RoundResult } from './cluster-status.ts';
+
+/** Has each voter that looks healthy serve a linearizable read, and returns the view with the results. */
+export async function checkByReads(
+  { etcd, endpoints }: GuardedCluster,
+  { answers, view }: RoundResult,
+  timeoutMs: number,
+): Promise<ClusterView> {
+  const pods = new Set(listHealthyVoters(view).flatMap((voter) => voter.pods));
+  const answering = endpoints.filter(
+    ({ pod }) => pods.has(pod) && answers.get(pod)?.kind === 'status',
+  );
+  return withReadResults(view, { answers, proof: await etcd.prove(answering, timeoutMs) });
+}
+
+/** Like `checkByReads`, but sends no read unless one of those voters is in doubt. */
+export async function checkByReadsIfInDoubt(
+  cluster: GuardedCluster,
+  round: RoundResult,
+  timeoutMs: number,
+): Promise<ClusterView> {
+  const hasDoubt = listHealthyVoters(round.view).some((voter) => isInDoubt(voter, cluster.pods));
+  return hasDoubt ? checkByReads(cluster, round, timeoutMs) : round.view;
+}
