@@ -101,6 +101,8 @@ export function createControllers(context: ControllersContext) {
     /** True if a cached EtcdGuard in the namespace lists this uid in `status.volumes`. */
     isRecordedVolume: (namespace: string, uid: string) =>
       guards.listInNamespace(namespace).some(({ volumeUids }) => volumeUids.includes(uid)),
+    listWatchedGuards: (namespace: string) =>
+      guards.isFollowing ? guards.listInNamespace(namespace) : [],
     /** Returns all guards, whether or not this replica holds the Lease. */
     listGuards: () => guards.all,
     /** Stops the controllers and releases the Lease, within a few seconds. */

@@ -57,7 +57,9 @@ export async function openKubernetesBackend(
       onView: (guard, view) => controllers.recordReview(guard, view),
     });
   const reader = createReader(api);
-  const source = new KubernetesSource(reader, 'name');
+  const source = new KubernetesSource(reader, 'name', (namespace) =>
+    controllers.listWatchedGuards(namespace),
+  );
   const checkOperator = createOperatorCheck(api);
   const events = createEventRecorder(api, context.log);
   const recordEvent: RecordEvent = (newEvent) => events.recordEvent(newEvent);

@@ -11,7 +11,8 @@ import type {
 } from '../kubernetes/api/api.ts';
 import { Informer } from '../kubernetes/api/informer.ts';
 import type { ProtectedNamespaces } from './protected-namespaces.ts';
-import { type WatchedGuards, maySelect } from './watched-guards.ts';
+import { maySelect } from '../kubernetes/guards/watched-guard.ts';
+import type { WatchedGuards } from './watched-guards.ts';
 import { podsIn } from '../kubernetes/api/resources.ts';
 
 export interface CachedPod extends Pick<PodSnapshot, 'namespace' | 'labels' | 'uid'> {

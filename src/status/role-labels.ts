@@ -2,7 +2,8 @@ import { isLeader, type ClusterView } from '../decision/cluster-view.ts';
 import { toApiError, API_TIMEOUT_MS } from '../kubernetes/api/api.ts';
 import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
 import { toLivePod, type LivePod } from '../kubernetes/members/live-pod.ts';
-import { maySelect, type WatchedGuards } from './watched-guards.ts';
+import { maySelect } from '../kubernetes/guards/watched-guard.ts';
+import type { WatchedGuards } from './watched-guards.ts';
 import type { WriteContext } from './reconcile-hook.ts';
 import { podsIn } from '../kubernetes/api/resources.ts';
 

@@ -1,8 +1,12 @@
 import { describeProblems } from './problems.ts';
 import type { OverallHealth } from './weaknesses.ts';
 import type { NamespacedName } from '../kubernetes/guards/names.ts';
-import { isAutoMade, hasSeenQuorumOrIsSuspended } from '../kubernetes/guards/auto-made.ts';
-import { type LabelSelector, matchesLabels } from '../kubernetes/guards/label-selector.ts';
+import {
+  isAutoMade,
+  hasSeenQuorumOrIsSuspended,
+  mayBeSuperseded,
+} from '../kubernetes/guards/auto-made.ts';
+import type { WatchedGuard } from '../kubernetes/guards/watched-guard.ts';
 import { parseVolumeRecords } from '../kubernetes/guards/volume-records.ts';
 import type { KubernetesApi, KubernetesObject } from '../kubernetes/api/api.ts';
 import { Informer, type InformerEvents } from '../kubernetes/api/informer.ts';
@@ -14,12 +18,10 @@ import {
 } from '../kubernetes/guards/guard-resource.ts';
 
 /** The part of an EtcdGuard that the informer caches. It is kept small because there may be thousands of EtcdGuards. */
-export interface CachedGuard extends NamespacedName {
+export interface CachedGuard extends NamespacedName, WatchedGuard {
   readonly uid: string;
   readonly resourceVersion: string;
   readonly generation: number;
-  /** `spec.selector`, or null if it is invalid. */
-  readonly selector: LabelSelector | null;
   /** True if auto-protect made the guard. */
   readonly autoMade: boolean;
   /** True if the guard has seen a quorum or is suspended. */
@@ -51,7 +53,7 @@ export function watchGuards(
 
 export function toCachedGuard(object: KubernetesObject): CachedGuard {
   const { namespace = '', name, uid, resourceVersion, generation = 0 } = object.metadata;
-  const { selector, guard } = parseGuard(object);
+  const { selector, guard = null } = parseGuard(object);
   const overallHealth = getStoredHealth(guard?.status ?? parseGuardStatus(object));
   const autoMade = isAutoMade(object.metadata);
   const identity = { namespace, name, uid, resourceVersion, generation };
@@ -59,19 +61,13 @@ export function toCachedGuard(object: KubernetesObject): CachedGuard {
   return {
     ...identity,
     selector,
+    podNames: (guard?.status.members ?? []).flatMap(({ pod }) => pod ?? []),
+    mayBeSuperseded: mayBeSuperseded({ object, guard }),
     autoMade,
     hasSeenQuorumOrIsSuspended: hasSeenQuorumOrIsSuspended({ object }),
     volumeUids,
     overallHealth,
   };
-}
-
-/** True if the guard selects a pod with these labels, or might because its selector is invalid. */
-export function maySelect(
-  { selector }: CachedGuard,
-  labels: Readonly<Record<string, string>>,
-): boolean {
-  return selector === null || matchesLabels(selector, labels);
 }
 
 /** The cluster needs attention if one of these conditions is False, even if its members are healthy. */

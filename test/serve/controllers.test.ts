@@ -1,10 +1,10 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { parseConfig } from '../../src/cli/options.ts';
-import { ApiError } from '../../src/kubernetes/api/api.ts';
+import { ApiError, type WatchEvents } from '../../src/kubernetes/api/api.ts';
 import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
 import { createControllers } from '../../src/serve/controllers.ts';
 import { openTraces } from '../../src/serve/traces.ts';
-import { createLogger } from '../../src/telemetry/logger.ts';
+import { createLogger, type Logger } from '../../src/telemetry/logger.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
 import { FakeEtcd } from '../fakes/etcd.ts';
 import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
@@ -14,16 +14,10 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-test('a status that can’t be written is warned of every ten minutes', async () => {
-  vi.useFakeTimers();
+async function buildControllers(api: FakeKubernetes, log: Logger) {
   const config = parseConfig(['serve']);
   if (config.command !== 'serve') throw new Error('wrong arguments');
-  const api = new FakeKubernetes(webhookObject(), guardObject());
-  api.fault = ({ verb, plural }) =>
-    verb === 'replace' && plural === 'etcdguards' ? new ApiError('forbidden', 'no') : null;
-  const lines: unknown[] = [];
-  const log = createLogger('warn', { write: (line) => void lines.push(JSON.parse(line)) });
-  const controllers = createControllers({
+  return createControllers({
     config,
     api: Object.assign(api, { listResources: async () => null }),
     reader: new ClusterReader({
@@ -42,11 +36,44 @@ test('a status that can’t be written is warned of every ten minutes', async ()
     namespace: null,
     running: [],
   });
+}
+
+test('a status that can’t be written is warned of every ten minutes', async () => {
+  vi.useFakeTimers();
+  const api = new FakeKubernetes(webhookObject(), guardObject());
+  api.fault = ({ verb, plural }) =>
+    verb === 'replace' && plural === 'etcdguards' ? new ApiError('forbidden', 'no') : null;
+  const lines: unknown[] = [];
+  const log = createLogger('warn', { write: (line) => void lines.push(JSON.parse(line)) });
+  const controllers = await buildControllers(api, log);
   controllers.start();
   const warning = { msg: "can't keep the status", about: 'default/etcd' };
   await vi.advanceTimersByTimeAsync(9 * 60_000);
   expect(lines).toMatchObject([warning]);
   await vi.advanceTimersByTimeAsync(2 * 60_000);
   expect(lines).toMatchObject([warning, warning]);
+  await controllers.stop();
+});
+
+test('reviews get no watched guards from a watch that has not begun, or has failed', async () => {
+  const api = new FakeKubernetes(webhookObject(), guardObject());
+  const watch = api.watch.bind(api);
+  const failures: WatchEvents['onFailed'][] = [];
+  api.watch = (resource, options, events) => {
+    failures.push(events.onFailed);
+    return watch(resource, options, events);
+  };
+  const controllers = await buildControllers(
+    api,
+    createLogger('error', { write: () => undefined }),
+  );
+  const count = (): number => controllers.listWatchedGuards('default').length;
+  expect(count()).toBe(0);
+  controllers.start();
+  await vi.waitFor(() => expect(count()).toBe(1));
+  for (const fail of failures) fail(new ApiError('unreachable', 'no route'));
+  expect(count()).toBe(0);
+  api.put(guardObject({ name: 'second' }));
+  expect(count()).toBe(2);
   await controllers.stop();
 });

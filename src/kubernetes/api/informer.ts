@@ -47,6 +47,7 @@ export class Informer<T, Kind extends KubernetesObject = KubernetesObject> {
   readonly #cache = new Map<string, Map<string, Cached<T>>>();
   #watch: { stop(): void } | null = null;
   #hasSynced = false;
+  #hasFailed = false;
 
   constructor(
     api: Pick<KubernetesApi, 'watch'>,
@@ -64,7 +65,10 @@ export class Informer<T, Kind extends KubernetesObject = KubernetesObject> {
       onListed: (objects) => this.#handleList(objects),
       onChanged: (object) => this.#handleChange(object),
       onDeleted: ({ metadata }) => this.#handleDelete(metadata),
-      onFailed: (error) => this.#events.onFailed(error),
+      onFailed: (error) => {
+        this.#hasFailed = true;
+        this.#events.onFailed(error);
+      },
     });
   }
 
@@ -76,6 +80,11 @@ export class Informer<T, Kind extends KubernetesObject = KubernetesObject> {
   /** True once the first list has arrived. Until then the cache may be missing objects. */
   get hasSynced(): boolean {
     return this.#hasSynced;
+  }
+
+  /** True if the cache has synced, and the watch has not failed since the last object that it delivered. */
+  get isFollowing(): boolean {
+    return this.#hasSynced && !this.#hasFailed;
   }
 
   get count(): number {
@@ -113,6 +122,7 @@ export class Informer<T, Kind extends KubernetesObject = KubernetesObject> {
   }
 
   #handleChange(object: Kind): void {
+    this.#hasFailed = false;
     const { namespace = '', name, uid, resourceVersion: version } = object.metadata;
     const byName = this.#cache.get(namespace) ?? new Map<string, Cached<T>>();
     const before = byName.get(name);

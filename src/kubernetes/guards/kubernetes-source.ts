@@ -27,6 +27,7 @@ import { readShutdown, readShutdownFacts } from '../members/shutdown.ts';
 import type { LoadedGuard } from './resource-ledger.ts';
 import { isSuspended, findSelectingGuards } from './selecting-guards.ts';
 import { podsIn } from '../api/resources.ts';
+import { chooseLookup, isUnrelatedPod, type ListWatchedGuards } from './watched-guard.ts';
 
 /**
  * The share of the review's timeout that API reads may use. Reads time out before the review does, so that the error
@@ -52,20 +53,46 @@ interface ReadParams {
 export class KubernetesSource implements GuardSource {
   readonly #reader: ClusterReader;
   readonly #readBy: GuardLookup;
+  readonly #listWatchedGuards: ListWatchedGuards;
 
-  constructor(reader: ClusterReader, readBy: GuardLookup = 'list') {
+  constructor(
+    reader: ClusterReader,
+    readBy: GuardLookup = 'list',
+    listWatchedGuards: ListWatchedGuards = () => [],
+  ) {
     this.#reader = reader;
     this.#readBy = readBy;
+    this.#listWatchedGuards = listWatchedGuards;
   }
 
   read(requestTarget: TargetPod, timeoutMs: number, readBy = this.#readBy): Promise<GuardedTarget> {
+    const remainingMs = createTimeBudget(timeoutMs * READ_TIMEOUT_SHARE, API_TIMEOUT_MS);
     return wrapApiError(
-      this.#read(
-        requestTarget,
-        createTimeBudget(timeoutMs * READ_TIMEOUT_SHARE, API_TIMEOUT_MS),
-        readBy,
-      ),
+      readBy === 'name'
+        ? this.#readByShortestWay(requestTarget, remainingMs)
+        : this.#read(requestTarget, remainingMs, readBy),
     );
+  }
+
+  /** Lets the watched guards choose the first read, so that a review does not begin a way that it must abandon. */
+  async #readByShortestWay(
+    requestTarget: TargetPod,
+    remainingMs: TimeBudget,
+  ): Promise<GuardedTarget> {
+    const { namespace, name, pod: requestPod } = requestTarget;
+    const guards = this.#listWatchedGuards(namespace);
+    const read = (readBy: GuardLookup) => this.#read(requestTarget, remainingMs, readBy);
+    if (guards.length === 0) return read('name');
+    if (requestPod !== null)
+      return read(isAlwaysAllowed(requestPod) ? 'name' : chooseLookup(guards, requestPod));
+    const guardOfName = guards.find(({ podNames }) => podNames.includes(name));
+    if (guardOfName !== undefined) return read(guardOfName.mayBeSuperseded ? 'list' : 'name');
+    // Most evictions of a drain end here, after one call.
+    const pod = await this.#readTargetPod(requestTarget, remainingMs);
+    if (pod === null) return buildMissingTarget(requestTarget);
+    return isUnrelatedPod(pod, this.#listWatchedGuards(namespace))
+      ? { target: getTargetFacts(pod, null), clusters: [] }
+      : read(chooseLookup(guards, pod));
   }
 
   async #read(
@@ -74,14 +101,16 @@ export class KubernetesSource implements GuardSource {
     readBy: GuardLookup,
   ): Promise<GuardedTarget> {
     const useCache = readBy === 'name';
-    const objects = await this.#listGuards(requestTarget, useCache, remainingMs);
-    const pod = await this.#readTargetPod(requestTarget, remainingMs);
-    // The pod to evict does not exist. The API server reports that itself.
-    if (pod === null)
-      return {
-        target: buildFactsFromName(requestTarget.namespace, requestTarget.name),
-        clusters: [],
-      };
+    const [objects, earlyPod] = await Promise.all([
+      this.#listGuards(requestTarget, useCache, remainingMs),
+      this.#readTargetPod(requestTarget, remainingMs),
+    ]);
+    // A pod that is gone or going is not read again below, and its successor may have come while the list was slow.
+    const pod =
+      earlyPod?.terminating === false
+        ? earlyPod
+        : await this.#readTargetPod(requestTarget, remainingMs);
+    if (pod === null) return buildMissingTarget(requestTarget);
     if (isJobPod(pod)) return { target: getTargetFacts(pod, null), clusters: [] };
     const selectingGuards = findSelectingGuards(objects, pod);
     const params = { requestTarget, pod, remainingMs, readBy };
@@ -220,6 +249,11 @@ export class KubernetesSource implements GuardSource {
       ],
     };
   }
+}
+
+/** The pod to evict does not exist. The API server reports that itself. */
+function buildMissingTarget({ namespace, name }: TargetPod): GuardedTarget {
+  return { target: buildFactsFromName(namespace, name), clusters: [] };
 }
 
 /** Reads the pod's claims and returns the facts about the pod and its data. */

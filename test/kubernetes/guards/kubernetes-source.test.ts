@@ -124,7 +124,7 @@ describe('the order of reading', () => {
     ]);
   });
 
-  test('an eviction: the pod is looked up live, after the guard', async () => {
+  test('an eviction: the pod is looked up live, beside the guard', async () => {
     await read(eviction('etcd-1'));
     expect(api.calls.slice(0, 4)).toEqual([
       { verb: 'list', plural: 'etcdguards', name: '' },
@@ -137,7 +137,9 @@ describe('the order of reading', () => {
   test('no part begins before the one it has to be newer than has ended', async () => {
     const open = new Set<string>();
     const overlaps: string[] = [];
-    api.hold = ({ plural }, at) => {
+    api.hold = ({ verb, plural }, at) => {
+      // The first read of the target stands for the pod that a DELETE brings along. The list reads it again.
+      if (verb === 'get' && plural === 'pods') return;
       if (at === 'end') open.delete(plural);
       else {
         if (plural !== 'etcdguards' && open.has('etcdguards')) overlaps.push(plural);

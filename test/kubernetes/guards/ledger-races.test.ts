@@ -74,7 +74,9 @@ class Replica {
       nowMs: this.nowMs,
       onView: () => undefined,
     });
-    this.source = new KubernetesSource(reader, readBy);
+    // The watch never moves. That of a replica whose clock is ahead makes it list, beside one that reads by name.
+    const watched = { selector: null, podNames: ['etcd-0', 'etcd-1'], mayBeSuperseded: skewMs > 0 };
+    this.source = new KubernetesSource(reader, readBy, () => [watched]);
   }
 
   readonly nowMs = (): number => Date.now() + this.skewMs;
