@@ -1,6 +1,7 @@
 import { Agent, type OutgoingHttpHeaders } from 'node:http';
 import { Agent as TlsAgent, type AgentOptions, type RequestOptions } from 'node:https';
 import { isIP } from 'node:net';
+import { createSecureContext } from 'node:tls';
 import { KubeConfig } from '@kubernetes/client-node';
 import { checkIdentity } from '../../tls/certificate-checks.ts';
 import { readText, toUtf8 } from '../../text/decode.ts';
@@ -201,10 +202,12 @@ const IDLE_TIMEOUT_MS = 50_000;
 /** Creates the agent, which pools the connections that use these TLS options. */
 async function createAgent(
   { server, proxy }: Pick<ResolvedConfig, 'server' | 'proxy'>,
-  { servername, ...tls }: AgentOptions,
+  { servername, ca, cert, key, ...tls }: AgentOptions,
 ): Promise<Agent> {
   const options: AgentOptions = {
     ...tls,
+    // Otherwise each new connection would parse the certificates again.
+    secureContext: createSecureContext({ ca, cert, key }),
     // kubectl accepts an IP as tls-server-name, but SNI can't carry an IP. The certificate is still checked for the IP.
     ...(servername !== undefined && { servername: isIP(servername) === 0 ? servername : '' }),
     checkServerIdentity: (host, certificate) => checkIdentity(servername ?? host, certificate),
