@@ -101,7 +101,8 @@ spec:
             # The heap grows with the memory limit (deploy/webhook/node.env); docs/performance.md has how much
             # many EtcdGuards take. No limit on processor time: it would only delay answers.
             requests:
-              cpu: 50m
+              # On a busy node a replica gets no more than this, and has to answer a node's evictions in time.
+              cpu: 300m
               memory: 192Mi
             limits:
               memory: 384Mi

@@ -24,6 +24,15 @@ export function containerEnvironment(): Readonly<Record<string, string>> {
 
 /** Returns the memory limit of the shipped Deployment. */
 export function memoryLimitMiB(): number {
-  const { container } = workload(only(ownObjects(kustomization('webhook')), 'Deployment'));
-  return bytes(container.resources.limits.memory) / 2 ** 20;
+  return bytes(readResources().limits.memory) / 2 ** 20;
+}
+
+/** Returns the CPU request of the shipped Deployment. */
+export function cpuRequestMillicores(): number {
+  const { cpu } = readResources().requests;
+  return cpu.endsWith('m') ? Number.parseInt(cpu, 10) : Number(cpu) * 1_000;
+}
+
+function readResources() {
+  return workload(only(ownObjects(kustomization('webhook')), 'Deployment')).container.resources;
 }
