@@ -14,6 +14,13 @@ const textOf = (file: string): string => readFileSync(join(DEPLOY, file), 'utf8'
 
 const operationsSchema = z.array(z.looseObject({ op: z.string(), path: z.string() }));
 
+/** The fields of those operations of a JSON patch that have no value. */
+const FIELDS_WITHOUT_VALUE: Readonly<Record<string, readonly string[]>> = {
+  remove: ['op', 'path'],
+  copy: ['from', 'op', 'path'],
+  move: ['from', 'op', 'path'],
+};
+
 /** Components that change what others bring, with these. */
 const ADDS_TO: Readonly<Record<string, readonly string[]>> = {
   'webhook/components/etcd-only': ['webhook/components/match-conditions'],
@@ -193,7 +200,7 @@ describe('what is in deploy, by the schemas of its kinds', () => {
 
   it.each(PATCHES)('$file has whole operations: one without its value is passed over', (patch) => {
     for (const operation of patch.operations) {
-      const fields = operation.op === 'remove' ? ['op', 'path'] : ['op', 'path', 'value'];
+      const fields = FIELDS_WITHOUT_VALUE[operation.op] ?? ['op', 'path', 'value'];
       expect(Object.keys(operation).toSorted()).toEqual(fields);
     }
   });
