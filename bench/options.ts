@@ -24,9 +24,8 @@ export interface Lengths {
   /** How long processor time at rest is counted, with guards from files and in a cluster. */
   readonly steadyMs: number;
   readonly clusterSteadyMs: number;
-  /** Real DELETEs of each kind: one by one, and series of them in a row. */
+  /** Real changes of each kind, one by one. */
   readonly deletes: number;
-  readonly series: number;
   readonly hangs: number;
 }
 
@@ -56,8 +55,7 @@ const FULL: Lengths = {
   clusterGuards: [1_000],
   steadyMs: 10_000,
   clusterSteadyMs: 30_000,
-  deletes: 150,
-  series: 4,
+  deletes: 50,
   hangs: 2,
 };
 
@@ -78,7 +76,6 @@ const QUICK: Lengths = {
   steadyMs: 1_000,
   clusterSteadyMs: 10_000,
   deletes: 20,
-  series: 1,
   hangs: 1,
 };
 

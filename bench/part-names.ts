@@ -4,7 +4,7 @@ export const PARTS = {
   startup: 'how soon it is ready',
   one: 'latency at one connection',
   load: 'rate and latency at 1, 32 and 256 connections',
-  apiserver: "a real API server's DELETE with and without the webhook",
+  apiserver: "deletions, evictions and a node's drain in the README's installation",
   hang: 'reviews while one of five members hangs',
   crowd: 'reviews of hundreds of etcds at once',
   growth: '1 and 1,000 EtcdGuards in one process, from a file',

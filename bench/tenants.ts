@@ -33,7 +33,7 @@ export async function forEachNumber(
   await Promise.all(Array.from({ length: CONCURRENCY }, worker));
 }
 
-/** Creates what a chart and the controllers would for one etcd: two Secrets, a StatefulSet, claims and Ready pods. */
+/** Creates what a chart and the controllers would for one etcd: a StatefulSet, claims, Ready pods, and for TLS two Secrets. */
 export async function createEtcd(
   admin: KubeClient,
   etcd: EtcdCluster,
@@ -44,7 +44,7 @@ export async function createEtcd(
   for (const [role, stringData] of Object.entries(await readSecretData(etcd)))
     await admin.create(`${core}/secrets`, { metadata: { name: `${name}-${role}` }, stringData });
   const labels = buildLabels('etcd', name);
-  const spec = buildEtcdPodSpec(name, members[0]?.port ?? 0);
+  const spec = buildEtcdPodSpec(name, etcd);
   const { metadata } = await admin.create(`/apis/apps/v1/namespaces/${namespace}/statefulsets`, {
     metadata: { name, labels },
     spec: {
@@ -100,10 +100,10 @@ const ENV = Array.from({ length: 20 }, (_, at) => ({
 const NOTES = { 'example.com/notes': 'All is well. '.repeat(150) };
 const CLAIM_SPEC = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
 
-/** Returns the contents of the server's and the client's Secret. */
+/** Returns the contents of the server's and the client's Secret; none without TLS. */
 async function readSecretData({ members, certificates }: EtcdCluster) {
   const serverFiles = members[0]?.serverCertificate;
-  if (certificates === undefined || serverFiles === undefined) throw new Error('etcd has no TLS');
+  if (certificates === undefined || serverFiles === undefined) return {};
   const read = async ({ certFile, keyFile }: CertificateFiles) => ({
     'ca.crt': await readFile(certificates.caFile, 'utf8'),
     'tls.crt': await readFile(certFile, 'utf8'),
@@ -132,24 +132,28 @@ async function createClaim(
   return { name: 'data', persistentVolumeClaim: { claimName: metadata.name } };
 }
 
-function buildEtcdPodSpec(name: string, port: number) {
+function buildEtcdPodSpec(name: string, { members, certificates }: EtcdCluster) {
+  const hasTls = certificates !== undefined;
+  const tlsArgs = [
+    '--cert-file=/tls/tls.crt',
+    '--key-file=/tls/tls.key',
+    '--trusted-ca-file=/tls/ca.crt',
+    '--client-cert-auth',
+  ];
   const container = {
     name: 'etcd',
     image: 'etcd:bench',
     env: ENV,
     args: [
       '--data-dir=/data/etcd',
-      `--listen-client-urls=https://0.0.0.0:${port}`,
-      '--cert-file=/tls/tls.crt',
-      '--key-file=/tls/tls.key',
-      '--trusted-ca-file=/tls/ca.crt',
-      '--client-cert-auth',
+      `--listen-client-urls=${hasTls ? 'https' : 'http'}://0.0.0.0:${members[0]?.port}`,
+      ...(hasTls ? tlsArgs : []),
     ],
     volumeMounts: [
       { name: 'data', mountPath: '/data' },
-      { name: 'tls', mountPath: '/tls' },
+      ...(hasTls ? [{ name: 'tls', mountPath: '/tls' }] : []),
     ],
   };
-  const volumes = [{ name: 'tls', secret: { secretName: `${name}-server` } }];
+  const volumes = hasTls ? [{ name: 'tls', secret: { secretName: `${name}-server` } }] : [];
   return { nodeName: NODE, containers: [container], volumes };
 }

@@ -7,6 +7,7 @@ import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kube-
 import { serviceNetwork } from '../../test/harness/service-network.ts';
 import { until } from '../../test/harness/until.ts';
 import type { Bench } from '../bench.ts';
+import { countCalls, stopBackgroundWork, sumMetric } from '../counters.ts';
 import { peakResidentMiB } from '../process-figures.ts';
 import { atMost, inMiB, inMs, type PartResult } from '../result.ts';
 import { limitsOfTheImage } from '../stage.ts';
@@ -22,7 +23,6 @@ const AIMS = { crowdedMiB: 256, stallMs: 200, claimCalls: 10 };
 
 /** The namespace with many etcds and pods. Each of the other etcds has a namespace of its own. */
 const CROWDED = 'crowded';
-const LEASE = '/apis/coordination.k8s.io/v1/namespaces/etcd-guard/leases/etcd-guard-status';
 const PROBE_INTERVAL_MS = 10;
 const WAIT = { timeoutMs: 600_000, intervalMs: 1_000 };
 
@@ -138,47 +138,14 @@ async function measureLongestStall({ metrics }: Replica, work: Promise<void>): P
   return state.longestMs;
 }
 
-/** Returns how many reads the API server gets during one deletion of the claim. */
+/** Returns how many calls the API server gets during one deletion of the claim. */
 async function countCallsForClaim(api: KubeApiserver, replica: Replica, claim: string) {
-  // Without the Lease, the replica reads only for reviews.
-  await api.admin.patch(LEASE, { spec: { holderIdentity: 'bench', leaseDurationSeconds: 3_600 } });
-  await until(
-    'the replica has stopped its background work',
-    async () => {
-      const reads = await countReads(api);
-      await delay(1_000);
-      const keepsStatus = await sumMetric(replica, 'etcdguard_keeps_status');
-      return keepsStatus === 0 && reads === (await countReads(api));
-    },
-    WAIT,
-  );
-  const before = await countReads(api);
+  await stopBackgroundWork(api, replica);
+  const before = await countCalls(api);
   await api.admin.delete(`/api/v1/namespaces/${CROWDED}/persistentvolumeclaims/${claim}`);
-  const calls = (await countReads(api)) - before;
+  const calls = (await countCalls(api)) - before;
   if (calls === 0) throw new Error('the guard was not asked about the claim');
   return calls;
-}
-
-const READ =
-  /resource="(pods|etcdguards|namespaces|statefulsets|persistentvolumeclaims)".*verb="(GET|LIST)"/;
-
-async function countReads({ admin }: KubeApiserver): Promise<number> {
-  const lines = (await admin.text('GET', '/metrics')).split('\n');
-  return sumSamples(
-    lines.filter((line) => READ.test(line)),
-    'apiserver_request_total',
-  );
-}
-
-async function sumMetric({ metrics }: Replica, name: string): Promise<number> {
-  const response = await fetch(`http://${metrics}/metrics`);
-  return sumSamples((await response.text()).split('\n'), name);
-}
-
-function sumSamples(lines: readonly string[], name: string): number {
-  return lines
-    .filter((line) => line.startsWith(`${name} `) || line.startsWith(`${name}{`))
-    .reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
 }
 
 function report(

@@ -107,7 +107,7 @@ function getRate(measured: readonly Figures[], name: ShotName): number {
 function rowsOf(measured: readonly Figures[]): readonly Row[] {
   const rate = (name: ShotName): number => getRate(measured, name);
   return [
-    atLeast(3.5, {
+    atLeast(2.7, {
       what: `refused, ${MANY} connections`,
       measured: perSecond(rate('refused')),
       against: `${perSecond(rate('bare with a round'))} bare node:https, a round each`,

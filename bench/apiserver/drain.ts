@@ -1,0 +1,147 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { cpuRequestMillicores } from '../../test/harness/container-environment.ts';
+import { starveProcess } from '../../test/harness/starved-process.ts';
+import { countCalls, resumeBackgroundWork, stopBackgroundWork, sumMetric } from '../counters.ts';
+import { processorMs } from '../process-figures.ts';
+import { atMost, inMs, noAim, none, type PartResult } from '../result.ts';
+import { AUTO, type Installation } from './installation.ts';
+import { Pod } from './pod.ts';
+
+/** The most pods that a kubelet runs by default. `kubectl drain` evicts them all at once. */
+const PODS_OF_A_NODE = 110;
+/** Half of the time for which the API server waits. */
+const BURST_AIM_SECONDS = 5;
+/** For what a replica does after its start. */
+const SETTLE_MS = 2_000;
+const COUNTED_EVICTIONS = 20;
+const REVIEWS = 'etcdguard_admission_requests_total';
+
+/** What the guard spends on one eviction. */
+interface Cost {
+  readonly calls: number;
+  readonly processorMs: number;
+}
+
+interface Burst {
+  readonly seconds: number;
+  readonly processorMs: number;
+  /** How many evictions were refused, or passed without a review. */
+  readonly failed: number;
+}
+
+/** Measures what evictions cost the guard: one by one, and those of a whole node at a replica that is short of CPU. */
+export async function measureDrain(installation: Installation): Promise<PartResult> {
+  const { api, etcd } = installation;
+  const [{ name } = { name: 'none' }] = await etcd.followers();
+  const follower = await Pod.read(api.admin, AUTO, name);
+  const others = await Promise.all(
+    Array.from({ length: PODS_OF_A_NODE - 1 }, (_, index) =>
+      Pod.create(api.admin, { namespace: AUTO, name: `drained-${index}` }),
+    ),
+  );
+  await installation.waitUntilHealthy();
+  await stopBackgroundWork(api, installation.replica);
+  const other = await measureCost(installation, others.slice(0, COUNTED_EVICTIONS));
+  const member = await measureCost(
+    installation,
+    Array.from({ length: COUNTED_EVICTIONS }, () => follower),
+  );
+  // The member comes last, and so waits longest.
+  const pods = [...others, follower];
+  // Without the Lease a replica has not even connected to etcd yet. With it, it also follows the pods.
+  await installation.restartReplica();
+  const withoutLease = await measureBurst(installation, pods);
+  await installation.restartReplica();
+  await resumeBackgroundWork(api, installation.replica);
+  const withLease = await measureBurst(installation, pods);
+  return report({ other, member, withLease, withoutLease });
+}
+
+/** Returns the mean cost of evicting these pods one after the other. */
+async function measureCost({ api, replica }: Installation, pods: readonly Pod[]): Promise<Cost> {
+  const callsBefore = await countCalls(api);
+  let usedMs = 0;
+  for (const pod of pods) {
+    const before = await processorMs(replica.process.pid);
+    await pod.evict();
+    usedMs += (await processorMs(replica.process.pid)) - before;
+    await pod.replace();
+  }
+  const calls = (await countCalls(api)) - callsBefore;
+  return { calls: calls / pods.length, processorMs: usedMs / pods.length };
+}
+
+/** Evicts all pods at once while the replica gets only the CPU that the chart requests. */
+async function measureBurst({ replica }: Installation, pods: readonly Pod[]): Promise<Burst> {
+  const { pid } = replica.process;
+  await delay(SETTLE_MS);
+  const starvation = await starveProcess(pid, cpuRequestMillicores());
+  const [usedBeforeMs, startMs] = [await processorMs(pid), performance.now()];
+  const outcomes = await Promise.allSettled(pods.map((pod) => pod.evict()));
+  const seconds = (performance.now() - startMs) / 1_000;
+  const usedMs = (await processorMs(pid)) - usedBeforeMs;
+  await starvation.end();
+  // An eviction also passes if the API server can't reach the guard.
+  const reviewed = await sumMetric(replica, REVIEWS, 'operation="eviction"');
+  const spared = await sumMetric(replica, REVIEWS, 'reason="Spared"');
+  const refused = outcomes.filter(({ status }) => status === 'rejected').length;
+  const failed = Math.max(refused + pods.length - reviewed, 1 - spared);
+  for (const pod of pods.filter((_, index) => outcomes[index]?.status === 'fulfilled'))
+    await pod.replace();
+  return { seconds, processorMs: usedMs, failed };
+}
+
+function report(
+  data: Readonly<Record<'other' | 'member', Cost> & Record<'withLease' | 'withoutLease', Burst>>,
+): PartResult {
+  const { other, member, withLease, withoutLease } = data;
+  const burst = `${PODS_OF_A_NODE} evictions at once`;
+  const request = `${cpuRequestMillicores()}m`;
+  const describeCost = (what: string, cost: Cost) => ({
+    what: `API calls for the eviction of ${what}`,
+    measured: formatCalls(cost),
+    against: `${inMs(cost.processorMs)} of processor time`,
+    // Rounded, since a stray call of the API server itself is counted, too.
+    figure: Math.round(cost.calls),
+  });
+  const buildBurstRow = (where: string, one: Burst) =>
+    atMost(BURST_AIM_SECONDS, {
+      what: `${burst}, at a new replica ${where}`,
+      measured: formatSeconds(one),
+      against: `${request} of CPU; ${one.processorMs.toFixed(0)} ms of processor time`,
+      figure: one.seconds,
+    });
+  const failed = withLease.failed + withoutLease.failed;
+  const rows = [
+    atMost(1, describeCost('a pod that is no etcd', other)),
+    noAim(describeCost('a follower', member)),
+    buildBurstRow('with the Lease', withLease),
+    buildBurstRow('without the Lease', withoutLease),
+    none({
+      what: `${burst}, refused or not reviewed`,
+      measured: String(failed),
+      against: 'at both replicas',
+      figure: failed,
+    }),
+  ];
+  const slowest = withLease.seconds > withoutLease.seconds ? withLease : withoutLease;
+  const figures = [
+    {
+      what: 'calls to the API server and processor time for an eviction',
+      value: `${formatCalls(other)} and ${inMs(other.processorMs)} for a pod that is no etcd; ${formatCalls(member)}, most of them side by side, and ${inMs(member.processorMs)} for a follower`,
+    },
+    {
+      what: `${burst}, a follower's among them, at a new replica that gets only the ${request} of CPU that it requests`,
+      value: `answered within ${formatSeconds(slowest)}, for ${slowest.processorMs.toFixed(0)} ms of processor time`,
+    },
+  ];
+  return { rows, tables: [], figures, data };
+}
+
+function formatCalls({ calls }: Cost): string {
+  return calls.toLocaleString('en', { maximumFractionDigits: 2 });
+}
+
+function formatSeconds({ seconds }: Burst): string {
+  return `${seconds.toFixed(1)} s`;
+}

@@ -1,0 +1,222 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { KubeError, type KubeClient } from '../../test/harness/kube-client.ts';
+import type { Bench } from '../bench.ts';
+import { atMost, inMs, noAim, type PartResult } from '../result.ts';
+import { median, quantile } from '../statistics.ts';
+import { AUTO, BY_HAND, UNWATCHED, WITH_LOCKS, type Installation } from './installation.ts';
+import { Pod } from './pod.ts';
+
+/** Changes of one kind, one right after the other, as `kubectl delete pods --all` makes them. */
+const IN_A_ROW = 30;
+/** A consistent LIST waits for etcd's progress, which the API server asks for at most this often. */
+const LIST_WAIT_MS = 100;
+
+/**
+ * How many times as long as a plain DELETE one may take. A review makes up to ten calls of the API server, each
+ * about as dear as that DELETE, and for a follower three rounds to etcd. Without a review only match conditions cost time.
+ */
+const AIMS = { noEtcd: 1.3, leader: 10, follower: 15 };
+
+const PACES = ['one by one', 'in a row'] as const;
+type Pace = (typeof PACES)[number];
+
+/** One kind of change. */
+interface Kind {
+  readonly what: string;
+  /** The change that it is compared with, and how many times as long it may take one by one. */
+  readonly against?: string;
+  readonly atMost?: number;
+  /** How many consistent LISTs its review makes in a row. Its aim leaves room for each to wait. */
+  readonly lists?: number;
+  /** Milliseconds of the change alone; whatever it took away is back afterwards. */
+  readonly take: () => Promise<number>;
+}
+
+const PLAIN_DELETE = 'DELETE that no webhook sees';
+const NO_ETCD = 'DELETE of a pod that does not look like etcd';
+const LEADER = 'DELETE of the leader, refused';
+const FOLLOWER = 'DELETE of a follower, reserved';
+const OWN_LEADER = `${LEADER}, by a user's guard`;
+const OWN_FOLLOWER = `${FOLLOWER}, by a user's guard`;
+const PLAIN_EVICTION = 'eviction that no webhook sees';
+const NO_ETCD_EVICTION = 'eviction of a pod that is no etcd';
+const FOLLOWER_EVICTION = 'eviction of a follower, reserved';
+const BESIDE_LOCK = 'label of a ConfigMap beside an ExclusiveLock';
+const PLAIN_LABEL = 'label of a ConfigMap that no webhook sees';
+
+/** Times the same changes where no webhook sees them, where the API server finds no sign of etcd, and where the guard is asked. */
+export async function measureLatency(
+  bench: Bench,
+  installation: Installation,
+): Promise<PartResult> {
+  const kinds = [...(await listPodKinds(installation)), ...(await listLockKinds(installation))];
+  return report(await measure(bench, kinds));
+}
+
+async function listPodKinds({ api: { admin }, etcd }: Installation): Promise<readonly Kind[]> {
+  const { name: leaderName } = await etcd.leader();
+  const [{ name: followerName } = { name: 'none' }] = await etcd.followers();
+  const plain = await Pod.create(admin, { namespace: UNWATCHED, name: 'shop-0' });
+  const shop = await Pod.create(admin, { namespace: AUTO, name: 'shop-0' });
+  const client = await Pod.create(
+    admin,
+    { namespace: AUTO, name: 'client-0' },
+    { 'client-of': 'etcd' },
+  );
+  const leader = await Pod.read(admin, AUTO, leaderName);
+  const follower = await Pod.read(admin, AUTO, followerName);
+  const ownLeader = await Pod.read(admin, BY_HAND, leaderName);
+  const ownFollower = await Pod.read(admin, BY_HAND, followerName);
+  const against = PLAIN_DELETE;
+  return [
+    { what: PLAIN_DELETE, take: () => timeRemoval(plain, 'delete') },
+    { what: NO_ETCD, against, atMost: AIMS.noEtcd, take: () => timeRemoval(shop, 'delete') },
+    {
+      what: 'DELETE of an unguarded one that does',
+      lists: 1,
+      take: () => timeRemoval(client, 'delete'),
+    },
+    { what: LEADER, against, atMost: AIMS.leader, lists: 2, take: () => timeRefusal(leader) },
+    {
+      what: FOLLOWER,
+      against,
+      atMost: AIMS.follower,
+      lists: 2,
+      take: () => timeRemoval(follower, 'delete'),
+    },
+    { what: OWN_LEADER, against, atMost: AIMS.leader, take: () => timeRefusal(ownLeader) },
+    {
+      what: OWN_FOLLOWER,
+      against,
+      atMost: AIMS.follower,
+      take: () => timeRemoval(ownFollower, 'delete'),
+    },
+    { what: PLAIN_EVICTION, take: () => timeRemoval(plain, 'evict') },
+    { what: NO_ETCD_EVICTION, against: PLAIN_EVICTION, take: () => timeRemoval(shop, 'evict') },
+    {
+      what: FOLLOWER_EVICTION,
+      against: PLAIN_EVICTION,
+      lists: 2,
+      take: () => timeRemoval(follower, 'evict'),
+    },
+  ];
+}
+
+async function listLockKinds({ api }: Installation): Promise<readonly Kind[]> {
+  for (const namespace of [WITH_LOCKS, UNWATCHED]) {
+    const path = `/api/v1/namespaces/${namespace}/configmaps`;
+    await api.admin.create(path, { metadata: { name: 'settings' } });
+  }
+  await api.apply({
+    apiVersion: 'etcd-guard.io/v1alpha1',
+    kind: 'ExclusiveLock',
+    metadata: { name: 'other', namespace: WITH_LOCKS },
+    spec: { selector: { matchLabels: { aura: 'red' } } },
+  });
+  return [
+    { what: PLAIN_LABEL, take: () => timeLabel(api.admin, UNWATCHED) },
+    { what: BESIDE_LOCK, against: PLAIN_LABEL, take: () => timeLabel(api.admin, WITH_LOCKS) },
+  ];
+}
+
+type Taken = ReadonlyMap<Kind, Readonly<Record<Pace, number[]>>>;
+
+async function measure(bench: Bench, kinds: readonly Kind[]): Promise<Taken> {
+  const taken: Taken = new Map(kinds.map((kind) => [kind, { 'one by one': [], 'in a row': [] }]));
+  const { deletes } = bench.options.lengths;
+  bench.progress(`${IN_A_ROW} changes of each kind in a row, then ${deletes} in turn`);
+  // These also warm the guard up.
+  for (const [kind, times] of taken) {
+    for (let n = 0; n < IN_A_ROW; n += 1) times['in a row'].push(await kind.take());
+  }
+  for (let turn = 0; turn < deletes; turn += 1) {
+    for (const [kind, times] of taken) {
+      times['one by one'].push(await kind.take());
+      // Otherwise the next change would wait for this one's lists.
+      if (kind.lists !== undefined) await delay(LIST_WAIT_MS);
+    }
+  }
+  return taken;
+}
+
+async function timeRemoval(pod: Pod, how: 'delete' | 'evict'): Promise<number> {
+  const ms = await time(() => pod[how]());
+  await pod.replace();
+  return ms;
+}
+
+function timeRefusal(leader: Pod): Promise<number> {
+  return time(async () => {
+    const error = await leader.delete().catch((caught: unknown) => caught);
+    if (!(error instanceof KubeError && error.code === 403))
+      throw new Error('the leader was not refused', { cause: error });
+  });
+}
+
+let labels = 0;
+
+function timeLabel(admin: KubeClient, namespace: string): Promise<number> {
+  labels += 1;
+  const metadata = { labels: { turn: String(labels) } };
+  return time(() =>
+    admin.patch(`/api/v1/namespaces/${namespace}/configmaps/settings`, { metadata }),
+  );
+}
+
+async function time(work: () => Promise<unknown>): Promise<number> {
+  const start = performance.now();
+  await work();
+  return performance.now() - start;
+}
+
+function getMedian(taken: Taken, what: string, pace: Pace = 'one by one'): number {
+  return median([...taken].find(([kind]) => kind.what === what)?.[1][pace] ?? []);
+}
+
+function report(taken: Taken): PartResult {
+  const kinds = [...taken];
+  const lines = kinds.map(([{ what }, times]) => [
+    what,
+    ...PACES.flatMap((pace) => [inMs(median(times[pace])), inMs(quantile(times[pace], 0.99))]),
+  ]);
+  const columns = ['change', 'one by one', 'p99', `${IN_A_ROW} in a row`, 'p99'];
+  const table = { title: 'At a real API server, medians', columns, lines };
+  const rows = kinds.flatMap(([{ what, against, atMost: limit, lists = 0 }, times]) => {
+    if (against === undefined) return [];
+    return PACES.map((pace) => {
+      const [ms, plainMs] = [median(times[pace]), getMedian(taken, against, pace)];
+      const comparison = {
+        what: `${what}, ${pace}`,
+        measured: inMs(ms),
+        against: `${inMs(plainMs)} where no webhook sees it`,
+        figure: ms / plainMs,
+      };
+      if (limit === undefined || pace === 'in a row') return noAim(comparison);
+      return atMost(limit + Math.floor((lists * LIST_WAIT_MS) / plainMs), comparison);
+    });
+  });
+  const data = Object.fromEntries(kinds.map(([{ what }, times]) => [what, times]));
+  return { rows, tables: [table], ...describeRatios(taken), data };
+}
+
+/** Returns the ratios of the changes that were made one by one, as the docs have them. */
+function describeRatios(taken: Taken): Pick<PartResult, 'figures' | 'passages'> {
+  const ratio = (what: string, digits = 1, against = PLAIN_DELETE): string =>
+    `${(getMedian(taken, what) / getMedian(taken, against)).toFixed(digits)} times`;
+  const figures = [
+    {
+      what: `\`DELETE\` at an API server, against the ${inMs(getMedian(taken, PLAIN_DELETE))} of one that no webhook sees`,
+      value: `${ratio(NO_ETCD, 2)} as long for a pod that [does not look like etcd](operating.md#what-looks-like-etcd), ${ratio(LEADER)} for a refused leader, ${ratio(FOLLOWER)} for a follower; with an EtcdGuard of your own ${ratio(OWN_LEADER)} and ${ratio(OWN_FOLLOWER)}`,
+    },
+    {
+      what: `eviction, against the ${inMs(getMedian(taken, PLAIN_EVICTION))} of one that no webhook sees`,
+      value: `${ratio(NO_ETCD_EVICTION, 1, PLAIN_EVICTION)} as long for a pod that is no etcd, ${ratio(FOLLOWER_EVICTION, 1, PLAIN_EVICTION)} for a follower`,
+    },
+    {
+      what: 'a change beside an ExclusiveLock',
+      value: `${ratio(BESIDE_LOCK, 1, PLAIN_LABEL)} as long as without a webhook`,
+    },
+  ];
+  const cost = `Refusing the leader takes ${ratio(LEADER)} as long as a DELETE that no webhook sees, allowing a follower ${ratio(FOLLOWER)}.`;
+  return { figures, passages: { cost } };
+}
