@@ -143,7 +143,7 @@ load_local_images() {
   "$local/image-from-host" --user 65532:65532 --copy "$(command -v etcd):/usr/local/bin/etcd" \
     --copy "$(command -v etcdctl):/usr/local/bin/etcdctl" "$etcd_image" "$scratch/etcd.tar" etcd etcdctl >"$scratch/log" 2>&1 ||
     { cat "$scratch/log" >&2; die 'the image of etcd could not be made'; }
-  "$local/image-from-host" "$hello_image" "$scratch/hello.tar" sleep cat sh true gzip rm mv date >"$scratch/log" 2>&1 ||
+  "$local/image-from-host" "$hello_image" "$scratch/hello.tar" sleep cat sh true rm mv >"$scratch/log" 2>&1 ||
     { cat "$scratch/log" >&2; die 'the image of what is injected into could not be made'; }
   build_guard_image
   "$local/cluster" load-image "$scratch/etcd.tar" "$scratch/guard.tar" "$scratch/hello.tar" >"$scratch/log" 2>&1 ||

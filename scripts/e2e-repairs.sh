@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Breaks deploy/etcd in each way that docs/repair.md describes, repairs it by the commands of that page or
 # of the guard's refusal, and checks that no write is lost. Without TLS and with it, side by side.
+# It also pastes the blocks as a tired person would: unedited, with wrong values, too late, and twice.
 #
 #   scripts/e2e-repairs.sh [NAMESPACE]...
 #
@@ -38,13 +39,40 @@ kubectl() { command "${program[@]}" "$@"; }
 
 # --- the page ------------------------------------------------------------------------------
 
-# follow NAME: runs the block of that name in this shell, as if it had been pasted.
-follow() {
-  local block
+# paste_block NAME [VALUES]: runs the block of that name in this shell, as if it had been pasted, with the
+# values filled in after its first line.
+paste_block() {
+  local block -
   block="$(sed -n "/^\`\`\`sh $1\$/,/^\`\`\`\$/{/^\`\`\`/!p;}" "$root/docs/repair.md")"
   [ -n "$block" ] || die "docs/repair.md has no block $1"
-  say "docs/repair.md: $1"
-  eval "$block" || die "the block $1"
+  say "docs/repair.md: $*"
+  [ $# -eq 1 ] || block="${block/$'\n'/$'\n'"$2"$'\n'}"
+  # As in a reader's shell.
+  set +u +o pipefail
+  eval "$block"
+}
+
+# follow NAME [VALUES]: the block works, and shows no error of a step that it has retried.
+follow() {
+  paste_block "$@" 2>errors.log || { cat errors.log; die "the block $1"; }
+  ! grep -E 'container not found|unhealthy cluster|STOPPED' errors.log || die "the block $1 has printed errors"
+}
+
+# What a block that stops must leave as it is. A generation counts each change of a spec; that of a pod
+# also counts ephemeral containers.
+describe_objects() {
+  kubectl -n "$NS" get statefulsets,etcdguards,pods,pvc --no-headers \
+    -o 'custom-columns=K:.kind,U:.metadata.uid,D:.metadata.deletionTimestamp,G:.metadata.generation' |
+    awk '$1 == "Pod" { $4 = "" } { print }'
+}
+
+# expect_stop TEXT NAME [VALUES]: the block stops with that text, and has changed nothing.
+expect_stop() {
+  local before
+  before="$(describe_objects)"
+  if paste_block "${@:2}" 2>errors.log; then die "the block $2 has not stopped"; fi
+  grep "^STOPPED: .*$1" errors.log || { cat errors.log; die "the block $2 has not said: $1"; }
+  [ "$(describe_objects)" = "$before" ] || die "the block $2 has changed something before it stopped"
 }
 
 # paste_replacement POD: runs the command with which the guard refuses to delete the pod's claim.
@@ -80,8 +108,10 @@ settle() {
   retry is_answered 'deleted' pod "$follower" || die "the guard spares no follower: $answer"
 }
 
+others_have_leader() { others_than "$1" && others_agree_on leader; }
+
 write_key() {
-  retry ctl etcd-0 put "kept/$1" yes >/dev/null || die 'etcd takes no writes'
+  retry ctl "${2:-etcd-0}" put "kept/$1" yes >/dev/null || die 'etcd takes no writes'
   written+=("kept/$1")
 }
 
@@ -153,7 +183,13 @@ stray_member_is_replaced() {
   kubectl -n "$NS" rollout undo statefulset/etcd
   set_strategy null
   expect_answer 'docs/repair.md#a-member-has-founded-its-own-cluster' pvc data-etcd-2
-  follow stray
+  expect_stop 'same leader' stray POD=etcd-0
+  for _ in $(seq "$(status etcd-0 Revision)"); do ctl etcd-2 put stray yes; done
+  expect_stop 'etcd-2 has more data' stray POD=etcd-2
+  write_key 'beside the stray member'
+  follow stray POD=etcd-2
+  settle
+  expect_stop 'same cluster' stray POD=etcd-2
 }
 
 nospace_alarm_ends() {
@@ -163,30 +199,42 @@ nospace_alarm_ends() {
       kubectl -n "$NS" exec -i etcd-0 -c etcd -- etcdctl "${TLS[@]}" "${LOGIN[@]}" put large >/dev/null || break
   done
   [[ "$(ctl etcd-0 alarm list)" = *NOSPACE* ]] || die 'there is no alarm'
-  ctl etcd-0 del large
-  follow nospace
+  # An hour late: etcd has compacted by itself, and no write has made a revision since.
+  ctl etcd-0 compact --physical "$(status etcd-0 Revision)"
+  follow nospace VIA=etcd-0
+  expect_stop 'no NOSPACE alarm' nospace VIA=etcd-0
 }
 
 corrupt_alarm_ends() {
   raise_corrupt_alarm etcd-2
   [[ "$(ctl etcd-0 alarm list)" = *CORRUPT* ]] || die 'there is no alarm'
-  follow hashes
-  follow corrupt
-  follow handoff
-  follow replace
+  follow hashes VIA=etcd-0
+  follow corrupt POD=etcd-2
+  expect_stop 'no CORRUPT alarm' corrupt POD=etcd-2
+  # The wrong pod, while etcd-2 is out.
+  retry is_silent etcd-2
+  expect_stop 'same leader' replace POD=etcd-1
+  retry others_have_leader etcd-2
+  follow handoff POD=etcd-2
+  follow replace POD=etcd-2
 }
 
 member_without_pod_is_removed() {
   retry ctl etcd-0 member add etcd-3 --peer-urls="$(peer_url etcd-3)"
   expect_answer 'denied the request' pod "$follower"
-  follow gone
+  expect_stop 'etcd-2 answers' gone 'POD=etcd-2 VIA=etcd-0'
+  follow gone 'POD=etcd-3 VIA=etcd-0'
+  follow gone 'POD=etcd-3 VIA=etcd-0'
 }
 
 # The Secrets are replaced under the running members first, as by a renewal that went wrong.
 authority_changes() {
   NAMESPACE="$NS" deploy/etcd/components/tls/make-certificates.sh other-authority
   expect_answer 'denied the request' pod "$follower"
-  follow authority
+  expect_stop 'new folder' authority DIR=other-authority
+  follow authority DIR=new-authority
+  kubectl replace --force -f new-authority/old-secrets.yaml
+  restart_all
 }
 
 password_changes() {
@@ -199,35 +247,95 @@ password_changes() {
   kubectl -n "$NS" patch etcdguard etcd --type=merge -p '{"spec":{"members":{"auth":{"secretName":"etcd-login"}}}}'
   follow login
   settle
-  follow password
+  expect_stop 'not the login of root' password SECRET=other
+  follow password SECRET=etcd-login
   settle
   paste_replacement "$follower"
 }
 
+# On a healthy etcd, where the blocks of a lost quorum have nothing to do.
+slips_change_nothing() {
+  local name before
+  before="$(describe_objects)"
+  for name in snapshot survivor rejoin restore unrestore handoff replace stray nospace hashes corrupt authority password gone; do
+    if paste_block "$name"; then die "the block $name works as it stands"; fi
+  done
+  [ "$(describe_objects)" = "$before" ] || die 'a block has changed something as it stands'
+  expect_stop 'etcd-1 answers' survivor 'POD=etcd-0 LOST=(etcd-1 etcd-2)'
+  expect_stop 'has not run to its end' rejoin
+  expect_stop 'LOST has to be' survivor 'POD=etcd-0 LOST=(etcd-0 etcd-1)'
+  expect_stop 'not one of' replace POD=etcd2
+}
+
+# etcd-2 survives, and the others come back empty: etcd-0 runs without answering, and etcd-1 keeps failing.
 survivor_restores_the_quorum() {
-  # Without pods at first, since an empty member may happen to join and so bring a quorum back.
+  local right='POD=etcd-2 LOST=(etcd-0 etcd-1)' wrong='POD=etcd-0 LOST=(etcd-1 etcd-2)'
   suspend_guard true
-  retry kubectl -n "$NS" scale statefulset etcd --replicas=1
-  delete pvc data-etcd-1 data-etcd-2
+  set_strategy '{"type":"OnDelete","rollingUpdate":null}'
+  # With these peers, no empty member can happen to join and so bring a quorum back.
+  kubectl -n "$NS" set env statefulset/etcd ETCD_INITIAL_CLUSTER_STATE=new \
+    "ETCD_INITIAL_CLUSTER=etcd-0=$(peer_url etcd-0),nobody=$SCHEME://127.0.0.1:1"
+  delete pvc/data-etcd-{0,1} pod/etcd-{0,1}
   suspend_guard false
-  expect_answer 'docs/repair.md#the-quorum-is-lost' pod etcd-0
-  follow snapshot
-  kubectl -n "$NS" scale statefulset etcd --replicas=3
-  follow survivor
-  write_key 'while the survivor is alone'
+  expect_answer 'from etcd-2 (the survivor with the highest raft index)' pod etcd-2
+  retry runs etcd-0
+  expect_stop 'fill in' survivor
+  expect_stop 'etcd-2 answers' survivor "$wrong"
+  follow snapshot FROM=etcd-2
+  # After a restart without a quorum, only the volumes tell who has the data.
+  if [[ "$NS" = *-plain-* ]]; then
+    suspend_guard true
+    delete pod etcd-2
+    suspend_guard false
+    retry runs etcd-2
+    expect_stop 'etcd-0 is down, or has no data' survivor "$wrong"
+  fi
+  follow survivor "$right"
+  write_key 'while the survivor is alone' etcd-2
+  [[ "$NS" = *-plain-* ]] || follow survivor "$right"
   follow rejoin
+  settle
+  expect_stop 'all is done' rejoin
 }
 
 snapshot_restores_the_quorum() {
-  follow snapshot
+  local good sum
+  follow snapshot FROM=etcd-0
+  good="$SAVED" sum="$(cksum "$SAVED")"
   ctl etcd-0 put kept/after-the-snapshot lost
+  expect_stop 'may have newer data' restore "FILE=$good"
   wipe etcd-0 etcd-1 etcd-2
-  follow restore
+  retry kubectl -n "$NS" wait '--for=jsonpath={.status.phase}=Running' pod etcd-0 etcd-1 etcd-2
+  head -c 8192 "$good" >truncated.db
+  expect_stop 'not a whole snapshot' restore FILE=truncated.db
+  # As an etcd before 3.5.10 does not know --bump-revision.
+  expect_stop 'does not run' restore "FILE=$good RESTORE=(etcdutl snapshot restore --unknown-option)"
+  follow restore "FILE=$good"
+  expect_stop 'may have newer data' restore "FILE=$good"
+  follow snapshot FROM=etcd-0
+  [ "$(cksum "$good")" = "$sum" ] || die 'a later snapshot has overwritten the first'
+}
+
+# The restore fails after it has moved the data of etcd-0 alone.
+restore_is_taken_back() {
+  follow snapshot FROM=etcd-0
+  write_key 'after the snapshot that is taken back'
+  paste_block restore || true
+  # shellcheck disable=SC2034  # the functions of the page read them
+  STAMP=1 FILE="$SAVED"
+  stop_members
+  each unpack etcd-0 etcd-1 etcd-2
+  swap etcd-0
+  follow unrestore STAMP=1
+  wait_ready etcd-0 etcd-1 etcd-2
+  expect_stop 'may have newer data' unrestore STAMP=1
 }
 
 list_repairs() {
+  local members='leader_is_replaced member_without_pod_is_removed corrupt_alarm_ends stray_member_is_replaced nospace_alarm_ends'
   case "$NS" in
-    *-members) echo leader_is_replaced member_without_pod_is_removed corrupt_alarm_ends stray_member_is_replaced nospace_alarm_ends ;;
+    *-tls-members) echo "$members" ;;
+    *-members) echo slips_change_nothing "$members" restore_is_taken_back ;;
     *-tls-quorum) echo survivor_restores_the_quorum snapshot_restores_the_quorum authority_changes password_changes ;;
     *) echo survivor_restores_the_quorum snapshot_restores_the_quorum password_changes ;;
   esac
@@ -240,8 +348,7 @@ run_in_namespace() {
   mkdir "$scratch/$1"
   cd "$scratch/$1"
   ln -s "$root/deploy" deploy
-  follow setup
-  NS="$1"
+  follow setup "NS=$1"
   install
   settle
   write_key first

@@ -1,3 +1,5 @@
+// scripts/e2e-repairs.sh runs the blocks of docs/repair.md on a whole cluster. Here kubectl is a shell function, for
+// what needs no cluster, and for states that are hard to bring about in one.
 import { execa } from 'execa';
 import { posix } from 'node:path';
 import { expect, test } from 'vitest';
@@ -5,19 +7,96 @@ import { readPage } from '../harness/installation-pages.ts';
 import { kustomization, only, ownObjects } from './manifests.ts';
 import { workload } from './pods.ts';
 
-/** Returns the block of docs/repair.md that has this name. */
-function readBlock(name: string): string {
-  const [, rest = ''] = readPage('docs/repair.md').split(`\n\`\`\`sh ${name}\n`);
-  return rest.split('\n```')[0] ?? '';
+const BLOCKS = new Map(
+  [...readPage('docs/repair.md').matchAll(/^```sh (\w+)\n(.+?)\n```$/gms)].map(
+    ([, name = '', block = '']) => [name, block],
+  ),
+);
+const SETTINGS = new Set(['setup', 'tls', 'login']);
+const REPAIRS = [...BLOCKS.keys()].filter((name) => !SETTINGS.has(name));
+const CHANGES = / (patch|delete|set env|annotate|member remove|compact|defrag|disarm) /;
+
+/** Returns the block with these values filled in after its first line. */
+function fillIn(name: string, values: string): string {
+  return (BLOCKS.get(name) ?? '').replace('\n', `\n${values}\n`);
 }
 
-// scripts/e2e-repairs.sh runs the whole block, but needs a whole cluster.
-test('the snapshot of docs/repair.md is saved where the pods of deploy/etcd can write', async () => {
-  // It prints its first call and fails, which ends the block.
-  const kubectl = 'kubectl() { echo "$*"; false; }';
-  const script = [kubectl, readBlock('setup'), readBlock('snapshot')].join('\n');
-  const { stdout } = await execa('bash', ['-c', script], { reject: false });
-  const [, name, file = ''] = /-c (\S+) -- etcdctl snapshot save (\S+)$/.exec(stdout) ?? [];
+/**
+ * Pastes the text into an interactive shell. `answers` are branches of a `case` on kubectl's arguments. Returns
+ * kubectl's calls, and what the shell has printed.
+ */
+async function paste(text: string, answers = ''): Promise<{ calls: string; printed: string }> {
+  const kubectl = `exec 3>&1 >&2
+    kubectl() { echo "$*" >&3; case "$*" in ${answers} *spec.replicas*) echo 3 ;; *) false ;; esac; }`;
+  const input = `${kubectl}\n${text}\necho "the shell is" open\n`;
+  const { stdout, stderr } = await execa('bash', ['--norc', '--noediting', '-i'], {
+    input,
+    env: { HISTFILE: '/dev/null', PS1: '', PS2: '' },
+    // Without the terminal of whoever runs the tests.
+    detached: true,
+  });
+  expect(stderr).toContain('the shell is open');
+  expect(stderr).not.toMatch(/syntax error|event not found/);
+  return { calls: stdout, printed: stderr };
+}
+
+const SETUP = fillIn('setup', 'NS=etcd');
+
+test.each(REPAIRS)('the block %s does nothing as it stands', async (name) => {
+  // As earlier blocks leave them. `rejoin` alone goes on with those of the block before it.
+  const earlier = name === 'rejoin' ? '' : 'POD=etcd-0 VIA=etcd-1 LOST=(etcd-1 etcd-2) STAMP=1';
+  const { calls, printed } = await paste(`${SETUP}\n${earlier}\n${BLOCKS.get(name)}`);
+  expect(printed).toContain('STOPPED: fill in');
+  expect(calls).toBe('');
+});
+
+test.each(REPAIRS)('the block %s does nothing in a shell without the setup', async (name) => {
+  const { calls } = await paste(fillIn(name, 'NS=etcd POD=etcd-0 VIA=etcd-1 LOST=(etcd-1 etcd-2)'));
+  expect(calls).toBe('');
+});
+
+const SURVIVOR = 'POD=etcd-2 LOST=(etcd-0 etcd-1)';
+const ANSWERS = `*'exec etcd-2 '*'endpoint status'*) echo '"Revision" : 9' ;;`;
+const PARALLEL = '*podManagementPolicy*) echo Parallel ;;';
+const TERMINATING = "*' pvc '*) echo Bound2030-01-31T12:00:00Z ;;";
+
+test.each([
+  ['survivor', SURVIVOR, 'etcd-2 would lose its data', PARALLEL + ANSWERS + TERMINATING],
+  ['survivor', SURVIVOR, 'etcd-2 would wait for etcd-0', ANSWERS],
+  // etcdctl lacks the options for TLS, so a healthy member seems silent.
+  ['survivor', SURVIVOR, 'etcd-0 answers', `${PARALLEL} *.ready*) echo true ;;`],
+  [
+    'survivor',
+    SURVIVOR,
+    'etcd-0 has more data than etcd-2',
+    `${PARALLEL + ANSWERS} *.started*) echo true ;; *state.running*) echo files-1 ;; *' sh -c '* | *version) ;;
+      *'snapshot status'*) echo '"Revision" : 10' ;;`,
+  ],
+  ['authority', 'DIR=/dev/null/new', 'etcd-0 would lose its data', TERMINATING],
+  [
+    'corrupt',
+    'POD=etcd-2',
+    'etcd-0 etcd-1 do not all answer with the same data_hash',
+    `*'alarm list') echo CORRUPT ;; *'exec etcd-1 '*hashkv) echo 1 ;; *hashkv) echo 2 ;;`,
+  ],
+  ['nospace', 'VIA=etcd-0', 'repair the CORRUPT alarm', `*'alarm list') echo NOSPACE CORRUPT ;;`],
+])('the block %s with %s stops in time: %s', async (name, values, cause, answers) => {
+  const { calls, printed } = await paste(`${SETUP}\n${fillIn(name, values)}`, answers);
+  expect(printed).toContain(`STOPPED: ${cause}`);
+  expect(calls).not.toMatch(CHANGES);
+});
+
+test('a step that is retried shows only its last error', async () => {
+  const { printed } = await paste(
+    `${SETUP}\nsleep() { :; }\nretry ctl etcd-0 version`,
+    '*version) echo container not found >&2; false ;;',
+  );
+  expect(printed.match(/container not found/g)).toHaveLength(1);
+});
+
+test('the snapshot is saved where the pods of deploy/etcd can write', async () => {
+  const { calls } = await paste(`${SETUP}\n${fillIn('snapshot', 'FROM=etcd-2')}`, ANSWERS);
+  const [, name, file = ''] = /-c (\S+) -- etcdctl snapshot save (\S+)$/.exec(calls) ?? [];
   const { container } = workload(only(ownObjects(kustomization('etcd')), 'StatefulSet'));
   const writable = container.volumeMounts.filter(({ readOnly }) => readOnly !== true);
   expect(name).toBe(container.name);
