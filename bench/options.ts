@@ -41,7 +41,7 @@ export interface Options {
 
 const FULL: Lengths = {
   etcdsAtOnce: 3,
-  scenesMs: 300_000,
+  scenesMs: 360_000,
   faultRounds: 2,
   starvedRounds: 5,
   starts: 9,

@@ -5,8 +5,8 @@ import { z } from 'zod';
 import type { KubeApiserver } from '../../test/harness/kube-apiserver.ts';
 
 const EVICTED = 201;
-/** Of a budget or the guard, and of a webhook that fails closed and has not answered. */
-const REFUSALS = new Set([429, 500]);
+/** Of a budget or the guard, of a webhook that fails closed and has not answered, and of the API server's timeout. */
+const REFUSALS = new Set([429, 500, 504]);
 
 const pem = z.string().transform(atob);
 const userSchema = z.object({ 'client-certificate-data': pem, 'client-key-data': pem });
