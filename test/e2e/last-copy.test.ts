@@ -176,6 +176,26 @@ describe.concurrent('after a full outage', () => {
     expect(await etcd.readStatus(0)).toMatchObject({ clusterId });
     expect(await expectDenied(getClaim(etcd, 2), LAST_COPY)).toMatch(OTHERS_BEHIND);
   });
+
+  it('a pod on an emptyDir stays when it was frozen meanwhile, and now follows the empty ones', async (context) => {
+    const etcd = await startEtcd(context, 'frozen', 'emptyDirs');
+    const { term } = await etcd.readStatus(2);
+    const thaw = etcd.freeze(2);
+    await etcd.crash(0, 1);
+    await etcd.wipe(0, 1);
+    await etcd.restart([0, 1]);
+    // With a higher term than theirs, the frozen member would depose their leader.
+    while ((await etcd.readStatus(0)).term <= term) {
+      await etcd.crash(0, 1);
+      await etcd.restart([0, 1]);
+    }
+    thaw();
+    await etcd.waitServing(2);
+    expect(await expectDenied(getPod(etcd, 2), LAST_COPY)).toMatch(OTHERS_BEHIND);
+    const showsIt = async (): Promise<boolean> =>
+      JSON.stringify(await api.admin.get(`${GUARDS}/${etcd.name}`)).includes('is ahead of the leader');
+    await until('the status names the member', showsIt, WAIT);
+  });
 });
 
 describe.concurrent('a claim without a pod', () => {

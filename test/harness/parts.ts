@@ -69,6 +69,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/locks.test.ts': CONTROLLERS,
   'test/e2e/logins.test.ts': [...CONTROLLERS, 'login etcd'],
   'test/e2e/manifest-schemas.test.ts': ['current kubectl'],
+  'test/e2e/node-faults.test.ts': [...CONTROLLERS, 'strace'],
   'test/e2e/node-releases.test.ts': [...KUBERNETES, 'other Nodes'],
   'test/e2e/observing.test.ts': [...KUBERNETES, 'jq'],
   'test/e2e/operators.test.ts': [...CONTROLLERS, 'helm', 'linux'],

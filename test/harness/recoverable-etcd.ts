@@ -21,6 +21,7 @@ const WAIT = { timeoutMs: 60_000 };
 
 const statusSchema = z.object({
   header: z.object({ cluster_id: z.string() }),
+  raftTerm: z.string(),
   raftIndex: z.string(),
 });
 
@@ -115,10 +116,10 @@ export class RecoverableEtcd {
     }
   }
 
-  async readStatus(ordinal: number): Promise<{ clusterId: string; raftIndex: number }> {
+  async readStatus(ordinal: number) {
     const status = statusSchema.parse(await this.#call(ordinal, 'maintenance/status', {}));
     const clusterId = BigInt(status.header.cluster_id).toString(16);
-    return { clusterId, raftIndex: Number(status.raftIndex) };
+    return { clusterId, raftIndex: Number(status.raftIndex), term: Number(status.raftTerm) };
   }
 
   /** Kills these members at once. Their pods stay, with terminated containers. */
@@ -132,6 +133,13 @@ export class RecoverableEtcd {
     await Promise.all(ordinals.map((ordinal) => this.#launch(ordinal, flags)));
     await this.waitServing(...ordinals);
     for (const ordinal of ordinals) await this.#reportContainer(ordinal, true);
+  }
+
+  /** Stops a member's process with SIGSTOP, and returns the function that lets it go on. */
+  freeze(ordinal: number): () => void {
+    const process = this.#processes.get(ordinal);
+    process?.pause();
+    return () => process?.resume();
   }
 
   /** Empties the volumes of crashed members. */

@@ -1401,3 +1401,28 @@ describe('a follower of looks that waits', () => {
     expect(forgotten).toEqual(['default/etcd', 'all']);
   });
 });
+
+describe('a member that answers Status, but serves no read', () => {
+  const unready = { status: { conditions: [{ type: 'Ready', status: 'False' }] } };
+
+  test.each([
+    ['its pod is not Ready', () => api.put(podObject('etcd-2', unready))],
+    ['it has an entry left to apply', () => (etcd.member('etcd-2').lagEntries = 1)],
+  ])('is not healthy if %s', async (_, change) => {
+    etcd.member('etcd-2').reach = 'servesNoRead';
+    change();
+    await start();
+    await advance(3_000);
+    expect(statusOf()).toMatchObject({ health: '2/3', disruptionsAllowed: 0 });
+    expect(messages()).toContain('etcd-2: serves no reads');
+    etcd.member('etcd-2').reach = 'answers';
+    await advance(A_ROUND);
+    expect(statusOf()).toMatchObject({ health: '3/3', disruptionsAllowed: 1 });
+  });
+
+  test('is not looked for while no member is in doubt', async () => {
+    await start();
+    expect(statusOf()).toMatchObject({ health: '3/3' });
+    expect(etcd.calls).not.toContain('prove');
+  });
+});

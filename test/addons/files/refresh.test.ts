@@ -74,3 +74,18 @@ describe('clusters of guards from files are looked at', () => {
     expect(of('etcd-399')).toHaveLength(2);
   });
 });
+
+it('the gauges don’t count a member that lags and serves no read', async () => {
+  const etcd = new FakeEtcd(PODS);
+  Object.assign(etcd.member('etcd-2'), { reach: 'servesNoRead', lagEntries: 1 });
+  const counts: number[] = [];
+  const source = new FileSource([loadedGuard({ name: 'etcd', pods: PODS })], {
+    connect: () => etcd,
+    activeMs: () => 0,
+    onView: (_guard, { healthyVoters }) => counts.push(healthyVoters),
+  });
+  const polling = startPollingClusters(source);
+  await vi.advanceTimersByTimeAsync(4_000);
+  polling.stop();
+  expect(counts).toEqual([2]);
+});

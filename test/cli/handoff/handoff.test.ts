@@ -98,6 +98,20 @@ function onNodes(source: GuardSource, cordoned: readonly string[]): GuardSource 
 }
 
 describe('a hand-off', () => {
+  it('goes only to a member that serves a read', async () => {
+    const world = setUp();
+    world.etcd.member('etcd-1').reach = 'servesNoRead';
+    // The fake would wait out each time limit.
+    const prove = world.etcd.prove.bind(world.etcd);
+    world.etcd.prove = (endpoints) => prove(endpoints, 0);
+    expect(await world.run({ to: 'etcd-1' })).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('etcd-1 (serves no reads (timed out)) is not fit to lead'),
+    });
+    await world.run();
+    expect(world.etcd.moves).toEqual(['etcd-2']);
+  });
+
   it('moves leadership, says so, leaves an Event on pod and guard, and closes what it opened', async () => {
     const world = setUp();
     expect(await world.run()).toEqual({

@@ -404,19 +404,18 @@ describe('KnownDown', () => {
     expect((await target()).downCause).toBeNull();
     failing('nodes', 'get', 'hangs');
     const reading = target();
-    await vi.advanceTimersByTimeAsync(1_000);
+    await vi.advanceTimersByTimeAsync(3_000);
     expect((await reading).downCause).toBeNull();
   });
 
   test('on a node that is out of service, whose pods still seem to run', async () => {
-    const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data-etcd-2' } }];
+    const volumes = [{ name: 'data', hostPath: { path: '/var/lib/etcd' } }];
     const volumeMounts = [{ name: 'data', mountPath: '/var/lib/etcd' }];
     const lost: PodOptions = {
       spec: { volumes, containers: [{ name: 'etcd', image: 'etcd:v3.5.17', volumeMounts }] },
       status: { conditions: [{ type: 'Ready', status: 'False' }] },
     };
     api.put(podObject('etcd-2', lost));
-    api.put(claimObject('data-etcd-2'));
     api.put(nodeObject('node-of-etcd-2', { ready: false }));
     expect(await verdictOn(deleting('etcd-2', lost))).toBe('deny QuorumLost');
     api.put(nodeObject('node-of-etcd-2', { ready: false, outOfService: true }));
@@ -430,6 +429,43 @@ describe('KnownDown', () => {
 
   test('not by the status of another pod of that name', async () => {
     expect((await target({ uid: 'older' })).downCause).toBeNull();
+  });
+});
+
+describe('a pod on a lost node, while etcd has no leader', () => {
+  const status = { conditions: [{ type: 'Ready', status: 'False' }] };
+  const lost = { spec: claimingSpec('etcd-2'), status };
+
+  beforeEach(() => {
+    api.put(nodeObject('node-of-etcd-2', { ready: false }));
+    api.put(claimObject('data-etcd-2'));
+    api.put(podObject('etcd-2', lost));
+    etcd.stop('etcd-2');
+    etcd.stop('etcd-1');
+  });
+
+  test('may be deleted or evicted, and is reserved', async () => {
+    expect(await verdictOn(deleting('etcd-2', lost))).toBe('allow KnownDown');
+    expect(Object.keys(entries())).toEqual(['uid-of-etcd-2']);
+    expect(await verdictOn(eviction('etcd-2'))).toBe('allow KnownDown');
+  });
+
+  test('may go if only its config file says that the data is on the claim', async () => {
+    const configured = { spec: configFileSpec('etcd-2'), status };
+    api.put(podObject('etcd-2', configured));
+    api.put(configFileObject('/data/etcd'));
+    expect(await verdictOn(deleting('etcd-2', configured))).toBe('allow KnownDown');
+  });
+
+  test.each([
+    ['its node is Ready', () => api.put(nodeObject('node-of-etcd-2'))],
+    ['its node can’t be read', () => failing('nodes', 'get', forbidden)],
+    ['it is Ready', () => api.put(podObject('etcd-2', { spec: lost.spec }))],
+    ['its claim is being deleted', () => api.put(claimObject('data-etcd-2', { terminating: true }))],
+    ['its claim can’t be read', () => failing('persistentvolumeclaims', 'get', 'hangs')],
+  ])('stays if %s', async (_, change) => {
+    change();
+    expect(await verdictOn(deleting('etcd-2', lost))).toMatch(/^deny /);
   });
 });
 

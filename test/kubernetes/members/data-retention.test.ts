@@ -64,7 +64,7 @@ describe('the data of a pod', () => {
     [
       'a hostPath',
       { args: ['--data-dir=/var/lib/etcd'], ...mounting('host:/var/lib/etcd') },
-      STAYS,
+      { ...STAYS, onHostPath: true },
     ],
     [
       'an ephemeral volume',
