@@ -22,7 +22,7 @@ export const messages: RuleMessages = {
   message: (context) => {
     const { answering, missing } = groupPodsByAnswer(context);
     const whoAnswers = `${formatNames(answering)} ${answering.length === 1 ? 'answers' : 'answer'}`;
-    const listPodsCommand = `kubectl get pods -n ${context.situation.target.namespace}`;
+    const listPodsCommand = `kubectl get pods -n ${context.situation.target.namespace} -o wide`;
     return formatPodDenial(context, {
       why: [
         `${formatClusterName(context)} has no leader${missing.length === 0 ? ', although' : ': only'} ${whoAnswers}.`,
