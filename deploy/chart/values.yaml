@@ -45,7 +45,7 @@ topologySpreadConstraints:
 # Labels of the nodes that may run it.
 nodeSelector: {}
 
-# Node taints that it tolerates.
+# Further node taints that it tolerates.
 tolerations: []
 
 # Affinity to nodes and pods.

@@ -28,6 +28,17 @@ spec:
       # While no replica runs, no etcd pod can be deleted. The ResourceQuota below is what clusters
       # ask for that keep this class to kube-system.
       priorityClassName: system-cluster-critical
+      # Other pods leave a lost node after 300 s. By then a replica has to run elsewhere: the taint controller gives up
+      # on etcd's pods if no guard answers.
+      tolerations:
+        - key: node.kubernetes.io/not-ready
+          operator: Exists
+          effect: NoExecute
+          tolerationSeconds: 30
+        - key: node.kubernetes.io/unreachable
+          operator: Exists
+          effect: NoExecute
+          tolerationSeconds: 30
       # Spread where there is more than one node or zone; one node alone may have both.
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname

@@ -112,7 +112,7 @@ export const VALUES: readonly Value[] = [
   },
   {
     name: 'tolerations',
-    description: 'Node taints that it tolerates.',
+    description: 'Further node taints that it tolerates.',
     schema: OBJECTS,
     into: `${POD}.tolerations`,
     fallback: [],

@@ -174,6 +174,18 @@ describe('the Deployment of the guard', () => {
   });
 });
 
+test.each(['not-ready', 'unreachable'])(
+  'the guard leaves a node that is %s long before other pods do',
+  (taint) => {
+    expect(guard.pod['tolerations']).toContainEqual({
+      key: `node.kubernetes.io/${taint}`,
+      operator: 'Exists',
+      effect: 'NoExecute',
+      tolerationSeconds: 30,
+    });
+  },
+);
+
 describe('what points at the guard', () => {
   const ports = containerPorts(guard);
   const service = only(guardObjects, 'Service');

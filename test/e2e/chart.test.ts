@@ -262,7 +262,8 @@ describe('values of the chart', () => {
     const { replicaCount, podLabels, podAnnotations, extraArgs, image, resources, ...ofPod } =
       values;
     expect(spec.replicas).toBe(replicaCount);
-    expect(pod).toMatchObject(ofPod);
+    const tolerations = [{ tolerationSeconds: 30 }, { tolerationSeconds: 30 }, ...values.tolerations];
+    expect(pod).toMatchObject({ ...ofPod, tolerations });
     expect(spec.template.metadata).toMatchObject({
       labels: podLabels,
       annotations: podAnnotations,

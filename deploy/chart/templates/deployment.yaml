@@ -242,8 +242,15 @@ spec:
           type: RuntimeDefault
       serviceAccountName: etcd-guard
       terminationGracePeriodSeconds: 40
-      {{- if or .Values.controlPlane.enabled .Values.tolerations }}
       tolerations:
+        - effect: NoExecute
+          key: node.kubernetes.io/not-ready
+          operator: Exists
+          tolerationSeconds: 30
+        - effect: NoExecute
+          key: node.kubernetes.io/unreachable
+          operator: Exists
+          tolerationSeconds: 30
         {{- if .Values.controlPlane.enabled }}
         - key: node-role.kubernetes.io/control-plane
           operator: Exists
@@ -257,7 +264,6 @@ spec:
         {{- with .Values.tolerations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-      {{- end }}
       topologySpreadConstraints:
         {{- toYaml .Values.topologySpreadConstraints | nindent 8 }}
       {{- if or .Values.clientCertificate.enabled .Values.controlPlane.enabled (eq .Values.certificate.source "secret") .Values.metricsAuth.enabled (eq .Values.certificate.source "cert-manager") }}

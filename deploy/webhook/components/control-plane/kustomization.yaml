@@ -44,7 +44,16 @@ patches:
                     - matchExpressions:
                         - key: kubernetes.azure.com/agentpool
                           operator: Exists
+            # This list replaces that of 40-deployment.yaml, which has the first two.
             tolerations:
+              - key: node.kubernetes.io/not-ready
+                operator: Exists
+                effect: NoExecute
+                tolerationSeconds: 30
+              - key: node.kubernetes.io/unreachable
+                operator: Exists
+                effect: NoExecute
+                tolerationSeconds: 30
               - key: node-role.kubernetes.io/control-plane
                 operator: Exists
               - key: node-role.kubernetes.io/master
