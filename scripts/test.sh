@@ -263,7 +263,7 @@ chaos_part() {
   fi
   if [ -n "${KUBEBUILDER_ASSETS:-}" ] && [ -n "${LOGIN_ETCD:-}" ]; then
     step 'chaos, setting outage' npm run --silent chaos -- --setting outage --seed 1 --seconds 5 \
-      --faults nodeLost,guardHangs --history "$logs/chaos-outage.jsonl"
+      --faults nodeOfTwoLost,guardHangs --history "$logs/chaos-outage.jsonl"
   else
     leave_out 'chaos, setting outage'
   fi

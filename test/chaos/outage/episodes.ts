@@ -50,7 +50,10 @@ export const EPISODES: Readonly<Record<OutageFault, Episode>> = {
   apiSlow: (scene, dice) => drainCrowdedNode(scene, dice, slowDownApi),
 };
 
-/** The trouble lasts until the node's pods are gone, or for as long as the taint controller would try. */
+/**
+ * The trouble lasts until the node's pods are gone, or until the taint controller would have given up. A disk stays
+ * stalled even then: Kubernetes alone would have restored the quorum beside it.
+ */
 async function loseForGood(
   scene: Scene,
   dice: Dice,
@@ -68,8 +71,8 @@ async function loseForGood(
       (pod) => world.findPod(pod?.metadata.name ?? '')?.metadata.uid !== pod?.metadata.uid,
     );
   const timeoutMs = TOLERATION_SECONDS * 1_000 + GIVING_UP_MS;
-  await succeeds(until('its pods are gone', areGone, { timeoutMs }));
-  await endTrouble?.();
+  const haveLeft = await succeeds(until('its pods are gone', areGone, { timeoutMs }));
+  if (haveLeft || trouble !== stallDisk) await endTrouble?.();
 }
 
 /** The node is back before its pods are deleted, meanwhile, or afterwards. */
