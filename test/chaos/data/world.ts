@@ -21,8 +21,6 @@ import { Volumes } from './volumes.ts';
 import { Writer } from './writer.ts';
 
 const START = { timeoutMs: 180_000, intervalMs: 500 };
-/** An etcd in use is far ahead of an empty one. */
-const FIRST_WRITES = 300;
 /** How long pods stay on a lost node. Five minutes by default: long enough for all else to settle. */
 export const TOLERATION_SECONDS = 6;
 
@@ -36,6 +34,8 @@ export interface WorldOptions {
   readonly tokens: TokenKind;
   /** Only then can a disk stall. */
   readonly fsync: boolean;
+  /** How many writes etcd takes before the guard is installed. */
+  readonly firstWrites: number;
 }
 
 /** Everything that runs: the API server and its controllers, the guard, etcd and its client. */
@@ -57,7 +57,7 @@ export interface World {
 
 /** Resolves once auto-protect has made an EtcdGuard that has seen a quorum. */
 export async function startWorld(history: History, options: WorldOptions): Promise<World> {
-  const { program, revision, withoutGuard, tokens, fsync } = options;
+  const { program, revision, withoutGuard, tokens, fsync, firstWrites } = options;
   const directory = await temporaryDirectory('chaos');
   const layout = await createLayout(directory.path, tokens, fsync);
   const network = await serviceNetwork();
@@ -115,7 +115,7 @@ export async function startWorld(history: History, options: WorldOptions): Promi
   if (tokens !== 'no')
     await until('etcd demands a login', () => etcd.enableAuth('etcd-0').then(() => true), START);
   const fill = async (): Promise<boolean> => {
-    while (writer.acknowledged.size < FIRST_WRITES) {
+    while (writer.acknowledged.size < firstWrites) {
       await Promise.all(PODS.map((pod) => writer.write(pod)));
     }
     return true;
