@@ -79,7 +79,7 @@ export const STARVED_GUARD: FaultScene = {
   leaderChanges: 0,
   reviewSeconds: 0,
   headline: 'secondsWithoutQuorum',
-  prepare: ({ namespace, node }) => namespace.runOtherPods(OTHER_PODS, node.name),
+  prepare: ({ namespace }) => namespace.runOtherPods(OTHER_PODS),
   async play(etcd) {
     const { namespace, members } = etcd;
     await members.kill(LAST);
@@ -96,8 +96,8 @@ export const STARVED_GUARD: FaultScene = {
 export const FAULT_SCENES: readonly FaultScene[] = [LOST_NODE, STALLED_DISK, STARVED_GUARD];
 
 /**
- * Cordons the etcd's own node, and evicts all of its pods at once. The fault is repaired once the member is back or has
- * been refused twice, so that each setting gets the same job done.
+ * Cordons the etcd's own node, and evicts its member and the other pods at once. The fault is repaired once the member
+ * is back or has been refused twice, so that each setting gets the same job done.
  */
 async function drain(
   { namespace, node }: Etcd,

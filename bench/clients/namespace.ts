@@ -56,19 +56,18 @@ export class Namespace {
     await until(`${name} is replaced`, isReplaced, { ...WAIT, timeoutMs });
   }
 
-  /** Creates pods that are no etcd on a node, and resolves once they run. */
-  async runOtherPods(names: readonly string[], nodeName: string): Promise<void> {
-    // Without a grace period they go at once: their kubelet runs in this process, and would delay the writes.
-    const spec = {
-      nodeName,
-      terminationGracePeriodSeconds: 0,
-      containers: [{ name: 'web', image: 'web' }],
-    };
+  /**
+   * Creates running pods that are no etcd, and go at once when evicted. No kubelet sees them: it would run in this
+   * process, and its requests for each pod would delay the writes.
+   */
+  async runOtherPods(names: readonly string[]): Promise<void> {
+    const containers = [{ name: 'web', image: 'web' }];
+    const spec = { nodeName: 'without-kubelet', terminationGracePeriodSeconds: 0, containers };
+    const status = { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] };
     for (const name of names) {
-      await this.#admin.create(`${this.#core}/pods`, { metadata: { name }, spec });
+      await this.#admin.text('POST', `${this.#core}/pods`, { metadata: { name }, spec });
+      await this.#admin.merge(`${this.#core}/pods/${name}/status`, { status });
     }
-    const pending = `${this.#core}/pods?fieldSelector=status.phase%3DPending`;
-    await until('all pods run', async () => (await this.#admin.list(pending)).length === 0, WAIT);
   }
 
   /** Reports a member's fault as its kubelet would, and resolves once the controllers know of it. */
