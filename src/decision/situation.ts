@@ -137,6 +137,8 @@ export interface TargetFacts {
    * might be running.
    */
   readonly onLostNode?: true;
+  /** Set if the Node was needed for these two facts, and its read failed. Used only in messages. */
+  readonly isNodeUnread?: true;
   readonly data: DataRetention;
   /** True if the pod is labelled as etcd, whether or not a guard selects it. */
   readonly hasEtcdLabel: boolean;

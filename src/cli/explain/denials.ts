@@ -119,7 +119,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
       '… Its node NODE is not Ready',
       'A pod on a lost node may go while etcd has no leader, unless its data would stay behind or etcd may still be running. The message says which.',
       'Bring the node back.',
-      'Only once that machine is off for good: `kubectl taint node NODE node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`. That frees each pod whose data outlives it.',
+      'Only once that machine is off for good: `kubectl taint node NODE node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`. That frees each pod whose data outlives it. Members on a hostPath then start empty, and have to be replaced or restored.',
     ],
   ],
   Unverifiable: [

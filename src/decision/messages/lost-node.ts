@@ -1,4 +1,4 @@
-import type { DenialParts } from '../../text/denial.ts';
+import type { Advice, DenialParts } from '../../text/denial.ts';
 import { quoteForShell } from '../../text/shell.ts';
 import { findReasonToStay, isSilentOnLostNode, type ReasonToStay } from '../lost-node.ts';
 import type { RuleContext } from '../rule-context.ts';
@@ -7,21 +7,32 @@ const OUT_OF_SERVICE_TAINT = 'node.kubernetes.io/out-of-service=nodeshutdown:NoE
 
 /** Returns what a denial says about the target's lost node, and the ways on. Both are empty for any other target. */
 export function describeLostNode(context: RuleContext): Pick<DenialParts, 'why' | 'next'> {
-  const { node } = context.situation.target;
+  const { node, isNodeUnread } = context.situation.target;
+  if (node === undefined) return { why: [], next: [] };
+  if (isNodeUnread === true && context.answer?.kind === 'silent') {
+    const why = `Its node ${node} could not be read, so etcd-guard can't tell whether the pod is down.`;
+    return { why: [why], next: [["retry; if this lasts, check etcd-guard's right to get nodes"]] };
+  }
   const reason = isSilentOnLostNode(context) ? findReasonToStay(context) : null;
-  if (reason === null || node === undefined) return { why: [], next: [] };
-  const why = [`Its node ${node} is not Ready, but ${describeReasonToStay(reason)}.`];
-  const bringBack = [
-    `bring node ${node} back`,
-    `kubectl describe node ${quoteForShell(node)}`,
-  ] as const;
+  if (reason === null) return { why: [], next: [] };
+  return {
+    why: [`Its node ${node} is not Ready, but ${describeReasonToStay(reason)}.`],
+    next: [
+      [`bring node ${node} back`, `kubectl describe node ${quoteForShell(node)}`],
+      ...buildOutOfServiceAdvice(node, reason),
+    ],
+  };
+}
+
+function buildOutOfServiceAdvice(node: string, { kind }: ReasonToStay): readonly Advice[] {
   // The taint does not free a pod whose data would go with it.
-  if (reason.kind === 'DataGoesWithPod') return { why, next: [bringBack] };
-  const declareOff = [
-    'only once that machine is off for good, declare it out of service, which lets its pods go',
-    `kubectl taint node ${quoteForShell(node)} ${OUT_OF_SERVICE_TAINT}`,
-  ] as const;
-  return { why, next: [bringBack, declareOff] };
+  if (kind === 'DataGoesWithPod') return [];
+  const effect =
+    kind === 'StandIn' || kind === 'DataOnHostPath'
+      ? 'Its pods may then go, but its members have to be replaced or restored'
+      : 'Its pods then start elsewhere';
+  const command = `kubectl taint node ${quoteForShell(node)} ${OUT_OF_SERVICE_TAINT}`;
+  return [[`only once that machine is off for good, declare it out of service. ${effect}`, command]];
 }
 
 function describeReasonToStay(reason: ReasonToStay): string {

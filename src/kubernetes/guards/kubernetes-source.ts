@@ -265,8 +265,8 @@ async function readTargetFacts(
 ): Promise<TargetFacts> {
   const claimStates = await readClaimStates(api, pod, state.port, remainingMs);
   const data = await readCurrentDataRetention(pod, { ...state, claimStates }, api, remainingMs);
-  const { downCause, onLostNode } = state;
-  return { ...getTargetFacts(pod, state.port), downCause, ...(onLostNode && { onLostNode }), data };
+  const { spec: _spec, port, ...nodeFacts } = state;
+  return { ...getTargetFacts(pod, port), ...nodeFacts, data };
 }
 
 /**

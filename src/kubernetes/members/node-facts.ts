@@ -10,12 +10,12 @@ import {
 } from './live-pod.ts';
 
 /** What a pod's status and its Node together say about its member. */
-export type NodeFacts = Pick<TargetFacts, 'downCause' | 'onLostNode'>;
+export type NodeFacts = Pick<TargetFacts, 'downCause' | 'onLostNode' | 'isNodeUnread'>;
 
 /** Long enough for a slow API server, since the taint controller does not ask again, and leaves time to ask etcd. */
 const NODE_TIMEOUT_MS = 3_000;
 
-/** Reads the Node only if the pod is stopped or not Ready. A Node that is missing or can't be read shows nothing. */
+/** Reads the Node only if the pod is stopped or not Ready. */
 export async function readNodeFacts(
   pod: LivePod,
   port: number,
@@ -26,7 +26,8 @@ export async function readNodeFacts(
   if (pod.nodeName === null || !(isStopped || isUnready(pod))) return { downCause: null };
   const node = await api
     .get(NODES, pod.nodeName, Math.min(NODE_TIMEOUT_MS, timeoutMs))
-    .catch(() => null);
+    .catch(() => 'unread' as const);
+  if (node === 'unread') return { downCause: null, isNodeUnread: true };
   if (node === null) return { downCause: null };
   if (isOutOfService(node)) return { downCause: 'NodeOutOfService' };
   if (isStopped && isNodeReady(node)) return { downCause: 'ContainersEnded' };

@@ -457,9 +457,15 @@ describe('a pod on a lost node, while etcd has no leader', () => {
     expect(await verdictOn(deleting('etcd-2', configured))).toBe('allow KnownDown');
   });
 
+  test('stays if its node can’t be read, and the denial says so', async () => {
+    failing('nodes', 'get', forbidden);
+    expect(await refusalOf(deleting('etcd-2', lost))).toMatch(
+      /^deny QuorumLost: .*Its node node-of-etcd-2 could not be read.*Next: retry/s,
+    );
+  });
+
   test.each([
     ['its node is Ready', () => api.put(nodeObject('node-of-etcd-2'))],
-    ['its node can’t be read', () => failing('nodes', 'get', forbidden)],
     ['it is Ready', () => api.put(podObject('etcd-2', { spec: lost.spec }))],
     ['its claim is being deleted', () => api.put(claimObject('data-etcd-2', { terminating: true }))],
     ['its claim can’t be read', () => failing('persistentvolumeclaims', 'get', 'hangs')],
