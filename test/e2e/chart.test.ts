@@ -262,7 +262,11 @@ describe('values of the chart', () => {
     const { replicaCount, podLabels, podAnnotations, extraArgs, image, resources, ...ofPod } =
       values;
     expect(spec.replicas).toBe(replicaCount);
-    const tolerations = [{ tolerationSeconds: 30 }, { tolerationSeconds: 30 }, ...values.tolerations];
+    const tolerations = [
+      { tolerationSeconds: 30 },
+      { tolerationSeconds: 30 },
+      ...values.tolerations,
+    ];
     expect(pod).toMatchObject({ ...ofPod, tolerations });
     expect(spec.template.metadata).toMatchObject({
       labels: podLabels,

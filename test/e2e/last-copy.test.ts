@@ -193,7 +193,9 @@ describe.concurrent('after a full outage', () => {
     await etcd.waitServing(2);
     expect(await expectDenied(getPod(etcd, 2), LAST_COPY)).toMatch(OTHERS_BEHIND);
     const showsIt = async (): Promise<boolean> =>
-      JSON.stringify(await api.admin.get(`${GUARDS}/${etcd.name}`)).includes('is ahead of the leader');
+      JSON.stringify(await api.admin.get(`${GUARDS}/${etcd.name}`)).includes(
+        'is ahead of the leader',
+      );
     await until('the status names the member', showsIt, WAIT);
   });
 });

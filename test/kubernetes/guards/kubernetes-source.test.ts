@@ -467,7 +467,10 @@ describe('a pod on a lost node, while etcd has no leader', () => {
   test.each([
     ['its node is Ready', () => api.put(nodeObject('node-of-etcd-2'))],
     ['it is Ready', () => api.put(podObject('etcd-2', { spec: lost.spec }))],
-    ['its claim is being deleted', () => api.put(claimObject('data-etcd-2', { terminating: true }))],
+    [
+      'its claim is being deleted',
+      () => api.put(claimObject('data-etcd-2', { terminating: true })),
+    ],
     ['its claim can’t be read', () => failing('persistentvolumeclaims', 'get', 'hangs')],
   ])('stays if %s', async (_, change) => {
     change();
