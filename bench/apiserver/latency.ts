@@ -13,9 +13,10 @@ const LIST_WAIT_MS = 100;
 
 /**
  * How many times as long as a plain DELETE one may take. A review makes up to ten calls of the API server, each
- * about as dear as that DELETE, and for a follower three rounds to etcd. Without a review only match conditions cost time.
+ * about as dear as that DELETE, and for a follower three rounds to etcd. Without a review only the
+ * match conditions of each webhook cost time, which has to stay below that of the cheapest review.
  */
-const AIMS = { noEtcd: 1.3, leader: 10, follower: 15 };
+const AIMS = { noEtcd: 2, leader: 10, follower: 15 };
 
 const PACES = ['one by one', 'in a row'] as const;
 type Pace = (typeof PACES)[number];
