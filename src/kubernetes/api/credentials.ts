@@ -202,12 +202,12 @@ const IDLE_TIMEOUT_MS = 50_000;
 /** Creates the agent, which pools the connections that use these TLS options. */
 async function createAgent(
   { server, proxy }: Pick<ResolvedConfig, 'server' | 'proxy'>,
-  { servername, ca, cert, key, ...tls }: AgentOptions,
+  { servername, ...tls }: AgentOptions,
 ): Promise<Agent> {
   const options: AgentOptions = {
     ...tls,
     // Otherwise each new connection would parse the certificates again.
-    secureContext: createSecureContext({ ca, cert, key }),
+    secureContext: createSecureContext(tls),
     // kubectl accepts an IP as tls-server-name, but SNI can't carry an IP. The certificate is still checked for the IP.
     ...(servername !== undefined && { servername: isIP(servername) === 0 ? servername : '' }),
     checkServerIdentity: (host, certificate) => checkIdentity(servername ?? host, certificate),

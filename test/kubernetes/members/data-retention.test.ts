@@ -100,7 +100,7 @@ describe('the data of a pod', () => {
     [
       'a WAL on a volume of its own',
       { args: ['--data-dir=/data', '--wal-dir=/wal'], ...mounting('claim:/data', 'host:/wal') },
-      STAYS,
+      { ...STAYS, onHostPath: true },
     ],
     [
       'a type of volume that is not known',
