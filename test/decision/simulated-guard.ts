@@ -79,6 +79,8 @@ export interface Surroundings {
    */
   readonly lostNodes?: true;
   readonly stalledDisks?: true;
+  /** etcd refuses each move of leadership, as when the guard lacks that right. */
+  readonly refusedMoves?: true;
 }
 
 /** An API request lives 60 s. */
@@ -421,6 +423,7 @@ export class SimulatedGuard {
   /** Asks for the move at some moment, and waits for a while until another leads. */
   *#isMoved(from: HandOffStep['from'], to: HandOffStep['to']): Generator<void, boolean> {
     const { cluster, dice } = this.#world;
+    if (this.#world.surroundings.refusedMoves) return false;
     const late = dice.below(4);
     this.#world.onMove(cluster.of(to.pod), this.#askedAt);
     for (let wait = 0; wait < 6; wait += 1) {

@@ -15,7 +15,7 @@ const SEEDS = {
   proof: 36,
   ledger: 17,
   keep: 17,
-  restore: 11_235,
+  restore: 1_191,
   clocks: 69,
   data: 3,
   stalled: 4,
@@ -180,9 +180,11 @@ describe('each part of the design is needed: without it, a run breaks that else 
     '%s',
     (part) => {
       const without = { ...WHOLE, [part]: false };
-      const seed = breakOf(without, SEARCH)?.seed ?? SEEDS[part];
-      expect(() => simulate(seed)).not.toThrow();
-      expect(() => simulate(seed, without)).toThrow(BrokenError);
+      // Few hand-offs fail by themselves once their proof holds.
+      const surroundings: Surroundings = part === 'restore' ? { ...USUAL, refusedMoves: true } : USUAL;
+      const seed = breakOf(without, SEARCH, surroundings)?.seed ?? SEEDS[part];
+      expect(() => simulate(seed, WHOLE, surroundings)).not.toThrow();
+      expect(() => simulate(seed, without, surroundings)).toThrow(BrokenError);
     },
     600_000,
   );
