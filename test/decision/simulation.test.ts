@@ -181,7 +181,8 @@ describe('each part of the design is needed: without it, a run breaks that else 
     (part) => {
       const without = { ...WHOLE, [part]: false };
       // Few hand-offs fail by themselves once their proof holds.
-      const surroundings: Surroundings = part === 'restore' ? { ...USUAL, refusedMoves: true } : USUAL;
+      const surroundings: Surroundings =
+        part === 'restore' ? { ...USUAL, refusedMoves: true } : USUAL;
       const seed = breakOf(without, SEARCH, surroundings)?.seed ?? SEEDS[part];
       expect(() => simulate(seed, WHOLE, surroundings)).not.toThrow();
       expect(() => simulate(seed, without, surroundings)).toThrow(BrokenError);

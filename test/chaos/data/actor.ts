@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { claimOf, CLAIMS } from '../../harness/claims.ts';
 import type { KubeClient } from '../../harness/kube-client.ts';
 import type { Dice } from '../dice.ts';
-import { PODS } from './layout.ts';
+import { PODS } from './pod-names.ts';
 import { POD_PATH, STATEFULSET_PATH } from './objects.ts';
 
 const ACTIONS = {

@@ -2,7 +2,8 @@ import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { z } from 'zod';
-import { PODS, type Layout } from './layout.ts';
+import { type Layout } from './layout.ts';
+import { PODS } from './pod-names.ts';
 
 const TIMEOUT_MS = 3_000;
 const NEEDS_LOGIN =

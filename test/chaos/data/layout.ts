@@ -8,8 +8,8 @@ import {
 } from '../../harness/certificates.ts';
 import { loginEtcd } from '../../harness/login-etcd.ts';
 import { freePort } from '../../harness/loopback.ts';
+import { PODS } from './pod-names.ts';
 
-export const PODS: readonly string[] = ['etcd-0', 'etcd-1', 'etcd-2'];
 export const TOKEN_SECONDS = 4;
 /** `no`: authentication stays off. */
 export type TokenKind = 'simple' | 'jwt' | 'no';

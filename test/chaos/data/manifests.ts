@@ -1,5 +1,6 @@
 import { statefulSet } from '../../harness/stateful-etcd.ts';
-import { PODS, type Layout } from './layout.ts';
+import { type Layout } from './layout.ts';
+import { PODS } from './pod-names.ts';
 
 /** Builds the Secrets and the StatefulSet of an etcd as a chart would: nothing in them mentions the guard. */
 export function buildManifests({ ca, certificate, password, clientPort }: Layout): unknown[] {

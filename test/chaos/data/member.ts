@@ -2,7 +2,8 @@ import { ManagedProcess } from '../../harness/managed-process.ts';
 import { stallDisk, type StalledDisk } from '../../harness/stalled-disk.ts';
 import type { EtcdClient } from './etcd-client.ts';
 import type { History } from './history.ts';
-import { PODS, type Layout } from './layout.ts';
+import { type Layout } from './layout.ts';
+import { PODS } from './pod-names.ts';
 import type { Volumes } from './volumes.ts';
 
 const RESTART_MS = 2_000;

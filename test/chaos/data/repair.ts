@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../harness/until.ts';
 import { Requests, succeeds } from './actor.ts';
 import type { ListedMember } from './etcd-client.ts';
-import { PODS } from './layout.ts';
+import { PODS } from './pod-names.ts';
 import { STATEFULSET_PATH } from './objects.ts';
 import type { World } from './world.ts';
 

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
 import { formatKey, KEY_PREFIX } from './data-directory.ts';
 import type { EtcdClient } from './etcd-client.ts';
-import { PODS } from './layout.ts';
+import { PODS } from './pod-names.ts';
 
 const INTERVAL_MS = 100;
 const rangeSchema = z.object({ kvs: z.array(z.object({ key: z.string() })).default([]) });

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { until } from '../../harness/until.ts';
 import { Requests } from '../data/actor.ts';
-import { PODS } from '../data/layout.ts';
+import { PODS } from '../data/pod-names.ts';
 import type { Member } from '../data/member.ts';
 import type { World } from '../data/world.ts';
 import type { Dice } from '../dice.ts';

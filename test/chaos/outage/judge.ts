@@ -1,5 +1,5 @@
 import { filterEvents, fromRanges, type Event, type EventOf } from '../data/history.ts';
-import { PODS } from '../data/layout.ts';
+import { PODS } from '../data/pod-names.ts';
 
 type Request = EventOf<'request'>;
 

@@ -1,5 +1,5 @@
 import { filterEvents, readHistory, type Event } from '../data/history.ts';
-import { PODS } from '../data/layout.ts';
+import { PODS } from '../data/pod-names.ts';
 import { formatCounts } from '../data/report.ts';
 import { judge } from './judge.ts';
 

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../harness/until.ts';
 import { succeeds } from '../data/actor.ts';
 import { OUTAGE_FAULTS, toRanges, type OutageFault } from '../data/history.ts';
-import { PODS } from '../data/layout.ts';
+import { PODS } from '../data/pod-names.ts';
 import type { Setting } from '../data/setting.ts';
 import type { World } from '../data/world.ts';
 import type { Dice } from '../dice.ts';
