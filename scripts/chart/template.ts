@@ -102,7 +102,7 @@ export class TemplateWriter {
     return valuesInto(this.#values, place);
   }
 
-  /** A field that a component brings as well as a value: lists have the elements of both, in maps the value wins. */
+  /** A field that the manifests bring as well as a value: lists have the elements of both, in maps the value wins. */
   #together(
     { key, when, node }: Part,
     place: Place,
@@ -110,18 +110,19 @@ export class TemplateWriter {
   ) {
     const pad = ' '.repeat(indent + 2);
     const condition = when && expression(when);
-    if (condition === null || node.kind === 'value' || node.kind === 'choice') {
+    let own: Lines;
+    if (node.kind === 'list') {
+      own = guarded(condition, pad, this.#inner(node, place, indent + 2));
+    } else if (node.kind === 'map' && condition !== null) {
+      own = node.parts.flatMap((part) => {
+        const isUnset = `and ${inParentheses(condition)} (not .Values.${value}.${part.key})`;
+        return guarded(isUnset, pad, this.#field(part, [...place, part.key], indent + 2));
+      });
+    } else {
       throw new Error(`${place.join(' ')}: ${value} can't be added to it`);
     }
-    const parts = node.parts.map((part) => {
-      const below = [...place, part.key];
-      if (node.kind === 'list') return this.#element(part.node, below, indent + 2);
-      const isUnset = `and ${inParentheses(condition)} (not .Values.${value}.${part.key})`;
-      return guarded(isUnset, pad, this.#field(part, below, indent + 2));
-    });
-    const own = node.kind === 'list' ? guarded(condition, pad, parts.flat()) : parts.flat();
     return {
-      condition: `or ${inParentheses(condition)} .Values.${value}`,
+      condition: condition && `or ${inParentheses(condition)} .Values.${value}`,
       own: [
         `${' '.repeat(indent)}${key}:`,
         ...own,

@@ -39,12 +39,11 @@ function findProblem(
   { answers, proof }: Pick<Evidence, 'answers' | 'proof'>,
 ): string | null {
   const leaderIndex = findLeaderIndexAfterRead(view, proof);
-  for (const pod of pods) {
+  const isAhead = pods.some((pod) => {
     const answer = answers?.get(pod);
-    if (answer?.kind === 'status' && leaderIndex !== null && answer.raftIndex > leaderIndex)
-      return 'is ahead of the leader, so it may hold data that the others have lost';
-    const read = proof?.get(pod);
-    if (read?.served === false) return `serves no reads (${read.cause ?? 'no answer'})`;
-  }
-  return null;
+    return answer?.kind === 'status' && leaderIndex !== null && answer.raftIndex > leaderIndex;
+  });
+  if (isAhead) return 'is ahead of the leader, so it may hold data that the others have lost';
+  const failedRead = pods.map((pod) => proof?.get(pod)).find((read) => read?.served === false);
+  return failedRead === undefined ? null : `serves no reads (${failedRead.cause ?? 'no answer'})`;
 }

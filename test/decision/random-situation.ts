@@ -446,12 +446,16 @@ function answerOf({ sketch, members, leader }: Numbered, i: number): Answer {
     memberList: lists[one.list],
     leader: sketch.mood === 'leaderless' ? null : named[one.names],
     term: 7n,
-    raftIndex: one.ahead ? 100_001n : 100_000n - unreceived(one.lag),
+    raftIndex: getRaftIndex(one),
     appliedIndex: 100_000n - BigInt(one.lag),
     corrupt: one.corrupt ? [idOf((i + 1) % members.length)] : [],
     ...(one.hasCorruptAlarmWithoutMember && { hasCorruptAlarmWithoutMember: true as const }),
     noSpace: [],
   };
+}
+
+function getRaftIndex({ ahead, lag }: PodSketch): bigint {
+  return ahead ? 100_001n : 100_000n - unreceived(lag);
 }
 
 /** Some that lag have not even received what they lack. */

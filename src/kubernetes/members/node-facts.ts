@@ -1,4 +1,5 @@
 import type { TargetFacts } from '../../decision/situation.ts';
+import type { Node } from '../../objects/kinds.ts';
 import type { ApiGetter } from '../api/api.ts';
 import { NODES } from '../api/resources.ts';
 import {
@@ -28,7 +29,10 @@ export async function readNodeFacts(
     .get(NODES, pod.nodeName, Math.min(NODE_TIMEOUT_MS, timeoutMs))
     .catch(() => 'unread' as const);
   if (node === 'unread') return { downCause: null, isNodeUnread: true };
-  if (node === null) return { downCause: null };
+  return node === null ? { downCause: null } : getNodeFacts(pod, isStopped, node);
+}
+
+function getNodeFacts(pod: LivePod, isStopped: boolean, node: Node): NodeFacts {
   if (isOutOfService(node)) return { downCause: 'NodeOutOfService' };
   if (isStopped && isNodeReady(node)) return { downCause: 'ContainersEnded' };
   return { downCause: null, ...(isUnready(pod) && isUnready(node) && { onLostNode: true }) };
