@@ -4,6 +4,7 @@ import { needsSuccessor, decide, getClusterView } from '../../src/decision/decid
 import type { MemberId } from '../../src/decision/member-id.ts';
 import { parseMemberId } from '../../src/decision/member-id.ts';
 import { formatOperatorWarning } from '../../src/decision/operator.ts';
+import { isAllowedAsOperator } from '../../src/decision/operator.ts';
 import type {
   Answer,
   ListedMember,
@@ -350,6 +351,8 @@ describe('safety, counted from what was seen alone', () => {
       const { verdict, at } = concluded(scene);
       const rows = ['NotAMember', 'Learner', 'NothingToLose', 'QuorumAtRisk', 'Spared'];
       if (verdict.kind === 'deny' || at.request.dryRun || !rows.includes(verdict.reason)) return;
+      // The operator may take the leader. If its pod may be another member, too, the reason can be that member's.
+      if (isAllowedAsOperator(at)) return;
       const own = at.answers?.get(at.target.name);
       const id = own?.kind === 'status' ? own.id : verdict.member;
       const warns = at.guards[0]?.policy.quorum === 'Warn' && verdict.reason === 'QuorumAtRisk';

@@ -131,6 +131,8 @@ export interface Permit {
   /** The moment at which the guard began to ask etcd, and that of its last read. */
   readonly askedAt: number;
   readonly seenAt: number;
+  /** It was allowed beside a confirmed leader, under an entry that stood, whose reason it has. */
+  readonly isRepeat: boolean;
 }
 
 /** No pod on a lost node is Ready, whatever its member does. */
@@ -454,14 +456,16 @@ export class SimulatedGuard {
     this.#replace(held.entry, this.#world.design.restore ? held.before : null);
   }
 
-  #permit({ reason: given, reserve }: Allow, { answers }: Situation): Permit {
+  #permit({ reason: given, reserve }: Allow, situation: Situation): Permit {
+    const view = getClusterView(situation);
     // Under an entry that stands it keeps the reason of that one, but is judged by now.
     const isUnjudged =
       given === 'Unverifiable' ||
       given === 'Suspended' ||
       (given === 'ExemptCaller' && !this.#ask.byOperator);
-    const reason = isUnjudged && reserve === 'no' && answers !== null ? 'Spared' : given;
-    return { ask: this.#ask, reason, askedAt: this.#askedAt, seenAt: this.#seenAt };
+    const reason = isUnjudged && reserve === 'no' && view !== null ? 'Spared' : given;
+    const isRepeat = reserve === 'no' && view !== null && hasQuorum(view);
+    return { ask: this.#ask, reason, askedAt: this.#askedAt, seenAt: this.#seenAt, isRepeat };
   }
 
   *#pause(): Generator<void, void> {

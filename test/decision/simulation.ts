@@ -37,7 +37,7 @@ export class BrokenError extends Error {
  * A cluster, two guards and their users, for a while. Throws a BrokenError as soon as
  *
  * - a permitted deletion takes the member that leads in truth, unless the cluster itself elected it
- *   after the guard had seen, by its last read, that it did not lead; or
+ *   after the guard had seen, by its last read, that it did not lead, or it is on a lost node; or
  * - a permit leaves fewer than a quorum of voters, where all count but those with a permit that may
  *   still be used or has been and is not made good yet, and those that have been of no use since
  *   before the guard began to ask. What breaks later than that no guard can foresee; or
@@ -230,8 +230,8 @@ class Simulation {
     this.#checkLostNode(permit, hasStopped);
   }
 
-  #checkLostNode({ ask }: Permit, hasStopped: boolean): void {
-    if (!this.#world.onLostNodes.has(ask.uid) || this.#everDown.has(ask.uid)) return;
+  #checkLostNode({ ask, isRepeat }: Permit, hasStopped: boolean): void {
+    if (isRepeat || !this.#world.onLostNodes.has(ask.uid) || this.#everDown.has(ask.uid)) return;
     if (!hasStopped) this.#broken(`${ask.pod} may leave its node, though etcd is known to run`);
     if (this.#cluster.leader() === null) this.#freed += 1;
   }
@@ -318,7 +318,9 @@ class Simulation {
     this.#taken.add(member.index);
   }
 
-  #checkLeader({ ask, seenAt }: Permit, member: Member): void {
+  #checkLeader({ ask, reason, seenAt }: Permit, member: Member): void {
+    // It may have led on behind a partition; `#checkLostNode` has made sure that nobody could tell.
+    if (reason === 'KnownDown' && this.#world.onLostNodes.has(ask.uid)) return;
     // With quorum: Warn an only voter goes although it leads, and fewer than a quorum may give the proof.
     if (this.#cluster.leader() !== member || this.#world.surroundings.acceptsDowntime) return;
     const election = this.#cluster.elections.get(member.term);
