@@ -23,10 +23,14 @@ type ClaimState =
     })
   | null;
 
-// Reasons why a claim will be lost. In messages they follow the claim's name.
-const OWNED_BY_POD = 'which goes with the pod';
-const OWNED_BY_DELETED_SET = 'which goes with its StatefulSet';
-const VOLUME_LOST = 'whose volume is lost';
+/** The causes for which a claim does not outlive its pod. In messages `clause` follows the claim's name. */
+const CLAIM_LOSSES = {
+  Gone: { clause: 'which is gone', mayBeKept: false },
+  Terminating: { clause: 'which is being deleted', mayBeKept: false },
+  VolumeLost: { clause: 'whose volume is lost', mayBeKept: true },
+  OwnedByPod: { clause: 'which goes with the pod', mayBeKept: true },
+  OwnedByDeletedSet: { clause: 'which goes with its StatefulSet', mayBeKept: true },
+} as const;
 
 /** The states of a pod's claims, by claim name. */
 export type ClaimStates = ReadonlyMap<string, ClaimState>;
@@ -131,16 +135,9 @@ export async function readClaimStates(
       try {
         const claim = await api.get(claimsIn(pod.namespace), name, remainingMs());
         const reason = await readClaimLossReason(claim, api, remainingMs);
-        return [
-          name,
-          reason === null
-            ? null
-            : {
-                outlivesPod: false,
-                description: `claim ${name}, ${reason}`,
-                mayBeKept: [OWNED_BY_POD, OWNED_BY_DELETED_SET, VOLUME_LOST].includes(reason),
-              },
-        ];
+        if (reason === null) return [name, null];
+        const { clause, mayBeKept } = CLAIM_LOSSES[reason];
+        return [name, { outlivesPod: false, description: `claim ${name}, ${clause}`, mayBeKept }];
       } catch (error) {
         if (!(error instanceof ApiError)) throw error;
         // The RBAC role of an older release can't read claims. Assume that the claim outlives the pod.
@@ -157,16 +154,16 @@ async function readClaimLossReason(
   claim: Stored<PersistentVolumeClaim> | null,
   api: ApiGetter,
   remainingMs: TimeBudget,
-): Promise<string | null> {
-  if (claim === null) return 'which is gone';
+): Promise<keyof typeof CLAIM_LOSSES | null> {
+  if (claim === null) return 'Gone';
   const { namespace = '', deletionTimestamp, ownerReferences: owners = [] } = claim.metadata;
-  if (deletionTimestamp !== undefined) return 'which is being deleted';
-  if (claim.status?.phase === 'Lost') return VOLUME_LOST;
+  if (deletionTimestamp !== undefined) return 'Terminating';
+  if (claim.status?.phase === 'Lost') return 'VolumeLost';
   // persistentVolumeClaimRetentionPolicy sets an owner, and the claim is deleted with that owner.
-  if (owners.some(({ kind }) => kind === 'Pod')) return OWNED_BY_POD;
+  if (owners.some(({ kind }) => kind === 'Pod')) return 'OwnedByPod';
   for (const { name, uid } of owners.filter(isStatefulSet)) {
     const set = await api.get(statefulSetsIn(namespace), name, remainingMs());
-    if (!isAlive(set, uid)) return OWNED_BY_DELETED_SET;
+    if (!isAlive(set, uid)) return 'OwnedByDeletedSet';
   }
   return null;
 }

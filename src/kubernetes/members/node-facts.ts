@@ -13,7 +13,7 @@ import {
 /** What a pod's status and its Node together say about its member. */
 export type NodeFacts = Pick<TargetFacts, 'downCause' | 'onLostNode' | 'isNodeUnread'>;
 
-/** Long enough for a slow API server, since the taint controller does not ask again, and leaves time to ask etcd. */
+/** Long enough for a slow API server, and short enough to leave time for asking etcd. */
 const NODE_TIMEOUT_MS = 3_000;
 
 /** Reads the Node only if the pod is stopped or not Ready. */
