@@ -441,7 +441,11 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
           const startedMs = performance.now();
           const { code, reason, message } = await refusal(cluster.replicas[0], asked);
           expect(performance.now() - startedMs).toBeLessThan(10_000);
-          expect({ code, reason }).toStrictEqual({ code: 500, reason: 'InternalError' });
+          expect({ code, reason }).toStrictEqual(
+            asked === eviction
+              ? { code: 429, reason: 'TooManyRequests' }
+              : { code: 500, reason: 'InternalError' },
+          );
           expect(message).toMatch(
             /^Refused, since etcd-guard can't find out what is guarded: .*the API server.*\. Next: retry once the API server answers\.$/,
           );

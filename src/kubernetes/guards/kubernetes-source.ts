@@ -8,7 +8,13 @@ import {
 import type { TargetPod } from '../../webhook/admission/request.ts';
 import type { TargetFacts } from '../../decision/situation.ts';
 import { buildFactsFromName, getTargetFacts, isJobPod } from '../members/pod-facts.ts';
-import { ApiError, type KubernetesObject, type ApiGetter, API_TIMEOUT_MS } from '../api/api.ts';
+import {
+  ApiError,
+  isTransient,
+  type KubernetesObject,
+  type ApiGetter,
+  API_TIMEOUT_MS,
+} from '../api/api.ts';
 import {
   buildEmptyCluster,
   buildClusterWithoutPods,
@@ -308,7 +314,7 @@ export async function wrapApiError<T>(
     if (!(error instanceof ApiError)) throw error;
     const advice = adviceByCode[error.code] ?? 'retry once the API server answers.';
     const message = `Refused, since etcd-guard can't find out ${whatWasRead}: ${error.message}. Next: ${advice}`;
-    throw new GuardSourceError(message, { cause: error });
+    throw new GuardSourceError(message, { cause: error, isTransient: isTransient(error) });
   }
 }
 

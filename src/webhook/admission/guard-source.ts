@@ -28,6 +28,13 @@ export interface GuardSource {
 /** Guards or pods could not be read. The message is shown to the caller in the denial. */
 export class GuardSourceError extends Error {
   override readonly name = 'GuardSourceError';
+  /** True if a retry may succeed without anybody's help. */
+  readonly isTransient: boolean;
+
+  constructor(message: string, options: ErrorOptions & { readonly isTransient?: boolean } = {}) {
+    super(message, options);
+    this.isTransient = options.isTransient ?? false;
+  }
 }
 
 /** The target pod and the EtcdGuards that select it. */

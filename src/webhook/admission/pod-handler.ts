@@ -9,7 +9,8 @@ import {
   type RecordEvent,
   type DecisionRecord,
 } from './events.ts';
-import { createDeadline } from './deadline.ts';
+import { createDeadline, OutOfTimeError } from './deadline.ts';
+import { GuardSourceError } from './guard-source.ts';
 import {
   formatDryRunNotice,
   allowed,
@@ -93,7 +94,16 @@ function failReview(
     context.recordDecision?.({ ...getRecordFields(request), ...failure, message });
     for (const event of buildFailureEvents(request, message)) context.recordEvent(event);
   });
+  // Code 500 would end the whole drain, also for a pod that is no etcd.
+  if (request.operation === 'eviction' && !request.dryRun && isTransientFailure(error))
+    return denied(reviewId, { operation: 'eviction', message });
   return withRetry(errored(reviewId, message), request.retryAfterSeconds);
+}
+
+function isTransientFailure(error: unknown): boolean {
+  return (
+    error instanceof OutOfTimeError || (error instanceof GuardSourceError && error.isTransient)
+  );
 }
 
 function buildVerdictResponse(

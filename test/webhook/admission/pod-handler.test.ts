@@ -9,7 +9,7 @@ import { createLogger } from '../../../src/telemetry/logger.ts';
 import { Metrics } from '../../../src/telemetry/metrics.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
-import { deleteReview } from '../../harness/guard-process.ts';
+import { deleteReview, evictionReview } from '../../harness/guard-process.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const files = sourceOf(new FakeEtcd(PODS), loadedGuard({ pods: PODS }));
@@ -97,6 +97,21 @@ describe('a review', () => {
     resolve(undefined);
     await answer;
     expect(await sumOf(metrics, IN_FLIGHT)).toBe(0);
+  });
+});
+
+describe('an eviction whose review fails', () => {
+  const slow = new GuardSourceError(away.message, { isTransient: true });
+
+  it.each([
+    ['is retried by its drain if the cause passes', slow, false, 429],
+    ['ends its drain if somebody has to mend the cause', away, false, 500],
+    ['shows a dry run that nothing was judged', slow, true, 500],
+  ])('%s', async (_what, error, dryRun, code) => {
+    const { handle } = handlerOf({ read: () => Promise.reject(error) });
+    const { body } = await handle(evictionReview('shop-0', { dryRun }), arrived());
+    const status = { code, message: away.message };
+    expect(body).toMatchObject({ response: { allowed: false, status } });
   });
 });
 
