@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises';
+import { readdir, readFile, readlink } from 'node:fs/promises';
 import { ManagedProcess } from './managed-process.ts';
 import { requireBinary } from './require-binary.ts';
 
@@ -17,8 +17,8 @@ export interface StalledDisk {
 }
 
 /**
- * Makes each fsync of a running etcd hang, from the return on: the member stalls at its next write, and still answers
- * Status. Killing it ends the stall.
+ * Makes each fsync of a running etcd's write-ahead log hang, from the return on: the member stalls at its next write,
+ * and still answers Status. Killing it ends the stall.
  */
 export async function stallDisk(pid: number): Promise<StalledDisk> {
   const args = (await readFile(`/proc/${pid}/cmdline`, 'utf8')).split('\0');
@@ -31,6 +31,8 @@ export async function stallDisk(pid: number): Promise<StalledDisk> {
       '--follow-forks',
       `--attach=${pid}`,
       `--trace=${SYNCS}`,
+      // A commit of the database that hangs would hold up Status, too.
+      ...(await listOpenLogs(pid)).map((path) => `--trace-path=${path}`),
       `--inject=${SYNCS}:delay_enter=${DAY_IN_SECONDS}s`,
       '--output=/dev/null',
     ],
@@ -46,6 +48,14 @@ export async function stallDisk(pid: number): Promise<StalledDisk> {
   );
   void strace.exit.then(() => clearInterval(watch));
   return { end };
+}
+
+async function listOpenLogs(pid: number): Promise<readonly string[]> {
+  const descriptors = await readdir(`/proc/${pid}/fd`);
+  const paths = await Promise.all(
+    descriptors.map((descriptor) => readlink(`/proc/${pid}/fd/${descriptor}`).catch(() => '')),
+  );
+  return paths.filter((path) => path.endsWith('.wal'));
 }
 
 async function isDying(pid: number): Promise<boolean> {

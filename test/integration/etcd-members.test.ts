@@ -78,7 +78,7 @@ describe('a plain cluster', () => {
     for (const { name, id } of cluster.members) {
       expect(proof.get(name)).toEqual({
         served: true,
-        statusAfterRead: { id, clusterId, leader: leader.id },
+        statusAfterRead: { id, clusterId, leader: leader.id, raftIndex: expect.any(BigInt) },
         cause: null,
       });
     }

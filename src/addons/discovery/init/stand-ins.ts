@@ -28,6 +28,14 @@ const ROLE_TOLERATIONS = [
   { key: 'CriticalAddonsOnly', operator: 'Exists' },
 ];
 
+/** The tolerations of etcd-guard's own pods as shipped, by which they leave a lost node before other pods do. */
+const LOST_NODE_TOLERATIONS = ['not-ready', 'unreachable'].map((condition) => ({
+  key: `node.kubernetes.io/${condition}`,
+  operator: 'Exists',
+  effect: 'NoExecute',
+  tolerationSeconds: 30,
+}));
+
 /** Tolerations that keep a stand-in on an unhealthy node, because the node's etcd member may still be healthy. */
 const NODE_CONDITION_TOLERATIONS = [
   { key: 'node.kubernetes.io/not-ready', operator: 'Exists', effect: 'NoExecute' },
@@ -193,7 +201,7 @@ function buildWebhookPodSpec(settings: NodeEtcdSettings, args: readonly string[]
   const volume = 'node-etcd';
   return {
     affinity: buildNodeAffinity(nodeLabel, ...MANAGED_WORKER_LABELS),
-    tolerations: ROLE_TOLERATIONS,
+    tolerations: [...LOST_NODE_TOLERATIONS, ...ROLE_TOLERATIONS],
     // Only root can read the node's certificate files. The container still has no capabilities.
     securityContext: {
       runAsNonRoot: false,
