@@ -134,9 +134,10 @@ install() {
     NAMESPACE="$NS" deploy/etcd/components/tls/make-certificates.sh
     follow tls
   fi
-  # With a quota of 8 MiB, which is quickly filled.
+  # With a quota of 8 MiB, which is quickly filled, and a CPU request that lets twelve members share two processors.
   kubectl kustomize "$root/$folder" |
     sed -e "s/^  namespace: etcd\$/  namespace: $NS/; s/\.etcd\.etcd\.svc/.etcd.$NS.svc/; s/1073741824/8388608/" \
+      -e 's/cpu: 100m/cpu: 40m/' \
       -e "1,/^---/s/^  name: etcd\$/  name: $NS/" -e "${ETCD_IMAGE:+s|image: .*|image: $ETCD_IMAGE|}" |
     kubectl apply -f -
 }
