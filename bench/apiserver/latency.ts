@@ -16,7 +16,7 @@ const LIST_WAIT_MS = 100;
  * about as dear as that DELETE, and for a follower three rounds to etcd. Without a review only the
  * match conditions of each webhook cost time, which has to stay below that of the cheapest review.
  */
-const AIMS = { noEtcd: 2, leader: 10, follower: 15 };
+const AIMS = { noEtcd: 1.5, leader: 8, follower: 12 };
 
 const PACES = ['one by one', 'in a row'] as const;
 type Pace = (typeof PACES)[number];
@@ -92,8 +92,14 @@ async function listPodKinds({ api: { admin }, etcd }: Installation): Promise<rea
       atMost: AIMS.follower,
       take: () => timeRemoval(ownFollower, 'delete'),
     },
-    { what: PLAIN_EVICTION, take: () => timeRemoval(plain, 'evict') },
-    { what: NO_ETCD_EVICTION, against: PLAIN_EVICTION, take: () => timeRemoval(shop, 'evict') },
+    // The API server itself lists the budgets for each eviction.
+    { what: PLAIN_EVICTION, lists: 1, take: () => timeRemoval(plain, 'evict') },
+    {
+      what: NO_ETCD_EVICTION,
+      against: PLAIN_EVICTION,
+      lists: 1,
+      take: () => timeRemoval(shop, 'evict'),
+    },
     {
       what: FOLLOWER_EVICTION,
       against: PLAIN_EVICTION,

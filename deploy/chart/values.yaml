@@ -21,7 +21,7 @@ resources:
   limits:
     memory: 384Mi
   requests:
-    cpu: 400m
+    cpu: 250m
     memory: 192Mi
 
 # Priority class of the pods. If empty, the ResourceQuota for it is left out, too.

@@ -113,7 +113,7 @@ spec:
             # many EtcdGuards take. No limit on processor time: it would only delay answers.
             requests:
               # On a busy node a replica gets no more than this, and has to answer a node's evictions in time.
-              cpu: 400m
+              cpu: 250m
               memory: 192Mi
             limits:
               memory: 384Mi
