@@ -54,6 +54,11 @@ spec:
           type: date
           description: Time since the last check. Over ten minutes means no guard runs.
           jsonPath: .status.lastCheckTime
+        - name: Deletion Protection
+          type: boolean
+          priority: 1
+          description: Whether the claims are kept even if etcd is stopped or deleted.
+          jsonPath: .spec.policy.deletionProtection
       schema:
         openAPIV3Schema:
           type: object
@@ -455,6 +460,13 @@ spec:
                         a warning. With Allow, the operator of the custom resource that owns a pod or a
                         claim is also warned instead of refused.
                       enum: [Deny, Allow]
+                    deletionProtection:
+                      type: boolean
+                      description: >-
+                        Keeps the claims in status.volumes even if etcd is stopped or deleted, or this
+                        EtcdGuard is suspended. While it has such claims, neither this EtcdGuard nor its
+                        namespace can be deleted (from Kubernetes 1.30 on). Set it to false to delete the
+                        data. Off if it is not set.
                     maxRaftLag:
                       type: integer
                       format: int64

@@ -58,6 +58,10 @@ export const guardDocument = z.strictObject({
           (value) => value !== 'Allow',
           'is for EtcdGuards in a cluster, where StatefulSets can be read: set spec.suspend to shut etcd down',
         ),
+        deletionProtection: policy.shape.deletionProtection.refine(
+          (value) => value !== true,
+          'is for EtcdGuards in a cluster, whose status records the claims: leave it out',
+        ),
         unknown: policy.shape.unknown.refine(
           (value) => value !== 'AllowUntilSeen',
           'is for EtcdGuards in a cluster, whose status records whether etcd was seen: set Deny or Allow',

@@ -101,6 +101,8 @@ Exit codes: 0 stopped by a signal, 1 could not start, 2 wrong usage or invalid g
       '[make an EtcdGuard](auto-protect.md) for each etcd that has none; needs the component auto-protect',
     '--auto-protect-secrets':
       'auto-protect may [read all Secrets](security.md#auto-protect) to find certificates and passwords; no password is then sent to `members.addresses`; needs the component auto-protect-secrets',
+    '--auto-protect-deletion-protection':
+      'the EtcdGuards of auto-protect get [deletion protection](deletion-protection.md)',
     '--auto-protect-limit NUMBER': [
       'the most EtcdGuards that auto-protect creates in one namespace',
       { default: '100' },
@@ -170,7 +172,8 @@ function parseAutoProtect(args: Arguments, isOn: boolean) {
   if (!/^[1-9]\d*$/.test(limit)) {
     args.problems.push(`--auto-protect-limit must be a number above 0 (found '${limit}')`);
   }
-  return isOn ? { limit: Number(limit) } : null;
+  const deletionProtection = args.has('auto-protect-deletion-protection');
+  return isOn ? { limit: Number(limit), deletionProtection } : null;
 }
 
 function parseListenOption(args: Arguments, name: string): ListenAddress {
