@@ -49,7 +49,7 @@ END
 }
 
 # As deploy/kustomization.yaml has them.
-conditions="$(printf '../deploy/webhook/components/%s, ' match-conditions etcd-only)"
+conditions="$(printf '../deploy/webhook/components/%s, ' match-conditions deletion-protection etcd-only)"
 render webhook install.yaml "$conditions"
 render overlays/webhook/cert-manager install-cert-manager.yaml "$conditions"
 render overlays/webhook/fail-open install-fail-open.yaml "$conditions"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Takes etcd-guard out of a cluster. The webhook configurations go first: from then on nothing is
-# refused any more, whatever becomes of the rest. Safe to run again, and on what is only half there.
+# Takes etcd-guard out of a cluster. The webhook configurations and the policies that refuse go first: from then
+# on nothing is refused any more, whatever becomes of the rest. Safe to run again, and on what is only half there.
 # Pods of etcd and their data are not touched; those that were injected into are counted at the end.
 #
 #   scripts/uninstall.sh [--keep-guards] [--dry-run]
@@ -66,9 +66,11 @@ fi
 # Injection (deploy/webhook/components/injection), where it was added: pods are made as they are from now on.
 run 'the mutating webhook configuration' delete mutatingwebhookconfiguration etcd-guard-injection --ignore-not-found
 
-# The companion floor (deploy/webhook/components/role-floor), where it was added.
+# Deletion protection and the companion floor (deploy/webhook/components/role-floor), where they were added.
 for type in validatingadmissionpolicybinding validatingadmissionpolicy; do
-  if serves "$type"; then run "the $type" delete "$type" leader-floor.etcd-guard.io --ignore-not-found; fi
+  if serves "$type"; then
+    run "the $type" delete "$type" {deletion-protection,leader-floor}.etcd-guard.io --ignore-not-found
+  fi
 done
 
 # The guard's share of the API server (deploy/webhook/components/flow-control), where it was added.

@@ -116,6 +116,8 @@ autoProtect:
   secrets: false
   # What happens to deletions and evictions in the namespaces that it has labelled while no replica answers in time: `Ignore` lets them through, `FailForEtcd` refuses those of etcd, `Fail` also other evictions and claims.
   failurePolicy: Ignore
+  # Gives its EtcdGuards deletion protection: their claims and namespaces can be deleted only after it is lifted. Leave it off where automation removes etcds.
+  deletionProtection: false
 
 clientCertificate:
   # Accepts reviews only from API servers that present a client certificate.

@@ -1,6 +1,6 @@
 # Without a guard that answers, pods in namespaces labelled protect: enabled can't be deleted or evicted; nothing else
-# is affected. To lift that, and all else that the guard refuses (before Kubernetes 1.30 leave out the last argument):
-# kubectl delete --ignore-not-found validatingwebhookconfiguration/etcd-guard validatingwebhookconfiguration/etcd-guard-locks mutatingwebhookconfiguration/etcd-guard-injection validatingadmissionpolicybinding/leader-floor.etcd-guard.io
+# is affected. To lift that, and all else that the guard refuses (before Kubernetes 1.30 leave out the last two arguments):
+# kubectl delete --ignore-not-found validatingwebhookconfiguration/etcd-guard validatingwebhookconfiguration/etcd-guard-locks mutatingwebhookconfiguration/etcd-guard-injection validatingadmissionpolicybinding/leader-floor.etcd-guard.io validatingadmissionpolicybinding/deletion-protection.etcd-guard.io
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:

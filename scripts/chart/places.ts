@@ -80,6 +80,8 @@ const WORDS: readonly (readonly [RegExp, string])[] = [
   [/^etcd-guard-serving$/, '{{ .Values.certificate.secretName }}'],
   [/^system-cluster-critical$/, '{{ .Values.priorityClassName }}'],
   [/(?<=^(?:--listen=)?:)10250$/, '{{ .Values.webhook.port }}'],
+  // The namespaceSelector in CEL.
+  [/^\('etcd-guard\.io\/protect' in .*\)$/, '{{ include "etcd-guard.isSelected" . | quote }}'],
 ];
 
 /** A template in place of a text that a value changes. */

@@ -11,9 +11,15 @@ const OVERLAYS = ['cert-manager', 'legacy'];
 /** To be copied and edited for each namespace; `etcd-guard init` prints the same rights. */
 const NOT_IN_THE_CHART = ['secrets'];
 /** Others change what these add, and so come after them. */
-const FIRST = ['monitoring', 'match-conditions'];
-/** They add to the conditions of others, and need some. */
+const FIRST = ['monitoring', 'match-conditions', 'deletion-protection'];
+/** They add to the conditions of others. */
 const LAST = ['etcd-only', 'fail-for-etcd'];
+/** Components that can't be rendered without another one. */
+const NEEDED: Readonly<Record<string, string>> = {
+  'etcd-only': 'match-conditions',
+  'fail-for-etcd': 'match-conditions',
+  'auto-protect-deletion-protection': 'deletion-protection',
+};
 /** One of them is part of the other. */
 const EXCLUSIVE = ['cert-manager', 'given-certificate'];
 const AT_ONCE = 4;
@@ -70,7 +76,7 @@ export async function renderWith(
     const overlay = on.find((name) => OVERLAYS.includes(name));
     const others = new Set(on.filter((name) => name !== overlay && !LAST.includes(name)));
     const last = LAST.filter((name) => on.includes(name));
-    const wanted = last.length > 0 ? new Set(['match-conditions', ...others, ...last]) : others;
+    const wanted = new Set([...on.flatMap((name) => NEEDED[name] ?? []), ...others, ...last]);
     const kustomization = {
       resources: [`../deploy/${overlay === undefined ? 'webhook' : `overlays/webhook/${overlay}`}`],
       components: [...wanted].map((name) => `../deploy/webhook/components/${name}`),

@@ -31,6 +31,8 @@ const CHOSEN: Readonly<Record<string, string>> = {
   'exclusive-locks-conditions': 'include "etcd-guard.matchConditions" .',
   'evictions-by-budget': 'eq .Values.webhook.evictionFailurePolicy "Ignore"',
   'auto-protect-secrets': '.Values.autoProtect.secrets',
+  'deletion-protection': 'semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version',
+  'auto-protect-deletion-protection': '.Values.autoProtect.deletionProtection',
   'etcd-only': 'include "etcd-guard.etcdOnly" .',
   'fail-for-etcd': 'eq .Values.autoProtect.failurePolicy "FailForEtcd"',
 };

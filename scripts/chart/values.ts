@@ -260,6 +260,13 @@ export const OF_COMPONENTS: readonly Value[] = [
     fallback: 'Ignore',
   },
   {
+    name: 'autoProtect.deletionProtection',
+    description:
+      'Gives its EtcdGuards deletion protection: their claims and namespaces can be deleted only after it is lifted. Leave it off where automation removes etcds.',
+    schema: SWITCH,
+    fallback: false,
+  },
+  {
     name: 'exclusiveLocks.resources',
     description: 'What can be locked besides the usual kinds, such as `[cronjobs.batch]`.',
     schema: {

@@ -9,7 +9,7 @@ import { identityOf } from '../../scripts/chart/merge.ts';
 import { components, objectsIn, renderWith, type Objects } from '../../scripts/chart/samples.ts';
 import { hasSwitch } from '../../scripts/chart/template.ts';
 import { put, switchOf } from '../../scripts/chart/values.ts';
-import { DEPLOY, only, ROOT, type Manifest } from '../deploy/manifests.ts';
+import { DEPLOY, only, renderTogether, ROOT, type Manifest } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
 import { currentKubectl } from '../harness/current-kubectl.ts';
 import { helmBinary } from '../harness/helm.ts';
@@ -18,7 +18,7 @@ const [kubectl, helm] = await Promise.all([currentKubectl(), helmBinary()]);
 const switches = (await components(ROOT)).filter(hasSwitch);
 
 /** What the chart has where nothing is said. */
-const DEFAULTS = ['match-conditions', 'etcd-only'];
+const DEFAULTS = ['match-conditions', 'deletion-protection', 'etcd-only'];
 
 type Values = Readonly<Record<string, unknown>>;
 
@@ -133,9 +133,27 @@ describe('the chart', () => {
     await expect(chart({ values, kubernetes: '1.29.0' })).rejects.toThrow('needs Kubernetes 1.30');
   });
 
+  it('has autoProtect.deletionProtection for a component that can’t be had without the policy', async () => {
+    const flag = 'auto-protect-deletion-protection';
+    const values = { autoProtect: { enabled: true, deletionProtection: true } };
+    const objects = await chart({ values });
+    expect(plain(objects)).toEqual(
+      plain(await renderWith(ROOT, kubectl, [...DEFAULTS, 'auto-protect', flag])),
+    );
+    expect(workload(only(Object.values(objects), 'Deployment')).container.args).toContain(
+      `--${flag}`,
+    );
+    await expect(chart({ values, kubernetes: '1.29.0' })).rejects.toThrow('needs Kubernetes 1.30');
+    const component = [`webhook/components/${flag}`];
+    await expect(renderTogether(kubectl, ['webhook'], component)).rejects.toThrow(
+      'deletion-protection.etcd-guard.io',
+    );
+    await expect(renderTogether(kubectl, ['.'], component)).resolves.toBeDefined();
+  });
+
   it.each([
     [{}, DEFAULTS],
-    [set(['webhook.etcdOnly', false]), ['match-conditions']],
+    [set(['webhook.etcdOnly', false]), ['match-conditions', 'deletion-protection']],
     [
       set(
         ['webhook.evictionFailurePolicy', 'Ignore'],
@@ -212,9 +230,9 @@ describe('the chart', () => {
   it.each<[Values, string, readonly string[]]>([
     [{}, '1.29.9', []],
     [{}, '1.30.0-eks-1', DEFAULTS],
-    [set(['matchConditions.enabled', true]), '1.29.9', DEFAULTS],
-    [set(['matchConditions.enabled', false]), '1.36.0', []],
-    [set(['webhook.etcdOnly', false]), '1.36.0', ['match-conditions']],
+    [set(['matchConditions.enabled', true]), '1.29.9', ['match-conditions', 'etcd-only']],
+    [set(['matchConditions.enabled', false]), '1.36.0', ['deletion-protection']],
+    [set(['webhook.etcdOnly', false]), '1.36.0', ['match-conditions', 'deletion-protection']],
     [set(['webhook.evictionFailurePolicy', 'Ignore']), '1.29.9', ['evictions-by-budget']],
   ])('with %j on Kubernetes %s has the components %j', async (values, kubernetes, names) => {
     expect(plain(await chart({ values, kubernetes }))).toEqual(

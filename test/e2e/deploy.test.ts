@@ -33,6 +33,7 @@ import { until } from '../harness/until.ts';
 const NEEDED: Readonly<Record<string, readonly string[]>> = {
   'webhook/components/etcd-only': ['webhook/components/match-conditions'],
   'webhook/components/fail-for-etcd': ['webhook/components/match-conditions'],
+  'webhook/components/auto-protect-deletion-protection': ['webhook/components/deletion-protection'],
 };
 const UNINSTALL = join(ROOT, 'scripts/uninstall.sh');
 const AS_GUARD = '--as=system:serviceaccount:etcd-guard:etcd-guard';

@@ -25,6 +25,7 @@ const FIELDS_WITHOUT_VALUE: Readonly<Record<string, readonly string[]>> = {
 const ADDS_TO: Readonly<Record<string, readonly string[]>> = {
   'webhook/components/etcd-only': ['webhook/components/match-conditions'],
   'webhook/components/fail-for-etcd': ['webhook/components/match-conditions'],
+  'webhook/components/auto-protect-deletion-protection': ['webhook/components/deletion-protection'],
   'webhook/components/exclusive-locks-conditions': ['webhook/components/exclusive-locks'],
 };
 

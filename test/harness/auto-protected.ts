@@ -31,6 +31,7 @@ const workloadSchema = z.object({
 
 /** What the README's command sets besides `autoProtect.enabled`. */
 export const FAIL_FOR_ETCD = 'autoProtect.failurePolicy=FailForEtcd';
+export const DELETION_PROTECTION = 'autoProtect.deletionProtection=true';
 
 /** Installs or upgrades the chart with `autoProtect.enabled` and these values. */
 export async function installChart(
@@ -77,6 +78,7 @@ export async function startChartReplica(options: {
 
 /**
  * An API server with the chart installed as the README does, and one replica with the chart's arguments and rights.
+ * Deletion protection is off unless a test passes its value, since most delete their namespaces.
  * Pods are made here and not by their controller, which takes minutes for hundreds.
  */
 export class AutoProtected {

@@ -15,11 +15,11 @@ export function readOffSwitch(): string {
   return command;
 }
 
-/** Returns kubectl's arguments for the off switch. A server without admission policies gets all but the last. */
+/** Returns kubectl's arguments for the off switch. A server without admission policies gets all but the last two. */
 export function readOffSwitchArguments(hasPolicies: boolean): readonly string[] {
   return readOffSwitch()
     .split(' ')
-    .slice(1, hasPolicies ? undefined : -1);
+    .slice(1, hasPolicies ? undefined : -2);
 }
 
 /** Returns the fenced blocks of a section of a page, without those of its subsections. */

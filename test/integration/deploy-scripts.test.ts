@@ -165,6 +165,8 @@ describe('scripts/release-manifests.sh', () => {
       expect(workload(only(objects, 'Deployment')).container.image).toBe(image);
       const webhooks = JSON.stringify(only(objects, 'ValidatingWebhookConfiguration'));
       expect(webhooks.includes('looks-like-etcd')).toBe(file !== 'install-legacy.yaml');
+      const hasPolicy = objects.some(({ kind }) => kind === 'ValidatingAdmissionPolicyBinding');
+      expect(hasPolicy).toBe(file !== 'install-legacy.yaml');
     }
     expect((await readdir(ROOT)).filter((name) => name.startsWith('.release'))).toEqual([]);
   });

@@ -1,7 +1,12 @@
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { fieldsOfCrd, manifest } from '../harness/crd-fields.ts';
-import { earlierFile, FIRST_CHART, LAST_RELEASE } from '../harness/earlier-program.ts';
+import {
+  BEFORE_FAIL_FOR_ETCD,
+  earlierFile,
+  FIRST_CHART,
+  LAST_RELEASE,
+} from '../harness/earlier-program.ts';
 import { readPage } from '../harness/installation-pages.ts';
 
 const CRDS = ['10-crd.yaml', 'components/exclusive-locks/crd.yaml'];
@@ -28,7 +33,8 @@ async function readCrd(file: string, revision: string | null): Promise<unknown> 
 }
 
 test.each([
-  [LAST_RELEASE, null],
+  [BEFORE_FAIL_FOR_ETCD, null],
+  [LAST_RELEASE, BEFORE_FAIL_FOR_ETCD],
   [FIRST_CHART, LAST_RELEASE],
 ])('docs/upgrading.md names each field that a rollback to %s removes', async (older, newer) => {
   const lists = await Promise.all(

@@ -47,6 +47,19 @@ caBundle: {{ b64enc .Values.certificate.caBundle }}
 {{- end }}
 {{- end -}}
 
+{{- /* The same in CEL, for the policy of deletion protection. */}}
+{{- define "etcd-guard.isSelected" -}}
+{{- $all := list }}
+{{- range include "etcd-guard.protected" . | fromYamlArray }}
+{{- $test := printf "'%s' in variables.labels" .key }}
+{{- if .values }}
+{{- $test = printf "%s && variables.labels['%s'] in ['%s']" $test .key (join "', '" .values) }}
+{{- end }}
+{{- $all = append $all (printf (has .operator (list "In" "Exists") | ternary "(%s)" "!(%s)") $test) }}
+{{- end }}
+{{- join " && " $all | default "true" }}
+{{- end -}}
+
 {{- /* Whether the server knows neither policy/v1 as it is today nor CEL in definitions. */}}
 {{- define "etcd-guard.legacy" -}}
 {{- if semverCompare "<1.25.0-0" .Capabilities.KubeVersion.Version }}true{{ end }}

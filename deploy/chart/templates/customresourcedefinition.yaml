@@ -51,6 +51,11 @@ spec:
           description: Time since the last check. Over ten minutes means no guard runs.
           jsonPath: .status.lastCheckTime
           type: date
+        - name: Deletion Protection
+          description: Whether the claims are kept even if etcd is stopped or deleted.
+          jsonPath: .spec.policy.deletionProtection
+          priority: 1
+          type: boolean
       schema:
         openAPIV3Schema:
           description: EtcdGuard keeps the pods of one etcd cluster from being deleted or evicted where that would cost the leader or the quorum. Set spec.suspend first to take a whole cluster down.
@@ -340,6 +345,9 @@ spec:
                   default: {}
                   description: What is refused, and to whom. Every field has a default.
                   properties:
+                    deletionProtection:
+                      description: Keeps the claims in status.volumes even if etcd is stopped or deleted, or this EtcdGuard is suspended. While it has such claims, neither this EtcdGuard nor its namespace can be deleted (from Kubernetes 1.30 on). Set it to false to delete the data. Off if it is not set.
+                      type: boolean
                     exempt:
                       description: 'Callers that may delete and evict every pod, unchecked and with a warning, such as an operator that looks after the quorum itself: user names, and group:NAME. Their deletions count when others are judged.'
                       items:

@@ -62,6 +62,9 @@ spec:
             {{- if .Values.autoProtect.enabled }}
             - --auto-protect
             {{- end }}
+            {{- if .Values.autoProtect.deletionProtection }}
+            - --auto-protect-deletion-protection
+            {{- end }}
             {{- if .Values.autoProtect.secrets }}
             - --auto-protect-secrets
             {{- end }}

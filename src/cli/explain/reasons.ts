@@ -120,7 +120,7 @@ const OTHER_REASONS: Explanations = {
   InternalError: [
     'refused',
     'etcd-guard could not read the EtcdGuards or pods, or has a bug.',
-    'Override (no etcd is protected any more): `kubectl delete --ignore-not-found validatingwebhookconfiguration/etcd-guard validatingwebhookconfiguration/etcd-guard-locks mutatingwebhookconfiguration/etcd-guard-injection validatingadmissionpolicybinding/leader-floor.etcd-guard.io`. Before Kubernetes 1.30 leave out the last argument.',
+    'Override (no etcd is protected any more): `kubectl delete --ignore-not-found validatingwebhookconfiguration/etcd-guard validatingwebhookconfiguration/etcd-guard-locks mutatingwebhookconfiguration/etcd-guard-injection validatingadmissionpolicybinding/leader-floor.etcd-guard.io validatingadmissionpolicybinding/deletion-protection.etcd-guard.io`. Before Kubernetes 1.30 leave out the last two arguments.',
   ],
   HandOffRefused: [
     'refused (Event)',

@@ -1,0 +1,327 @@
+import { execa } from 'execa';
+import { delimiter, dirname, join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { CHART } from '../../scripts/chart/files.ts';
+import { GARBAGE_COLLECTOR } from '../../src/decision/callers.ts';
+import {
+  BREAK_GLASS_ANNOTATION,
+  BREAK_GLASS_UNTIL_ANNOTATION,
+} from '../../src/decision/rules/break-glass.ts';
+import { objectsIn, only, ROOT } from '../deploy/manifests.ts';
+import { installChart } from '../harness/auto-protected.ts';
+import { GUARD_USER } from '../harness/guarded-cluster.ts';
+import { helmBinary } from '../harness/helm.ts';
+import { readOffSwitchArguments } from '../harness/installation-pages.ts';
+import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
+import { requireBinary } from '../harness/require-binary.ts';
+import { until } from '../harness/until.ts';
+
+const POLICY = 'deletion-protection.etcd-guard.io';
+const ADMISSION = '/apis/admissionregistration.k8s.io/v1';
+const DENIED = `ValidatingAdmissionPolicy '${POLICY}' with binding '${POLICY}' denied request: `;
+const LABEL = 'etcd-guard.io/protect';
+const CONTROLLER_MANAGER = 'system:kube-controller-manager';
+const LAST_CHECK = '2030-01-01T12:00:00Z';
+/** The API server follows policies, namespaces and EtcdGuards with a delay, and new kinds with one of up to 30 s. */
+const POLL = { timeout: 60_000, interval: 50 };
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** How an etcd differs from a stopped one with deletion protection and one recorded claim, in a namespace labelled auto. */
+interface Setup {
+  readonly labels?: Fields;
+  readonly guard?: Fields;
+  readonly policy?: Fields;
+  readonly status?: Fields;
+  readonly claim?: Fields;
+  readonly phase?: string;
+}
+
+/** The paths of an etcd's objects. */
+type Etcd = Readonly<Record<'namespace' | 'guard' | 'claim', string>>;
+const KINDS = ['namespace', 'guard', 'claim'] as const;
+
+let api: KubeApiserver;
+let count = 0;
+
+beforeAll(async () => {
+  api = await startKubeApiserver();
+  await installChart(api, []);
+  // No guard runs, and whatever the policy lets through is to pass.
+  await api.admin.delete(`${ADMISSION}/validatingwebhookconfigurations/etcd-guard`);
+  const guards = '/apis/etcd-guard.io/v1alpha1/etcdguards';
+  await until('EtcdGuards are served', () => api.admin.list(guards).then(() => true));
+}, 180_000);
+
+afterAll(async () => {
+  await api?.stop();
+});
+
+async function createEtcd(setup: Setup = {}): Promise<Etcd> {
+  count += 1;
+  const metadata = { name: `shop-${count}`, labels: setup.labels ?? { [LABEL]: 'auto' } };
+  await api.admin.create('/api/v1/namespaces', { metadata });
+  return addEtcd(metadata.name, 'etcd', setup);
+}
+
+async function addEtcd(namespace: string, name: string, setup: Setup): Promise<Etcd> {
+  const { admin } = api;
+  const claims = `/api/v1/namespaces/${namespace}/persistentvolumeclaims`;
+  const guards = `/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards`;
+  const { metadata } = await admin.create(claims, {
+    metadata: { name: `data-${name}-0`, ...setup.claim },
+    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
+  });
+  const claim = `${claims}/${metadata.name}`;
+  await admin.patch(`${claim}/status`, { status: { phase: setup.phase ?? 'Bound' } });
+  await admin.create(guards, {
+    apiVersion: 'etcd-guard.io/v1alpha1',
+    kind: 'EtcdGuard',
+    metadata: { name, ...setup.guard },
+    spec: {
+      selector: { matchLabels: { app: name } },
+      policy: { deletionProtection: true, ...setup.policy },
+    },
+  });
+  const volumes = { [metadata.uid ?? '']: { ...RECORD, claim: metadata.name } };
+  const status = { volumes, lastCheckTime: LAST_CHECK, ...setup.status };
+  await admin.patch(`${guards}/${name}/status`, { status });
+  return { namespace: `/api/v1/namespaces/${namespace}`, guard: `${guards}/${name}`, claim };
+}
+
+const RECORD = { pod: 'etcd-0', member: 'a1', clusterId: 'c1', raftIndex: '7' };
+
+/** Returns the policy's refusal of a dry run, or an empty string. */
+async function tryDelete(path: string, client = api.admin): Promise<string> {
+  const refusal = await client.delete(path, { dryRun: ['All'] }).then(() => '', String);
+  if (refusal !== '' && !refusal.includes(DENIED)) throw new Error(refusal);
+  return refusal.split(DENIED).at(-1) ?? '';
+}
+
+async function listRefused(etcd: Etcd, client = api.admin): Promise<readonly string[]> {
+  const refusals = await Promise.all(KINDS.map((kind) => tryDelete(etcd[kind], client)));
+  return KINDS.filter((_, index) => refusals[index] !== '');
+}
+
+async function expectRefused(etcd: Etcd, kinds: readonly string[] = KINDS): Promise<void> {
+  await expect.poll(() => listRefused(etcd), POLL).toEqual(kinds);
+}
+
+/** Returns once the API server knows of all earlier changes. Before that, anything would be allowed. */
+async function settle(): Promise<void> {
+  await expectRefused(await createEtcd());
+}
+
+/** Runs the command of a refusal that begins with these words. */
+async function paste(refusal: string, words: string): Promise<void> {
+  const command = refusal.slice(refusal.indexOf(words)).split(' ; ')[0] ?? '';
+  expect(command).toContain(words);
+  const kubectl = dirname(requireBinary('kubectl', api.binaries));
+  const env = { KUBECONFIG: api.kubeconfig, PATH: `${kubectl}${delimiter}${process.env['PATH']}` };
+  await execa('sh', ['-c', command], { env });
+}
+
+function breakGlass(reason: string, until?: string): Setup {
+  const annotations = { [BREAK_GLASS_ANNOTATION]: reason, [BREAK_GLASS_UNTIL_ANNOTATION]: until };
+  return { claim: { annotations } };
+}
+
+describe('the policy of deletion protection, without a guard,', { timeout: 120_000 }, () => {
+  const LEADS = { leader: 'etcd-0' };
+  const NOT_THE_CLAIM = ['namespace', 'guard'];
+
+  it('is in force after a first helm install, which makes it together with the CRD', async () => {
+    const etcd = await createEtcd();
+    await expectRefused(etcd);
+    for (const kind of KINDS) {
+      await expect(api.admin.delete(etcd[kind])).rejects.toMatchObject({ code: 403 });
+    }
+  });
+
+  it.each<[string, Setup, readonly string[]]>([
+    ['that has a leader', { status: LEADS }, NOT_THE_CLAIM],
+    [
+      'that has one, under enabled',
+      { status: LEADS, labels: { [LABEL]: 'enabled' } },
+      NOT_THE_CLAIM,
+    ],
+    ['that has one, and has lost its label', { status: LEADS, labels: {} }, KINDS],
+    ['that has one, and a misspelt label', { status: LEADS, labels: { [LABEL]: 'enable' } }, KINDS],
+    ['in a namespace labelled disabled', { labels: { [LABEL]: 'disabled' } }, []],
+    ['whose protection is lifted', { policy: { deletionProtection: false } }, []],
+    ['without the field', { policy: { deletionProtection: undefined } }, []],
+    ['without a record', { status: { volumes: undefined } }, []],
+    ['whose data is on no claim', { status: { volumes: { 'uid-of-a-pod': RECORD } } }, []],
+    [
+      'whose recorded claim was an earlier one of that name',
+      { status: { volumes: { earlier: { ...RECORD, claim: 'data-etcd-0' } } } },
+      NOT_THE_CLAIM,
+    ],
+    ['whose claim is Lost', { phase: 'Lost' }, NOT_THE_CLAIM],
+    ['with break-glass on the claim', breakGlass('disk is gone'), NOT_THE_CLAIM],
+    ['with a blank reason', breakGlass(' \t'), KINDS],
+    [
+      'with break-glass beyond the last check',
+      breakGlass('x', '2030-01-01t12:00:01z'),
+      NOT_THE_CLAIM,
+    ],
+    ['with break-glass that ended before it', breakGlass('x', '2030-01-01T13:00:00+02:00'), KINDS],
+    ['with break-glass until tomorrow', breakGlass('x', 'tomorrow'), KINDS],
+  ])('refuses, of an etcd %s: $2', async (_what, setup, kinds) => {
+    const etcd = await createEtcd(setup);
+    await settle();
+    expect(await listRefused(etcd)).toEqual(kinds);
+  });
+
+  it('is not lifted by suspend', async () => {
+    const etcd = await createEtcd();
+    await api.admin.patch(etcd.guard, { spec: { suspend: true, policy: { shutdown: 'Allow' } } });
+    await settle();
+    expect(await listRefused(etcd)).toEqual(KINDS);
+  });
+
+  it.each<[string, readonly string[], readonly string[]]>([
+    ['alice', [], []],
+    ['bob', ['storage'], []],
+    ['storage', ['alice'], KINDS],
+    ['group:storage', [], KINDS],
+    [GARBAGE_COLLECTOR, [], ['namespace', 'claim']],
+    [CONTROLLER_MANAGER, [], ['namespace', 'claim']],
+    [GUARD_USER, [], ['namespace', 'claim']],
+  ])('with alice and group:storage exempt refuses %s of %j: %j', async (user, groups, kinds) => {
+    const etcd = await createEtcd({
+      policy: { exempt: ['alice', 'group:storage'] },
+      // Another policy holds etcd-guard's account to these.
+      guard: { labels: { 'etcd-guard.io/made-by': 'auto-protect' } },
+    });
+    await expectRefused(etcd);
+    const client = await api.client({ user, groups: [...groups, 'system:masters'] });
+    const refused = await listRefused(etcd, client).finally(() => client.close());
+    expect(refused).toEqual(kinds);
+  });
+
+  it('judges each etcd of a namespace by its own EtcdGuard, also in a collection', async () => {
+    const open = await createEtcd({ policy: { deletionProtection: false } });
+    const kept = await addEtcd(`shop-${count}`, 'kv', {});
+    await expectRefused(kept);
+    expect(await listRefused(open)).toEqual(['namespace']);
+    for (const path of [kept.claim, kept.guard]) {
+      await expect(api.admin.delete(dirname(path))).rejects.toThrow(`shop-${count}/kv`);
+      expect((await api.admin.get(path)).metadata.deletionTimestamp).toBeUndefined();
+    }
+  });
+
+  it('lets go what is terminating already, and all of a namespace that is', async () => {
+    const etcd = await createEtcd({ ...breakGlass('x'), guard: { finalizers: ['example.com/a'] } });
+    await api.admin.delete(etcd.claim);
+    await api.admin.patch(etcd.claim, { metadata: { annotations: null } });
+    const collector = await api.client({ user: GARBAGE_COLLECTOR, groups: ['system:masters'] });
+    await collector.delete(etcd.guard).finally(() => collector.close());
+    await settle();
+    expect(await listRefused(etcd)).toEqual(['namespace']);
+
+    const leaving = await createEtcd({ policy: { deletionProtection: false } });
+    await api.admin.delete(leaving.namespace);
+    await api.admin.patch(leaving.guard, { spec: { policy: { deletionProtection: true } } });
+    await settle();
+    expect(await listRefused(leaving)).toEqual([]);
+  });
+
+  it.each(KINDS)('refuses the %s in one line, whose command lifts it', async (kind) => {
+    const etcd = await createEtcd();
+    await expectRefused(etcd);
+    const refusal = await tryDelete(etcd[kind]);
+    expect(refusal).toContain(`etcd cluster shop-${count}/etcd, which has deletion protection`);
+    expect(refusal).not.toMatch(/\n|commit|owner/);
+    await paste(refusal, 'kubectl patch etcdguard');
+    await expectRefused(etcd, []);
+  });
+
+  it.each<Fields>([
+    { annotations: { 'meta.helm.sh/release-name': 'shop' } },
+    { annotations: { 'argocd.argoproj.io/tracking-id': 'shop' } },
+    { labels: { 'app.kubernetes.io/instance': 'shop' } },
+    { labels: { 'kustomize.toolkit.fluxcd.io/name': 'shop' } },
+  ])('asks for an earlier commit if the EtcdGuard has %j', async (guard) => {
+    const etcd = await createEtcd({ guard });
+    await expectRefused(etcd);
+    for (const kind of KINDS) expect(await tryDelete(etcd[kind])).toContain('in an earlier commit');
+  });
+
+  it('says why it keeps a claim, and how to break the glass anew', async () => {
+    const setup = { ...breakGlass('x', '2020-01-01T00:00:00Z'), labels: {} };
+    const etcd = await createEtcd(setup);
+    await expectRefused(etcd);
+    expect(await tryDelete(etcd.claim)).toContain('is stopped or has no leader');
+    await api.admin.patch(`${etcd.guard}/status`, { status: LEADS });
+    await expect.poll(() => tryDelete(etcd.claim), POLL).toContain('namespace lacks the label');
+    await paste(await tryDelete(etcd.claim), 'kubectl annotate');
+    await expectRefused(etcd, NOT_THE_CLAIM);
+  });
+
+  it('tells the garbage collector how a claim loses its owner', async () => {
+    const owner = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'etcd', uid: 'gone' };
+    const etcd = await createEtcd({ claim: { ownerReferences: [owner] } });
+    await expectRefused(etcd);
+    const collector = await api.client({ user: GARBAGE_COLLECTOR, groups: ['system:masters'] });
+    const refusal = await tryDelete(etcd.claim, collector).finally(() => collector.close());
+    await paste(refusal, 'kubectl patch pvc');
+    expect((await api.admin.get(etcd.claim)).metadata).not.toHaveProperty('ownerReferences');
+  });
+
+  it('passes the type check of Kubernetes', async () => {
+    const manager = await api.startControllerManager([
+      'validatingadmissionpolicy-status-controller',
+    ]);
+    const readCheck = async () =>
+      (await api.admin.get(`${ADMISSION}/validatingadmissionpolicies/${POLICY}`)).status?.[
+        'typeChecking'
+      ];
+    await expect.poll(readCheck, POLL).toBeDefined();
+    await manager.kill();
+    expect(await readCheck()).toEqual({});
+  });
+
+  it('goes by the namespaceSelector of the chart', async () => {
+    const namespaceSelector = {
+      matchLabels: { [LABEL]: null, tier: 'data' },
+      matchExpressions: [
+        { key: 'env', operator: 'NotIn', values: ['test', 'demo'] },
+        { key: 'team', operator: 'Exists' },
+        { key: 'legacy', operator: 'DoesNotExist' },
+      ],
+    };
+    const args = ['template', join(ROOT, CHART), '--kube-version=1.30.0', '--values=-'];
+    const input = JSON.stringify({ namespaceSelector });
+    const { stdout } = await execa(await helmBinary(), args, { input });
+    await api.apply(only(objectsIn(stdout), 'ValidatingAdmissionPolicy', POLICY));
+    const selected = { tier: 'data', team: 'a' };
+    for (const [labels, kinds] of [
+      [{ [LABEL]: 'enabled' }, KINDS],
+      [selected, NOT_THE_CLAIM],
+      [{ [LABEL]: 'auto' }, NOT_THE_CLAIM],
+      [{ ...selected, tier: 'web' }, KINDS],
+      [{ ...selected, env: 'demo' }, KINDS],
+      [{ ...selected, legacy: '' }, KINDS],
+      [{ tier: 'data' }, KINDS],
+    ] as const) {
+      await expectRefused(await createEtcd({ labels, status: LEADS }), kinds);
+    }
+  });
+
+  it('is ended by the off switch, and by helm uninstall', async () => {
+    const etcd = await createEtcd();
+    await expectRefused(etcd);
+    expect(await api.kubectl(...readOffSwitchArguments(true))).toMatchObject({ exitCode: 0 });
+    await expectRefused(etcd, []);
+
+    // Helm would report a conflict with what the test above has changed.
+    await api.admin.delete(`${ADMISSION}/validatingadmissionpolicies/${POLICY}`);
+    await installChart(api, ['crds.keep=false']);
+    await api.admin.delete(`${ADMISSION}/validatingwebhookconfigurations/etcd-guard`);
+    await expect.poll(() => tryDelete(etcd.namespace), POLL).not.toBe('');
+    const uninstall = ['uninstall', 'etcd-guard', '-n=etcd-guard', '--wait', '--timeout=60s'];
+    await execa(await helmBinary(), [...uninstall, `--kubeconfig=${api.kubeconfig}`]);
+    await expect.poll(() => tryDelete(etcd.namespace), POLL).toBe('');
+  });
+});
