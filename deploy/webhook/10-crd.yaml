@@ -717,8 +717,9 @@ spec:
                   description: >-
                     Reachable: enough members answer to judge the cluster. Healthy: there is a leader and
                     all voters are healthy. Accepted: the spec is valid, no other guard selects its pods,
-                    and the webhook is asked about them. Resilient: there are enough voters to lose one, and
-                    no learner is behind. InForce, only with policy.unknown AllowUntilSeen: a quorum has
+                    and the webhook is asked about them. Resilient: there are enough voters to lose one, no
+                    learner is behind, and neither a quorum on one node nor data that goes with its pod is
+                    known. InForce, only with policy.unknown AllowUntilSeen: a quorum has
                     been seen, so what can't be judged is refused. Injects, present only when False:
                     spec.inject has no effect, as the component injection is not installed. DataKept,
                     present only when False: some members lose their data with their pods, as their claims

@@ -53,9 +53,10 @@ rules:
   # that can't be reached; and whether the Node of a hand-off's candidate is being drained. Nodes have
   # no namespace, so no narrower grant exists. Without it etcd-guard refuses more than it need, and
   # a drain may move leadership to a member that is drained next.
+  # list: whether there is another node, where one node runs a quorum. Without it that is not reported.
   - apiGroups: ['']
     resources: [nodes]
-    verbs: [get]
+    verbs: [get, list]
   # get: how many replicas there are to be, where etcd has fewer voters than it had, and whose pods a
   # scale-down takes. Without it members that are evicted and removed one by one can wear a cluster down,
   # and `kubectl scale` is judged at each pod only. Also which pods a rollout has yet to replace, so that

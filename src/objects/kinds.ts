@@ -65,7 +65,7 @@ export const parseClaim = buildParser<PersistentVolumeClaim>(claim);
 
 const node = {
   ...commonFields,
-  spec: { unschedulable: 'boolean', taints: [{ key: 'string!' }] },
+  spec: { unschedulable: 'boolean', taints: [{ key: 'string!', effect: 'string!' }] },
   status: {
     conditions: [condition],
     addresses: [{ type: 'string!', address: 'string!' }],

@@ -40,3 +40,9 @@ export function startsEtcdDirectly(container: Container): boolean {
     ? /(^|\/)etcd(?![-\w])/.test(container.image ?? '')
     : /(^|[\s/])etcd(\s|$)/.test(command);
 }
+
+/** True if `envFrom`, a script or a launcher may give etcd options that the container's spec does not show. */
+export function mayHideOptions(container: Container): boolean {
+  const [program = 'etcd'] = getCommandLine(container);
+  return (container.envFrom ?? []).length > 0 || !/(^|\/)etcd$/.test(program);
+}

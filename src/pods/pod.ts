@@ -1,7 +1,7 @@
 import type { Metadata } from '../objects/metadata.ts';
 import { parsePod, type Container, type ContainerStatus, type Pod } from '../objects/pod.ts';
 import { nonEmpty, toStringMap } from '../text/json.ts';
-import { getLongRunningContainers, listContainerStatuses } from './containers.ts';
+import { getLongRunningContainers, listContainerStatuses, mayHideOptions } from './containers.ts';
 import { getEtcdOptions } from './etcd-options.ts';
 import { getImageDefaults } from './image-defaults.ts';
 import { hasSignOfEtcd } from './signs.ts';
@@ -14,6 +14,8 @@ export interface ContainerSnapshot {
   readonly etcd: EtcdOptions;
   /** True if the container may run an etcd member. */
   readonly looksLikeEtcd: boolean;
+  /** True if `envFrom`, a script or a launcher may give etcd options that `etcd` lacks. */
+  readonly mayHideOptions: boolean;
   readonly mounts: readonly Mount[];
 }
 
@@ -111,6 +113,7 @@ function toContainerSnapshot(container: Container, pod: Pod): ContainerSnapshot 
     name: container.name,
     ports: (container.ports ?? []).flatMap(({ containerPort }) => containerPort ?? []),
     looksLikeEtcd: hasSignOfEtcd(container),
+    mayHideOptions: mayHideOptions(container),
     etcd: {
       listenClientUrls: getOption('listen-client-urls'),
       dataDir: getOption('data-dir') ?? imageDefaults.dataDir,

@@ -17,6 +17,7 @@ import { readWebhookScope } from '../kubernetes/guards/protection.ts';
 import { readProtection } from '../kubernetes/guards/unprotected-pods.ts';
 import { createOperatorCheck } from '../kubernetes/members/operator-check.ts';
 import { buildGuardSnapshot } from '../status/guard-snapshot.ts';
+import { NodeCache } from '../status/placement.ts';
 import { observe, type StatusSource } from '../status/observation.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import type { CommandContext } from '../cli/context.ts';
@@ -147,6 +148,7 @@ function createStatusSource(
   const source = new KubernetesSource(reader);
   // The webhook configuration rarely changes, so it is cached for longer.
   const configurationApi = withCachedReads(api, CONFIGURATION_CACHE_MS);
+  const nodeCache = new NodeCache(api);
   return {
     // Each observation costs about ten API reads, so this limit is lower than the limit for guards from files.
     observationsPerSecond: 10,
@@ -161,7 +163,8 @@ function createStatusSource(
       const scope = readWebhookScope(configurationApi, webhookConfiguration);
       const pods = resolved.snapshot?.livePods ?? [];
       const protection = await readProtection(reader.api, namespace, scope, pods);
-      const guardWithContext = { ...resolved, namespaceGuards: listGuards(), ...protection };
+      const nodes = await nodeCache.read(pods);
+      const guardWithContext = { ...resolved, namespaceGuards: listGuards(), nodes, ...protection };
       return observe(buildGuardSnapshot(guardWithContext), { source });
     },
     close: () => reader.close(),

@@ -12,6 +12,7 @@ import {
   buildUnknownCondition,
   type ConditionState,
 } from '../kubernetes/api/metav1.ts';
+import type { Placement } from './placement.ts';
 import type { CachedGuard } from './watched-guards.ts';
 
 /** A resolved EtcdGuard, with the context needed to compute its conditions. */
@@ -20,6 +21,8 @@ export interface GuardWithContext extends ResolvedGuard, Protection {
   readonly namespaceGuards: readonly CachedGuard[];
   /** True if the injection webhook is installed. If this field is absent, the stored Injects condition is used. */
   readonly isInjectionInstalled?: boolean;
+  /** The result of `NodeCache.read` for its pods. */
+  readonly nodes?: Placement['nodes'];
 }
 
 /** The Accepted condition, which does not depend on etcd's answers. */

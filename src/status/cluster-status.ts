@@ -20,6 +20,7 @@ import { STATUS_COLUMNS } from '../kubernetes/guards/guard-resource-schema.ts';
 import { buildWritableCondition, describeAlarm } from './alarms.ts';
 import { buildDataKeptCondition } from './data-kept.ts';
 import { describeNoPodSelected, type AcceptedCondition } from './accepted-condition.ts';
+import type { Placement } from './placement.ts';
 import { findWeaknesses } from './weaknesses.ts';
 
 /** The members' answers in one round, by pod name, and the state of the cluster that follows from them. */
@@ -99,6 +100,7 @@ interface ObservedCluster extends RoundResult {
   readonly pods: readonly Pick<PodFacts, 'name' | 'dataAtRisk'>[];
   /** The guard's selector in `kubectl get -l` syntax, if it has one. */
   readonly selector?: string | null;
+  readonly placement?: Placement | undefined;
 }
 
 /**
@@ -219,16 +221,17 @@ export function withTransitionTimes(
 }
 
 /**
- * The order in which conditions that are not True supply `status.reason`, most severe first. NoLeader and LeaderUnclear
- * are reasons of the Healthy condition; the other entries are condition types.
+ * The order in which conditions that are not True supply `status.reason`, most severe first. An entry is a condition
+ * type, or a reason that ranks apart from its condition.
  * - DataKept is first, because imminent data loss is the worst problem.
  * - Accepted and InForce follow, because a guard that fails either might protect nothing.
  * - Progressing precedes the conditions about etcd's health, because its reason also says why the rollout is blocked.
  * - Reachable precedes Healthy, because the health of an unreachable cluster is unknown.
  * - ServiceFound precedes Healthy, because a missing Service makes voters unhealthy. ServiceFound follows NoLeader and
  *   LeaderUnclear, so that it does not hide a lost quorum.
+ * - DataNotPersistent and QuorumOnOneNode are last, because they may stay for good and would hide what follows them.
  */
-const SEVERITY_ORDER: readonly (ObservedCondition['type'] | 'NoLeader' | 'LeaderUnclear')[] = [
+const SEVERITY_ORDER: readonly string[] = [
   'DataKept',
   'Accepted',
   'InForce',
@@ -241,6 +244,8 @@ const SEVERITY_ORDER: readonly (ObservedCondition['type'] | 'NoLeader' | 'Leader
   'Healthy',
   'Resilient',
   'Injects',
+  'DataNotPersistent',
+  'QuorumOnOneNode',
 ];
 /**
  * A guard that has never seen a quorum might be used only to inject files into pods (`spec.inject`), so the Injects
@@ -255,7 +260,7 @@ function findMostSevereReason(
   const failing = conditions.filter(({ status }) => status !== 'True');
   const order = hasSeenQuorum ? SEVERITY_ORDER : SEVERITY_ORDER_BEFORE_QUORUM;
   const [first] = order.flatMap((name) =>
-    failing.filter(({ type, reason }) => type === name || reason === name),
+    failing.filter(({ type, reason }) => name === (order.includes(reason) ? reason : type)),
   );
   return first?.reason ?? null;
 }
@@ -317,11 +322,12 @@ function compareByPodName(a: ObservedMember, b: ObservedMember): number {
   return compareNames(getName(a), getName(b));
 }
 
-function buildResilientCondition({ view, pods }: ObservedCluster): ConditionState {
+function buildResilientCondition({ view, pods, placement }: ObservedCluster): ConditionState {
   if (view.memberListState !== 'agreed') return UNKNOWN_CONDITION;
   const weaknesses = findWeaknesses(
     view,
     pods.map(({ name }) => name),
+    placement,
   );
   const [mostSevere] = weaknesses;
   if (mostSevere === undefined) {

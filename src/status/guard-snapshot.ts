@@ -4,6 +4,7 @@ import { hasInjectSpec, type MemberStatus } from '../kubernetes/guards/guard-res
 import { compareNames } from '../text/compare-names.ts';
 import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
 import { type ConditionState, buildFalseCondition } from '../kubernetes/api/metav1.ts';
+import { getMemberPort } from '../kubernetes/members/live-pod.ts';
 import { INJECTION_MISSING_WARNING } from '../webhook/admission/components.ts';
 import {
   buildClusterStatus,
@@ -15,6 +16,7 @@ import {
 } from './cluster-status.ts';
 import { buildInForceCondition } from './in-force.ts';
 import type { GuardSnapshot } from './observation.ts';
+import type { Placement } from './placement.ts';
 import type { RoundResult } from './cluster-status.ts';
 import { buildAcceptedCondition, type GuardWithContext } from './accepted-condition.ts';
 
@@ -47,7 +49,9 @@ export function buildGuardStatus(
   const { guard, pods, failure = 'its pods are not known' } = resolved.cluster;
   const selector = resolved.snapshot && formatSelector(resolved.snapshot.guard.spec.selector);
   const observedCluster =
-    roundResult === null ? { failure, pods } : { ...roundResult, pods, selector };
+    roundResult === null
+      ? { failure, pods }
+      : { ...roundResult, pods, selector, placement: getPlacement(resolved) };
   const quorumSeenTime = getQuorumSeenTime(
     resolved,
     roundResult !== null && hasQuorum(roundResult.view),
@@ -66,6 +70,15 @@ export function buildGuardStatus(
     resolved,
   );
   return { ...withTransitionTimes(status, resolved.storedStatus.conditions ?? []), quorumSeenTime };
+}
+
+/** Returns undefined for stand-in pods, which hold no data and follow their members. */
+function getPlacement({ snapshot, nodes = [] }: GuardWithContext): Placement | undefined {
+  if (snapshot === null || snapshot.guard.spec.members.runOn === 'Nodes') return undefined;
+  const pods = snapshot.livePods
+    .toSorted((a, b) => compareNames(a.name, b.name))
+    .map((pod) => ({ pod, port: getMemberPort(snapshot.guard.spec, pod) }));
+  return { pods, nodes };
 }
 
 /** Returns the conditions about rollouts and Services from the stored status. */

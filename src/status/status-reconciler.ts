@@ -27,6 +27,7 @@ import { askMembers } from './observation.ts';
 import type { RoundResult } from './cluster-status.ts';
 import { WorkQueue, type QueueTiming } from '../concurrency/work-queue.ts';
 import { buildStatusWrite } from './status-write.ts';
+import { NodeCache } from './placement.ts';
 import { PodWatches, type CachedPod, countUnguardedPods } from './pod-watches.ts';
 import { ProtectedNamespaces } from './protected-namespaces.ts';
 import { syncRoleLabels, removeStaleRoleLabels } from './role-labels.ts';
@@ -96,6 +97,7 @@ export class StatusReconciler {
   readonly #context: ReconcilerContext;
   readonly #queue = new WorkQueue((key) => this.#reconcile(key), QUEUE_TIMING);
   readonly #pods: PodWatches;
+  readonly #nodes: NodeCache;
   readonly #namespaces: ProtectedNamespaces;
   /** The state of every guard, by key. Empty unless this replica holds the Lease. */
   readonly #states = new Map<string, GuardState>();
@@ -105,6 +107,7 @@ export class StatusReconciler {
   constructor(context: ReconcilerContext) {
     const { api, onFailed, webhookConfiguration } = context;
     this.#context = context;
+    this.#nodes = new NodeCache(context.reader.api);
     this.#pods = new PodWatches(api, {
       onChanged: (pod) => this.#onPodChanged(pod),
       onFailed: (error) => onFailed('pods', error),
@@ -298,13 +301,15 @@ export class StatusReconciler {
     // Leave the etcd connections open if the next reconcile comes soon.
     const keepOpenMs =
       this.#getDelayMs(object, state) < UNTIL_NEXT_POLL_MS ? UNTIL_NEXT_POLL_MS : 0;
+    const pods = resolved.snapshot?.livePods ?? [];
     const { protectionGap, isClosedByName } = this.#namespaces.findProtection(
       guard.namespace,
-      resolved.snapshot?.livePods ?? [],
+      pods,
     );
-    const [roundResult, workload] = await Promise.all([
+    const [roundResult, workload, nodes] = await Promise.all([
       askMembers(resolved.cluster, RECONCILE_TIMEOUT_MS, { keepOpenMs }),
       this.#readWorkloadConditions(resolved, protectionGap, state),
+      this.#nodes.read(pods),
     ]);
     // Stop if the guard was deleted meanwhile. Going on would recreate its metrics.
     if (this.#states.get(key) !== state) return;
@@ -315,6 +320,7 @@ export class StatusReconciler {
         protectionGap,
         isClosedByName,
         isInjectionInstalled,
+        nodes,
       },
       failure === undefined ? roundResult : null,
       new Date().toISOString(),

@@ -8,31 +8,83 @@ import {
 } from '../decision/cluster-view.ts';
 import { formatNames } from '../decision/messages/format.ts';
 import { formatGuardCommand } from '../decision/messages/guard-command.ts';
+import { toSentence } from '../text/sentence.ts';
+import {
+  describeCrowdedNode,
+  describeEphemeralData,
+  MIN_RESILIENT_VOTERS,
+  type Placement,
+} from './placement.ts';
 
 /**
- * A reason why a cluster would not survive the loss of a member, even if all voters are healthy.
+ * A reason why a cluster would not survive the loss of a member or a node, even if all voters are healthy.
  */
 interface Weakness {
-  readonly reason: 'ClaimTerminating' | 'TooFewVoters' | 'VotersLost' | 'LearnerNotInSync';
+  readonly reason:
+    | 'ClaimTerminating'
+    | 'TooFewVoters'
+    | 'VotersLost'
+    | 'LearnerNotInSync'
+    | 'DataNotPersistent'
+    | 'QuorumOnOneNode';
   /** The explanation, without a trailing full stop. */
   readonly sentence: string;
 }
 
-/** With fewer voters, the loss of a single one stops etcd. */
-const MIN_RESILIENT_VOTERS = 3;
-
 /**
- * Lists the cluster's weaknesses, most severe first. Returns none without an agreed member list.
+ * Lists the cluster's weaknesses, most severe first. Returns none without an agreed member list. `placement` is
+ * absent for guards from files and for stand-in pods.
  */
-export function findWeaknesses(view: ClusterView, pods: readonly string[]): readonly Weakness[] {
+export function findWeaknesses(
+  view: ClusterView,
+  pods: readonly string[],
+  placement: Placement = { pods: [], nodes: [] },
+): readonly Weakness[] {
   if (view.memberListState !== 'agreed') return [];
   const learners = view.members.filter(({ learner, health }) => learner && health !== 'Healthy');
-  return [
-    ...checkDataAtRisk(view),
+  const ofMembers = [
     ...checkTooFewVoters(view, pods),
     ...checkVotersLost(view),
     ...learners.map(toLearnerWeakness),
   ];
+  const ofPlacement = checkPlacement(view, placement);
+  return [
+    ...checkDataAtRisk(view),
+    // To lose the only copy of the data is worse than to stop.
+    ...(view.voters === 1 ? [...ofPlacement, ...ofMembers] : [...ofMembers, ...ofPlacement]),
+  ];
+}
+
+/** Returns the message of the condition Resilient as a sentence, if the condition is False. */
+export function describeWeaknesses({
+  conditions = [],
+}: {
+  readonly conditions?:
+    readonly Readonly<Record<'type' | 'status' | 'message', string>>[] | undefined;
+}): readonly string[] {
+  return conditions.flatMap(({ type, status, message }) =>
+    type === 'Resilient' && status === 'False' ? toSentence(message) : [],
+  );
+}
+
+function checkPlacement(
+  { members, voters }: ClusterView,
+  placement: Placement,
+): readonly Weakness[] {
+  const voterPods = new Set(
+    members.flatMap(({ learner, pods }) => (learner ? [] : pods.slice(0, 1))),
+  );
+  const pods = placement.pods.filter(({ pod }) => voterPods.has(pod.name));
+  const candidates = [
+    {
+      reason: 'DataNotPersistent',
+      sentence: describeEphemeralData({ ...placement, pods }, voters),
+    },
+    { reason: 'QuorumOnOneNode', sentence: describeCrowdedNode({ ...placement, pods }, voters) },
+  ] as const;
+  return candidates.flatMap(({ reason, sentence }) =>
+    sentence === null ? [] : { reason, sentence },
+  );
 }
 
 function checkDataAtRisk(view: ClusterView): readonly Weakness[] {

@@ -172,6 +172,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
       ['list', 'pods'],
       ['get', 'pods'],
       ['get', 'nodes'],
+      ['list', 'nodes'],
       ['get', 'namespaces'],
       ['create', 'events'],
       ['patch', 'events'],
@@ -188,13 +189,13 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
       ['create', 'pods/eviction'],
       ['get', 'secrets'],
       ['list', 'secrets'],
-      ['list', 'nodes'],
+      ['watch', 'nodes'],
     ] as const;
     const answers = await Promise.all(
       asked.map(async ([verb, what]) => ((await may(verb, what)) ? [`${verb} ${what}`] : [])),
     );
     expect(answers.flat()).toStrictEqual(
-      asked.slice(0, 13).map(([verb, what]) => `${verb} ${what}`),
+      asked.slice(0, 14).map(([verb, what]) => `${verb} ${what}`),
     );
   });
 

@@ -8,6 +8,8 @@ import { until } from '../harness/until.ts';
 
 const GUARD = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards/db';
 const PATIENT = { timeout: 90_000, interval: 500 };
+/** The pods have no volume, which any other reason outranks. */
+const AT_REST = { reason: 'DataNotPersistent' };
 
 let cluster: GuardedCluster;
 let db: StatefulEtcd;
@@ -42,7 +44,7 @@ it('reports a missing Service with the rights that are shipped', async () => {
   await run('kubectl delete service db');
   await expect.poll(readStatus, PATIENT).toMatchObject({ reason: 'ServiceMissing', health: '3/3' });
   await cluster.api.apply(headlessService('db'));
-  await expect.poll(readStatus, PATIENT).not.toHaveProperty('reason');
+  await expect.poll(readStatus, PATIENT).toMatchObject(AT_REST);
 }, 200_000);
 
 it("reports a rollout that is held up while etcd can't be reached, and its command wakes the controller", async () => {
@@ -79,7 +81,7 @@ it("reports a rollout that is held up while etcd can't be reached, and its comma
   await run(retry);
   await db.rolledOut();
   expect(await readRevision()).toBe(generation);
-  await expect.poll(readStatus, PATIENT).not.toHaveProperty('reason');
+  await expect.poll(readStatus, PATIENT).toMatchObject(AT_REST);
 }, 400_000);
 
 it('shows the denials of all replicas by the command of docs/metrics.md', async () => {

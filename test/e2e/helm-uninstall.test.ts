@@ -99,7 +99,7 @@ it('an uninstall that the guard has stopped halfway shows in REASON, and the doc
   await run(UNDO);
   expect(await listReleased()).toBe('service/db\nstatefulset.apps/db');
   expect(await run('helm status db')).toContain('STATUS: deployed');
-  await expect.poll(readStatus, POLL).not.toHaveProperty('reason');
+  await expect.poll(readStatus, POLL).not.toMatchObject({ reason: 'ServiceMissing' });
   expect(await listPodUids()).toEqual(pods);
 });
 

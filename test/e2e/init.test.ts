@@ -267,6 +267,22 @@ describe('etcd-guard init | kubectl apply -f -', () => {
     await isGone(api, path);
   });
 
+  it('says that the data goes with the pods and that one node runs a quorum, as the guard does', async () => {
+    const sentences = [
+      'the data of kv-0, kv-1, kv-2 is on no volume that outlives its pod',
+      'etcd loses its quorum with node node-a, which runs 3 of its 3 voters',
+    ];
+    const { status } = await isReached('secure', 3);
+    expect(status).toMatchObject({ reason: 'DataNotPersistent', disruptionsAllowed: 1 });
+    // It rejects unless the exit code is 0.
+    const shown = await etcdGuard('status', '--namespace=secure');
+    for (const sentence of sentences) {
+      expect(saidOf('secure')).toContain(sentence);
+      expect(JSON.stringify(status)).toContain(sentence);
+      expect(shown.stdout.toLowerCase()).toContain(sentence);
+    }
+  });
+
   it('lets both of two members go', async () => {
     expect(saidOf('two')).toContain('has two members, and stops without either');
     await isReached('two', 2);
@@ -344,14 +360,12 @@ describe('etcd-guard init | kubectl apply -f -', () => {
   });
 });
 
+function etcdGuard(...args: readonly string[]) {
+  return execa(process.execPath, [inject('program'), ...args, '--kubeconfig', api.kubeconfig]);
+}
+
 function init(place: string) {
-  return execa(process.execPath, [
-    inject('program'),
-    'init',
-    place,
-    '--kubeconfig',
-    api.kubeconfig,
-  ]);
+  return etcdGuard('init', place);
 }
 
 function documentsIn(text: string): KubeObject[] {

@@ -230,3 +230,9 @@ export function statusWith(pods: readonly string[]): Readonly<Record<string, unk
   const members = pods.map((pod) => ({ pod, health: 'Healthy' }));
   return { observedGeneration: 1, members, quorumSeenTime: '2026-03-04T05:06:07Z' };
 }
+
+/** Part of the spec of a pod whose data outlives it, without a claim to read. */
+export const ON_HOST_PATH = {
+  volumes: [{ name: 'data', hostPath: { path: '/var/lib/etcd' } }],
+  containers: claimingSpec('').containers,
+};

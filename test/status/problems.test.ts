@@ -16,6 +16,7 @@ import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
 import {
   guardObject,
   namespaceObject,
+  ON_HOST_PATH,
   podObject,
   statefulSetObject,
   webhookObject,
@@ -88,7 +89,7 @@ function putPod(name: string, revision: string, ready = 'True'): void {
       uid: `${name}-${revision}`,
       owner: 'etcd',
       labels: { app: 'etcd', 'controller-revision-hash': revision },
-      spec: { hostname: name, subdomain: 'peers' },
+      spec: { ...ON_HOST_PATH, hostname: name, subdomain: 'peers' },
       status: { conditions: [{ type: 'Ready', status: ready }] },
     }),
   );

@@ -21,7 +21,10 @@ import {
   claimObject,
   guardObject,
   namespaceObject,
-  podObject,
+  nodeObject,
+  ON_HOST_PATH,
+  podObject as podWithoutVolume,
+  type PodOptions,
   statefulSetObject,
   webhookObject,
 } from '../fakes/kubernetes-objects.ts';
@@ -55,6 +58,10 @@ afterEach(() => {
   reader.close();
   vi.useRealTimers();
 });
+
+function podObject(name: string, options: PodOptions = {}) {
+  return podWithoutVolume(name, { ...options, spec: { ...ON_HOST_PATH, ...options.spec } });
+}
 
 const mayWrite = (): boolean => holding;
 
@@ -323,6 +330,16 @@ describe('the status of a guard', () => {
       lastCheckTime: expect.any(String),
     });
     expect(looked.at(-1)).toMatchObject({ reservations: 0, pods: 3, suspended: false });
+  });
+
+  test('names a quorum on one node once there is another node', async () => {
+    for (const pod of PODS) api.put(podObject(pod, { spec: { nodeName: 'a' } }));
+    api.put(nodeObject('a'));
+    await start();
+    expect(statusOf()).not.toHaveProperty('reason');
+    api.put(nodeObject('b'));
+    await advance(3 * A_ROUND);
+    expect(statusOf()).toMatchObject({ reason: 'QuorumOnOneNode', disruptionsAllowed: 1 });
   });
 
   test('is not written again while nothing changes, nor for lag, ages and words about them', async () => {

@@ -53,6 +53,7 @@ rules:
       - nodes
     verbs:
       - get
+      - list
   - apiGroups:
       - apps
     resources:

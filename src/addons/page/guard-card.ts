@@ -3,8 +3,11 @@ import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { formatStatusColumns } from '../../status/cluster-status.ts';
 import type { Observation, ListedGuard } from '../../status/observation.ts';
 import { describeProblems } from '../../status/problems.ts';
-import { getOverallHealth, type OverallHealth } from '../../status/weaknesses.ts';
-import { capitalize } from '../../text/sentence.ts';
+import {
+  describeWeaknesses,
+  getOverallHealth,
+  type OverallHealth,
+} from '../../status/weaknesses.ts';
 import { html, type Html, renderTable } from './html.ts';
 import type { ObservationResult } from './observation-cache.ts';
 import { renderDiagram } from './diagram.ts';
@@ -115,6 +118,7 @@ function buildObservedContent(observation: Observation): CardContent {
       ({ type, status }) => type === 'Accepted' && status === 'False',
     ) ||
     describeProblems(observation.status).length > 0 ||
+    describeWeaknesses(observation.status).length > 0 ||
     observation.protectionGap !== null ||
     observation.pods.some(({ reason }) => UNVERIFIED_REASONS.has(reason));
   return {
@@ -129,12 +133,11 @@ const UNVERIFIED_REASONS: ReadonlySet<Reason> = new Set(['Unverifiable', 'Ambigu
 
 function listNotes({ protectionGap, status }: Observation): readonly string[] {
   const overlap = status.conditions.find(({ reason }) => reason === 'OverlapsAnotherGuard');
-  const resilient = status.conditions.find(({ type }) => type === 'Resilient');
   return [
     ...describeProblems(status),
     ...(protectionGap === null ? [] : [`Any of them can be deleted: ${protectionGap.message}`]),
     ...(overlap === undefined ? [] : [`${overlap.message}.`]),
-    ...(resilient?.status === 'False' ? [`${capitalize(resilient.message)}.`] : []),
+    ...describeWeaknesses(status),
   ];
 }
 

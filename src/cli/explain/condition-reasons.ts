@@ -193,6 +193,19 @@ export const FAILURE_REASONS: Explanations = {
     'The EtcdGuard has spec.inject, but the component injection is not installed. Protection does not depend on it.',
     'Set injection.enabled=true of the chart, or add the component deploy/webhook/components/injection to your kustomization. Then restart the pods: `kubectl rollout restart statefulset NAME -n NS`.',
   ],
+  DataNotPersistent: [
+    'deletions are judged as usual',
+    "The pods that the message names keep etcd's data on no volume that outlives them: on an emptyDir, an ephemeral volume, or in the container. A member whose pod is drained or deleted comes back empty. With one member that is all of the data, and policy.quorum Warn allows it.",
+    'Save a snapshot first, and copy it out of the pod: any change of the template replaces the pods.',
+    'Mount a PersistentVolumeClaim, and point --data-dir at it. A StatefulSet has to be created anew to get volumeClaimTemplates.',
+    'Nothing, if this etcd holds only data that you can do without.',
+  ],
+  QuorumOnOneNode: [
+    'deletions are judged as usual',
+    'One node runs so many voters that the others are no quorum: etcd stops if that node is lost. Another node is Ready, not cordoned, and has no taint that this node lacks. The guard needs the right to list nodes to see that.',
+    'Give the pods a podAntiAffinity or a topologySpreadConstraint on kubernetes.io/hostname. It takes three nodes to survive the loss of any one.',
+    'A member on a local volume stays on its node: to move it, replace the member and its volume.',
+  ],
 };
 
 /** The remaining condition reasons, which are healthy states or consequences of a failure above. */

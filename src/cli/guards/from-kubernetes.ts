@@ -18,6 +18,7 @@ import { discoverWebhookScope } from '../../kubernetes/guards/protection.ts';
 import { readProtection } from '../../kubernetes/guards/unprotected-pods.ts';
 import { buildGuardSnapshot } from '../../status/guard-snapshot.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
+import { NodeCache } from '../../status/placement.ts';
 import { Semaphore } from '../../concurrency/semaphore.ts';
 import { describeError, CommandError } from '../command.ts';
 import { connectForCommand } from '../connect.ts';
@@ -53,12 +54,14 @@ export async function openKubernetes(
     onView: () => undefined,
   });
   const defaultNamespace = namespace ?? api.namespace ?? 'default';
+  const nodeCache = new NodeCache(api);
   return {
     api,
     reader,
     source: new KubernetesSource(reader),
     namespace: defaultNamespace,
-    find: (searchNamespace, name = null) => readGuards({ api, reader }, searchNamespace, name),
+    find: (searchNamespace, name = null) =>
+      readGuards({ api, reader }, nodeCache, searchNamespace, name),
     async listAddOnObjects(searchNamespace) {
       const listHooks = await loadHooks(addOns, 'listObjects');
       return (
@@ -114,6 +117,7 @@ function resolveAccess(
 
 async function readGuards(
   { api, reader }: Pick<KubernetesGuardAccess, 'api' | 'reader'>,
+  nodeCache: NodeCache,
   searchNamespace: string | null,
   guardName: string | null,
 ): Promise<readonly GuardSnapshot[]> {
@@ -135,7 +139,8 @@ async function readGuards(
       discoverWebhookScope(cachingApi),
       pods,
     );
-    return buildGuardSnapshot({ ...resolved, namespaceGuards, ...protection });
+    const nodes = await nodeCache.read(pods);
+    return buildGuardSnapshot({ ...resolved, namespaceGuards, nodes, ...protection });
   };
   const semaphore = new Semaphore(MAX_CONCURRENT_READS);
   const selected = objects.filter(

@@ -11,6 +11,7 @@ import {
   type Observation,
 } from '../../status/observation.ts';
 import { describeProblems } from '../../status/problems.ts';
+import { describeWeaknesses } from '../../status/weaknesses.ts';
 import { Semaphore } from '../../concurrency/semaphore.ts';
 import { toSentence } from '../../text/sentence.ts';
 import { dryRunViaApiServer } from '../check/dry-run.ts';
@@ -148,7 +149,11 @@ function buildRecordedReport(
   const voterNotes =
     reachable?.status === 'True' ? [] : describeLastKnownVoters(object, Date.now());
   const notes = hasRecordedStatus(snapshot)
-    ? [describeRecordedStatus(object, why, Date.now()), ...voterNotes]
+    ? [
+        describeRecordedStatus(object, why, Date.now()),
+        ...voterNotes,
+        ...describeWeaknesses(status),
+      ]
     : [`${toSentence(why)} The guard has recorded nothing about the cluster yet, either.`];
   return {
     title: toObjectKey(snapshot.cluster.guard),

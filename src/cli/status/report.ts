@@ -5,7 +5,7 @@ import { describeMissingMemberList } from '../../decision/messages/format.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import type { DisplayedStatus } from '../../status/cluster-status.ts';
 import { type StoredObject, describeAnswer, type Observation } from '../../status/observation.ts';
-import { findWeaknesses } from '../../status/weaknesses.ts';
+import { describeWeaknesses } from '../../status/weaknesses.ts';
 import { toSentence, capitalize } from '../../text/sentence.ts';
 import type { Column } from '../table.ts';
 import { describeLastKnownVoters, getDisruptedPodsField } from './recorded-status.ts';
@@ -106,13 +106,7 @@ export function hasVerdict({ decision, reason }: PodReport): boolean {
   return decision !== null && reason !== 'Unverifiable';
 }
 
-function listObservationNotes({
-  view,
-  answers,
-  failure,
-  status,
-  pods,
-}: Observation): readonly string[] {
+function listObservationNotes({ view, answers, failure, status }: Observation): readonly string[] {
   if (view === null) return [`It can't be asked: ${failure}.`];
   const noPodsCondition = status.conditions.find(({ reason }) => reason === 'NoPodSelected');
   if (noPodsCondition !== undefined) return [toSentence(noPodsCondition.message)];
@@ -124,14 +118,10 @@ function listObservationNotes({
   const leaderlessNote =
     view.leader.kind === 'leaderless' ? 'Voters answer, but none reports a leader.' : '';
   if (view.memberListState === 'no-quorum') return [`${missingListNote}. ${leaderlessNote}`.trim()];
-  const weaknesses = findWeaknesses(
-    view,
-    pods.map(({ pod }) => pod),
-  );
   return [
     ...(leaderlessNote === '' ? [] : [leaderlessNote]),
     ...describeUnhealthyVoters(view),
-    ...weaknesses.map((weakness) => toSentence(weakness.sentence)),
+    ...describeWeaknesses(status),
   ];
 }
 

@@ -27,6 +27,18 @@ export function getDataRetention(pod: PodSnapshot, memberPort: number | null): D
 }
 
 /**
+ * True if the pod shows that the member's data goes with it. A review assumes so on less evidence: there a wrong guess
+ * only refuses more.
+ */
+export function isDataCertainlyEphemeral(pod: PodSnapshot, memberPort: number): boolean {
+  if (!listDataMounts(pod, memberPort).some(mayBePersistent)) return true;
+  const isLocationKnown = getEtcdContainers(pod, memberPort).every(
+    ({ etcd, mayHideOptions }) => etcd.dataDir !== null || !mayHideOptions,
+  );
+  return isLocationKnown && getDataRetention(pod, memberPort).kind === 'lost';
+}
+
+/**
  * Returns the containers that may run etcd: those that declare the member port, or else those with a data directory or
  * config file option, or else all. If the containers that declare the port have no etcd options, they may be sidecars.
  * The containers with `--listen-client-urls`, if any, are then returned instead.

@@ -54,6 +54,7 @@ const SNAPSHOT = {
       name: 'etcd',
       ports: [2379, 2380],
       looksLikeEtcd: true,
+      mayHideOptions: false,
       etcd: {
         listenClientUrls: null,
         dataDir: null,

@@ -7,6 +7,7 @@ import type { KubernetesConnection } from '../../../kubernetes/api/client.ts';
 import { NODES } from '../../../kubernetes/api/resources.ts';
 import type { Member } from '../../../kubernetes/members/member.ts';
 import { Semaphore } from '../../../concurrency/semaphore.ts';
+import { NodeCache } from '../../../status/placement.ts';
 import type { Json } from '../../../text/json.ts';
 import { findClientUrl, servesTls } from '../client-url.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
@@ -16,7 +17,7 @@ import { createConnectionTest, type ConnectionTest } from '../connection-check.t
 import { proposeControlPlaneProtection } from './control-plane.ts';
 import { detectControlPlane } from './distributions.ts';
 import { buildNamespace, PROTECTED_NAMESPACE_LABELS } from './guard-objects.ts';
-import { proposeProtection } from './protection.ts';
+import { proposeProtection, type InitContext } from './protection.ts';
 import { readEtcdNamespaces, type EtcdNamespace } from './read-namespaces.ts';
 
 const EXIT_NOTHING_FOUND = 4;
@@ -58,6 +59,7 @@ export async function propose(
 ): Promise<number> {
   const scope = allNamespaces ? null : (namespace ?? api.namespace ?? 'default');
   const reader = new OptionalReader(api);
+  const context = { reader, nodeCache: new NodeCache(api), testConnection };
   const namespaces = await readEtcdNamespaces(api, reader, scope);
   const controlPlaneProposals = isControlPlaneWanted(scope, names)
     ? await proposeForControlPlane(namespaces, reader)
@@ -71,7 +73,7 @@ export async function propose(
     const clusters = etcdNamespace.clusters.filter(
       (etcd) => isWanted(etcd, names) && !isControlPlaneCluster(etcd),
     );
-    return proposeForNamespace(clusters, etcdNamespace, reader, testConnection);
+    return proposeForNamespace(clusters, etcdNamespace, context);
   });
   const proposals = [...controlPlaneProposals, ...(await Promise.all(namespaceProposals))];
   for (const { report } of proposals) err(report);
@@ -104,17 +106,11 @@ async function proposeForControlPlane(
 async function proposeForNamespace(
   clusters: readonly DiscoveredCluster[],
   namespace: EtcdNamespace,
-  reader: OptionalReader,
-  testConnection: ConnectionTest,
+  context: InitContext,
 ): Promise<Proposal> {
   const results = await Promise.all(
     clusters.map(async (cluster) => {
-      const { objects, notes } = await proposeProtection(
-        cluster,
-        namespace,
-        reader,
-        testConnection,
-      );
+      const { objects, notes } = await proposeProtection(cluster, namespace, context);
       return { objects, report: formatReport(formatTitle(cluster), notes) };
     }),
   );

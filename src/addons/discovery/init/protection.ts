@@ -1,6 +1,11 @@
 import { matchesLabels } from '../../../kubernetes/guards/label-selector.ts';
+import {
+  describeCrowdedNode,
+  describeEphemeralData,
+  type NodeCache,
+} from '../../../status/placement.ts';
 import type { Json } from '../../../text/json.ts';
-import { listensOnlyLocally } from '../client-url.ts';
+import { CLIENT_PORT, findClientUrl, listensOnlyLocally } from '../client-url.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
 import { discoverConnection } from '../connection.ts';
 import type { OptionalReader } from '../optional-reader.ts';
@@ -20,12 +25,18 @@ export interface Protection {
   readonly notes: readonly string[];
 }
 
+/** The means by which `init` learns more about an etcd than its namespace shows. */
+export interface InitContext {
+  readonly reader: OptionalReader;
+  readonly nodeCache: NodeCache;
+  readonly testConnection: ConnectionTest;
+}
+
 /** Proposes the objects that protect an etcd cluster that runs in pods. The caller adds the labelled Namespace. */
 export async function proposeProtection(
   cluster: DiscoveredCluster,
   namespace: EtcdNamespace,
-  reader: OptionalReader,
-  testConnection: ConnectionTest,
+  { reader, nodeCache, testConnection }: InitContext,
 ): Promise<Protection> {
   const existingGuard = findExistingGuard(cluster, namespace);
   const skip = (reason: string): Protection => {
@@ -35,7 +46,11 @@ export async function proposeProtection(
   const obstacle = findObstacle(cluster, namespace);
   if (obstacle !== null) return skip(obstacle);
   if (existingGuard !== undefined && existingGuard !== cluster.name) {
-    return { objects: [], notes: [`EtcdGuard ${existingGuard} protects it already`] };
+    const weaknesses = await describePlacement(cluster, cluster.members.length, nodeCache);
+    return {
+      objects: [],
+      notes: [`EtcdGuard ${existingGuard} protects it already`, ...weaknesses],
+    };
   }
   if (namespace.guards.some(({ name }) => name === cluster.name) && existingGuard === undefined) {
     return skip(
@@ -54,11 +69,32 @@ export async function proposeProtection(
     reader,
   );
   const objects = buildGuardObjects(cluster, connection.spec, policy.spec);
-  const notes = [...connection.notes, testResult.message, ...policy.notes];
+  const notes = [
+    ...connection.notes,
+    testResult.message,
+    ...policy.notes,
+    ...(await describePlacement(cluster, policy.size, nodeCache)),
+  ];
   const budgets = await readDisruptionBudgets(reader, namespace.name);
   const budget = budgets && buildBudget(cluster, policy.size, budgets);
   if (budget === null) return { objects, notes };
   return { objects: [budget, ...objects], notes: [...notes, BUDGET_NOTE] };
+}
+
+/** Returns a note for each weakness that the EtcdGuard will report about the pods' volumes and nodes. */
+async function describePlacement(
+  { members }: DiscoveredCluster,
+  size: number,
+  nodeCache: NodeCache,
+): Promise<readonly string[]> {
+  const pods = members.map((member) => ({
+    pod: member.pod,
+    port: findClientUrl(member)?.port ?? CLIENT_PORT,
+  }));
+  const placement = { pods, nodes: await nodeCache.read(members.map(({ pod }) => pod)) };
+  return [describeEphemeralData(placement, size), describeCrowdedNode(placement, size)].filter(
+    (note) => note !== null,
+  );
 }
 
 const BUDGET_NOTE =

@@ -13,6 +13,7 @@ import {
   claimingSpec,
   guardObject,
   namespaceObject,
+  nodeObject,
   podObject,
   statefulSetObject,
 } from '../../../fakes/kubernetes-objects.ts';
@@ -57,6 +58,9 @@ function runWithStatefulSet(metadata: object, spec: object, podSpec = {}) {
   });
   return run(new FakeKubernetes(pod, { ...set, metadata: { ...set.metadata, ...metadata }, spec }));
 }
+
+const NO_VOLUME =
+  'the data of etcd-0, etcd-1, etcd-2 is on no volume that outlives its pod, so each drain or deletion empties a member: save a snapshot, then move the data to a PersistentVolumeClaim';
 
 const BUDGET = `apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -107,7 +111,7 @@ describe('etcd-guard init', () => {
     expect(await run(kubernetes)).toStrictEqual({
       exitCode: 0,
       out: PROTECTION,
-      err: 'default/etcd: etcd (etcd-0, etcd-1, etcd-2), plain HTTP\n  tried\n  gets a PodDisruptionBudget, which keeps its quorum in drains while no guard answers\n',
+      err: `default/etcd: etcd (etcd-0, etcd-1, etcd-2), plain HTTP\n  tried\n  ${NO_VOLUME}\n  gets a PodDisruptionBudget, which keeps its quorum in drains while no guard answers\n`,
     });
   });
 
@@ -120,6 +124,25 @@ describe('etcd-guard init', () => {
       namespaceObject('default'),
     );
     expect(await run(kubernetes)).toMatchObject({ exitCode: 0, out: PROTECTION });
+  });
+
+  it('says that a drain takes all data of one member without a volume', async () => {
+    const { err } = await run(new FakeKubernetes(...podsOf(PLAIN_FLAGS, { names: ['etcd-0'] })));
+    expect(err).toContain("so a drain of its node takes all of etcd's data");
+    expect((await runWithStatefulSet({}, {})).err).not.toContain('on no volume');
+  });
+
+  it('says that one node runs a quorum, and nothing without the right to list nodes', async () => {
+    const pods = podsOf(`${PLAIN_FLAGS}nodeName: a`);
+    const kubernetes = new FakeKubernetes(...pods, nodeObject('a'), nodeObject('b'));
+    const line = '\n  etcd loses its quorum with node a, which runs 3 of its 3 voters: spread';
+    const told = { exitCode: 0, err: expect.stringContaining(line) };
+    expect(await run(kubernetes)).toMatchObject({ ...told, out: PROTECTION });
+    kubernetes.put(guardObject({ name: 'other' }));
+    expect(await run(kubernetes)).toMatchObject(told);
+    kubernetes.fault = ({ plural }) =>
+      plural === 'nodes' ? new ApiError('forbidden', 'no') : null;
+    expect((await run(kubernetes)).err).not.toContain('node');
   });
 
   it('names a port that the guard would not look at', async () => {
@@ -412,7 +435,7 @@ spec:
     const { exitCode, out, err } = await run(kubernetes);
     expect({ exitCode, err }).toStrictEqual({
       exitCode: 0,
-      err: 'default/etcd: etcd (etcd-0, etcd-1, etcd-2), plain HTTP\n  EtcdGuard mine protects it already\n',
+      err: `default/etcd: etcd (etcd-0, etcd-1, etcd-2), plain HTTP\n  EtcdGuard mine protects it already\n  ${NO_VOLUME}\n`,
     });
     expect(out).toContain('kind: Namespace');
     expect(out).not.toContain('kind: EtcdGuard');

@@ -1,0 +1,120 @@
+/*
+ * The weaknesses that follow from where an etcd's pods run and keep their data. They last until somebody changes the
+ * installation, and make the next drain or lost node fatal. No decision depends on them.
+ */
+import { ExpiringCache } from '../concurrency/expiring-cache.ts';
+import { getQuorumSize } from '../decision/cluster-view.ts';
+import { formatNames } from '../decision/messages/format.ts';
+import {
+  API_TIMEOUT_MS,
+  ApiError,
+  isTransient,
+  orApiError,
+  type ApiReader,
+  type Stored,
+} from '../kubernetes/api/api.ts';
+import { NODES } from '../kubernetes/api/resources.ts';
+import { isDataCertainlyEphemeral } from '../kubernetes/members/data-retention.ts';
+import { isNodeReady } from '../kubernetes/members/live-pod.ts';
+import type { Node } from '../objects/kinds.ts';
+import type { PodSnapshot } from '../pods/pod.ts';
+
+/** With fewer voters, the loss of a single one stops etcd. */
+export const MIN_RESILIENT_VOTERS = 3;
+
+/** A pod, and the client port of its member. */
+export interface MemberPod {
+  readonly pod: PodSnapshot;
+  readonly port: number;
+}
+
+/** Where the members of an etcd run. */
+export interface Placement {
+  readonly pods: readonly MemberPod[];
+  /** The result of `NodeCache.read` for these pods. */
+  readonly nodes: readonly NodeSummary[];
+}
+
+interface NodeSummary {
+  readonly name: string;
+  /** True if the node is Ready and not cordoned. */
+  readonly isSchedulable: boolean;
+  /** The keys of the taints that keep pods away. */
+  readonly taints: readonly string[];
+}
+
+/** Returns the sentence about members whose data goes with their pods, or null if none is known. */
+export function describeEphemeralData({ pods }: Placement, voters: number): string | null {
+  const names = pods.flatMap(({ pod, port }) =>
+    isDataCertainlyEphemeral(pod, port) ? [pod.name] : [],
+  );
+  if (names.length === 0) return null;
+  const consequence =
+    voters === 1
+      ? "a drain of its node takes all of etcd's data"
+      : 'each drain or deletion empties a member';
+  return `the data of ${formatNames(names)} is on no volume that outlives its pod, so ${consequence}: save a snapshot, then move the data to a PersistentVolumeClaim`;
+}
+
+/**
+ * Returns the sentence about a node without which etcd has no quorum. Returns null if there is none, or if no other
+ * node could run a member.
+ */
+export function describeCrowdedNode({ pods, nodes }: Placement, voters: number): string | null {
+  if (voters < MIN_RESILIENT_VOTERS) return null;
+  const podsByNode = Map.groupBy(pods, ({ pod }) => pod.nodeName);
+  for (const [node, { length }] of podsByNode) {
+    const isNeeded = voters - length < getQuorumSize(voters);
+    if (node !== null && isNeeded && hasAlternative(node, nodes))
+      return `etcd loses its quorum with node ${node}, which runs ${length} of its ${voters} voters: spread the pods over more nodes`;
+  }
+  return null;
+}
+
+/** True if another node could run the pods of this one. They are taken to tolerate the taints of their own node. */
+function hasAlternative(nodeName: string, nodes: readonly NodeSummary[]): boolean {
+  const tolerated = nodes.find(({ name }) => name === nodeName)?.taints ?? [];
+  return nodes.some(
+    ({ name, isSchedulable, taints }) =>
+      name !== nodeName && isSchedulable && taints.every((key) => tolerated.includes(key)),
+  );
+}
+
+const NODES_MAX_AGE_MS = 60_000;
+/** One other node is enough, and a large cluster's whole list has tens of megabytes. */
+const MAX_NODES = 100;
+
+/** Lists Nodes at most once a minute, however many etcds ask. */
+export class NodeCache {
+  readonly #api: ApiReader;
+  readonly #cache = new ExpiringCache<Promise<readonly NodeSummary[]>>(NODES_MAX_AGE_MS);
+  #lastNodes: readonly NodeSummary[] = [];
+
+  constructor(api: ApiReader) {
+    this.#api = api;
+  }
+
+  /** Returns the nodes, or none if they may not be listed. Reads nothing unless some of the pods share a node. */
+  async read(pods: readonly PodSnapshot[]): Promise<readonly NodeSummary[]> {
+    const nodeNames = pods.flatMap(({ nodeName }) => nodeName ?? []);
+    if (new Set(nodeNames).size === nodeNames.length) return [];
+    return this.#cache.get('nodes', () => this.#list());
+  }
+
+  async #list(): Promise<readonly NodeSummary[]> {
+    const nodes = await orApiError(this.#api.list(NODES, { limit: MAX_NODES }, API_TIMEOUT_MS));
+    if (!(nodes instanceof ApiError)) this.#lastNodes = nodes.map(summarizeNode);
+    // After a transient failure the last list stays, so that the condition does not flap.
+    else if (!isTransient(nodes)) this.#lastNodes = [];
+    return this.#lastNodes;
+  }
+}
+
+function summarizeNode(node: Stored<Node>): NodeSummary {
+  const { unschedulable = false, taints = [] } = node.spec ?? {};
+  return {
+    name: node.metadata.name,
+    isSchedulable: !unschedulable && isNodeReady(node),
+    taints: taints.flatMap(({ key, effect }) => (effect === 'PreferNoSchedule' ? [] : [key])),
+  };
+}
