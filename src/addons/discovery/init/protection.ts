@@ -12,7 +12,7 @@ import type { OptionalReader } from '../optional-reader.ts';
 import type { ConnectionTest } from '../connection-check.ts';
 import { buildBudget, readDisruptionBudgets } from './budget.ts';
 import { buildGuardObjects } from './guard-objects.ts';
-import { proposePolicy } from './policy.ts';
+import { keepDeletionProtection, proposePolicy } from './policy.ts';
 import type { EtcdNamespace } from './read-namespaces.ts';
 
 /** The objects that protect an etcd cluster, with notes for the user. */
@@ -68,11 +68,13 @@ export async function proposeProtection(
     testResult.kind === 'reached' ? testResult.voters : 0,
     reader,
   );
-  const objects = buildGuardObjects(cluster, connection.spec, policy.spec);
+  const kept = keepDeletionProtection(namespace.guards.find(({ name }) => name === existingGuard));
+  const objects = buildGuardObjects(cluster, connection.spec, { ...policy.spec, ...kept.spec });
   const notes = [
     ...connection.notes,
     testResult.message,
     ...policy.notes,
+    ...kept.notes,
     ...(await describePlacement(cluster, policy.size, nodeCache)),
   ];
   const budgets = await readDisruptionBudgets(reader, namespace.name);

@@ -145,6 +145,22 @@ describe('etcd-guard init', () => {
     expect((await run(kubernetes)).err).not.toContain('node');
   });
 
+  it.each([
+    ['a user', {}],
+    ['auto-protect', { 'etcd-guard.io/made-by': 'auto-protect' }],
+  ])('keeps the deletion protection of a guard that %s made', async (_maker, labels) => {
+    const runWith = (deletionProtection: boolean) => {
+      const guard = guardObject({ spec: { policy: { deletionProtection } } });
+      const labelled = { ...guard, metadata: { ...guard.metadata, labels } };
+      return run(new FakeKubernetes(...podsOf(PLAIN_FLAGS), labelled));
+    };
+    expect(await runWith(true)).toMatchObject({
+      out: `${PROTECTION}    deletionProtection: true\n`,
+      err: expect.stringContaining('\n  EtcdGuard etcd protects its claims from deletion'),
+    });
+    expect(JSON.stringify(await runWith(false))).not.toContain('deletionProtection');
+  });
+
   it('names a port that the guard would not look at', async () => {
     const kubernetes = new FakeKubernetes(...podsOf(PLAIN_FLAGS.replace(':2379', ':4001')));
     expect((await run(kubernetes)).out).toContain('  members:\n    port: 4001\n');
