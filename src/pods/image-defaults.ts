@@ -47,15 +47,20 @@ function isBitnami(repository: string, tag: string): boolean {
   return isMirrored || /\bbitnami\w*[/-]etcd$/.test(repository);
 }
 
-/**
- * Returns the image's working directory. etcd's images use /var/lib/etcd since 3.4.24 and 3.5.7. Older images and
- * Kubernetes' builds, such as 3.5.6-0, use `/`.
- */
+/** By minor version, the first patch release of etcd's own image that works in /var/lib/etcd. */
+const FIRST_WITH_WORKING_DIR = { 4: 24, 5: 7 };
+/** The same for Kubernetes' tags, such as 3.5.23-0. From these on they name etcd's own image, not Kubernetes' build. */
+const FIRST_KUBERNETES_TAG_WITH_WORKING_DIR = { 5: 23, 6: 5 };
+
+/** Returns the image's working directory, or null if the tag does not show it. */
 function getWorkingDir(tag: string): string | null {
-  if (/^3\.\d+\.\d+-\d+$/.test(tag)) return '/';
-  const [, minor, patch] = /^v3\.(\d+)\.(\d+)(-(amd64|arm64|ppc64le|s390x))?$/.exec(tag) ?? [];
+  const kubernetesTag = /^3\.(\d+)\.(\d+)-\d+$/.exec(tag);
+  const [, minor, patch] =
+    kubernetesTag ?? /^v3\.(\d+)\.(\d+)(-(amd64|arm64|ppc64le|s390x))?$/.exec(tag) ?? [];
   if (minor === undefined) return null;
-  // Every release after 3.5 sets the working directory, and no release before 3.4 does.
-  const firstPatchWithWorkingDir = { '4': 24, '5': 7 }[minor] ?? (Number(minor) > 5 ? 0 : Infinity);
-  return Number(patch) >= firstPatchWithWorkingDir ? '/var/lib/etcd' : '/';
+  const firstPatches: Readonly<Record<string, number>> =
+    kubernetesTag === null ? FIRST_WITH_WORKING_DIR : FIRST_KUBERNETES_TAG_WITH_WORKING_DIR;
+  // Of the minor versions that are not listed, the later ones always set the directory and the earlier ones never do.
+  const firstPatch = firstPatches[minor] ?? (Number(minor) > 5 ? 0 : Infinity);
+  return Number(patch) >= firstPatch ? '/var/lib/etcd' : '/';
 }

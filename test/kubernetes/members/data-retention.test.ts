@@ -209,6 +209,9 @@ describe('data for which no directory is named', () => {
     'registry.example/mirrored-coreos-etcd:v3.5.17',
     'quay.io/coreos/etcd:v3.5.17@sha256:0123',
     'etcd:v3.10.0',
+    'registry.k8s.io/etcd:3.5.23-0',
+    'registry.example/google_containers/etcd:3.6.5-0',
+    'etcd:3.7.0-0',
   ])('is below /var/lib/etcd in %s', (image) => {
     expect(place([{ image, ...ON_CLAIM }])).toEqual(STAYS);
     expect(place([{ image, ...mounting('scratch:/var/lib/etcd', 'claim:/x') }])).toEqual(
@@ -222,6 +225,7 @@ describe('data for which no directory is named', () => {
     'gcr.io/etcd-development/etcd:v3.4.23',
     'etcd:v3.3.27',
     'registry.k8s.io/etcd:3.5.15-0',
+    'etcd:3.4.27-0',
     'registry.example/google_containers/etcd:3.6.4-0',
   ])('is below the root in %s, on no volume, whatever is mounted elsewhere', (image) => {
     expect(place([{ image, ...ON_CLAIM }])).toEqual(ON_NOTHING);
