@@ -502,7 +502,8 @@ describe('the image', () => {
     const copied = [...dockerfile.matchAll(/^COPY (?!--from)(.+) \S+$/gm)].flatMap(
       ([, names = '']) => names.split(' '),
     );
-    expect(new Set(copied)).toEqual(new Set(allowed));
+    // `minikube image build` reads the Dockerfile from the context, too.
+    expect(new Set(allowed)).toEqual(new Set(['Dockerfile', ...copied]));
   });
 });
 
