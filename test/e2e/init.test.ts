@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import {
   CertificateAuthority,
+  createSelfSigned,
   type Certificate,
   type CertificateFiles,
 } from '../harness/certificates.ts';
@@ -47,6 +48,8 @@ const ca = await CertificateAuthority.create('kv authority');
 const addresses = Array.from({ length: 60 }, (_, at) => `${NETWORK}.${at + 1}`);
 const server = await ca.issue({ commonName: 'kv', names: addresses });
 const PKI = { ...pair(server), 'ca.crt': ca.cert };
+const selfSigned = await createSelfSigned(addresses);
+const SELF_SIGNED = { ...pair(selfSigned), 'ca.crt': selfSigned.cert };
 
 const IMAGE = {
   '/opt/launcher': `#!/bin/sh\nexec etcd ${TLS.join(' ')} --trusted-ca-file=/pki/ca.crt\n`,
@@ -127,6 +130,18 @@ client-transport-security: {cert-file: /pki/tls.crt, key-file: /pki/tls.key}
   'auto-tls-and-client-cert-auth': {
     container: { command: ['etcd', ...TLS.slice(0, 2), '--auto-tls', '--client-cert-auth'] },
     members: { tls: { insecureSkipVerify: true } },
+  },
+  'self-signed-as-in-the-manual': {
+    container: {
+      command: ['etcd', ...TLS, '--client-cert-auth', '--trusted-ca-file=/pki/ca.crt'],
+    },
+    files: SELF_SIGNED,
+    members: withCertificateOf('kv'),
+  },
+  'self-signed-shown-by-its-secret-alone': {
+    container: { command: ['/opt/launcher'], ports: BOTH_PORTS },
+    files: SELF_SIGNED,
+    members: withCertificateOf('kv'),
   },
   'clients-of-one-name': {
     container: {

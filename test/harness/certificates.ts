@@ -91,15 +91,7 @@ export class CertificateAuthority {
       extensions: [
         new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
         new ExtendedKeyUsageExtension([ExtendedKeyUsage.serverAuth, ...usages]),
-        ...(names.length === 0
-          ? []
-          : [
-              new SubjectAlternativeNameExtension(
-                names.map((name) =>
-                  isIP(name) ? { type: 'ip', value: name } : { type: 'dns', value: name },
-                ),
-              ),
-            ]),
+        ...buildNameExtensions(names),
       ],
     });
     const pkcs8 = await webcrypto.subtle.exportKey('pkcs8', keys.privateKey);
@@ -127,6 +119,37 @@ export class CertificateAuthority {
     const pkcs8 = await webcrypto.subtle.exportKey('pkcs8', this.#keys.privateKey);
     return PemConverter.encode(pkcs8, 'PRIVATE KEY');
   }
+}
+
+/**
+ * A certificate that signs itself. As cert-manager's SelfSigned issuer makes it, it may sign no other; with `isCa` it
+ * is as `openssl req -x509` makes it.
+ */
+export async function createSelfSigned(
+  names: readonly string[],
+  isCa = false,
+): Promise<Certificate> {
+  const keys = await generateKeys();
+  const usages = KeyUsageFlags.digitalSignature | KeyUsageFlags.keyEncipherment;
+  const certificate = await X509CertificateGenerator.createSelfSigned({
+    serialNumber: serialNumber(),
+    name: [{ CN: ['etcd'] }],
+    ...validity({}),
+    keys,
+    signingAlgorithm: ALGORITHM,
+    extensions: [
+      new BasicConstraintsExtension(isCa, undefined, true),
+      ...(isCa ? [] : [new KeyUsagesExtension(usages, true)]),
+      ...buildNameExtensions(names),
+    ],
+  });
+  const pkcs8 = await webcrypto.subtle.exportKey('pkcs8', keys.privateKey);
+  return { cert: certificate.toString('pem'), key: PemConverter.encode(pkcs8, 'PRIVATE KEY') };
+}
+
+function buildNameExtensions(names: readonly string[]) {
+  const entries = names.map((value) => ({ type: isIP(value) ? 'ip' : 'dns', value }) as const);
+  return names.length === 0 ? [] : [new SubjectAlternativeNameExtension(entries)];
 }
 
 export async function writeCertificate(

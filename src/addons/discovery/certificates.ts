@@ -99,15 +99,25 @@ export function holdsCaPrivateKey(
 
 /**
  * True if one of the CAs signed the chain's first certificate, directly or through the
- * intermediates.
+ * intermediates. A self-signed certificate that is among the CAs needs no right to sign others, in Go as in OpenSSL.
  */
 export function isSignedBy([first, ...others]: Certificates, authorities: Certificates): boolean {
   const hasSigned = (certificate: X509Certificate) =>
     first?.checkIssued(certificate) && first.verify(certificate.publicKey);
   if (authorities.some(hasSigned)) return true;
+  if (first !== undefined && isAmong(first, authorities) && isSelfSigned(first)) return true;
   const next = others.find(hasSigned);
   if (next === undefined) return false;
   return isSignedBy([next, ...others.filter((certificate) => certificate !== next)], authorities);
+}
+
+/** True if the certificate is signed with its own key, as by cert-manager's SelfSigned issuer. */
+export function isSelfSigned(certificate: X509Certificate): boolean {
+  return certificate.issuer === certificate.subject && certificate.verify(certificate.publicKey);
+}
+
+function isAmong({ fingerprint256 }: X509Certificate, certificates: Certificates = []): boolean {
+  return certificates.some((other) => other.fingerprint256 === fingerprint256);
 }
 
 /** A certificate and its private key, both in one Secret. */
@@ -142,7 +152,9 @@ export function findClientCertificate(
   const candidates = listAllKeys(namespaceData).flatMap((cert) => {
     const chain = parseStoredCertificates(cert, namespaceData);
     const [certificate] = chain;
-    if (certificate === undefined || certificate.ca) return [];
+    if (certificate === undefined) return [];
+    // A CA's key is not borrowed, unless the members serve with it, as with one certificate by `openssl req -x509`.
+    if (certificate.ca && !isAmong(certificate, requirements.memberCertificates)) return [];
     return [{ cert, certificate, chain, score: scorePrivilege(cert, certificate, requirements) }];
   });
   const rejections = new Map<KeySource, string>();
@@ -194,14 +206,14 @@ function scorePrivilege(
   requirements: ClientCertRequirements,
 ): number {
   return [
+    // Not a matter of access: of a self-signed certificate's two copies, tls.crt is the one that belongs to the key.
+    cert.key === 'ca.crt',
     allowsUsage(certificate, SERVER_AUTH),
     /^(CN=root|O=system:masters)$/m.test(certificate.subject),
-    requirements.memberCertificates?.some(
-      ({ fingerprint256 }) => fingerprint256 === certificate.fingerprint256,
-    ),
+    isAmong(certificate, requirements.memberCertificates),
     // A peer certificate could be used to join as a member.
     /peer/.test(`${cert.name} ${cert.key}`),
-  ].reduce((score, applies, index) => score + (applies === true ? 2 ** index : 0), 0);
+  ].reduce((score, applies, index) => score + (applies ? 2 ** index : 0), 0);
 }
 
 function allowsUsage({ keyUsage }: X509Certificate, usage: string): boolean {

@@ -9,6 +9,7 @@ import {
   holdsCaPrivateKey,
   parseStoredCertificates,
   findClientCertificate,
+  isSelfSigned,
   isSignedBy,
   formatExpiryDate,
   type KeyPair,
@@ -65,13 +66,12 @@ export function deriveTlsFromMounts(
   const mounted = getMounts(container, object).flatMap(({ volume }) =>
     listVolumeSources(volume.definition),
   );
-  const ca = listAllKeys(namespaceData)
-    .filter(({ kind, name }) =>
-      mounted.some((candidate) => candidate.kind === kind && candidate.name === name),
-    )
-    .find((source) =>
-      parseStoredCertificates(source, namespaceData).some((candidate) => candidate.ca),
-    );
+  const sources = listAllKeys(namespaceData).filter(({ kind, name }) =>
+    mounted.some((candidate) => candidate.kind === kind && candidate.name === name),
+  );
+  const findSource = (matches: (certificate: X509Certificate) => boolean) =>
+    sources.find((source) => parseStoredCertificates(source, namespaceData).some(matches));
+  const ca = findSource((certificate) => certificate.ca) ?? findSource(isSelfSigned);
   if (ca === undefined) return buildIncompleteFragment('its pods are given no CA');
   const { best } = findClientCertificate(namespaceData, {
     authorities: parseStoredCertificates(ca, namespaceData),

@@ -3,7 +3,11 @@ import { findClusters } from '../../../src/addons/discovery/clusters.ts';
 import type { ObjectData } from '../../../src/addons/discovery/namespace-data.ts';
 import { listReferencedObjects } from '../../../src/addons/discovery/spec-fragment.ts';
 import { deriveConnection } from '../../../src/addons/discovery/connection.ts';
-import { CertificateAuthority, type Certificate } from '../../harness/certificates.ts';
+import {
+  CertificateAuthority,
+  createSelfSigned,
+  type Certificate,
+} from '../../harness/certificates.ts';
 import { PLAIN_FLAGS, podsOf } from './pods.ts';
 
 type Objects = Readonly<Record<string, ObjectData>>;
@@ -203,6 +207,40 @@ containers:
     ports: [{containerPort: 2379}, {containerPort: 2380}]
     volumeMounts: [{name: pki, mountPath: /pki}]
 `;
+
+describe('one certificate that signs itself', () => {
+  const SPEC = `${DEMANDING.replaceAll('/server.', '/tls.')}volumes: [{name: tls, secret: {secretName: own}}]`;
+  const NAMES = ['*.etcd.default.svc'];
+
+  it.each([
+    ['may sign no other', false],
+    ['is a CA', true],
+  ])('and %s is authority and client', async (_title, isCa) => {
+    const [own, other] = await Promise.all([
+      createSelfSigned(NAMES, isCa),
+      createSelfSigned(NAMES, isCa),
+    ]);
+    const secrets = {
+      another: { ...pair(other), 'ca.crt': other.cert },
+      own: { 'ca.crt': own.cert, ...pair(own) },
+    };
+    expect(connection(SPEC, secrets)).toMatchObject({
+      spec: {
+        tls: {
+          ca: secret('own', 'ca.crt'),
+          cert: secret('own', 'tls.crt'),
+          keySecret: { name: 'own', key: 'tls.key' },
+        },
+      },
+      incompleteReason: null,
+    });
+  });
+
+  it('is not assumed of a certificate whose CA is missing', () => {
+    const found = connection(SPEC, { own: { ...pair(server), 'ca.crt': server.cert } });
+    expect(found.incompleteReason).toContain('the CA that signed its certificate was not found');
+  });
+});
 
 describe('of an etcd that does not show its TLS, a guard has that of etcdctl', () => {
   const tls = {
