@@ -42,7 +42,9 @@ function buildFlagsWithoutPlainLoopback(
   etcd: OptionLookup,
   loopbackUrls: readonly string[],
 ): readonly string[] | null {
-  const ca = etcd.getValue('trusted-ca-file');
+  // A member that signs its own certificate ignores its trusted CA.
+  const isAutoTls = etcd.isOn('auto-tls') && etcd.getValue('cert-file') === null;
+  const ca = isAutoTls ? null : etcd.getValue('trusted-ca-file');
   const advertisedUrls = etcd.getValue('advertise-client-urls')?.split(',') ?? [];
   // With a CA, etcdctl verifies the server certificate. Prefer the advertised URLs then, because the certificate should
   // cover their hosts but may lack the loopback address.
@@ -54,7 +56,8 @@ function buildFlagsWithoutPlainLoopback(
 
 function buildTlsFlags({ getValue }: OptionLookup, ca: string | null): readonly string[] {
   // Without a trusted CA, etcd asks for no client certificate, and the pod has no CA to verify the server with.
-  if (ca === null) return ['--insecure-skip-tls-verify'];
+  // etcdctl 3.4 and 3.5 ignore the second flag without the first.
+  if (ca === null) return ['--insecure-transport=false', '--insecure-skip-tls-verify'];
   // Prefer the peer certificate if the same CA is trusted for peers and clients. A peer certificate always allows
   // client authentication; a server certificate usually does.
   const prefix = getValue('peer-trusted-ca-file') === ca ? 'peer-' : '';

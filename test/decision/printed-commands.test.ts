@@ -158,7 +158,11 @@ describe('etcdctl', () => {
     [
       'TLS without a trusted CA',
       { env: { ...TLS, ETCD_TRUSTED_CA_FILE: '' } },
-      ['--endpoints=https://127.0.0.1:2379', '--insecure-skip-tls-verify'],
+      [
+        '--endpoints=https://127.0.0.1:2379',
+        '--insecure-transport=false',
+        '--insecure-skip-tls-verify',
+      ],
     ],
     [
       'options that its variables have already',
