@@ -288,7 +288,8 @@ describe('etcd-guard init | kubectl apply -f -', () => {
       'etcd loses its quorum with node node-a, which runs 3 of its 3 voters',
     ];
     const { status } = await isReached('secure', 3);
-    expect(status).toMatchObject({ reason: 'DataNotPersistent', disruptionsAllowed: 1 });
+    // This installation has no Service, which is worse.
+    expect(status).toMatchObject({ reason: 'ServiceMissing', disruptionsAllowed: 1 });
     // It rejects unless the exit code is 0.
     const shown = await etcdGuard('status', '--namespace=secure');
     for (const sentence of sentences) {
