@@ -723,7 +723,8 @@ spec:
                     been seen, so what can't be judged is refused. Injects, present only when False:
                     spec.inject has no effect, as the component injection is not installed. DataKept,
                     present only when False: some members lose their data with their pods, as their claims
-                    are being deleted. The rest are also present only when False. Writable: etcd has an
+                    are being deleted, or the owner of their claims is. DeletionProtected, only with
+                    policy.deletionProtection: there are claims that it keeps. The rest are also present only when False. Writable: etcd has an
                     alarm. Progressing: etcd-guard holds up a rollout. ServiceFound: the headless Service of
                     the pods does not exist.
                   x-kubernetes-list-type: map

@@ -26,6 +26,14 @@ export const NODE_CONTROLLER = `${KUBE_SYSTEM_ACCOUNT_PREFIX}node-controller`;
 /** The account of the garbage collector, which deletes the objects whose owners are deleted. */
 export const GARBAGE_COLLECTOR = `${KUBE_SYSTEM_ACCOUNT_PREFIX}generic-garbage-collector`;
 
+/** Any controller, if kube-controller-manager runs without --use-service-account-credentials. */
+const CONTROLLER_MANAGER = 'system:kube-controller-manager';
+
+/** True for the garbage collector, and for the account that it shares where controllers have none of their own. */
+export function mayBeGarbageCollector(caller: Caller | undefined): boolean {
+  return caller?.name === GARBAGE_COLLECTOR || caller?.name === CONTROLLER_MANAGER;
+}
+
 /**
  * The Kubernetes controllers that delete a pod in order to replace it, on another node or with a
  * newer version. They either retry the same pod forever or never retry, so denying the leader's
@@ -46,8 +54,7 @@ export const CONTROLLERS: ReadonlySet<string> = new Set([
   `${KUBE_SYSTEM_ACCOUNT_PREFIX}device-taint-eviction-controller`,
   // Preemption by a pod of higher priority.
   'system:kube-scheduler',
-  // Any controller, if kube-controller-manager runs without --use-service-account-credentials.
-  'system:kube-controller-manager',
+  CONTROLLER_MANAGER,
 ]);
 
 /**

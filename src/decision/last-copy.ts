@@ -15,7 +15,8 @@ export interface Volume {
 /** Why a volume may hold the last good copy of some data, although a quorum of voters answers. */
 export interface LastCopyRisk {
   readonly cause: string;
-  readonly buildAdvice: (guard: Guard) => readonly Advice[];
+  /** `isProtected` is true for a claim under deletion protection, which `spec.suspend` does not let go. */
+  readonly buildAdvice: (guard: Guard, isProtected?: boolean) => readonly Advice[];
 }
 
 /**
@@ -82,11 +83,13 @@ function followsAgreedCluster({ clusterId, leader }: StatusAnswer, view: Cluster
   );
 }
 
-function buildNewerDataAdvice(guard: Guard): readonly Advice[] {
+function buildNewerDataAdvice(guard: Guard, isProtected = false): readonly Advice[] {
+  const restore: Advice = [
+    `if the others came back empty, keep this data and restore etcd from it: see ${formatRepairLink('a-survivor-has-the-data')}`,
+  ];
+  if (isProtected) return [restore];
   return [
-    [
-      `if the others came back empty, keep this data and restore etcd from it: see ${formatRepairLink('a-survivor-has-the-data')}`,
-    ],
+    restore,
     [
       'if you restored etcd or created it anew on purpose, suspend its guard, retry, then resume it',
       formatSuspendCommand(guard),

@@ -1,6 +1,10 @@
 import { isAutoMade, hasSeenQuorumOrIsSuspended } from '../kubernetes/guards/auto-made.ts';
 import { matchesLabels, formatSelector } from '../kubernetes/guards/label-selector.ts';
 import type { ClusterSnapshot, ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
+import {
+  getDeletionProtection,
+  listProtectedClaims,
+} from '../kubernetes/guards/deletion-protection.ts';
 import type { EtcdGuard } from '../kubernetes/guards/guard-resource.ts';
 import type { Protection } from '../kubernetes/guards/unprotected-pods.ts';
 import { getClaimNames } from '../kubernetes/members/claims.ts';
@@ -77,8 +81,8 @@ function withMissedNames(
 }
 
 /**
- * Returns the condition of a guard that shares pods with other guards, or null if it shares none. User guards ignore
- * overlaps with the guards that auto-protect made.
+ * Returns the condition of a guard that shares pods with other guards, or null if it shares none. An overlap of a
+ * user guard and an auto-made one is reported by the one that does not apply.
  */
 function checkOverlap({
   object,
@@ -87,26 +91,33 @@ function checkOverlap({
 }: GuardWithContext): AcceptedCondition | null {
   const { namespace, name: ownName } = object.metadata;
   const pods = snapshot?.livePods ?? [];
-  const isAutoGuard = isAutoMade(object.metadata);
-  const overlappingGuards = namespaceGuards
+  const others = namespaceGuards
     .filter((other) => other.namespace === namespace && other.name !== ownName)
-    .filter(({ autoMade }) => isAutoGuard || !autoMade)
-    // If this guard is auto-made and has seen a quorum or is suspended, ignore the user guards that have neither seen a
-    // quorum nor been suspended. They don't take precedence over it (see `keepGuardsWithPrecedence`).
-    .filter(
-      (other) =>
-        !isAutoGuard ||
-        other.autoMade ||
-        other.hasSeenQuorumOrIsSuspended ||
-        !hasSeenQuorumOrIsSuspended({ object }),
-    )
     .filter(
       ({ selector }) =>
         selector !== null && pods.some(({ labels }) => matchesLabels(selector, labels)),
     );
-  const userGuards = overlappingGuards.filter(({ autoMade }) => !autoMade).map(({ name }) => name);
-  if (userGuards.length > 0 && isAutoGuard) return buildYieldCondition(userGuards);
-  return buildOverlapCondition(overlappingGuards.map(({ name }) => name));
+  const autoMade = others.filter((other) => other.autoMade);
+  const userGuards = others.filter((other) => !other.autoMade);
+  if (!isAutoMade(object.metadata)) {
+    const protector = autoMade.find(({ protectsClaims }) => protectsClaims);
+    return protector !== undefined && getDeletionProtection(object) === undefined
+      ? buildProtectorCondition(protector.name)
+      : buildOverlapCondition(userGuards.map(({ name }) => name));
+  }
+  // The user guards that take precedence, as in `keepGuardsWithPrecedence`.
+  const superseding = userGuards
+    .filter((other) => other.hasSeenQuorumOrIsSuspended || !hasSeenQuorumOrIsSuspended({ object }))
+    .filter((other) => other.setsDeletionProtection || listProtectedClaims(object).length === 0);
+  return superseding.length > 0
+    ? buildYieldCondition(superseding.map(({ name }) => name))
+    : buildOverlapCondition(autoMade.map(({ name }) => name));
+}
+
+/** Builds the condition of a user guard that would end the deletion protection of an auto-made guard by omission. */
+function buildProtectorCondition(autoGuard: string): AcceptedCondition {
+  const message = `the auto-made EtcdGuard ${autoGuard} has deletion protection, and takes precedence until this one sets spec.policy.deletionProtection to true or false`;
+  return buildFalseCondition('OverlapsAnotherGuard', message);
 }
 
 /**

@@ -49,6 +49,7 @@ const CONDITION_TYPES = [
   'Writable',
   'Progressing',
   'ServiceFound',
+  'DeletionProtected',
 ] as const;
 
 /** metav1.Condition. */
@@ -104,18 +105,20 @@ interface ObservedCluster extends RoundResult {
 }
 
 /**
- * The conditions about the etcd's StatefulSet rollouts and Services. Only the etcd-guard replica that holds the Lease
- * determines them. Each field holds a condition with status False, or is null.
+ * The conditions about the etcd's StatefulSet rollouts, its Services and the owners of its claims. Only the etcd-guard
+ * replica that holds the Lease determines them. Each field holds a condition with status False, or is null.
  */
 export interface WorkloadConditions {
   readonly Progressing: ConditionState | null;
   readonly ServiceFound: ConditionState | null;
+  readonly DataKept: ConditionState | null;
 }
 
 /** What a status needs besides the view. Each condition is null for guards that it does not apply to. */
 interface StatusExtras extends WorkloadConditions {
   readonly InForce: ConditionState | null;
   readonly Injects: ConditionState | null;
+  readonly DeletionProtected: ConditionState | null;
   /** True if a quorum of the cluster has ever been seen. */
   readonly hasSeenQuorum: boolean;
 }
@@ -139,6 +142,8 @@ export function buildClusterStatus(
     Injects: null,
     Progressing: null,
     ServiceFound: null,
+    DataKept: null,
+    DeletionProtected: null,
     hasSeenQuorum: true,
   },
 ): ClusterStatus {
@@ -172,8 +177,8 @@ function buildConditions(
 ): readonly ObservedCondition[] {
   const { status, reason, message } = Accepted;
   const statesByType: Readonly<Record<ObservedCondition['type'], ConditionState | null>> = {
-    DataKept: buildDataKeptCondition(cluster.pods ?? []),
     ...extras,
+    DataKept: extras.DataKept ?? buildDataKeptCondition(cluster.pods ?? []),
     Accepted: { status, reason, message },
     ...('failure' in cluster
       ? {

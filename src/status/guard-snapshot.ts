@@ -14,6 +14,8 @@ import {
   type ObservedMember,
   type WorkloadConditions,
 } from './cluster-status.ts';
+import { CLAIM_OWNER_DELETED } from './deleted-owners.ts';
+import { buildDeletionProtectedCondition } from './deletion-protection.ts';
 import { buildInForceCondition } from './in-force.ts';
 import type { GuardSnapshot } from './observation.ts';
 import type { Placement } from './placement.ts';
@@ -63,6 +65,7 @@ export function buildGuardStatus(
     ...workloadConditions,
     InForce,
     Injects: buildInjectsCondition(resolved),
+    DeletionProtected: buildDeletionProtectedCondition(resolved.object),
     hasSeenQuorum,
   };
   const status = withLastKnownVoters(
@@ -81,13 +84,18 @@ function getPlacement({ snapshot, nodes = [] }: GuardWithContext): Placement | u
   return { pods, nodes };
 }
 
-/** Returns the conditions about rollouts and Services from the stored status. */
+/** Returns the conditions about rollouts, Services and the owners of claims from the stored status. */
 export function getStoredWorkloadConditions({ storedStatus }: ResolvedGuard): WorkloadConditions {
   const find = (type: keyof WorkloadConditions) => {
     const stored = storedStatus.conditions?.find((condition) => condition.type === type);
     return stored?.status === 'False' ? buildFalseCondition(stored.reason, stored.message) : null;
   };
-  return { Progressing: find('Progressing'), ServiceFound: find('ServiceFound') };
+  const DataKept = find('DataKept');
+  return {
+    Progressing: find('Progressing'),
+    ServiceFound: find('ServiceFound'),
+    DataKept: DataKept?.reason === CLAIM_OWNER_DELETED ? DataKept : null,
+  };
 }
 
 /**

@@ -13,13 +13,19 @@ import {
 } from '../kubernetes/api/api.ts';
 import type { ClusterReader, ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
 import { guardsIn } from '../kubernetes/guards/guard-resource.ts';
-import { parseVolumeRecords, updateVolumeRecords } from '../kubernetes/guards/volume-records.ts';
+import {
+  parseVolumeRecords,
+  updateVolumeRecords,
+  type VolumeRecords,
+} from '../kubernetes/guards/volume-records.ts';
 import type { GuardGauges } from '../telemetry/metrics.ts';
 import { KubernetesSource } from '../kubernetes/guards/kubernetes-source.ts';
 import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
 import type { RecordEvent } from '../webhook/admission/events.ts';
 import { buildGuardStatus, getStoredWorkloadConditions } from './guard-snapshot.ts';
 import type { ClusterStatus, WorkloadConditions } from './cluster-status.ts';
+import { readDeletedOwnerCondition } from './deleted-owners.ts';
+import { dropRecordsTakenOver } from './deletion-protection.ts';
 import { RolloutMonitor } from './held-rollout.ts';
 import { readServiceFoundCondition } from './missing-service.ts';
 import type { ReconcileHook, WriteContext } from './reconcile-hook.ts';
@@ -333,7 +339,7 @@ export class StatusReconciler {
     await this.#writeToPods(resolved, roundResult, state);
   }
 
-  /** Checks the pods' StatefulSets and Services. A failed read leaves the stored condition as it is. */
+  /** Checks the pods' StatefulSets, Services and claims. A failed read leaves the stored condition as it is. */
   async #readWorkloadConditions(
     resolved: ResolvedGuard,
     protectionGap: ProtectionGap | null,
@@ -342,7 +348,7 @@ export class StatusReconciler {
     const stored = getStoredWorkloadConditions(resolved);
     const { snapshot } = resolved;
     if (snapshot === null) return stored;
-    const [Progressing, ServiceFound] = await Promise.all([
+    const [Progressing, ServiceFound, DataKept] = await Promise.all([
       rollouts
         .check(snapshot, protectionGap, stored.Progressing !== null)
         .catch((error: unknown) => {
@@ -353,8 +359,9 @@ export class StatusReconciler {
       readServiceFoundCondition(snapshot, this.#context.reader.api).catch(
         onApiError(stored.ServiceFound),
       ),
+      readDeletedOwnerCondition(snapshot).catch(onApiError(stored.DataKept)),
     ]);
-    return { Progressing, ServiceFound };
+    return { Progressing, ServiceFound, DataKept };
   }
 
   #getDelayMs({ metadata }: KubernetesObject, state: GuardState): number {
@@ -372,11 +379,7 @@ export class StatusReconciler {
     state: GuardState,
   ): Promise<void> {
     const { api, mayWrite } = this.#context;
-    const records = parseVolumeRecords(resolved.object);
-    const volumes =
-      resolved.snapshot === null
-        ? records
-        : await updateVolumeRecords(records, resolved.snapshot, answers, () => API_TIMEOUT_MS);
+    const volumes = await this.#readVolumeRecords(resolved, answers);
     const sinceWrittenMs = performance.now() - state.writtenAt;
     const next = buildStatusWrite({
       ...resolved,
@@ -394,6 +397,19 @@ export class StatusReconciler {
     await request;
     state.writtenAt = performance.now();
     if (next.hasChanges) state.changedAt = state.writtenAt;
+  }
+
+  /** Returns what `status.volumes` should be after these answers. */
+  async #readVolumeRecords(
+    { object, snapshot }: ResolvedGuard,
+    answers: RoundResult['answers'],
+  ): Promise<VolumeRecords> {
+    const stored = parseVolumeRecords(object);
+    if (snapshot === null) return stored;
+    const records = await updateVolumeRecords(stored, snapshot, answers, () => API_TIMEOUT_MS);
+    if (snapshot.livePods.length > 0) return records;
+    const namespaceGuards = this.#context.guards.listInNamespace(snapshot.guard.namespace);
+    return dropRecordsTakenOver(records, object, namespaceGuards);
   }
 
   /** Updates the role labels and runs the add-ons' hooks. */

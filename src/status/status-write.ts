@@ -12,7 +12,7 @@ import {
   type MemberStatus,
 } from '../kubernetes/guards/guard-resource.ts';
 import type { ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
-import type { VolumeRecords } from '../kubernetes/guards/volume-records.ts';
+import { parseVolumeRecords, type VolumeRecords } from '../kubernetes/guards/volume-records.ts';
 import type { ClusterStatus } from './cluster-status.ts';
 import { toSingleLine, truncateLine } from '../text/sanitize.ts';
 import { needsStatusRefresh } from './intervals.ts';
@@ -22,8 +22,8 @@ interface StatusUpdate extends Pick<ResolvedGuard, 'object' | 'storedStatus'> {
   readonly snapshot: Pick<LedgerSnapshot, 'guard' | 'pods' | 'readAtMs'> | null;
   readonly status: ClusterStatus;
   /**
-   * The value to store in `status.volumes`. A change in it never causes a write by itself, because its records contain
-   * a raft index, which changes all the time.
+   * The value to store in `status.volumes`. Only a claim that is added or dropped causes a write by itself, because the
+   * records contain a raft index, which changes all the time.
    */
   readonly volumes: VolumeRecords;
   /** If true, a change in condition messages alone does not cause a write. */
@@ -56,7 +56,8 @@ export function buildStatusWrite(update: StatusUpdate): StatusWrite | null {
   const activeEntries = filterActiveEntries(entries, update);
   const unchanged =
     isDeepStrictEqual(toComparable(previous, update), toComparable(next, update)) &&
-    Object.keys(activeEntries).length === Object.keys(entries).length;
+    Object.keys(activeEntries).length === Object.keys(entries).length &&
+    isDeepStrictEqual(getClaimUids(parseVolumeRecords(object)), getClaimUids(update.volumes));
   const nowMs = Date.parse(update.status.lastCheckTime);
   if (unchanged && !needsStatusRefresh(previous.lastCheckTime, nowMs, update.maxStatusAgeMs))
     return null;
@@ -64,6 +65,10 @@ export function buildStatusWrite(update: StatusUpdate): StatusWrite | null {
   const volumes = Object.keys(update.volumes).length === 0 ? {} : { volumes: update.volumes };
   const status = { ...getUnknownFields(object), ...next, ...ledger, ...volumes };
   return { object: { ...object, status }, hasChanges: !unchanged };
+}
+
+function getClaimUids(records: VolumeRecords): ReadonlySet<string> {
+  return new Set(Object.keys(records).filter((uid) => records[uid]?.claim !== undefined));
 }
 
 /** Returns the part of a status whose changes cause a write. */

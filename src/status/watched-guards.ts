@@ -6,6 +6,10 @@ import {
   hasSeenQuorumOrIsSuspended,
   mayBeSuperseded,
 } from '../kubernetes/guards/auto-made.ts';
+import {
+  getDeletionProtection,
+  listProtectedClaims,
+} from '../kubernetes/guards/deletion-protection.ts';
 import type { WatchedGuard } from '../kubernetes/guards/watched-guard.ts';
 import { parseVolumeRecords } from '../kubernetes/guards/volume-records.ts';
 import type { KubernetesApi, KubernetesObject } from '../kubernetes/api/api.ts';
@@ -26,6 +30,12 @@ export interface CachedGuard extends NamespacedName, WatchedGuard {
   readonly autoMade: boolean;
   /** True if the guard has seen a quorum or is suspended. */
   readonly hasSeenQuorumOrIsSuspended: boolean;
+  /** True if the stored status names a leader. */
+  readonly hasLeader: boolean;
+  /** True if `policy.deletionProtection` is set, to either value. */
+  readonly setsDeletionProtection: boolean;
+  /** True if its deletion protection keeps a claim. */
+  readonly protectsClaims: boolean;
   /** The keys of `status.volumes`. */
   readonly volumeUids: readonly string[];
   /** The cluster's health according to the stored status. It is `trouble` (needs attention) if Accepted is False. */
@@ -65,6 +75,9 @@ export function toCachedGuard(object: KubernetesObject): CachedGuard {
     mayBeSuperseded: mayBeSuperseded({ object, guard }),
     autoMade,
     hasSeenQuorumOrIsSuspended: hasSeenQuorumOrIsSuspended({ object }),
+    hasLeader: guard?.status.leader !== undefined,
+    setsDeletionProtection: getDeletionProtection(object) !== undefined,
+    protectsClaims: listProtectedClaims(object).length > 0,
     volumeUids,
     overallHealth,
   };

@@ -55,6 +55,7 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   ready: 'pods that are Ready',
   unready: 'pods that are not Ready',
   unused: "no pod uses the target's claim",
+  protected: "deletion protection keeps the target's claim",
   volumeLost: "the target's claim is in phase Lost",
   noSpace: 'members with a NOSPACE alarm',
   leader: 'policy.leader',

@@ -143,6 +143,15 @@ export function claimObject(
   return { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec, status: { phase } };
 }
 
+/** The `status.volumes` of a guard that has seen these pods answer from their claims. */
+export function recordClaims(pods: readonly string[]): Readonly<Record<string, unknown>> {
+  const records = pods.map((pod, at) => [
+    `uid-of-data-${pod}`,
+    { pod, claim: `data-${pod}`, member: `a${at + 1}`, clusterId: 'c1', raftIndex: '5' },
+  ]);
+  return Object.fromEntries(records);
+}
+
 /** The spec of a pod that has its data on a claim, as StatefulSets make it: `data-etcd-0`. */
 export function claimingSpec(pod: string, claim = `data-${pod}`) {
   return {

@@ -4,6 +4,7 @@ import { parseMemberId } from '../../src/decision/member-id.ts';
 import { ApiError } from '../../src/kubernetes/api/api.ts';
 import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
 import { parseGuardStatus } from '../../src/kubernetes/guards/guard-resource.ts';
+import { listRecordedClaims } from '../../src/kubernetes/guards/deletion-protection.ts';
 import { KubernetesSource } from '../../src/kubernetes/guards/kubernetes-source.ts';
 import { buildGuardSnapshot } from '../../src/status/guard-snapshot.ts';
 import { observe } from '../../src/status/observation.ts';
@@ -14,6 +15,8 @@ import type { NewEvent } from '../../src/webhook/admission/events.ts';
 import { FakeEtcd } from '../fakes/etcd.ts';
 import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
 import {
+  claimingSpec,
+  claimObject,
   guardObject,
   namespaceObject,
   ON_HOST_PATH,
@@ -341,4 +344,75 @@ describe('a missing Service', () => {
     await advance(INTERVAL_MS);
     expect(getStatus().reason).toBeUndefined();
   });
+});
+
+describe('claims', () => {
+  const OWNER = { kind: 'StatefulSet', name: 'etcd', uid: 'uid-of-set-etcd' };
+  const REMOVE_OWNERS = `kubectl patch pvc data-etcd-0 data-etcd-1 data-etcd-2 -n default --type=merge -p '{"metadata":{"ownerReferences":null}}'`;
+  const listClaims = (guard = 'etcd') =>
+    listRecordedClaims(api.at('EtcdGuard', guard)).map(({ name }) => name);
+
+  function putMembers(labels = { app: 'etcd' }): void {
+    for (const pod of PODS) api.put(podObject(pod, { labels, spec: claimingSpec(pod) }));
+  }
+
+  beforeEach(async () => {
+    for (const pod of PODS) api.put(claimObject(`data-${pod}`, { owner: OWNER }));
+    putMembers();
+    await advance(3_000);
+  });
+
+  test('are recorded as soon as a member answers from them, though nothing else changes', () => {
+    expect(listClaims()).toHaveLength(3);
+    expect(getStatus().reason).toBeUndefined();
+  });
+
+  test('are named with the command that ends their protection, which is no problem', async () => {
+    expect(findCondition('DeletionProtected')).toBeUndefined();
+    changeSpec({ policy: { deletionProtection: true } });
+    await advance(3_000);
+    expect(findCondition('DeletionProtected')).toMatchObject({
+      status: 'True',
+      message: expect.stringMatching(/keeps data-etcd-0, .*"deletionProtection":false/),
+    });
+    expect(toCachedGuard(api.at('EtcdGuard', 'etcd')).overallHealth).toBe('fine');
+  });
+
+  test.each(['runs again', 'is stopped'])(
+    'with a deleted owner are shown with the way to keep them, if etcd %s',
+    async (state) => {
+      api.remove('StatefulSet', 'etcd');
+      if (state === 'is stopped') for (const pod of PODS) api.remove('Pod', pod);
+      await advance(INTERVAL_MS);
+      expect(getStatus().reason).toBe('ClaimOwnerDeleted');
+      await expectShownEverywhere('DataKept', REMOVE_OWNERS);
+      for (const pod of PODS) api.put(claimObject(`data-${pod}`));
+      await advance(INTERVAL_MS);
+      expect(findCondition('DataKept')).toBeUndefined();
+    },
+  );
+
+  test('that are terminating go before those with a deleted owner', async () => {
+    api.remove('StatefulSet', 'etcd');
+    api.put(claimObject('data-etcd-0', { terminating: true }));
+    await advance(INTERVAL_MS);
+    expect(getStatus().reason).toBe('ClaimTerminating');
+  });
+
+  test.each([
+    [{}, 3],
+    [{ deletionProtection: true }, 0],
+  ])(
+    'of a guard without pods pass to the guard of their pods if that has the policy %j',
+    async (policy, left) => {
+      changeSpec({ policy: { deletionProtection: true } });
+      const labels = { app: 'renamed' };
+      api.put(
+        guardObject({ name: 'renamed', spec: { selector: { matchLabels: labels }, policy } }),
+      );
+      putMembers(labels);
+      await advance(INTERVAL_MS);
+      expect([listClaims().length, listClaims('renamed').length]).toEqual([left, 3]);
+    },
+  );
 });

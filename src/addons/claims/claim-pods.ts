@@ -1,5 +1,6 @@
 import {
   ApiError,
+  onApiError,
   orApiError,
   type ApiGetter,
   type ApiReader,
@@ -13,7 +14,8 @@ import type { StatefulSet } from '../../objects/kinds.ts';
 import { formatSelector, type LabelSelector } from '../../kubernetes/guards/label-selector.ts';
 import { mergeSelectors } from '../../kubernetes/guards/merge-selectors.ts';
 import type { Pod } from '../../objects/pod.ts';
-import { podsIn, statefulSetsIn } from '../../kubernetes/api/resources.ts';
+import { isDeletedWithPods } from '../../kubernetes/members/stateful-set.ts';
+import { isStatefulSet, podsIn, statefulSetsIn } from '../../kubernetes/api/resources.ts';
 
 /** A guarded pod, with the client and the timeout for reading the objects that it refers to. */
 interface GuardedPod {
@@ -143,6 +145,21 @@ export async function hasLiveStatefulSet(
     );
   });
   return (await Promise.all(checks)).includes(true);
+}
+
+/** True if each pod's StatefulSet is deleted, or the pod has none and is terminating. False if that is not known. */
+export async function areAllPodsGoing(
+  pods: readonly LivePod[],
+  api: ApiGetter,
+  remainingMs: () => number,
+): Promise<boolean> {
+  const checks = pods.map(async ({ namespace, owner, terminating }) => {
+    if (owner === null || !isStatefulSet(owner)) return terminating;
+    return api
+      .get(statefulSetsIn(namespace), owner.name, remainingMs())
+      .then((set) => set === null || isDeletedWithPods(set), onApiError(false));
+  });
+  return (await Promise.all(checks)).every(Boolean);
 }
 
 interface ClaimNameParts {

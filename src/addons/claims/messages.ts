@@ -1,3 +1,8 @@
+import { mayBeGarbageCollector } from '../../decision/callers.ts';
+import {
+  buildUnprotectAdvice,
+  formatRemoveOwnersCommand,
+} from '../../decision/messages/deletion-protection.ts';
 import { findRemainingVoters, getMemberName } from '../../decision/cluster-view.ts';
 import { BREAK_GLASS_ANNOTATION } from '../../decision/rules/break-glass.ts';
 import { buildRestoreAdvice, formatRepairLink } from '../../decision/messages/repair-page.ts';
@@ -21,6 +26,19 @@ import { isPodReady, type ClaimDecision, type ClaimReason, type ClaimEvaluation 
  * deletion of a claim that holds data gets a warning about the loss.
  */
 export function formatVerdict({ kind, reason, evaluation, overriddenReason }: ClaimDecision) {
+  if (reason === 'DeletionProtected' || (kind === 'deny' && isProtectedAndStopping(evaluation))) {
+    const content = describeProtection(evaluation, overriddenReason);
+    return { message: formatContent(content, evaluation), warnings: [] };
+  }
+  return formatUnprotectedVerdict(kind, reason, evaluation, overriddenReason);
+}
+
+function formatUnprotectedVerdict(
+  kind: ClaimDecision['kind'],
+  reason: ClaimReason,
+  evaluation: ClaimEvaluation,
+  overriddenReason?: ClaimReason,
+) {
   // etcd's operator is not denied, but gets the denial as a warning.
   if (overriddenReason !== undefined) {
     const warning = formatOperatorWarning(
@@ -150,12 +168,52 @@ function describeUncheckedAllow(evaluation: ClaimEvaluation, why: string): strin
   return `etcd-guard allows deleting ${formatClaim(evaluation)} unchecked: ${why}. The data of ${formatNames(evaluation.situation.claim.pods)} is lost with it.`;
 }
 
+function isScaledToZero({ situation: { guards } }: ClaimEvaluation): boolean {
+  const sets = guards[0]?.statefulSets ?? [];
+  return sets.length > 0 && sets.every(({ replicas }) => replicas === 0);
+}
+
+/** True if deletion protection keeps the claim, and etcd is shut down or about to be. No wait ends such a denial. */
+function isProtectedAndStopping(evaluation: ClaimEvaluation): boolean {
+  const { protectedBy, shutDown } = evaluation.situation.claim;
+  return protectedBy !== undefined && (shutDown === true || isScaledToZero(evaluation));
+}
+
+/** Describes a denial by deletion protection. `rowReason` is why the rules for a running etcd keep the claim. */
+function describeProtection(evaluation: ClaimEvaluation, rowReason?: ClaimReason): DenialParts {
+  const { claim, request, guards } = evaluation.situation;
+  const unprotect =
+    claim.protectedBy === undefined ? [] : [buildUnprotectAdvice(claim.protectedBy)];
+  const keep: readonly Advice[] = mayBeGarbageCollector(request.user)
+    ? [
+        [
+          'its owner is deleted; to keep the claim, take the owner off',
+          formatRemoveOwnersCommand(claim.namespace, [claim.name]),
+        ],
+      ]
+    : [];
+  const denial =
+    rowReason === undefined || isProtectedAndStopping(evaluation)
+      ? ''
+      : MESSAGES[rowReason](evaluation);
+  if (typeof denial === 'string') {
+    const why = `${describeClaimData(evaluation)}, which has deletion protection: its data stays when etcd is stopped or deleted.`;
+    return { why: [why], next: [...keep, ...unprotect, buildOverrideAdvice(evaluation)] };
+  }
+  const exception = guards.every(({ suspended }) => suspended === true)
+    ? 'also under spec.suspend'
+    : 'whoever deletes it';
+  return {
+    ...denial,
+    why: [...denial.why, `Deletion protection keeps it, ${exception}.`],
+    next: [...keep, ...denial.next, ...unprotect],
+  };
+}
+
 /** Describes a denial while etcd is being shut down, when there is nothing to repair. Returns null otherwise. */
 function describeShutdown(evaluation: ClaimEvaluation): DenialParts | null {
-  const { guards, pods, claim } = evaluation.situation;
-  const sets = guards[0]?.statefulSets ?? [];
-  const isShuttingDown = sets.length > 0 && sets.every(({ replicas }) => replicas === 0);
-  if (!isShuttingDown || evaluation.lastCopyRisk !== null) return null;
+  const { pods, claim } = evaluation.situation;
+  if (!isScaledToZero(evaluation) || evaluation.lastCopyRisk !== null) return null;
   const podNames = pods.map(({ name }) => `pod/${name}`).join(' ');
   return {
     why: [`${describeClaimData(evaluation)}, which is being shut down but still has pods.`],
@@ -199,7 +257,13 @@ function describeLastCopy(evaluation: ClaimEvaluation): DenialParts | null {
     why: [
       `${describeClaimData(evaluation)}, and may be the last good copy: ${evaluation.lastCopyRisk.cause}.`,
     ],
-    next: [...evaluation.lastCopyRisk.buildAdvice(guard), buildOverrideAdvice(evaluation)],
+    next: [
+      ...evaluation.lastCopyRisk.buildAdvice(
+        guard,
+        evaluation.situation.claim.protectedBy !== undefined,
+      ),
+      buildOverrideAdvice(evaluation),
+    ],
   };
 }
 

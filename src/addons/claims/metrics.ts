@@ -14,7 +14,7 @@ export const metricDescriptions = {
     absent: 'Each series is absent until its first review.',
     labels: {
       decision: DECISIONS,
-      reason: [...REASONS, 'DataInUse', 'InternalError'],
+      reason: [...REASONS, 'DataInUse', 'DeletionProtected', 'InternalError'],
       ...GUARD_LABELS,
     },
   },

@@ -7,6 +7,10 @@ import {
   type ClusterReader,
   type ParsedGuardObject,
 } from '../../kubernetes/guards/cluster-reader.ts';
+import {
+  listProtectedClaims,
+  toDeletionProtector,
+} from '../../kubernetes/guards/deletion-protection.ts';
 import { parseGuard, parseSelector, guardsIn } from '../../kubernetes/guards/guard-resource.ts';
 import { guardSpec } from '../../kubernetes/guards/guard-resource-schema.ts';
 import { isNamespaceTerminating } from '../../kubernetes/guards/protection.ts';
@@ -21,6 +25,7 @@ import { createTimeBudget, type TimeBudget } from '../../webhook/admission/deadl
 import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import type { ClaimRequest } from './claim-request.ts';
 import {
+  areAllPodsGoing,
   hasLiveStatefulSet,
   keepsDataOn,
   listMountingPods,
@@ -41,6 +46,7 @@ export interface ClaimSnapshot {
     | 'dataRecord'
     | 'unused'
     | 'shutDown'
+    | 'protectedBy'
     | 'templateUpdate'
   >;
 }
@@ -58,6 +64,8 @@ interface ReadContext {
   readonly reader: ClusterReader;
   /** The EtcdGuards of the claim's namespace. */
   readonly guardObjects: readonly KubernetesObject[];
+  /** The one of them whose deletion protection keeps the claim, if any does. */
+  readonly protector: KubernetesObject | undefined;
   readonly remainingMs: TimeBudget;
 }
 
@@ -70,7 +78,7 @@ export async function readClaim(
   reader: ClusterReader,
   timeoutMs: number,
 ): Promise<ClaimSnapshot> {
-  const { namespace, name } = request;
+  const { namespace, claimUid } = request;
   const remainingMs = createTimeBudget(timeoutMs, API_TIMEOUT_MS);
   const allGuardObjects = await reader.api.list(guardsIn(namespace), {}, remainingMs());
   const guardObjects = allGuardObjects.filter(
@@ -78,7 +86,21 @@ export async function readClaim(
   );
   if (guardObjects.length === 0) return NOT_GUARDED;
   if (await isNamespaceTerminating(reader.api, namespace, remainingMs())) return NOT_GUARDED;
-  const context = { request, reader, guardObjects, remainingMs };
+  const protector = guardObjects.find((guard) =>
+    listProtectedClaims(guard).some(({ uid }) => uid === claimUid),
+  );
+  const context = { request, reader, guardObjects, protector, remainingMs };
+  const snapshot = await readByPods(context);
+  if (protector === undefined) return snapshot ?? readUnusedClaim(context);
+  // A protected claim stays protected even if the pod that mounts it is not known to keep guarded data on it.
+  const { clusters, facts } = snapshot?.clusters.length ? snapshot : await readUnusedClaim(context);
+  return { clusters, facts: { ...facts, protectedBy: toDeletionProtector(protector) } };
+}
+
+/** Returns null if no guarded pod mounts the claim, and no pod is about to. */
+async function readByPods(context: ReadContext): Promise<ClaimSnapshot | null> {
+  const { request, reader, guardObjects, remainingMs } = context;
+  const { namespace, name } = request;
   const selectors = guardObjects.map(parseSelector);
   // Other pods that mount the claim, such as those of backup Jobs, say nothing about whose data is on it.
   const isGuarded = (pod: LivePod): boolean =>
@@ -87,7 +109,7 @@ export async function readClaim(
   if (pods.length > 0) return readUsedClaim(pods, context);
   // A claim still counts as in use while its StatefulSet is replacing the pod.
   const nextPod = await readPodFromTemplate(namespace, name, reader.api, remainingMs);
-  return nextPod === null ? readUnusedClaim(context) : readUsedClaim([nextPod], context);
+  return nextPod === null ? null : readUsedClaim([nextPod], context);
 }
 
 async function readUsedClaim(
@@ -108,7 +130,7 @@ async function readUsedClaim(
     dataAlreadyLost: false,
     noSignOfEtcd: !pods.some(looksLikeMember),
   };
-  if (guards.length > 1 || isSuspended(guard))
+  if (guards.length > 1 || isUnchecked(guard, context))
     return { clusters: guards.map(buildEmptyCluster), facts };
   const { cluster, snapshot } = await resolveGuard(guard, pod.name, context);
   if (snapshot === null) return { clusters: [cluster], facts };
@@ -130,15 +152,26 @@ async function readUsedClaim(
     ),
   );
   const record = findVolumeRecord(guard.object, request);
+  // `helm uninstall` may be followed at once by `kubectl delete pvc`.
+  const isShutDown =
+    spec.policy.shutdown === 'Allow' &&
+    absentPods.length === 0 &&
+    (await areAllPodsGoing(snapshot.livePods, snapshot.api, context.remainingMs));
   return {
     clusters: [{ ...cluster, pods: [...cluster.pods, ...absentFacts] }],
     facts: {
       ...facts,
       dataAlreadyLost: absentPods.length === 0 && losesDataByPod.every(Boolean),
       ...(record !== undefined && { dataRecord: toDataRecord(record) }),
+      ...(isShutDown && { shutDown: true }),
       templateUpdate: await readTemplateUpdate(getPodFacts(pod, spec), context),
     },
   };
+}
+
+/** True if the guard's suspension lets the claim go, so that its pods need not be read. */
+function isUnchecked(guard: ParsedGuardObject, { protector }: ReadContext): boolean {
+  return protector === undefined && isSuspended(guard);
 }
 
 /**
@@ -197,7 +230,7 @@ async function readUnusedClaim(context: ReadContext): Promise<ClaimSnapshot> {
     dataRecord: toDataRecord(record),
     unused: true,
   } as const;
-  if (guards.length > 1 || isSuspended(guard))
+  if (guards.length > 1 || isUnchecked(guard, context))
     return { clusters: guards.map(buildEmptyCluster), facts };
   const { cluster, snapshot } = await resolveGuard(guard, record.pod, context);
   const isShutDown =
@@ -206,11 +239,12 @@ async function readUnusedClaim(context: ReadContext): Promise<ClaimSnapshot> {
   return { clusters: [cluster], facts: { ...facts, ...(isShutDown && { shutDown: true }) } };
 }
 
-/** True if a pod of that name exists and no guard selects it any more, as after a change of a selector. */
+/** True if the claim is not protected, and no guard selects its pod any more, as after a change of a selector. */
 async function isNoLongerGuarded(
   name: string,
-  { request, reader, guardObjects, remainingMs }: ReadContext,
+  { request, reader, guardObjects, protector, remainingMs }: ReadContext,
 ) {
+  if (protector !== undefined) return false;
   const object = await reader.api.get(podsIn(request.namespace), name, remainingMs());
   const pod = object === null ? null : toLivePod(object);
   return pod !== null && findSelectingGuards(guardObjects, pod).length === 0;

@@ -1,5 +1,5 @@
 /** Decides whether a PersistentVolumeClaim with etcd data may be deleted. The decision table is `ROWS`. */
-import { isExempt } from '../../decision/callers.ts';
+import { isExempt, mayBeGarbageCollector } from '../../decision/callers.ts';
 import type { RuleContext } from '../../decision/rule-context.ts';
 import {
   hasQuorum,
@@ -15,7 +15,8 @@ import {
   type LastCopyRisk,
 } from '../../decision/last-copy.ts';
 import type { MemberId } from '../../decision/member-id.ts';
-import { isAllowedAsOperator, isGarbageCollectionAllowed } from '../../decision/operator.ts';
+import type { DeletionProtector } from '../../decision/messages/deletion-protection.ts';
+import { isAllowedAsOperator } from '../../decision/operator.ts';
 import type { TemplateUpdate } from '../../decision/member-setup.ts';
 import { evaluateProof, buildProofStep } from '../../decision/proof.ts';
 import { isBreakGlassActive } from '../../decision/rules/break-glass.ts';
@@ -55,8 +56,13 @@ export interface ClaimFacts {
   readonly dataRecord?: DataRecord;
   /** Set if no pod uses the claim or is about to. Then `pods` holds the last pod that `status.volumes` recorded. */
   readonly unused?: true;
-  /** Set if the claim is unused and its etcd is shut down: no etcd pod runs, and no StatefulSet will create one. */
+  /**
+   * Set if no StatefulSet will create a pod for the claim, and etcd's pods are gone. Under `shutdown: Allow` it is enough
+   * that they are going.
+   */
   readonly shutDown?: true;
+  /** The EtcdGuard whose deletion protection keeps the claim; absent if none does. */
+  readonly protectedBy?: DeletionProtector | undefined;
   /** Whether a deleted pod is recreated from an edited template, if known. Used only for advice in denials. */
   readonly templateUpdate?: TemplateUpdate | undefined;
 }
@@ -86,11 +92,11 @@ export interface ClaimEvaluation {
 
 export interface ClaimDecision {
   readonly kind: 'allow' | 'deny';
-  readonly reason: ClaimReason;
+  readonly reason: ClaimReason | 'DeletionProtected';
   /** True if a reservation has to be written before the deletion is allowed. */
   readonly reserve: boolean;
   readonly evaluation: ClaimEvaluation;
-  /** The reason for which any other caller would be denied. Set only if the deletion is allowed for etcd's operator. */
+  /** The reason of the row that denied the claim, if the operator is allowed or the reason is `DeletionProtected`. */
   readonly overriddenReason?: ClaimReason;
 }
 
@@ -130,18 +136,18 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'NotRunningHere',
-    when: 'it has never had a volume; or it [has lost its volume](#claims-in-phase-lost), and no pod of it is Ready or answers; or no pod uses it, no operator might still need it, and its etcd is scaled to 0 or deleted (with a warning)',
+    when: 'it has never had a volume; or it [has lost its volume](#claims-in-phase-lost), and no pod of it is Ready or answers; or its etcd is [shut down](#an-etcd-that-is-shut-down), no operator might still need it, and it is not protected (with a warning)',
     kind: 'allow',
     applies: (evaluation) =>
       evaluation.situation.claim.hasNoVolume ||
-      (evaluation.situation.claim.shutDown === true && !isKeptForOperator(evaluation.situation)) ||
+      isLeftOver(evaluation.situation) ||
       isLostAndIdle(evaluation),
   },
   {
     reason: 'Suspended',
-    when: 'each EtcdGuard of its pods has `spec.suspend: true`',
+    when: 'each EtcdGuard of its pods has `spec.suspend: true`, and it is not protected',
     kind: 'allow',
-    applies: ({ situation: { guards } }) => guards.every(({ suspended }) => suspended === true),
+    applies: ({ situation }) => isSuspended(situation),
   },
   {
     reason: 'BreakGlass',
@@ -163,7 +169,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'NotAMember',
-    when: 'its pods show no sign of etcd, no pod of its EtcdGuard answers, and the guard has never seen a quorum',
+    when: 'its pods show no sign of etcd, no pod of its EtcdGuard answers, the guard has never seen a quorum, and it is not protected',
     kind: 'allow',
     reserves: true,
     applies: (evaluation) =>
@@ -173,7 +179,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'Unverifiable',
-    when: 'the policy is `unknown: AllowUntilSeen`, no quorum of this etcd has ever answered, and etcd is not known to be leaderless',
+    when: 'the policy is `unknown: AllowUntilSeen`, no quorum of this etcd has ever answered, etcd is not known to be leaderless, and it is not protected',
     kind: 'allow',
     reserves: true,
     applies: (evaluation) =>
@@ -247,18 +253,40 @@ export function decideClaim(situation: ClaimSituation): ClaimDecision | QuerySte
     const match = applies(evaluation);
     if (match === false) continue;
     if (match !== true) return match;
-    if (kind === 'deny' && isAllowedAsOperator(situation)) return allowOperator(reason, evaluation);
+    if (kind === 'deny') return deny(reason, evaluation);
     return { kind, reason, reserve: reserves && !situation.request.dryRun, evaluation };
   }
   throw new Error('the last row applies to everything');
 }
 
+/** Returns the decision for a row that denies: etcd's operator is let through, unless the claim is protected. */
+function deny(reason: ClaimReason, evaluation: ClaimEvaluation): ClaimDecision {
+  const { situation } = evaluation;
+  const { protectedBy, ...claim } = situation.claim;
+  const denial = { kind: 'deny', reason, reserve: false, evaluation } as const;
+  if (protectedBy === undefined)
+    return isAllowedAsOperator(situation) ? allowOperator(reason, evaluation) : denial;
+  // Name the protection where it is the obstacle, so that nobody turns it off in vain.
+  const isObstacle =
+    claim.shutDown === true || decideClaim({ ...situation, claim }).kind === 'allow';
+  return isObstacle ? { ...denial, reason: 'DeletionProtected', overriddenReason: reason } : denial;
+}
+
 /**
- * True if etcd's operator might still need the claim although etcd has no pods. The operator might have removed the
- * pods only temporarily.
+ * True if etcd is shut down, and nothing keeps the claim. An operator might have removed the pods only temporarily, so
+ * its claims go only once their owner is deleted.
  */
-function isKeptForOperator(situation: ClaimSituation): boolean {
-  return situation.claim.customOwner !== undefined && !isGarbageCollectionAllowed(situation);
+function isLeftOver({ claim, request, guards }: ClaimSituation): boolean {
+  const isCollected =
+    mayBeGarbageCollector(request.user) &&
+    guards.every(({ policy }) => policy.shutdown === 'Allow');
+  const isKept =
+    claim.protectedBy !== undefined || (claim.customOwner !== undefined && !isCollected);
+  return claim.shutDown === true && !isKept;
+}
+
+function isSuspended({ claim, guards }: ClaimSituation): boolean {
+  return claim.protectedBy === undefined && guards.every(({ suspended }) => suspended === true);
 }
 
 /** True if the claim has lost its PersistentVolume, and no member shows that it still runs on that disk. */
@@ -269,7 +297,7 @@ function isLostAndIdle(evaluation: ClaimEvaluation): boolean | QueryStep {
   // The survivor of a lost quorum is not Ready, but answers.
   if (answers !== null)
     return claim.pods.every((pod) => (answers.get(pod)?.kind ?? 'silent') === 'silent');
-  const canAsk = obstacle === null && guards.length === 1 && guards[0]?.suspended !== true;
+  const canAsk = obstacle === null && guards.length === 1 && !isSuspended(evaluation.situation);
   return canAsk && QUERY_STEP;
 }
 
@@ -333,8 +361,9 @@ export function isPodReady({ situation: { claim, pods } }: ClaimEvaluation): boo
  * compare-and-swap on the ledger ensures that no other review has seen a quorum in the meantime.
  */
 function hasNeverSeenQuorum({ situation, view }: ClaimEvaluation): boolean | QueryStep {
-  const { guards, obstacle } = situation;
-  if (guards[0]?.neverSawQuorum !== true) return false;
+  const { guards, obstacle, claim } = situation;
+  // A claim is protected from its member's first answer on, whether or not a quorum has answered.
+  if (guards[0]?.neverSawQuorum !== true || claim.protectedBy !== undefined) return false;
   // After a transient failure, the next attempt may well see a quorum.
   if (obstacle !== null && obstacle.kind !== 'Misconfigured') return false;
   if (view === null) return obstacle === null ? QUERY_STEP : true;

@@ -2,6 +2,7 @@ import type { Reason } from '../../decision/situation.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { formatStatusColumns } from '../../status/cluster-status.ts';
 import type { Observation, ListedGuard } from '../../status/observation.ts';
+import { describeDeletionProtection } from '../../status/deletion-protection.ts';
 import { describeProblems } from '../../status/problems.ts';
 import {
   describeWeaknesses,
@@ -105,6 +106,7 @@ function buildObservedContent(observation: Observation): CardContent {
   const details = html`<p class="aside">
       ${columns.map(([title, value]) => `${title}: ${value}`).join(' · ')}
     </p>
+    ${describeDeletionProtection(observation.status).map((text) => html`<p class="aside">${text}</p>`)}
     ${listNotes(observation).map((note) => html`<p class="note">${note}</p>`)}
     ${
       rows.length > 0 &&

@@ -8,6 +8,10 @@ import {
   type ClusterView,
   type MemberView,
 } from '../../decision/cluster-view.ts';
+import {
+  buildUnprotectAdvice,
+  type DeletionProtector,
+} from '../../decision/messages/deletion-protection.ts';
 import { formatSuspendCommand } from '../../decision/messages/guard-command.ts';
 import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 import type { LastCopyRisk } from '../../decision/last-copy.ts';
@@ -34,6 +38,8 @@ export interface Shrink {
   readonly firstOrdinals?: readonly [before: number, after: number];
   /** True if the retention policy deletes the PersistentVolumeClaims along with the pods or the StatefulSet. */
   readonly deletesClaims?: boolean;
+  /** Set if deletion protection keeps some of those claims. */
+  readonly protectedBy?: DeletionProtector | undefined;
   /** Absent if the data of all removed pods is known to outlive them. */
   readonly dataLoss?: DataLoss | undefined;
   readonly user: Caller;
@@ -63,10 +69,25 @@ export interface ClusterObservation {
 }
 
 /** One verdict for all removed pods together. It uses the reasons of the decision table for pods. */
-export type ShrinkVerdict = Pick<Verdict, 'kind' | 'reason' | 'message' | 'warnings'>;
+export interface ShrinkVerdict extends Pick<Verdict, 'kind' | 'message' | 'warnings'> {
+  readonly reason: Reason | 'DeletionProtected';
+}
 
 /** Returns the verdict if it does not depend on etcd's state. Otherwise returns null, and `decideWithEtcd` decides. */
 export function decideWithoutEtcd(shrink: Shrink): ShrinkVerdict | null {
+  const verdict = isProtectedScaleDown(shrink) ? null : allowShutdown(shrink);
+  return verdict ?? decideByCallerAndGuards(shrink);
+}
+
+/** True if a scale-down would delete protected claims. A deletion passes, so that no uninstall stops halfway. */
+function isProtectedScaleDown(
+  shrink: Shrink,
+): shrink is Shrink & { readonly protectedBy: DeletionProtector } {
+  return shrink.operation === 'scale' && shrink.protectedBy !== undefined;
+}
+
+/** Allows the request if its guards are suspended, or allow this shutdown. Returns null otherwise. */
+function allowShutdown(shrink: Shrink): ShrinkVerdict | null {
   if (shrink.guards.every(({ suspended }) => suspended === true)) {
     return allowWithWarning(
       shrink,
@@ -75,13 +96,20 @@ export function decideWithoutEtcd(shrink: Shrink): ShrinkVerdict | null {
     );
   }
   if (isShutdown(shrink) && shrink.guards.every(({ policy }) => policy.shutdown === 'Allow')) {
-    const dataLossNote = shrink.deletesClaims ? ', and its data is deleted with its claims' : '';
+    const dataLossNote =
+      shrink.deletesClaims && shrink.protectedBy === undefined
+        ? ', and its data is deleted with its claims'
+        : '';
     return allowWithWarning(
       shrink,
       'Suspended',
       `(policy.shutdown: Allow): etcd ${shrink.operation === 'recreate' ? 'may stop until the new pods run' : 'stops'}${dataLossNote}`,
     );
   }
+  return null;
+}
+
+function decideByCallerAndGuards(shrink: Shrink): ShrinkVerdict | null {
   if (isExempt(shrink.user, shrink.guards)) {
     const note =
       shrink.operation === 'recreate'
@@ -105,6 +133,42 @@ export function decideWithoutEtcd(shrink: Shrink): ShrinkVerdict | null {
  * StatefulSet needs no proof and writes no reservation.
  */
 export function decideWithEtcd(shrink: Shrink, observation: ClusterObservation): ShrinkVerdict {
+  return isProtectedScaleDown(shrink) && !removesOnlyFormerVoters(observation)
+    ? denyProtectedScaleDown(shrink, shrink.protectedBy)
+    : decideByCluster(shrink, observation);
+}
+
+/** True if etcd has a leader, and lists no voter in the pods that the request removes. */
+function removesOnlyFormerVoters({ removedPods, view, lastCopyRisk }: ClusterObservation): boolean {
+  return (
+    view.memberListState === 'agreed' &&
+    view.leader.kind === 'confirmed' &&
+    lastCopyRisk === undefined &&
+    getVotersInPods(removedPods, view).length === 0
+  );
+}
+
+function denyProtectedScaleDown(shrink: Shrink, protector: DeletionProtector): ShrinkVerdict {
+  const policy = '{"spec":{"persistentVolumeClaimRetentionPolicy":{"whenScaled":"Retain"}}}';
+  const removeMembers: Advice = [
+    `for fewer members, remove them from a healthy etcd first: see ${REMOVAL_LINK}`,
+  ];
+  return deny('DeletionProtected', {
+    why: [
+      `${describeShrink(shrink)} would delete claims of etcd cluster ${toObjectKey(protector)}, which has deletion protection (whenScaled: Delete).`,
+    ],
+    next: [
+      ...(shrink.to === 0 ? [] : [removeMembers]),
+      [
+        'to keep the claims, change the retention policy, then retry',
+        `kubectl patch statefulset ${shrink.name} -n ${protector.namespace} --type=merge -p '${policy}'`,
+      ],
+      buildUnprotectAdvice(protector),
+    ],
+  });
+}
+
+function decideByCluster(shrink: Shrink, observation: ClusterObservation): ShrinkVerdict {
   const { removedPods, view, failure, lastCopyRisk } = observation;
   const cluster = `etcd cluster ${toObjectKey(shrink.guards[0])}`;
   if (failure === null && removedPods.length === 0 && !mayDeleteData(shrink, view)) {
@@ -326,15 +390,24 @@ function allowWithWarning(shrink: Shrink, reason: Reason, why: string): ShrinkVe
     : describeLossByRecreation(shrink);
   return {
     ...verdict,
-    warnings: [verdict.message, toSingleLine(lossWarning)].filter((text) => text !== ''),
+    warnings: [verdict.message, toSingleLine(lossWarning), describeKeptClaims(shrink)].filter(
+      (text) => text !== '',
+    ),
   };
+}
+
+/** Says that the garbage collector will be refused the claims. Empty if they are not protected. */
+function describeKeptClaims({ protectedBy, operation }: Shrink): string {
+  if (protectedBy === undefined || operation !== 'delete') return '';
+  const { name, namespace } = protectedBy;
+  return `Deletion protection keeps its claims. To keep them for good, or to delete them: kubectl describe etcdguard ${name} -n ${namespace}`;
 }
 
 function allow(reason: Reason, message: string): ShrinkVerdict {
   return { kind: 'allow', reason, message: toSingleLine(message), warnings: [] };
 }
 
-function deny(reason: Reason, denial: DenialParts): ShrinkVerdict {
+function deny(reason: ShrinkVerdict['reason'], denial: DenialParts): ShrinkVerdict {
   return { kind: 'deny', reason, message: formatDenial(denial), warnings: [] };
 }
 

@@ -15,7 +15,7 @@ export const metricDescriptions = {
     labels: {
       operation: ['scale', 'delete', 'recreate'],
       decision: DECISIONS,
-      reason: [...REASONS, 'InternalError'],
+      reason: [...REASONS, 'DeletionProtected', 'InternalError'],
       ...GUARD_LABELS,
     },
   },

@@ -27,6 +27,7 @@ import {
 import { buildClusterView, type ClusterView } from '../../decision/cluster-view.ts';
 import { findNewerData, CORRUPT_ALARM_WITHOUT_MEMBER } from '../../decision/last-copy.ts';
 import type { Answer, Evidence, PodFacts } from '../../decision/situation.ts';
+import type { DeletionProtector } from '../../decision/messages/deletion-protection.ts';
 import { formatNames } from '../../decision/messages/format.ts';
 import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { readExactDataRetention } from '../../kubernetes/members/data-loss.ts';
@@ -35,6 +36,10 @@ import {
   type ClusterReader,
   type ClusterSnapshot,
 } from '../../kubernetes/guards/cluster-reader.ts';
+import {
+  listProtectedClaims,
+  toDeletionProtector,
+} from '../../kubernetes/guards/deletion-protection.ts';
 import { guardsIn } from '../../kubernetes/guards/guard-resource.ts';
 import { wrapApiError } from '../../kubernetes/guards/kubernetes-source.ts';
 import { isNamespaceTerminating } from '../../kubernetes/guards/protection.ts';
@@ -65,6 +70,7 @@ interface GuardedStatefulSet {
   readonly removedPods: ReadonlySet<string> | null;
   /** True if claims would be deleted with the pods or the StatefulSet. */
   readonly deletesClaims: boolean;
+  readonly protectedBy?: DeletionProtector | undefined;
   readonly dataLoss?: DataLoss;
 }
 
@@ -162,8 +168,23 @@ async function readStatefulSet(
     facts,
     clusters: [cluster],
     deletesClaims,
+    protectedBy: deletesClaims ? findProtector(guardObjects, request, facts) : undefined,
     ...(await readRemovedPods(snapshot, request, facts, remainingMs)),
   };
+}
+
+/** Returns the guard whose deletion protection keeps a claim of the pods that the request removes, if any does. */
+function findProtector(
+  guards: readonly KubernetesObject[],
+  request: ShrinkRequest,
+  facts: StatefulSetFacts,
+): DeletionProtector | undefined {
+  const protector = guards.find((guard) =>
+    listProtectedClaims(guard).some(({ pod }) =>
+      isPodRemoved({ name: pod, labels: {} }, request, facts),
+    ),
+  );
+  return protector && toDeletionProtector(protector);
 }
 
 /**
@@ -244,9 +265,16 @@ function buildShrinkReview(
 /** Returns the verdict, or null if etcd's members have to be queried first. */
 function decideShrink(
   request: ShrinkRequest,
-  { deletesClaims, clusters: [cluster], removedPods: removedNames, dataLoss }: GuardedStatefulSet,
+  statefulSet: GuardedStatefulSet,
   evidence: Evidence,
 ): ShrinkVerdict | null {
+  const {
+    deletesClaims,
+    clusters: [cluster],
+    removedPods: removedNames,
+    dataLoss,
+    protectedBy,
+  } = statefulSet;
   const { obstacle } = evidence;
   const [guard = cluster.guard, ...others] = evidence.guards;
   const shrink = {
@@ -254,6 +282,7 @@ function decideShrink(
     guards: [guard, ...others] as const,
     deletesClaims,
     dataLoss,
+    protectedBy,
   };
   const earlyVerdict = decideWithoutEtcd(shrink);
   if (earlyVerdict !== null) return earlyVerdict;

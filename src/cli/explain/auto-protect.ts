@@ -9,7 +9,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   AutoProtected: ['protected', 'The EtcdGuard that was made for this etcd is in force.'],
   NotReplaced: [
     'protected',
-    'An EtcdGuard of yours selects its pods, but has not seen a quorum or does not select all of them. The auto-made EtcdGuard stays.',
+    'An EtcdGuard of yours selects its pods, but has not seen a quorum, does not select all of them, or would end deletion protection by leaving the field out. The auto-made EtcdGuard stays.',
     'Correct your EtcdGuard; the Event says what is wrong.',
   ],
   QuorumNotEnforced: [
@@ -21,13 +21,23 @@ export const AUTO_PROTECT_REASONS: Explanations = {
     'changed',
     'Its auto-made EtcdGuard was deleted: one of yours has taken over, or the etcd is now excluded. The Event says which.',
   ],
+  EtcdDeleted: [
+    'changed',
+    'The etcd is deleted, and its claims are left. Its auto-made EtcdGuard stays until they are deleted, too, and raises no alert.',
+    'Nothing. A new StatefulSet of the same name adopts the EtcdGuard.',
+  ],
+  LabelRestored: [
+    'changed',
+    'The label `etcd-guard.io/protect` was removed from the namespace, and auto-protect has put it back.',
+    'If a tool removes it at each sync, add `etcd-guard.io/protect: auto` to the namespace in Git. To opt out, set it to `disabled`.',
+  ],
   OptedOut: [
     NOT_PROTECTED,
     'Its namespace, StatefulSet, Service or pod template has the label `etcd-guard.io/protect=disabled`.',
   ],
   NotReady: [
     NOT_PROTECTED,
-    'Not all replicas are Ready, or fewer than a quorum of them have joined.',
+    'No quorum answers and not all replicas are Ready, or fewer than a quorum of them have joined.',
     'Look at the pods.',
   ],
   NotReached: [
@@ -74,7 +84,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   ],
   LabelRemoved: [
     NOT_PROTECTED,
-    "The namespace's label was removed or has an unknown value. Auto-protect does not restore a removed label while the namespace has auto-made EtcdGuards.",
+    "The namespace's label has an unknown value, or it was removed and is not back yet: something keeps removing it, or refuses it.",
     'Set `etcd-guard.io/protect` to `auto` or `disabled`, in Git if the namespace comes from there.',
   ],
   TooManyGuards: [

@@ -29,6 +29,12 @@ export const FAILURE_REASONS: Explanations = {
     "Their PersistentVolumeClaim is being deleted, is lost or is gone. They keep answering until their pods end, but don't count towards the quorum when another pod is to be deleted.",
     `Save a snapshot now, then replace these members (${SEE_REPLACEMENT_STEPS}).`,
   ],
+  ClaimOwnerDeleted: [
+    'the garbage collector is waiting to delete claims with data',
+    "The StatefulSet or the operator's object that owns them is deleted. The garbage collector retries for ever, and gets them as soon as nothing refuses it. Members that run on them again don't count towards the quorum when a pod is to be deleted.",
+    "To keep them, take the owner off by the command in the condition's message: `kubectl describe etcdguard NAME -n NS`.",
+    'To delete them, turn deletion protection off (docs/deletion-protection.md).',
+  ],
   Suspended: [
     'nothing is protected, on purpose',
     'This etcd is being shut down (spec.suspend is true): each of its pods may be deleted.',
@@ -239,6 +245,15 @@ const OTHER_REASONS: Explanations = {
   QuorumSeen: [
     'all is well',
     "A quorum of this etcd has been seen, so deletions that can't be judged are refused.",
+  ],
+  ClaimsProtected: [
+    'all is well',
+    'policy.deletionProtection is true, and keeps the claims that the message names.',
+  ],
+  NoClaimRecorded: [
+    'deletion protection keeps nothing',
+    'policy.deletionProtection is true, but no member whose data is on a claim has answered yet.',
+    'If the data is on no claim, move it to one: only claims can be protected.',
   ],
   QuorumAnswers: ['all is well', 'A quorum of voters answers with one member list.'],
   AllVotersHealthy: ['all is well', 'A leader is confirmed, and every voter is healthy.'],

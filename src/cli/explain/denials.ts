@@ -170,6 +170,14 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
       'To remove the whole etcd, first set spec.suspend of its EtcdGuard. If it is scaled to 0 already, retry once its pods are gone.',
     ],
   ],
+  DeletionProtected: [
+    [
+      'which has deletion protection',
+      'Stopping etcd is allowed; deleting its data has to be said (docs/deletion-protection.md).',
+      'If this was a slip, apply etcd again: it starts on its claims.',
+      `If you mean to delete the data: \`kubectl patch etcdguard NAME -n NS --type=merge -p '{"spec":{"policy":{"deletionProtection":false}}}'\`, then retry. Where Argo CD or Flux manages the EtcdGuard, set the field in an earlier commit.`,
+    ],
+  ],
   Locked: [
     [
       'denied by ExclusiveLock NAME',

@@ -117,6 +117,11 @@ const OTHER_REASONS: Explanations = {
     'The claim holds the data of a member that is healthy, or whose pod is Ready. Once deleted, it would stay Terminating, and take the data with it when the pod ends.',
     describeOverride('its data is lost', 'pvc CLAIM'),
   ],
+  DeletionProtected: [
+    'refused (PersistentVolumeClaim, StatefulSet)',
+    'The EtcdGuard has policy.deletionProtection: true, and the request would delete a claim with data of its etcd. That holds while etcd is stopped or deleted, under spec.suspend, and for operators and the garbage collector, too.',
+    describeOverride('its data is lost', 'pvc CLAIM'),
+  ],
   InternalError: [
     'refused',
     'etcd-guard could not read the EtcdGuards or pods, or has a bug.',

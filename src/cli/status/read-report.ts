@@ -10,6 +10,7 @@ import {
   type GuardSnapshot,
   type Observation,
 } from '../../status/observation.ts';
+import { describeDeletionProtection } from '../../status/deletion-protection.ts';
 import { describeProblems } from '../../status/problems.ts';
 import { describeWeaknesses } from '../../status/weaknesses.ts';
 import { Semaphore } from '../../concurrency/semaphore.ts';
@@ -85,6 +86,7 @@ async function readGuardReport(
     ...report.notes,
     ...describeProblems(report.item.status),
     ...listSpecNotes(snapshot),
+    ...describeDeletionProtection(report.item.status),
   ];
   return { ...report, notes };
 }

@@ -17,7 +17,7 @@ export const statefulSetShutdown: Rule = {
   id: 'shut-down',
   reason: 'Suspended',
   description:
-    'its StatefulSet is deleted, scaled to 0, or recreates it and its data outlives it; and each EtcdGuard that selects the pod has `shutdown: Allow`',
+    'its StatefulSet is deleted, scaled to 0, or recreates it and its data outlives it, or it is collected after the operator’s object that owned its EtcdGuard; and each EtcdGuard that selects the pod has `shutdown: Allow`',
   applies: ({ situation: { guards, target, request } }) =>
     target.shutDown === true &&
     // A restart is no part of the update, and keeps data that the pod's recreation would lose.
@@ -37,8 +37,10 @@ export const messages: RuleMessages = {
 };
 
 function describeShutdown(context: Parameters<typeof formatClusterName>[0]): string {
-  const { guards } = context.situation;
+  const { guards, target } = context.situation;
   if (!guards.every(({ suspended }) => suspended === true)) {
+    if (target.customOwner !== undefined)
+      return "the operator's object of its etcd is deleted (policy.shutdown: Allow)";
     return 'its StatefulSet is deleted, scaled to 0 or recreates its pods (policy.shutdown: Allow)';
   }
   return guards.length === 1

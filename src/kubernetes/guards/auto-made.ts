@@ -1,5 +1,7 @@
+import type { OwnerReference } from '../../objects/metadata.ts';
 import type { KubernetesObject, ObjectMeta } from '../api/api.ts';
 import type { LivePod } from '../members/live-pod.ts';
+import { getDeletionProtection, listProtectedClaims } from './deletion-protection.ts';
 import { parseGuard, type EtcdGuard } from './guard-resource.ts';
 
 const LABEL_KEY = 'etcd-guard.io/made-by';
@@ -13,6 +15,19 @@ export function isAutoMade({ labels }: Pick<ObjectMeta, 'labels'>): boolean {
   return labels?.[LABEL_KEY] === LABEL_VALUE;
 }
 
+export function isClaimOwner({ apiVersion, kind }: OwnerReference): boolean {
+  return apiVersion === 'v1' && kind === 'PersistentVolumeClaim';
+}
+
+/**
+ * True if the guard is auto-made, and only claims own it. The garbage collector takes a deleted owner off the list, so
+ * this shows that the StatefulSet or the operator's object is gone.
+ */
+export function isKeptOnlyByClaims({ metadata }: KubernetesObject): boolean {
+  const owners = metadata.ownerReferences ?? [];
+  return isAutoMade(metadata) && owners.length > 0 && owners.every(isClaimOwner);
+}
+
 /** Any value whose `object` is an EtcdGuard. */
 interface HasGuardObject {
   readonly object: { readonly metadata: Pick<ObjectMeta, 'labels'> };
@@ -20,8 +35,8 @@ interface HasGuardObject {
 
 /**
  * Returns the guards that apply to a pod, given all guards that select it. User guards take precedence over auto-made
- * guards. The exception is a user guard that has never seen a quorum: it may have a wrong port or selector, so it does
- * not replace an auto-made guard that has seen a quorum.
+ * guards, with two exceptions. A user guard that has never seen a quorum may have a wrong port or selector, so it does
+ * not replace an auto-made guard that has seen one. And deletion protection does not end by omission.
  */
 export function keepGuardsWithPrecedence<T extends HasGuardObject>(
   guards: readonly T[],
@@ -29,9 +44,21 @@ export function keepGuardsWithPrecedence<T extends HasGuardObject>(
   const autoMade = guards.filter(({ object }) => isAutoMade(object.metadata));
   if (autoMade.length === 0 || autoMade.length === guards.length) return guards;
   const userGuards = preferUserGuards(guards);
+  if (wouldEndDeletionProtection(autoMade, userGuards)) return autoMade;
   return autoMade.some(hasSeenQuorumOrIsSuspended) && !userGuards.some(hasSeenQuorumOrIsSuspended)
     ? autoMade
     : userGuards;
+}
+
+/** True if an auto-made guard protects claims, and no user guard says whether they should stay protected. */
+export function wouldEndDeletionProtection(
+  autoMade: readonly HasGuardObject[],
+  userGuards: readonly HasGuardObject[],
+): boolean {
+  return (
+    autoMade.some(({ object }) => listProtectedClaims(object).length > 0) &&
+    userGuards.every(({ object }) => getDeletionProtection(object) === undefined)
+  );
 }
 
 /** Returns the user guards if there are any, otherwise the auto-made ones. */

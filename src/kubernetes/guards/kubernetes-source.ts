@@ -25,7 +25,7 @@ import { readClaimStates } from '../members/claims.ts';
 import { readCurrentDataRetention, type PodState } from '../members/data-loss.ts';
 import { isNamespaceTerminating } from './protection.ts';
 import { guardsIn } from './guard-resource.ts';
-import { mayBeSuperseded } from './auto-made.ts';
+import { isKeptOnlyByClaims, mayBeSuperseded } from './auto-made.ts';
 import { getKnownPodNames } from './pod-names.ts';
 import { toLivePod, getMemberPort, type LivePod } from '../members/live-pod.ts';
 import { readNodeFacts } from '../members/node-facts.ts';
@@ -118,9 +118,11 @@ export class KubernetesSource implements GuardSource {
         : await this.#readTargetPod(requestTarget, remainingMs);
     if (pod === null) return buildMissingTarget(requestTarget);
     if (isJobPod(pod)) return { target: getTargetFacts(pod, null), clusters: [] };
-    const selectingGuards = findSelectingGuards(objects, pod);
     const params = { requestTarget, pod, remainingMs, readBy };
-    if (!useCache || isAlwaysAllowed(pod)) return this.#readGuarded(selectingGuards, params);
+    if (!useCache || isAlwaysAllowed(pod))
+      return this.#readGuarded(findSelectingGuards(objects, pod), params);
+    // Which of several guards takes precedence may have changed since they were cached.
+    const selectingGuards = findSelectingGuards(objects, pod, (all) => all);
     const result = await this.#readIfCurrent(selectingGuards, params);
     return result === null || mayAllowWithoutEtcd(result)
       ? this.#read(requestTarget, remainingMs, 'list')
@@ -189,9 +191,10 @@ export class KubernetesSource implements GuardSource {
     const mayShutDown = selectingGuards.some(
       (candidate) => candidate.guard?.spec.policy.shutdown === 'Allow',
     );
+    const request = { caller: params.requestTarget.user, isOwnerGone: isKeptOnlyByClaims(object) };
     const [namespaceIsTerminating, shutdown, result] = await Promise.all([
       isNamespaceTerminating(api, pod.namespace, remainingMs()),
-      mayShutDown ? readShutdown(pod, params.requestTarget.user, api, remainingMs()) : null,
+      mayShutDown ? readShutdown(pod, request, api, remainingMs()) : null,
       second !== undefined || guard === null
         ? resultWithoutPods
         : this.#readCluster({ object, guard, readAtMs: this.#reader.nowMs() }, params),

@@ -1,4 +1,4 @@
-import { STATEFUL_SET_CONTROLLER } from '../../decision/callers.ts';
+import { mayBeGarbageCollector, STATEFUL_SET_CONTROLLER } from '../../decision/callers.ts';
 import type { Caller, TargetFacts } from '../../decision/situation.ts';
 import type { StatefulSet } from '../../objects/kinds.ts';
 import { isOutOfRange } from '../../decision/ordinals.ts';
@@ -15,19 +15,26 @@ import {
   usesRecreate,
 } from './stateful-set.ts';
 
+interface ShutdownRequest {
+  readonly caller: Caller | undefined;
+  /** True if the StatefulSet or the operator's object that owned the pod's EtcdGuard is gone. */
+  readonly isOwnerGone: boolean;
+}
+
 /**
- * Returns `stop` if the pod's StatefulSet is scaled to 0, gone, or being deleted together with its pods. Returns
- * `recreate` if the pod is outdated and the StatefulSet replaces all outdated pods at once. Returns null otherwise, or
- * if the StatefulSet can't be read.
+ * Returns `stop` if the pod's StatefulSet is scaled to 0, gone, or being deleted together with its pods, or if the pod is
+ * collected after the deletion of the operator's object. Returns `recreate` if the pod is outdated and the StatefulSet
+ * replaces all outdated pods at once. Returns null otherwise, or if the StatefulSet can't be read.
  */
 export async function readShutdown(
   pod: PodSnapshot,
-  caller: Caller | undefined,
+  { caller, isOwnerGone }: ShutdownRequest,
   api: ApiGetter,
   timeoutMs: number,
 ): Promise<'stop' | 'recreate' | null> {
   const { namespace, owner } = pod;
-  if (owner === null || !isStatefulSet(owner)) return null;
+  if (owner === null || !isStatefulSet(owner))
+    return isOwnerGone && mayBeGarbageCollector(caller) ? 'stop' : null;
   try {
     const set = await api.get(statefulSetsIn(namespace), owner.name, timeoutMs);
     if (set?.metadata.uid !== owner.uid || isStopped(set)) return 'stop';

@@ -42,6 +42,7 @@ export const EVENT_TYPES: Readonly<Record<string, NewEvent['type']>> = {
   Unverifiable: 'Warning',
   AmbiguousGuard: 'Warning',
   DataInUse: 'Warning',
+  DeletionProtected: 'Warning',
   HandOffRefused: 'Warning',
   HandOffFailed: 'Warning',
   LeadershipMoved: 'Normal',

@@ -11,6 +11,8 @@ export interface Setting {
   /** A custom resource controls the pods and claims. */
   readonly isOwned: boolean;
   readonly storage: 'claims' | 'emptyDirs';
+  /** The claims have deletion protection. */
+  readonly isProtected?: boolean;
 }
 
 /** A member, as a review reads it. */
@@ -52,7 +54,7 @@ function review(setting: Setting, takes: 'pod' | 'claim', findings: readonly Fin
     const { kind } =
       takes === 'pod'
         ? decide(situation)
-        : decideClaim({ ...situation, claim: buildClaim(situation, findings) });
+        : decideClaim({ ...situation, claim: buildClaim(situation, findings, setting) });
     if (kind === 'ask') answers = cluster.answers(leader);
     else if (kind === 'prove') proof = cluster.proof(leader);
     else return kind === 'allow';
@@ -86,7 +88,11 @@ function select(findings: readonly Finding[], test: (finding: Finding) => boolea
 }
 
 /** Returns the facts that src/addons/claims/read-claim.ts reads for the claim of member a. */
-function buildClaim({ target, pods }: Situation, findings: readonly Finding[]): ClaimFacts {
+function buildClaim(
+  { target, pods }: Situation,
+  findings: readonly Finding[],
+  { isProtected }: Setting,
+): ClaimFacts {
   return {
     namespace: target.namespace,
     name: 'data-a',
@@ -101,5 +107,6 @@ function buildClaim({ target, pods }: Situation, findings: readonly Finding[]): 
     ...(target.customOwner && { customOwner: target.customOwner }),
     ...(findings[0]?.pod === 'gone' && { unused: true }),
     ...(pods.length === 0 && { shutDown: true }),
+    ...(isProtected && { protectedBy: { namespace: 'default', name: 'etcd', managedBy: null } }),
   };
 }

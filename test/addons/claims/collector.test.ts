@@ -32,6 +32,17 @@ it.each([ON_CLAIMS, ON_EMPTY_DIRS])(
   },
 );
 
+it.each([
+  [GARBAGE_COLLECTOR, true],
+  [GARBAGE_COLLECTOR, false],
+  ['jane', false],
+])('keeps the data on protected claims from %s (an operator owns them: %s)', (user, isOwned) => {
+  const scene = { ...ON_CLAIMS, user, isOwned, isProtected: true };
+  const { counterexample, states } = explore(collector(scene), LIMIT);
+  expect(counterexample).toBeNull();
+  expect(states).toBeGreaterThan(500);
+});
+
 it('keeps the data of stopped pods that no custom resource controls', () => {
   const scene = { ...ON_EMPTY_DIRS, isOwned: false };
   expect(explore(collector(scene), LIMIT).counterexample).toBeNull();

@@ -77,8 +77,8 @@ function toKey(one: Member | Reading | undefined): string {
 }
 
 /** True if the contract gives up the data of an etcd that has stopped. */
-function mayCollect({ user, shutdown, isOwned }: Scene): boolean {
-  return user === GARBAGE_COLLECTOR && shutdown === 'Allow' && isOwned;
+function mayCollect({ user, shutdown, isOwned, isProtected }: Scene): boolean {
+  return user === GARBAGE_COLLECTOR && shutdown === 'Allow' && isOwned && isProtected !== true;
 }
 
 function isStopped(members: readonly Member[]): boolean {

@@ -19,7 +19,8 @@ const claims = fc.record({
   lost: oneIn(40),
   shared: oneIn(20),
   unused: oneIn(6),
-  shutDown: oneIn(10),
+  shutDown: oneIn(20),
+  isProtected: oneIn(3),
 });
 
 function situationOf(scene: Scene, claim: typeof claims extends fc.Arbitrary<infer T> ? T : never) {
@@ -48,7 +49,8 @@ function situationOf(scene: Scene, claim: typeof claims extends fc.Arbitrary<inf
       ...(dataRecord && { dataRecord }),
       ...(target.customOwner && { customOwner: target.customOwner }),
       ...(isUnused && { unused: true as const }),
-      ...(isUnused && claim.shutDown && { shutDown: true as const }),
+      ...(claim.shutDown && { shutDown: true as const }),
+      protectedBy: claim.isProtected ? { namespace, name: 'etcd', managedBy: null } : undefined,
       noSignOfEtcd: target.noSignOfEtcd === true,
     },
   } satisfies ClaimSituation;
@@ -80,7 +82,7 @@ test('two implementations of the table of claims agree', () => {
     }),
     { numRuns: RUNS },
   );
-  for (const { reason } of ROWS) {
+  for (const reason of [...ROWS.map((row) => row.reason), 'DeletionProtected']) {
     expect(seen.get(reason) ?? 0, `${reason} among ${RUNS} clusters`).toBeGreaterThan(RUNS / 2_000);
   }
 }, 600_000);

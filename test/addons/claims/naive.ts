@@ -1,4 +1,4 @@
-import type { ClaimReason, ClaimSituation } from '../../../src/addons/claims/table.ts';
+import type { ClaimDecision, ClaimSituation } from '../../../src/addons/claims/table.ts';
 import type { MemberId } from '../../../src/decision/member-id.ts';
 import type { Guard, ListedMember, Situation } from '../../../src/decision/situation.ts';
 import {
@@ -18,6 +18,8 @@ import {
   type World,
 } from '../../decision/naive.ts';
 
+type ClaimReason = ClaimDecision['reason'];
+
 /** What two implementations have to agree on. */
 export type Core =
   | { readonly kind: 'allow' | 'deny'; readonly reason: ClaimReason; readonly reserve: boolean }
@@ -27,7 +29,12 @@ export type Core =
 /** The table of docs/claims.md once more, to be compared with. */
 export function decideClaimNaively(s: ClaimSituation): Core {
   const core = decideForAnybody(s);
-  if (core.kind !== 'deny' || !isOperator(asPods(s, ''))) return core;
+  if (core.kind !== 'deny') return core;
+  if (s.claim.protectedBy) {
+    const unprotected = decideClaimNaively({ ...s, claim: { ...s.claim, protectedBy: undefined } });
+    return s.claim.shutDown || unprotected.kind === 'allow' ? mayNot('DeletionProtected') : core;
+  }
+  if (!isOperator(asPods(s, ''))) return core;
   return may('ExemptCaller', !s.request.dryRun && s.obstacle === null);
 }
 
@@ -47,21 +54,27 @@ function decideForAnybody(s: ClaimSituation): Core {
 /** Its etcd is shut down, and no operator will want it again. */
 function isLeftOver({ claim, guards, request }: ClaimSituation): boolean {
   const ownerIsGone =
-    request.user.name === 'system:serviceaccount:kube-system:generic-garbage-collector' &&
-    !guards.some(({ policy }) => policy.shutdown !== 'Allow');
-  return claim.shutDown === true && (!claim.customOwner || ownerIsGone);
+    /^system:(serviceaccount:kube-system:generic-garbage-collector|kube-controller-manager)$/.test(
+      request.user.name,
+    ) && !guards.some(({ policy }) => policy.shutdown !== 'Allow');
+  return claim.shutDown === true && !claim.protectedBy && (!claim.customOwner || ownerIsGone);
 }
 
 function withoutEtcd(s: ClaimSituation): Core | null {
-  const { claim, guards } = s;
+  const { claim } = s;
   if (claim.terminating || claim.dataAlreadyLost) return may('AlreadyGoing');
   if (claim.hasNoVolume || isLeftOver(s)) return may('NotRunningHere');
   const lost = judgeLost(s);
   if (lost !== null) return lost;
-  if (!guards.some(({ suspended }) => !suspended)) return may('Suspended');
-  const early = withoutEtcdOrPhase(asPods(s, ''));
+  if (!isWatched(s)) return may('Suspended');
+  const guards = s.guards.map((guard) => ({ ...guard, suspended: false }));
+  const early = withoutEtcdOrPhase({ ...asPods(s, ''), guards });
   if (early?.kind !== 'allow') return null;
   return may(early.reason === 'BreakGlass' ? 'BreakGlass' : 'ExemptCaller');
+}
+
+function isWatched({ claim, guards }: ClaimSituation): boolean {
+  return claim.protectedBy !== undefined || guards.some(({ suspended }) => !suspended);
 }
 
 /** Row 3, for a claim in phase Lost. */
@@ -69,7 +82,7 @@ function judgeLost(s: ClaimSituation): Core | null {
   if (!s.claim.isVolumeLost || isServing(s)) return null;
   if (s.claim.unused) return may('NotRunningHere');
   if (s.answers === null) {
-    const isAskable = s.guards.length === 1 && !s.guards.some(({ suspended }) => suspended);
+    const isAskable = s.guards.length === 1 && isWatched(s);
     return isAskable && s.obstacle === null ? { kind: 'ask' } : null;
   }
   const heard = [...s.answers].filter(([, { kind }]) => kind !== 'silent');
@@ -157,7 +170,7 @@ function judgeVoters(
 /** Rows 8 and 9, where no quorum is seen now. */
 function unseen(s: ClaimSituation, { neverSawQuorum, policy }: Guard): Core | null {
   const passes = ['OutOfTime', 'LedgerUnavailable', 'ReadFailed'].includes(s.obstacle?.kind ?? '');
-  if (neverSawQuorum !== true || passes) return null;
+  if (neverSawQuorum !== true || passes || s.claim.protectedBy) return null;
   const isHeard = [...(s.answers?.values() ?? [])].some(({ kind }) => kind !== 'silent');
   if (s.claim.noSignOfEtcd && !isHeard) return may('NotAMember', !s.request.dryRun);
   return policy.unknown === 'AllowUntilSeen' ? may('Unverifiable', !s.request.dryRun) : null;

@@ -13,6 +13,7 @@ import {
   guardObject,
   namespaceObject,
   podObject,
+  recordClaims,
   secretObject,
 } from '../../fakes/kubernetes-objects.ts';
 import { putNeighbours, recordCalls } from '../../fakes/neighbours.ts';
@@ -566,6 +567,118 @@ it.each([
     api.put(podObject(pod, { spec: claimingSpec(pod), owner: 'etcd', terminating: true }));
   for (const pod of stopped) etcd.stop(pod);
   expect((await answerTo('data-etcd-1')).message).toContain('\nNext: retry once the pods are gone');
+});
+
+describe('right after its StatefulSet is deleted', () => {
+  beforeEach(() => api.remove('StatefulSet', 'etcd'));
+
+  it('a claim goes with a warning under shutdown: Allow, though the pods still run', async () => {
+    api.put(guardObject({ spec: { policy: { shutdown: 'Allow' } } }));
+    expect(await answerTo('data-etcd-0')).toMatchObject({
+      is: 'allowed',
+      warnings: [expect.stringContaining('The data of etcd-0 is lost with it')],
+    });
+  });
+
+  it('a claim stays under shutdown: Deny', async () => {
+    expect(await isFor('data-etcd-0')).toBe('DataInUse');
+  });
+
+  it('a claim stays if the pods were orphaned, or the StatefulSet is back', async () => {
+    api.put(guardObject({ spec: { policy: { shutdown: 'Allow' } } }));
+    api.put(podObject('etcd-1', { spec: claimingSpec('etcd-1') }));
+    expect(await isFor('data-etcd-0')).toBe('DataInUse');
+    api.put(podObject('etcd-1', { spec: claimingSpec('etcd-1'), owner: 'etcd' }));
+    api.put(setOf(3));
+    expect(await isFor('data-etcd-0')).toBe('DataInUse');
+  });
+});
+
+function protect(spec: object = {}, metadata: object = {}): void {
+  const policy = { shutdown: 'Allow', deletionProtection: true };
+  const guard = guardObject({
+    spec: { policy, ...spec },
+    status: { voters: 3, volumes: recordClaims(PODS) },
+  });
+  api.put({ ...guard, metadata: { ...guard.metadata, ...metadata } });
+}
+
+function uninstall(): void {
+  api.remove('StatefulSet', 'etcd');
+  for (const pod of PODS) api.remove('Pod', pod);
+}
+
+describe('with deletion protection', () => {
+  beforeEach(() => protect());
+
+  it('a claim stays while the pods of a deleted StatefulSet end, and afterwards', async () => {
+    api.remove('StatefulSet', 'etcd');
+    expect(await isFor('data-etcd-2')).toBe('DeletionProtected');
+    uninstall();
+    const { is, message } = await answerTo('data-etcd-2');
+    expect(is).toBe('DeletionProtected');
+    expect(message).toContain(
+      `kubectl patch etcdguard etcd -n default --type=merge -p '{"spec":{"policy":{"deletionProtection":false}}}'`,
+    );
+    expect(message).not.toContain('earlier commit');
+    protect({ policy: { shutdown: 'Allow', deletionProtection: false } });
+    expect(await isFor('data-etcd-2')).toBe('allowed');
+  });
+
+  it('a claim stays under suspend, whether etcd runs or not', async () => {
+    protect({ suspend: true });
+    expect(await isFor('data-etcd-2')).toBe('DeletionProtected');
+    uninstall();
+    expect(await isFor('data-etcd-2')).toBe('DeletionProtected');
+  });
+
+  it('a claim stays if its pod is no longer selected, or if the guard is invalid', async () => {
+    for (const pod of PODS)
+      api.put(podObject(pod, { labels: { app: 'other' }, spec: claimingSpec(pod) }));
+    api.remove('StatefulSet', 'etcd');
+    expect(await isFor('data-etcd-2')).toBe('DeletionProtected');
+    protect({ members: { port: 0 } });
+    expect(await isFor('data-etcd-2')).not.toBe('allowed');
+  });
+
+  it('a claim stays beside a suspended user guard that leaves the field out', async () => {
+    protect({}, { labels: { 'etcd-guard.io/made-by': 'auto-protect' } });
+    api.put(guardObject({ name: 'mine', spec: { suspend: true } }));
+    expect(await isFor('data-etcd-2')).toBe('DataInUse');
+  });
+
+  it.each([
+    ['Flux', { labels: { 'kustomize.toolkit.fluxcd.io/name': 'shop' } }],
+    ['Argo CD', { annotations: { 'argocd.argoproj.io/tracking-id': 'shop' } }],
+    ['Helm', { annotations: { 'meta.helm.sh/release-name': 'shop' } }],
+  ])('the refusal asks for an earlier commit if %s manages the guard', async (tool, metadata) => {
+    protect({}, metadata);
+    uninstall();
+    expect((await answerTo('data-etcd-2')).message).toContain(
+      `${tool} manages the EtcdGuard: set the field there, in an earlier commit`,
+    );
+  });
+
+  it('a claim goes by break-glass, for an exempt caller, or if no member has answered from it', async () => {
+    uninstall();
+    const claim = claimObject('data-etcd-0');
+    const annotations = { 'etcd-guard.io/break-glass': 'a repair' };
+    api.put({ ...claim, metadata: { ...claim.metadata, annotations } });
+    api.put(claimObject('data-etcd-3'));
+    expect([await isFor('data-etcd-0'), await isFor('data-etcd-3')]).toEqual([
+      'allowed',
+      'allowed',
+    ]);
+    protect({ policy: { deletionProtection: true, exempt: ['jane'] } });
+    expect(await isFor('data-etcd-1')).toBe('allowed');
+  });
+
+  it('a member that is down, or removed from etcd, can be replaced', async () => {
+    etcd.stop('etcd-2');
+    expect(await isFor('data-etcd-2')).toBe('allowed');
+    etcd = new FakeEtcd(['etcd-0', 'etcd-2']);
+    expect(await isFor('data-etcd-1', anotherReplica)).toBe('allowed');
+  });
 });
 
 describe.each([10, 100])('beside %i other EtcdGuards', (count) => {

@@ -15,6 +15,7 @@ import {
   configFileSpec,
   guardObject,
   podObject,
+  recordClaims,
   type PodOptions,
 } from '../../fakes/kubernetes-objects.ts';
 import { putNeighbours, recordCalls } from '../../fakes/neighbours.ts';
@@ -630,5 +631,55 @@ describe('an etcd on emptyDirs', () => {
   it('keeps its data while a pod stays', async () => {
     api.put(policyOf({ quorum: 'Warn' }));
     expect(await answerTo(scaling(1))).toEqual(['allowed', expect.stringMatching(/^Scaling /)]);
+  });
+});
+
+describe('with deletion protection', () => {
+  const DELETES_CLAIMS = {
+    volumeClaimTemplates: [{ metadata: { name: 'data' } }],
+    persistentVolumeClaimRetentionPolicy: { whenScaled: 'Delete', whenDeleted: 'Delete' },
+  };
+  const policy = { shutdown: 'Allow', deletionProtection: true };
+  const status = { voters: 3, volumes: recordClaims(PODS) };
+
+  beforeEach(() => {
+    api.put(setOf(DELETES_CLAIMS));
+    api.put(guardObject({ spec: { policy }, status }));
+  });
+
+  it.each([
+    [0, {}],
+    [2, {}],
+    [0, { suspend: true }],
+  ])('a scale-down to %i that would delete claims of voters is refused: %j', async (to, spec) => {
+    api.put(guardObject({ spec: { policy, ...spec }, status }));
+    expect(await answerTo(scaling(to))).toEqual(['DeletionProtected']);
+    expect(denial).toMatch(/"whenScaled":"Retain".*"deletionProtection":false/s);
+  });
+
+  it('a scale-down is refused while etcd is down', async () => {
+    for (const pod of PODS) etcd.stop(pod);
+    expect(await answerTo(scaling(0))).toEqual(['DeletionProtected']);
+  });
+
+  it('a scale-down passes after member remove', async () => {
+    etcd = new FakeEtcd(['etcd-0', 'etcd-1']);
+    expect(await answerTo(scaling(2))).toEqual(['allowed']);
+  });
+
+  it('a scale-down passes if it keeps the claims, or if the caller is exempt', async () => {
+    api.put(setOf({}));
+    expect(await answerTo(scaling(0))).toContain('allowed');
+    api.put(setOf(DELETES_CLAIMS));
+    api.put(guardObject({ spec: { policy: { ...policy, exempt: ['jane'] } }, status }));
+    expect(await answerTo(scaling(0))).toEqual(['allowed', expect.stringContaining('exempt')]);
+  });
+
+  it('the deletion passes, and is told that the claims stay', async () => {
+    expect(await answerTo(deleting({}, setOf(DELETES_CLAIMS)))).toEqual([
+      'allowed',
+      expect.stringMatching(/etcd stops\.$/),
+      expect.stringContaining('Deletion protection keeps its claims'),
+    ]);
   });
 });

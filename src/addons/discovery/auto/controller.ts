@@ -3,11 +3,12 @@ import { WorkQueue } from '../../../concurrency/work-queue.ts';
 import { WarningThrottle } from '../../../telemetry/warnings.ts';
 import { Backoff } from './backoff.ts';
 import { buildFindingEvent, type Finding } from './findings.ts';
+import { LabelBackoff } from './label-backoff.ts';
 import { QuorumPolicy } from './quorum-policy.ts';
 import { reconcile, type ReconcileContext } from './reconcile.ts';
 import { watchTriggers } from './triggers.ts';
 
-type ControllerContext = Omit<ReconcileContext, 'backoff' | 'quorumPolicy'>;
+type ControllerContext = Omit<ReconcileContext, 'backoff' | 'labelBackoff' | 'quorumPolicy'>;
 
 const TIMING = { debounceMs: 500, minIntervalMs: 2_000, concurrency: 4 };
 /**
@@ -21,6 +22,7 @@ const NO_RETRY_REASONS: ReadonlySet<Finding['reason']> = new Set([
   'AutoProtected',
   'NotReplaced',
   'ScaledToZeroOrPaused',
+  'EtcdDeleted',
   'OptedOut',
   'Pending',
 ]);
@@ -40,7 +42,12 @@ export class AutoProtectController {
   readonly #retryMs = new Map<string, number>();
 
   constructor(context: ControllerContext) {
-    this.#context = { ...context, backoff: new Backoff(), quorumPolicy: new QuorumPolicy() };
+    this.#context = {
+      ...context,
+      backoff: new Backoff(),
+      labelBackoff: new LabelBackoff(),
+      quorumPolicy: new QuorumPolicy(),
+    };
     this.#warnings = new WarningThrottle(context.log);
     this.#triggers = watchTriggers(
       context.api,
@@ -70,11 +77,15 @@ export class AutoProtectController {
       const findings = await reconcile(namespace, this.#context);
       this.#recordFindings(namespace, findings);
       for (const { error } of findings) if (error !== undefined) this.#logFailure(error);
+      // The label may have been removed again since it was put back.
+      const labelDelayMs = this.#context.labelBackoff.getRemainingMs(namespace) || Infinity;
       // Drop a namespace without etcds from the queue, unless it changed during this reconcile. Such a change has
       // already removed its entry from `#retryMs`, so `delete` returns false.
-      if (findings.length === 0 && this.#retryMs.delete(namespace)) this.#queue.forget(namespace);
+      const isDone = findings.length === 0 && labelDelayMs === Infinity;
+      if (isDone && this.#retryMs.delete(namespace)) this.#queue.forget(namespace);
       return Math.min(
         RESYNC_MS,
+        labelDelayMs,
         ...findings.map((finding) => this.#getRequeueDelayMs(finding, retryMs)),
         // Also reconcile when an etcd has had fewer than three voters for long enough to get `policy.quorum: Warn`.
         ...findings.map(({ involvedObject }) =>

@@ -25,7 +25,7 @@ export interface DiscoverySources {
   readonly neighbours: readonly FoundEtcd[];
 }
 
-interface ChosenConnection {
+export interface ChosenConnection {
   readonly fields: DiscoveredFields;
   /** The number of voters that etcd reported, or null if it did not answer. */
   readonly voters: number | null;

@@ -37,17 +37,16 @@ export function isOptedOut({ metadata }: AnyObject): boolean {
   return metadata?.labels?.[PROTECT_LABEL] === 'disabled';
 }
 
-/**
- * Returns `LabelRemoved` if the namespace's label was removed, or has a value that no webhook selects. Auto-protect
- * does not restore the label, since the tool that changed it would change it again.
- */
-export function findNamespaceLabelProblem({
-  namespace,
-  autoGuards,
-}: NamespaceState): ReconcileResult | null {
-  const value = namespace.metadata.labels?.[PROTECT_LABEL];
-  // Auto-protect labels a namespace before it creates a guard. So if an auto-made guard exists, the label was removed.
-  if (value === undefined) return autoGuards.length > 0 ? { reason: 'LabelRemoved' } : null;
+/** Auto-protect labels a namespace before it creates a guard. So if a guard exists without the label, it was removed. */
+export function isLabelRemoved({ name, namespace, autoGuards }: NamespaceState): boolean {
+  const hasLabel = namespace.metadata.labels?.[PROTECT_LABEL] !== undefined;
+  return !hasLabel && autoGuards.length > 0 && !SYSTEM_NAMESPACES.has(name);
+}
+
+/** Returns `LabelRemoved` if the namespace's label was removed, or has a value that no webhook selects. */
+export function findNamespaceLabelProblem(state: NamespaceState): ReconcileResult | null {
+  const value = state.namespace.metadata.labels?.[PROTECT_LABEL];
+  if (value === undefined) return isLabelRemoved(state) ? { reason: 'LabelRemoved' } : null;
   return ['auto', 'enabled'].includes(value)
     ? null
     : { reason: 'LabelRemoved', why: value || '""' };

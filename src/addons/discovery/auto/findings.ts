@@ -38,7 +38,7 @@ export const UNPROTECTED_MESSAGES = {
     `namespace ${namespace} is never protected. Run it in a namespace of its own.`,
   LabelRemoved: ({ namespace }, labelValue) =>
     labelValue === ''
-      ? `the label of its namespace was removed. To protect it again: kubectl label namespace ${namespace} ${PROTECT_LABEL}=auto`
+      ? `the label of its namespace was removed, and could not be put back yet. If a tool keeps removing it, add ${PROTECT_LABEL}: auto to the tool's manifest of the namespace. To opt out: kubectl label namespace ${namespace} ${PROTECT_LABEL}=disabled --overwrite`
       : `its namespace has ${PROTECT_LABEL}=${labelValue}, which is not auto, enabled or disabled. To protect it: kubectl label namespace ${namespace} ${PROTECT_LABEL}=auto --overwrite`,
   TooManyGuards: (etcd) =>
     `its namespace has as many EtcdGuards as --auto-protect-limit allows. Raise the limit, or run: ${formatInitCommand(etcd)}`,
@@ -53,13 +53,15 @@ export const UNPROTECTED_MESSAGES = {
 export interface ReconcileResult {
   /**
    * `Pending` means that the etcd's EtcdGuard has no status yet. `NotReplaced` means that an EtcdGuard written by a
-   * user selects the etcd's pods too, but can't replace the EtcdGuard that auto-protect created.
+   * user selects the etcd's pods too, but can't replace the EtcdGuard that auto-protect created. `EtcdDeleted` means
+   * that only the EtcdGuard and its claims are left.
    */
   readonly reason:
     | keyof typeof UNPROTECTED_MESSAGES
     | 'AutoProtected'
     | 'NotReplaced'
     | 'ScaledToZeroOrPaused'
+    | 'EtcdDeleted'
     | 'Pending';
   /** Details for the message of the Event. For `LabelRemoved`, the label's value, or absent if there is no label. */
   readonly why?: string;
@@ -71,7 +73,7 @@ export interface ReconcileResult {
 
 /** What auto-protect found out about one etcd: whether it is protected, and if not, why. */
 export interface Finding extends ReconcileResult {
-  /** The etcd's StatefulSet or Service, or one of its pods if it has neither. */
+  /** The etcd's StatefulSet or Service, or one of its pods if it has neither. For `EtcdDeleted`, its EtcdGuard. */
   readonly involvedObject: ObjectReference;
   /** The number of the etcd's pods. */
   readonly podCount: number;
@@ -97,6 +99,11 @@ export function buildFindingEvent({
     const message = `EtcdGuard ${involvedObject.name} protects this etcd. To opt out: ${formatOptOutCommand(involvedObject)}`;
     return { ...event, type: 'Normal', message };
   }
+  if (reason === 'EtcdDeleted') {
+    const message =
+      'Its etcd is deleted. This EtcdGuard stays until the claims in its status.volumes are deleted, too.';
+    return { ...event, type: 'Normal', message };
+  }
   if (reason === 'NotReplaced') {
     const message = `The auto-made EtcdGuard ${involvedObject.name} stays, and protects this etcd: ${why}`;
     return { ...event, type: 'Warning', message };
@@ -115,6 +122,21 @@ export function buildQuorumNotEnforcedEvent(involvedObject: ObjectReference): Ne
     involvedObjects: [involvedObject],
     type: 'Warning',
     reason: 'QuorumNotEnforced',
+    action: 'Discovered',
+    message,
+  };
+}
+
+/** Builds the Event for the etcds of a namespace that has got its label back. */
+export function buildLabelRestoredEvent(
+  involvedObjects: readonly ObjectReference[],
+  namespace: string,
+): NewEvent {
+  const message = `The label ${PROTECT_LABEL} was removed from namespace ${namespace}, and has been put back. To opt out: kubectl label namespace ${namespace} ${PROTECT_LABEL}=disabled --overwrite`;
+  return {
+    involvedObjects,
+    type: 'Warning',
+    reason: 'LabelRestored',
     action: 'Discovered',
     message,
   };

@@ -1,3 +1,4 @@
+import { getQuorumSize } from '../../../decision/cluster-view.ts';
 import type { KubernetesObject, Stored } from '../../../kubernetes/api/api.ts';
 import { matchesLabels, type LabelSelector } from '../../../kubernetes/guards/label-selector.ts';
 import { findCondition, toLivePod, getMemberPort } from '../../../kubernetes/members/live-pod.ts';
@@ -37,6 +38,11 @@ export function isOwnedBy({ metadata }: KubernetesObject, uid: string): boolean 
 export function areAllPodsReady({ pods, replicas }: FoundEtcd): boolean {
   const ready = pods.filter((pod) => findCondition(pod, 'Ready')?.status === 'True');
   return pods.length === replicas && ready.length === replicas;
+}
+
+/** True if enough pods have an IP to make up a quorum of the replicas. */
+export function mayHaveQuorum({ pods, replicas }: FoundEtcd): boolean {
+  return pods.filter(({ status }) => status?.podIP).length >= getQuorumSize(replicas);
 }
 
 /** Returns, for each pod, the port that a guard would connect to if `members.port` is not set. */

@@ -4,11 +4,11 @@ import type { KubernetesObject } from '../../../kubernetes/api/api.ts';
 import { AUTO_MADE_LABELS } from '../../../kubernetes/guards/auto-made.ts';
 import { guardSpec } from '../../../kubernetes/guards/guard-resource-schema.ts';
 import type { LabelSelector } from '../../../kubernetes/guards/label-selector.ts';
-import type { OwnerReference } from '../../../objects/metadata.ts';
 import { asRecord, parseJson, type Json } from '../../../text/json.ts';
 import { parseJsonAnnotation, getLastApplied } from '../last-applied.ts';
 import { AUTOMATED_CALLERS } from '../operators.ts';
 import { isOwnedBy, type FoundEtcd } from './found-etcd.ts';
+import { hasOwners, listWantedOwners, toOwnerReference } from './guard-owners.ts';
 
 /** The fields of a guard's spec that auto-protect keeps up to date. */
 export interface DiscoveredFields {
@@ -22,6 +22,11 @@ export interface DiscoveredFields {
   readonly handOff?: readonly string[];
   /** The revision of the etcd's pod settings (`FoundEtcd.revision`) when the connection was discovered. */
   readonly revision?: string;
+}
+
+/** The fields that follow from the etcd, and the one that follows from a flag of etcd-guard. */
+interface WantedFields extends DiscoveredFields {
+  readonly deletionProtection: boolean;
 }
 
 /**
@@ -47,11 +52,15 @@ const rawGuard = z.object({
  * Builds the EtcdGuard for an etcd. The labels of its StatefulSet or Service are not copied, because Argo CD and
  * applysets would prune a guard that carries their tracking labels.
  */
-export function buildGuard({ object, owner }: FoundEtcd, discovered: DiscoveredFields): Json {
+export function buildGuard(
+  { object, owner }: FoundEtcd,
+  { deletionProtection, ...discovered }: WantedFields,
+): Json {
   const { name, namespace } = object.metadata;
   const fields = { ...discovered, handOff: AUTOMATED_CALLERS };
+  const protection = deletionProtection && { deletionProtection };
   const { policy, ...spec } = buildSpec(fields);
-  const annotations = { [DISCOVERED_ANNOTATION]: JSON.stringify(fields) };
+  const written = { ...fields, ...protection, owner: owner?.uid };
   return {
     apiVersion: 'etcd-guard.io/v1alpha1',
     kind: 'EtcdGuard',
@@ -59,18 +68,11 @@ export function buildGuard({ object, owner }: FoundEtcd, discovered: DiscoveredF
       name,
       namespace,
       labels: AUTO_MADE_LABELS,
-      annotations,
-      ownerReferences: buildOwnerReferences(owner),
+      annotations: { [DISCOVERED_ANNOTATION]: JSON.stringify(written) },
+      ownerReferences: owner === null ? [] : [toOwnerReference(owner)],
     },
-    spec: { ...spec, policy: { ...policy, ...FIXED_POLICY } },
+    spec: { ...spec, policy: { ...policy, ...FIXED_POLICY, ...protection } },
   };
-}
-
-/** Omits blockOwnerDeletion, which OpenShift rejects unless the caller may update the owner. */
-function buildOwnerReferences(owner: OwnerReference | null): readonly Json[] {
-  if (owner === null) return [];
-  const { apiVersion, kind, name, uid } = owner;
-  return [{ apiVersion, kind, name, uid }];
 }
 
 function buildSpec({ selector, port, tls, auth, quorum, handOff }: DiscoveredFields) {
@@ -83,13 +85,13 @@ export function isOutdated(guard: KubernetesObject, { revision }: FoundEtcd): bo
 }
 
 /**
- * Builds a merge patch that sets the owner and the changed fields, except those that a user has edited. Returns null if
- * there is nothing to change.
+ * Builds a merge patch that sets the owners and the changed fields, except those that a user has edited. `etcd` is null
+ * if the guard's StatefulSet or Service is gone. Returns null if there is nothing to change.
  */
 export function buildUpdatePatch(
   guard: KubernetesObject,
-  { owner }: FoundEtcd,
-  { revision, ...discovered }: DiscoveredFields,
+  etcd: FoundEtcd | null,
+  { revision, deletionProtection, ...discovered }: WantedFields,
 ) {
   const lastWritten = parseJsonAnnotation(guard, DISCOVERED_ANNOTATION);
   const { selector, members, policy } = rawGuard.parse(guard).spec;
@@ -99,27 +101,63 @@ export function buildUpdatePatch(
       isDeepStrictEqual(live[key], lastWritten[key]) && !isDeepStrictEqual(live[key], value),
   );
   if (predatesHandOff(guard, lastWritten)) changes.push(['handOff', AUTOMATED_CALLERS]);
+  const { owners, isAdopted } = planOwners(guard, etcd, lastWritten);
+  const protection = chooseProtection(policy, lastWritten, deletionProtection, isAdopted);
   // After a rollback of etcd-guard, the older CRD prunes `policy.shutdown`, so restore the field if it is missing. A
   // user who wants shutdowns denied sets it to Deny, and that value is kept.
-  const lacksShutdown = policy['shutdown'] === undefined;
-  const isOwned = owner === null || isOwnedBy(guard, owner.uid);
-  if (changes.length === 0 && isOwned && !lacksShutdown) return null;
+  const shutdown = policy['shutdown'] === undefined ? { shutdown: FIXED_POLICY.shutdown } : {};
+  const policyChanges = { ...shutdown, ...protection };
+  if (changes.length + Object.keys(policyChanges).length === 0 && hasOwners(guard, owners))
+    return null;
   const annotationValue = {
     ...lastWritten,
     ...Object.fromEntries(changes),
+    ...protection,
     ...(revision && { revision }),
+    ...(etcd?.owner && { owner: etcd.owner.uid }),
   };
   const patches = changes.map(([key, value]) => [key, buildMergePatch(live[key], value)]);
   const spec = buildSpec(Object.fromEntries(patches));
-  const { shutdown } = FIXED_POLICY;
   return {
     metadata: {
       resourceVersion: guard.metadata.resourceVersion,
       annotations: { [DISCOVERED_ANNOTATION]: JSON.stringify(annotationValue) },
-      ...(!isOwned && { ownerReferences: buildOwnerReferences(owner) }),
+      ownerReferences: owners,
     },
-    spec: { ...spec, policy: { ...spec.policy, ...(lacksShutdown && { shutdown }) } },
+    // What was suspended in order to remove one installation must not leave the next one unprotected.
+    spec: {
+      ...spec,
+      ...(isAdopted && { suspend: null }),
+      policy: { ...spec.policy, ...policyChanges },
+    },
   };
+}
+
+/** Returns the owners that the guard should have, and whether a new StatefulSet or operator's object adopts it. */
+function planOwners(guard: KubernetesObject, etcd: FoundEtcd | null, lastWritten: Json) {
+  const owner = etcd?.owner ?? null;
+  const isAdopted =
+    owner !== null && !isOwnedBy(guard, owner.uid) && lastWritten['owner'] !== owner.uid;
+  // A Service or a pod may still name an operator's object that is deleted, and that the garbage collector has taken
+  // off the guard. A StatefulSet was read, so it exists.
+  const exists = isAdopted || etcd?.kind === 'StatefulSet';
+  const wanted = listWantedOwners(guard, exists ? owner : null);
+  // Without any owner the guard would never be collected.
+  const owners = wanted.length > 0 ? wanted : (guard.metadata.ownerReferences ?? []);
+  return { owners, isAdopted };
+}
+
+/**
+ * Returns the patch for `policy.deletionProtection`. A missing field is no edit, since a rollback prunes it. `false` is
+ * one, and holds until the guard is adopted.
+ */
+function chooseProtection(policy: Json, lastWritten: Json, isWanted: boolean, isAdopted: boolean) {
+  const live = policy['deletionProtection'];
+  if (isWanted)
+    return live === undefined || (live === false && isAdopted) ? { deletionProtection: true } : {};
+  return live === true && lastWritten['deletionProtection'] === true
+    ? { deletionProtection: null }
+    : {};
 }
 
 /** True if an earlier version made the guard without `policy.handOff`, and nobody has edited its spec since. */
@@ -153,7 +191,7 @@ function buildMergePatch(before: unknown, after: unknown): unknown {
 /**
  * Builds a merge patch that turns an auto-made guard into a user guard. Returns null unless a user has applied their
  * own EtcdGuard over it, such as the output of `init`. The patch removes auto-protect's policy fields, except those
- * that the user applied.
+ * that the user applied, and except `deletionProtection`, which does not end by omission.
  */
 export function buildUserGuardPatch(guard: KubernetesObject): Json | null {
   const applied = [getLastApplied(guard), ...getServerSideAppliedFields(guard)]

@@ -2,9 +2,11 @@ import {
   ApiError,
   type KubernetesApi,
   type KubernetesObject,
+  type Stored,
 } from '../../../kubernetes/api/api.ts';
 import { NAMESPACES } from '../../../kubernetes/api/resources.ts';
 import { guardsIn } from '../../../kubernetes/guards/guard-resource.ts';
+import type { Namespace } from '../../../objects/kinds.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
 import type { Json } from '../../../text/json.ts';
 import { PROTECT_LABEL } from './findings.ts';
@@ -22,11 +24,11 @@ const WRITE_OPTIONS = { fieldManager: 'etcd-guard-auto-protect', timeoutMs: REQU
 
 /** Writes EtcdGuards during one reconcile of a namespace, and logs each write. A failure rejects with an ApiError. */
 export class GuardWriter {
-  readonly #namespace: KubernetesObject;
+  readonly #namespace: Stored<Namespace>;
   readonly #context: WriterContext;
   #createdCount = 0;
 
-  constructor(namespace: KubernetesObject, context: WriterContext) {
+  constructor(namespace: Stored<Namespace>, context: WriterContext) {
     this.#namespace = namespace;
     this.#context = context;
   }
@@ -43,7 +45,7 @@ export class GuardWriter {
       ...WRITE_OPTIONS,
       dryRun: true,
     });
-    if (this.#createdCount === 0) await this.#labelNamespace();
+    if (this.#createdCount === 0) await this.labelNamespace();
     this.#createdCount += 1;
     await this.#api.create(this.#guardResource, guard, REQUEST_TIMEOUT_MS, WRITE_OPTIONS);
     this.#logWrite(name, 'create');
@@ -59,11 +61,12 @@ export class GuardWriter {
     this.#logWrite(guard.metadata.name, 'delete');
   }
 
-  async #labelNamespace(): Promise<void> {
+  /** Sets PROTECT_LABEL on the namespace, unless it has that label, and returns the namespace. */
+  async labelNamespace(): Promise<Stored<Namespace>> {
     const { name, labels, resourceVersion } = this.#namespace.metadata;
-    if (labels?.[PROTECT_LABEL] !== undefined) return;
+    if (labels?.[PROTECT_LABEL] !== undefined) return this.#namespace;
     const metadata = { resourceVersion, labels: { [PROTECT_LABEL]: 'auto' } };
-    await this.#api.patch(NAMESPACES, name, { metadata }, WRITE_OPTIONS);
+    return this.#api.patch(NAMESPACES, name, { metadata }, WRITE_OPTIONS);
   }
 
   get #guardResource() {

@@ -125,6 +125,11 @@ async function listPods(
   }
 }
 
+/** Returns the etcds whose StatefulSet or Service is not being deleted. */
+export function listLiveEtcds({ etcds }: NamespaceState): readonly FoundEtcd[] {
+  return etcds.filter(({ object }) => !isTerminating(object));
+}
+
 /** True if the guard selects the pod or pod template. A terminating guard selects nothing. */
 export function selectsPod({ selector, object }: StoredGuard, pod: Pod): boolean {
   const labels = pod.metadata?.labels ?? {};

@@ -9,10 +9,16 @@ import { MIN_FAULT_TOLERANT_SIZE } from '../peers.ts';
 import { OptionalReader } from '../optional-reader.ts';
 import type { ConnectionTest } from '../connection-check.ts';
 import type { Backoff } from './backoff.ts';
-import { discover, type DiscoverySources } from './discover.ts';
-import { EXCLUSIONS, findExclusion, findNamespaceLabelProblem, isOptedOut } from './exclusions.ts';
+import { discover, type ChosenConnection, type DiscoverySources } from './discover.ts';
+import {
+  EXCLUSIONS,
+  findExclusion,
+  findNamespaceLabelProblem,
+  isLabelRemoved,
+} from './exclusions.ts';
 import {
   buildGuardRemovedEvent,
+  buildLabelRestoredEvent,
   buildQuorumNotEnforcedEvent,
   type Finding,
   type ReconcileResult,
@@ -20,10 +26,12 @@ import {
 import { discoverChanges, reportsNoLeader } from './guard-changes.ts';
 import { GuardWriter, type WriterContext } from './guard-writer.ts';
 import { buildGuard, buildUserGuardPatch, buildUpdatePatch } from './guard-object.ts';
+import type { LabelBackoff } from './label-backoff.ts';
+import { listLeftoverGuards, reconcileLeftoverGuard } from './leftover-guards.ts';
 import { isTooLarge, readBoundedSecrets } from './list-size-limit.ts';
 import {
   isSelected,
-  isTerminating,
+  listLiveEtcds,
   readNamespaceState,
   type NamespaceState,
   type StoredGuard,
@@ -32,6 +40,7 @@ import {
   areAllPodsReady,
   buildGuardSelector,
   getPodsOrTemplate,
+  mayHaveQuorum,
   type FoundEtcd,
 } from './found-etcd.ts';
 import type { QuorumPolicy } from './quorum-policy.ts';
@@ -47,6 +56,9 @@ export interface ReconcileContext extends WriterContext {
   readonly limit: number;
   /** Delays recreating a guard that a user deleted. */
   readonly backoff: Backoff;
+  readonly labelBackoff: LabelBackoff;
+  /** True if auto-made guards get `policy.deletionProtection`. */
+  readonly deletionProtection: boolean;
   readonly quorumPolicy: QuorumPolicy;
 }
 
@@ -59,7 +71,20 @@ export async function reconcile(
   context: ReconcileContext,
 ): Promise<readonly Finding[]> {
   const state = await readNamespaceState(context.api, namespace);
-  return state === null ? [] : new Reconciliation(state, context).run();
+  if (state === null) return [];
+  return new Reconciliation(await restoreLabel(state, context), context).run();
+}
+
+/** Puts a removed label back unless that was done a moment ago, and returns the state after that. */
+async function restoreLabel(state: NamespaceState, context: ReconcileContext) {
+  const { labelBackoff, recordEvent } = context;
+  if (!isLabelRemoved(state) || labelBackoff.getRemainingMs(state.name) > 0) return state;
+  labelBackoff.recordWrite(state.name);
+  const namespace = await orApiError(new GuardWriter(state.namespace, context).labelNamespace());
+  // If a policy refuses the label, each etcd is reported as `LabelRemoved`, and is tried again.
+  if (namespace instanceof ApiError) return state;
+  recordEvent(buildLabelRestoredEvent(listLiveEtcds(state).map(toReference), state.name));
+  return { ...state, namespace };
 }
 
 class Reconciliation {
@@ -88,7 +113,18 @@ class Reconciliation {
     const findings: Finding[] = [];
     const errors: unknown[] = [];
     const { podsError } = this.#state;
-    for (const etcd of this.#state.etcds.filter(({ object }) => !isTerminating(object))) {
+    for (const guard of listLeftoverGuards(this.#state)) {
+      await reconcileLeftoverGuard(
+        guard,
+        this.#state,
+        this.#writer,
+        this.#context.deletionProtection,
+      ).then(
+        (found) => findings.push(...found),
+        (error: unknown) => errors.push(error),
+      );
+    }
+    for (const etcd of listLiveEtcds(this.#state)) {
       try {
         const result = await this.#reconcileEtcd(etcd).catch((error: unknown) => {
           if (isTooLarge(error)) return this.#getStateInLargeNamespace(etcd, error);
@@ -102,7 +138,6 @@ class Reconciliation {
       }
     }
     if (errors.length > 0) throw errors[0];
-    if (isOptedOut(this.#state.namespace)) await this.#deleteOrphanedGuards();
     // The pods that could not be listed may run an etcd, so the namespace must be retried.
     if (podsError !== null && findings.length === 0) throw podsError;
     return [...findings, ...findStrayPods(this.#state)];
@@ -190,31 +225,47 @@ class Reconciliation {
 
   /** Returns why no guard can be created for the etcd now, or null. */
   #findObstacle(etcd: FoundEtcd): ReconcileResult['reason'] | null {
-    const { name, uid } = etcd.object.metadata;
+    const { name } = etcd.object.metadata;
     const { autoGuards, userGuards } = this.#state;
-    if (etcd.owner === null) return 'NoStatefulSet';
-    if (this.#context.backoff.recordMissing(uid)) return 'GuardDeleted';
-    if (!areAllPodsReady(etcd)) return 'NotReady';
     if (userGuards.some(({ object }) => object.metadata.name === name)) return 'NameTaken';
     if (etcd.pods.some((pod) => isSelected(pod, autoGuards))) return 'SharedLabels';
-    const guardCount = autoGuards.length + this.#writer.createdCount;
+    const guardCount =
+      autoGuards.length - listLeftoverGuards(this.#state).length + this.#writer.createdCount;
     return guardCount >= this.#context.limit ? 'TooManyGuards' : null;
+  }
+
+  /** An etcd gets its guard once a quorum answers, or once all pods are Ready. Until then its problems may be passing. */
+  async #discoverNewEtcd(etcd: FoundEtcd): Promise<ChosenConnection | ReconcileResult> {
+    if (areAllPodsReady(etcd)) return this.#discover(etcd);
+    const result = mayHaveQuorum(etcd) ? await this.#discover(etcd) : null;
+    return result !== null && 'voters' in result && result.voters !== null
+      ? result
+      : { reason: 'NotReady' };
+  }
+
+  async #discover(etcd: FoundEtcd): Promise<ChosenConnection | ReconcileResult> {
+    const obstacle = this.#findObstacle(etcd);
+    if (obstacle !== null) return { reason: obstacle };
+    const selector = buildGuardSelector(etcd);
+    if (selector === null) return { reason: 'SharedLabels' };
+    const result = await discover(etcd, { pods: etcd.pods, selector }, this.#sources);
+    return 'reason' in result ? result : { ...result, fields: { ...result.fields, selector } };
   }
 
   async #createGuard(etcd: FoundEtcd): Promise<ReconcileResult> {
     const namespaceLabelProblem = findNamespaceLabelProblem(this.#state);
     if (namespaceLabelProblem !== null) return namespaceLabelProblem;
-    const obstacle = this.#findObstacle(etcd);
-    if (obstacle !== null) return { reason: obstacle };
-    const selector = buildGuardSelector(etcd);
-    if (selector === null) return { reason: 'SharedLabels' };
-    const connection = await discover(etcd, { pods: etcd.pods, selector }, this.#sources);
+    if (etcd.owner === null) return { reason: 'NoStatefulSet' };
+    if (this.#context.backoff.recordMissing(etcd.object.metadata.uid))
+      return { reason: 'GuardDeleted' };
+    const connection = await this.#discoverNewEtcd(etcd);
     if ('reason' in connection) return connection;
     const quorum =
       Math.max(connection.voters ?? 0, etcd.replicas) < MIN_FAULT_TOLERANT_SIZE
         ? 'Warn'
         : 'Enforce';
-    const guard = buildGuard(etcd, { ...connection.fields, selector, quorum });
+    const { deletionProtection } = this.#context;
+    const guard = buildGuard(etcd, { ...connection.fields, quorum, deletionProtection });
     const { name, uid } = etcd.object.metadata;
     const error = await orApiError(this.#writer.create(name, guard));
     if (error instanceof ApiError) return toCreateFailure(error);
@@ -231,13 +282,14 @@ class Reconciliation {
     // `guard` is undefined if a user's edit has made the EtcdGuard's spec invalid. Its status already reports that.
     if (guard === undefined) return null;
     const namespaceLabelProblem = findNamespaceLabelProblem(this.#state);
-    if (namespaceLabelProblem !== null) return namespaceLabelProblem;
-    const result = getGuardState(etcd.replicas === 0, guard, takeover);
-    const update = buildUpdatePatch(
-      object,
-      etcd,
-      await discoverChanges(etcd, { object, guard }, this.#sources, this.#context.quorumPolicy),
-    );
+    const result = namespaceLabelProblem ?? getGuardState(etcd.replicas === 0, guard, takeover);
+    const { quorumPolicy, deletionProtection } = this.#context;
+    // Without the label, etcd-guard's NetworkPolicy may block the connection, which says nothing about its settings.
+    const changes =
+      namespaceLabelProblem === null
+        ? await discoverChanges(etcd, { object, guard }, this.#sources, quorumPolicy)
+        : {};
+    const update = buildUpdatePatch(object, etcd, { ...changes, deletionProtection });
     if (update === null) return result;
     const error = await orApiError(this.#writer.patch(guard.name, update));
     // A failed patch leaves the guard unchanged, so the state of the etcd is the same.
@@ -251,14 +303,6 @@ class Reconciliation {
   async #deleteGuard(etcd: FoundEtcd, { object }: StoredGuard, cause: string): Promise<void> {
     await this.#writer.delete(object);
     this.#context.recordEvent(buildGuardRemovedEvent(toReference(etcd), cause));
-  }
-
-  /** Deletes the auto-made guards whose etcd was not found. */
-  async #deleteOrphanedGuards(): Promise<void> {
-    const names = new Set(this.#state.etcds.map(({ object }) => object.metadata.name));
-    for (const { object } of this.#state.autoGuards) {
-      if (!names.has(object.metadata.name)) await this.#writer.delete(object);
-    }
   }
 }
 

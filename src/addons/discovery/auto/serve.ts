@@ -15,6 +15,7 @@ const IDLE_REASONS: ReadonlySet<Finding['reason']> = new Set([
   'Pending',
   'NotReached',
   'ScaledToZeroOrPaused',
+  'EtcdDeleted',
   'LabelRemoved',
 ]);
 

@@ -1,3 +1,4 @@
+import { wouldEndDeletionProtection } from '../../../kubernetes/guards/auto-made.ts';
 import { reportsNoLeader } from './guard-changes.ts';
 import { isSelected, selectsPod, type StoredGuard } from './namespace-state.ts';
 import { getPodsOrTemplate, type FoundEtcd } from './found-etcd.ts';
@@ -34,6 +35,10 @@ export function getTakeoverState(
   if (failingGuard !== undefined) {
     const { name, namespace } = failingGuard.object.metadata;
     const problem = `EtcdGuard ${name} has not seen a quorum. See why: kubectl describe etcdguard ${name} -n ${namespace}`;
+    return { kind: 'blocked', problem };
+  }
+  if (wouldEndDeletionProtection([autoGuard], guards)) {
+    const problem = `it has deletion protection, and EtcdGuard ${guardNames} does not say whether to keep that. Set its spec.policy.deletionProtection to true or false.`;
     return { kind: 'blocked', problem };
   }
   // Wait until all pods exist, because the user guards might not select a pod that is absent now.

@@ -7,6 +7,7 @@ import type {
 } from '../../../kubernetes/api/api.ts';
 import { Informer } from '../../../kubernetes/api/informer.ts';
 import { NAMESPACES, podsIn, statefulSetsIn } from '../../../kubernetes/api/resources.ts';
+import { listRecordedClaims } from '../../../kubernetes/guards/deletion-protection.ts';
 import { guardsIn, parseGuardStatus } from '../../../kubernetes/guards/guard-resource.ts';
 import { ServiceWatch } from './service-watch.ts';
 import { mayBeEtcd, stripSetUnlessEtcd } from './stateful-etcd.ts';
@@ -65,6 +66,7 @@ export function watchTriggers(
         leader === undefined,
         quorumSeenTime,
         counts,
+        listRecordedClaims(guard),
       ];
     }),
     // For etcds without a StatefulSet, watch the pods that have an etcd label. Watching all pods is too expensive.

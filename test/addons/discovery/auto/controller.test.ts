@@ -14,6 +14,7 @@ import {
   guardObject,
   namespaceObject,
   podObject,
+  recordClaims,
   secretObject,
   statefulSetObject,
 } from '../../../fakes/kubernetes-objects.ts';
@@ -45,6 +46,7 @@ function start(
     mayWrite: () => true,
     readsAllSecrets: false,
     limit: 100,
+    deletionProtection: false,
     ...options,
   });
 }
@@ -173,6 +175,23 @@ describe('a new etcd', () => {
     install({ name: 'other', labels: { app: 'other' }, replicas: 0 });
     await pass();
     expect(reasons()).toEqual([reason]);
+  });
+
+  it('gets its guard as soon as a quorum answers, though a pod is not Ready', async () => {
+    install({ ready: 'False' });
+    await pass();
+    expect([guard(), reasons()]).toEqual([null, ['NotReady']]);
+    trial = async () => ({ kind: 'reached', voters: 3, message: '' });
+    await pass(30);
+    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+  });
+
+  it('is not asked while too few pods run for a quorum', async () => {
+    trial = vi.fn<typeof trial>(trial);
+    install({ ready: 'False' });
+    removePods(1);
+    await pass(60);
+    expect(trial).not.toHaveBeenCalled();
   });
 
   it('leaves a namespace enabled', async () => {
@@ -444,13 +463,40 @@ describe('a guard that was made', () => {
     expect(guard()).not.toHaveProperty('metadata.ownerReferences');
   });
 
-  it('never has the label put back, by whichever replica', async () => {
+  it('has a removed label put back at once, with an Event', async () => {
+    for (let time = 0; time < 10; time += 1) {
+      await relabel(null);
+      expect(label()).toBe('auto');
+      await pass(600);
+    }
+    expect(new Set(eventReasons())).toEqual(new Set(['LabelRestored']));
+  });
+
+  it('has the label put back once a minute if a tool keeps removing it', async () => {
+    const countRestored = () =>
+      eventReasons().filter((reason) => reason === 'LabelRestored').length;
+    const fight = async (minutes: number) => {
+      for (let second = 0; second < 60 * minutes; second += 5) await relabel(null);
+    };
+    await fight(3);
+    const before = countRestored();
+    await fight(10);
+    expect(countRestored() - before).toBeLessThanOrEqual(11);
+    expect(eventReasons()).toContain('LabelRemoved');
+    await pass(61);
+    expect(label()).toBe('auto');
+  });
+
+  it('reports a label that a policy refuses, and tries again', async () => {
+    controller.stop();
     await relabel(null);
+    api.fault = ({ verb }) => (verb === 'patch' ? new ApiError('forbidden', 'denied') : null);
     start();
-    install({ name: 'other', labels: { app: 'other' } });
-    await pass(3_600);
-    expect([label(), guard('other')]).toEqual([undefined, null]);
-    expect(reasons()).toEqual(['LabelRemoved', 'LabelRemoved']);
+    await pass(60);
+    expect([label(), eventReasons()]).toEqual([undefined, ['LabelRemoved']]);
+    api.fault = () => null;
+    await pass(61);
+    expect(label()).toBe('auto');
   });
 
   it('comes back after growing pauses, and tells how to say no', async () => {
@@ -700,6 +746,188 @@ describe('a guard that is in force', () => {
     };
     await pass(3_600);
     expect([guard(), events]).toEqual([null, []]);
+  });
+});
+
+const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
+const CLAIMS = PODS.map((pod) => `data-${pod}`);
+const listOwners = () => guard()?.metadata.ownerReferences?.map(({ name }) => name);
+
+async function installWithClaims(): Promise<void> {
+  install();
+  await pass();
+  await sees({ ...HEALTHY, volumes: recordClaims(PODS) });
+  events.length = 0;
+}
+
+/** Deletes the StatefulSet and its pods, and takes it off the guard's owners, as the garbage collector does. */
+async function uninstall(): Promise<void> {
+  api.remove('StatefulSet', 'etcd');
+  removePods();
+  const ownerReferences = guard()?.metadata.ownerReferences?.slice(1);
+  await edit({ metadata: { ownerReferences }, status: { leader: null } });
+}
+
+describe('a guard with recorded claims', () => {
+  beforeEach(installWithClaims);
+
+  it('is owned by its StatefulSet and by the claims that it records now', async () => {
+    expect(listOwners()).toEqual(['etcd', ...CLAIMS]);
+    expect(guard()?.metadata.ownerReferences?.[1]).toEqual({
+      apiVersion: 'v1',
+      kind: 'PersistentVolumeClaim',
+      name: 'data-etcd-0',
+      uid: 'uid-of-data-etcd-0',
+    });
+    await sees({ volumes: { 'uid-of-data-etcd-1': null } });
+    expect(listOwners()).toEqual(['etcd', 'data-etcd-0', 'data-etcd-2']);
+  });
+
+  it('outlives its etcd, says so once, and does not count towards the limit', async () => {
+    await uninstall();
+    await pass(3_600);
+    expect([listOwners(), reasons()]).toEqual([CLAIMS, ['EtcdDeleted']]);
+    expect(events).toMatchObject([{ type: 'Normal', involvedObjects: [{ kind: 'EtcdGuard' }] }]);
+    start({ limit: 1 });
+    install({ name: 'other', labels: { app: 'other' } });
+    await pass();
+    expect(guard('other')).not.toBeNull();
+  });
+
+  it('is not given a StatefulSet that is being deleted as its owner again', async () => {
+    install({ metadata: GOING });
+    await edit({ metadata: { ownerReferences: guard()?.metadata.ownerReferences?.slice(1) } });
+    expect(listOwners()).toEqual(CLAIMS);
+  });
+
+  it('yields its selector to a renamed StatefulSet, and gets it back with its own', async () => {
+    const selector = { matchLabels: { app: 'etcd' } };
+    await uninstall();
+    install({ name: 'renamed' });
+    await pass(10);
+    expect(guard('renamed')).toMatchObject({ spec: { selector } });
+    expect(guard()).not.toHaveProperty('spec.selector.matchLabels.app');
+    expect(listOwners()).toEqual(CLAIMS);
+    api.remove('StatefulSet', 'renamed');
+    for (const ordinal of [0, 1, 2]) api.remove('Pod', `renamed-${ordinal}`);
+    install();
+    await pass();
+    expect(guard()).toHaveProperty('spec.selector.matchLabels', selector.matchLabels);
+  });
+
+  it('keeps its selector while its orphaned pods run', async () => {
+    const spec = guard()?.['spec'];
+    api.remove('StatefulSet', 'etcd');
+    install({ name: 'renamed' });
+    await pass(60);
+    expect(guard()?.['spec']).toEqual(spec);
+  });
+
+  it('is no longer suspended once a new StatefulSet adopts it', async () => {
+    await edit({ spec: { suspend: true } });
+    await uninstall();
+    expect(guard()).toHaveProperty('spec.suspend', true);
+    install({ metadata: { uid: 'anew' } });
+    await pass();
+    expect(guard()).not.toHaveProperty('spec.suspend');
+    expect(listOwners()).toEqual(['etcd', ...CLAIMS]);
+  });
+
+  it('is deleted once it has neither owners nor an etcd', async () => {
+    await uninstall();
+    await edit({ metadata: { ownerReferences: null } });
+    expect(listOwners()).toEqual(CLAIMS);
+    await edit({ metadata: { ownerReferences: null }, status: null });
+    expect(guard()).toBeNull();
+  });
+
+  it('has the label put back after its etcd is gone, and is deleted if the namespace says no', async () => {
+    await uninstall();
+    await relabel(null);
+    expect(label()).toBe('auto');
+    await relabel('disabled');
+    expect(guard()).toBeNull();
+  });
+});
+
+describe('deletion protection', () => {
+  const FIELD = 'spec.policy.deletionProtection';
+  const setField = (deletionProtection: boolean | null) =>
+    edit({ spec: { policy: { deletionProtection } } });
+
+  it('is part of a new guard', async () => {
+    start({ deletionProtection: true });
+    install();
+    await pass(1);
+    expect(guard()).toHaveProperty(FIELD, true);
+  });
+
+  it.each([
+    ['running', async () => undefined],
+    ['stopped', async () => install({ replicas: 0 })],
+    ['suspended', () => edit({ spec: { suspend: true } })],
+    ['deleted', uninstall],
+  ])('is given to the guard of an etcd that is %s, and taken with the flag', async (_, change) => {
+    await installWithClaims();
+    await change();
+    start({ deletionProtection: true });
+    await pass();
+    expect(guard()).toHaveProperty(FIELD, true);
+    start();
+    await pass();
+    expect(guard()).not.toHaveProperty(FIELD);
+  });
+
+  it('stays without the flag if a user has set it', async () => {
+    await installWithClaims();
+    await setField(true);
+    await pass(3_600);
+    expect(guard()).toHaveProperty(FIELD, true);
+  });
+
+  describe('once given', () => {
+    beforeEach(async () => {
+      start({ deletionProtection: true });
+      await installWithClaims();
+    });
+
+    it('comes back if the field is missing', async () => {
+      await setField(null);
+      expect(guard()).toHaveProperty(FIELD, true);
+    });
+
+    it('stays off through an uninstall, and is on again for the next installation', async () => {
+      await setField(false);
+      await uninstall();
+      await pass(3_600);
+      expect(guard()).toHaveProperty(FIELD, false);
+      install({ metadata: { uid: 'anew' } });
+      await pass();
+      expect(guard()).toHaveProperty(FIELD, true);
+    });
+
+    it.each([true, false])(
+      'keeps a user guard from taking over until that sets it: %s',
+      async (value) => {
+        putUserGuard(HEALTHY);
+        await pass(60);
+        expect(events).toMatchObject([
+          { reason: 'NotReplaced', message: expect.stringContaining('deletionProtection') },
+        ]);
+        api.remove('EtcdGuard', 'mine');
+        putUserGuard(HEALTHY, { policy: { deletionProtection: value } });
+        await pass();
+        expect(guard()).toBeNull();
+      },
+    );
+
+    it('stays if a user applies a guard of the same name without it', async () => {
+      const applied = JSON.stringify(guardObject());
+      await edit({
+        metadata: { annotations: { 'kubectl.kubernetes.io/last-applied-configuration': applied } },
+      });
+      expect(guard()).toHaveProperty('spec.policy', { deletionProtection: true });
+    });
   });
 });
 

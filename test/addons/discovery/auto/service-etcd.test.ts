@@ -43,6 +43,7 @@ function start(limit = 100): void {
     mayWrite: () => true,
     readsAllSecrets: false,
     limit,
+    deletionProtection: false,
   });
 }
 

@@ -1,0 +1,26 @@
+import type { Advice } from '../../text/denial.ts';
+
+/** An EtcdGuard with `policy.deletionProtection: true`. */
+export interface DeletionProtector {
+  readonly namespace: string;
+  readonly name: string;
+  /** The tool that applies the EtcdGuard, and would revert a patch; null if none is known. */
+  readonly managedBy: 'Argo CD' | 'Flux' | 'Helm' | null;
+}
+
+/** Returns the step that turns deletion protection off. */
+export function buildUnprotectAdvice({ namespace, name, managedBy }: DeletionProtector): Advice {
+  const how =
+    managedBy === null
+      ? ''
+      : ` (${managedBy} manages the EtcdGuard: set the field there, in an earlier commit)`;
+  return [
+    `if you mean to delete the data, turn deletion protection off${how}`,
+    `kubectl patch etcdguard ${name} -n ${namespace} --type=merge -p '{"spec":{"policy":{"deletionProtection":false}}}'`,
+  ];
+}
+
+/** Returns the command after which the garbage collector no longer wants these claims. */
+export function formatRemoveOwnersCommand(namespace: string, claims: readonly string[]): string {
+  return `kubectl patch pvc ${claims.join(' ')} -n ${namespace} --type=merge -p '{"metadata":{"ownerReferences":null}}'`;
+}

@@ -1,0 +1,48 @@
+import type { DeletionProtector } from '../../decision/messages/deletion-protection.ts';
+import { compareNames } from '../../text/compare-names.ts';
+import { toRecord } from '../../text/json.ts';
+import type { KubernetesObject } from '../api/api.ts';
+import { parseVolumeRecords } from './volume-records.ts';
+
+/** A PersistentVolumeClaim in an EtcdGuard's `status.volumes`. */
+export interface RecordedClaim {
+  readonly name: string;
+  readonly uid: string;
+  /** The pod that used it last. */
+  readonly pod: string;
+}
+
+/** Returns the claims in `status.volumes`, sorted by name. */
+export function listRecordedClaims(guard: unknown): readonly RecordedClaim[] {
+  return Object.entries(parseVolumeRecords(guard))
+    .flatMap(([uid, { claim, pod }]) => (claim === undefined ? [] : [{ name: claim, uid, pod }]))
+    .toSorted((a, b) => compareNames(a.name, b.name));
+}
+
+/** Returns `policy.deletionProtection`, or undefined if it is not set. It counts even if other fields are invalid. */
+export function getDeletionProtection(guard: unknown): boolean | undefined {
+  const value = toRecord(toRecord(toRecord(guard)['spec'])['policy'])['deletionProtection'];
+  return typeof value === 'boolean' ? value : undefined;
+}
+
+/** Returns the claims that the guard's deletion protection keeps. */
+export function listProtectedClaims(guard: unknown): readonly RecordedClaim[] {
+  return getDeletionProtection(guard) === true ? listRecordedClaims(guard) : [];
+}
+
+/** The labels and annotations that these tools put on what they apply. Flux's releases have Helm's, too. */
+const MARKS_OF_TOOLS = [
+  ['Flux', 'kustomize.toolkit.fluxcd.io/name'],
+  ['Flux', 'helm.toolkit.fluxcd.io/name'],
+  ['Argo CD', 'argocd.argoproj.io/tracking-id'],
+  ['Argo CD', 'argocd.argoproj.io/instance'],
+  ['Helm', 'meta.helm.sh/release-name'],
+] as const;
+
+/** Returns what a message needs to say how the guard's protection is turned off. */
+export function toDeletionProtector({ metadata }: KubernetesObject): DeletionProtector {
+  const { namespace = '', name, labels, annotations } = metadata;
+  const marks = { ...labels, ...annotations };
+  const [managedBy = null] = MARKS_OF_TOOLS.find(([, key]) => Object.hasOwn(marks, key)) ?? [];
+  return { namespace, name, managedBy };
+}
