@@ -9,10 +9,7 @@ import { listRecordedClaims } from '../kubernetes/guards/deletion-protection.ts'
 import { isDeletedWithPods } from '../kubernetes/members/stateful-set.ts';
 import type { OwnerReference } from '../objects/metadata.ts';
 
-/** The reason of the DataKept condition for claims that the garbage collector is waiting to delete. */
-export const CLAIM_OWNER_DELETED = 'ClaimOwnerDeleted';
-
-type Snapshot = Pick<ClusterSnapshot, 'object' | 'guard' | 'api'>;
+type Snapshot = Pick<ClusterSnapshot, 'object' | 'guard' | 'api' | 'livePods'>;
 
 /**
  * Returns the DataKept=False condition if the owners of recorded claims are deleted. Returns null otherwise, and while a
@@ -34,7 +31,7 @@ export async function readDeletedOwnerCondition(
   const names = (await Promise.all(checks)).flat();
   if (names.length === 0) return null;
   const message = `the owner of ${formatNames(names)} is deleted, and the garbage collector keeps trying to delete these claims. To keep them, and let the owner's deletion finish, take the owner off: \`${formatRemoveOwnersCommand(guard.namespace, names)}\``;
-  return buildFalseCondition(CLAIM_OWNER_DELETED, message);
+  return buildFalseCondition('ClaimOwnerDeleted', message);
 }
 
 async function areAllOwnersDeleted({ metadata }: KubernetesObject, snapshot: Snapshot) {
@@ -43,11 +40,13 @@ async function areAllOwnersDeleted({ metadata }: KubernetesObject, snapshot: Sna
   return owners.length > 0 && states.every(Boolean);
 }
 
-async function isDeleted(owner: OwnerReference, { object, guard, api }: Snapshot) {
+async function isDeleted(owner: OwnerReference, { object, guard, api, livePods }: Snapshot) {
   if (isStatefulSet(owner)) {
     const set = await api.get(statefulSetsIn(guard.namespace), owner.name, API_TIMEOUT_MS);
     return set?.metadata.uid !== owner.uid || isDeletedWithPods(set);
   }
+  // With `whenScaled: Delete` a claim is given to its last pod.
+  if (owner.kind === 'Pod') return !livePods.some(({ uid }) => uid === owner.uid);
   // etcd-guard may not read an operator's objects, so the owners of the guard have to tell.
   const isReplaced = (object.metadata.ownerReferences ?? []).some(
     ({ kind, name, uid }) => kind === owner.kind && name === owner.name && uid !== owner.uid,

@@ -14,7 +14,6 @@ import {
   type ObservedMember,
   type WorkloadConditions,
 } from './cluster-status.ts';
-import { CLAIM_OWNER_DELETED } from './deleted-owners.ts';
 import { buildDeletionProtectedCondition } from './deletion-protection.ts';
 import { buildInForceCondition } from './in-force.ts';
 import type { GuardSnapshot } from './observation.ts';
@@ -94,7 +93,7 @@ export function getStoredWorkloadConditions({ storedStatus }: ResolvedGuard): Wo
   return {
     Progressing: find('Progressing'),
     ServiceFound: find('ServiceFound'),
-    DataKept: DataKept?.reason === CLAIM_OWNER_DELETED ? DataKept : null,
+    DataKept: DataKept?.reason === 'ClaimOwnerDeleted' ? DataKept : null,
   };
 }
 

@@ -1,7 +1,7 @@
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { AutoProtected } from '../harness/auto-protected.ts';
+import { AutoProtected, DELETION_PROTECTION } from '../harness/auto-protected.ts';
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
 import { GUARD_USER } from '../harness/guarded-cluster.ts';
 import type { KubeClient } from '../harness/kube-client.ts';
@@ -11,6 +11,10 @@ const PROTECT = 'etcd-guard.io/protect';
 const POLL = { timeout: 60_000, interval: 200 };
 const LABELS = { app: 'etcd' };
 const LEADER_DENIED = /denied the request: .*\blead/;
+const CLAIMS = ['data-etcd-0', 'data-etcd-1', 'data-etcd-2'];
+const conditionList = z.object({
+  conditions: z.array(z.object({ type: z.string(), message: z.string() })),
+});
 const eventList = z.object({
   items: z.array(z.object({ reason: z.string(), message: z.string() })),
 });
@@ -91,6 +95,7 @@ async function waitForText(read: () => Promise<string>, text: string): Promise<v
 /** A namespace with a StatefulSet `etcd`. */
 class Installation {
   readonly core: string;
+  readonly claims: string;
   readonly guards: string;
   readonly set: string;
   readonly #namespace: string;
@@ -98,6 +103,7 @@ class Installation {
   constructor(namespace: string) {
     this.#namespace = namespace;
     this.core = `/api/v1/namespaces/${namespace}`;
+    this.claims = `${this.core}/persistentvolumeclaims`;
     this.guards = `/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards`;
     this.set = `/apis/apps/v1/namespaces/${namespace}/statefulsets/etcd`;
   }
@@ -107,6 +113,7 @@ class Installation {
     const installation = await Installation.prepare(namespace, etcd);
     await installation.install(etcd);
     await installation.waitForEvent('AutoProtected');
+    await installation.waitForOwners(['etcd', ...CLAIMS]);
     return installation;
   }
 
@@ -114,13 +121,53 @@ class Installation {
   static async prepare(namespace: string, etcd: EtcdCluster): Promise<Installation> {
     const installation = new Installation(namespace);
     await admin.create('/api/v1/namespaces', { metadata: { name: namespace } });
-    for (const { name } of etcd.members) {
-      const claims = `${installation.core}/persistentvolumeclaims`;
-      const spec = { ...CLAIM_SPEC, volumeName: `${namespace}-${name}` };
-      await admin.create(claims, { metadata: { name: `data-${name}` }, spec });
-      await admin.patch(`${claims}/data-${name}/status`, { status: { phase: 'Bound' } });
-    }
+    await installation.createClaims(etcd);
     return installation;
+  }
+
+  async createClaims(etcd: EtcdCluster): Promise<void> {
+    for (const { name } of etcd.members) {
+      const spec = { ...CLAIM_SPEC, volumeName: `${this.#namespace}-${name}` };
+      await admin.create(this.claims, { metadata: { name: `data-${name}` }, spec });
+      await admin.patch(`${this.claims}/data-${name}/status`, { status: { phase: 'Bound' } });
+    }
+  }
+
+  /** Gives the claims to the StatefulSet, as its controller does for `whenDeleted: Delete`. */
+  async giveClaimsToSet(): Promise<void> {
+    const { name, uid } = (await admin.get(this.set)).metadata;
+    const owner = {
+      apiVersion: 'apps/v1',
+      kind: 'StatefulSet',
+      name,
+      uid,
+      blockOwnerDeletion: true,
+    };
+    for (const claim of CLAIMS)
+      await admin.patch(`${this.claims}/${claim}`, { metadata: { ownerReferences: [owner] } });
+  }
+
+  /** Returns the claims that are not being deleted. */
+  async listKeptClaims(): Promise<readonly string[]> {
+    const claims = (await admin.list(this.claims)).map(({ metadata }) => metadata);
+    return claims.filter((claim) => claim.deletionTimestamp === undefined).map(({ name }) => name);
+  }
+
+  async waitForOwners(names: readonly string[]): Promise<void> {
+    await this.waitForGuard({ metadata: { ownerReferences: names.map((name) => ({ name })) } });
+  }
+
+  /** Runs the `kubectl patch` of that kind in a message. */
+  async runPrinted(message: string, kind: string): Promise<void> {
+    const [, target = '', patch = ''] =
+      new RegExp(`kubectl patch (${kind} [^']+) -p '([^']+)'`).exec(message) ?? [];
+    const result = await cluster.api.kubectl('patch', ...target.split(' '), '-p', patch);
+    expect(result).toMatchObject({ exitCode: 0 });
+  }
+
+  async readCondition(type: string): Promise<string> {
+    const { conditions } = conditionList.parse((await admin.get(`${this.guards}/etcd`)).status);
+    return conditions.find((condition) => condition.type === type)?.message ?? '';
   }
 
   async install(etcd: EtcdCluster): Promise<void> {
@@ -158,15 +205,18 @@ class Installation {
     return stderr;
   }
 
-  /** Deletes the StatefulSet, and plays the kubelet for the pods that the garbage collector deletes. */
   async uninstall(): Promise<void> {
     await admin.delete(this.set);
+    await this.endPods();
+  }
+
+  /** Plays the kubelet for the pods that the garbage collector deletes. */
+  async endPods(): Promise<void> {
     const listPods = () => admin.list(`${this.core}/pods`);
     const listRunning = async () =>
       (await listPods()).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
     await waitForMatch(listRunning, []);
     for (const { metadata } of await listPods()) await this.deletePod(metadata.name);
-    await waitForMatch(() => this.listGuardNames(), []);
   }
 
   async waitForGuard(expected: object, name = 'etcd'): Promise<void> {
@@ -182,8 +232,9 @@ class Installation {
    * would change the spec.
    */
   async waitForReconcile(): Promise<void> {
-    await admin.patch(`${this.guards}/etcd`, { metadata: { ownerReferences: null } });
-    await this.waitForGuard({ metadata: { ownerReferences: [{ name: 'etcd' }] } });
+    const path = `${this.guards}/etcd`;
+    await admin.patch(path, { metadata: { ownerReferences: null } });
+    await waitForText(() => admin.text('GET', path), '"kind":"StatefulSet"');
   }
 
   /** Returns a line `reason: message` for each of etcd-guard's Events. */
@@ -301,12 +352,68 @@ describe('an auto-made guard', { timeout: 180_000 }, () => {
     },
   );
 
-  it('is made again for a reinstallation under the same name, with no warning', async () => {
+  it('goes with claims that are deleted while the pods end, and is made again for a reinstallation', async () => {
     const site = await Installation.create('reinstalled', sharedEtcd);
-    await site.uninstall();
-    await site.install(await startOwnEtcd());
+    await admin.delete(site.set);
+    const deletion = await cluster.api.kubectl(
+      ...'delete pvc --all -n reinstalled --wait=false'.split(' '),
+    );
+    expect(deletion).toMatchObject({
+      exitCode: 0,
+      stderr: expect.stringContaining('is lost with it'),
+    });
+    await site.endPods();
+    await waitForMatch(() => site.listGuardNames(), []);
+
+    const etcd = await startOwnEtcd();
+    await site.createClaims(etcd);
+    await site.install(etcd);
     expect(await site.tryDelete('pods/etcd-0')).toMatch(LEADER_DENIED);
     expect(await site.readEvents()).not.toContain('not protected');
+  });
+
+  it('keeps the last copy when the StatefulSet of a lost quorum is deleted and applied again', async () => {
+    const etcd = await startOwnEtcd();
+    const site = await Installation.create('applied-again', etcd);
+    for (const name of ['etcd-1', 'etcd-2']) await etcd.killMember(name);
+    await admin.patch(`${site.guards}/etcd`, { spec: { suspend: true } });
+    await site.uninstall();
+    await site.waitForEvent('EtcdDeleted');
+    await site.waitForOwners(CLAIMS);
+    await cluster.run('applied-again', buildStatefulSet(etcd), etcd);
+    await site.waitForOwners(['etcd', ...CLAIMS]);
+    await waitForText(
+      () => site.tryDelete('persistentvolumeclaims/data-etcd-0'),
+      'this may be the last copy',
+    );
+  });
+
+  it('is made while a member is down, and gets the label of its namespace back', async () => {
+    const etcd = await startOwnEtcd();
+    await etcd.killMember('etcd-2');
+    const site = await Installation.prepare('two-of-three', etcd);
+    const set = await admin.create(site.set.replace(/\/etcd$/, ''), buildStatefulSet(etcd));
+    for (const ordinal of [0, 1])
+      await cluster.runPod(set, ordinal, etcd.member(`etcd-${ordinal}`).host);
+    await admin.patch(`${site.set}/status`, { status: { replicas: 2, readyReplicas: 2 } });
+    await site.waitForGuard({ ...ENFORCE, status: { health: '2/3' } });
+
+    await admin.patch(site.core, { metadata: { labels: null } });
+    await site.waitForEvent('LabelRestored');
+    await waitForText(() => site.tryDelete('pods/etcd-1'), 'would keep 1 healthy voter');
+  });
+
+  it('keeps the claims under shutdown: Deny if the deletion of the StatefulSet goes unreviewed', async () => {
+    const site = await Installation.create('unreviewed', sharedEtcd);
+    await admin.patch(`${site.guards}/etcd`, { spec: { policy: { shutdown: 'Deny' } } });
+    await site.giveClaimsToSet();
+    await cluster.stopReplica();
+    await admin.delete(site.set);
+    await site.waitForOwners(CLAIMS);
+    await cluster.startReplica();
+    await site.waitForGuard({ status: { reason: 'ClaimOwnerDeleted' } });
+    expect(await site.tryDelete('persistentvolumeclaims/data-etcd-0')).toContain('denied');
+    expect(await site.listKeptClaims()).toEqual(CLAIMS);
   });
 
   it('is made although etcd lists a member that has no pod', async () => {
@@ -338,12 +445,12 @@ describe('an auto-made guard', { timeout: 180_000 }, () => {
     const site = await Installation.prepare('never-up', etcd);
     const manifest = buildStatefulSet(etcd);
     for (const { name } of etcd.members) await etcd.killMember(name);
-    const claims = `${site.core}/persistentvolumeclaims`;
     // Pods without a readiness probe are Ready, so a guard is made.
     await cluster.run('never-up', manifest, etcd);
     await site.waitForEvent('NotReached');
     await site.uninstall();
-    for (const { name } of etcd.members) await admin.delete(`${claims}/data-${name}`);
+    await waitForMatch(() => site.listGuardNames(), []);
+    for (const claim of CLAIMS) await admin.delete(`${site.claims}/${claim}`);
     expect(await admin.list(`${site.core}/pods`)).toEqual([]);
   });
 });
@@ -353,7 +460,8 @@ describe("an operator's bare pods", { timeout: 180_000 }, () => {
     const site = await Installation.prepare('operated', sharedEtcd);
     await site.installBarePods(sharedEtcd);
     await site.waitForEvent('AutoProtected');
-    await site.waitForGuard({ metadata: { ownerReferences: [{ kind: 'KvCluster' }] } }, 'kv');
+    const ownerReferences = ['kv', ...CLAIMS].map((name) => ({ name }));
+    await site.waitForGuard({ metadata: { ownerReferences } }, 'kv');
     expect(await site.tryDelete('pods/etcd-0')).toMatch(LEADER_DENIED);
     expect(await site.tryDelete('persistentvolumeclaims/data-etcd-1')).toMatch('denied');
 
@@ -387,5 +495,55 @@ describe('the guard that init prints', { timeout: 180_000 }, () => {
     expect(await site.applyInit()).toContain('Helm manages its StatefulSet');
     expect(await tryUninstall()).toBe('allowed');
     expect(await site.tryDelete('pods/etcd-0')).toMatch(LEADER_DENIED);
+  });
+});
+
+describe('with autoProtect.deletionProtection', { timeout: 180_000 }, () => {
+  const PROTECTED = { spec: { policy: { deletionProtection: true } } };
+  let site: Installation;
+
+  beforeAll(async () => {
+    site = await Installation.create('protected', sharedEtcd);
+    await cluster.install(DELETION_PROTECTION);
+    await site.waitForGuard(PROTECTED);
+  });
+
+  it('an existing guard shows it, and neither it nor its namespace can be deleted', async () => {
+    const { stdout } = await cluster.api.kubectl(
+      ...'get etcdguards -n protected -o wide'.split(' '),
+    );
+    expect(stdout).toMatch(/DELETION PROTECTION\n.* true$/);
+    const args = ['status', '-n', 'protected', '--kubeconfig', cluster.api.kubeconfig];
+    const status = await execa(process.execPath, [inject('program'), ...args]);
+    expect(status.stdout).toContain('Deletion protection keeps data-etcd-0');
+    for (const path of [site.core, `${site.guards}/etcd`]) {
+      const tryDelete = () => admin.delete(path, { dryRun: ['All'] }).then(() => '', String);
+      await waitForText(tryDelete, 'has deletion protection');
+    }
+  });
+
+  it('the claims outlive a foreground deletion of their StatefulSet, which the printed command lets finish', async () => {
+    await site.giveClaimsToSet();
+    await admin.patch(`${site.guards}/etcd`, { spec: { suspend: true } });
+    await admin.delete(site.set, { propagationPolicy: 'Foreground' });
+    await site.endPods();
+    await site.waitForGuard({ status: { reason: 'ClaimOwnerDeleted' } });
+    expect(await site.tryDelete('persistentvolumeclaims/data-etcd-0')).toContain(
+      'has deletion protection',
+    );
+
+    await site.runPrinted(await site.readCondition('DataKept'), 'pvc');
+    await waitForText(() => admin.text('GET', site.set).catch(String), 'not found');
+    await site.install(sharedEtcd);
+    expect(await site.listKeptClaims()).toEqual(CLAIMS);
+  });
+
+  it('after the printed command the same deletion leaves nothing', async () => {
+    await site.waitForOwners(['etcd', ...CLAIMS]);
+    await site.giveClaimsToSet();
+    await site.runPrinted(await site.readCondition('DeletionProtected'), 'etcdguard');
+    await site.uninstall();
+    await waitForMatch(() => admin.list(site.claims), []);
+    await waitForMatch(() => site.listGuardNames(), []);
   });
 });

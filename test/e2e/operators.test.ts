@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, inject, it, type ExpectStatic } from 'vitest';
 import { z } from 'zod';
 import { AutoProtected } from '../harness/auto-protected.ts';
 import { claimOf, CLAIMS } from '../harness/claims.ts';
@@ -14,6 +14,8 @@ const EVENTS = '/api/v1/namespaces/default/events';
 const WAIT = { timeoutMs: 90_000, intervalMs: 250 };
 const POLL = { timeout: WAIT.timeoutMs, interval: WAIT.intervalMs };
 const DENIED = /admission webhook "[\w.-]+\.etcd-guard\.io" denied the request/;
+
+const CLAIM = { kind: 'PersistentVolumeClaim' };
 
 const statusSchema = z.object({
   health: z.string(),
@@ -90,6 +92,8 @@ describe.concurrent.each([
 
   afterAll(() => etcd?.stop());
 
+  const setPolicy = (policy: object) => admin.patch(guard, { spec: { policy } });
+
   /** Waits until etcd has this many voters, there is a claim for each and no other, and the guard sees them. */
   async function settle(voters: number): Promise<readonly string[]> {
     const pods = await etcd.waitForVoters(voters);
@@ -110,7 +114,7 @@ describe.concurrent.each([
     await expect
       .poll(() => admin.get(guard), POLL)
       .toMatchObject({
-        metadata: { ownerReferences: [{ kind: 'EtcdCluster', name }] },
+        metadata: { ownerReferences: [{ kind: 'EtcdCluster', name }, CLAIM, CLAIM, CLAIM] },
         spec: { policy: { quorum: 'Enforce', shutdown: 'Allow' } },
       });
   });
@@ -157,16 +161,21 @@ describe.concurrent.each([
     await settle(3);
   });
 
-  it('grows, and shrinks by its leader', inOrder, async ({ expect }) => {
-    const before = await settle(3);
-    await etcd.change({ size: 4 });
-    const added = (await settle(4)).at(-1) ?? '';
-    expect(await tryToDelete(`${CLAIMS}/${claimOf(added)}`)).toMatch(DENIED);
-    await etcd.moveLeadership(added);
-    await etcd.change({ size: 3 });
-    expect(await settle(3)).toEqual(before);
-    expect(etcd.operator.denials).toEqual([]);
-  });
+  it(
+    'grows, and shrinks by its leader, also with deletion protection',
+    inOrder,
+    async ({ expect }) => {
+      await setPolicy({ deletionProtection: true });
+      const before = await settle(3);
+      await etcd.change({ size: 4 });
+      const added = (await settle(4)).at(-1) ?? '';
+      expect(await tryToDelete(`${CLAIMS}/${claimOf(added)}`)).toMatch(DENIED);
+      await etcd.moveLeadership(added);
+      await etcd.change({ size: 3 });
+      expect(await settle(3)).toEqual(before);
+      expect(etcd.operator.denials).toEqual([]);
+    },
+  );
 
   it('has its leader replaced, and the guard is not weakened', inOrder, async ({ expect }) => {
     const { spec, metadata } = await admin.get(guard);
@@ -211,6 +220,7 @@ describe.concurrent.each([
   );
 
   it('is paused, and comes back with its data', inOrder, async ({ expect }) => {
+    await setPolicy({ deletionProtection: false });
     const [last] = await settle(3);
     // The operator does not wait for the garbage collector, which may so find etcd stopped.
     await cluster.withControllersPaused(async () => {
@@ -228,8 +238,31 @@ describe.concurrent.each([
     expect(etcd.operator.denials).toEqual([]);
   });
 
-  it('is deleted, and nothing is left behind', inOrder, async ({ expect }) => {
+  /** Deletes the operator's object under `shutdown: Deny`, then lets the pods go, and only then the claims. */
+  async function deleteStepByStep(expect: ExpectStatic): Promise<void> {
+    await settle(3);
+    await setPolicy({ shutdown: 'Deny' });
     await admin.delete(`${CLUSTERS}/${name}`);
+    const readEvents = () =>
+      admin.text('GET', `${EVENTS}?fieldSelector=involvedObject.name=${name}`);
+    await expect.poll(readEvents, POLL).toMatch(/garbage-collector refused/);
+    await expect
+      .poll(() => admin.get(guard), POLL)
+      .not.toHaveProperty('metadata.ownerReferences.0.kind', 'EtcdCluster');
+    expect(await etcd.hasKey()).toBe(true);
+
+    await setPolicy({ shutdown: 'Allow', deletionProtection: true });
+    await expect.poll(() => etcd.listPods(), POLL).toEqual([]);
+    await expect
+      .poll(() => admin.get(guard), POLL)
+      .toHaveProperty('status.reason', 'ClaimOwnerDeleted');
+    expect((await listNames(CLAIMS, name)).length).toBeGreaterThanOrEqual(2);
+    await setPolicy({ deletionProtection: false });
+  }
+
+  it('is deleted, and nothing is left behind', inOrder, async ({ expect }) => {
+    if (teardown === 'GarbageCollector') await deleteStepByStep(expect);
+    else await admin.delete(`${CLUSTERS}/${name}`);
     const paths = [CLUSTERS, MEMBERS, SERVICES, PODS, CLAIMS, GUARDS];
     const listAll = async () =>
       (await Promise.all(paths.map((path) => listNames(path, name)))).flat();

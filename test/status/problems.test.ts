@@ -392,6 +392,17 @@ describe('claims', () => {
     },
   );
 
+  test('that belong to a pod are shown once that pod is gone', async () => {
+    api.put(
+      claimObject('data-etcd-2', { owner: { kind: 'Pod', name: 'etcd-2', uid: 'uid-of-etcd-2' } }),
+    );
+    await advance(INTERVAL_MS);
+    expect(getStatus().reason).not.toBe('ClaimOwnerDeleted');
+    api.remove('Pod', 'etcd-2');
+    await advance(INTERVAL_MS);
+    await expectShownEverywhere('DataKept', 'kubectl patch pvc data-etcd-2 -n default');
+  });
+
   test('that are terminating go before those with a deleted owner', async () => {
     api.remove('StatefulSet', 'etcd');
     api.put(claimObject('data-etcd-0', { terminating: true }));

@@ -206,7 +206,8 @@ function describeProtection(evaluation: ClaimEvaluation, rowReason?: ClaimReason
   return {
     ...denial,
     why: [...denial.why, `Deletion protection keeps it, ${exception}.`],
-    next: [...keep, ...denial.next, ...unprotect],
+    // The override stays last.
+    next: [...keep, ...denial.next.toSpliced(-1, 0, ...unprotect)],
   };
 }
 

@@ -31,7 +31,7 @@ export const FAILURE_REASONS: Explanations = {
   ],
   ClaimOwnerDeleted: [
     'the garbage collector is waiting to delete claims with data',
-    "The StatefulSet or the operator's object that owns them is deleted. The garbage collector retries for ever, and gets them as soon as nothing refuses it. Members that run on them again don't count towards the quorum when a pod is to be deleted.",
+    "The StatefulSet, pod or operator's object that owns them is deleted. The garbage collector retries for ever, and gets them as soon as nothing refuses it. Members that run on them again don't count towards the quorum when a pod is to be deleted.",
     "To keep them, take the owner off by the command in the condition's message: `kubectl describe etcdguard NAME -n NS`.",
     'To delete them, turn deletion protection off (docs/deletion-protection.md).',
   ],
@@ -248,11 +248,11 @@ const OTHER_REASONS: Explanations = {
   ],
   ClaimsProtected: [
     'all is well',
-    'policy.deletionProtection is true, and keeps the claims that the message names.',
+    'Deletion protection is on, and keeps the claims that the message names.',
   ],
   NoClaimRecorded: [
     'deletion protection keeps nothing',
-    'policy.deletionProtection is true, but no member whose data is on a claim has answered yet.',
+    'Deletion protection is on, but no member whose data is on a claim has answered yet.',
     'If the data is on no claim, move it to one: only claims can be protected.',
   ],
   QuorumAnswers: ['all is well', 'A quorum of voters answers with one member list.'],

@@ -67,7 +67,7 @@ function withoutEtcd(s: ClaimSituation): Core | null {
   const lost = judgeLost(s);
   if (lost !== null) return lost;
   if (!isWatched(s)) return may('Suspended');
-  const guards = s.guards.map((guard) => ({ ...guard, suspended: false }));
+  const guards = s.guards.map(({ suspended: _, ...guard }) => guard);
   const early = withoutEtcdOrPhase({ ...asPods(s, ''), guards });
   if (early?.kind !== 'allow') return null;
   return may(early.reason === 'BreakGlass' ? 'BreakGlass' : 'ExemptCaller');

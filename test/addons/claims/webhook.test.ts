@@ -614,7 +614,7 @@ describe('with deletion protection', () => {
   it('a claim stays while the pods of a deleted StatefulSet end, and afterwards', async () => {
     api.remove('StatefulSet', 'etcd');
     expect(await isFor('data-etcd-2')).toBe('DeletionProtected');
-    uninstall();
+    for (const pod of PODS) api.remove('Pod', pod);
     const { is, message } = await answerTo('data-etcd-2');
     expect(is).toBe('DeletionProtected');
     expect(message).toContain(

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { GARBAGE_COLLECTOR } from '../../../src/decision/callers.ts';
 import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
 import {
   GuardSourceError,
@@ -740,6 +741,28 @@ test('a guard that was made by itself asks no pod on the host network', async ()
   }));
   expect(await read(eviction('etcd-2'))).toHaveProperty(address, null);
 });
+
+test.each([
+  [GARBAGE_COLLECTOR, ['PersistentVolumeClaim'], 'allow Suspended'],
+  [GARBAGE_COLLECTOR, ['PersistentVolumeClaim', 'KvCluster'], 'deny LeaderProtected'],
+  [GARBAGE_COLLECTOR, [], 'deny LeaderProtected'],
+  ['alice', ['PersistentVolumeClaim'], 'deny LeaderProtected'],
+])(
+  "%s deletes an operator's leader whose auto-made guard is owned by %j: %s",
+  async (name, kinds, verdict) => {
+    const guard = guardObject({ spec: { policy: { shutdown: 'Allow' } } });
+    const labels = { 'etcd-guard.io/made-by': 'auto-protect' };
+    const ownerReferences = kinds.map((kind) => ({
+      apiVersion: 'v1',
+      kind,
+      name: kind,
+      uid: kind,
+    }));
+    api.put({ ...guard, metadata: { ...guard.metadata, labels, ownerReferences } });
+    const request = deleting('etcd-0', { owner: 'etcd-0', ownerKind: 'KvMember' });
+    expect(await verdictOn({ ...request, user: { name, groups: [] } })).toBe(verdict);
+  },
+);
 
 describe('with shutdown: Allow, the leader of a StatefulSet', () => {
   const owned = { owner: 'etcd' };

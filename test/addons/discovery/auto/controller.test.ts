@@ -891,8 +891,11 @@ describe('deletion protection', () => {
       await installWithClaims();
     });
 
-    it('comes back if the field is missing', async () => {
+    it('comes back if a rollback has pruned the field', async () => {
+      controller.stop();
       await setField(null);
+      start({ deletionProtection: true });
+      await pass();
       expect(guard()).toHaveProperty(FIELD, true);
     });
 

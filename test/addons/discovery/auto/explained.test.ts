@@ -10,6 +10,8 @@ it("explain knows every reason of auto-protect's Events and metric, and no other
       'NotReplaced',
       'QuorumNotEnforced',
       'GuardRemoved',
+      'EtcdDeleted',
+      'LabelRestored',
       ...Object.keys(UNPROTECTED_MESSAGES),
     ]),
   );

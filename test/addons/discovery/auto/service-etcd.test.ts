@@ -11,6 +11,7 @@ import {
   guardObject,
   namespaceObject,
   podObject,
+  recordClaims,
   statefulSetObject,
 } from '../../../fakes/kubernetes-objects.ts';
 import {
@@ -485,4 +486,17 @@ describe("the guard of an operator's etcd", () => {
     await seeVoters(3, { leader: null });
     expect(guard()).toHaveProperty('spec.members.tls', { insecureSkipVerify: true });
   });
+});
+
+it("does not give a guard back the operator's object that the garbage collector has taken off", async () => {
+  api.put(headlessService());
+  putMembers();
+  await pass();
+  await seeVoters(3, { volumes: recordClaims(['kv-a']) });
+  const ownerReferences = guard()?.metadata.ownerReferences?.slice(1);
+  const patch = { metadata: { ownerReferences }, spec: { suspend: true } };
+  await api.patch(guardsIn('default'), 'kv', patch, { timeoutMs: 1_000 });
+  await pass(60);
+  expect(guard()).toMatchObject(patch);
+  expect(ownerReferences).toMatchObject([{ name: 'data-kv-a' }]);
 });
