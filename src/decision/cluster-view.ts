@@ -9,6 +9,7 @@ import type {
   Situation,
   StatusAnswer,
 } from './situation.ts';
+import { NO_ANSWER, type HealthProblem } from './cause.ts';
 
 /** A member's health. Only `Healthy` members count towards the quorum. */
 export type Health = 'Healthy' | 'Unhealthy' | 'Unknown';
@@ -22,14 +23,14 @@ export interface MemberView {
   /** The pods that answer as this member, followed by the silent pods that match it. Usually there is one. */
   readonly pods: readonly string[];
   readonly health: Health;
-  /** A short explanation if the member is not healthy; otherwise empty. */
-  readonly unhealthyReason: string;
+  /** The most severe reason why the member is not healthy, or null if it is healthy. */
+  readonly problem: HealthProblem | null;
   /** How many entries the member is behind the highest raft index of any voter, or null if it did not answer. */
   readonly lag: bigint | null;
   /** True if lag is the only reason why the member is not healthy. */
   readonly isOnlyLagging: boolean;
-  /** A short explanation if the member's pod is terminating or reserved; otherwise null. */
-  readonly disruptionReason: string | null;
+  /** True if the member's pod is terminating or reserved. */
+  readonly isDisrupted: boolean;
   /**
    * Set if the member's data could be lost with its pod even though the data is on a persistent volume; otherwise null.
    * The value says where the data is, as in "on claim data-etcd-0, whose deletion was allowed".
@@ -354,11 +355,12 @@ function buildMemberView(member: ListedMember, context: HealthContext): MemberVi
   const pods = [
     ...new Set([...memberStatuses.map(({ pod }) => pod), ...context.identities.getPods(id)]),
   ];
-  const { problems, disruptionReason } = findHealthProblems(member, memberStatuses, pods, context);
+  const problems = listHealthProblems(member, memberStatuses, pods, context);
   const lag = getLag(memberStatuses, context);
   const lagging = lag !== null && isBehind(lag, memberStatuses, context);
-  const [problem = lagging ? `is ${lag} entries behind` : ''] = problems;
+  const [problem = lagging ? ({ kind: 'Behind', lag } as const) : null] = problems;
   const isOnlyLagging = problems.length === 0 && lagging;
+  const isDisrupted = problems.some(isDisruption);
   const namesItselfLeader = memberStatuses.some(({ leader }) => leader === id);
   const memberPods = context.pods.filter((pod) => pods.includes(pod.name));
   const dataAtRisk = memberPods.find((pod) => pod.dataAtRisk !== undefined)?.dataAtRisk ?? null;
@@ -367,24 +369,25 @@ function buildMemberView(member: ListedMember, context: HealthContext): MemberVi
     ...identity,
     lag,
     isOnlyLagging,
-    disruptionReason,
+    isDisrupted,
     dataAtRisk,
     namesItselfLeader,
   };
   if (memberStatuses.length === 0)
     return { ...partialView, ...getSilentMemberHealth(partialView, context) };
-  return {
-    ...partialView,
-    health: problem === '' ? 'Healthy' : 'Unhealthy',
-    unhealthyReason: problem,
-  };
+  return { ...partialView, health: problem === null ? 'Healthy' : 'Unhealthy', problem };
+}
+
+/** True if the problem is that the member's pod is about to go. */
+export function isDisruption(problem: HealthProblem | null): boolean {
+  return problem?.kind === 'Terminating' || problem?.kind === 'Reserved';
 }
 
 /** Returns the health of a member that did not answer Status. */
 function getSilentMemberHealth(
   { id, pods }: Pick<MemberView, 'id' | 'pods'>,
   { answers, identities, pods: allPods }: HealthContext,
-): Pick<MemberView, 'health' | 'unhealthyReason'> {
+): Pick<MemberView, 'health' | 'problem'> {
   const failedAnswers = pods.flatMap((pod) => {
     const answer = answers.get(pod);
     return answer === undefined || answer.kind === 'status' ? [] : [answer];
@@ -393,47 +396,39 @@ function getSilentMemberHealth(
   const hasCandidatePod = allPods.some(({ name }) =>
     identities.candidateMemberIds(name).includes(id),
   );
-  const noPodCause = hasCandidatePod ? 'no pod is known to run it' : 'it has no pod';
-  const defaultCause = pods.length === 0 ? noPodCause : 'no answer';
-  return { health, unhealthyReason: failedAnswers[0]?.cause ?? defaultCause };
+  const noPod = { kind: hasCandidatePod ? 'NoKnownPod' : 'NoPod' } as const;
+  return { health, problem: failedAnswers[0]?.cause ?? (pods.length === 0 ? noPod : NO_ANSWER) };
 }
 
-/**
- * Lists the reasons, other than lag, why an answering member is not healthy. `disruptionReason` is
- * set if its pod is terminating or reserved.
- */
-function findHealthProblems(
+/** Lists the reasons, other than lag, why a member is not healthy, the most severe first. */
+function listHealthProblems(
   { id, learner }: ListedMember,
   memberStatuses: readonly PodStatus[],
   pods: readonly string[],
   { leader, listKey: agreedKey, corrupt, pods: allPods, reservations }: HealthContext,
-): { readonly problems: readonly string[]; readonly disruptionReason: string | null } {
+): readonly HealthProblem[] {
   const memberPods = allPods.filter(({ name }) => pods.includes(name));
   const reservation = reservations.find(
     (candidate) => !candidate.isForTarget && pods.includes(candidate.pod),
   );
-  const terminatingProblem = memberPods.some((pod) => pod.terminating) && 'its pod is terminating';
-  const reservedProblem = reservation !== undefined && describeReservation(reservation);
-  const problems = [
+  const problems: readonly (HealthProblem | false)[] = [
     // Learners don't serve MemberList.
     memberStatuses.some(({ memberList }) =>
       memberList === null ? !learner : toListKey(memberList) !== agreedKey,
-    ) && 'gives another member list',
-    memberStatuses.some((status) => status.leader === null || status.leader !== leader) &&
-      'does not name the confirmed leader',
-    corrupt.has(id) && 'has a CORRUPT alarm',
-    terminatingProblem,
-    memberPods.some((pod) => pod.pending === true) && 'its stand-in does not run',
-    reservedProblem,
-  ].filter((problem) => problem !== false);
-  return { problems, disruptionReason: terminatingProblem || reservedProblem || null };
-}
-
-/** Describes why a member with an active reservation does not count as healthy. */
-function describeReservation({ ageMs, expiresInMs }: Reservation): string {
-  const allowed = `its deletion was allowed ${Math.round(ageMs / 1000)} s ago`;
-  if (expiresInMs === undefined) return allowed;
-  return `${allowed}; if it stays, it counts as healthy again in ${Math.ceil(expiresInMs / 1000)} s`;
+    ) && { kind: 'OtherMemberList' },
+    memberStatuses.some((status) => status.leader === null || status.leader !== leader) && {
+      kind: 'OtherLeader',
+    },
+    corrupt.has(id) && { kind: 'CorruptAlarm' },
+    memberPods.some((pod) => pod.terminating) && { kind: 'Terminating' },
+    memberPods.some((pod) => pod.pending === true) && { kind: 'StandInDown' },
+    reservation !== undefined && {
+      kind: 'Reserved',
+      ageMs: reservation.ageMs,
+      expiresInMs: reservation.expiresInMs,
+    },
+  ];
+  return problems.filter((problem) => problem !== false);
 }
 
 function getLag(

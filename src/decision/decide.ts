@@ -5,6 +5,7 @@ import type { Evidence, Guard, Situation } from './situation.ts';
 import { RULES } from './table.ts';
 import type { Decision } from './verdict.ts';
 import { buildVerdict } from './build-verdict.ts';
+import { NO_ANSWER } from './cause.ts';
 
 /**
  * Evaluates the decision table in `table.ts`. Deterministic, free of I/O, and defined for every input. If it is unclear
@@ -63,7 +64,7 @@ function buildRuleContexts(situation: Situation): readonly RuleContext[] {
   const view = getClusterView(situation);
   const { answers, target } = situation;
   const candidateIds = view?.candidateMemberIds(target.name) ?? [];
-  const noAnswer = { kind: 'silent', cause: 'no answer' } as const;
+  const noAnswer = { kind: 'silent', cause: NO_ANSWER } as const;
   const common = {
     situation,
     view,

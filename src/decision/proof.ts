@@ -2,46 +2,46 @@ import { isLeader, type ClusterView, type MemberView } from './cluster-view.ts';
 import { hasTooFewVoters, countRequiredVoters, type RuleContext } from './rule-context.ts';
 import type { ProofAnswer } from './situation.ts';
 import type { ProofStep } from './verdict.ts';
+import { NO_ANSWER, type Cause } from './cause.ts';
 
-/** Whether the remaining members have shown that they can keep working without the target, the pod under review. */
-export interface Proof {
-  readonly holds: boolean;
-  /** A short explanation if the proof fails; otherwise empty. */
-  readonly why: string;
-}
+/** How one voter has failed the proof. */
+type VoterFailure =
+  | { readonly kind: 'ReadNotServed'; readonly cause: Cause }
+  | { readonly kind: 'NoStatusAfterRead' | 'OtherIdentity' | 'OtherLeader' };
+
+/** Why the remaining members have not shown that they can keep working without the target, the pod under review. */
+export type ProofFailure =
+  | { readonly kind: 'NoLeader' | 'LeaderDisrupted' | 'JustElected' | 'NoVoterLeft' }
+  | (VoterFailure & { readonly pods: readonly string[] });
 
 /**
  * Evaluates the proof described in docs/decision.md. A voter passes if it served a linearizable read and still named
  * the same leader afterwards. Enough remaining healthy voters must pass: as many as the cluster's quorum, or all of
- * them if fewer remain. The leader must be neither terminating nor reserved.
+ * them if fewer remain. The leader must be neither terminating nor reserved. Returns null if the proof holds.
  */
-export function evaluateProof(context: RuleContext): Proof {
+export function findProofFailure(context: RuleContext): ProofFailure | null {
   const { view, remainingHealthyVoters } = context;
-  if (view === null || view.leader.kind !== 'confirmed') return { holds: false, why: 'no leader' };
+  if (view === null || view.leader.kind !== 'confirmed') return { kind: 'NoLeader' };
   const leader = view.members.find(({ id }) => isLeader(view, id));
-  // `disruptionReason` is set if the leader's pod is terminating or reserved. The target's own reservation does not
-  // count, so a target that leads and is reserved passes this check.
-  if (leader?.disruptionReason !== null) {
-    return { holds: false, why: 'the leader is itself about to go' };
-  }
-  if (context.memberId !== leader.id && isNamedLeaderAfterReads(context)) {
-    return { holds: false, why: 'it has just been elected leader' };
-  }
+  // The target's own reservation is no disruption, so a target that leads and is reserved passes this check.
+  if (leader === undefined || leader.isDisrupted) return { kind: 'LeaderDisrupted' };
+  if (context.memberId !== leader.id && isNamedLeaderAfterReads(context))
+    return { kind: 'JustElected' };
   const failures = remainingHealthyVoters.flatMap(
-    (member) => describeFailure(member, view, context) ?? [],
+    (member) => findVoterFailure(member, view, context) ?? [],
   );
   const provenCount = remainingHealthyVoters.length - failures.length;
   // The proof fails if no voter would remain.
   const holds =
     provenCount > 0 && provenCount >= Math.min(view.quorum, remainingHealthyVoters.length);
-  return { holds, why: holds ? '' : (failures[0] ?? 'no healthy voter would be left') };
+  return holds ? null : (failures[0] ?? { kind: 'NoVoterLeft' });
 }
 
 /** Returns the remaining healthy voters that have passed the proof. */
 export function listProvenVoters(context: RuleContext): readonly MemberView[] {
   const { view, remainingHealthyVoters } = context;
   return remainingHealthyVoters.filter(
-    (member) => view !== null && describeFailure(member, view, context) === null,
+    (member) => view !== null && findVoterFailure(member, view, context) === null,
   );
 }
 
@@ -80,30 +80,28 @@ function isNamedLeaderAfterReads({ memberId, view, situation }: RuleContext): bo
   );
 }
 
-/** Returns the member's name and how it has failed the proof, or null if it has passed. */
-function describeFailure(
+/** Returns how the member has failed the proof, or null if it has passed. */
+function findVoterFailure(
   member: MemberView,
   view: ClusterView,
   context: RuleContext,
-): string | null {
+): ProofFailure | null {
   const pods = getAnsweringPods(member, context);
   const [failure] = pods.flatMap(
-    (pod) => findProofFailure(context.situation.proof?.get(pod), member, view) ?? [],
+    (pod) => checkAnswer(context.situation.proof?.get(pod), member, view) ?? [],
   );
-  return failure === undefined ? null : `${pods.join('/')} ${failure}`;
+  return failure === undefined ? null : { ...failure, pods };
 }
 
-function findProofFailure(
+function checkAnswer(
   answer: ProofAnswer | undefined,
   member: MemberView,
   view: ClusterView,
-): string | null {
-  if (answer?.served !== true) {
-    return `did not serve a linearizable read (${answer?.cause ?? 'no answer'})`;
-  }
+): VoterFailure | null {
+  if (answer?.served !== true) return { kind: 'ReadNotServed', cause: answer?.cause ?? NO_ANSWER };
   const { statusAfterRead } = answer;
-  if (statusAfterRead === null) return 'did not answer after its read';
+  if (statusAfterRead === null) return { kind: 'NoStatusAfterRead' };
   if (statusAfterRead.id !== member.id || statusAfterRead.clusterId !== view.clusterId)
-    return 'changed its identity';
-  return isLeader(view, statusAfterRead.leader) ? null : 'names another leader after its read';
+    return { kind: 'OtherIdentity' };
+  return isLeader(view, statusAfterRead.leader) ? null : { kind: 'OtherLeader' };
 }

@@ -1,6 +1,7 @@
 import type { ClusterView, MemberView } from './cluster-view.ts';
 import { findLeaderIndexAfterRead } from './last-copy.ts';
 import type { Evidence } from './situation.ts';
+import { NO_ANSWER, type HealthProblem } from './cause.ts';
 
 // A member answers Status from memory, so one with a stalled disk looks healthy. Every allow waits for a proof. This
 // file makes what is shown and offered without an allow agree with that proof.
@@ -28,7 +29,7 @@ export function withReadResults(
   if (evidence.proof === null) return view;
   const members = view.members.map((member): MemberView => {
     const problem = member.health === 'Healthy' ? findProblem(member, view, evidence) : null;
-    return problem === null ? member : { ...member, health: 'Unhealthy', unhealthyReason: problem };
+    return problem === null ? member : { ...member, health: 'Unhealthy', problem };
   });
   return { ...view, members, healthyVoters: listHealthyVoters({ ...view, members }).length };
 }
@@ -37,13 +38,15 @@ function findProblem(
   { pods }: MemberView,
   view: ClusterView,
   { answers, proof }: Pick<Evidence, 'answers' | 'proof'>,
-): string | null {
+): HealthProblem | null {
   const leaderIndex = findLeaderIndexAfterRead(view, proof);
   const isAhead = pods.some((pod) => {
     const answer = answers?.get(pod);
     return answer?.kind === 'status' && leaderIndex !== null && answer.raftIndex > leaderIndex;
   });
-  if (isAhead) return 'is ahead of the leader, so it may hold data that the others have lost';
+  if (isAhead) return { kind: 'AheadOfLeader' };
   const failedRead = pods.map((pod) => proof?.get(pod)).find((read) => read?.served === false);
-  return failedRead === undefined ? null : `serves no reads (${failedRead.cause ?? 'no answer'})`;
+  return failedRead === undefined
+    ? null
+    : { kind: 'NoReads', cause: failedRead.cause ?? NO_ANSWER };
 }

@@ -1,6 +1,7 @@
 import type { OrdinalRange } from './ordinals.ts';
 import type { MemberId } from './member-id.ts';
 import type { MemberSetup } from './member-setup.ts';
+import type { Cause } from './cause.ts';
 
 // The input of a decision on deleting or evicting a pod. The pod under review is called the target.
 
@@ -250,25 +251,14 @@ export interface StatusAnswer {
   readonly noSpace: readonly MemberId[];
 }
 
-/** The `cause` used when the address refuses connections. */
-export const CONNECTION_REFUSED = 'connection refused';
-
-/** The `cause` used when the pod is unscheduled and a node that could run it is cordoned. */
-export const NODE_CORDONED = 'its pod has no node: one that could take it is cordoned';
-
 /** The member did not respond in time. */
 export interface SilentAnswer {
   readonly kind: 'silent';
-  readonly cause: string;
+  readonly cause: Cause;
   /** Set if the query ran until its timeout. */
   readonly timedOut?: true;
   /** Set if the pod's status shows no running container. */
   readonly isStopped?: true;
-  /**
-   * Set if the pod's status shows that the named container has terminated. `isStuck` is true if the container has
-   * been down for minutes or keeps restarting.
-   */
-  readonly terminatedContainer?: { readonly container: string; readonly isStuck: boolean };
 }
 
 /** The result of querying one pod's member. */
@@ -276,10 +266,7 @@ export type Answer =
   | StatusAnswer
   | SilentAnswer
   /** The server responded with an error, such as a missing permission or an unknown method. */
-  | { readonly kind: 'error'; readonly cause: string; readonly rejectedSetting?: RejectedSetting };
-
-/** The part of the EtcdGuard's connection settings that a member does not accept. A retry fails in the same way. */
-export type RejectedSetting = 'tls' | 'login' | 'protocol';
+  | { readonly kind: 'error'; readonly cause: Cause };
 
 /** One member's part of a proof: a linearizable read, followed by a Status call. */
 export interface ProofAnswer {
@@ -288,7 +275,7 @@ export interface ProofAnswer {
   /** The Status response after the read, or null if there was none. */
   readonly statusAfterRead: Pick<StatusAnswer, 'id' | 'clusterId' | 'leader' | 'raftIndex'> | null;
   /** Why the read or the Status call failed, or null if both succeeded. */
-  readonly cause: string | null;
+  readonly cause: Cause | null;
 }
 
 /** An active entry in the reservation ledger. */

@@ -1,6 +1,7 @@
 import { InterceptingCall } from '@grpc/grpc-js';
 import type { Clock } from '../concurrency/clock.ts';
-import type { Failure, Outcome } from './failure.ts';
+import type { Cause } from '../decision/cause.ts';
+import { buildErrorFailure, getEtcdError, toCause, type Failure, type Outcome } from './failure.ts';
 import {
   createRequestWindow,
   type Interceptor,
@@ -86,7 +87,7 @@ export class Authentication {
       if (credentials === null) {
         return {
           ok: false,
-          failure: { ...failure, message: this.#explainRejection(failure.message, request) },
+          failure: { ...failure, cause: this.#explainRejection(failure.cause, request) },
         };
       }
       onRejection(failure);
@@ -110,21 +111,18 @@ export class Authentication {
     else this.#timedOut.delete(connection);
   }
 
-  #explainRejection(reason: string, { method }: MemberRequest<unknown>): string {
-    if (reason === 'user name is empty' && this.#credentials === null) {
-      return `this etcd wants a user for ${method}, and none is configured (${reason})`;
+  #explainRejection(cause: Cause, { method }: MemberRequest<unknown>): Cause {
+    const user = this.#credentials && getDisplayName(this.#credentials);
+    switch (getEtcdError(cause)) {
+      case 'user name is empty':
+        return user === null ? { kind: 'UserMissing', method, user } : cause;
+      case 'user name not found':
+        return { kind: 'UserUnknown', method, user };
+      case 'permission denied':
+        return { kind: 'RoleMissing', method, user };
+      default:
+        return cause;
     }
-    if (reason === 'user name not found') {
-      return this.#credentials === null
-        ? `this etcd wants a user for ${method}: the client certificate's common name is not one, and no other is configured (${reason})`
-        : `this etcd has no user '${getDisplayName(this.#credentials)}' (${reason})`;
-    }
-    if (reason !== 'permission denied') return reason;
-    const user =
-      this.#credentials === null
-        ? "the client certificate's user"
-        : `user '${getDisplayName(this.#credentials)}'`;
-    return `${user} lacks the root role, which this etcd wants for ${method} (${reason})`;
   }
 
   /** Returns the token for the next attempt: a different cached token if there is one, or else a new one. */
@@ -143,8 +141,7 @@ export class Authentication {
     const token = attempt === 1 ? this.#getToken(connection) : this.#tokenByIssuer.get(connection);
     if (token && token !== rejectedToken) return { ok: true, value: token };
     const loginOutcome = await this.#logIn(connection, credentials);
-    if (loginOutcome.ok || !loginOutcome.failure.message.endsWith(LEARNER_ERROR))
-      return loginOutcome;
+    if (loginOutcome.ok || !isLoginAtLearner(loginOutcome.failure)) return loginOutcome;
     const latest = this.#latestToken;
     if (latest !== null && latest !== rejectedToken) return { ok: true, value: latest };
     return this.#logInElsewhere(connection, credentials).catch(() => loginOutcome);
@@ -155,7 +152,7 @@ export class Authentication {
     const others = new Set(this.#activeConnections.filter((other) => other !== learner));
     const logins = [...others].map(async (other) => {
       const outcome = await this.#logIn(other, credentials);
-      if (!outcome.ok) throw new Error(outcome.failure.message);
+      if (!outcome.ok) throw new Error('the login failed');
       return outcome;
     });
     return Promise.any(logins);
@@ -203,18 +200,18 @@ function getDisplayName({ username, shownAs = username }: Credentials): string {
  * Builds the failure of a login. It is always `error`, never a timeout or `unreachable`, because the member has
  * just answered a request.
  */
-function toLoginFailure(username: string, failure: Failure): Failure {
-  return {
-    ...failure,
-    kind: 'error',
-    message: `authentication as '${username}' failed: ${failure.message}`,
-    connection: 'intact',
-  };
+function toLoginFailure(user: string, failure: Failure): Failure {
+  const cause = toCause(failure, LOGIN_TIMEOUT_MS);
+  return buildErrorFailure({ kind: 'LoginFailed', user, cause });
+}
+
+function isLoginAtLearner({ cause }: Failure): boolean {
+  return cause.kind === 'LoginFailed' && getEtcdError(cause.cause) === LEARNER_ERROR;
 }
 
 /** True if a new token could overcome the failure. */
 function needsLogin(failure: Failure, token: Interceptor | null): boolean {
-  switch (failure.message) {
+  switch (getEtcdError(failure.cause)) {
     case 'user name is empty':
     case 'invalid auth token':
     case 'revision of auth store is old':

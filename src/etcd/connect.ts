@@ -3,11 +3,11 @@ import { formatDecimalMemberId } from '../decision/member-id.ts';
 import { systemClock, type Clock } from '../concurrency/clock.ts';
 import { Semaphore } from '../concurrency/semaphore.ts';
 import { Authentication } from './authentication.ts';
-import { describeTimeout, TIMED_OUT, type Outcome } from './failure.ts';
+import { getEtcdError, TIMED_OUT, toCause, type Outcome } from './failure.ts';
 import { createRequestWindow, type MemberRequest } from './member-connection.ts';
 import { MemberConnections, type IdlePool } from './member-connections.ts';
 import {
-  EtcdRequestError,
+  buildMoveLeaderError,
   type ConnectionSettings,
   type EtcdCluster,
   type EtcdRequestObserver,
@@ -96,7 +96,7 @@ export function connectEtcd(
     prove: withSingleFlight(askProof),
     async moveLeader({ address, ...leader }, to, timeoutMs) {
       if (address === null) {
-        throw new EtcdRequestError('unreachable', `MoveLeader: ${leader.pod} has no address yet`);
+        throw buildMoveLeaderError('unreachable', leader.pod, { kind: 'NoAddress' });
       }
       // `sinceMs: 0` disables the retry after a lost connection: the first request may have moved the leadership.
       const window = { ...createRequestWindow(clock, clock.now() + timeoutMs), sinceMs: 0 };
@@ -117,10 +117,9 @@ export function connectEtcd(
       // etcd 3.7 cancels the call at the deadline instead of answering it.
       const isCancelled =
         failure.connection === 'lost' && clock.now() >= window.untilMs - ROUNDING_MS;
-      const isTimeout = isCancelled || failure.message === TRANSFER_TIMED_OUT;
-      const { kind, message } = isTimeout ? TIMED_OUT : failure;
-      const cause = kind === 'timeout' ? describeTimeout(timeoutMs) : message;
-      throw new EtcdRequestError(kind, `MoveLeader at ${leader.pod}: ${cause}`);
+      const isTimeout = isCancelled || getEtcdError(failure.cause) === TRANSFER_TIMED_OUT;
+      const reported = isTimeout ? TIMED_OUT : failure;
+      throw buildMoveLeaderError(reported.kind, leader.pod, toCause(reported, timeoutMs));
     },
     close: () => connections.close(),
   };

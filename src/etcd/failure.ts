@@ -1,4 +1,4 @@
-import { CONNECTION_REFUSED, type RejectedSetting } from '../decision/situation.ts';
+import { NO_ANSWER, type Cause } from '../decision/cause.ts';
 import { truncateLine } from '../text/sanitize.ts';
 import { getErrorMessage } from '../text/error.ts';
 
@@ -9,41 +9,41 @@ const MAX_MESSAGE_LENGTH = 200;
 export interface Failure {
   /** `timeout` and `unreachable` mean that nothing answered. `error` is any other failure, such as a TLS error. */
   readonly kind: 'timeout' | 'unreachable' | 'error';
-  /** The message shown to users. Messages of etcd have no `etcdserver: ` prefix. */
-  readonly message: string;
+  /** Texts of etcd have no `etcdserver: ` prefix. */
+  readonly cause: Cause;
   /** The state of the connection that the request used. `not-tried` means that the request was never sent on it. */
   readonly connection: 'intact' | 'lost' | 'not-tried';
-  /** Names the connection setting that made the request fail. Absent if the failure has another cause. */
-  readonly rejectedSetting?: RejectedSetting;
 }
 
 /** The result of a request. `src/etcd` returns a member's failures instead of throwing them. */
 export type Outcome<T> =
   { readonly ok: true; readonly value: T } | { readonly ok: false; readonly failure: Failure };
 
-export function describeTimeout(ms: number): string {
-  return `no answer within ${(ms / 1000).toFixed(1)} s`;
+export const TIMED_OUT: Failure = { kind: 'timeout', cause: NO_ANSWER, connection: 'lost' };
+
+/** Returns the error as etcd worded it, or null if the failure is not an error of etcd. */
+export function getEtcdError(cause: Cause): string | null {
+  return cause.kind === 'Other' || cause.kind === 'LoginRejected' ? cause.text : null;
 }
 
-export const TIMED_OUT: Failure = {
-  kind: 'timeout',
-  message: 'no answer in time',
-  connection: 'lost',
-};
+/** Returns the cause of a failure. A timeout gets the time that was allowed for the request. */
+export function toCause({ kind, cause }: Failure, timeoutMs: number): Cause {
+  return kind === 'timeout' ? { kind: 'Timeout', ms: timeoutMs } : cause;
+}
 
 const GRPC_ERROR = /^(?<code>\d+) [A-Z_]+: (?<details>.*)$/s;
 
-// grpc-js reports most causes only in its error text. In the messages for users, "it" is the member.
-const UNREACHABLE_CAUSES: readonly (readonly [pattern: RegExp, message: string])[] = [
-  [/ECONNREFUSED/, CONNECTION_REFUSED],
-  [/ECONNRESET|EPIPE|ECONNABORTED/, 'connection reset'],
-  [/ETIMEDOUT/, 'connection timed out'],
-  [/EHOSTUNREACH|ENETUNREACH|EHOSTDOWN/, 'no route to it'],
-  [/ENOTFOUND|EAI_AGAIN|ENODATA|Name resolution failed/, 'name does not resolve'],
-  [/^Connection dropped/, 'connection lost'],
+// grpc-js reports most causes only in its error text.
+const UNREACHABLE_CAUSES = [
+  [/ECONNREFUSED/, 'ConnectionRefused'],
+  [/ECONNRESET|EPIPE|ECONNABORTED/, 'ConnectionReset'],
+  [/ETIMEDOUT/, 'ConnectionTimedOut'],
+  [/EHOSTUNREACH|ENETUNREACH|EHOSTDOWN/, 'NoRoute'],
+  [/ENOTFOUND|EAI_AGAIN|ENODATA|Name resolution failed/, 'NameNotFound'],
+  [/^Connection dropped/, 'ConnectionLost'],
   // A sidecar proxy answers like this when its member is not running.
-  [/^upstream connect error.*connection failure|connection refused/i, 'no answer behind its proxy'],
-];
+  [/^upstream connect error.*connection failure|connection refused/i, 'NothingBehindProxy'],
+] as const;
 
 // The channel was closed on our side, or is failing without a recorded cause ("Last error: null").
 const NOT_TRIED =
@@ -52,20 +52,12 @@ const NOT_TRIED =
 /** Matches etcd's errors about the user, the password or the role, which the gRPC code alone does not identify. */
 const LOGIN_ERROR = /^(?:user name |permission denied|authentication )/;
 
-const PROTOCOL_CAUSES: readonly (readonly [
-  pattern: RegExp,
-  message: string,
-  rejected: RejectedSetting,
-])[] = [
-  [/wrong version number|packet length too long/, 'TLS: it answers without TLS', 'tls'],
-  [
-    /disconnected before secure TLS/,
-    'TLS: it closed the connection during the handshake (does it speak TLS?)',
-    'tls',
-  ],
-  [/^Failed to connect/, 'it closed the connection at once (does it want TLS?)', 'tls'],
-  [/^Protocol error/, 'it does not speak gRPC', 'protocol'],
-];
+const PROTOCOL_CAUSES = [
+  [/wrong version number|packet length too long/, 'NotTls'],
+  [/disconnected before secure TLS/, 'ClosedInHandshake'],
+  [/^Failed to connect/, 'ClosedAtOnce'],
+  [/^Protocol error/, 'NotGrpc'],
+] as const;
 
 /**
  * Classifies an error from the etcd3 client library. Unknown errors count as `error`, because treating the member as
@@ -74,17 +66,14 @@ const PROTOCOL_CAUSES: readonly (readonly [
 export function classifyError(error: unknown): Failure {
   const { code, details } = parseGrpcError(error);
   const etcdMessage = /^etcdserver: (?<message>.*)$/s.exec(details)?.groups?.['message'];
-  if (etcdMessage !== undefined)
-    return {
-      kind: 'error',
-      message: truncateLine(etcdMessage, MAX_MESSAGE_LENGTH),
-      connection: 'intact',
-      ...(LOGIN_ERROR.test(etcdMessage) && { rejectedSetting: 'login' }),
-    };
+  if (etcdMessage !== undefined) {
+    const kind = LOGIN_ERROR.test(etcdMessage) ? 'LoginRejected' : 'Other';
+    return buildErrorFailure({ kind, text: truncateLine(etcdMessage, MAX_MESSAGE_LENGTH) });
+  }
   // gRPC code 4 is DEADLINE_EXCEEDED.
   if (code === '4') return TIMED_OUT;
   if (NOT_TRIED.test(details)) {
-    return { kind: 'error', message: 'the request could not be sent', connection: 'not-tried' };
+    return { kind: 'error', cause: { kind: 'NotSent' }, connection: 'not-tried' };
   }
   return classifyTransportError(code, cleanDetails(details));
 }
@@ -92,14 +81,18 @@ export function classifyError(error: unknown): Failure {
 /** Classifies an error from a DNS look-up. */
 export function classifyLookupError(error: unknown): Failure {
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
-  if (code === 'ENOTFOUND' || code === 'ENODATA') return buildDnsFailure('name does not resolve');
-  if (code === 'EAI_AGAIN')
-    return buildDnsFailure('name does not resolve (no name server answers)');
-  return { kind: 'error', message: `name look-up failed: ${code}`, connection: 'intact' };
+  if (code === 'ENOTFOUND' || code === 'ENODATA') return buildDnsFailure({ kind: 'NameNotFound' });
+  if (code === 'EAI_AGAIN') return buildDnsFailure({ kind: 'NoNameServer' });
+  return buildErrorFailure({ kind: 'LookupFailed', text: code });
 }
 
-function buildDnsFailure(message: string): Failure {
-  return { kind: 'unreachable', message, connection: 'lost' };
+function buildDnsFailure(cause: Cause): Failure {
+  return { kind: 'unreachable', cause, connection: 'lost' };
+}
+
+/** Builds a failure after which the connection can still be used. */
+export function buildErrorFailure(cause: Cause): Failure {
+  return { kind: 'error', cause, connection: 'intact' };
 }
 
 /** Extracts the gRPC code and details from the message, which is all that etcd3 keeps of the error. */
@@ -109,31 +102,22 @@ function parseGrpcError(error: unknown): { readonly code: string; readonly detai
   return { code: groups?.['code'] ?? '', details: groups?.['details'] ?? message };
 }
 
-function classifyTransportError(code: string, cause: string): Failure {
+function classifyTransportError(code: string, text: string): Failure {
   // grpc-js reports a broken connection as 1 CANCELLED, 13 INTERNAL or 14 UNAVAILABLE.
   const connection = ['1', '13', '14'].includes(code) ? 'lost' : 'intact';
-  if (connection === 'lost') {
-    const [, message] = UNREACHABLE_CAUSES.find(([pattern]) => pattern.test(cause)) ?? [];
-    if (message !== undefined) return { kind: 'unreachable', message, connection };
-  }
-  const protocolCause = PROTOCOL_CAUSES.find(([pattern]) => pattern.test(cause));
-  if (protocolCause !== undefined) {
-    const [, message, rejectedSetting] = protocolCause;
-    return { kind: 'error', message, connection, rejectedSetting };
-  }
-  const alert = /SSL routines:.*?\balert (?<alert>[a-z ]+)/.exec(cause)?.groups?.['alert'];
-  if (alert !== undefined) {
-    return {
-      kind: 'error',
-      message: `TLS: it rejected the handshake (${alert})`,
-      connection,
-      rejectedSetting: 'tls',
-    };
-  }
-  const isTlsError = /certificate|SSL routines|\bTLS\b|altnames|\balert\b/i.test(cause);
-  return isTlsError
-    ? { kind: 'error', message: `TLS: ${cause}`, connection, rejectedSetting: 'tls' }
-    : { kind: 'error', message: cause, connection };
+  const [, kind] = UNREACHABLE_CAUSES.find(([pattern]) => pattern.test(text)) ?? [];
+  return connection === 'lost' && kind !== undefined
+    ? { kind: 'unreachable', cause: { kind }, connection }
+    : { kind: 'error', cause: classifyProtocolError(text), connection };
+}
+
+function classifyProtocolError(text: string): Cause {
+  const [, kind] = PROTOCOL_CAUSES.find(([pattern]) => pattern.test(text)) ?? [];
+  if (kind !== undefined) return { kind };
+  const alert = /SSL routines:.*?\balert (?<alert>[a-z ]+)/.exec(text)?.groups?.['alert'];
+  if (alert !== undefined) return { kind: 'TlsAlert', text: alert };
+  const isTlsError = /certificate|SSL routines|\bTLS\b|altnames|\balert\b/i.test(text);
+  return { kind: isTlsError ? 'TlsError' : 'Other', text };
 }
 
 function cleanDetails(details: string): string {

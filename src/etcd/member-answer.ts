@@ -1,14 +1,6 @@
 import type { IMember, IStatusResponse } from 'etcd3';
 import { parseDecimalMemberId, type MemberId } from '../decision/member-id.ts';
 import type { ListedMember, ProofAnswer, StatusAnswer } from '../decision/situation.ts';
-import type { Failure } from './failure.ts';
-
-/** The failure for a Status response without a member id. */
-export const MISSING_MEMBER_ID: Failure = {
-  kind: 'error',
-  message: 'it answers Status without a member id',
-  connection: 'intact',
-};
 
 // No real cluster is this large, and processing a longer list would block the event loop.
 const MAX_MEMBERS = 100;

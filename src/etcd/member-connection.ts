@@ -3,6 +3,7 @@ import { InterceptingCall } from '@grpc/grpc-js';
 import type { Etcd3 } from 'etcd3';
 import type { Clock } from '../concurrency/clock.ts';
 import {
+  buildErrorFailure,
   classifyError,
   classifyLookupError,
   TIMED_OUT,
@@ -152,7 +153,7 @@ export class MemberConnection {
     const host = parseHost(this.#target.address);
     if (host === null) {
       return Promise.resolve(
-        buildInvalidSettingsFailure(`'${this.#target.address}' is not host:port`),
+        buildErrorFailure({ kind: 'InvalidAddress', text: this.#target.address }),
       );
     }
     if (isIP(host) !== 0) return Promise.resolve(this.#connect());
@@ -177,9 +178,7 @@ export class MemberConnection {
       this.#session = new Session(buildClientOptions(this.#target, tls), clock);
       return this.#session;
     } catch (error) {
-      return buildInvalidSettingsFailure(
-        `TLS settings that cannot be used: ${getErrorMessage(error)}`,
-      );
+      return buildErrorFailure({ kind: 'InvalidTlsSettings', text: getErrorMessage(error) });
     }
   }
 }
@@ -212,8 +211,4 @@ function shouldRetry(failure: Failure, session: Session, window: RequestWindow):
 function toOutcomeLabel(outcome: Outcome<unknown>): 'ok' | 'error' | 'timeout' {
   if (outcome.ok) return 'ok';
   return outcome.failure.kind === 'timeout' ? 'timeout' : 'error';
-}
-
-function buildInvalidSettingsFailure(message: string): Failure {
-  return { kind: 'error', message, connection: 'intact' };
 }

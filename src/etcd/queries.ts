@@ -7,9 +7,17 @@ import type {
   ProofAnswer,
 } from '../decision/situation.ts';
 import type { Authentication } from './authentication.ts';
-import { describeTimeout, type Failure, type Outcome } from './failure.ts';
-import { parseIdentity, parseMemberList, parseStatus, MISSING_MEMBER_ID } from './member-answer.ts';
+import {
+  buildErrorFailure,
+  getEtcdError,
+  TIMED_OUT,
+  toCause,
+  type Failure,
+  type Outcome,
+} from './failure.ts';
+import { parseIdentity, parseMemberList, parseStatus } from './member-answer.ts';
 import type { MemberRequest, MemberConnection, RequestWindow } from './member-connection.ts';
+import type { Cause } from '../decision/cause.ts';
 
 /** The member answers Status locally, with or without a quorum. */
 export const STATUS: MemberRequest<IStatusResponse> = {
@@ -47,7 +55,8 @@ export interface RoundContext {
 /** Queries one member. `connection` is null if the member has no address yet. */
 export type MemberQuery<A> = (connection: Connection | null, context: RoundContext) => Promise<A>;
 
-const NO_ADDRESS = 'no address yet';
+const NO_ADDRESS: Cause = { kind: 'NoAddress' };
+const NO_MEMBER_ID: Cause = { kind: 'NoMemberId' };
 
 /** Resolves to true if the round times out before the requests have ended. */
 function timesOut(requests: Promise<unknown>, { timeUp }: RoundContext): Promise<boolean> {
@@ -92,34 +101,29 @@ export const askStatus: MemberQuery<Answer> = async (connection, context) => {
 /** Builds the member's answer from the responses that arrived within the timeout. */
 function buildAnswer(responses: Responses, connection: Connection, timeoutMs: number): Answer {
   const { status, list } = responses;
-  if (status?.ok) return { ...status.value, memberList: list?.ok ? list.value : null };
-  if (status?.failure.kind === 'error') return toErrorAnswer(status.failure);
+  const memberList = list?.ok ? list.value : null;
+  if (status?.ok) return { ...status.value, memberList };
+  if (status?.failure.kind === 'error') return { kind: 'error', cause: status.failure.cause };
   const silentAnswer = buildSilentAnswer(connection, status?.failure, timeoutMs);
-  const otherResponse = describeOtherResponse(responses);
-  return otherResponse === null
+  // A member that responded at all is not silent.
+  const first = findOtherError(responses);
+  return first === null && memberList === null
     ? silentAnswer
-    : { kind: 'error', cause: `${otherResponse}; then ${silentAnswer.cause}` };
-}
-
-export function toErrorAnswer({ message, rejectedSetting }: Failure): Answer {
-  return {
-    kind: 'error',
-    cause: message,
-    ...(rejectedSetting !== undefined && { rejectedSetting }),
-  };
+    : { kind: 'error', cause: { kind: 'NoStatus', first, cause: silentAnswer.cause } };
 }
 
 function toStatusOutcome(outcome: Outcome<IStatusResponse>): Outcome<StatusAnswer> {
   if (!outcome.ok) return outcome;
   const value = parseStatus(outcome.value);
-  return value === null ? { ok: false, failure: MISSING_MEMBER_ID } : { ok: true, value };
+  return value === null
+    ? { ok: false, failure: buildErrorFailure(NO_MEMBER_ID) }
+    : { ok: true, value };
 }
 
-/** Describes any response other than a Status, or returns null. A member that responded at all is not silent. */
-function describeOtherResponse({ rejection, list }: Responses): string | null {
-  if (rejection !== undefined) return rejection.message;
-  if (list?.ok) return list.value === null ? null : 'it answered MemberList';
-  return list?.failure.kind === 'error' ? list.failure.message : null;
+/** Returns the error that the member answered before its Status was due, or null if it answered none. */
+function findOtherError({ rejection, list }: Responses): Cause | null {
+  if (rejection !== undefined) return rejection.cause;
+  return list?.ok === false && list.failure.kind === 'error' ? list.failure.cause : null;
 }
 
 function buildSilentAnswer(
@@ -127,9 +131,8 @@ function buildSilentAnswer(
   failure: Failure | undefined,
   timeoutMs: number,
 ): SilentAnswer {
-  if (failure?.kind === 'unreachable') return { kind: 'silent', cause: failure.message };
-  const message = describeTimeout(timeoutMs);
-  const cause = resolving ? `name did not resolve: ${message}` : message;
+  if (failure?.kind === 'unreachable') return { kind: 'silent', cause: failure.cause };
+  const cause: Cause = { kind: resolving ? 'NameTimeout' : 'Timeout', ms: timeoutMs };
   return { kind: 'silent', cause, timedOut: true };
 }
 
@@ -148,29 +151,21 @@ export const askProof: MemberQuery<ProofAnswer> = async (connection, context) =>
   if ((await timesOut(prove(), context)) && responses.status === undefined) connection.discard();
   const { read, status } = responses;
   if (read === undefined || !wasServed(read)) {
-    return {
-      served: false,
-      statusAfterRead: null,
-      cause: `linearizable read: ${describeFailure(read, timeoutMs)}`,
-    };
+    return { served: false, statusAfterRead: null, cause: getCause(read, timeoutMs) };
   }
   if (status?.ok !== true) {
-    return {
-      served: true,
-      statusAfterRead: null,
-      cause: `Status: ${describeFailure(status, timeoutMs)}`,
-    };
+    return { served: true, statusAfterRead: null, cause: getCause(status, timeoutMs) };
   }
   const statusAfterRead = parseIdentity(status.value);
   return {
     served: true,
     statusAfterRead,
-    cause: statusAfterRead === null ? MISSING_MEMBER_ID.message : null,
+    cause: statusAfterRead === null ? NO_MEMBER_ID : null,
   };
 };
 
 // Errors that etcd returns only after it has confirmed the read index. Any other error may have come before that.
-const AFTER_READ_INDEX: ReadonlySet<string> = new Set([
+const AFTER_READ_INDEX: ReadonlySet<string | null> = new Set([
   'permission denied',
   'user name is empty',
   // Users or roles changed during the read. etcd 3.4.0 to 3.4.18, 3.5.0 and 3.5.1 use the second message.
@@ -179,11 +174,10 @@ const AFTER_READ_INDEX: ReadonlySet<string> = new Set([
 ]);
 
 function wasServed(read: Outcome<IRangeResponse>): boolean {
-  return read.ok || (read.failure.kind === 'error' && AFTER_READ_INDEX.has(read.failure.message));
+  return read.ok || AFTER_READ_INDEX.has(getEtcdError(read.failure.cause));
 }
 
-function describeFailure(outcome: Outcome<unknown> | undefined, timeoutMs: number): string {
-  if (outcome?.ok !== false || outcome.failure.kind === 'timeout')
-    return describeTimeout(timeoutMs);
-  return outcome.failure.message;
+/** Returns why a request failed. One that has not ended has timed out. */
+function getCause(outcome: Outcome<unknown> | undefined, timeoutMs: number): Cause {
+  return toCause(outcome?.ok === false ? outcome.failure : TIMED_OUT, timeoutMs);
 }

@@ -1,5 +1,7 @@
 import type { MemberId } from '../decision/member-id.ts';
 import type { Answer, ProofAnswer } from '../decision/situation.ts';
+import type { Cause } from '../decision/cause.ts';
+import { describeCause } from '../decision/messages/causes.ts';
 
 // The interface of the etcd client, as the rest of etcd-guard uses it.
 
@@ -80,10 +82,14 @@ export class EtcdRequestError extends Error {
   override readonly name = 'EtcdRequestError';
   readonly code: 'timeout' | 'unreachable' | 'error';
 
-  constructor(code: EtcdRequestError['code'], message: string, cause?: unknown) {
-    super(message, { cause });
+  constructor(code: EtcdRequestError['code'], message: string) {
+    super(message);
     this.code = code;
   }
+}
+
+export function buildMoveLeaderError(code: EtcdRequestError['code'], pod: string, cause: Cause) {
+  return new EtcdRequestError(code, `MoveLeader at ${pod}: ${describeCause(cause)}`);
 }
 
 /** The requests that `etcdguard_etcd_request_duration_seconds` counts. */

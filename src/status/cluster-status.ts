@@ -22,6 +22,7 @@ import { buildDataKeptCondition } from './data-kept.ts';
 import { describeNoPodSelected, type AcceptedCondition } from './accepted-condition.ts';
 import type { Placement } from './placement.ts';
 import { findWeaknesses } from './weaknesses.ts';
+import { describeCause, describeHealthProblem } from '../decision/messages/causes.ts';
 
 /** The members' answers in one round, by pod name, and the state of the cluster that follows from them. */
 export interface RoundResult {
@@ -369,7 +370,9 @@ function buildReachableCondition(cluster: ObservedCluster): ConditionState {
 function describeFailedAnswers({ pods, answers }: ObservedCluster): readonly string[] {
   return pods.flatMap(({ name }) => {
     const answer = answers.get(name);
-    return answer === undefined || answer.kind === 'status' ? [] : `${name}: ${answer.cause}`;
+    return answer === undefined || answer.kind === 'status'
+      ? []
+      : `${name}: ${describeCause(answer.cause)}`;
   });
 }
 
@@ -403,7 +406,7 @@ function buildHealthyCondition(view: ClusterView): ConditionState {
     return buildTrueCondition('AllVotersHealthy', [healthyMessage, ...noSpaceMessages].join('; '));
   }
   const voterMessages = unhealthyVoters.map(
-    (member) => `${getMemberName(member)}: ${member.unhealthyReason}`,
+    (member) => `${getMemberName(member)}: ${describeHealthProblem(member)}`,
   );
   const message = [
     ...(leaderProblem === null ? [] : [leaderProblem.message]),

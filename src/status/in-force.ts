@@ -1,30 +1,21 @@
-import {
-  CONNECTION_REFUSED,
-  type Answer,
-  type Policy,
-  type RejectedSetting,
-} from '../decision/situation.ts';
+import { findRejectedSetting } from '../decision/cause.ts';
+import { describeCause } from '../decision/messages/causes.ts';
+import type { Answer, Policy } from '../decision/situation.ts';
 import {
   buildFalseCondition,
   buildTrueCondition,
   type ConditionState,
 } from '../kubernetes/api/metav1.ts';
 
-const NO_ANSWER_PATTERN = /^no answer|timed out|no route|does not resolve/;
-
 type FailedAnswer = Exclude<Answer, { readonly kind: 'status' }>;
 
 /** Maps the members' failed answers to the reason of the InForce condition. The first match wins. */
 const REASONS: readonly (readonly [(answer: FailedAnswer) => boolean, reason: string])[] = [
-  [(answer) => isSettingRejected(answer, 'tls'), 'NotInForceTLS'],
-  [(answer) => isSettingRejected(answer, 'login'), 'NotInForceLogin'],
-  [({ cause }) => cause.includes(CONNECTION_REFUSED), 'NotInForceConnectionRefused'],
-  [({ cause }) => NO_ANSWER_PATTERN.test(cause), 'NotInForceNoAnswer'],
+  [({ cause }) => findRejectedSetting(cause) === 'tls', 'NotInForceTLS'],
+  [({ cause }) => findRejectedSetting(cause) === 'login', 'NotInForceLogin'],
+  [({ cause }) => cause.kind === 'ConnectionRefused', 'NotInForceConnectionRefused'],
+  [({ kind }) => kind === 'silent', 'NotInForceNoAnswer'],
 ];
-
-function isSettingRejected(answer: FailedAnswer, setting: RejectedSetting): boolean {
-  return answer.kind === 'error' && answer.rejectedSetting === setting;
-}
 
 const NEVER_SEEN_MESSAGE =
   "no quorum of its etcd has ever been seen, so pods that can't be judged may be deleted";
@@ -51,7 +42,9 @@ export function buildInForceCondition(
   );
   const [, reason = 'NotInForceNoQuorum'] =
     REASONS.find(([matches]) => failures.some(({ answer }) => matches(answer))) ?? [];
-  const details = failures.map(({ pod, answer }) => `${pod}: ${answer.cause}`).join('; ');
+  const details = failures
+    .map(({ pod, answer }) => `${pod}: ${describeCause(answer.cause)}`)
+    .join('; ');
   return buildFalseCondition(
     reason,
     `${NEVER_SEEN_MESSAGE}: ${details || 'its members answer, and form no quorum'}`,

@@ -20,6 +20,7 @@ import {
 } from './dry-run.ts';
 import type { AcceptedCondition } from './accepted-condition.ts';
 import type { OverallHealth } from './weaknesses.ts';
+import { describeCause } from '../decision/messages/causes.ts';
 
 /** A guard object from the API server or from a file. One from a file has no status. */
 export interface StoredObject {
@@ -158,7 +159,7 @@ async function dryRunVerdicts(
 /** Describes a member's answer in a few words. */
 export function describeAnswer(answer: Answer | undefined): string {
   if (answer === undefined) return 'no answer';
-  if (answer.kind !== 'status') return answer.cause;
+  if (answer.kind !== 'status') return describeCause(answer.cause);
   return answer.leader === null ? 'names no leader' : `names ${answer.leader} leader`;
 }
 

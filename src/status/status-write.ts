@@ -45,9 +45,9 @@ interface StatusWrite {
 const MIN_SIGNIFICANT_LAG = 1_000;
 
 /**
- * Returns the EtcdGuard with its new status, or null if nothing significant has changed. Members' lags and the
- * numbers in condition messages fluctuate between reconciles, so insignificant changes in them are ignored. A new
- * `lastCheckTime` causes a write only when the stored time needs renewing.
+ * Returns the EtcdGuard with its new status, or null if nothing significant has changed. Members' lags fluctuate
+ * between reconciles, so insignificant changes in them are ignored. A new `lastCheckTime` causes a write only when the
+ * stored time needs renewing.
  */
 export function buildStatusWrite(update: StatusUpdate): StatusWrite | null {
   const { object, storedStatus: previous } = update;
@@ -107,7 +107,7 @@ function toStoredStatus({ object, status }: StatusUpdate): GuardStatus {
   return parseGuardStatus({ status: JSON.parse(text) });
 }
 
-/** Keeps the previous lags, transition times and messages where the change is insignificant. */
+/** Keeps the previous transition times, and the previous lags where the change is insignificant. */
 function keepStableValues(next: GuardStatus, previous: GuardStatus): GuardStatus {
   return {
     ...next,
@@ -132,14 +132,7 @@ function hasLagChanged(previous: number, current: number): boolean {
 function keepStableCondition(next: Condition, previousConditions: readonly Condition[]): Condition {
   const previous = previousConditions.find(({ type }) => type === next.type);
   if (previous === undefined || previous.status !== next.status) return next;
-  const isSame = previous.reason === next.reason && maskNumbers(previous) === maskNumbers(next);
-  const { lastTransitionTime, message } = previous;
-  return { ...next, lastTransitionTime, ...(isSame && { message }) };
-}
-
-/** Masks the numbers in messages such as "is 1200 entries behind" or "no answer within 2000 ms". */
-function maskNumbers({ message }: Condition): string {
-  return message.replaceAll(/\d+(?= (s|ms|entries)\b)/g, '#');
+  return { ...next, lastTransitionTime: previous.lastTransitionTime };
 }
 
 /** Returns the active ledger entries unparsed, which preserves fields added by other versions. */

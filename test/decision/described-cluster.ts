@@ -16,6 +16,7 @@ import type {
   StatefulSetState,
 } from '../../src/decision/situation.ts';
 import type { Description, Item } from './dsl.ts';
+import type { Cause } from '../../src/decision/cause.ts';
 
 /** What asking and proving would bring in a described cluster while `leader` leads. */
 export interface Cluster {
@@ -320,35 +321,44 @@ interface Now {
   readonly now: MemberId | null;
 }
 
-/** Of a pod that tells nothing of its member; null: it does. */
-function untold(words: Words, pod: string): Answer | null {
-  const silent = words.of('silent', pod);
-  if (silent !== undefined) return { kind: 'silent', cause: silent ?? 'connection refused' };
-  const ended = words.of('ended', pod);
-  if (ended !== undefined) {
-    const cause = 'its container has ended with exit code 1';
-    return {
-      kind: 'silent',
-      cause,
-      terminatedContainer: { container: 'etcd', isStuck: ended === 'lasting' },
-    };
-  }
-  const refused = words.of('refusing', pod);
-  if (refused !== undefined) return { kind: 'error', cause: refused ?? 'permission denied' };
-  return null;
+/** The causes that `silent` and `rejects` can name. */
+const CAUSES: Readonly<Record<string, Cause>> = {
+  refused: { kind: 'ConnectionRefused' },
+  timeout: { kind: 'Timeout', ms: 2000 },
+  noRoute: { kind: 'NoRoute' },
+  noAddress: { kind: 'NoAddress' },
+  cordoned: { kind: 'NodeCordoned' },
+  tls: { kind: 'TlsError', text: 'unable to verify the first certificate' },
+  login: { kind: 'LoginRejected', text: 'authentication failed' },
+};
+
+function getCause(name: string): Cause {
+  const cause = CAUSES[name];
+  if (cause === undefined) throw new Error(`${name} is none of ${Object.keys(CAUSES).join(', ')}`);
+  return cause;
 }
 
-function buildRejection(words: Words, pod: string): Answer | null {
-  const rejectedSetting = words.of('rejects', pod);
-  if (rejectedSetting === 'tls')
-    return { kind: 'error', cause: 'TLS: unknown ca', rejectedSetting };
-  return rejectedSetting === 'login'
-    ? { kind: 'error', cause: 'authentication failed', rejectedSetting }
-    : null;
+/** Of a pod that tells nothing of its member; null: it does. */
+function untold(words: Words, pod: string): Answer | null {
+  const rejected = words.of('rejects', pod);
+  if (rejected) return { kind: 'error', cause: getCause(rejected) };
+  const silent = words.of('silent', pod);
+  if (silent !== undefined) return { kind: 'silent', cause: getCause(silent ?? 'refused') };
+  const ended = words.of('ended', pod);
+  if (ended !== undefined) {
+    const exit = { container: 'etcd', exitCode: 1, reason: null, restarts: 0 };
+    return {
+      kind: 'silent',
+      cause: { kind: 'ContainerEnded', ...exit, isStuck: ended === 'lasting' },
+    };
+  }
+  const text = words.of('refusing', pod);
+  if (text === undefined) return null;
+  return { kind: 'error', cause: { kind: 'Other', text: text ?? 'permission denied' } };
 }
 
 function answerOf(words: Words, pod: string, { members, now }: Now): Answer {
-  const other = buildRejection(words, pod) ?? untold(words, pod);
+  const other = untold(words, pod);
   if (other !== null) return other;
   const lag = BigInt(words.of('lag', pod) ?? '0');
   const raftIndex = getRaftIndex(words, pod);
@@ -405,8 +415,12 @@ function proofOf(words: Words, pod: string, now: MemberId | null): ProofAnswer |
   };
   const good: ProofAnswer = { served: true, statusAfterRead, cause: null };
   const faults: Readonly<Record<string, ProofAnswer | null>> = {
-    unserved: { served: false, statusAfterRead, cause: 'etcdserver: request timed out' },
-    noStatus: { served: true, statusAfterRead: null, cause: 'connection reset' },
+    unserved: {
+      served: false,
+      statusAfterRead,
+      cause: { kind: 'Other', text: 'request timed out' },
+    },
+    noStatus: { served: true, statusAfterRead: null, cause: { kind: 'ConnectionReset' } },
     leaderless: { ...good, statusAfterRead: { ...statusAfterRead, leader: null } },
     renamed: { ...good, statusAfterRead: { ...statusAfterRead, id: parseMemberId('bad') } },
     otherCluster: { ...good, statusAfterRead: { ...statusAfterRead, clusterId: 'dead' } },

@@ -1,7 +1,7 @@
 /**
  * One line of text describes a cluster and a request for one of its pods:
  *
- *   delete voters=(a*,b,c) silent=(c:"no route to host") target=b
+ *   delete voters=(a*,b,c) silent=(c:noRoute) target=b
  *
  * Words are flags or `key=value`; a value is a word, a "quoted text" or a (list) of either, whose
  * items may carry a value of their own after a colon. Members and pods are single lower-case letters;
@@ -24,9 +24,9 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   voters: 'voting members; a star marks the one that all name leader',
   learners: 'members without a vote',
   pods: 'pods of the guard, where they are not one for each member',
-  silent: 'pods that do not answer, with a cause',
+  silent: 'pods that do not answer, with a cause from described-cluster.ts',
   ended: 'pods that do not answer as their container has ended, lately or (lasting) for minutes',
-  refusing: 'pods that refuse Status, with a cause',
+  refusing: 'pods that refuse Status, with the words of etcd',
   rejects: 'pods that reject the tls or the login of the guard',
   names: 'pods that name another leader, or none; * for all',
   lists: 'pods that give another list: a+b+~c with ~ for a learner, or none',

@@ -134,7 +134,7 @@ describe('the sentences for the main cases', () => {
   });
 
   test('the last spare member', () => {
-    const silent = without(['etcd-1', { kind: 'silent', cause: 'connection refused' }]);
+    const silent = without(['etcd-1', { kind: 'silent', cause: { kind: 'ConnectionRefused' } }]);
     expect(verdictOf(situation('etcd-0', silent)).message).toBe(
       [
         "etcd-0 can't be deleted: etcd-1 doesn't answer (10.244.0.5:2379: connection refused).",
@@ -179,7 +179,7 @@ describe('the sentences for the main cases', () => {
   });
 
   test('nobody listens where the members should be', () => {
-    const silent: Answer = { kind: 'silent', cause: 'connection refused' };
+    const silent: Answer = { kind: 'silent', cause: { kind: 'ConnectionRefused' } };
     const answers = new Map(IDS.map((_, i) => [`etcd-${i}`, silent]));
     expect(verdictOf(situation('etcd-0', { answers })).message).toBe(
       [
@@ -193,10 +193,10 @@ describe('the sentences for the main cases', () => {
   });
 
   test('a silent leader, which no etcdctl can be sent to', () => {
-    const silent = without(['etcd-2', { kind: 'silent', cause: 'deadline of 3000 ms' }]);
+    const silent = without(['etcd-2', { kind: 'silent', cause: { kind: 'Timeout', ms: 3000 } }]);
     expect(verdictOf(situation('etcd-2', silent)).message).toBe(
       [
-        "etcd-2 leads etcd cluster default/etcd, say the others, but doesn't answer (deadline of 3000 ms).",
+        "etcd-2 leads etcd cluster default/etcd, say the others, but doesn't answer (no answer within 3.0 s).",
         'Next: retry in a few seconds: if it is down, they elect another.',
         '[member 2943212f5e2cf73, term 7; 2/3 voters healthy, quorum 2]',
       ].join('\n'),
@@ -252,7 +252,7 @@ describe('texts from outside', () => {
   const BROKEN = /one\n|two\s*\n|(?!\n)[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u;
 
   test('do not break the line, nor reach a terminal as control codes', () => {
-    const silent = without(['etcd-1', { kind: 'silent', cause: NASTY }]);
+    const silent = without(['etcd-1', { kind: 'silent', cause: { kind: 'Other', text: NASTY } }]);
     const { message } = verdictOf(situation('etcd-0', silent));
     expect(message).toContain('(10.244.0.5:2379: one two [31mred three four five)');
     expect(message).not.toMatch(BROKEN);
@@ -282,6 +282,6 @@ describe('texts from outside', () => {
   });
 
   function unserved() {
-    return { served: false, statusAfterRead: null, cause: NASTY };
+    return { served: false, statusAfterRead: null, cause: { kind: 'Other', text: NASTY } as const };
   }
 });

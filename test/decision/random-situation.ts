@@ -431,7 +431,8 @@ function obstacleOf(kind: string | null): Situation['obstacle'] {
 function answerOf({ sketch, members, leader }: Numbered, i: number): Answer {
   const one = pod(sketch, i);
   const kind = sketch.mood === 'mostlySilent' && i % 3 !== 0 ? 'silent' : one.answer;
-  if (kind !== 'status') return { kind, cause: 'connect ECONNREFUSED' };
+  if (kind !== 'status')
+    return { kind, cause: { kind: kind === 'silent' ? 'ConnectionRefused' : 'NotGrpc' } };
   const id = idOf(one.twin ? i + 1 : i);
   const named = { leader, nobody: null, itself: id, next: idOf((i + 1) % members.length) };
   const lists = {
@@ -475,9 +476,13 @@ function proofOf({ sketch, leader }: Numbered, i: number): ProofAnswer | null {
     case 'good':
       return { served: true, statusAfterRead, cause: null };
     case 'unserved':
-      return { served: false, statusAfterRead, cause: 'etcdserver: request timed out' };
+      return {
+        served: false,
+        statusAfterRead,
+        cause: { kind: 'Other', text: 'request timed out' },
+      };
     case 'noAfter':
-      return { served: true, statusAfterRead: null, cause: 'connection reset' };
+      return { served: true, statusAfterRead: null, cause: { kind: 'ConnectionReset' } };
     case 'leader':
       return { served: true, statusAfterRead: { ...statusAfterRead, leader: null }, cause: null };
     case 'target':

@@ -202,7 +202,7 @@ export class SimulatedCluster {
   }
 
   status(member: Member): Answer {
-    if (!active(member)) return { kind: 'silent', cause: 'connection refused' };
+    if (!active(member)) return { kind: 'silent', cause: { kind: 'ConnectionRefused' } };
     return {
       kind: 'status',
       id: member.id,

@@ -346,7 +346,7 @@ export class SimulatedGuard {
       yield* this.#pause();
       const cut = cutOff[this.#ask.guard]?.has(member.index) === true || member.uid === null;
       const answer: Answer = cut
-        ? { kind: 'silent', cause: 'no route to host' }
+        ? { kind: 'silent', cause: { kind: 'NoRoute' } }
         : cluster.status(member);
       answers.set(member.pod, answer);
       if (surroundings.hangingMembers && answer.kind === 'silent')

@@ -2,12 +2,13 @@ import { expect, test } from 'vitest';
 import { getClusterView } from '../../src/decision/decide.ts';
 import { clusterOf } from './described-cluster.ts';
 import { parse } from './dsl.ts';
+import { describeCause } from '../../src/decision/messages/causes.ts';
 
 function healthIn(text: string): readonly string[] {
   const cluster = clusterOf(parse(text));
   const view = getClusterView({ ...cluster.situation, answers: cluster.answers(cluster.leader) });
-  return (view?.members ?? []).map(({ name, health, unhealthyReason }) =>
-    `${name} ${health} ${unhealthyReason}`.trim(),
+  return (view?.members ?? []).map(({ name, health, problem }) =>
+    problem === null ? `${name} ${health}` : `${name} ${health} ${describeCause(problem)}`,
   );
 }
 

@@ -4,6 +4,8 @@ import type { Socket } from 'node:net';
 
 import type { Answer, StatusAnswer } from '../../src/decision/situation.ts';
 import type { EtcdMethod, EtcdRequestObserver, MemberEndpoint } from '../../src/etcd/types.ts';
+import { describeCause } from '../../src/decision/messages/causes.ts';
+import type { Outcome } from '../../src/etcd/failure.ts';
 
 /** Remembers what it is told. */
 export class Observations implements EtcdRequestObserver {
@@ -42,9 +44,15 @@ export function kindsOf(answers: ReadonlyMap<string, Answer>): Readonly<Record<s
   return Object.fromEntries(
     [...answers].map(([pod, answer]) => [
       pod,
-      answer.kind === 'status' ? 'status' : `${answer.kind}: ${answer.cause}`,
+      answer.kind === 'status' ? 'status' : `${answer.kind}: ${describeCause(answer.cause)}`,
     ]),
   );
+}
+
+/** Why a request failed, as `error: permission denied`; null if it did not. */
+export function describeOutcome(outcome: Outcome<unknown> | undefined): string | null {
+  if (outcome?.ok !== false) return null;
+  return `${outcome.failure.kind}: ${describeCause(outcome.failure.cause)}`;
 }
 
 /** How long something took, beside what it gave. */

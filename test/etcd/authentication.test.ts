@@ -4,10 +4,11 @@ import { describe, expect, it } from 'vitest';
 import { Authentication } from '../../src/etcd/authentication.ts';
 import type { Requester } from '../../src/etcd/authentication.ts';
 import { systemClock } from '../../src/concurrency/clock.ts';
-import type { Failure, Outcome } from '../../src/etcd/failure.ts';
+import { type Failure, type Outcome, classifyError, TIMED_OUT } from '../../src/etcd/failure.ts';
 import type { MemberRequest } from '../../src/etcd/member-connection.ts';
 import { createRequestWindow } from '../../src/etcd/member-connection.ts';
 import { STATUS } from '../../src/etcd/queries.ts';
+import { describeOutcome } from './asking.ts';
 
 const CREDENTIALS = { username: 'guard', password: 'secret' };
 
@@ -16,7 +17,7 @@ const CLIENT = new Etcd3();
 CLIENT.mock({ exec: async () => JSON.parse('{"token":"issued"}') });
 
 function refusal(message: string): Failure {
-  return { kind: 'error', message, connection: 'intact' };
+  return classifyError(new Error(`2 UNKNOWN: etcdserver: ${message}`));
 }
 
 /** A member that refuses Status with these words, one a request, and then answers it. */
@@ -115,21 +116,17 @@ describe('Authentication', () => {
   it('gives up on a member that takes no token', async () => {
     const refusals = Array.from({ length: 9 }, () => 'invalid auth token');
     const member = new FakeMember(...refusals);
-    expect(await ask(new Authentication(CREDENTIALS, systemClock), member)).toEqual({
-      ok: false,
-      failure: refusal('invalid auth token'),
-    });
+    expect(describeOutcome(await ask(new Authentication(CREDENTIALS, systemClock), member))).toBe(
+      'error: invalid auth token',
+    );
     expect(member.log.filter((entry) => entry === 'authenticate')).toHaveLength(2);
   });
 
   it('says which right is missing', async () => {
     const member = new FakeMember('permission denied', 'permission denied');
-    expect(await ask(new Authentication(CREDENTIALS, systemClock), member)).toEqual({
-      ok: false,
-      failure: refusal(
-        "user 'guard' lacks the root role, which this etcd wants for Status (permission denied)",
-      ),
-    });
+    expect(describeOutcome(await ask(new Authentication(CREDENTIALS, systemClock), member))).toBe(
+      "error: user 'guard' lacks the root role, which this etcd wants for Status (permission denied)",
+    );
   });
 
   it.each([
@@ -143,10 +140,9 @@ describe('Authentication', () => {
     ],
   ])('says after "%s" that a user is missing', async (message, said) => {
     const member = new FakeMember(message);
-    expect(await ask(new Authentication(null, systemClock), member)).toEqual({
-      ok: false,
-      failure: refusal(said),
-    });
+    expect(describeOutcome(await ask(new Authentication(null, systemClock), member))).toBe(
+      `error: ${said}`,
+    );
   });
 
   it.each(['user name not found', 'permission denied'])(
@@ -154,16 +150,15 @@ describe('Authentication', () => {
     async (message) => {
       const hidden = new Authentication({ ...CREDENTIALS, shownAs: 'hidden' }, systemClock);
       const outcome = await ask(hidden, new FakeMember('user name is empty', message));
-      expect(JSON.stringify(outcome)).toContain("user 'hidden'");
+      expect(describeOutcome(outcome)).toContain("user 'hidden'");
     },
   );
 
   it('says that the user is gone', async () => {
     const member = new FakeMember('user name is empty', 'user name not found');
-    expect(await ask(new Authentication(CREDENTIALS, systemClock), member)).toEqual({
-      ok: false,
-      failure: refusal("this etcd has no user 'guard' (user name not found)"),
-    });
+    expect(describeOutcome(await ask(new Authentication(CREDENTIALS, systemClock), member))).toBe(
+      "error: this etcd has no user 'guard' (user name not found)",
+    );
   });
 
   describe('at a learner', () => {
@@ -179,20 +174,17 @@ describe('Authentication', () => {
     });
 
     it('is refused where no voter is asked', async () => {
-      expect(await ask(new Authentication(CREDENTIALS, systemClock), learner())).toEqual({
-        ok: false,
-        failure: refusal("authentication as 'guard' failed: rpc not supported for learner"),
-      });
+      expect(
+        describeOutcome(await ask(new Authentication(CREDENTIALS, systemClock), learner())),
+      ).toBe("error: authentication as 'guard' failed: rpc not supported for learner");
     });
   });
 
   it('counts as refused, whatever authenticating ran into', async () => {
     const member = new FakeMember('user name is empty');
-    member.authenticate = () =>
-      Promise.resolve({ kind: 'timeout', message: 'no answer in time', connection: 'lost' });
-    expect(await ask(new Authentication(CREDENTIALS, systemClock), member)).toEqual({
-      ok: false,
-      failure: refusal("authentication as 'guard' failed: no answer in time"),
-    });
+    member.authenticate = () => Promise.resolve(TIMED_OUT);
+    expect(describeOutcome(await ask(new Authentication(CREDENTIALS, systemClock), member))).toBe(
+      "error: authentication as 'guard' failed: no answer within 5.0 s",
+    );
   });
 });

@@ -1,14 +1,21 @@
 import { describe, expect, it } from 'vitest';
 
-import { classifyError, classifyLookupError } from '../../src/etcd/failure.ts';
+import { classifyError, classifyLookupError, type Failure } from '../../src/etcd/failure.ts';
+import { describeCause } from '../../src/decision/messages/causes.ts';
+import { findRejectedSetting } from '../../src/decision/cause.ts';
 
 const NO_CONNECTION = '14 UNAVAILABLE: No connection established. Last error: ';
+
+function withMessage(failure: Failure) {
+  return { ...failure, message: describeCause(failure.cause) };
+}
 
 describe('failureOf', () => {
   it('leaves nothing in a stranger’s words that a terminal would act on', () => {
     const said = '2 UNKNOWN: etcdserver: \u001b[2Jgone\r\n\u202etxt\ud800';
-    expect(classifyError(new Error(said)).message).toBe('[2Jgone txt\ufffd');
-    expect(classifyError(new Error(`2 UNKNOWN: ${'x'.repeat(1e6)}`)).message).toHaveLength(200);
+    expect(describeCause(classifyError(new Error(said)).cause)).toBe('[2Jgone txt\ufffd');
+    const long = new Error(`2 UNKNOWN: ${'x'.repeat(1e6)}`);
+    expect(describeCause(classifyError(long).cause)).toHaveLength(200);
   });
 
   // As etcd3 1.1.2 on grpc-js 1.14 words them.
@@ -20,7 +27,7 @@ describe('failureOf', () => {
     ['error', 'too many requests', 'intact', '8 RESOURCE_EXHAUSTED: etcdserver: too many requests'],
     ['error', 'not leader', 'intact', '9 FAILED_PRECONDITION: etcdserver: not leader'],
     ['error', 'unknown service X', 'intact', '12 UNIMPLEMENTED: unknown service X'],
-    ['timeout', 'no answer in time', 'lost', '4 DEADLINE_EXCEEDED: Deadline exceeded after 1.502s'],
+    ['timeout', 'no answer', 'lost', '4 DEADLINE_EXCEEDED: Deadline exceeded after 1.502s'],
     ['unreachable', 'connection lost', 'lost', '14 UNAVAILABLE: Connection dropped'],
     [
       'unreachable',
@@ -111,7 +118,11 @@ describe('failureOf', () => {
     ['error', 'Call cancelled', 'lost', '1 CANCELLED: Call cancelled'],
     ['error', 'something new', 'intact', 'something new'],
   ])('%s: %s (%s)', (kind, message, connection, thrown) => {
-    expect(classifyError(new Error(thrown))).toMatchObject({ kind, message, connection });
+    expect(withMessage(classifyError(new Error(thrown)))).toMatchObject({
+      kind,
+      message,
+      connection,
+    });
   });
 
   it.each([
@@ -122,14 +133,18 @@ describe('failureOf', () => {
     ['tls', `${NO_CONNECTION}Error: unable to verify the first certificate`],
     ['tls', `${NO_CONNECTION}Error: SSL routines:ssl3_read_bytes:ssl/tls alert bad certificate`],
     ['protocol', `${NO_CONNECTION}Protocol error`],
-    [undefined, '14 UNAVAILABLE: etcdserver: no leader'],
-    [undefined, '14 UNAVAILABLE: Connection dropped'],
+    [null, '14 UNAVAILABLE: etcdserver: no leader'],
+    [null, '14 UNAVAILABLE: Connection dropped'],
   ])('names the rejected setting %s: %s', (rejected, thrown) => {
-    expect(classifyError(new Error(thrown)).rejectedSetting).toBe(rejected);
+    expect(findRejectedSetting(classifyError(new Error(thrown)).cause)).toBe(rejected);
   });
 
   it('takes whatever is thrown', () => {
-    expect(classifyError('x')).toEqual({ kind: 'error', message: 'x', connection: 'intact' });
+    expect(classifyError('x')).toEqual({
+      kind: 'error',
+      cause: { kind: 'Other', text: 'x' },
+      connection: 'intact',
+    });
   });
 
   it('does not mistake an answer that mentions a broken connection for silence', () => {
@@ -145,6 +160,6 @@ describe('failureOfLookUp', () => {
     ['error', 'EMFILE', 'name look-up failed: EMFILE'],
   ])('%s: %s', (kind, code, message) => {
     const error = Object.assign(new Error('getaddrinfo'), { code });
-    expect(classifyLookupError(error)).toMatchObject({ kind, message });
+    expect(withMessage(classifyLookupError(error))).toMatchObject({ kind, message });
   });
 });

@@ -6,7 +6,12 @@ import type {
   ProofAnswer,
   StatusAnswer,
 } from '../../src/decision/situation.ts';
-import { EtcdRequestError, type EtcdCluster, type MemberEndpoint } from '../../src/etcd/types.ts';
+import {
+  buildMoveLeaderError,
+  type EtcdCluster,
+  type MemberEndpoint,
+} from '../../src/etcd/types.ts';
+import type { Cause } from '../../src/decision/cause.ts';
 
 /** One call of the port, as far as a test may want to look at it or hold it back. */
 export type FakeCall = 'ask' | 'prove' | 'moveLeader';
@@ -40,9 +45,14 @@ export interface FakeMember {
 const CLUSTER_ID = 'c1';
 const RAFT_INDEX = 1_000_000n;
 
+const NOT_LEADER: Cause = { kind: 'Other', text: 'not leader' };
+const NOT_FOR_LEARNER: Cause = { kind: 'Other', text: 'rpc not supported for learner' };
+const FORBIDDEN: Cause = { kind: 'UserMissing', method: 'Status', user: null };
+
 /**
  * An etcd cluster in memory behind the guard's port. It elects by itself: without a quorum of
  * running voters nobody leads; if the leader stops, the first running voter takes over.
+ * test/integration/fake-etcd.test.ts holds it to the answers of the real client.
  */
 export class FakeEtcd implements EtcdCluster {
   readonly members: readonly FakeMember[];
@@ -105,7 +115,7 @@ export class FakeEtcd implements EtcdCluster {
     endpoints: readonly MemberEndpoint[],
     withinMs: number,
   ): Promise<ReadonlyMap<string, Answer>> {
-    const answerOf = (endpoint: MemberEndpoint): Answer => this.#answerOf(endpoint);
+    const answerOf = (endpoint: MemberEndpoint): Answer => this.#answerOf(endpoint, withinMs);
     return this.#round('ask', endpoints, withinMs, answerOf);
   }
 
@@ -113,24 +123,25 @@ export class FakeEtcd implements EtcdCluster {
     endpoints: readonly MemberEndpoint[],
     withinMs: number,
   ): Promise<ReadonlyMap<string, ProofAnswer>> {
-    const answerOf = (endpoint: MemberEndpoint): ProofAnswer => this.#proofOf(endpoint);
+    const answerOf = (endpoint: MemberEndpoint): ProofAnswer => this.#proofOf(endpoint, withinMs);
     return this.#round('prove', endpoints, withinMs, answerOf);
   }
 
   async moveLeader(leader: MemberEndpoint, to: MemberId, withinMs: number): Promise<void> {
     await this.#enter('moveLeader');
-    if (this.whenMoved === 'fails') throw new EtcdRequestError('error', 'not leader');
+    if (this.#at(leader)?.learner) throw buildMoveLeaderError('error', leader.pod, NOT_FOR_LEARNER);
+    if (this.whenMoved === 'fails') throw buildMoveLeaderError('error', leader.pod, NOT_LEADER);
     if (this.whenMoved !== 'hangs' && this.whenMoved !== 'ignores') {
       const target = this.members.find(({ id }) => id === to);
       if (target === undefined || this.member(leader.pod).id !== this.#leaderNow()) {
-        throw new EtcdRequestError('error', 'not leader');
+        throw buildMoveLeaderError('error', leader.pod, NOT_LEADER);
       }
       this.#leader = to;
       this.moves.push(target.pod);
     }
     if (this.whenMoved === 'hangs' || this.whenMoved === 'losesItsAnswer') {
       await passing(withinMs);
-      throw new EtcdRequestError('timeout', 'MoveLeader was not answered in time');
+      throw buildMoveLeaderError('timeout', leader.pod, { kind: 'Timeout', ms: withinMs });
     }
     await this.hold('moveLeader', 'end');
   }
@@ -168,18 +179,17 @@ export class FakeEtcd implements EtcdCluster {
     return member.reach === 'hangs' || (member.reach === 'servesNoRead' && call === 'prove');
   }
 
-  #answerOf(endpoint: MemberEndpoint): Answer {
+  #answerOf(endpoint: MemberEndpoint, ms: number): Answer {
     const member = this.#at(endpoint);
-    if (member === null) return { kind: 'silent', cause: 'no address' };
-    if (!member.running) return { kind: 'silent', cause: 'connection refused' };
-    if (member.reach === 'hangs') return { kind: 'silent', cause: 'timed out', timedOut: true };
-    if (member.reach === 'forbids')
-      return { kind: 'error', cause: 'permission denied', rejectedSetting: 'login' };
+    if (member?.running !== true) return { kind: 'silent', cause: explainAbsence(endpoint) };
+    if (member.reach === 'hangs')
+      return { kind: 'silent', cause: { kind: 'Timeout', ms }, timedOut: true };
+    if (member.reach === 'forbids') return { kind: 'error', cause: FORBIDDEN };
     return {
       kind: 'status',
       id: member.id,
       clusterId: CLUSTER_ID,
-      memberList: this.#list(),
+      memberList: member.learner ? null : this.#list(),
       leader: this.#namedBy(member),
       term: 7n,
       raftIndex: RAFT_INDEX,
@@ -190,14 +200,18 @@ export class FakeEtcd implements EtcdCluster {
     };
   }
 
-  #proofOf(endpoint: MemberEndpoint): ProofAnswer {
+  #proofOf(endpoint: MemberEndpoint, ms: number): ProofAnswer {
     const member = this.#at(endpoint);
-    if (member?.running !== true || member.reach !== 'answers') {
-      return { served: false, statusAfterRead: null, cause: 'timed out' };
-    }
+    const unserved = { served: false, statusAfterRead: null };
+    if (member?.running !== true) return { ...unserved, cause: explainAbsence(endpoint) };
+    if (member.learner) return { ...unserved, cause: NOT_FOR_LEARNER };
+    if (this.#hangs(endpoint, 'prove') || this.#leaderNow() === null)
+      return { ...unserved, cause: { kind: 'Timeout', ms } };
+    if (member.reach === 'forbids')
+      return { served: true, statusAfterRead: null, cause: FORBIDDEN };
     const leader = this.#namedBy(member);
     return {
-      served: this.#leaderNow() !== null,
+      served: true,
       statusAfterRead: { id: member.id, clusterId: CLUSTER_ID, leader, raftIndex: RAFT_INDEX },
       cause: null,
     };
@@ -231,6 +245,10 @@ export class FakeEtcd implements EtcdCluster {
 /** Where the fake cluster's member of this pod serves clients. */
 export function addressOf(pod: string): string {
   return `${pod}.etcd:2379`;
+}
+
+function explainAbsence({ address }: MemberEndpoint): Cause {
+  return { kind: address === null ? 'NoAddress' : 'ConnectionRefused' };
 }
 
 function passing(ms: number): Promise<void> {

@@ -101,6 +101,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/integration/etcd-tokens.test.ts': [...ETCD, 'login etcd'],
   'test/integration/etcd-unreachable.test.ts': ETCD,
   'test/integration/etcd-upgrade.test.ts': [...ETCD, 'newer etcd'],
+  'test/integration/fake-etcd.test.ts': ETCD,
   'test/integration/harness.test.ts': [...ETCD, 'prometheus', 'promtool', 'strace'],
   'test/integration/leader-change.test.ts': [...ETCD, 'prometheus', 'tmux'],
   'test/integration/member-addresses.test.ts': [...ETCD, 'linux'],

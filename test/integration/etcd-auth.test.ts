@@ -9,10 +9,11 @@ import { createRequestWindow } from '../../src/etcd/member-connection.ts';
 import { MemberConnections } from '../../src/etcd/member-connections.ts';
 import type { ConnectionSettings } from '../../src/etcd/types.ts';
 import { LINEARIZABLE_READ } from '../../src/etcd/queries.ts';
-import { endpointsOf, kindsOf, Observations } from '../etcd/asking.ts';
+import { endpointsOf, kindsOf, Observations, describeOutcome } from '../etcd/asking.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';
 import { askGateway } from '../harness/etcd-gateway.ts';
+import { findRejectedSetting } from '../../src/decision/cause.ts';
 
 const ROOT = { username: 'root', password: 'root-secret' };
 const NOBODY = { username: 'nobody', password: 'nobody-secret' };
@@ -76,10 +77,9 @@ describe('authentication', () => {
     ],
   ])('as %j is refused in words', async (auth, message) => {
     const client = reader(auth);
-    expect(await client.read('etcd-0')).toMatchObject({
-      ok: false,
-      failure: { kind: 'error', message, rejectedSetting: 'login' },
-    });
+    const outcome = await client.read('etcd-0');
+    expect(describeOutcome(outcome)).toBe(`error: ${message}`);
+    expect(outcome.ok || findRejectedSetting(outcome.failure.cause)).toBe('login');
     client.close();
   });
 });

@@ -89,8 +89,7 @@ describe('a client certificate whose common name is no user', () => {
       ok: false,
       failure: {
         kind: 'error',
-        message:
-          "this etcd wants a user for MoveLeader: the client certificate's common name is not one, and no other is configured (user name not found)",
+        cause: { kind: 'UserUnknown', method: 'MoveLeader', user: null },
       },
     });
   });

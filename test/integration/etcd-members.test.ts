@@ -267,7 +267,7 @@ describe('members that go and come back', () => {
     expect((await etcd.prove(endpoints, 1000)).get('etcd-1')).toEqual({
       served: false,
       statusAfterRead: null,
-      cause: 'linearizable read: connection refused',
+      cause: { kind: 'ConnectionRefused' },
     });
     await cluster.restartMember('etcd-1');
     expect(kindsOf(await etcd.ask(endpoints, 5000))).toEqual({ ...expected, 'etcd-1': 'status' });
@@ -302,7 +302,7 @@ describe('members that go and come back', () => {
     expect(proof.get(paused.name)).toEqual({
       served: false,
       statusAfterRead: null,
-      cause: 'linearizable read: no answer within 0.6 s',
+      cause: { kind: 'Timeout', ms: 600 },
     });
     cluster.resumeMember(paused.name);
     expect(kindsOf(await etcd.ask(endpoints, 5000))[paused.name]).toBe('status');
@@ -348,7 +348,7 @@ describe('a learner', () => {
       expect(proof.get(learner.name)).toEqual({
         served: false,
         statusAfterRead: null,
-        cause: 'linearizable read: rpc not supported for learner',
+        cause: { kind: 'Other', text: 'rpc not supported for learner' },
       });
     } finally {
       await other.stop();

@@ -92,7 +92,7 @@ describe('TLS with client certificates', () => {
     const answers = await etcd.ask(endpointsOf(cluster.members), 5000);
     etcd.close();
     expect(Object.fromEntries(answers)).toMatchObject(
-      all({ kind: 'error', rejectedSetting: 'tls' }),
+      all({ kind: 'error', cause: { kind: 'TlsError' } }),
     );
   });
 

@@ -140,9 +140,8 @@ it(
     const { cluster, etcd, endpoints } = await logIn();
     await cluster.restartMember('etcd-0');
     await Promise.all([cluster.killMember('etcd-1'), cluster.killMember('etcd-2')]);
-    expect((await etcd.ask(endpoints, 2000)).get('etcd-0')).toMatchObject({
-      kind: 'error',
-      cause: expect.stringMatching(/invalid auth token|authentication as 'root' failed/) as unknown,
-    });
+    expect(kindsOf(await etcd.ask(endpoints, 2000))['etcd-0']).toMatch(
+      /^error: .*(invalid auth token|authentication as 'root' failed)/,
+    );
   },
 );

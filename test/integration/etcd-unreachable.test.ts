@@ -106,7 +106,7 @@ describe('one member', () => {
       expect((await etcd.prove(besides(null), WITHIN_MS)).get('odd')).toEqual({
         served: false,
         statusAfterRead: null,
-        cause: 'no address yet',
+        cause: { kind: 'NoAddress' },
       });
     });
   });

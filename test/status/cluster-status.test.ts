@@ -60,7 +60,7 @@ test('Reachable says why there is no member list in the words that refusals have
       `${describeMissingMemberList('conflicting')} (etcd-0 for cluster id a1; etcd-1 for cluster id a2)`,
     ),
   });
-  const silent: Answer = { kind: 'silent', cause: 'connection refused' };
+  const silent: Answer = { kind: 'silent', cause: { kind: 'ConnectionRefused' } };
   expect(reachableOf({ 'etcd-0': silent })).toMatchObject({
     status: 'False',
     reason: 'NoAgreedMemberList',

@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Answer } from '../../src/decision/situation.ts';
 import { classifyError } from '../../src/etcd/failure.ts';
-import { toErrorAnswer } from '../../src/etcd/queries.ts';
 import { buildInForceCondition } from '../../src/status/in-force.ts';
 
 it.each([
@@ -13,8 +12,8 @@ it.each([
   ['8 RESOURCE_EXHAUSTED: too many requests of this user', 'NotInForceNoAnswer'],
 ])('a member that answers "%s", beside a silent one, gives %s', (message, reason) => {
   const answers = new Map<string, Answer>([
-    ['etcd-0', { kind: 'silent', cause: 'no answer within 1.0 s' }],
-    ['etcd-1', toErrorAnswer(classifyError(new Error(message)))],
+    ['etcd-0', { kind: 'silent', cause: { kind: 'Timeout', ms: 1000 } }],
+    ['etcd-1', { kind: 'error', cause: classifyError(new Error(message)).cause }],
   ]);
   const condition = buildInForceCondition({ unknown: 'AllowUntilSeen' }, false, { answers });
   expect(condition).toMatchObject({ reason });

@@ -415,7 +415,7 @@ describe('the status of a guard', () => {
     // The last words are written at last.
     etcd.start('etcd-2');
     await advance(2 * A_ROUND);
-    expect(messages()).toContain('timed out');
+    expect(messages()).toContain('no answer within');
     // A look that waits for a member that hangs may have to end first.
     etcd.member('etcd-2').reach = 'answers';
     await advance(2 * A_ROUND);

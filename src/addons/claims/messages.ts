@@ -20,6 +20,7 @@ import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { formatDenial, type Advice, type DenialParts } from '../../text/denial.ts';
 import { isPodReady, type ClaimDecision, type ClaimReason, type ClaimEvaluation } from './table.ts';
+import { describeHealthProblem, describeProofFailure } from '../../decision/messages/causes.ts';
 
 /**
  * Formats the message and warnings of a decision. A denial says what would be lost and what to do next. An allowed
@@ -273,11 +274,16 @@ function describeUnreachable(evaluation: ClaimEvaluation): string {
   const [member] = evaluation.members;
   // `lag` is null if the member did not answer.
   if (member?.lag !== null || !isPodReady(evaluation)) return '';
-  return `etcd-guard can't talk to it (${member.unhealthyReason}), but its pod is Ready, so it may be serving clients.`;
+  return `etcd-guard can't talk to it (${describeHealthProblem(member)}), but its pod is Ready, so it may be serving clients.`;
 }
 
-function describeUnverifiable({ view, proofFailure }: ClaimEvaluation): string {
-  if (proofFailure !== '') return proofFailure;
+function describeUnverifiable({
+  view,
+  proofFailure,
+  situation: { obstacle },
+}: ClaimEvaluation): string {
+  if (obstacle !== null) return obstacle.kind === 'OutOfTime' ? 'time ran out' : obstacle.cause;
+  if (proofFailure !== null) return describeProofFailure(proofFailure);
   return (
     describeMissingMemberList(view?.memberListState ?? 'no-quorum') ??
     'no quorum of voters agrees on a leader'
@@ -303,7 +309,7 @@ function buildRepairAdvice(evaluation: ClaimEvaluation): readonly Advice[] {
     const why =
       member.health === 'Healthy'
         ? member.dataAtRisk && `its data is ${member.dataAtRisk}`
-        : member.unhealthyReason;
+        : describeHealthProblem(member);
     return why === null ? [] : `${getMemberName(member)} (${why})`;
   });
   if (descriptions.length > 0) return [[`first repair ${formatNames(descriptions)}`]];

@@ -8,6 +8,7 @@ import {
   type ClusterView,
   type MemberView,
   isLeader,
+  isDisruption,
 } from '../../decision/cluster-view.ts';
 import {
   findNewerData,
@@ -18,7 +19,7 @@ import type { MemberId } from '../../decision/member-id.ts';
 import type { DeletionProtector } from '../../decision/messages/deletion-protection.ts';
 import { isAllowedAsOperator } from '../../decision/operator.ts';
 import type { TemplateUpdate } from '../../decision/member-setup.ts';
-import { evaluateProof, buildProofStep } from '../../decision/proof.ts';
+import { findProofFailure, buildProofStep, type ProofFailure } from '../../decision/proof.ts';
 import { isBreakGlassActive } from '../../decision/rules/break-glass.ts';
 import type {
   BreakGlass,
@@ -84,8 +85,8 @@ export interface ClaimEvaluation {
   readonly remainingHealthyVoters: readonly MemberView[];
   /** Voters that would keep their data, and are unhealthy only because they lag. */
   readonly laggingVoters: readonly MemberView[];
-  /** Why the remaining voters could not prove that they have all data. Empty if they proved it, or did not have to. */
-  readonly proofFailure: string;
+  /** Why the remaining voters could not prove that they have all data. Null if they proved it, or were not asked. */
+  readonly proofFailure: ProofFailure | null;
   /** Why the claim may hold the last good copy although a quorum answers; null if nothing suggests that. */
   readonly lastCopyRisk: LastCopyRisk | null;
 }
@@ -233,7 +234,7 @@ export const ROWS: readonly Row[] = [
       const { proof, obstacle } = evaluation.situation;
       return proof === null && obstacle === null
         ? buildClaimProofStep(evaluation)
-        : evaluation.proofFailure !== '';
+        : obstacle !== null || evaluation.proofFailure !== null;
     },
   },
   {
@@ -248,7 +249,7 @@ export const ROWS: readonly Row[] = [
 /** Returns the decision on a claim, or the query to etcd that is needed first. Does no I/O. */
 export function decideClaim(situation: ClaimSituation): ClaimDecision | QueryStep | ProofStep {
   const withoutProof = evaluateClaim(situation);
-  const evaluation = { ...withoutProof, proofFailure: describeProofFailure(withoutProof) };
+  const evaluation = { ...withoutProof, proofFailure: findClaimProofFailure(withoutProof) };
   for (const { applies, kind, reason, reserves = false } of ROWS) {
     const match = applies(evaluation);
     if (match === false) continue;
@@ -317,7 +318,7 @@ function evaluateClaim(situation: ClaimSituation): ClaimEvaluation {
     members: [],
     remainingHealthyVoters: [],
     laggingVoters: [],
-    proofFailure: '',
+    proofFailure: null,
     lastCopyRisk: null,
   };
   if (guard === undefined || answers === null) return defaults;
@@ -408,10 +409,8 @@ function hasTooFewVoters(evaluation: ClaimEvaluation): boolean | ProofStep {
  * writes that it acknowledges would be lost.
  */
 function isServing(member: MemberView, view: ClusterView | null): boolean {
-  const { health, isOnlyLagging, disruptionReason, unhealthyReason, lag } = member;
-  // The member answers (it has a `lag`), and is reported as unhealthy because its pod is terminating or reserved.
-  const servesUntilDeleted =
-    lag !== null && disruptionReason !== null && unhealthyReason === disruptionReason;
+  const { health, isOnlyLagging, problem } = member;
+  const servesUntilDeleted = isDisruption(problem);
   return isLeader(view, member.id) || health === 'Healthy' || isOnlyLagging || servesUntilDeleted;
 }
 
@@ -419,15 +418,13 @@ function buildClaimProofStep(evaluation: ClaimEvaluation): ProofStep {
   return buildProofStep(buildRuleContext(evaluation, null));
 }
 
-function describeProofFailure(evaluation: ClaimEvaluation): string {
-  const { obstacle, proof } = evaluation.situation;
-  if (obstacle !== null) return obstacle.kind === 'OutOfTime' ? 'time ran out' : obstacle.cause;
-  if (proof === null) return '';
+function findClaimProofFailure(evaluation: ClaimEvaluation): ProofFailure | null {
+  if (evaluation.situation.proof === null) return null;
   // Learners are checked too: a learner may have been promoted and elected since the member list was read.
-  const proofs = evaluation.members.map(({ id }) =>
-    evaluateProof(buildRuleContext(evaluation, id)),
+  const [failure = null] = evaluation.members.flatMap(
+    ({ id }) => findProofFailure(buildRuleContext(evaluation, id)) ?? [],
   );
-  return proofs.find(({ holds }) => !holds)?.why ?? '';
+  return failure;
 }
 
 /**

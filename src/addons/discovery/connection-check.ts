@@ -8,6 +8,8 @@ import { askMembers, describeNoAnswers } from '../../status/observation.ts';
 import type { DiscoveredCluster } from './clusters.ts';
 import { isSameHost } from './peers.ts';
 import type { MembersSpec } from './spec-fragment.ts';
+import { findRejectedSetting } from '../../decision/cause.ts';
+import { describeCause } from '../../decision/messages/causes.ts';
 
 /** The result of a test connection to the members, with the settings of a proposed EtcdGuard. */
 export type ConnectionTestResult =
@@ -89,8 +91,11 @@ export function classifyAnswers(
     };
   }
   for (const [pod, answer] of answers) {
-    if (answer.kind !== 'error' || answer.rejectedSetting === undefined) continue;
-    return { kind: 'settings-rejected', message: `${pod} can't be queried: ${answer.cause}` };
+    if (answer.kind !== 'error' || findRejectedSetting(answer.cause) === null) continue;
+    return {
+      kind: 'settings-rejected',
+      message: `${pod} can't be queried: ${describeCause(answer.cause)}`,
+    };
   }
   const message = `${describeNoAnswers(answers)}; kubectl get etcdguards shows whether the guard reaches them`;
   return { kind: 'inconclusive', message };

@@ -84,17 +84,17 @@ export function watchGuardFiles(
   events: GuardFileEvents,
 ): Poller {
   let fingerprints = initial;
-  /** The problems of the last load, as JSON. Empty if that load succeeded. */
-  let lastProblems = '';
+  /** The problems of the last load, as JSON. Null if that load succeeded. */
+  let lastProblems: string | null = null;
   let stopped = false;
 
   async function poll(): Promise<void> {
-    if (lastProblems === '' && !(await hasChanged(fingerprints))) return;
+    if (lastProblems === null && !(await hasChanged(fingerprints))) return;
     fingerprints = new Map();
     const { guards, problems } = await loadGuardFiles(files, fingerprints);
     if (stopped) return;
     const previous = lastProblems;
-    lastProblems = problems === undefined ? '' : JSON.stringify(problems);
+    lastProblems = problems === undefined ? null : JSON.stringify(problems);
     if (problems === undefined) events.onLoaded(guards);
     else if (lastProblems !== previous) events.onInvalid(problems);
   }

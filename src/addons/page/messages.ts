@@ -45,7 +45,7 @@ const HEALTH_LABELS = { Healthy: 'Healthy', Unhealthy: 'Not healthy', Unknown: '
 
 /** Returns `Healthy`, or the health state with its cause. */
 export function formatHealth({ health, unhealthyReason }: PodRow): string {
-  return health === 'Healthy' || unhealthyReason === ''
+  return unhealthyReason === null
     ? HEALTH_LABELS[health]
     : `${HEALTH_LABELS[health]}: ${unhealthyReason}`;
 }
@@ -62,8 +62,8 @@ const NOTABLE_LAG = 10n;
  * Returns for example `about 1,200 behind`. Returns '' if the lag is unknown, or is already shown as
  * the reason why the member is unhealthy.
  */
-export function formatLag({ lag, unhealthyReason }: PodRow): string {
-  if (lag === null || unhealthyReason.endsWith('entries behind')) return '';
+export function formatLag({ lag, isOnlyLagging }: PodRow): string {
+  if (lag === null || isOnlyLagging) return '';
   return lag < NOTABLE_LAG ? 'up to date' : `about ${formatRounded(lag)} behind`;
 }
 
@@ -119,7 +119,7 @@ function describeDeletablePods(
       ? ''
       : ` Being deleted already, or about to be: ${formatPodNames(leavingRows)}.`;
   if (deletable.length === 0)
-    return `No ${terminatingNote === '' ? '' : 'other '}pod may be deleted now.${terminatingNote}`;
+    return `No ${leavingRows.length === 0 ? '' : 'other '}pod may be deleted now.${terminatingNote}`;
   if (deletable.length === 1)
     return `Only ${formatPodNames(deletable)} may be deleted now.${terminatingNote}`;
   return `One of these may be deleted now: ${formatPodNames(deletable)}. Then check again.${terminatingNote}`;

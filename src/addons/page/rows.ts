@@ -1,9 +1,12 @@
 import { isLeader, type MemberView } from '../../decision/cluster-view.ts';
 import { describeAnswer, type Observation, type PodVerdict } from '../../status/observation.ts';
 import { compareNames } from '../../text/compare-names.ts';
+import { describeCause } from '../../decision/messages/causes.ts';
 
 /** A table row for a pod, or for a member that has no known pod. */
-export interface PodRow extends Pick<MemberView, 'health' | 'unhealthyReason' | 'lag'> {
+export interface PodRow extends Pick<MemberView, 'health' | 'isOnlyLagging' | 'lag'> {
+  /** Why the member is not healthy, in words; null if it is. */
+  readonly unhealthyReason: string | null;
   /** The pod's name, or else the member's. */
   readonly name: string;
   /** False for a member that has no known pod. */
@@ -18,12 +21,13 @@ export interface PodRow extends Pick<MemberView, 'health' | 'unhealthyReason' | 
 export function buildRows({ view, pods, answers }: Observation): readonly PodRow[] {
   const verdicts = new Map(pods.map((pod) => [pod.pod, pod]));
   const members = (view?.members ?? []).flatMap((member): readonly PodRow[] => {
-    const { id, learner, health, unhealthyReason, lag } = member;
+    const { id, learner, health, problem, isOnlyLagging, lag } = member;
     const nonLeaderRole = learner ? 'Learner' : 'Follower';
     const row = {
       role: isLeader(view, id) ? 'Leader' : nonLeaderRole,
       health,
-      unhealthyReason,
+      unhealthyReason: problem && describeCause(problem),
+      isOnlyLagging,
       lag,
     } as const;
     if (member.pods.length === 0) {
@@ -46,7 +50,13 @@ export function buildRows({ view, pods, answers }: Observation): readonly PodRow
   ].sort((a, b) => getSortRank(a) - getSortRank(b) || compareNames(a.name, b.name));
 }
 
-const NON_MEMBER_POD_FIELDS = { isPod: true, role: null, health: 'Unknown', lag: null } as const;
+const NON_MEMBER_POD_FIELDS = {
+  isPod: true,
+  role: null,
+  health: 'Unknown',
+  isOnlyLagging: false,
+  lag: null,
+} as const;
 
 function getSortRank({ role }: PodRow): number {
   return role === null ? 3 : { Leader: 0, Follower: 1, Learner: 2 }[role];

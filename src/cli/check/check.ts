@@ -17,6 +17,7 @@ import { openGuards } from '../guards/guards.ts';
 import { formatDocument } from '../format-document.ts';
 import { defineCommand, CommandError } from '../command.ts';
 import { dryRunByName, EXIT_CODES, toCheckResult, formatDecision } from './dry-run.ts';
+import { describeHealthProblem } from '../../decision/messages/causes.ts';
 
 /** `etcd-guard check`. Prints whether a pod may be deleted or evicted now, and why. */
 export const check = defineCommand(
@@ -86,7 +87,9 @@ export function explainQuorum(pod: string, view: ClusterView | null): readonly s
   const healthy = voters.filter(({ health }) => health === 'Healthy');
   const unhealthy = voters
     .filter(({ health }) => health !== 'Healthy')
-    .map((member) => `${formatMemberName(member)} (${toSingleLine(member.unhealthyReason)})`);
+    .map(
+      (member) => `${formatMemberName(member)} (${toSingleLine(describeHealthProblem(member))})`,
+    );
   const { losingData } = findRemainingVoters(view);
   const losingDataNames = formatNames(
     losingData.map(formatMemberName).sort(compareNames),

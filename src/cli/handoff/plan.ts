@@ -19,6 +19,8 @@ import { hasNoAnswers } from '../../status/dry-run.ts';
 import type { GuardSnapshot } from '../../status/observation.ts';
 import { quoteForShell } from '../../text/shell.ts';
 import { CommandError } from '../command.ts';
+import { describeCause } from '../../decision/messages/causes.ts';
+import { NO_ANSWER } from '../../decision/cause.ts';
 
 /** A planned move of leadership between two members. */
 export interface Move {
@@ -95,7 +97,7 @@ function describeUnknownLeader(
   answers: ReadonlyMap<string, Answer>,
 ): string | null {
   const failures = [...answers].flatMap(([pod, answer]) =>
-    answer.kind === 'status' ? [] : [`${pod}: ${answer.cause}`],
+    answer.kind === 'status' ? [] : [`${pod}: ${describeCause(answer.cause)}`],
   );
   const details = failures.length === 0 ? '' : ` (${failures.slice(0, 5).join(', ')})`;
   if (view.leader.kind === 'leaderless')
@@ -126,7 +128,7 @@ function findObstacle(
   }
   const answer = answers.get(leader);
   if (answer?.kind === 'status') return null;
-  const cause = answer?.cause ?? 'no answer';
+  const cause = describeCause(answer?.cause ?? NO_ANSWER);
   return `${leader} leads but does not answer (${cause}), and only the leader can hand over; if it is down, the others elect another within seconds`;
 }
 
@@ -164,11 +166,11 @@ function describeIneligibleTarget(pod: string, [member]: readonly MemberView[]):
 
 /** Returns the member's name and why it cannot lead, as in `etcd-1 (connection refused)`. */
 function describeIneligibleMember(member: MemberView): string {
-  const { learner, health, unhealthyReason, dataAtRisk } = member;
+  const { learner, health, problem, dataAtRisk } = member;
   const isLosingData = health === 'Healthy' && dataAtRisk !== null;
   const reason = isLosingData
     ? `its data is ${dataAtRisk}`
-    : unhealthyReason || health.toLowerCase();
+    : ((problem && describeCause(problem)) ?? 'healthy');
   return `${getMemberName(member)} (${learner ? 'a learner' : reason})`;
 }
 

@@ -9,6 +9,7 @@ import { describeWeaknesses } from '../../status/weaknesses.ts';
 import { toSentence, capitalize } from '../../text/sentence.ts';
 import type { Column } from '../table.ts';
 import { describeLastKnownVoters, getDisruptedPodsField } from './recorded-status.ts';
+import { describeHealthProblem } from '../../decision/messages/causes.ts';
 
 /**
  * The verdict that deleting a pod would get now. `decision` is null if it cannot be determined from
@@ -119,7 +120,7 @@ function listObservationNotes({ view, answers, failure, status }: Observation): 
     view.leader.kind === 'leaderless' ? 'Voters answer, but none reports a leader.' : '';
   if (view.memberListState === 'no-quorum') return [`${missingListNote}. ${leaderlessNote}`.trim()];
   return [
-    ...(leaderlessNote === '' ? [] : [leaderlessNote]),
+    ...(view.leader.kind === 'leaderless' ? [leaderlessNote] : []),
     ...describeUnhealthyVoters(view),
     ...describeWeaknesses(status),
   ];
@@ -132,7 +133,10 @@ function describeUnhealthyVoters({ members }: ClusterView): readonly string[] {
   const unhealthy = members.filter(({ learner, health }) => !learner && health !== 'Healthy');
   const notes = unhealthy
     .slice(0, MAX_LISTED_VOTERS)
-    .map((member) => `Voter ${getMemberName(member)} is not healthy: ${member.unhealthyReason}.`);
+    .map(
+      (member) =>
+        `Voter ${getMemberName(member)} is not healthy: ${describeHealthProblem(member)}.`,
+    );
   const omittedCount = unhealthy.length - notes.length;
   return omittedCount > 0 ? [...notes, `And ${omittedCount} more voters are not healthy.`] : notes;
 }

@@ -11,6 +11,7 @@ import { defineCommand, describeError } from '../command.ts';
 import { keepGuardsWithPrecedence } from '../../kubernetes/guards/auto-made.ts';
 import { filterEffectiveGuards, openGuards } from '../guards/guards.ts';
 import type { GuardAccess } from '../guards/access.ts';
+import { describeHealthProblem } from '../../decision/messages/causes.ts';
 
 /** The result of checking the awaited condition once. */
 interface PollResult {
@@ -120,7 +121,9 @@ async function checkMemberHealth(pod: string, { cluster }: GuardSnapshot): Promi
   if (member === undefined) return notReached(`${pod} runs no member`);
   if (member.learner) return notReached(`${pod} is a learner`);
   if (member.health !== 'Healthy') {
-    return notReached(`${pod} is ${member.health.toLowerCase()} (${member.unhealthyReason})`);
+    return notReached(
+      `${pod} is ${member.health.toLowerCase()} (${describeHealthProblem(member)})`,
+    );
   }
   const counts = `${view.healthyVoters}/${view.voters} voters are healthy`;
   return { reached: true, message: `${pod} is healthy; ${counts}` };

@@ -40,12 +40,13 @@ export function formatPodDenial(
 ): string {
   const breakGlassProblem = describeInactiveBreakGlass(context.situation);
   const lostNode = describeLostNode(context);
-  const override = offersOverride || breakGlassProblem !== '' ? [buildOverrideAdvice(context)] : [];
+  const override =
+    offersOverride || breakGlassProblem !== null ? [buildOverrideAdvice(context)] : [];
   return formatDenial({
     why: [
       ...parts.why,
       ...lostNode.why,
-      breakGlassProblem,
+      breakGlassProblem ?? '',
       describeOperatorCheck(context.situation),
     ],
     next: [...lostNode.next, ...parts.next, ...override],
@@ -97,13 +98,14 @@ export function describeVoterShortage(
     const cause = `a cluster of ${voters === 1 ? 'one voter' : 'two voters'} can spare none`;
     return { cause, next: [['add members until there are three']], offersOverride: true };
   }
-  const missingVoters = describeMissingVoters(context);
-  if (voters > 2 && !isBelowExpectedQuorum(context)) return missingVoters;
+  const { causes, next, isTransient } = describeMissingVoters(context);
+  if (voters > 2 && !isBelowExpectedQuorum(context))
+    return { cause: causes.join('; '), next, isTransient };
   const tooFewMembers = `only ${voters} of ${expectedVoters} expected voters are members`;
   const lowerExpectedAdvice = `if there are to be fewer, lower the replicas of the StatefulSet or spec.members.voters of EtcdGuard ${formatGuardName(context)}`;
   return {
-    cause: missingVoters.cause === '' ? tooFewMembers : `${missingVoters.cause}; ${tooFewMembers}`,
-    next: [...missingVoters.next, buildRejoinAdvice(context), [lowerExpectedAdvice]],
+    cause: [...causes, tooFewMembers].join('; '),
+    next: [...next, buildRejoinAdvice(context), [lowerExpectedAdvice]],
     offersOverride: true,
   };
 }

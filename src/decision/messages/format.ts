@@ -2,6 +2,8 @@ import type { RuleContext } from '../rule-context.ts';
 import type { MemberListState } from '../cluster-view.ts';
 import { withReadResults } from '../read-results.ts';
 import type { PodFacts, Reservation } from '../situation.ts';
+import { describeCause, describeHealthProblem } from './causes.ts';
+import { findCause } from '../cause.ts';
 
 // Phrases that the messages of several rules share.
 
@@ -15,16 +17,17 @@ export function getTargetName({ situation: { target } }: RuleContext): string {
 
 /**
  * Returns the subject and verb that describe the request in a message. For the eviction of a stand-in the subject is
- * the node, because the user is draining the node. The verb completes "<subject> can't be ...". `isRetried` is set for
- * evictions, which a drain retries automatically.
+ * the node, because the user is draining the node. `name` is the subject's bare name. The verb completes "<subject>
+ * can't be ...". `isRetried` is set for evictions, which a drain retries automatically.
  */
 export function describeRequest({ guard, situation: { request, target } }: RuleContext) {
-  if (request.operation === 'delete') return { subject: target.name, verb: 'deleted' };
-  if (request.restart === true) return { subject: target.name, verb: 'restarted' };
-  if (request.activeDeadlineAtMs !== undefined) return { subject: target.name, verb: 'ended' };
+  const pod = { subject: target.name, name: target.name };
+  if (request.operation === 'delete') return { ...pod, verb: 'deleted' };
+  if (request.restart === true) return { ...pod, verb: 'restarted' };
+  if (request.activeDeadlineAtMs !== undefined) return { ...pod, verb: 'ended' };
   return guard?.membersRunOnNodes === true && target.node !== undefined
-    ? { subject: `Node ${target.node}`, verb: 'drained yet', isRetried: true }
-    : { subject: target.name, verb: 'evicted yet', isRetried: true };
+    ? { subject: `Node ${target.node}`, name: target.node, verb: 'drained yet', isRetried: true }
+    : { ...pod, verb: 'evicted yet', isRetried: true };
 }
 
 /** Returns the end of a suggested step, which says whether the user has to retry the request. */
@@ -111,20 +114,23 @@ export function formatExpectedVotersSuffix({ view }: RuleContext): string {
 
 /**
  * Explains why the target is not healthy. If the target pod did not answer, returns why it did not. The member's
- * `unhealthyReason` could mislead in that case: it may describe another pod that reports the same member id.
+ * `problem` could mislead in that case: it may describe another pod that reports the same member id.
  */
 export function describeUnhealthyTarget({ answer, member }: RuleContext): string {
-  if (answer !== null && answer.kind !== 'status') return answer.cause;
-  return member?.unhealthyReason ?? 'no answer';
+  if (answer !== null && answer.kind !== 'status') return describeCause(answer.cause);
+  return describeHealthProblem(member ?? { problem: null });
+}
+
+/** Returns the pods that gave no Status. */
+export function listSilentPods({ situation: { pods, answers } }: RuleContext): readonly PodFacts[] {
+  return pods.filter(({ name }) => answers?.get(name)?.kind !== 'status');
 }
 
 /** Lists the pods that did not answer, with the causes. Returns an empty string if all answered. */
 export function describeSilentPods(context: RuleContext): string {
-  const descriptions = context.situation.pods.flatMap(({ name }) => {
-    const answer = context.situation.answers?.get(name);
-    if (answer?.kind === 'status') return [];
-    const address = findPodAddress(context, name);
-    return [`${name}${address === null ? '' : ` at ${address}`}: ${answer?.cause ?? 'not asked'}`];
+  const descriptions = listSilentPods(context).map(({ name, address }) => {
+    const cause = findCause(context.situation.answers?.get(name));
+    return `${name}${address === null ? '' : ` at ${address}`}: ${cause === null ? 'not asked' : describeCause(cause)}`;
   });
   return formatNames(descriptions);
 }

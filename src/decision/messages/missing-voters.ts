@@ -1,7 +1,7 @@
 import type { Advice } from '../../text/denial.ts';
 import { countRequiredVoters, type RuleContext } from '../rule-context.ts';
 import { isLeader, getMemberName, type MemberView } from '../cluster-view.ts';
-import { CONNECTION_REFUSED, NODE_CORDONED } from '../situation.ts';
+import { describeHealthProblem } from './causes.ts';
 import { formatGuardCommand, formatSuspendCommand } from './guard-command.ts';
 import {
   findPodAddress,
@@ -30,7 +30,7 @@ interface MissingVoter {
 
 /** The combined explanation for all voters that don't count towards the quorum. */
 interface MissingVoters {
-  readonly cause: string;
+  readonly causes: readonly string[];
   readonly next: readonly Advice[];
   readonly isTransient: boolean;
 }
@@ -51,7 +51,7 @@ export function describeMissingVoters(context: RuleContext): MissingVoters {
     context,
   );
   return {
-    cause: [surplus.cause, others.cause].filter(Boolean).join('; '),
+    causes: [surplus.cause, ...others.causes],
     next: [...surplus.next, ...others.next.slice(0, 1)],
     isTransient: false,
   };
@@ -66,7 +66,9 @@ function describeStalledRecreate(
   if (guard === null || set === undefined || members.length === 0) return null;
   const patch = `'{"spec":{"updateStrategy":{"type":"RollingUpdate"}}}'`;
   return {
-    cause: `StatefulSet ${set.name} has updateStrategy Recreate, and brings no member back while an outdated pod is left`,
+    causes: [
+      `StatefulSet ${set.name} has updateStrategy Recreate, and brings no member back while an outdated pod is left`,
+    ],
     next: [
       [
         'replace one pod at a time',
@@ -91,10 +93,10 @@ function describeVoters(members: readonly MemberView[], context: RuleContext): M
         describeMemberWithoutPod(item, context) ??
         describeUnhealthyMember(item, context),
     );
-  const cause = descriptions.map((item) => item.cause).join('; ');
+  const causes = descriptions.map((item) => item.cause);
   const isTransient = descriptions.every((item) => item.isTransient === true);
   if (descriptions.length <= 1)
-    return { cause, isTransient, next: descriptions.flatMap((item) => item.next) };
+    return { causes, isTransient, next: descriptions.flatMap((item) => item.next) };
   // For several voters, say how many are needed, then add each voter's first step unless it is
   // generic.
   const neededCount = countRequiredVoters(context) - context.remainingHealthyVoters.length;
@@ -104,7 +106,7 @@ function describeVoters(members: readonly MemberView[], context: RuleContext): M
     .map(({ next }) => next[0]);
   const distinctSteps = new Map(firstSteps.map((item) => [item.join(), item])).values();
   return {
-    cause,
+    causes,
     isTransient,
     next: [
       [`${isTransient ? 'wait for' : 'bring back'} ${voterNames}${formatRetrySuffix(context)}`],
@@ -132,7 +134,7 @@ function describeDisruptedMember(
   member: MemberView,
   { situation }: RuleContext,
 ): MissingVoter | null {
-  if (member.disruptionReason === null) return null;
+  if (!member.isDisrupted) return null;
   const name = getMemberName(member);
   const retry = `retry once ${name} is healthy again`;
   const isTerminating = situation.pods.some(
@@ -217,7 +219,7 @@ function describeUnhealthyMember(member: MemberView, context: RuleContext): Miss
   if (member.health === 'Unknown')
     return describeDownMember(member, context) ?? describeSilentMember(member, context);
   if (member.health === 'Unhealthy') {
-    const cause = `${name} is not healthy (${member.unhealthyReason})`;
+    const cause = `${name} is not healthy (${describeHealthProblem(member)})`;
     const advice = buildCertificateAdvice(name, context);
     if (advice !== null) return { cause, next: [advice] };
     return { cause, next: [[`retry once ${name} is healthy again`]], hasGenericAdvice: true };
@@ -236,8 +238,9 @@ function describeUnhealthyMember(member: MemberView, context: RuleContext): Miss
 /** Describes a silent member whose pod status shows the cause. Returns null if it does not. */
 function describeDownMember(member: MemberView, context: RuleContext): MissingVoter | null {
   const name = getMemberName(member);
-  const cause = `${name} is down (${member.unhealthyReason})`;
-  if (member.unhealthyReason === NODE_CORDONED && context.guard !== null) {
+  const { problem } = member;
+  const cause = `${name} is down (${describeHealthProblem(member)})`;
+  if (problem?.kind === 'NodeCordoned' && context.guard !== null) {
     const uncordon = [
       'uncordon that node; waiting does not help',
       'kubectl uncordon NODE',
@@ -245,10 +248,9 @@ function describeDownMember(member: MemberView, context: RuleContext): MissingVo
     const suspend = 'override (etcd stops until the node is back): suspend the guard';
     return { cause, next: [uncordon, [suspend, formatSuspendCommand(context.guard)]] };
   }
-  const answer = context.situation.answers?.get(name);
-  if (answer?.kind !== 'silent' || answer.terminatedContainer === undefined) return null;
-  const logs = `kubectl logs ${name} -c ${answer.terminatedContainer.container} -n ${context.situation.target.namespace}`;
-  const fallbackAdvice = answer.terminatedContainer.isStuck
+  if (problem?.kind !== 'ContainerEnded') return null;
+  const logs = `kubectl logs ${name} -c ${problem.container} -n ${context.situation.target.namespace}`;
+  const fallbackAdvice = problem.isStuck
     ? buildReplaceAdvice("only if the log says that it can't rejoin, replace it", member, context)
     : buildDeleteInsteadAdvice(name, context);
   return { cause, next: [[`see why ${name} has ended`, logs], fallbackAdvice] };
@@ -259,9 +261,9 @@ function describeSilentMember(member: MemberView, context: RuleContext): Missing
   const address = findPodAddress(context, name);
   // A member that refuses connections may have stopped permanently.
   const extraAdvice =
-    member.unhealthyReason === CONNECTION_REFUSED ? [buildDeleteInsteadAdvice(name, context)] : [];
+    member.problem?.kind === 'ConnectionRefused' ? [buildDeleteInsteadAdvice(name, context)] : [];
   return {
-    cause: `${name} doesn't answer (${address === null ? '' : `${address}: `}${member.unhealthyReason})`,
+    cause: `${name} doesn't answer (${address === null ? '' : `${address}: `}${describeHealthProblem(member)})`,
     next: [buildBringBackAdvice(member, context), ...extraAdvice],
     hasGenericAdvice: true,
   };

@@ -4,6 +4,7 @@ import type { Answer } from '../situation.ts';
 import { formatGuardName } from './format.ts';
 import { formatRetryCommand, formatSuspendCommand } from './guard-command.ts';
 import { formatRepairLink } from './repair-page.ts';
+import { findCause, findRejectedSetting } from '../cause.ts';
 
 const REPAIR_LINK = formatRepairLink('the-certificate-authority-or-the-password-changes');
 
@@ -67,5 +68,5 @@ export function buildCertificateAdvice(
 }
 
 function getRejectedSetting(answer: Answer | undefined) {
-  return answer?.kind === 'error' ? answer.rejectedSetting : undefined;
+  return findRejectedSetting(findCause(answer));
 }

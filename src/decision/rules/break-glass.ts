@@ -36,12 +36,15 @@ export const messages: RuleMessages = {
 };
 
 /**
- * Returns a sentence that explains why the break-glass annotations have no effect, or an empty
- * string if they are absent or valid.
+ * Returns a sentence that explains why the break-glass annotations have no effect, or null
+ * if they are absent or valid.
  */
-export function describeInactiveBreakGlass({ target: { breakGlass }, nowMs }: Situation): string {
+export function describeInactiveBreakGlass({
+  target: { breakGlass },
+  nowMs,
+}: Situation): string | null {
   const problems = breakGlass === null ? [] : findProblems(breakGlass, nowMs);
-  return problems.length === 0 ? '' : `Its break-glass is not in force: ${problems.join('; ')}.`;
+  return problems.length === 0 ? null : `Its break-glass is not in force: ${problems.join('; ')}.`;
 }
 
 /** Returns the command that activates break-glass on the target, given its existing annotations. */

@@ -11,7 +11,7 @@ import { CORRUPT_ALARM_WITHOUT_MEMBER } from '../last-copy.ts';
 import { isAllowedAsOperator } from '../operator.ts';
 import {
   dependsOnLaggingVoters,
-  evaluateProof,
+  findProofFailure,
   buildProofStep,
   canRequestProof,
   listProvenVoters,
@@ -38,6 +38,7 @@ import {
   getTargetName,
 } from '../messages/format.ts';
 import { allow, deny, type RuleResult, type Rule, type RuleMessages } from './rule.ts';
+import { describeProofFailure } from '../messages/causes.ts';
 
 // The rules and messages for the reason LeaderProtected: the target pod runs the leader, or a member that may be the
 // leader or is about to become the leader.
@@ -66,7 +67,7 @@ export const namesItselfLeader: Rule = {
     if (context.member?.namesItselfLeader !== true) return false;
     // The member may have just won an election. Protect it unless a proof shows that another member leads.
     if (canRequestProof(context)) return buildProofStep(context);
-    return hasTooFewVoters(context) || !evaluateProof(context).holds;
+    return hasTooFewVoters(context) || findProofFailure(context) !== null;
   },
   outcome: () => deny('LeaderProtected'),
 };
@@ -88,7 +89,7 @@ function handOffOrDeny(context: RuleContext): RuleResult | HandOffStep | ProofSt
   if (!wouldBeAllowedAsFollower(context)) return deny('LeaderProtected');
   if (proof === null) return buildProofStep(context);
   const successor = chooseSuccessor(listProvenVoters(context), context.situation.pods);
-  if (!evaluateProof(context).holds || successor === null || context.memberId === null)
+  if (findProofFailure(context) !== null || successor === null || context.memberId === null)
     return deny('LeaderProtected');
   const reason = getAllowReasonAsFollower(context);
   if (request.dryRun)
@@ -217,12 +218,12 @@ function describeAnsweringLeader(
       next: buildAdvice(context.guard),
     };
   }
-  const { holds, why } = evaluateProof(context);
-  if (context.situation.proof !== null && !holds) {
+  const failure = findProofFailure(context);
+  if (context.situation.proof !== null && failure !== null) {
     return {
       why: [
         `${leaderClause} and can't be ${describeRequest(context).verb}.`,
-        `The others have not shown that they work without it: ${why}.`,
+        `The others have not shown that they work without it: ${describeProofFailure(failure)}.`,
         handOffFailure,
       ],
       next: buildFailedProofAdvice(context),

@@ -87,10 +87,10 @@ export const messages: RuleMessages = {
 };
 
 function describeRequiredVoter(context: RuleContext): PodDenial {
-  const { subject, verb } = describeRequest(context);
+  const { subject, name, verb } = describeRequest(context);
   const { cause, isTransient = false, ...advice } = describeVoterShortage(context);
   const summary = `${subject} ${isTransient ? 'has to wait' : `can't be ${verb}`}: ${cause}.`;
-  const consequence = `Without ${subject.replace('Node ', '')}, ${formatClusterName(context)} ${describeRemainingAndRequiredVoters(context)}. ${describeDataAtRisk(context)}`;
+  const consequence = `Without ${name}, ${formatClusterName(context)} ${describeRemainingAndRequiredVoters(context)}. ${describeDataAtRisk(context)}`;
   return { ...advice, why: [summary, consequence] };
 }
 

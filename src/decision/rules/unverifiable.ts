@@ -7,7 +7,7 @@ import {
   losesVolume,
   type RuleContext,
 } from '../rule-context.ts';
-import { evaluateProof, buildProofStep } from '../proof.ts';
+import { findProofFailure, buildProofStep } from '../proof.ts';
 import type { Obstacle } from '../situation.ts';
 import {
   buildFailedProofAdvice,
@@ -22,6 +22,7 @@ import {
   formatNames,
   getTargetName,
   describeMissingMemberList,
+  listSilentPods,
 } from '../messages/format.ts';
 import { describeChangedCredentials } from '../messages/rejected-credentials.ts';
 import { formatRepairLink } from '../messages/repair-page.ts';
@@ -34,6 +35,7 @@ import {
   type Rule,
   type RuleMessages,
 } from './rule.ts';
+import { describeCause, describeProofFailure } from '../messages/causes.ts';
 
 /*
  * The rules for deletions whose safety can't be verified, and their messages. An obstacle is something that keeps the
@@ -130,7 +132,7 @@ export const unproven: Rule = {
       context.remainingHealthyVoters.length + context.laggingVoters.length > 0;
     return context.situation.proof === null && hasVoterToProve
       ? buildProofStep(context)
-      : !evaluateProof(context).holds;
+      : findProofFailure(context) !== null;
   },
   outcome: applyUnknownPolicy,
 };
@@ -163,8 +165,8 @@ export const messages: RuleMessages = {
     }),
   allowedByPolicyMessage: (context) =>
     isHangingOnlyVoter(context)
-      ? `${getTargetName(context)} is allowed by policy (quorum: Warn) as the only voter of ${formatClusterName(context)}, although ${describeCause(context)}.`
-      : `${getTargetName(context)} is allowed by policy (unknown: ${context.guard?.policy.unknown}), although ${formatClusterName(context)} could not be judged: ${describeCause(context)}.${describeNotInForce(context)}`,
+      ? `${getTargetName(context)} is allowed by policy (quorum: Warn) as the only voter of ${formatClusterName(context)}, although ${describeDoubt(context)}.`
+      : `${getTargetName(context)} is allowed by policy (unknown: ${context.guard?.policy.unknown}), although ${formatClusterName(context)} could not be judged: ${describeDoubt(context)}.${describeNotInForce(context)}`,
   warnings: (context) => [describeUnverifiedAllow(context)],
 };
 
@@ -195,7 +197,9 @@ function describeLastCopy(context: RuleContext): PodDenial | null {
 function describeUnreachable(context: RuleContext): PodDenial | null {
   const { obstacle: currentObstacle, answers, pods } = context.situation;
   const allAnswers = [...(answers?.values() ?? [])];
-  const causes = allAnswers.flatMap((answer) => (answer.kind === 'status' ? [] : answer.cause));
+  const causes = allAnswers.flatMap((answer) =>
+    answer.kind === 'status' ? [] : describeCause(answer.cause),
+  );
   if (currentObstacle !== null || causes.length === 0 || causes.length < allAnswers.length)
     return null;
   const hasSingleCause = new Set(causes).size === 1;
@@ -225,7 +229,7 @@ function withCredentialsAdvice(denial: PodDenial, context: RuleContext): PodDeni
 }
 
 function describeUnverifiedDenial(context: RuleContext): PodDenial {
-  const summary = `Can't tell whether ${formatClusterName(context)} can spare ${getTargetName(context)}: ${describeCause(context)}.`;
+  const summary = `Can't tell whether ${formatClusterName(context)} can spare ${getTargetName(context)}: ${describeDoubt(context)}.`;
   return { why: [summary, describeDataAtRisk(context)], next: suggestNextSteps(context) };
 }
 
@@ -234,8 +238,12 @@ function describeNotInForce(context: RuleContext): string {
   return ` EtcdGuard ${formatGuardName(context)} refuses what it can't judge once it has seen a quorum of its etcd: check spec.members.`;
 }
 
-function describeCause(context: RuleContext): string {
-  return describeObstacle(context) ?? describeUnclearCluster(context) ?? evaluateProof(context).why;
+function describeDoubt(context: RuleContext): string {
+  return (
+    describeObstacle(context) ??
+    describeUnclearCluster(context) ??
+    describeProofFailure(findProofFailure(context) ?? { kind: 'NoLeader' })
+  );
 }
 
 function describeObstacle(context: RuleContext): string | null {
@@ -280,11 +288,11 @@ function suggestNextSteps(context: RuleContext): readonly Advice[] {
     const link = formatRepairLink('a-member-has-founded-its-own-cluster');
     return [[`check what it runs, and which cluster it has joined: see ${link}`]];
   }
-  if (context.view?.leader.kind !== 'confirmed' && describeSilentPods(context) !== '')
+  if (context.view?.leader.kind !== 'confirmed' && listSilentPods(context).length > 0)
     return [['retry once they answer']];
   return buildFailedProofAdvice(context);
 }
 
 function formatSilentPodsSuffix(context: RuleContext): string {
-  return describeSilentPods(context) && ` (${describeSilentPods(context)})`;
+  return listSilentPods(context).length === 0 ? '' : ` (${describeSilentPods(context)})`;
 }

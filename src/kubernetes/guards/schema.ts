@@ -68,7 +68,12 @@ export function requireSatisfiable(kind: 'pod' | 'object') {
     const key = findContradictoryKey(selector);
     if (key === null) return;
     const message = `no ${kind} can meet all of its requirements for the label ${key}`;
-    context.addIssue({ code: 'custom', message, input: selector });
+    context.addIssue({
+      code: 'custom',
+      message,
+      input: selector,
+      params: { isImpossibleSelector: true },
+    });
   };
 }
 

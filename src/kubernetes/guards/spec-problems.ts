@@ -6,6 +6,8 @@ import { getField } from '../../text/json.ts';
 export interface SpecProblem {
   readonly path: string;
   readonly message: string;
+  /** Set if the problem is a selector that no labels can match. */
+  readonly isImpossibleSelector?: true;
 }
 
 /**
@@ -86,8 +88,18 @@ function describeIssue(
     case 'invalid_key':
       return issue.issues.map((inner) => ({ path, message: `the key ${inner.message}` }));
     default:
-      return [{ path, message: lowerFirst(issue.message) + formatFoundValue(issue.path, content) }];
+      return [describeOtherIssue(issue, content)];
   }
+}
+
+function describeOtherIssue(issue: z.core.$ZodIssue, content: unknown): SpecProblem {
+  const isImpossibleSelector =
+    issue.code === 'custom' && issue.params?.['isImpossibleSelector'] === true;
+  return {
+    path: formatPath(issue.path),
+    message: lowerFirst(issue.message) + formatFoundValue(issue.path, content),
+    ...(isImpossibleSelector && { isImpossibleSelector }),
+  };
 }
 
 function describeMinimum({ origin, minimum }: z.core.$ZodIssueTooSmall): string {

@@ -9,7 +9,8 @@ import { parseHost, withDefaultPort } from '../connections/address.ts';
 import type { GuardSpec } from '../guards/guard-resource.ts';
 import { formatAddress } from '../../webhook/server/listen.ts';
 import { getEtcdContainers } from './data-retention.ts';
-import { explainStoppedMember, type StoppedMemberExplanation } from './stopped-member.ts';
+import { explainStoppedMember } from './stopped-member.ts';
+import type { PodCause } from '../../decision/cause.ts';
 
 /** The client port if neither the EtcdGuard nor the pod names one. */
 const CLIENT_PORT = 2379;
@@ -199,8 +200,8 @@ export function explainStoppedMembers(
   pods: readonly LivePod[],
   spec: GuardSpec,
   nowMs: number,
-): ReadonlyMap<string, StoppedMemberExplanation> {
-  const explanations = new Map<string, StoppedMemberExplanation>();
+): ReadonlyMap<string, PodCause> {
+  const explanations = new Map<string, PodCause>();
   for (const pod of pods) {
     const port = getMemberPort(spec, pod);
     // A stand-in's containers do not run the member.

@@ -1,14 +1,14 @@
 import type { ContainerStatus, PodStatus } from '../../objects/pod.ts';
 import { listContainerStatuses } from '../../pods/containers.ts';
-import { NODE_CORDONED, type SilentAnswer } from '../../decision/situation.ts';
+import type { PodCause } from '../../decision/cause.ts';
 import type { EtcdCluster } from '../../etcd/types.ts';
 
 /** After this long, or this many restarts, a member is unlikely to recover by itself. */
 const STUCK_AFTER_MS = 180_000;
 const STUCK_AFTER_RESTARTS = 5;
 
-/** Why a member does not answer, according to its pod's status. */
-export type StoppedMemberExplanation = Pick<SilentAnswer, 'cause' | 'terminatedContainer'>;
+/** The reasons for a container's end that say no more than its exit code. */
+const GENERIC_REASONS: ReadonlySet<string | null> = new Set(['Error', 'Completed']);
 
 /**
  * Explains why a member does not answer. Returns null if the pod is scheduled and none of the named containers is
@@ -18,12 +18,12 @@ export function explainStoppedMember(
   status: PodStatus | undefined,
   containerNames: ReadonlySet<string>,
   nowMs: number,
-): StoppedMemberExplanation | null {
+): PodCause | null {
   const unscheduled = findFalseCondition(status, 'PodScheduled');
   // The scheduler's message is `0/1 nodes are available: 1 node(s) were unschedulable.`
-  if (/\bunschedulable\b/.test(unscheduled?.message ?? '')) return { cause: NODE_CORDONED };
+  if (/\bunschedulable\b/.test(unscheduled?.message ?? '')) return { kind: 'NodeCordoned' };
   const reason = getReason(unscheduled);
-  if (reason !== '') return { cause: `its pod has no node: ${reason}` };
+  if (reason !== null) return { kind: 'Unscheduled', reason };
   const stopped = listContainerStatuses(status).find(
     (container) => containerNames.has(container.name) && isStopped(container),
   );
@@ -42,40 +42,25 @@ function isStopped({ state }: ContainerStatus): boolean {
   return state?.terminated !== undefined || state?.waiting !== undefined;
 }
 
-function explainStoppedContainer(
-  container: ContainerStatus,
-  unreadyMs: number,
-): StoppedMemberExplanation {
+function explainStoppedContainer(container: ContainerStatus, unreadyMs: number): PodCause {
   const { name, state = {}, lastState, restartCount: restarts = 0 } = container;
   const terminated = state.terminated ?? lastState?.terminated;
-  if (terminated === undefined) {
-    const reason = getReason(state.waiting);
-    return { cause: `its container has not started${reason === '' ? '' : `: ${reason}`}` };
-  }
-  const isStuck = unreadyMs >= STUCK_AFTER_MS || restarts >= STUCK_AFTER_RESTARTS;
+  if (terminated === undefined)
+    return { kind: 'ContainerWaiting', reason: getReason(state.waiting) };
+  const reason = getReason(terminated);
   return {
-    cause: `its container has ended with ${describeExit(terminated)}${describeRestarts(restarts)}`,
-    terminatedContainer: { container: name, isStuck },
+    kind: 'ContainerEnded',
+    container: name,
+    exitCode: terminated.exitCode ?? null,
+    reason: GENERIC_REASONS.has(reason) ? null : reason,
+    restarts,
+    isStuck: unreadyMs >= STUCK_AFTER_MS || restarts >= STUCK_AFTER_RESTARTS,
   };
 }
 
-function describeRestarts(count: number): string {
-  return count === 0 ? '' : `, after ${count} restart${count === 1 ? '' : 's'}`;
-}
-
-/** Returns a text such as `exit code 137, OOMKilled`. Leaves out reasons that say no more than the code. */
-function describeExit(terminated: {
-  readonly exitCode?: number;
-  readonly reason?: string;
-}): string {
-  const reason = getReason(terminated);
-  const reasons = ['', 'Error', 'Completed'].includes(reason) ? [] : [reason];
-  return [`exit code ${terminated.exitCode ?? '?'}`, ...reasons].join(', ');
-}
-
-/** Returns the reason if it is a single word, as Kubernetes reasons normally are, and otherwise an empty string. */
-function getReason({ reason = '' }: { readonly reason?: string } = {}): string {
-  return /^[A-Za-z]{1,64}$/.test(reason) ? reason : '';
+/** Returns the reason if it is a single word, as Kubernetes reasons normally are, and otherwise null. */
+function getReason({ reason = '' }: { readonly reason?: string } = {}): string | null {
+  return /^[A-Za-z]{1,64}$/.test(reason) ? reason : null;
 }
 
 /**
@@ -84,16 +69,16 @@ function getReason({ reason = '' }: { readonly reason?: string } = {}): string {
  */
 export function withStoppedMemberExplanations(
   etcd: EtcdCluster,
-  explanations: ReadonlyMap<string, StoppedMemberExplanation>,
+  explanations: ReadonlyMap<string, PodCause>,
 ): EtcdCluster {
   if (explanations.size === 0) return etcd;
   return {
     async ask(...args) {
       const answers = new Map(await etcd.ask(...args));
-      for (const [pod, explanation] of explanations) {
+      for (const [pod, cause] of explanations) {
         const answer = answers.get(pod);
         if (answer?.kind === 'silent') {
-          answers.set(pod, { ...answer, isStopped: true, ...explanation });
+          answers.set(pod, { ...answer, isStopped: true, cause });
         }
       }
       return answers;

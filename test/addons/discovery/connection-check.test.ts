@@ -4,10 +4,9 @@ import type { MemberView } from '../../../src/decision/cluster-view.ts';
 import { parseMemberId } from '../../../src/decision/member-id.ts';
 import type { Answer } from '../../../src/decision/situation.ts';
 import { classifyError } from '../../../src/etcd/failure.ts';
-import { toErrorAnswer } from '../../../src/etcd/queries.ts';
 
 function refusedWith(message: string): Answer {
-  return toErrorAnswer(classifyError(new Error(message)));
+  return { kind: 'error', cause: classifyError(new Error(message)).cause };
 }
 
 it.each([
@@ -46,10 +45,10 @@ function listMember(host: string, fields: Partial<MemberView>): MemberView {
     peerUrls: [`http://${host}:2380`],
     pods: [],
     health: 'Unknown',
-    unhealthyReason: '',
+    problem: null,
     lag: null,
     isOnlyLagging: false,
-    disruptionReason: null,
+    isDisrupted: false,
     dataAtRisk: null,
     namesItselfLeader: false,
     ...fields,

@@ -121,7 +121,7 @@ function answersOf(given: Given): ReadonlyMap<string, Answer> {
   return new Map(
     memberList.map(({ id, name }, number): [string, Answer] => {
       if (given.silent.includes(number))
-        return [name, { kind: 'silent', cause: 'connection refused' }];
+        return [name, { kind: 'silent', cause: { kind: 'ConnectionRefused' } }];
       return [
         name,
         {

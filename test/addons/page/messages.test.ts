@@ -10,7 +10,8 @@ const ROW: PodRow = {
   role: 'Follower',
   health: 'Healthy',
   lag: null,
-  unhealthyReason: '',
+  unhealthyReason: null,
+  isOnlyLagging: false,
   verdict: null,
 };
 

@@ -106,7 +106,9 @@ describe('a hand-off', () => {
     world.etcd.prove = (endpoints) => prove(endpoints, 0);
     expect(await world.run({ to: 'etcd-1' })).toMatchObject({
       code: 1,
-      err: expect.stringContaining('etcd-1 (serves no reads (timed out)) is not fit to lead'),
+      err: expect.stringMatching(
+        /etcd-1 \(serves no reads \(no answer within .* s\)\) is not fit to lead/,
+      ),
     });
     await world.run();
     expect(world.etcd.moves).toEqual(['etcd-2']);

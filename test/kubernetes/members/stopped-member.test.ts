@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { NODE_CORDONED } from '../../../src/decision/situation.ts';
 import { parseGuard } from '../../../src/kubernetes/guards/guard-resource.ts';
 import { explainStoppedMembers, toLivePod } from '../../../src/kubernetes/members/live-pod.ts';
 import { withStoppedMemberExplanations } from '../../../src/kubernetes/members/stopped-member.ts';
@@ -7,6 +6,7 @@ import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { guardObject, podObject } from '../../fakes/kubernetes-objects.ts';
 import { parsePod } from '../../../src/objects/pod.ts';
+import { describeCause } from '../../../src/decision/messages/causes.ts';
 
 const NOW_MS = Date.parse('2026-03-04T05:10:00Z');
 
@@ -64,22 +64,24 @@ test.each([
     'its container has not started',
     undefined,
   ],
-])('a container %s', (_, container, cause, ended) => {
+])('a container %s', (_, container, words, ended) => {
   const containerStatuses = [{ name: 'etcd', ...container }];
   const found = explained({ containerStatuses, conditions: unready('2026-03-04T05:09:00Z') });
-  expect(found).toEqual({ cause, ...(ended && { terminatedContainer: ended }) });
+  expect(found && describeCause(found)).toBe(words);
+  expect(found).toMatchObject(ended ?? { kind: 'ContainerWaiting' });
 });
 
 test('for minutes is for longer than a start takes', () => {
   const containerStatuses = [{ name: 'etcd', state: crashed }];
   const conditions = unready('2026-03-04T05:07:00Z');
-  expect(explained({ containerStatuses, conditions })?.terminatedContainer?.isStuck).toBe(true);
+  expect(explained({ containerStatuses, conditions })).toMatchObject({ isStuck: true });
 });
 
 test('a pod that no node takes', () => {
   const conditions = [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable' }];
   expect(explained({ containerStatuses: [], conditions })).toEqual({
-    cause: 'its pod has no node: Unschedulable',
+    kind: 'Unscheduled',
+    reason: 'Unschedulable',
   });
 });
 
@@ -88,7 +90,7 @@ test.each([
   '0/3 nodes are available: 1 node(s) were unschedulable, 2 node(s) had volume node affinity conflict.',
 ])('a pod whose node is cordoned: %s', (message) => {
   const conditions = [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message }];
-  expect(explained({ containerStatuses: [], conditions })?.cause).toBe(NODE_CORDONED);
+  expect(explained({ containerStatuses: [], conditions })).toEqual({ kind: 'NodeCordoned' });
 });
 
 test('of one whose etcd runs nothing is said, whatever becomes of a container beside it', () => {
@@ -108,13 +110,13 @@ test('a native sidecar is told of like any other', () => {
     { containerStatuses, initContainerStatuses },
     { containers: [{ name: 'app' }], initContainers },
   );
-  expect(found).toMatchObject({ cause: 'its container has ended with exit code 1' });
+  expect(found).toMatchObject({ kind: 'ContainerEnded', exitCode: 1 });
 });
 
 test('is the cause of a silence, and of nothing else', async () => {
   const etcd = new FakeEtcd(['etcd-0', 'etcd-1', 'etcd-2']);
-  const cause = 'its container has ended with exit code 1';
-  const explanations = new Map(['etcd-1', 'etcd-2'].map((pod) => [pod, { cause }]));
+  const cause = { kind: 'ContainerWaiting', reason: null } as const;
+  const explanations = new Map(['etcd-1', 'etcd-2'].map((pod) => [pod, cause]));
   etcd.stop('etcd-1');
   const endpoints = ['etcd-0', 'etcd-1', 'etcd-2'].map((pod) => ({ pod, address: `${pod}:2379` }));
   const answers = await withStoppedMemberExplanations(etcd, explanations).ask(endpoints, 1_000);

@@ -256,7 +256,7 @@ describe('a hand-off', () => {
 
   const failures: readonly { whenMoved: MoveBehaviour; cause: RegExp }[] = [
     { whenMoved: 'fails', cause: /not leader/ },
-    { whenMoved: 'hangs', cause: /not answered in time/ },
+    { whenMoved: 'hangs', cause: /MoveLeader at etcd-0: no answer within/ },
     { whenMoved: 'ignores', cause: /no new leader was confirmed in time/ },
   ];
   it.each(failures)(

@@ -19,6 +19,7 @@ import { toSingleLine } from '../../../text/sanitize.ts';
 import { capitalize } from '../../../text/sentence.ts';
 import { IN_SYNC_CONDITION } from '../inject.ts';
 import { podsIn } from '../../../kubernetes/api/resources.ts';
+import { describeCause, describeHealthProblem } from '../../../decision/messages/causes.ts';
 
 /**
  * How long a member must be unhealthy before its ready pod is marked unready, and so removed from Services. The delay
@@ -141,7 +142,7 @@ function isGateTrue(pod: LivePod): boolean {
  */
 function getSyncState(answer: Answer | undefined, view: ClusterView): ConditionState {
   if (answer?.kind !== 'status') {
-    const cause = answer === undefined ? 'it has no address yet' : answer.cause;
+    const cause = answer === undefined ? 'it has no address yet' : describeCause(answer.cause);
     return buildUnknownCondition('NoAnswer', `Its member does not answer: ${cause}.`);
   }
   const missingListReason = describeMissingMemberList(view.memberListState);
@@ -165,5 +166,5 @@ function getMemberSyncState(member: MemberView, { leader }: ClusterView): Condit
     return buildTrueCondition('HealthyVoter', 'Its member is a healthy voter that has caught up.');
   }
   const reason = member.isOnlyLagging ? 'Behind' : 'Unhealthy';
-  return buildFalseCondition(reason, `Its member ${member.unhealthyReason || 'is not healthy'}.`);
+  return buildFalseCondition(reason, `Its member ${describeHealthProblem(member)}.`);
 }

@@ -69,9 +69,8 @@ function buildAcceptedCondition(findings: LockFindings): ConditionState {
   const { parsedLock, unknownResources } = findings;
   const [first] = parsedLock.problems;
   if (first !== undefined) {
-    const isImpossible = first.message.startsWith('no object can meet');
     return buildFalseCondition(
-      isImpossible ? 'ImpossibleSelector' : 'InvalidSpec',
+      first.isImpossibleSelector ? 'ImpossibleSelector' : 'InvalidSpec',
       describeProblem(first, parsedLock),
     );
   }

@@ -123,7 +123,7 @@ describe('a pod with the gate', () => {
     [
       'may not be asked',
       () => void (etcd.member('etcd-2').reach = 'forbids'),
-      'False NoAnswer: Its member does not answer: permission denied.',
+      'False NoAnswer: Its member does not answer: this etcd wants a user for Status, and none is configured (user name is empty).',
     ],
     [
       'names another leader',

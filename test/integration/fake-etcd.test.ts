@@ -1,0 +1,146 @@
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { parseMemberId } from '../../src/decision/member-id.ts';
+import { connectEtcd } from '../../src/etcd/connect.ts';
+import type { EtcdCluster, MemberEndpoint } from '../../src/etcd/types.ts';
+import { Observations } from '../etcd/asking.ts';
+import { addressOf, FakeEtcd } from '../fakes/etcd.ts';
+import { DemandingMember } from '../harness/demanding-member.ts';
+import { startEtcdCluster } from '../harness/etcd-cluster.ts';
+
+/** A cluster of three voters and the learner etcd-3. */
+interface World {
+  readonly etcd: EtcdCluster;
+  endpoint(pod: string): MemberEndpoint;
+  /** Returns the endpoint of a member that answers nobody without a login. */
+  demandLogin(): MemberEndpoint;
+  idOf(pod: string): string;
+  hang(pod: string): void;
+  stop(pod: string): Promise<void>;
+  close(): Promise<unknown>;
+}
+
+async function startReal(): Promise<World> {
+  const cluster = await startEtcdCluster();
+  await cluster.addLearner();
+  const demanding = await DemandingMember.start();
+  const etcd = connectEtcd({ tls: null, auth: null }, new Observations());
+  return {
+    etcd,
+    endpoint: (pod) => ({ pod, address: cluster.member(pod).address }),
+    demandLogin: () => ({ pod: 'etcd-3', address: demanding.address }),
+    idOf: (pod) => cluster.member(pod).id,
+    hang: (pod) => cluster.pauseMember(pod),
+    stop: (pod) => cluster.killMember(pod),
+    close() {
+      etcd.close();
+      return Promise.all([demanding.close(), cluster.stop()]);
+    },
+  };
+}
+
+async function startFake(): Promise<World> {
+  const etcd = new FakeEtcd(['etcd-0', 'etcd-1', 'etcd-2'], ['etcd-3']);
+  return {
+    etcd,
+    endpoint: (pod) => ({ pod, address: addressOf(pod) }),
+    demandLogin() {
+      etcd.member('etcd-1').reach = 'forbids';
+      return { pod: 'etcd-1', address: addressOf('etcd-1') };
+    },
+    idOf: (pod) => etcd.member(pod).id,
+    hang: (pod) => void (etcd.member(pod).reach = 'hangs'),
+    stop: async (pod) => etcd.stop(pod),
+    close: async () => etcd.close(),
+  };
+}
+
+const PATIENT_MS = 10_000;
+const SHORT_MS = 500;
+const TIMEOUT = { kind: 'Timeout', ms: SHORT_MS };
+
+function unserved(cause: unknown) {
+  return { served: false, statusAfterRead: null, cause };
+}
+
+// The cases of each cluster run in order, and take it apart step by step.
+describe.each([
+  ['the real client', startReal],
+  ['FakeEtcd', startFake],
+])('%s', (_, start) => {
+  let world: World;
+  beforeAll(async () => {
+    world = await start();
+  });
+  afterAll(() => world.close());
+
+  async function query(endpoint: MemberEndpoint, timeoutMs = PATIENT_MS) {
+    const answers = await world.etcd.ask([endpoint], timeoutMs);
+    const proof = await world.etcd.prove([endpoint], timeoutMs);
+    return { answer: answers.get(endpoint.pod), proof: proof.get(endpoint.pod) };
+  }
+
+  test('a healthy voter', async () => {
+    const identity = { id: world.idOf('etcd-1'), leader: expect.any(String) };
+    expect(await query(world.endpoint('etcd-1'))).toMatchObject({
+      answer: { kind: 'status', ...identity, memberList: { length: 4 }, corrupt: [], noSpace: [] },
+      proof: { served: true, statusAfterRead: identity, cause: null },
+    });
+  });
+
+  test('a learner', async () => {
+    expect(await query(world.endpoint('etcd-3'))).toMatchObject({
+      answer: { kind: 'status', memberList: null },
+      proof: unserved({ kind: 'Other', text: 'rpc not supported for learner' }),
+    });
+  });
+
+  test('a learner that is asked to move leadership', async () => {
+    const to = parseMemberId(world.idOf('etcd-1'));
+    await expect(
+      world.etcd.moveLeader(world.endpoint('etcd-3'), to, PATIENT_MS),
+    ).rejects.toMatchObject({
+      code: 'error',
+      message: 'MoveLeader at etcd-3: rpc not supported for learner',
+    });
+  });
+
+  test('a pod without an address', async () => {
+    const cause = { kind: 'NoAddress' };
+    expect(await query({ pod: 'etcd-1', address: null })).toEqual({
+      answer: { kind: 'silent', cause },
+      proof: unserved(cause),
+    });
+  });
+
+  test('a member that wants a login', async () => {
+    const cause = { kind: 'UserMissing', method: 'Status', user: null };
+    expect(await query(world.demandLogin())).toEqual({
+      answer: { kind: 'error', cause },
+      proof: { served: true, statusAfterRead: null, cause },
+    });
+  });
+
+  test('a member that hangs', async () => {
+    world.hang('etcd-1');
+    expect(await query(world.endpoint('etcd-1'), SHORT_MS)).toEqual({
+      answer: { kind: 'silent', cause: TIMEOUT, timedOut: true },
+      proof: unserved(TIMEOUT),
+    });
+  });
+
+  test('a member that has stopped', async () => {
+    await world.stop('etcd-1');
+    const cause = { kind: 'ConnectionRefused' };
+    expect(await query(world.endpoint('etcd-1'))).toEqual({
+      answer: { kind: 'silent', cause },
+      proof: unserved(cause),
+    });
+  });
+
+  test('the survivor of a lost quorum', async () => {
+    await world.stop('etcd-2');
+    await expect
+      .poll(() => query(world.endpoint('etcd-0'), SHORT_MS), { timeout: 30_000 })
+      .toMatchObject({ answer: { kind: 'status', leader: null }, proof: unserved(TIMEOUT) });
+  });
+});
