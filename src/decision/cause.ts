@@ -1,5 +1,3 @@
-import type { Answer } from './situation.ts';
-
 /**
  * Why a member gave no answer, or failed a request. `text` is what etcd, gRPC or TLS said: it is only ever shown.
  * `messages/causes.ts` puts causes into words.
@@ -87,11 +85,6 @@ export type HealthProblem =
 
 /** The cause for a pod of which there is no answer on record. */
 export const NO_ANSWER: Cause = { kind: 'NoAnswer' };
-
-/** Returns the cause of a failed answer. Returns null for a Status, or if the member was not asked. */
-export function findCause(answer: Answer | undefined): Cause | null {
-  return answer === undefined || answer.kind === 'status' ? null : answer.cause;
-}
 
 /** The part of the EtcdGuard's connection settings that a member does not accept. A retry fails in the same way. */
 export type RejectedSetting = 'tls' | 'login' | 'protocol';

@@ -268,6 +268,11 @@ export type Answer =
   /** The server responded with an error, such as a missing permission or an unknown method. */
   | { readonly kind: 'error'; readonly cause: Cause };
 
+/** Returns the cause of a failed answer. Returns null for a Status, or if the member was not asked. */
+export function findCause(answer: Answer | undefined): Cause | null {
+  return answer === undefined || answer.kind === 'status' ? null : answer.cause;
+}
+
 /** One member's part of a proof: a linearizable read, followed by a Status call. */
 export interface ProofAnswer {
   /** True if the member served the linearizable read. */

@@ -22,7 +22,7 @@ import { buildDataKeptCondition } from './data-kept.ts';
 import { describeNoPodSelected, type AcceptedCondition } from './accepted-condition.ts';
 import type { Placement } from './placement.ts';
 import { findWeaknesses } from './weaknesses.ts';
-import { describeCause, describeHealthProblem } from '../decision/messages/causes.ts';
+import { describeCause, summarizeHealthProblem } from '../decision/messages/causes.ts';
 
 /** The members' answers in one round, by pod name, and the state of the cluster that follows from them. */
 export interface RoundResult {
@@ -406,7 +406,7 @@ function buildHealthyCondition(view: ClusterView): ConditionState {
     return buildTrueCondition('AllVotersHealthy', [healthyMessage, ...noSpaceMessages].join('; '));
   }
   const voterMessages = unhealthyVoters.map(
-    (member) => `${getMemberName(member)}: ${describeHealthProblem(member)}`,
+    (member) => `${getMemberName(member)}: ${summarizeHealthProblem(member)}`,
   );
   const message = [
     ...(leaderProblem === null ? [] : [leaderProblem.message]),

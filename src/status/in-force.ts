@@ -10,11 +10,14 @@ import {
 type FailedAnswer = Exclude<Answer, { readonly kind: 'status' }>;
 
 /** Maps the members' failed answers to the reason of the InForce condition. The first match wins. */
-const REASONS: readonly (readonly [(answer: FailedAnswer) => boolean, reason: string])[] = [
-  [({ cause }) => findRejectedSetting(cause) === 'tls', 'NotInForceTLS'],
-  [({ cause }) => findRejectedSetting(cause) === 'login', 'NotInForceLogin'],
-  [({ cause }) => cause.kind === 'ConnectionRefused', 'NotInForceConnectionRefused'],
-  [({ kind }) => kind === 'silent', 'NotInForceNoAnswer'],
+const REASONS: readonly { reason: string; matches: (answer: FailedAnswer) => boolean }[] = [
+  { reason: 'NotInForceTLS', matches: ({ cause }) => findRejectedSetting(cause) === 'tls' },
+  { reason: 'NotInForceLogin', matches: ({ cause }) => findRejectedSetting(cause) === 'login' },
+  {
+    reason: 'NotInForceConnectionRefused',
+    matches: ({ cause }) => cause.kind === 'ConnectionRefused',
+  },
+  { reason: 'NotInForceNoAnswer', matches: ({ kind }) => kind === 'silent' },
 ];
 
 const NEVER_SEEN_MESSAGE =
@@ -40,8 +43,8 @@ export function buildInForceCondition(
   const failures = [...result.answers].flatMap(([pod, answer]) =>
     answer.kind === 'status' ? [] : [{ pod, answer }],
   );
-  const [, reason = 'NotInForceNoQuorum'] =
-    REASONS.find(([matches]) => failures.some(({ answer }) => matches(answer))) ?? [];
+  const { reason = 'NotInForceNoQuorum' } =
+    REASONS.find(({ matches }) => failures.some(({ answer }) => matches(answer))) ?? {};
   const details = failures
     .map(({ pod, answer }) => `${pod}: ${describeCause(answer.cause)}`)
     .join('; ');

@@ -15,7 +15,7 @@ import {
   MIN_RESILIENT_VOTERS,
   type Placement,
 } from './placement.ts';
-import { describeHealthProblem } from '../decision/messages/causes.ts';
+import { summarizeHealthProblem } from '../decision/messages/causes.ts';
 
 /**
  * A reason why a cluster would not survive the loss of a member or a node, even if all voters are healthy.
@@ -120,7 +120,7 @@ function checkVotersLost({ voters, expectedVoters }: ClusterView): readonly Weak
 function toLearnerWeakness(learner: MemberView): Weakness {
   const { name } = learner;
   const state = name === '' ? 'has never started' : 'has not caught up with the leader';
-  const sentence = `learner ${getMemberName(learner)} ${state}: ${describeHealthProblem(learner)}`;
+  const sentence = `learner ${getMemberName(learner)} ${state}: ${summarizeHealthProblem(learner)}`;
   return { reason: 'LearnerNotInSync', sentence };
 }
 

@@ -328,7 +328,7 @@ const CAUSES: Readonly<Record<string, Cause>> = {
   noRoute: { kind: 'NoRoute' },
   noAddress: { kind: 'NoAddress' },
   cordoned: { kind: 'NodeCordoned' },
-  tls: { kind: 'TlsError', text: 'unable to verify the first certificate' },
+  tls: { kind: 'TlsError', text: 'unknown ca' },
   login: { kind: 'LoginRejected', text: 'authentication failed' },
 };
 

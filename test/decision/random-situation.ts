@@ -431,8 +431,7 @@ function obstacleOf(kind: string | null): Situation['obstacle'] {
 function answerOf({ sketch, members, leader }: Numbered, i: number): Answer {
   const one = pod(sketch, i);
   const kind = sketch.mood === 'mostlySilent' && i % 3 !== 0 ? 'silent' : one.answer;
-  if (kind !== 'status')
-    return { kind, cause: { kind: kind === 'silent' ? 'ConnectionRefused' : 'NotGrpc' } };
+  if (kind !== 'status') return { kind, cause: { kind: 'ConnectionRefused' } };
   const id = idOf(one.twin ? i + 1 : i);
   const named = { leader, nobody: null, itself: id, next: idOf((i + 1) % members.length) };
   const lists = {

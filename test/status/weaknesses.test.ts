@@ -63,11 +63,11 @@ test.each([
   ['lists=(d:none)', 'null True/LossTolerated'],
   [
     'lists=(d:none) lag=(d:5000)',
-    'LearnerNotInSync False/LearnerNotInSync: learner d has not caught up with the leader: is 5000 entries behind',
+    'LearnerNotInSync False/LearnerNotInSync: learner d has not caught up with the leader: is too many entries behind',
   ],
   [
-    'silent=(d:"no route to host")',
-    'LearnerNotInSync False/LearnerNotInSync: learner d has not caught up with the leader: no route to host',
+    'silent=(d:noRoute)',
+    'LearnerNotInSync False/LearnerNotInSync: learner d has not caught up with the leader: no route to it',
   ],
   [
     'pods=(a,b,c) named=(d:"")',

@@ -88,6 +88,14 @@ export function describeHealthProblem({ problem }: Pick<MemberView, 'problem'>):
   return describeCause(problem ?? NO_ANSWER);
 }
 
+/** Like `describeHealthProblem`, without the figures that change by the second. Each change would rewrite a status. */
+export function summarizeHealthProblem(member: Pick<MemberView, 'problem'>): string {
+  if (member.problem?.kind === 'Behind') return 'is too many entries behind';
+  return member.problem?.kind === 'Reserved'
+    ? 'its deletion was allowed'
+    : describeHealthProblem(member);
+}
+
 function describeEndedContainer({
   exitCode,
   reason,

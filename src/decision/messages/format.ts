@@ -1,9 +1,8 @@
 import type { RuleContext } from '../rule-context.ts';
 import type { MemberListState } from '../cluster-view.ts';
 import { withReadResults } from '../read-results.ts';
-import type { PodFacts, Reservation } from '../situation.ts';
+import { type PodFacts, type Reservation, findCause } from '../situation.ts';
 import { describeCause, describeHealthProblem } from './causes.ts';
-import { findCause } from '../cause.ts';
 
 // Phrases that the messages of several rules share.
 

@@ -1,10 +1,10 @@
 import type { Advice } from '../../text/denial.ts';
 import type { RuleContext } from '../rule-context.ts';
-import type { Answer } from '../situation.ts';
+import { type Answer, findCause } from '../situation.ts';
 import { formatGuardName } from './format.ts';
 import { formatRetryCommand, formatSuspendCommand } from './guard-command.ts';
 import { formatRepairLink } from './repair-page.ts';
-import { findCause, findRejectedSetting } from '../cause.ts';
+import { findRejectedSetting } from '../cause.ts';
 
 const REPAIR_LINK = formatRepairLink('the-certificate-authority-or-the-password-changes');
 
