@@ -719,12 +719,12 @@ spec:
                     all voters are healthy. Accepted: the spec is valid, no other guard selects its pods,
                     and the webhook is asked about them. Resilient: there are enough voters to lose one, no
                     learner is behind, and neither a quorum on one node nor data that goes with its pod is
-                    known. InForce, only with policy.unknown AllowUntilSeen: a quorum has
-                    been seen, so what can't be judged is refused. Injects, present only when False:
-                    spec.inject has no effect, as the component injection is not installed. DataKept,
-                    present only when False: some members lose their data with their pods, as their claims
-                    are being deleted, or the owner of their claims is. DeletionProtected, only with
-                    policy.deletionProtection: there are claims that it keeps. The rest are also present only when False. Writable: etcd has an
+                    known. InForce, only with policy.unknown AllowUntilSeen: a quorum has been seen, so what
+                    can't be judged is refused. Injects, present only when False: spec.inject has no effect,
+                    as the component injection is not installed. DataKept, present only when False: some
+                    members lose their data with their pods, as their claims are being deleted, or the owner
+                    of their claims is. DeletionProtected, only with policy.deletionProtection: there are
+                    claims that it keeps. The rest are also present only when False. Writable: etcd has an
                     alarm. Progressing: etcd-guard holds up a rollout. ServiceFound: the headless Service of
                     the pods does not exist.
                   x-kubernetes-list-type: map

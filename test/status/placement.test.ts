@@ -1,5 +1,4 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { renderGuardCard } from '../../src/addons/page/guard-card.ts';
 import { readStatusReport } from '../../src/cli/status/read-report.ts';
 import { ApiError } from '../../src/kubernetes/api/api.ts';
 import { ClusterReader } from '../../src/kubernetes/guards/cluster-reader.ts';
@@ -153,12 +152,8 @@ describe('both', () => {
     expect(await install({ ...WEAK, ...more })).toMatchObject({ reason });
   });
 
-  test('are on the status page, and change no verdict', async () => {
+  test('change no verdict', async () => {
     const { observation } = await install(WEAK);
-    const guard = { namespace: 'default', name: 'etcd', overallHealth: 'trouble' } as const;
-    const card = String(renderGuardCard(guard, { observation, failure: null, atMs: 0 }));
-    expect(card).toMatch(SENTENCES);
-    expect(card).toContain('Needs attention');
     expect(observation.status.disruptionsAllowed).toBe(1);
     expect(observation.pods.map(({ decision }) => decision)).toEqual(['deny', 'allow', 'allow']);
   });

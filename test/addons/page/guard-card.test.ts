@@ -39,7 +39,7 @@ it('has the columns of kubectl get etcdguards', () => {
   for (const { title } of STATUS_COLUMNS) expect(text).toContain(`${title}: `);
 });
 
-it.each(['Writable', 'Progressing', 'ServiceFound'] as const)(
+it.each(['Writable', 'Progressing', 'ServiceFound', 'Resilient'] as const)(
   'asks for attention while %s is False, and says why',
   (type) => {
     const look = guardLook();
