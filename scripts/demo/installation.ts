@@ -3,13 +3,16 @@ import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { stringify } from 'yaml';
 import { z } from 'zod';
+import { PROTECTED } from '../../test/harness/admission-webhook.ts';
 import type { KubeApiserver } from '../../test/harness/kube-apiserver.ts';
-import { hasCel } from '../../test/harness/server-abilities.ts';
+import { hasAdmissionPolicies, hasCel } from '../../test/harness/server-abilities.ts';
+import type { Guard } from './guard.ts';
 
 const DEPLOY = fileURLToPath(new URL('../../deploy/', import.meta.url));
 const RESOURCES = ['webhook/10-crd.yaml', 'webhook/20-rbac.yaml'];
 /** For servers that know no CEL. */
 const WITHOUT_CEL = 'overlays/webhook/legacy/crd-without-cel.yaml';
+const POLICY = 'webhook/components/deletion-protection/policy.yaml';
 const CRD = 'etcdguards.etcd-guard.io';
 
 /** Whom the shipped ClusterRoleBinding names. */
@@ -23,8 +26,8 @@ export async function versionOf({ admin }: KubeApiserver): Promise<string> {
 }
 
 /**
- * Makes the custom resource and the rights that ship with the guard; the kubeconfig that it
- * returns gives those rights and no others.
+ * Makes the custom resource, the admission policy and the rights that ship with the guard; the
+ * kubeconfig that it returns gives those rights and no others.
  */
 export async function install(api: KubeApiserver, directory: string): Promise<string> {
   const patch = {
@@ -48,7 +51,33 @@ export async function install(api: KubeApiserver, directory: string): Promise<st
   await writeFile(join(folder, 'kustomization.yaml'), stringify(kustomization));
   await kubectl(api, 'apply', '-k', folder);
   await kubectl(api, 'wait', '--for=condition=Established', `crd/${CRD}`, '--timeout=20s');
+  if (await hasAdmissionPolicies(api)) await kubectl(api, 'apply', '-f', join(DEPLOY, POLICY));
   return api.kubeconfigFor({ user: GUARD_USER });
+}
+
+/** Returns the configuration by which the API server asks this guard about claims. */
+export function buildClaimsWebhook({ url, ca }: Guard): unknown {
+  const rule = {
+    apiGroups: [''],
+    apiVersions: ['v1'],
+    operations: ['DELETE'],
+    resources: ['persistentvolumeclaims'],
+  };
+  return {
+    apiVersion: 'admissionregistration.k8s.io/v1',
+    kind: 'ValidatingWebhookConfiguration',
+    metadata: { name: 'etcd-guard-claims' },
+    webhooks: [
+      {
+        name: 'claims.etcd-guard.io',
+        clientConfig: { url: `${url}/claims`, caBundle: Buffer.from(`${ca}\n`).toString('base64') },
+        rules: [rule],
+        namespaceSelector: { matchLabels: PROTECTED },
+        admissionReviewVersions: ['v1'],
+        sideEffects: 'NoneOnDryRun',
+      },
+    ],
+  };
 }
 
 async function kubectl(api: KubeApiserver, ...args: readonly string[]): Promise<void> {

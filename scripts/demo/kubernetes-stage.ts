@@ -4,14 +4,16 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { stringify } from 'yaml';
 import { z } from 'zod';
 import { webhookConfiguration } from '../../test/harness/admission-webhook.ts';
+import { bindClaim, claimOf, CLAIMS } from '../../test/harness/claims.ts';
 import type { EtcdCluster } from '../../test/harness/etcd-cluster.ts';
-import { etcdPod, runsMembersOf } from '../../test/harness/etcd-pods.ts';
+import { claim, etcdPod, runsMembersOf } from '../../test/harness/etcd-pods.ts';
 import type { KubeApiserver } from '../../test/harness/kube-apiserver.ts';
 import { KubeError, type KubeObject } from '../../test/harness/kube-client.ts';
 import { startKubelet, type Kubelet } from '../../test/harness/kubelet.ts';
 import { until } from '../../test/harness/until.ts';
+import { patchingGuard, showDeletionProtection } from './deletion-protection.ts';
 import { Guard } from './guard.ts';
-import { install } from './installation.ts';
+import { buildClaimsWebhook, install } from './installation.ts';
 import { chapter, check, remark } from './narration.ts';
 import type { Command, CommandOutcome, Shell } from './shell.ts';
 import type { Attempt, Health, Pods, Presence, Stage, Suggestion } from './stage.ts';
@@ -61,14 +63,19 @@ export class KubernetesStage implements Stage {
       etcd.members.map(({ name }) => startKubelet({ api, nodeName: nodeOf(name), run })),
     );
     const manifests = etcd.members.map((member) =>
-      etcdPod(member, { nodeName: nodeOf(member.name) }),
+      etcdPod(member, { nodeName: nodeOf(member.name), claimName: claimOf(member.name) }),
     );
     for (const [index, { name }] of etcd.members.entries()) {
+      await bindClaim(api, await api.admin.create(CLAIMS, claim(claimOf(name))));
       await writeFile(join(directory, `${name}.yaml`), stringify(manifests[index]));
     }
     await writeFile(join(directory, GUARD_FILE), guardManifest(etcd));
     const { port } = new URL(guard.url);
-    await api.apply(...manifests, webhookConfiguration(Number(port), guard.ca));
+    await api.apply(
+      ...manifests,
+      webhookConfiguration(Number(port), guard.ca),
+      buildClaimsWebhook(guard),
+    );
     const stage = new KubernetesStage(parts, guard, kubelets);
     for (const { name } of etcd.members) await stage.#becomesReady(name);
     return stage;
@@ -139,6 +146,18 @@ export class KubernetesStage implements Stage {
     });
     const selector = '--field-selector=involvedObject.kind=Pod';
     await this.#succeeds('kubectl', 'get', 'events', selector, `-o=custom-columns=${COLUMNS}`);
+  }
+
+  async showDeletionProtection(): Promise<void> {
+    const { etcd } = this.#parts;
+    await showDeletionProtection(this.#parts);
+    const pods = etcd.members.map(({ name }) => name);
+    await this.#succeeds('kubectl', 'create', ...pods.flatMap((pod) => ['-f', `${pod}.yaml`]));
+    await this.#succeeds(...patchingGuard({ suspend: false }));
+    for (const pod of pods) await this.#becomesReady(pod);
+    await etcd.waitHealthy();
+    await this.#statusSays((await etcd.leader()).name, `${pods.length}/${pods.length}`);
+    remark('etcd runs again, on the claims that it had');
   }
 
   async drain(pod: string): Promise<Attempt> {

@@ -10,7 +10,7 @@ import type { EtcdCluster } from '../../test/harness/etcd-cluster.ts';
 import { etcdPod } from '../../test/harness/etcd-pods.ts';
 import { until } from '../../test/harness/until.ts';
 import { Guard } from './guard.ts';
-import { chapter, check, output, remark, request } from './narration.ts';
+import { chapter, check, output, plain, remark, request } from './narration.ts';
 import type { Shell } from './shell.ts';
 import type { Attempt, Health, Pods, Presence, Stage, Suggestion } from './stage.ts';
 
@@ -95,6 +95,10 @@ export class ReviewsStage implements Stage {
 
   /** There is nowhere to write them to but the log. */
   async showEvents(): Promise<void> {}
+
+  async showDeletionProtection(): Promise<void> {
+    plain('\nDeletion protection is not shown: it keeps claims, which only Kubernetes has.');
+  }
 
   async drain(pod: string): Promise<Attempt> {
     this.#show('CREATE pods/eviction', pod);

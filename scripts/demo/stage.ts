@@ -50,6 +50,8 @@ export interface Stage {
   presence(pod: string): Promise<Presence>;
   /** Shows what others find of it afterwards, these reasons among them, if they do. */
   showEvents(reasons: readonly string[]): Promise<void>;
+  /** Stops etcd, shows that its data can't be deleted, and starts it again. */
+  showDeletionProtection(): Promise<void>;
   /** Brings a pod back that went, and its member with it, until all members are healthy. */
   bringBack(pod: string): Promise<void>;
   /** To try afterwards; each works at any time, after any other. */

@@ -22,6 +22,7 @@ export async function tell(scene: Scene): Promise<Refusals> {
   await theLeaderIsHandedOff(scene);
   await protectionFollowsTheLeader(scene);
   await scene.stage.showEvents(['LeaderProtected', 'QuorumAtRisk', 'LeadershipMoved']);
+  await scene.stage.showDeletionProtection();
   return new Map([
     ['delete/LeaderProtected', 2],
     ['delete/QuorumAtRisk', 1],
