@@ -1,21 +1,15 @@
-import { execa } from 'execa';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
-import { CHART } from '../../scripts/chart/files.ts';
 import { RULES } from '../../scripts/monitoring/files.ts';
 import { alertsIn } from '../../scripts/monitoring/rules.ts';
 import { ROOT } from '../deploy/manifests.ts';
 import { parseExpression } from '../deploy/promql.ts';
-import { AutoProtected } from '../harness/auto-protected.ts';
-import { BEFORE_FAIL_FOR_ETCD, earlierProgram, earlierTree } from '../harness/earlier-program.ts';
-import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
-import { helmBinary } from '../harness/helm.ts';
-import type { KubeApiserver } from '../harness/kube-apiserver.ts';
+import type { AutoProtected } from '../harness/auto-protected.ts';
+import { BEFORE_FAIL_FOR_ETCD, earlierProgram } from '../harness/earlier-program.ts';
+import type { EtcdCluster } from '../harness/etcd-cluster.ts';
 import type { KubeClient } from '../harness/kube-client.ts';
-import { freePort } from '../harness/loopback.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
-import { statefulSet } from '../harness/stateful-etcd.ts';
 import { until } from '../harness/until.ts';
+import { UpgradedCluster } from '../harness/upgraded-cluster.ts';
 
 const POLL = { timeout: 60_000, interval: 200 };
 const SHOP = '/api/v1/namespaces/shop';
@@ -29,57 +23,25 @@ const LEADER_DENIED = /"pods\.auto\.etcd-guard\.io" denied the request: .*\blead
 let cluster: AutoProtected;
 let admin: KubeClient;
 let etcd: EtcdCluster;
-let directory: TemporaryDirectory;
-
-async function helm({ kubeconfig }: KubeApiserver, ...args: readonly string[]): Promise<void> {
-  await execa(await helmBinary(), [...args, '-n', 'etcd-guard', `--kubeconfig=${kubeconfig}`]);
-}
+let upgraded: UpgradedCluster;
 
 beforeAll(async () => {
-  directory = await temporaryDirectory('late-guard');
-  await earlierTree(BEFORE_FAIL_FOR_ETCD, CHART, directory.path);
-  const earlier = ['etcd-guard', join(directory.path, CHART), '--set=autoProtect.enabled=true'];
-  cluster = await AutoProtected.start(inject('program'), {
-    prepare: (api) => helm(api, 'install', '--create-namespace', ...earlier),
+  upgraded = await UpgradedCluster.start({
+    program: inject('program'),
+    revision: BEFORE_FAIL_FOR_ETCD,
+    flags: '--set=autoProtect.enabled=true',
+    firstHost: 187,
   });
+  ({ cluster, etcd } = upgraded);
   ({ admin } = cluster.api);
-  const hosts = ['127.0.0.187', '127.0.0.188', '127.0.0.189'];
-  etcd = await startEtcdCluster({ members: 3, hosts, clientPort: await freePort(hosts[0]) });
-  await etcd.moveLeader('etcd-0');
-  await admin.create('/api/v1/namespaces', { metadata: { name: 'shop' } });
-  for (const { name } of etcd.members) await createClaim(SHOP, { name: `data-${name}` });
-  await cluster.run('shop', buildStatefulSet(), etcd);
+  await upgraded.runEtcd('shop');
   const isInForce = async () => (await admin.get(GUARD)).status?.['quorumSeenTime'] !== undefined;
   await until('the guard is in force', isInForce, { timeoutMs: POLL.timeout });
 }, 300_000);
 
 afterAll(async () => {
-  await cluster?.stop();
-  await etcd?.stop();
-  await directory?.remove();
+  await upgraded?.stop();
 });
-
-function buildStatefulSet(): unknown {
-  const { port } = etcd.member('etcd-0');
-  const peers = etcd.members.map(({ name }) => `${name}=http://${name}.etcd:2380`);
-  const command = [
-    'etcd',
-    '--data-dir=/data/etcd',
-    `--listen-client-urls=http://0.0.0.0:${port}`,
-    `--initial-cluster=${peers.join(',')}`,
-  ];
-  const volumeMounts = [{ name: 'data', mountPath: '/data' }];
-  const spec = { containers: [{ name: 'etcd', image: 'etcd:test', command, volumeMounts }] };
-  const manifest = statefulSet({ name: 'etcd', claims: true }, { replicas: 3, port, spec });
-  return { ...Object(manifest), metadata: { name: 'etcd' } };
-}
-
-async function createClaim(namespace: string, metadata: { readonly name: string }): Promise<void> {
-  const claims = `${namespace}/persistentvolumeclaims`;
-  const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
-  await admin.create(claims, { metadata, spec });
-  await admin.patch(`${claims}/${metadata.name}/status`, { status: { phase: 'Bound' } });
-}
 
 /** Returns `allowed`, or the refusal. */
 const getAnswer = (request: Promise<unknown>) => request.then(() => 'allowed', String);
@@ -120,7 +82,7 @@ describe('with autoProtect.failurePolicy=FailForEtcd', { timeout: 180_000 }, () 
     };
     await expect.poll(isServed, POLL).toBe(true);
     await cluster.stopReplica();
-    await helm(cluster.api, 'rollback', 'etcd-guard');
+    await upgraded.paste('helm rollback etcd-guard -n etcd-guard');
     expect(await admin.text('GET', CONFIGURATION)).not.toMatch(/other-|-for-guard/);
     await expect.poll(() => tryDelete(`${SHOP}/pods/etcd-0`), POLL).toBe('allowed');
     await cluster.startReplica(await earlierProgram({ revision: BEFORE_FAIL_FOR_ETCD }));
@@ -293,7 +255,7 @@ describe('while the guard is down', { timeout: 120_000 }, () => {
     JOB.uid = job.metadata.uid ?? '';
     for (const [name, pod] of Object.entries(PODS)) await createPod(MIXED, name, pod);
     for (const [name, metadata] of Object.entries(CLAIMS))
-      await createClaim(MIXED, { name, ...metadata });
+      await upgraded.createClaim(MIXED, { name, ...metadata });
   }, 120_000);
 
   it.each(CLOSED)('FailForEtcd does not let %s %s %s', async (...request) => {

@@ -1,83 +1,31 @@
-import { execa } from 'execa';
-import { join } from 'node:path';
 import { afterAll, beforeAll, expect, inject, it } from 'vitest';
-import { CHART } from '../../scripts/chart/files.ts';
-import { ROOT } from '../deploy/manifests.ts';
+import { z } from 'zod';
 import { PROTECTED } from '../harness/admission-webhook.ts';
-import { AutoProtected } from '../harness/auto-protected.ts';
-import { earlierProgram, earlierTree, FIRST_CHART } from '../harness/earlier-program.ts';
-import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
-import { helmBinary } from '../harness/helm.ts';
+import { DELETION_PROTECTION, type AutoProtected } from '../harness/auto-protected.ts';
+import { BEFORE_FAIL_FOR_ETCD, earlierProgram, FIRST_CHART } from '../harness/earlier-program.ts';
+import { isGone } from '../harness/gone.ts';
 import { readUpgradeBlocks } from '../harness/installation-pages.ts';
-import type { KubeApiserver } from '../harness/kube-apiserver.ts';
-import { freePort } from '../harness/loopback.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
-import { statefulSet } from '../harness/stateful-etcd.ts';
+import { UpgradedCluster } from '../harness/upgraded-cluster.ts';
 
 const POLL = { timeout: 60_000, interval: 200 };
 const LEADER_DENIED = /denied the request: .*\blead/;
 /** Auto-protect labels the first namespace `auto`. The second is labelled `enabled`. */
 const [AUTO, ENABLED] = ['shop', 'bank'];
-const [, ROLLBACK = ''] = readUpgradeBlocks('With Helm');
+const [UPGRADE = '', ROLLBACK = ''] = readUpgradeBlocks('With Helm');
 const [UPGRADE_AGAIN = ''] = readUpgradeBlocks('What a rollback changes');
 
+let upgraded: UpgradedCluster;
 let cluster: AutoProtected;
-let etcd: EtcdCluster;
-let directory: TemporaryDirectory;
-let firstProgram: string;
 
 beforeAll(async () => {
-  firstProgram = await earlierProgram({ revision: FIRST_CHART });
-  directory = await temporaryDirectory('rollback');
-  await earlierTree(FIRST_CHART, CHART, directory.path);
-  const install = `helm install etcd-guard ${join(directory.path, CHART)} -n etcd-guard --create-namespace`;
-  cluster = await AutoProtected.start(inject('program'), { prepare: (api) => paste(api, install) });
-  const hosts = ['127.0.0.195', '127.0.0.196', '127.0.0.197'];
-  etcd = await startEtcdCluster({ members: 3, hosts, clientPort: await freePort(hosts[0]) });
-  await etcd.moveLeader('etcd-0');
-  const { admin } = cluster.api;
-  await admin.create('/api/v1/namespaces', { metadata: { name: AUTO } });
-  await admin.create('/api/v1/namespaces', { metadata: { name: ENABLED, labels: PROTECTED } });
-  for (const namespace of [AUTO, ENABLED]) await cluster.run(namespace, buildStatefulSet(), etcd);
+  const program = inject('program');
+  upgraded = await UpgradedCluster.start({ program, revision: FIRST_CHART, firstHost: 195 });
+  ({ cluster } = upgraded);
 });
 
 afterAll(async () => {
-  await cluster?.stop();
-  await etcd?.stop();
-  await directory?.remove();
+  await upgraded?.stop();
 });
-
-function buildStatefulSet(): unknown {
-  const { port } = etcd.member('etcd-0');
-  const peers = etcd.members.map(({ name }) => `${name}=http://${name}.etcd:2380`);
-  const command = [
-    'etcd',
-    `--listen-client-urls=http://0.0.0.0:${port}`,
-    `--initial-cluster=${peers.join(',')}`,
-  ];
-  const ports = [{ name: 'client', containerPort: port }];
-  const spec = { containers: [{ name: 'etcd', image: 'etcd:test', command, ports }] };
-  const manifest = statefulSet({ name: 'etcd' }, { replicas: 3, port, spec });
-  return { ...Object(manifest), metadata: { name: 'etcd' } };
-}
-
-/** Runs Helm's commands in this checkout, without `--wait`: no controller runs the Deployment. */
-async function paste({ kubeconfig }: KubeApiserver, commands: string): Promise<void> {
-  const script = `helm() { "$HELM" "$@"; }\n${commands.replaceAll(' --wait', '')}`;
-  const env = {
-    KUBECONFIG: kubeconfig,
-    HOME: directory.path,
-    HELM: await helmBinary(),
-    tag: 'new',
-  };
-  await execa('bash', ['-ec', script], { cwd: ROOT, env });
-}
-
-async function changeVersion(commands: string, program: string): Promise<void> {
-  await cluster.stopReplica();
-  await paste(cluster.api, commands);
-  await cluster.startReplica(program);
-}
 
 const getGuardPath = (namespace: string) =>
   `/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards/etcd`;
@@ -90,6 +38,8 @@ function tryDelete(namespace: string, pod: string): Promise<string> {
 }
 
 it('a rollback to the release before auto-protect, and the next upgrade, do what docs/upgrading.md says', async () => {
+  await upgraded.runEtcd(AUTO);
+  await upgraded.runEtcd(ENABLED, PROTECTED);
   for (const namespace of [AUTO, ENABLED]) {
     await expect.poll(() => tryDelete(namespace, 'etcd-0'), POLL).toMatch(LEADER_DENIED);
     await expect.poll(() => readGuard(namespace), POLL).toHaveProperty('status.quorumSeenTime');
@@ -97,7 +47,7 @@ it('a rollback to the release before auto-protect, and the next upgrade, do what
   const { spec } = await readGuard(AUTO);
   expect(spec).toHaveProperty('policy.shutdown', 'Allow');
 
-  await changeVersion(ROLLBACK, firstProgram);
+  await upgraded.changeVersion(ROLLBACK, await earlierProgram({ revision: FIRST_CHART }));
   await expect.poll(() => tryDelete(AUTO, 'etcd-0'), POLL).toBe('allowed');
   await expect.poll(() => tryDelete(ENABLED, 'etcd-1'), POLL).toContain('policy.unknown');
   await expect.poll(() => readGuard(AUTO), POLL).not.toHaveProperty('spec.policy.shutdown');
@@ -107,8 +57,101 @@ it('a rollback to the release before auto-protect, and the next upgrade, do what
   await expect.poll(() => tryDelete(ENABLED, 'etcd-1'), POLL).toBe('allowed');
   expect(await tryDelete(ENABLED, 'etcd-0')).toMatch(LEADER_DENIED);
 
-  await changeVersion(UPGRADE_AGAIN, inject('program'));
+  await upgraded.changeVersion(UPGRADE_AGAIN, inject('program'));
   await expect.poll(() => tryDelete(AUTO, 'etcd-0'), POLL).toMatch(LEADER_DENIED);
   await expect.poll(async () => (await readGuard(AUTO)).spec, POLL).toEqual(spec);
   await expect.poll(() => readGuard(ENABLED), POLL).toHaveProperty('spec.policy.shutdown', 'Allow');
 });
+
+const storedSchema = z.object({
+  metadata: z.object({
+    uid: z.string(),
+    ownerReferences: z.array(z.object({ kind: z.string() })).default([]),
+  }),
+  spec: z.looseObject({ policy: z.looseObject({ deletionProtection: z.boolean().optional() }) }),
+  status: z.object({
+    quorumSeenTime: z.string(),
+    // Without the raft index, which moves on.
+    volumes: z.record(z.string(), z.object({ claim: z.string(), member: z.string() })),
+  }),
+});
+
+/** Returns what a change of version must keep of an EtcdGuard, and what it changes. */
+async function readStored(namespace: string) {
+  const { metadata, spec, status } = storedSchema.parse(await readGuard(namespace));
+  const { deletionProtection, ...policy } = spec.policy;
+  return {
+    kept: { uid: metadata.uid, spec: { ...spec, policy }, status },
+    claims: Object.keys(status.volumes).length,
+    owners: metadata.ownerReferences.map(({ kind }) => kind).toSorted(),
+    deletionProtection,
+  };
+}
+
+/** Deletes the StatefulSet, and ends its pods as their kubelets would. */
+async function deleteStatefulSet(namespace: string): Promise<void> {
+  const { admin } = cluster.api;
+  await admin.delete(`/apis/apps/v1/namespaces/${namespace}/statefulsets/etcd`);
+  for (const { name } of upgraded.etcd.members) {
+    const pod = `/api/v1/namespaces/${namespace}/pods/${name}`;
+    await expect.poll(() => admin.get(pod), POLL).toHaveProperty('metadata.deletionTimestamp');
+    await admin.delete(pod, { gracePeriodSeconds: 0 });
+  }
+}
+
+const tryRemove = (path: string, options?: unknown) =>
+  cluster.api.admin.delete(path, options).then(() => 'allowed', String);
+const getClaimsPath = (namespace: string) =>
+  `/api/v1/namespaces/${namespace}/persistentvolumeclaims`;
+
+it('the upgrade from the release before deletion protection, and its rollback, lose nothing and leave no guard behind', async () => {
+  const { api } = cluster;
+  const earlier = await earlierProgram({ revision: BEFORE_FAIL_FOR_ETCD });
+  const chart = await upgraded.unpackChart(BEFORE_FAIL_FOR_ETCD);
+  const install = `helm upgrade etcd-guard ${chart} -n etcd-guard --reset-values --set autoProtect.enabled=true`;
+  const upgrade = `${UPGRADE.trim()} --set ${DELETION_PROTECTION}`;
+  const claimOwners = Array.from({ length: 3 }, () => 'PersistentVolumeClaim');
+  const owners = [...claimOwners, 'StatefulSet'];
+  const dryRun = { dryRun: ['All'] };
+  /** One etcd stays. The others are uninstalled before and after the rollback. */
+  const namespaces = ['stays', 'before', 'after'];
+
+  await upgraded.changeVersion(install, earlier);
+  for (const namespace of namespaces) await upgraded.runEtcd(namespace);
+  for (const namespace of namespaces) {
+    await expect
+      .poll(() => readStored(namespace), POLL)
+      .toMatchObject({ claims: 3, owners: ['StatefulSet'], deletionProtection: undefined });
+  }
+  await api.admin.patch(getGuardPath('stays'), { spec: { policy: { maxRaftLag: 77 } } });
+  const { kept } = await readStored('stays');
+  const isProtected = { kept, claims: 3, owners, deletionProtection: true };
+
+  await upgraded.changeVersion(upgrade, inject('program'));
+  await expect.poll(() => readStored('stays'), POLL).toEqual(isProtected);
+  for (const namespace of namespaces) {
+    await expect
+      .poll(() => readStored(namespace), POLL)
+      .toMatchObject({ owners, deletionProtection: true });
+  }
+  await deleteStatefulSet('before');
+  await expect.poll(() => readStored('before'), POLL).toMatchObject({ owners: claimOwners });
+  expect(await tryRemove(getClaimsPath('before'))).toMatch(/deletion protection/i);
+
+  await upgraded.changeVersion(ROLLBACK, earlier);
+  await expect.poll(() => tryDelete('stays', 'etcd-0'), POLL).toMatch(LEADER_DENIED);
+  // The field is only hidden until the next write of the object.
+  await api.admin.patch(getGuardPath('stays'), { metadata: { labels: { written: 'yes' } } });
+  expect(await readStored('stays')).toEqual({ ...isProtected, deletionProtection: undefined });
+  await deleteStatefulSet('after');
+  for (const namespace of ['before', 'after']) {
+    await expect.poll(() => tryRemove(getClaimsPath(namespace)), POLL).toBe('allowed');
+    await isGone(api, getGuardPath(namespace), POLL.timeout);
+  }
+
+  await upgraded.changeVersion(upgrade, inject('program'));
+  await expect.poll(() => readStored('stays'), POLL).toEqual(isProtected);
+  await expect
+    .poll(() => tryRemove('/api/v1/namespaces/stays', dryRun), POLL)
+    .toContain('has deletion protection');
+}, 300_000);
