@@ -121,8 +121,8 @@ async function paste(refusal: string, words: string): Promise<void> {
   await execa('sh', ['-c', command], { env });
 }
 
-function breakGlass(reason: string, until?: string): Setup {
-  const annotations = { [BREAK_GLASS_ANNOTATION]: reason, [BREAK_GLASS_UNTIL_ANNOTATION]: until };
+function breakGlass(reason: string, end?: string): Setup {
+  const annotations = { [BREAK_GLASS_ANNOTATION]: reason, [BREAK_GLASS_UNTIL_ANNOTATION]: end };
   return { claim: { annotations } };
 }
 
@@ -305,7 +305,8 @@ describe('the policy of deletion protection, without a guard,', { timeout: 120_0
       [{ ...selected, legacy: '' }, KINDS],
       [{ tier: 'data' }, KINDS],
     ] as const) {
-      await expectRefused(await createEtcd({ labels, status: LEADS }), kinds);
+      const etcd = await createEtcd({ labels, status: LEADS });
+      await expect.poll(() => listRefused(etcd), POLL).toEqual(kinds);
     }
   });
 
