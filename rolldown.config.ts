@@ -26,13 +26,27 @@ const httpWithoutUndici = {
     id === '\0http' ? "module.exports = process.getBuiltinModule('node:http');" : null,
 };
 
+/**
+ * For each .proto file that it loads, proto-loader also builds the descriptors that a gRPC server needs for reflection.
+ * A client never reads them, and they take a sixth of a start.
+ */
+const protoWithoutDescriptors = {
+  name: 'proto-without-descriptors',
+  resolveId: (source: string) => (source === 'protobufjs/ext/descriptor' ? '\0descriptor' : null),
+  load: (id: string) =>
+    id === '\0descriptor'
+      ? `const { ReflectionObject } = require(${JSON.stringify(require.resolve('protobufjs'))});
+         ReflectionObject.prototype.toDescriptor = () => ({ file: [], $type: { toObject: () => ({}) } });`
+      : null,
+};
+
 /** One file a command and what they share, one folder down: from there etcd3 finds ../proto. */
 export default defineConfig({
   input: { main: 'src/main.ts' },
   platform: 'node',
   // What CommonJS packages know themselves by; this bundler leaves it undefined in ES modules.
   transform: { define: { __dirname: 'import.meta.dirname', __filename: 'import.meta.filename' } },
-  plugins: [httpWithoutUndici, besideTheBundle],
+  plugins: [httpWithoutUndici, protoWithoutDescriptors, besideTheBundle],
   output: {
     dir: 'dist',
     format: 'esm',
