@@ -5,7 +5,8 @@
 
 /** The minimum reconcile interval of a cluster without recent changes. */
 const IDLE_INTERVAL_MS = 30_000;
-const IDLE_RECONCILES_PER_SECOND = 8;
+/** Keeps a replica at rest below a tenth of a processor, also a slow one. */
+const IDLE_RECONCILES_PER_SECOND = 5;
 /** The rate limit shared by all clusters that changed recently or have reservations. */
 export const URGENT_RECONCILES_PER_SECOND = 20;
 

@@ -1230,7 +1230,7 @@ describe('many guards', () => {
     });
   });
 
-  test('are looked at eight times a second while they are quiet, evenly', async () => {
+  test('are looked at five times a second while they are quiet, evenly', async () => {
     const names = Array.from({ length: 900 }, (_, at) => `guard-${at}`);
     api = new FakeKubernetes(...names.map((name) => guardObject({ name })));
     await start();
@@ -1241,13 +1241,13 @@ describe('many guards', () => {
     await advance(1_000);
     const perSecond: number[] = [];
     const first = api.calls.length;
-    for (let second = 0; second < 114; second += 1) {
+    for (let second = 0; second < 182; second += 1) {
       const before = api.calls.length;
       await advance(1_000);
       perSecond.push(looksSince(before).length);
     }
     expect(new Set(looksSince(first)).size).toBe(900);
-    expect(looksSince(first).length).toBeLessThan(114 * 10);
+    expect(looksSince(first).length).toBeLessThan(182 * 6);
     expect(Math.max(...perSecond)).toBeLessThan(30);
   });
 
@@ -1264,7 +1264,7 @@ describe('many guards', () => {
     const ages = names.map(
       (name) => Date.now() - Date.parse(String(statusOf(name)['lastCheckTime'])),
     );
-    expect(Math.max(...ages)).toBeLessThan(105_000);
+    expect(Math.max(...ages)).toBeLessThan(126_000);
   });
 
   test('are looked at no more often after all of them have changed', async () => {

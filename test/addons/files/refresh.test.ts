@@ -55,16 +55,16 @@ describe('clusters of guards from files are looked at', () => {
     for (const at of [1, 17, 39]) expect(of(`etcd-${at}`)).toHaveLength(2);
   });
 
-  it('8 a second in turn where there are many', async () => {
-    const { inSecond, of } = await looked({ guards: 1_000, reserved: 0, seconds: 250 });
-    for (const second of [1, 50, 250]) expect(inSecond(second)).toBe(8);
+  it('5 a second in turn where there are many', async () => {
+    const { inSecond, of } = await looked({ guards: 1_000, reserved: 0, seconds: 400 });
+    for (const second of [1, 50, 400]) expect(inSecond(second)).toBe(5);
     for (const at of [0, 500, 999]) expect(of(`etcd-${at}`)).toHaveLength(2);
   });
 
   it('20 a second in turn where many have reservations, and none waits longer than its turn', async () => {
-    const { inSecond, of } = await looked({ guards: 400, reserved: 100, seconds: 100 });
-    for (let second = 1; second <= 100; second += 1) {
-      expect(inSecond(second)).toBeLessThanOrEqual(28);
+    const { inSecond, of } = await looked({ guards: 400, reserved: 100, seconds: 160 });
+    for (let second = 1; second <= 160; second += 1) {
+      expect(inSecond(second)).toBeLessThanOrEqual(25);
     }
     for (let at = 0; at < 100; at += 1) {
       const seconds = of(`etcd-${at}`);
