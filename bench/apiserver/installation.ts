@@ -1,5 +1,10 @@
 import { toRecord } from '../../src/text/json.ts';
-import { installChart, startChartReplica } from '../../test/harness/auto-protected.ts';
+import {
+  DELETION_PROTECTION,
+  FAIL_FOR_ETCD,
+  installChart,
+  startChartReplica,
+} from '../../test/harness/auto-protected.ts';
 import { startEtcdCluster, type EtcdCluster } from '../../test/harness/etcd-cluster.ts';
 import { GUARD_USER } from '../../test/harness/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kube-apiserver.ts';
@@ -19,7 +24,7 @@ export const UNWATCHED = 'unwatched';
 export const WITH_LOCKS = 'with-locks';
 
 /** Those of the README's command, and locks, whose webhook sees only its own namespace. */
-const VALUES = ['autoProtect.failurePolicy=FailForEtcd', 'exclusiveLocks.enabled=true'];
+const VALUES = [FAIL_FOR_ETCD, DELETION_PROTECTION, 'exclusiveLocks.enabled=true'];
 const HOSTS = ['127.0.0.234', '127.0.0.235', '127.0.0.236'];
 const WAIT = { timeoutMs: 120_000, intervalMs: 250 };
 

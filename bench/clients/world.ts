@@ -2,6 +2,7 @@ import { execa } from 'execa';
 import { randomInt } from 'node:crypto';
 import { z } from 'zod';
 import {
+  DELETION_PROTECTION,
   FAIL_FOR_ETCD,
   installChart,
   startChartReplica,
@@ -84,7 +85,7 @@ export class World {
       const api = await startKubeApiserver({ args: network.args });
       stops.push(() => api.stop());
       await Promise.all([
-        installChart(api, [FAIL_FOR_ETCD]),
+        installChart(api, [FAIL_FOR_ETCD, DELETION_PROTECTION]),
         api.startControllerManager(CONTROLLERS, CONTROLLER_ARGS),
       ]);
       const kubeconfig = await api.kubeconfigFor({ user: GUARD_USER });
