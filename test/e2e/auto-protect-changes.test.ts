@@ -499,16 +499,12 @@ describe('the guard that init prints', { timeout: 180_000 }, () => {
 });
 
 describe('with autoProtect.deletionProtection', { timeout: 180_000 }, () => {
-  const PROTECTED = { spec: { policy: { deletionProtection: true } } };
   let site: Installation;
 
-  beforeAll(async () => {
+  it('an existing guard gets it, and then neither it nor its namespace can be deleted', async () => {
     site = await Installation.create('protected', sharedEtcd);
     await cluster.install(DELETION_PROTECTION);
-    await site.waitForGuard(PROTECTED);
-  });
-
-  it('an existing guard shows it, and neither it nor its namespace can be deleted', async () => {
+    await site.waitForGuard({ spec: { policy: { deletionProtection: true } } });
     const { stdout } = await cluster.api.kubectl(
       ...'get etcdguards -n protected -o wide'.split(' '),
     );

@@ -191,6 +191,7 @@ describe.concurrent.each([
     });
     expect(await etcd.hasKey()).toBe(true);
     expect(etcd.operator.denials).toEqual([]);
+    await setPolicy({ deletionProtection: false });
   });
 
   it(
@@ -220,7 +221,6 @@ describe.concurrent.each([
   );
 
   it('is paused, and comes back with its data', inOrder, async ({ expect }) => {
-    await setPolicy({ deletionProtection: false });
     const [last] = await settle(3);
     // The operator does not wait for the garbage collector, which may so find etcd stopped.
     await cluster.withControllersPaused(async () => {
