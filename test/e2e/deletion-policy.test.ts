@@ -219,6 +219,8 @@ describe('the policy of deletion protection, without a guard,', { timeout: 120_0
     await collector.delete(etcd.guard).finally(() => collector.close());
     await settle();
     expect(await listRefused(etcd)).toEqual(['namespace']);
+    // It would hold up the deletion of the CRD.
+    await api.admin.patch(etcd.guard, { metadata: { finalizers: null } });
 
     const leaving = await createEtcd({ policy: { deletionProtection: false } });
     await api.admin.delete(leaving.namespace);
