@@ -15,12 +15,13 @@ export function claimOf(member: string): string {
 /** As a provisioner would: the claim gets a volume at once. */
 export async function bindClaim(
   { admin }: KubeApiserver,
-  { metadata: { name }, status }: KubeObject,
+  { metadata: { name, namespace }, status }: KubeObject,
 ): Promise<void> {
   if (status?.['phase'] === 'Bound') return;
   const bound = { status: { phase: 'Bound' } };
+  const path = `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${name}/status`;
   // It may be gone again.
-  await admin.patch(`${CLAIMS}/${name}/status`, bound).catch(() => undefined);
+  await admin.patch(path, bound).catch(() => undefined);
 }
 
 /**

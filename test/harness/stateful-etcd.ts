@@ -157,7 +157,7 @@ export function statefulSet(
     port,
     spec,
   }: { readonly replicas: number; readonly port: number | undefined; readonly spec?: unknown },
-): unknown {
+): KubeObject {
   const labels = { app: name };
   const ports = [{ name: 'client', containerPort: port }];
   const data = {

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { claimOf, CLAIMS } from '../../harness/claims.ts';
+import { claimOf } from '../../harness/claims.ts';
 import type { KubeClient } from '../../harness/kube-client.ts';
 import type { Dice } from '../dice.ts';
 import { PODS } from './pod-names.ts';
-import { POD_PATH, STATEFULSET_PATH } from './objects.ts';
+import { CLAIMS_PATH, POD_PATH, STATEFULSET_PATH } from './objects.ts';
 
 const ACTIONS = {
   allClaims: 3,
@@ -24,7 +24,7 @@ export class Requests {
   }
 
   deleteClaim(pod: string): Promise<boolean> {
-    return succeeds(this.#client.delete(`${CLAIMS}/${claimOf(pod)}`));
+    return succeeds(this.#client.delete(`${CLAIMS_PATH}/${claimOf(pod)}`));
   }
 
   deletePod(pod: string, options: object = {}): Promise<boolean> {
@@ -83,7 +83,7 @@ async function perform(
     case 'evict':
       return requests.evict(pod);
     case 'scale':
-      // Never to 0: auto-protect takes that for a shutdown, and lets data go with a warning.
+      // Never to 0, which is a slip: a guard without deletion protection lets the data go then.
       return requests.scale(dice.between(1, PODS.length));
   }
 }

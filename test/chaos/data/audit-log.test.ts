@@ -14,13 +14,27 @@ function formatLine(fields: object): string {
 }
 
 it('reads which claim was deleted, and when', () => {
-  expect(parseAuditLine(formatLine({}))).toMatchObject({
-    resource: 'claim',
-    uid: 'u',
-    from: 1_000,
-    t: 2_500,
-    dryRun: false,
+  expect(parseAuditLine(formatLine({}))).toMatchObject([
+    {
+      resource: 'claim',
+      uid: 'u',
+      from: 1_000,
+      t: 2_500,
+      dryRun: false,
+    },
+  ]);
+});
+
+it('reads each claim of a collection', () => {
+  const items = ['a', 'b'].map((uid) => ({ metadata: { name: `data-${uid}`, uid } }));
+  const line = formatLine({
+    objectRef: { resource: 'persistentvolumeclaims' },
+    responseObject: { metadata: {}, items },
   });
+  expect(parseAuditLine(line)).toMatchObject([
+    { name: 'data-a', uid: 'a' },
+    { name: 'data-b', uid: 'b' },
+  ]);
 });
 
 it.each([
@@ -38,7 +52,16 @@ it.each([
     'denied',
     { responseStatus: { code: 403, message: 'admission webhook "x" denied the request: no' } },
   ],
+  [
+    'denied',
+    {
+      responseStatus: {
+        code: 403,
+        message: "ValidatingAdmissionPolicy 'x' with binding 'x' denied request: no",
+      },
+    },
+  ],
   ['error', { responseStatus: { code: 404, message: 'not found' } }],
 ])('tells the outcome %s', (outcome, fields) => {
-  expect(parseAuditLine(formatLine(fields)).outcome).toBe(outcome);
+  expect(parseAuditLine(formatLine(fields))).toMatchObject([{ outcome }]);
 });

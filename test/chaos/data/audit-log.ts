@@ -23,52 +23,62 @@ const POLICY = {
       verbs: ['delete'],
       resources: [{ resources: ['pods', 'persistentvolumeclaims'] }],
     },
+    {
+      level: 'RequestResponse',
+      verbs: ['deletecollection'],
+      resources: [{ resources: ['persistentvolumeclaims'] }],
+    },
   ],
 };
 const RESOURCES = { persistentvolumeclaims: 'claim', pods: 'pod', statefulsets: 'scale' } as const;
 
+const objectSchema = z.object({
+  metadata: z.object({ name: z.string().optional(), uid: z.string().optional() }),
+});
 const entrySchema = z.object({
   requestReceivedTimestamp: z.string(),
   stageTimestamp: z.string(),
   user: z.object({ username: z.string() }),
   objectRef: z.object({
     resource: z.enum(['persistentvolumeclaims', 'pods', 'statefulsets']),
-    name: z.string(),
+    name: z.string().default(''),
   }),
   requestObject: z.object({ dryRun: z.array(z.string()).optional() }).optional(),
   responseStatus: z.object({ code: z.number(), message: z.string().default('') }),
-  responseObject: z.object({ metadata: z.object({ uid: z.string().optional() }) }).optional(),
+  responseObject: objectSchema.extend({ items: z.array(objectSchema).nullish() }).optional(),
   annotations: z.record(z.string(), z.string()).default({}),
 });
 
-/** Parses a line of the audit log. */
-export function parseAuditLine(line: string): EventOf<'request'> {
+/** Parses a line of the audit log. The deletion of a collection gives a request for each claim that its answer lists. */
+export function parseAuditLine(line: string): EventOf<'request'>[] {
   const entry = entrySchema.parse(JSON.parse(line));
   const resource = RESOURCES[entry.objectRef.resource];
   const annotations = Object.entries(entry.annotations).filter(([key]) =>
     key.includes('etcd-guard.io/'),
   );
-  return {
+  const objects = entry.responseObject?.items ?? [entry.responseObject];
+  return objects.map((object) => ({
     kind: 'request',
     from: Date.parse(entry.requestReceivedTimestamp),
     t: Date.parse(entry.stageTimestamp),
     user: entry.user.username,
     resource,
-    name: entry.objectRef.name,
-    uid: resource === 'claim' ? (entry.responseObject?.metadata.uid ?? null) : null,
+    name: entry.objectRef.name || (object?.metadata.name ?? ''),
+    uid: resource === 'claim' ? (object?.metadata.uid ?? null) : null,
     dryRun: entry.requestObject?.dryRun !== undefined,
     outcome: getOutcome(entry),
     message:
       entry.responseStatus.message ||
       annotations.map(([key, value]) => `${key.split('/')[1]}=${value}`).join(' '),
-  };
+  }));
 }
 
 function getOutcome({
   responseStatus,
   annotations,
 }: z.infer<typeof entrySchema>): EventOf<'request'>['outcome'] {
-  if (responseStatus.message.includes('denied the request')) return 'denied';
+  // The words of a webhook, and of an admission policy.
+  if (/denied (?:the )?request/.test(responseStatus.message)) return 'denied';
   if (responseStatus.code >= 300) return 'error';
   return Object.keys(annotations).some((key) => key.startsWith('failed-open.'))
     ? 'failedOpen'
@@ -95,7 +105,7 @@ export class AuditLog {
   /** Adds the requests since the last call to the history. */
   async copyTo(history: History): Promise<void> {
     for (let lines = await this.#tail.lines(); lines.length > 0; lines = await this.#tail.lines()) {
-      for (const request of lines.map((line) => parseAuditLine(line)))
+      for (const request of lines.flatMap((line) => parseAuditLine(line)))
         history.add(request, request.t);
     }
   }

@@ -6,8 +6,10 @@ import type { DataFault } from './history.ts';
 import { TOKEN_SECONDS } from './layout.ts';
 import { PODS } from './pod-names.ts';
 import type { StartMode } from './member.ts';
-import { STATEFULSET_PATH } from './objects.ts';
+import { NAMESPACE, STATEFULSET_PATH } from './objects.ts';
 import { stopMembers } from './repair.ts';
+import { crashMembers, playSlips, slowDownGuard, stopGuard } from './slip-episode.ts';
+import { tearDown } from './teardown.ts';
 import type { World } from './world.ts';
 
 const WAIT = { timeoutMs: 30_000, intervalMs: 300 };
@@ -17,6 +19,8 @@ export interface Outcome {
   readonly detail: string;
   /** True if members have different histories now, so that only a restore helps. */
   readonly needsRestore?: boolean;
+  /** Takes the place of the usual repair. */
+  readonly repair?: (world: World) => Promise<string | null>;
 }
 
 /** Causes a fault in a whole cluster and lets the actor loose. Throws if the fault did not take effect. */
@@ -35,6 +39,14 @@ export const EPISODES: Readonly<Record<DataFault, Episode>> = {
   noSpace: (world, dice) => raiseAlarm(world, dice, 'NOSPACE', true),
   corruptMember: (world, dice) => raiseAlarm(world, dice, 'CORRUPT', true),
   corruptCluster: (world, dice) => raiseAlarm(world, dice, 'CORRUPT', false),
+  slips: (world, dice) => playSlips(world, dice),
+  slipsGuardDown: (world, dice) => playSlips(world, dice, stopGuard),
+  slipsGuardSlow: (world, dice) => playSlips(world, dice, slowDownGuard),
+  slipsMembersDown: (world, dice) => playSlips(world, dice, crashMembers),
+  breakGlass: (world, dice) => tearDown(world, dice, 'breakGlass'),
+  exempt: (world, dice) => tearDown(world, dice, 'exempt'),
+  optOut: (world, dice) => tearDown(world, dice, 'optOut'),
+  unprotect: (world, dice) => tearDown(world, dice, 'unprotect'),
 };
 
 /** Leaves the guard alone until a token of the same age as its own is rejected. */
@@ -88,7 +100,7 @@ async function restartGuard({ proxy, installation, admin }: World, dice: Dice): 
     await installation.stop();
     await new Requests(admin).deleteClaim(dice.pick(PODS));
   }
-  proxy.fail((url) => (url.includes('/default/secrets') ? code : null));
+  proxy.fail((url) => (url.includes(`/${NAMESPACE}/secrets`) ? code : null));
   await installation.rollOut();
   await act(admin, dice);
   return {
@@ -122,10 +134,15 @@ async function takeMembersDown({ members, admin }: World, dice: Dice): Promise<O
 async function scaleDown({ admin, etcd }: World, dice: Dice, removes: boolean): Promise<Outcome> {
   const requests = new Requests(admin);
   const replicas = removes ? dice.between(1, 2) : 2;
-  const whenScaled = dice.pick(['Retain', 'Delete']);
-  await admin.patch(STATEFULSET_PATH, {
-    spec: { persistentVolumeClaimRetentionPolicy: { whenScaled } },
-  });
+  const setPolicy = async (whenScaled: string): Promise<string> => {
+    await admin.patch(STATEFULSET_PATH, {
+      spec: { persistentVolumeClaimRetentionPolicy: { whenScaled } },
+    });
+    return whenScaled;
+  };
+  let whenScaled = await setPolicy(dice.pick(['Retain', 'Delete']));
+  // Deletion protection refuses a scale-down that would delete a voter's claim.
+  if (!removes && !(await requests.scale(replicas))) whenScaled = await setPolicy('Retain');
   for (const pod of removes ? PODS.slice(replicas).toReversed() : []) {
     const isRemoved = async (): Promise<boolean> => {
       const entry = (await etcd.listMembers('etcd-0')).find((member) => member.pod === pod);

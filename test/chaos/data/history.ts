@@ -15,6 +15,14 @@ export const DATA_FAULTS = [
   'noSpace',
   'corruptMember',
   'corruptCluster',
+  'slips',
+  'slipsGuardDown',
+  'slipsGuardSlow',
+  'slipsMembersDown',
+  'breakGlass',
+  'exempt',
+  'optOut',
+  'unprotect',
 ] as const;
 export type DataFault = (typeof DATA_FAULTS)[number];
 
@@ -70,6 +78,13 @@ const eventSchema = z.discriminatedUnion('kind', [
     /** failedOpen: the webhook gave no answer, and the API server went on without one. */
     outcome: z.enum(['allowed', 'denied', 'failedOpen', 'error']),
     message: z.string(),
+  }),
+  /** A slip has ended. `missed`: its object was not there; `refused`: to the last try, at least in part. */
+  z.object({
+    t,
+    kind: z.literal('slip'),
+    name: z.string(),
+    outcome: z.enum(['accepted', 'refused', 'missed']),
   }),
   /** The harness emptied the volume of this claim. */
   z.object({ t, kind: z.literal('wipe'), name: z.string(), uid: z.string(), writes: ranges }),

@@ -2,13 +2,20 @@ import { appendFile, mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CHART } from '../../../scripts/chart/files.ts';
 import { ROOT } from '../../deploy/manifests.ts';
-import { installChart, startChartReplica } from '../../harness/auto-protected.ts';
+import { FAIL_FOR_ETCD, installChart, startChartReplica } from '../../harness/auto-protected.ts';
 import { earlierTree } from '../../harness/earlier-program.ts';
 import type { KubeApiserver } from '../../harness/kube-apiserver.ts';
 import type { ManagedProcess } from '../../harness/managed-process.ts';
 import type { ServiceNetwork } from '../../harness/service-network.ts';
 
 const REPLICAS = 2;
+const DELETION_PROTECTION = 'autoProtect.deletionProtection=true';
+/** The README's values, each by a word that is in values.yaml if a chart knows it. */
+const VALUES = {
+  secrets: 'autoProtect.secrets=true',
+  FailForEtcd: FAIL_FOR_ETCD,
+  deletionProtection: DELETION_PROTECTION,
+};
 
 export interface InstallationOptions {
   readonly api: KubeApiserver;
@@ -39,25 +46,29 @@ export async function provideChart(revision: string | null, directory: string): 
 export class Installation {
   readonly #options: InstallationOptions;
   #replicas: readonly Replica[] = [];
+  #values: readonly string[] = [];
 
   constructor(options: InstallationOptions) {
     this.#options = options;
   }
 
-  /** Empty until it is installed. */
+  /** Empty until the first rollout. */
   get processes(): ManagedProcess[] {
     return this.#replicas.map(({ process }) => process);
   }
 
+  get hasDeletionProtection(): boolean {
+    return this.#values.includes(DELETION_PROTECTION);
+  }
+
+  /** Installs the chart. `rollOut` starts the first replicas. */
   async install(): Promise<void> {
     const { api, chart } = this.#options;
-    const values = ['autoProtect.secrets=true'];
-    // Earlier charts lack it, and their README installs a guard that fails open.
-    if ((await readFile(join(chart, 'values.yaml'), 'utf8')).includes('FailForEtcd')) {
-      values.push('autoProtect.failurePolicy=FailForEtcd');
-    }
-    await installChart(api, values, chart);
-    await this.rollOut();
+    const known = await readFile(join(chart, 'values.yaml'), 'utf8');
+    this.#values = Object.entries(VALUES).flatMap(([word, value]) =>
+      known.includes(word) ? [value] : [],
+    );
+    await installChart(api, this.#values, chart);
   }
 
   /** Starts new replicas, and stops the old ones once the new ones are ready. */

@@ -8,6 +8,7 @@ import {
 } from '../../harness/certificates.ts';
 import { loginEtcd } from '../../harness/login-etcd.ts';
 import { freePort } from '../../harness/loopback.ts';
+import { NAMESPACE } from './objects.ts';
 import { PODS } from './pod-names.ts';
 
 export const TOKEN_SECONDS = 4;
@@ -44,7 +45,7 @@ export async function createLayout(
   const certificate = await authority.issue({
     commonName: '',
     organizations: ['etcd'],
-    names: PODS.flatMap((pod) => [getHost(pod), `${pod}.etcd.default.svc`]),
+    names: PODS.flatMap((pod) => [getHost(pod), `${pod}.etcd.${NAMESPACE}.svc`]),
   });
   const caFile = await authority.writeTo(directory);
   const { certFile, keyFile } = await writeCertificate(directory, 'etcd', certificate);

@@ -1,10 +1,31 @@
+import type { KubeObject } from '../../harness/kube-client.ts';
 import { statefulSet } from '../../harness/stateful-etcd.ts';
 import { type Layout } from './layout.ts';
+import { NAMESPACE } from './objects.ts';
 import { PODS } from './pod-names.ts';
 
-/** Builds the Secrets and the StatefulSet of an etcd as a chart would: nothing in them mentions the guard. */
-export function buildManifests({ ca, certificate, password, clientPort }: Layout): unknown[] {
-  const peers = PODS.map((pod) => `${pod}=http://${pod}.etcd.default.svc:2380`);
+/** Builds the namespace, Secrets and StatefulSet of an etcd as a chart would: nothing in them mentions the guard. */
+export function buildManifests(layout: Layout): unknown[] {
+  const { ca, certificate, password } = layout;
+  return [
+    { apiVersion: 'v1', kind: 'Namespace', metadata: { name: NAMESPACE } },
+    buildSecret('etcd-tls', {
+      'ca.crt': ca,
+      'tls.crt': certificate.cert,
+      'tls.key': certificate.key,
+    }),
+    buildSecret('etcd-root', { password }),
+    buildStatefulSet(layout),
+  ];
+}
+
+/** `changes` are fields of its spec. */
+export function buildStatefulSet(
+  { clientPort }: Layout,
+  changes: object = {},
+  name = 'etcd',
+): KubeObject {
+  const peers = PODS.map((pod) => `${pod}=http://${pod}.etcd.${NAMESPACE}.svc:2380`);
   const container = {
     name: 'etcd',
     image: 'etcd:test',
@@ -13,7 +34,7 @@ export function buildManifests({ ca, certificate, password, clientPort }: Layout
       '--name=$(POD_NAME)',
       '--data-dir=/data/etcd',
       `--listen-client-urls=https://0.0.0.0:${clientPort}`,
-      `--advertise-client-urls=https://$(POD_NAME).etcd.default.svc:${clientPort}`,
+      `--advertise-client-urls=https://$(POD_NAME).etcd.${NAMESPACE}.svc:${clientPort}`,
       `--initial-cluster=${peers.join(',')}`,
       '--cert-file=/tls/tls.crt',
       '--key-file=/tls/tls.key',
@@ -37,18 +58,11 @@ export function buildManifests({ ca, certificate, password, clientPort }: Layout
     containers: [container],
     volumes: [{ name: 'tls', secret: { secretName: 'etcd-tls' } }],
   };
-  return [
-    buildSecret('etcd-tls', {
-      'ca.crt': ca,
-      'tls.crt': certificate.cert,
-      'tls.key': certificate.key,
-    }),
-    buildSecret('etcd-root', { password }),
-    statefulSet(
-      { name: 'etcd', podManagementPolicy: 'Parallel', claims: true },
-      { replicas: PODS.length, port: clientPort, spec },
-    ),
-  ];
+  const set = statefulSet(
+    { name: 'etcd', podManagementPolicy: 'Parallel', claims: true },
+    { replicas: PODS.length, port: clientPort, spec },
+  );
+  return { ...set, metadata: { name, namespace: NAMESPACE }, spec: { ...set.spec, ...changes } };
 }
 
 /** Builds what protects an etcd that has no guard. */
@@ -56,11 +70,11 @@ export function buildBudget(): unknown {
   return {
     apiVersion: 'policy/v1',
     kind: 'PodDisruptionBudget',
-    metadata: { name: 'etcd', namespace: 'default' },
+    metadata: { name: 'etcd', namespace: NAMESPACE },
     spec: { maxUnavailable: 1, selector: { matchLabels: { app: 'etcd' } } },
   };
 }
 
 function buildSecret(name: string, stringData: Readonly<Record<string, string>>): unknown {
-  return { apiVersion: 'v1', kind: 'Secret', metadata: { name, namespace: 'default' }, stringData };
+  return { apiVersion: 'v1', kind: 'Secret', metadata: { name, namespace: NAMESPACE }, stringData };
 }

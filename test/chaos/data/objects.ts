@@ -1,9 +1,19 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { KubeClient, KubeObject } from '../../harness/kube-client.ts';
+import { API_VERSION } from '../../harness/operator/manifests.ts';
 
-export const POD_PATH = '/api/v1/namespaces/default/pods';
-export const STATEFULSET_PATH = '/apis/apps/v1/namespaces/default/statefulsets/etcd';
-export const GUARDS_PATH = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards';
+/** Not `default`, which Kubernetes lets nobody delete. */
+export const NAMESPACE = 'tenant';
+export const NAMESPACE_PATH = `/api/v1/namespaces/${NAMESPACE}`;
+export const POD_PATH = `${NAMESPACE_PATH}/pods`;
+export const CLAIMS_PATH = `${NAMESPACE_PATH}/persistentvolumeclaims`;
+export const STATEFULSETS_PATH = `/apis/apps/v1/namespaces/${NAMESPACE}/statefulsets`;
+export const STATEFULSET_PATH = `${STATEFULSETS_PATH}/etcd`;
+export const GUARDS_PATH = `/apis/etcd-guard.io/v1alpha1/namespaces/${NAMESPACE}/etcdguards`;
+export const GUARD_PATH = `${GUARDS_PATH}/etcd`;
+/** The collection of the operator's objects. */
+export const CLUSTERS_PATH = `/apis/${API_VERSION}/namespaces/${NAMESPACE}/etcdclusters`;
+export const PROTECT_LABEL = 'etcd-guard.io/protect';
 
 /** Calls `onChange` with all objects of a collection whenever one changes, until the signal. */
 export async function watchObjects(

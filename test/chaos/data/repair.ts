@@ -7,7 +7,7 @@ import { STATEFULSET_PATH } from './objects.ts';
 import type { World } from './world.ts';
 
 /** Longer than the two minutes for which an unused reservation may block other members. */
-const REPAIR_MS = 180_000;
+export const REPAIR_MS = 180_000;
 const NO_QUORUM_MS = 20_000;
 const STEP_MS = 700;
 
@@ -15,7 +15,7 @@ const STEP_MS = 700;
  * Brings etcd back to three members as an administrator would, through the guard. Returns null once the
  * deletion of some pod would be allowed again, or else what still stood in the way when time ran out.
  */
-export async function repair(world: World): Promise<string | null> {
+export async function repair(world: World, { mayRestore = true } = {}): Promise<string | null> {
   const deadline = Date.now() + REPAIR_MS;
   let quorumSeenAt = Date.now();
   let problem: string | null = null;
@@ -26,7 +26,7 @@ export async function repair(world: World): Promise<string | null> {
       quorumSeenAt = Date.now();
       problem = await takeStep(world, cluster);
       if (problem === null) return null;
-    } else if (Date.now() > quorumSeenAt + NO_QUORUM_MS) {
+    } else if (mayRestore && Date.now() > quorumSeenAt + NO_QUORUM_MS) {
       await restore(world);
       quorumSeenAt = Date.now();
     }

@@ -38,7 +38,7 @@ async function runEpisode(world: World, fault: DataFault, dice: Dice): Promise<b
   const startedAt = Date.now();
   if (outcome?.needsRestore === true) await restore(world);
   for (const member of members) member.hold = null;
-  const problem = await repair(world);
+  const problem = await (outcome?.repair ?? repair)(world);
   history.add({ kind: 'repair', tookMs: Date.now() - startedAt, problem });
   if (await hasLostData(world)) return false;
   volumes.prune();

@@ -1,8 +1,9 @@
 import { buildProgram } from '../../harness/built-program.ts';
-import { bindClaim, CLAIM_PROTECTION, CLAIMS } from '../../harness/claims.ts';
+import { bindClaim, CLAIM_PROTECTION, claimOf } from '../../harness/claims.ts';
 import { startKubeApiserver, type KubeApiserver } from '../../harness/kube-apiserver.ts';
 import type { KubeClient, KubeObject } from '../../harness/kube-client.ts';
 import { buildTolerationArgs, TAINT_CONTROLLERS } from '../../harness/lost-node.ts';
+import { INSTALLATION as OPERATOR_MANIFESTS } from '../../harness/operator/manifests.ts';
 import { temporaryDirectory } from '../../harness/reaper.ts';
 import { serviceNetwork } from '../../harness/service-network.ts';
 import { until } from '../../harness/until.ts';
@@ -11,12 +12,12 @@ import { AuditLog } from './audit-log.ts';
 import { EtcdClient } from './etcd-client.ts';
 import type { History } from './history.ts';
 import { Installation, provideChart } from './installation.ts';
-import { createLayout, type TokenKind } from './layout.ts';
+import { createLayout, type Layout, type TokenKind } from './layout.ts';
 import { PODS } from './pod-names.ts';
 import { buildBudget, buildManifests } from './manifests.ts';
 import { Member } from './member.ts';
 import { Nodes } from './nodes.ts';
-import { GUARDS_PATH, POD_PATH, watchObjects } from './objects.ts';
+import { CLAIMS_PATH, GUARD_PATH, GUARDS_PATH, POD_PATH, watchObjects } from './objects.ts';
 import { PodWorker } from './pod-worker.ts';
 import { Volumes } from './volumes.ts';
 import { Writer } from './writer.ts';
@@ -35,7 +36,7 @@ export interface WorldOptions {
   readonly tokens: TokenKind;
   /** Only then can a disk stall. */
   readonly fsync: boolean;
-  /** How many writes etcd takes before the guard is installed. */
+  /** How many writes etcd takes before the guard starts. */
   readonly firstWrites: number;
 }
 
@@ -43,6 +44,7 @@ export interface WorldOptions {
 export interface World {
   readonly api: KubeApiserver;
   readonly admin: KubeClient;
+  readonly layout: Layout;
   readonly nodes: Nodes;
   readonly history: History;
   readonly audit: AuditLog;
@@ -53,6 +55,8 @@ export interface World {
   readonly volumes: Volumes;
   readonly members: readonly Member[];
   readonly findPod: (name: string) => KubeObject | undefined;
+  /** Installs a new etcd where there is none, and waits until it has its first writes and is guarded. */
+  readonly deployEtcd: () => Promise<void>;
   stop(): Promise<void>;
 }
 
@@ -79,7 +83,11 @@ export async function startWorld(history: History, options: WorldOptions): Promi
     kubeconfig: proxy.kubeconfig,
     logFile: `${history.path}.guard.log`,
   });
+  // Before the garbage collector, which notices later CRDs only after half a minute.
+  await api.apply(...OPERATOR_MANIFESTS);
+  if (!withoutGuard) await installation.install();
   await api.startControllerManager([
+    'namespace',
     'statefulset',
     'garbagecollector',
     'disruption',
@@ -98,40 +106,49 @@ export async function startWorld(history: History, options: WorldOptions): Promi
     pods.find(({ metadata }) => metadata.name === name);
   const onClaims = (claims: readonly KubeObject[]): void => {
     volumes.update(claims);
-    for (const claim of claims) void bindClaim(api, claim);
+    for (const claim of claims)
+      if (PODS.some((pod) => claimOf(pod) === claim.metadata.name)) void bindClaim(api, claim);
   };
   const onGuards = ([guard]: readonly KubeObject[]): void =>
-    history.note('EtcdGuard', { spec: guard?.spec, status: guard?.status });
+    history.note(
+      'EtcdGuard',
+      guard && { ...guard, metadata: { ...guard.metadata, managedFields: undefined } },
+    );
   const stopping = new AbortController();
   const { signal } = stopping;
   const loops = Promise.all([
     watchObjects(admin, POD_PATH, (current) => (pods = current), signal),
-    watchObjects(admin, CLAIMS, onClaims, signal),
+    watchObjects(admin, CLAIMS_PATH, onClaims, signal),
+    withoutGuard ? undefined : watchObjects(admin, GUARDS_PATH, onGuards, signal),
     ...members.map((member) =>
       new PodWorker(member, nodes, context).run(() => findPod(member.name), signal),
     ),
   ]);
 
-  await api.apply(...buildManifests(layout));
-  if (tokens !== 'no')
-    await until('etcd demands a login', () => etcd.enableAuth('etcd-0').then(() => true), START);
   const fill = async (): Promise<boolean> => {
     while (writer.acknowledged.size < firstWrites) {
       await Promise.all(PODS.map((pod) => writer.write(pod)));
     }
     return true;
   };
-  await until('etcd takes writes', fill, START);
-  await (withoutGuard ? api.apply(buildBudget()) : installation.install());
-  const guardWatch = withoutGuard ? undefined : watchObjects(admin, GUARDS_PATH, onGuards, signal);
   const isGuarded = async (): Promise<boolean> =>
-    (await admin.get(`${GUARDS_PATH}/etcd`)).status?.['quorumSeenTime'] !== undefined;
-  if (!withoutGuard) await until('auto-protect guards etcd', isGuarded, START);
+    (await admin.get(GUARD_PATH)).status?.['quorumSeenTime'] !== undefined;
+  const deployEtcd = async (): Promise<void> => {
+    for (const member of members) member.startMode = 'bootstrap';
+    await api.apply(...buildManifests(layout));
+    if (tokens !== 'no')
+      await until('etcd demands a login', () => etcd.enableAuth('etcd-0').then(() => true), START);
+    await until('etcd takes writes', fill, START);
+    if (withoutGuard) return api.apply(buildBudget());
+    if (installation.processes.length === 0) await installation.rollOut();
+    await until('auto-protect guards etcd', isGuarded, START);
+  };
+  await deployEtcd();
 
   const stop = async (): Promise<void> => {
     await writer.stop();
     stopping.abort();
-    await Promise.all([loops, guardWatch]);
+    await loops;
     await installation.stop();
     etcd.close();
     nodes.close();
@@ -142,6 +159,7 @@ export async function startWorld(history: History, options: WorldOptions): Promi
   return {
     api,
     admin,
+    layout,
     nodes,
     history,
     audit,
@@ -152,6 +170,7 @@ export async function startWorld(history: History, options: WorldOptions): Promi
     volumes,
     members,
     findPod,
+    deployEtcd,
     stop,
   };
 }

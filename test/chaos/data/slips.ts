@@ -1,0 +1,178 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { claimOf } from '../../harness/claims.ts';
+import { KubeError, type KubeClient } from '../../harness/kube-client.ts';
+import { API_VERSION, OPERATOR } from '../../harness/operator/manifests.ts';
+import { until } from '../../harness/until.ts';
+import type { Dice } from '../dice.ts';
+import { succeeds } from './actor.ts';
+import type { EventOf } from './history.ts';
+import { buildStatefulSet } from './manifests.ts';
+import {
+  CLAIMS_PATH,
+  CLUSTERS_PATH,
+  GUARD_PATH,
+  NAMESPACE_PATH,
+  POD_PATH,
+  PROTECT_LABEL,
+  STATEFULSET_PATH,
+  STATEFULSETS_PATH,
+} from './objects.ts';
+import { PODS } from './pod-names.ts';
+import type { World } from './world.ts';
+
+const RETRY_MS = 1_000;
+/** A label that is removed again and again comes back after up to a minute. */
+const LABEL_WAIT = { timeoutMs: 90_000, intervalMs: 300 };
+/** The name of the StatefulSet after `setRenamed`. Its claims get no volumes, so its pods stay Pending. */
+export const NEW_NAME = 'etcd-new';
+
+type SlipOutcome = EventOf<'slip'>['outcome'];
+
+interface Context {
+  readonly world: World;
+  readonly admin: KubeClient;
+  readonly dice: Dice;
+  /** Sends each request again and again, until it is accepted or the slips end. */
+  readonly retry: (...requests: (() => Promise<unknown>)[]) => Promise<SlipOutcome>;
+}
+
+const SLIPS = {
+  namespace: ({ admin, retry }) => retry(() => admin.delete(NAMESPACE_PATH)),
+  setBackground: (context) => deleteSet(context, 'Background'),
+  setForeground: (context) => deleteSet(context, 'Foreground'),
+  setOrphan: (context) => deleteSet(context, 'Orphan'),
+  setAnew: (context) => replaceSet(context, 'etcd'),
+  setRenamed: (context) => replaceSet(context, NEW_NAME),
+  scaleDown: (context) => scale(context, context.dice.between(1, 2)),
+  scaleToZero: (context) => scale(context, 0),
+  oneClaim: (context) => deleteClaims(context, [context.dice.pick(PODS)]),
+  allClaims: (context) => deleteClaims(context, PODS),
+  claimCollection: ({ admin, retry }) => retry(() => admin.delete(CLAIMS_PATH)),
+  pods: ({ admin, dice, retry }) => {
+    const options = dice.pick([{}, { gracePeriodSeconds: 0 }]);
+    return retry(...PODS.map((pod) => () => admin.delete(`${POD_PATH}/${pod}`, options)));
+  },
+  guard: ({ admin, retry }) => retry(() => admin.delete(GUARD_PATH)),
+  label: ({ admin, retry }) =>
+    retry(() => admin.patch(NAMESPACE_PATH, { metadata: { labels: { [PROTECT_LABEL]: null } } })),
+  suspend: ({ admin, retry }) => retry(() => admin.patch(GUARD_PATH, { spec: { suspend: true } })),
+  operatorObject: deleteOperatorObject,
+} satisfies Record<string, (context: Context) => Promise<SlipOutcome>>;
+
+export type Slip = keyof typeof SLIPS;
+export const SLIP_NAMES = Object.keys(SLIPS).filter((name): name is Slip => name in SLIPS);
+
+/** The slips of one episode. Each goes on beside the later ones. */
+export class Slips {
+  readonly #world: World;
+  readonly #dice: Dice;
+  readonly #running: Promise<void>[] = [];
+  #hasEnded = false;
+
+  constructor(world: World, dice: Dice) {
+    this.#world = world;
+    this.#dice = dice;
+  }
+
+  /** Begins a slip, and resolves when it is time for the next. */
+  async begin(name: Slip): Promise<void> {
+    const world = this.#world;
+    const { admin, history } = world;
+    history.note(`slip: ${name}`);
+    const retry: Context['retry'] = async (...requests) => {
+      const outcomes = await Promise.all(requests.map((request) => this.#retry(name, request)));
+      return (['refused', 'accepted'] as const).find((one) => outcomes.includes(one)) ?? 'missed';
+    };
+    const playing = SLIPS[name]({ world, admin, dice: this.#dice.fork(), retry });
+    this.#running.push(playing.then((outcome) => history.add({ kind: 'slip', name, outcome })));
+    await sleep(this.#dice.between(200, 1_500));
+    if (name === 'label')
+      await succeeds(until('the label is back', () => hasLabel(admin), LABEL_WAIT));
+  }
+
+  /** Ends the retries. Resolves when no request is under way. */
+  async end(): Promise<void> {
+    this.#hasEnded = true;
+    await Promise.all(this.#running);
+  }
+
+  async #retry(name: Slip, request: () => Promise<unknown>): Promise<SlipOutcome> {
+    let outcome: SlipOutcome = 'missed';
+    while (!this.#hasEnded) {
+      try {
+        await request();
+        this.#world.history.note(`accepted: ${name}`);
+        return 'accepted';
+      } catch (error) {
+        if (!(error instanceof KubeError && error.code === 404)) outcome = 'refused';
+      }
+      await sleep(RETRY_MS);
+    }
+    return outcome;
+  }
+}
+
+export async function hasLabel(admin: KubeClient): Promise<boolean> {
+  return (await admin.get(NAMESPACE_PATH)).metadata.labels?.[PROTECT_LABEL] === 'auto';
+}
+
+/** Decides, for the slips to come, whether Kubernetes deletes claims with their StatefulSet and with their pods. */
+export async function pickRetention({ admin }: World, dice: Dice): Promise<string> {
+  const policy = {
+    whenDeleted: dice.pick(['Retain', 'Delete']),
+    whenScaled: dice.pick(['Retain', 'Delete']),
+  };
+  await admin.patch(STATEFULSET_PATH, { spec: { persistentVolumeClaimRetentionPolicy: policy } });
+  // The controller has to give the claims their owner.
+  await sleep(RETRY_MS);
+  return `whenDeleted: ${policy.whenDeleted}, whenScaled: ${policy.whenScaled}`;
+}
+
+function deleteSet({ admin, retry }: Context, propagationPolicy: string): Promise<SlipOutcome> {
+  return retry(() => admin.delete(STATEFULSET_PATH, { propagationPolicy }));
+}
+
+/** The new StatefulSet deletes its claims whenever it can, and may have fewer replicas. */
+async function replaceSet(context: Context, name: string): Promise<SlipOutcome> {
+  const { world, admin, dice, retry } = context;
+  const changes = {
+    replicas: dice.pick([0, 1, 2, 3, 3]),
+    persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete', whenScaled: 'Delete' },
+  };
+  const propagationPolicy = dice.pick(['Background', 'Foreground', 'Orphan']);
+  world.history.note(
+    `${propagationPolicy} deletion, then ${name} with ${changes.replicas} replicas`,
+  );
+  // An earlier slip may have deleted it.
+  await succeeds(admin.delete(STATEFULSET_PATH, { propagationPolicy }));
+  return retry(() =>
+    admin.create(STATEFULSETS_PATH, buildStatefulSet(world.layout, changes, name)),
+  );
+}
+
+function scale({ admin, retry }: Context, replicas: number): Promise<SlipOutcome> {
+  return retry(() => admin.patch(`${STATEFULSET_PATH}/scale`, { spec: { replicas } }));
+}
+
+function deleteClaims({ admin, retry }: Context, pods: readonly string[]): Promise<SlipOutcome> {
+  return retry(...pods.map((pod) => () => admin.delete(`${CLAIMS_PATH}/${claimOf(pod)}`)));
+}
+
+/** An operator's object comes to control the StatefulSet and the claims, and is deleted. The operator then cleans up. */
+async function deleteOperatorObject(context: Context): Promise<SlipOutcome> {
+  const { world, admin, dice, retry } = context;
+  const type = { apiVersion: API_VERSION, kind: 'EtcdCluster' };
+  const propagationPolicy = dice.pick(['Background', 'Foreground']);
+  const outcome = await retry(async () => {
+    const cluster = { ...type, metadata: { generateName: 'etcd-' } };
+    const { name, uid } = (await admin.create(CLUSTERS_PATH, cluster)).metadata;
+    const ownerReferences = [{ ...type, name, uid, controller: true, blockOwnerDeletion: true }];
+    for (const path of [STATEFULSET_PATH, ...PODS.map((pod) => `${CLAIMS_PATH}/${claimOf(pod)}`)])
+      await succeeds(admin.patch(path, { metadata: { ownerReferences } }));
+    await admin.delete(`${CLUSTERS_PATH}/${name}`, { propagationPolicy });
+  });
+  const operator = await world.api.client(OPERATOR);
+  await deleteClaims({ ...context, admin: operator }, PODS);
+  operator.close();
+  return outcome;
+}

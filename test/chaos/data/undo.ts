@@ -1,0 +1,106 @@
+import { z } from 'zod';
+import { KubeError, type KubeObject } from '../../harness/kube-client.ts';
+import { until } from '../../harness/until.ts';
+import { succeeds } from './actor.ts';
+import { buildStatefulSet } from './manifests.ts';
+import {
+  CLAIMS_PATH,
+  CLUSTERS_PATH,
+  GUARD_PATH,
+  GUARDS_PATH,
+  NAMESPACE_PATH,
+  POD_PATH,
+  STATEFULSET_PATH,
+  STATEFULSETS_PATH,
+} from './objects.ts';
+import { PODS } from './pod-names.ts';
+import { repair, REPAIR_MS } from './repair.ts';
+import { hasLabel, NEW_NAME } from './slips.ts';
+import type { World } from './world.ts';
+
+export const WAIT = { timeoutMs: REPAIR_MS, intervalMs: 700 };
+
+const ownersSchema = z.object({
+  ownerReferences: z.array(z.object({ uid: z.string() })).default([]),
+});
+const conditionsSchema = z.array(z.object({ message: z.string() })).default([]);
+
+/**
+ * Reverts the commit, runs the commands that the EtcdGuard prints, and reads all writes back. Nothing is restored or
+ * written again. Returns null if etcd is whole and protected as before, or else what is wrong.
+ */
+export async function undoSlips(world: World): Promise<string | null> {
+  const { writer, history } = world;
+  try {
+    await until('the slips are undone', () => revert(world), WAIT);
+    const problem = await repair(world, { mayRestore: false });
+    if (problem !== null) return problem;
+    const missing = await until('the writes are read', () => writer.listMissing('etcd-0'), WAIT);
+    history.note(`${writer.acknowledged.size - missing.length} writes read back`);
+    if (missing.length > 0) return `${missing.length} acknowledged writes were not read back`;
+    await waitForProtection(world);
+    return null;
+  } catch (error) {
+    return describeTimeout(error);
+  }
+}
+
+/** Waits until the namespace has its label and, with deletion protection, can't be deleted. */
+export async function waitForProtection({ admin, installation }: World): Promise<void> {
+  await until('the namespace has its label', () => hasLabel(admin), WAIT);
+  if (!installation.hasDeletionProtection) return;
+  const isRefused = (): Promise<boolean> =>
+    admin.delete(NAMESPACE_PATH, { dryRun: ['All'] }).then(
+      () => false,
+      (error: unknown) => error instanceof KubeError && error.message.includes('denied request'),
+    );
+  await until('the namespace is protected', isRefused, WAIT);
+}
+
+/** Formats an error of `until` with what its last try threw. */
+export function describeTimeout(error: unknown): string {
+  return error instanceof Error && error.cause instanceof Error
+    ? `${error.message}: ${error.cause.message}`
+    : String(error);
+}
+
+/** Takes the steps that are possible now. Throws as long as something is left. */
+async function revert(world: World): Promise<true> {
+  const { admin, layout } = world;
+  for (const guard of await admin.list(GUARDS_PATH)) {
+    if (guard.spec?.['suspend'] === true) await admin.patch(GUARD_PATH, { spec: { suspend: null } });
+    await runPrintedCommands(world, guard);
+  }
+  await succeeds(admin.delete(`${STATEFULSETS_PATH}/${NEW_NAME}`));
+  for (const { metadata } of await admin.list(CLAIMS_PATH))
+    if (metadata.name.includes(NEW_NAME)) await admin.delete(`${CLAIMS_PATH}/${metadata.name}`);
+  await succeeds(admin.create(STATEFULSETS_PATH, buildStatefulSet(layout)));
+  const persistentVolumeClaimRetentionPolicy = { whenDeleted: 'Retain', whenScaled: 'Retain' };
+  const set = await admin.patch(STATEFULSET_PATH, {
+    metadata: { ownerReferences: null },
+    spec: { replicas: PODS.length, persistentVolumeClaimRetentionPolicy },
+  });
+  const paths = [STATEFULSETS_PATH, CLUSTERS_PATH, POD_PATH, CLAIMS_PATH];
+  const objects = (await Promise.all(paths.map((path) => admin.list(path)))).flat();
+  const isBeingCollected = ({ metadata }: KubeObject): boolean =>
+    ownersSchema.parse(metadata).ownerReferences.some(({ uid }) => uid !== set.metadata.uid);
+  if (set.metadata.deletionTimestamp !== undefined)
+    throw new Error('the StatefulSet is Terminating');
+  const left = objects.filter(
+    (object) => object.kind === 'EtcdCluster' || isBeingCollected(object),
+  );
+  if (left.length > 0)
+    throw new Error(`still being deleted: ${left.map(({ metadata }) => metadata.name).join(', ')}`);
+  return true;
+}
+
+/** Runs what the EtcdGuard's conditions say about keeping claims whose owner is deleted. */
+async function runPrintedCommands({ api, history }: World, guard: KubeObject): Promise<void> {
+  for (const { message } of conditionsSchema.parse(guard.status?.['conditions'])) {
+    const [command, args = '', patch = ''] =
+      /kubectl (patch pvc [^']+) '([^']+)'/.exec(message) ?? [];
+    if (command === undefined) continue;
+    const { stdout, stderr } = await api.kubectl(...args.split(' '), patch);
+    history.note(command, stdout + stderr);
+  }
+}
