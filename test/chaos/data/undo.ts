@@ -45,8 +45,11 @@ export async function undoSlips(world: World): Promise<string | null> {
   }
 }
 
-/** Waits until the namespace has its label and, with deletion protection, can't be deleted. */
+/** Waits until the EtcdGuard sees a leader, and the namespace has its label and, with deletion protection, can't be deleted. */
 export async function waitForProtection({ admin, installation }: World): Promise<void> {
+  const seesLeader = async (): Promise<boolean> =>
+    (await admin.get(GUARD_PATH)).status?.['leader'] !== undefined;
+  await until('the EtcdGuard sees a leader', seesLeader, WAIT);
   await until('the namespace has its label', () => hasLabel(admin), WAIT);
   if (!installation.hasDeletionProtection) return;
   const isRefused = (): Promise<boolean> =>
@@ -68,7 +71,8 @@ export function describeTimeout(error: unknown): string {
 async function revert(world: World): Promise<true> {
   const { admin, layout } = world;
   for (const guard of await admin.list(GUARDS_PATH)) {
-    if (guard.spec?.['suspend'] === true) await admin.patch(GUARD_PATH, { spec: { suspend: null } });
+    if (guard.spec?.['suspend'] === true)
+      await admin.patch(GUARD_PATH, { spec: { suspend: null } });
     await runPrintedCommands(world, guard);
   }
   await succeeds(admin.delete(`${STATEFULSETS_PATH}/${NEW_NAME}`));
