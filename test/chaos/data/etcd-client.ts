@@ -57,6 +57,11 @@ export class EtcdClient {
     }
   }
 
+  /** For a new cluster: it does not reject an old simple token, but waits for the raft index in it. */
+  forgetTokens(): void {
+    this.#tokens.clear();
+  }
+
   /** Returns a new token. */
   async logIn(pod: string): Promise<string> {
     const credentials = { name: 'root', password: this.#layout.password };

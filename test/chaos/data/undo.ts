@@ -21,7 +21,7 @@ import type { World } from './world.ts';
 export const WAIT = { timeoutMs: REPAIR_MS, intervalMs: 700 };
 
 const ownersSchema = z.object({
-  ownerReferences: z.array(z.object({ uid: z.string() })).default([]),
+  ownerReferences: z.array(z.object({ kind: z.string(), uid: z.string() })).default([]),
 });
 const conditionsSchema = z.array(z.object({ message: z.string() })).default([]);
 
@@ -76,8 +76,13 @@ async function revert(world: World): Promise<true> {
     await runPrintedCommands(world, guard);
   }
   await succeeds(admin.delete(`${STATEFULSETS_PATH}/${NEW_NAME}`));
-  for (const { metadata } of await admin.list(CLAIMS_PATH))
-    if (metadata.name.includes(NEW_NAME)) await admin.delete(`${CLAIMS_PATH}/${metadata.name}`);
+  for (const { metadata } of await admin.list(CLAIMS_PATH)) {
+    const path = `${CLAIMS_PATH}/${metadata.name}`;
+    if (metadata.name.includes(NEW_NAME)) await admin.delete(path);
+    // The slip has put that owner on. The guard can't read an operator's objects, so only refusals may name it.
+    else if (listOwners(metadata).some(({ kind }) => kind === 'EtcdCluster'))
+      await admin.patch(path, { metadata: { ownerReferences: null } });
+  }
   await succeeds(admin.create(STATEFULSETS_PATH, buildStatefulSet(layout)));
   const persistentVolumeClaimRetentionPolicy = { whenDeleted: 'Retain', whenScaled: 'Retain' };
   const set = await admin.patch(STATEFULSET_PATH, {
@@ -87,7 +92,7 @@ async function revert(world: World): Promise<true> {
   const paths = [STATEFULSETS_PATH, CLUSTERS_PATH, POD_PATH, CLAIMS_PATH];
   const objects = (await Promise.all(paths.map((path) => admin.list(path)))).flat();
   const isBeingCollected = ({ metadata }: KubeObject): boolean =>
-    ownersSchema.parse(metadata).ownerReferences.some(({ uid }) => uid !== set.metadata.uid);
+    listOwners(metadata).some(({ uid }) => uid !== set.metadata.uid);
   if (set.metadata.deletionTimestamp !== undefined)
     throw new Error('the StatefulSet is Terminating');
   const left = objects.filter(
@@ -96,6 +101,10 @@ async function revert(world: World): Promise<true> {
   if (left.length > 0)
     throw new Error(`still being deleted: ${left.map(({ metadata }) => metadata.name).join(', ')}`);
   return true;
+}
+
+function listOwners(metadata: KubeObject['metadata']): readonly { kind: string; uid: string }[] {
+  return ownersSchema.parse(metadata).ownerReferences;
 }
 
 /** Runs what the EtcdGuard's conditions say about keeping claims whose owner is deleted. */

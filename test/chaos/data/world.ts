@@ -135,6 +135,7 @@ export async function startWorld(history: History, options: WorldOptions): Promi
     (await admin.get(GUARD_PATH)).status?.['quorumSeenTime'] !== undefined;
   const deployEtcd = async (): Promise<void> => {
     for (const member of members) member.startMode = 'bootstrap';
+    etcd.forgetTokens();
     await api.apply(...buildManifests(layout));
     if (tokens !== 'no')
       await until('etcd demands a login', () => etcd.enableAuth('etcd-0').then(() => true), START);
