@@ -256,7 +256,8 @@ chaos_part() {
     leave_out 'chaos, half a minute'
   fi
   if [ -n "${KUBEBUILDER_ASSETS:-}" ] && [ -n "${LOGIN_ETCD:-}" ]; then
-    step 'chaos, setting data' npm run --silent chaos -- --setting data --seed 9 --seconds 20 \
+    # The first episode of this seed has slips.
+    step 'chaos, setting data' npm run --silent chaos -- --setting data --seed 285 --seconds 5 \
       --history "$logs/chaos-data.jsonl"
   else
     leave_out 'chaos, setting data'
