@@ -1,7 +1,11 @@
-import type { KubernetesObject } from '../../../kubernetes/api/api.ts';
+import { onApiError, type ApiGetter, type KubernetesObject } from '../../../kubernetes/api/api.ts';
+import { claimsIn } from '../../../kubernetes/api/resources.ts';
 import { isClaimOwner } from '../../../kubernetes/guards/auto-made.ts';
 import { listRecordedClaims } from '../../../kubernetes/guards/deletion-protection.ts';
+import { getRawStatus } from '../../../kubernetes/guards/guard-resource.ts';
+import { parseVolumeRecords } from '../../../kubernetes/guards/volume-records.ts';
 import type { OwnerReference } from '../../../objects/metadata.ts';
+import { isOwnedBy } from './found-etcd.ts';
 
 /**
  * Returns the owners that an auto-made guard should have: `workload` (its StatefulSet or the operator's object) and its
@@ -24,6 +28,31 @@ export function listWantedOwners(
     uid,
   }));
   return [...workloads, ...claims];
+}
+
+/**
+ * Returns the guard without the records of deleted claims that don't own it. The garbage collector is ahead of the status.
+ * If such a claim were made an owner again, the two would take turns, and each write of the status could conflict.
+ */
+export async function dropDeletedClaims(
+  guard: KubernetesObject,
+  api: ApiGetter,
+  timeoutMs: number,
+): Promise<KubernetesObject> {
+  const claims = claimsIn(guard.metadata.namespace ?? '');
+  const checks = listRecordedClaims(guard)
+    .filter(({ uid }) => !isOwnedBy(guard, uid))
+    .map(({ name, uid }) =>
+      api
+        .get(claims, name, timeoutMs)
+        .then((claim) => (claim?.metadata.uid === uid ? [] : [uid]), onApiError([])),
+    );
+  const deleted = (await Promise.all(checks)).flat();
+  if (deleted.length === 0) return guard;
+  const records = Object.entries(parseVolumeRecords(guard)).filter(
+    ([uid]) => !deleted.includes(uid),
+  );
+  return { ...guard, status: { ...getRawStatus(guard), volumes: Object.fromEntries(records) } };
 }
 
 /** True if the guard has exactly these owners. */

@@ -23,6 +23,7 @@ import type { Namespace, Service, StatefulSet } from '../../../objects/kinds.ts'
 import type { Pod } from '../../../objects/pod.ts';
 import { getOperatorServiceName } from '../operators.ts';
 import type { FoundEtcd } from './found-etcd.ts';
+import { dropDeletedClaims } from './guard-owners.ts';
 import { findServiceEtcds, stripService } from './service-etcd.ts';
 import { isTooLarge, LIST_SIZE_LIMIT } from './list-size-limit.ts';
 import { findStatefulSetEtcds, stripSetUnlessEtcd } from './stateful-etcd.ts';
@@ -67,7 +68,14 @@ export async function readNamespaceState(
     { transform: stripSetUnlessEtcd, sizeLimit: LIST_SIZE_LIMIT },
     LIST_TIMEOUT_MS,
   );
-  const guards = guardObjects.map((object) => ({ object, ...parseGuard(object) }));
+  const guards = await Promise.all(
+    guardObjects.map(async (stored) => {
+      const object = isAutoMade(stored.metadata)
+        ? await dropDeletedClaims(stored, api, REQUEST_TIMEOUT_MS)
+        : stored;
+      return { object, ...parseGuard(object) };
+    }),
+  );
   const autoGuards = guards.filter(({ object }) => isAutoMade(object.metadata));
   const statefulSetEtcds = findStatefulSetEtcds(statefulSets, pods);
   // If a StatefulSet and a Service have the same name, the StatefulSet gets the guard.

@@ -11,6 +11,7 @@ import type { Json } from '../../../../src/text/json.ts';
 import type { NewEvent } from '../../../../src/webhook/admission/events.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import {
+  claimObject,
   guardObject,
   namespaceObject,
   podObject,
@@ -755,6 +756,7 @@ const listOwners = () => guard()?.metadata.ownerReferences?.map(({ name }) => na
 
 async function installWithClaims(): Promise<void> {
   install();
+  for (const claim of CLAIMS) api.put(claimObject(claim));
   await pass();
   await sees({ ...HEALTHY, volumes: recordClaims(PODS) });
   events.length = 0;
@@ -781,6 +783,12 @@ describe('a guard with recorded claims', () => {
     });
     await sees({ volumes: { 'uid-of-data-etcd-1': null } });
     expect(listOwners()).toEqual(['etcd', 'data-etcd-0', 'data-etcd-2']);
+  });
+
+  it('is not given a deleted claim as its owner again while the status still records it', async () => {
+    api.remove('PersistentVolumeClaim', 'data-etcd-2');
+    await edit({ metadata: { ownerReferences: guard()?.metadata.ownerReferences?.slice(0, 2) } });
+    expect(listOwners()).toEqual(['etcd', 'data-etcd-0', 'data-etcd-1']);
   });
 
   it('outlives its etcd, says so once, and does not count towards the limit', async () => {

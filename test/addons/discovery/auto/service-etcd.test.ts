@@ -8,6 +8,7 @@ import type { Json } from '../../../../src/text/json.ts';
 import type { NewEvent } from '../../../../src/webhook/admission/events.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import {
+  claimObject,
   guardObject,
   namespaceObject,
   podObject,
@@ -492,6 +493,7 @@ it("does not give a guard back the operator's object that the garbage collector 
   api.put(headlessService());
   putMembers();
   await pass();
+  api.put(claimObject('data-kv-a'));
   await seeVoters(3, { volumes: recordClaims(['kv-a']) });
   const ownerReferences = guard()?.metadata.ownerReferences?.slice(1);
   const patch = { metadata: { ownerReferences }, spec: { suspend: true } };
