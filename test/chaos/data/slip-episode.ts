@@ -24,7 +24,7 @@ export async function playSlips(world: World, dice: Dice, disturb?: Disturbance)
   for (const name of names) await slips.begin(name);
   const disturbance = (await disturbing) ?? 'nothing else';
   await sleep(RETRYING_MS);
-  await slips.end();
+  for (const played of await slips.end()) world.history.add({ kind: 'slip', ...played });
   return { detail: `${retention}; ${[...names].join(', ')}; ${disturbance}`, repair: undoSlips };
 }
 

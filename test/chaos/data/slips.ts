@@ -26,7 +26,8 @@ const LABEL_WAIT = { timeoutMs: 90_000, intervalMs: 300 };
 /** The name of the StatefulSet after `setRenamed`. Its claims get no volumes, so its pods stay Pending. */
 export const NEW_NAME = 'etcd-new';
 
-type SlipOutcome = EventOf<'slip'>['outcome'];
+type Played = Pick<EventOf<'slip'>, 'name' | 'outcome'>;
+type SlipOutcome = Played['outcome'];
 
 interface Context {
   readonly world: World;
@@ -66,7 +67,7 @@ export const SLIP_NAMES = Object.keys(SLIPS).filter((name): name is Slip => name
 export class Slips {
   readonly #world: World;
   readonly #dice: Dice;
-  readonly #running: Promise<void>[] = [];
+  readonly #running: Promise<Played>[] = [];
   #hasEnded = false;
 
   constructor(world: World, dice: Dice) {
@@ -84,16 +85,16 @@ export class Slips {
       return (['refused', 'accepted'] as const).find((one) => outcomes.includes(one)) ?? 'missed';
     };
     const playing = SLIPS[name]({ world, admin, dice: this.#dice.fork(), retry });
-    this.#running.push(playing.then((outcome) => history.add({ kind: 'slip', name, outcome })));
+    this.#running.push(playing.then((outcome) => ({ name, outcome })));
     await sleep(this.#dice.between(200, 1_500));
     if (name === 'label')
       await succeeds(until('the label is back', () => hasLabel(admin), LABEL_WAIT));
   }
 
   /** Ends the retries. Resolves when no request is under way. */
-  async end(): Promise<void> {
+  end(): Promise<Played[]> {
     this.#hasEnded = true;
-    await Promise.all(this.#running);
+    return Promise.all(this.#running);
   }
 
   async #retry(name: Slip, request: () => Promise<unknown>): Promise<SlipOutcome> {
