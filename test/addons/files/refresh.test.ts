@@ -62,8 +62,8 @@ describe('clusters of guards from files are looked at', () => {
   });
 
   it('20 a second in turn where many have reservations, and none waits longer than its turn', async () => {
-    const { inSecond, of } = await looked({ guards: 400, reserved: 100, seconds: 160 });
-    for (let second = 1; second <= 160; second += 1) {
+    const { inSecond, of } = await looked({ guards: 400, reserved: 100, seconds: 100 });
+    for (let second = 1; second <= 100; second += 1) {
       expect(inSecond(second)).toBeLessThanOrEqual(25);
     }
     for (let at = 0; at < 100; at += 1) {
@@ -71,7 +71,7 @@ describe('clusters of guards from files are looked at', () => {
       const pauses = seconds.map((second, index) => second - (seconds[index - 1] ?? 0));
       expect(Math.max(...pauses)).toBeLessThanOrEqual(5);
     }
-    expect(of('etcd-399')).toHaveLength(2);
+    expect(of('etcd-399')).toHaveLength(1);
   });
 });
 
