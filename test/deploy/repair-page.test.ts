@@ -3,6 +3,7 @@
 import { execa } from 'execa';
 import { posix } from 'node:path';
 import { expect, test } from 'vitest';
+import { isBreakGlassActive } from '../../src/decision/rules/break-glass.ts';
 import { readPage } from '../harness/installation-pages.ts';
 import { kustomization, only, ownObjects } from './manifests.ts';
 import { workload } from './pods.ts';
@@ -84,6 +85,50 @@ test.each([
   const { calls, printed } = await paste(`${SETUP}\n${fillIn(name, values)}`, answers);
   expect(printed).toContain(`STOPPED: ${cause}`);
   expect(calls).not.toMatch(CHANGES);
+});
+
+/** Returns what the calls have done to claims: `set`, `delete` or `unset`, each with the claim. */
+function listClaimChanges(calls: string): string[] {
+  return [...calls.matchAll(/^.* (annotate|delete) .*pvc .*(data-etcd-\d)(.*)$/gm)].map(
+    ([, verb, claim, rest = '']) => {
+      if (verb === 'delete') return `delete ${claim}`;
+      return `${rest.includes('break-glass=') ? 'set' : 'unset'} ${claim}`;
+    },
+  );
+}
+
+const SURVIVES = `${PARALLEL + ANSWERS} *phase*) echo Bound ;; *' patch '* | *' set env '* | *' annotate '*) ;;`;
+const ONE_TRY = 'retry() { "$@"; }';
+
+test('the block survivor breaks the glass of the lost claims alone, for some minutes', async () => {
+  const { calls } = await paste(
+    `${SETUP}\n${ONE_TRY}\n${fillIn('survivor', SURVIVOR)}`,
+    `${SURVIVES} *' delete pvc '*) ;;`,
+  );
+  expect(listClaimChanges(calls)).toEqual(
+    ['data-etcd-0', 'data-etcd-1'].flatMap((claim) =>
+      ['set', 'delete', 'unset'].map((change) => `${change} ${claim}`),
+    ),
+  );
+  const [, until = ''] = /break-glass-until=(\S+)/.exec(calls) ?? [];
+  expect(isBreakGlassActive({ reason: 'any', until }, Date.now())).toBe(true);
+  expect(isBreakGlassActive({ reason: 'any', until }, Date.now() + 3_600_000)).toBe(false);
+});
+
+test.each([
+  ['fails', 'false'],
+  ['is interrupted', 'kill -INT $BASHPID'],
+])('a claim whose deletion %s keeps no break-glass', async (_, deletion) => {
+  const { calls } = await paste(
+    `${SETUP}\n${ONE_TRY}\n${fillIn('survivor', SURVIVOR)}`,
+    `${SURVIVES} *' delete pvc '*) ${deletion} ;;`,
+  );
+  expect(listClaimChanges(calls)).toEqual([
+    'set data-etcd-0',
+    'delete data-etcd-0',
+    'unset data-etcd-0',
+  ]);
+  expect(calls).not.toContain('delete pod');
 });
 
 test('a step that is retried shows only its last error', async () => {
