@@ -200,6 +200,16 @@ describe('the policy of deletion protection, without a guard,', { timeout: 120_0
     expect(refused).toEqual(kinds);
   });
 
+  it('tells Argo CD, whose refused prune holds up a revert, how to start etcd again', async () => {
+    const etcd = await createEtcd();
+    await expectRefused(etcd);
+    const user = 'system:serviceaccount:argocd:argocd-application-controller';
+    const client = await api.client({ user, groups: ['system:masters'] });
+    const refusal = await tryDelete(etcd.claim, client).finally(() => client.close());
+    expect(refusal).toMatch(/sync once without pruning.* To delete only this claim/);
+    expect(await tryDelete(etcd.claim)).not.toContain('Argo CD');
+  });
+
   it('judges each etcd of a namespace by its own EtcdGuard, also in a collection', async () => {
     const open = await createEtcd({ policy: { deletionProtection: false } });
     const kept = await addEtcd(`shop-${count}`, 'kv', {});

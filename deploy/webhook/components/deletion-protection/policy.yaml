@@ -116,6 +116,8 @@ spec:
         'This claim has data of ' + variables.cluster + ', which has deletion protection, and ' +
         (has(variables.guard.status.leader) ? 'its namespace lacks the label by which etcd-guard is asked. ' :
         'is stopped or has no leader. ') +
+        (request.userInfo.username.contains('argocd') ?
+        'To start etcd on it again, sync once without pruning: Argo CD applies nothing while a prune is refused. ' : '') +
         (variables.isGarbageCollector && has(variables.target.metadata.ownerReferences) ?
         'To keep the claim, take its owner off: kubectl patch ' + variables.claim +
         ' --type=merge -p \'{"metadata":{"ownerReferences":null}}\' ; to' : 'To') +
