@@ -38,6 +38,8 @@ test.each<[string, object, string | undefined]>([
   ['old old new?', {}, undefined],
   ['old? old old', {}, undefined],
   ['old? old old', PARALLEL, 'etcd-2'],
+  ['new? old old', PARALLEL, undefined],
+  ['new old old', PARALLEL, 'etcd-2'],
   ['- old old?', PARALLEL, 'etcd-2'],
   ['old old new?', PARALLEL, undefined],
   ['old old old!', PARALLEL, undefined],
