@@ -17,6 +17,7 @@ import {
   getTargetName,
   describeSharedAddress,
 } from './messages/format.ts';
+import { formatRepairLink } from './messages/repair-page.ts';
 
 /** Builds the verdict for a rule's result by adding the message and warnings. */
 export function buildVerdict(context: RuleContext, outcome: RuleResult): Verdict {
@@ -64,6 +65,7 @@ function buildAllowWarnings(
   const warnings = [
     ...(MESSAGES[reason].warnings?.(context) ?? []),
     ...buildClusterWarnings(context),
+    describeCorruptAlarm(context),
     describeLeaderWithoutPod(context),
   ];
   // The rule `only-voter-warned` has its own warning about data loss. Its `reserve` is 'ifPossible', so this warning is
@@ -79,6 +81,14 @@ function buildAllowWarnings(
     );
   }
   return warnings.map(toSingleLine).filter((text) => text !== '');
+}
+
+/** Returns the warning about a CORRUPT alarm, or an empty string if there is none. */
+function describeCorruptAlarm(context: RuleContext): string {
+  const { corrupt = [], hasCorruptAlarmWithoutMember = false } = context.view ?? {};
+  if (corrupt.length === 0 && !hasCorruptAlarmWithoutMember) return '';
+  const whose = corrupt.length === 0 ? 'that names no member' : `(member ${formatNames(corrupt)})`;
+  return `${formatClusterName(context)} has a CORRUPT alarm ${whose}, and refuses writes: see ${formatRepairLink('an-alarm-is-raised')}.`;
 }
 
 /** Returns the warnings about the cluster that both allows and denials carry. */

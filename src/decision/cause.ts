@@ -41,13 +41,20 @@ export type PodCause =
 type ErrorCause =
   | {
       readonly kind:
-        'NotSent' | 'NotGrpc' | 'NotTls' | 'ClosedAtOnce' | 'ClosedInHandshake' | 'NoMemberId';
+        | 'NotSent'
+        | 'NotGrpc'
+        | 'NotTls'
+        | 'ClosedAtOnce'
+        | 'ClosedInHandshake'
+        | 'ClosedAfterHandshake'
+        | 'NoMemberId';
     }
   | {
       readonly kind:
         | 'InvalidAddress'
         | 'InvalidTlsSettings'
         | 'LookupFailed'
+        | 'CertificateRejected'
         | 'TlsAlert'
         | 'TlsError'
         | 'LoginRejected'
@@ -64,6 +71,11 @@ type ErrorCause =
   /** The member responded, with the error `first` or else to MemberList, but then gave no Status. */
   | { readonly kind: 'NoStatus'; readonly first: Cause | null; readonly cause: Cause };
 
+export interface NamedMember {
+  readonly id: string;
+  readonly name: string;
+}
+
 /** Why a listed member does not count as healthy. */
 export type HealthProblem =
   | Cause
@@ -72,7 +84,7 @@ export type HealthProblem =
         | 'NoPod'
         /** Some pod may run the member, but it is not known which. */
         | 'NoKnownPod'
-        | 'OtherMemberList'
+        | 'NoMemberList'
         | 'OtherLeader'
         | 'CorruptAlarm'
         | 'Terminating'
@@ -80,6 +92,12 @@ export type HealthProblem =
         | 'AheadOfLeader';
     }
   | { readonly kind: 'Reserved'; readonly ageMs: number; readonly expiresInMs: number | undefined }
+  /** `extra` are the members that only this one lists, and `missing` those that only the others list. */
+  | {
+      readonly kind: 'OtherMemberList';
+      readonly extra: readonly NamedMember[];
+      readonly missing: readonly NamedMember[];
+    }
   | { readonly kind: 'Behind'; readonly lag: bigint }
   | { readonly kind: 'NoReads'; readonly cause: Cause };
 
@@ -93,6 +111,8 @@ const REJECTED_SETTINGS: Partial<Readonly<Record<Cause['kind'], RejectedSetting>
   NotTls: 'tls',
   ClosedAtOnce: 'tls',
   ClosedInHandshake: 'tls',
+  ClosedAfterHandshake: 'tls',
+  CertificateRejected: 'tls',
   TlsAlert: 'tls',
   TlsError: 'tls',
   LoginRejected: 'login',

@@ -282,7 +282,7 @@ function buildViewFromList(
   const identities = identifyPods(list.members, cluster.pods, cluster.answers, list.clusterId);
   const context: HealthContext = {
     ...cluster,
-    listKey: list.key,
+    list,
     leader: leader.kind === 'confirmed' ? leader.id : null,
     identities,
     statuses: clusterStatuses,
@@ -340,7 +340,7 @@ function findMax(values: readonly bigint[]): bigint | null {
 interface HealthContext extends ClusterState {
   readonly answers: ReadonlyMap<string, Answer>;
   readonly proof: Situation['proof'];
-  readonly listKey: string;
+  readonly list: AgreedList;
   /** The confirmed leader, or null if there is none. */
   readonly leader: MemberId | null;
   readonly identities: Identities;
@@ -405,17 +405,19 @@ function listHealthProblems(
   { id, learner }: ListedMember,
   memberStatuses: readonly PodStatus[],
   pods: readonly string[],
-  { leader, listKey: agreedKey, corrupt, pods: allPods, reservations }: HealthContext,
+  { leader, list, corrupt, pods: allPods, reservations }: HealthContext,
 ): readonly HealthProblem[] {
   const memberPods = allPods.filter(({ name }) => pods.includes(name));
   const reservation = reservations.find(
     (candidate) => !candidate.isForTarget && pods.includes(candidate.pod),
   );
   const problems: readonly (HealthProblem | false)[] = [
-    // Learners don't serve MemberList.
-    memberStatuses.some(({ memberList }) =>
-      memberList === null ? !learner : toListKey(memberList) !== agreedKey,
-    ) && { kind: 'OtherMemberList' },
+    ...memberStatuses.map(({ memberList }) =>
+      // Learners don't serve MemberList.
+      memberList === null
+        ? !learner && { kind: 'NoMemberList' as const }
+        : compareLists(memberList, list),
+    ),
     memberStatuses.some((status) => status.leader === null || status.leader !== leader) && {
       kind: 'OtherLeader',
     },
@@ -429,6 +431,17 @@ function listHealthProblems(
     },
   ];
   return problems.filter((problem) => problem !== false);
+}
+
+/** Returns how a member's list differs from the agreed one, or false if it does not. */
+function compareLists(own: readonly ListedMember[], agreed: AgreedList): HealthProblem | false {
+  if (toListKey(own) === agreed.key) return false;
+  const extra = subtractMembers(own, agreed.members);
+  return { kind: 'OtherMemberList', extra, missing: subtractMembers(agreed.members, own) };
+}
+
+function subtractMembers(members: readonly ListedMember[], others: readonly ListedMember[]) {
+  return members.filter(({ id }) => !others.some((other) => other.id === id));
 }
 
 function getLag(

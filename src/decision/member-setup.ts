@@ -7,6 +7,10 @@ export interface MemberSetup {
   readonly container: string;
   /** The StatefulSet that owns the member's pod, or null. */
   readonly statefulSet: string | null;
+  /** Set if a custom resource controls the pod, as with an operator that runs bare pods. */
+  readonly customOwner?: { readonly kind: string; readonly name: string };
+  /** Set if etcd runs with `--force-new-cluster`, which drops all other members at each start. */
+  readonly forcesNewCluster?: true;
   /** The claims that hold the member's data directory and WAL. Empty unless both are known to be on a claim. */
   readonly claims: readonly string[];
   /** What etcdctl needs to reach the member from inside its container. */

@@ -1,6 +1,6 @@
 import type { OrdinalRange } from './ordinals.ts';
 import type { MemberId } from './member-id.ts';
-import type { MemberSetup } from './member-setup.ts';
+import { type MemberSetup, type TemplateUpdate } from './member-setup.ts';
 import type { Cause } from './cause.ts';
 
 // The input of a decision on deleting or evicting a pod. The pod under review is called the target.
@@ -76,6 +76,10 @@ export interface StatefulSetState extends OrdinalRange {
    * pod until the outdated pods are gone.
    */
   readonly isRecreating?: true;
+  /** The pods that were made from an earlier template. */
+  readonly outdatedPods?: readonly string[];
+  /** When a deleted pod comes back with the current template. Absent if it may not. */
+  readonly templateUpdate?: TemplateUpdate | undefined;
 }
 
 /** An EtcdGuard that selects the pod. */
@@ -92,8 +96,8 @@ export interface Guard {
   /** Set if the cluster had, and was expected to have, a single voter when it was last seen. */
   readonly hadOneVoter?: true;
   /**
-   * The StatefulSets that own the pods. Looked up only while a pod is terminating or a member has no pod. Used only
-   * in messages.
+   * The StatefulSets that own the pods. Looked up only while a pod is terminating or stopped, or a member has no pod.
+   * Used only in messages.
    */
   readonly statefulSets?: readonly StatefulSetState[];
   /** Set if the EtcdGuard lists its pods by address instead of using a selector. */
@@ -200,6 +204,8 @@ export interface PodFacts {
    * deleted. The value says where the data is. Absent if the data is safe or this was not checked.
    */
   readonly dataAtRisk?: string;
+  /** Set with `dataAtRisk` if the only risk is that the pod's claim could not be read. Used only in messages. */
+  readonly isClaimUnread?: true;
   /** Set if the pod's Ready condition is True. */
   readonly ready?: true;
   /** Set if the pod has a Ready condition that is not True. A guard from a file knows neither this nor `ready`. */

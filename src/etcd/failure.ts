@@ -78,6 +78,15 @@ export function classifyError(error: unknown): Failure {
   return classifyTransportError(code, cleanDetails(details));
 }
 
+/** Like `classifyError`, for a connection with TLS. */
+export function classifyTlsError(error: unknown): Failure {
+  const failure = classifyError(error);
+  // etcd checks its list of revoked certificates after the handshake, and then closes the connection without a word.
+  return failure.cause.kind === 'ClosedAtOnce'
+    ? { ...failure, cause: { kind: 'ClosedAfterHandshake' } }
+    : failure;
+}
+
 /** Classifies an error from a DNS look-up. */
 export function classifyLookupError(error: unknown): Failure {
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
@@ -115,7 +124,11 @@ function classifyProtocolError(text: string): Cause {
   const [, kind] = PROTOCOL_CAUSES.find(([pattern]) => pattern.test(text)) ?? [];
   if (kind !== undefined) return { kind };
   const alert = /SSL routines:.*?\balert (?<alert>[a-z ]+)/.exec(text)?.groups?.['alert'];
-  if (alert !== undefined) return { kind: 'TlsAlert', text: alert };
+  if (alert !== undefined)
+    return {
+      kind: /certificate|unknown ca/.test(alert) ? 'CertificateRejected' : 'TlsAlert',
+      text: alert,
+    };
   const isTlsError = /certificate|SSL routines|\bTLS\b|altnames|\balert\b/i.test(text);
   return { kind: isTlsError ? 'TlsError' : 'Other', text };
 }

@@ -6,6 +6,7 @@ import {
   buildErrorFailure,
   classifyError,
   classifyLookupError,
+  classifyTlsError,
   TIMED_OUT,
   type Failure,
   type Outcome,
@@ -121,7 +122,7 @@ export class MemberConnection {
     window: RequestWindow,
     token: Interceptor | null,
   ): Promise<Outcome<T>> {
-    const { clock, observer } = this.#context;
+    const { clock, observer, tls } = this.#context;
     const startMs = clock.now();
     if (startMs >= window.untilMs) return { ok: false, failure: TIMED_OUT };
     const interceptors =
@@ -131,7 +132,10 @@ export class MemberConnection {
     try {
       outcome = { ok: true, value: await session.run((client) => request.send(client, options)) };
     } catch (error) {
-      outcome = { ok: false, failure: classifyError(error) };
+      outcome = {
+        ok: false,
+        failure: tls === null ? classifyError(error) : classifyTlsError(error),
+      };
     }
     if (request.method !== null) {
       const seconds = (clock.now() - startMs) / 1000;

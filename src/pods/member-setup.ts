@@ -31,6 +31,7 @@ function getMemberSetup(container: Container, pod: Pod) {
     container: container.name,
     etcdctl: getEtcdctlOptions(container, etcdOptions),
     rejoin: getRejoinRequirements(container, etcdOptions),
+    ...(etcdOptions.isOn('force-new-cluster') && { forcesNewCluster: true as const }),
     // Empty unless both the data and the WAL are on claims.
     claims: claims.every((claim) => claim !== undefined) ? [...new Set(claims)] : [],
   };

@@ -99,7 +99,7 @@ export function formatHealthyVoters({ voters, healthyVoters }: DisplayedStatus):
 
 /** The members' answers in one round, and the pods that etcd-guard queried. */
 interface ObservedCluster extends RoundResult {
-  readonly pods: readonly Pick<PodFacts, 'name' | 'dataAtRisk'>[];
+  readonly pods: readonly Pick<PodFacts, 'name' | 'dataAtRisk' | 'setup'>[];
   /** The guard's selector in `kubectl get -l` syntax, if it has one. */
   readonly selector?: string | null;
   readonly placement?: Placement | undefined;
@@ -330,11 +330,7 @@ function compareByPodName(a: ObservedMember, b: ObservedMember): number {
 
 function buildResilientCondition({ view, pods, placement }: ObservedCluster): ConditionState {
   if (view.memberListState !== 'agreed') return UNKNOWN_CONDITION;
-  const weaknesses = findWeaknesses(
-    view,
-    pods.map(({ name }) => name),
-    placement,
-  );
+  const weaknesses = findWeaknesses(view, pods, placement);
   const [mostSevere] = weaknesses;
   if (mostSevere === undefined) {
     return buildTrueCondition(

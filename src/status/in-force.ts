@@ -23,6 +23,9 @@ const REASONS: readonly { reason: string; matches: (answer: FailedAnswer) => boo
 const NEVER_SEEN_MESSAGE =
   "no quorum of its etcd has ever been seen, so pods that can't be judged may be deleted";
 
+const LOOPBACK_HINT =
+  "An etcd that is embedded in another program may listen on loopback only, and then can't be guarded: label its StatefulSet etcd-guard.io/protect=disabled, or delete an EtcdGuard that you wrote";
+
 /** The members' answers, or the reason why etcd-guard could not query them. */
 type AnswersOrFailure =
   { readonly answers: ReadonlyMap<string, Answer> } | { readonly failure: string };
@@ -48,8 +51,9 @@ export function buildInForceCondition(
   const details = failures
     .map(({ pod, answer }) => `${pod}: ${describeCause(answer.cause)}`)
     .join('; ');
+  const message = `${NEVER_SEEN_MESSAGE}: ${details || 'its members answer, and form no quorum'}`;
   return buildFalseCondition(
     reason,
-    `${NEVER_SEEN_MESSAGE}: ${details || 'its members answer, and form no quorum'}`,
+    reason === 'NotInForceConnectionRefused' ? `${message}. ${LOOPBACK_HINT}` : message,
   );
 }

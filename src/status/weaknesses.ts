@@ -16,6 +16,8 @@ import {
   type Placement,
 } from './placement.ts';
 import { summarizeHealthProblem } from '../decision/messages/causes.ts';
+import type { PodFacts } from '../decision/situation.ts';
+import { buildAddMembersAdvice } from '../decision/messages/advice.ts';
 
 /**
  * A reason why a cluster would not survive the loss of a member or a node, even if all voters are healthy.
@@ -38,7 +40,7 @@ interface Weakness {
  */
 export function findWeaknesses(
   view: ClusterView,
-  pods: readonly string[],
+  pods: readonly Pick<PodFacts, 'name' | 'setup'>[],
   placement: Placement = { pods: [], nodes: [] },
 ): readonly Weakness[] {
   if (view.memberListState !== 'agreed') return [];
@@ -96,18 +98,25 @@ function checkDataAtRisk(view: ClusterView): readonly Weakness[] {
   return [{ reason: 'ClaimTerminating', sentence }];
 }
 
-function checkTooFewVoters(view: ClusterView, pods: readonly string[]): readonly Weakness[] {
+function checkTooFewVoters(
+  view: ClusterView,
+  pods: readonly Pick<PodFacts, 'name' | 'setup'>[],
+): readonly Weakness[] {
   const { voters } = view;
   if (voters >= MIN_RESILIENT_VOTERS) return [];
   const subject = voters === 1 ? 'its only voter' : 'either of its two voters';
   // The pods that certainly run no member. If the cluster has shrunk, these are the pods of the removed members.
-  const podsWithoutMember = pods.filter((pod) =>
-    view.candidateMemberIds(pod).every((id) => id === null),
-  );
+  const podsWithoutMember = pods
+    .map(({ name }) => name)
+    .filter((pod) => view.candidateMemberIds(pod).every((id) => id === null));
   const verb = podsWithoutMember.length === 1 ? 'runs' : 'run';
   const suffix =
     podsWithoutMember.length === 0 ? '' : ` (${formatNames(podsWithoutMember)} ${verb} no member)`;
-  const sentence = `etcd stops with the loss of ${subject}: add members until there are ${MIN_RESILIENT_VOTERS}${suffix}`;
+  const [advice] = buildAddMembersAdvice(
+    `add members until there are ${MIN_RESILIENT_VOTERS}`,
+    pods,
+  );
+  const sentence = `etcd stops with the loss of ${subject}: ${advice}${suffix}`;
   return [{ reason: 'TooFewVoters', sentence }];
 }
 

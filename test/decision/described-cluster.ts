@@ -269,6 +269,7 @@ function podOf(words: Words, name: string): PodFacts {
     setup: {
       container: 'etcd',
       statefulSet: 'etcd',
+      ...(words.lists('forced', name) && { forcesNewCluster: true as const }),
       claims: [`data-${name}`],
       etcdctl: { flags: [], hasUser: false },
       rejoin: { needsMemberAdd: true, needsStateVariable: false },
@@ -329,6 +330,7 @@ const CAUSES: Readonly<Record<string, Cause>> = {
   noAddress: { kind: 'NoAddress' },
   cordoned: { kind: 'NodeCordoned' },
   tls: { kind: 'TlsError', text: 'unknown ca' },
+  expired: { kind: 'CertificateRejected', text: 'certificate expired' },
   login: { kind: 'LoginRejected', text: 'authentication failed' },
 };
 

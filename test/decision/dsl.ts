@@ -37,6 +37,7 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   urls: 'members that list the host and client URL of another',
   named: 'members with another name, "" for none',
   terminating: 'other pods with a deletionTimestamp',
+  forced: 'pods that run with --force-new-cluster',
   cordoned: 'pods on cordoned nodes',
   outdated: 'pods whose StatefulSet has a newer template',
   newest: 'pods that were created after the others',

@@ -197,7 +197,7 @@ describe('the sentences for the main cases', () => {
     expect(verdictOf(situation('etcd-2', silent)).message).toBe(
       [
         "etcd-2 leads etcd cluster default/etcd, say the others, but doesn't answer (no answer within 3.0 s).",
-        'Next: retry in a few seconds: if it is down, they elect another.',
+        'Next: retry in a few seconds: if it is down, they elect another. If it goes on leading, check the network between it and etcd-guard.',
         '[member 2943212f5e2cf73, term 7; 2/3 voters healthy, quorum 2]',
       ].join('\n'),
     );

@@ -13,6 +13,7 @@ import {
   PemConverter,
   SubjectAlternativeNameExtension,
   X509CertificateGenerator,
+  X509CrlGenerator,
 } from '@peculiar/x509';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
@@ -96,6 +97,17 @@ export class CertificateAuthority {
     });
     const pkcs8 = await webcrypto.subtle.exportKey('pkcs8', keys.privateKey);
     return { cert: certificate.toString('pem'), key: PemConverter.encode(pkcs8, 'PRIVATE KEY') };
+  }
+
+  /** Returns a revocation list, in DER, of the certificates with these serial numbers. */
+  async listRevoked(serialNumbers: readonly string[]): Promise<Buffer> {
+    const list = await X509CrlGenerator.create({
+      issuer: this.#certificate.subject,
+      signingKey: this.#keys.privateKey,
+      signingAlgorithm: ALGORITHM,
+      entries: serialNumbers.map((number) => ({ serialNumber: number })),
+    });
+    return Buffer.from(list.rawData);
   }
 
   /** Issues into DIRECTORY/NAME.crt and NAME.key. */

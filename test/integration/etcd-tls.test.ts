@@ -1,5 +1,8 @@
-import { readFile } from 'node:fs/promises';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { X509Certificate } from 'node:crypto';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import type { TlsSettings } from '../../src/etcd/types.ts';
@@ -7,6 +10,9 @@ import { endpointsOf, kindsOf, Observations, statusOf } from '../etcd/asking.ts'
 import { CertificateAuthority } from '../harness/certificates.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';
+import { decide } from '../../src/decision/decide.ts';
+import { clusterOf } from '../decision/described-cluster.ts';
+import { parse } from '../decision/dsl.ts';
 
 let cluster: EtcdCluster;
 let settings: TlsSettings;
@@ -105,4 +111,38 @@ describe('TLS with client certificates', () => {
       all(expect.stringMatching(/^error: TLS settings that cannot be used: /)),
     );
   });
+});
+
+it('a denial blames the certificate of the guard if etcd has it on its revocation list', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'revoked-'));
+  const listFile = join(directory, 'revoked.crl');
+  // etcd reads the list for each connection, and compares only the serial numbers.
+  const signer = await CertificateAuthority.create();
+  await writeFile(listFile, await signer.listRevoked(['01']));
+  const args = [`--client-crl-file=${listFile}`];
+  const revoking = await startEtcdCluster({ names: ['a'], members: 1, clientCertAuth: true, args });
+  const { cert, key } = await revoking.issue({ commonName: 'borrowed' });
+  await writeFile(listFile, await signer.listRevoked([new X509Certificate(cert).serialNumber]));
+  const ca = await readFile(revoking.certificates?.caFile ?? '');
+  const tls = { ca, cert: Buffer.from(cert), key: Buffer.from(key), serverName: null };
+  const etcd = connectEtcd({ tls, auth: null }, new Observations());
+  onTestFinished(async () => {
+    etcd.close();
+    await revoking.stop();
+    await rm(directory, { recursive: true });
+  });
+  const { situation } = clusterOf(parse('delete voters=(a*) usesTls target=a'));
+  // etcd closes the connection while the client writes to it, which may also show as a reset.
+  await expect
+    .poll(
+      async () =>
+        decide({ ...situation, answers: await etcd.ask(endpointsOf(revoking.members), 5000) }),
+      { timeout: 20_000 },
+    )
+    .toMatchObject({
+      kind: 'deny',
+      message: expect.stringMatching(
+        /rejects etcd-guard's client certificate.*\nNext: put a certificate that etcd accepts/,
+      ),
+    });
 });

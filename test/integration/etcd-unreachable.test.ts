@@ -10,6 +10,7 @@ import { startEtcdCluster } from '../harness/etcd-cluster.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';
 import { resettingListener, silentListener, freePort } from '../harness/loopback.ts';
 import { until } from '../harness/until.ts';
+import { buildInForceCondition } from '../../src/status/in-force.ts';
 
 const WITHIN_MS = 800;
 const SILENT = `silent: no answer within 0.8 s`;
@@ -160,4 +161,20 @@ describe('one member', () => {
     expect(listener.connections()).toBe(0);
     await listener.close();
   });
+});
+
+it('a new guard says that nobody answers if members reset connections, have no address or a name that hangs', async () => {
+  const listener = await resettingListener();
+  await connected(
+    async (etcd) => {
+      for (const address of [listener.address, null, 'hangs.example:2379']) {
+        const answers = await etcd.ask([{ pod: 'etcd-0', address }], WITHIN_MS);
+        expect(
+          buildInForceCondition({ unknown: 'AllowUntilSeen' }, false, { answers }),
+        ).toMatchObject({ reason: 'NotInForceNoAnswer' });
+      }
+    },
+    { lookup: () => Promise.withResolvers<never>().promise },
+  );
+  await listener.close();
 });

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import type { Answer } from '../../src/decision/situation.ts';
 import { classifyError } from '../../src/etcd/failure.ts';
 import { buildInForceCondition } from '../../src/status/in-force.ts';
+import type { Cause } from '../../src/decision/cause.ts';
 
 it.each([
   [
@@ -17,4 +18,30 @@ it.each([
   ]);
   const condition = buildInForceCondition({ unknown: 'AllowUntilSeen' }, false, { answers });
   expect(condition).toMatchObject({ reason });
+});
+
+function buildCondition(cause: Cause) {
+  const answers = new Map<string, Answer>([['etcd-0', { kind: 'silent', cause }]]);
+  return buildInForceCondition({ unknown: 'AllowUntilSeen' }, false, { answers });
+}
+
+it.each<Cause>([
+  { kind: 'NodeCordoned' },
+  { kind: 'ContainerWaiting', reason: 'ImagePullBackOff' },
+  {
+    kind: 'ContainerEnded',
+    container: 'etcd',
+    exitCode: 1,
+    reason: null,
+    restarts: 7,
+    isStuck: true,
+  },
+])('nobody answers if the pods show $kind', (cause) => {
+  expect(buildCondition(cause)).toMatchObject({ reason: 'NotInForceNoAnswer' });
+});
+
+it('a refused connection may be that of an embedded etcd, which can opt out', () => {
+  expect(buildCondition({ kind: 'ConnectionRefused' })?.message).toMatch(
+    /listen on loopback only.*etcd-guard.io\/protect=disabled/,
+  );
 });

@@ -76,3 +76,9 @@ test.each([
 ])('three voters and a learner with %s: %s', (text, said) => {
   expect(resilienceOf(`voters=(a*,b,c) learners=(d) ${text}`)).toContain(said);
 });
+
+test('no members are to be added while a pod runs with --force-new-cluster', () => {
+  expect(resilienceOf('voters=(a*) forced=(a)')).toContain(
+    'its only voter: add no members yet: a runs with',
+  );
+});

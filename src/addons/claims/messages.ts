@@ -3,10 +3,14 @@ import {
   buildUnprotectAdvice,
   formatRemoveOwnersCommand,
 } from '../../decision/messages/deletion-protection.ts';
-import { findRemainingVoters, getMemberName } from '../../decision/cluster-view.ts';
+import {
+  findRemainingVoters,
+  getMemberName,
+  type MemberView,
+} from '../../decision/cluster-view.ts';
 import { BREAK_GLASS_ANNOTATION } from '../../decision/rules/break-glass.ts';
 import { buildRestoreAdvice, formatRepairLink } from '../../decision/messages/repair-page.ts';
-import { buildReplaceAdvice } from '../../decision/messages/replace-member.ts';
+import { buildReplaceAdvice, pointToReplacement } from '../../decision/messages/replace-member.ts';
 import { describeSeveralClusters } from '../../decision/messages/several-clusters.ts';
 import { describeSurplusMembers } from '../../decision/messages/surplus-members.ts';
 import {
@@ -21,6 +25,8 @@ import { toSingleLine } from '../../text/sanitize.ts';
 import { formatDenial, type Advice, type DenialParts } from '../../text/denial.ts';
 import { isPodReady, type ClaimDecision, type ClaimReason, type ClaimEvaluation } from './table.ts';
 import { describeHealthProblem, describeProofFailure } from '../../decision/messages/causes.ts';
+import { buildObstacleAdvice } from '../../decision/messages/obstacle.ts';
+import { buildAddMembersAdvice } from '../../decision/messages/advice.ts';
 
 /**
  * Formats the message and warnings of a decision. A denial says what would be lost and what to do next. An allowed
@@ -110,7 +116,7 @@ const MESSAGES: Readonly<
   ExemptCaller: (evaluation) =>
     describeUncheckedAllow(evaluation, 'policy.exempt names the caller'),
   NothingToLose: (evaluation) =>
-    `${formatNames(evaluation.situation.claim.pods)} comes back empty; the others have all data. Next: remove its member from etcd and add it again: see ${formatRepairLink('replace-a-member-and-its-volume')}`,
+    `${formatNames(evaluation.situation.claim.pods)} comes back empty; the others have all data. Next: remove its member from etcd and add it again: ${pointToReplacement(evaluation.situation.claim.pods, evaluation.situation)}`,
   AmbiguousGuard: (evaluation) => {
     const guardNames = formatNames(evaluation.situation.guards.map(toObjectKey));
     const why = `${describeClaimData(evaluation)}, and ${evaluation.situation.guards.length} EtcdGuards select its pod (${guardNames}).`;
@@ -123,7 +129,7 @@ const MESSAGES: Readonly<
       why: [
         `${describeClaimData(evaluation)}, and the others may not have all of it (${describeUnverifiable(evaluation)}).`,
       ],
-      next: [['retry once etcd is healthy'], buildOverrideAdvice(evaluation)],
+      next: [buildObstacleAdvice(evaluation.situation.obstacle), buildOverrideAdvice(evaluation)],
     },
   QuorumLost: (evaluation) => ({
     why: [`${describeClaimData(evaluation)}, which has no leader: this may be the last copy.`],
@@ -298,12 +304,26 @@ function buildRepairAdvice(evaluation: ClaimEvaluation): readonly Advice[] {
   );
   const surplus = describeSurplusMembers(others, evaluation);
   if (surplus !== null) return surplus.next;
+  const unread = evaluation.situation.pods.filter(({ isClaimUnread }) => isClaimUnread);
+  if (unread.length > 0)
+    return [
+      [
+        `retry once etcd-guard can read the claims of ${formatNames(unread.map(({ name }) => name))}`,
+      ],
+    ];
+  return buildVoterAdvice(others, evaluation);
+}
+
+function buildVoterAdvice(
+  others: readonly MemberView[],
+  { view, situation }: ClaimEvaluation,
+): readonly Advice[] {
   // If all voters work, the claims of the others are refused like this one, so none of them can be repaired first.
   const { healthy, losingData } = findRemainingVoters(view);
   if (losingData.length > 1 && healthy.length + losingData.length === view?.voters) {
     const names = formatNames(losingData.map(getMemberName));
-    const link = formatRepairLink('replace-a-member-and-its-volume');
-    return [[`replace ${names} one at a time, each by removing its member first: see ${link}`]];
+    const steps = pointToReplacement(losingData.map(getMemberName), situation);
+    return [[`replace ${names} one at a time, each by removing its member first: ${steps}`]];
   }
   const descriptions = others.flatMap((member) => {
     const why =
@@ -315,7 +335,9 @@ function buildRepairAdvice(evaluation: ClaimEvaluation): readonly Advice[] {
   if (descriptions.length > 0) return [[`first repair ${formatNames(descriptions)}`]];
   const hasLostVoters = view !== null && view.voters < view.expectedVoters;
   return [
-    [hasLostVoters ? 'wait for the members that restart, or add members' : 'add members first'],
+    hasLostVoters
+      ? ['wait for the members that restart, or add members']
+      : buildAddMembersAdvice('add members first', situation.pods),
   ];
 }
 

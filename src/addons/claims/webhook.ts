@@ -5,6 +5,7 @@ import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import { OperatorLookup } from '../../webhook/admission/operator-lookup.ts';
 import { allowed, denied } from '../../webhook/admission/response.ts';
 import {
+  describeFailedReview,
   INTERNAL_ERROR_MESSAGE,
   PATHS,
   createReviewHandler,
@@ -61,7 +62,8 @@ export function serveKubernetes(
     },
     onError({ reviewId, request }, error, message) {
       reportFailure(toObjectRequest(request), error, reporter);
-      const explanation = `etcd-guard has not checked whether ${request.name} holds data of etcd: ${message ?? INTERNAL_ERROR_MESSAGE}`;
+      const denial = `PersistentVolumeClaim ${request.name} may hold data of etcd. ${message ?? INTERNAL_ERROR_MESSAGE}`;
+      const warning = `etcd-guard has not checked whether ${request.name} holds data of etcd: ${describeFailedReview(error)}`;
       // Deny only if the claim appears to be etcd's: a failure of etcd-guard must not block other workloads' claims.
       const isListedInGuardStatus = context.isRecordedVolume(
         request.namespace,
@@ -70,8 +72,8 @@ export function serveKubernetes(
       return isListedInGuardStatus ||
         isLabelledAsEtcd(request.labels) ||
         ETCD_CLAIM_NAME.test(request.name)
-        ? denied(reviewId, { operation: 'delete', message: toSingleLine(explanation) })
-        : allowed(reviewId, { warnings: [explanation] });
+        ? denied(reviewId, { operation: 'delete', message: toSingleLine(denial) })
+        : allowed(reviewId, { warnings: [warning] });
     },
     onMalformed: (error) => reporter.logFailure({ err: new Error(error) }),
   });

@@ -23,6 +23,7 @@ import {
   describeMissingMemberList,
 } from '../../decision/messages/format.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
+import { buildObstacleAdvice } from '../../decision/messages/obstacle.ts';
 
 const REMOVAL_LINK = formatRepairLink('a-member-will-never-come-back');
 
@@ -66,6 +67,8 @@ export interface ClusterObservation {
   readonly lastCopyRisk?: LastCopyRisk | undefined;
   /** True if the failure to query etcd may go away by itself. */
   readonly isTransient?: boolean;
+  /** True if the claim of some pod could not be read. */
+  readonly hasUnreadClaim?: boolean;
 }
 
 /** One verdict for all removed pods together. It uses the reasons of the decision table for pods. */
@@ -189,7 +192,7 @@ function decideByCluster(shrink: Shrink, observation: ClusterObservation): Shrin
       next: lastCopyRisk.buildAdvice(shrink.guards[0]),
     });
   }
-  return decideByVoters(shrink, getVotersInPods(removedPods, view), view);
+  return decideByVoters(shrink, getVotersInPods(removedPods, view), observation);
 }
 
 /**
@@ -208,7 +211,7 @@ function mayDeleteData(
 function decideByVoters(
   shrink: Shrink,
   removedVoters: readonly MemberView[],
-  view: ClusterView,
+  { view, hasUnreadClaim }: ClusterObservation,
 ): ShrinkVerdict {
   const cluster = `etcd cluster ${toObjectKey(shrink.guards[0])}`;
   if (removedVoters.length === 0) {
@@ -223,7 +226,7 @@ function decideByVoters(
     const dataLossNote =
       losingData.length === 0
         ? ''
-        : ` besides ${formatNames(losingData.map(getMemberName))}, whose data is about to be deleted`;
+        : ` besides ${formatNames(losingData.map(getMemberName))}, whose ${hasUnreadClaim ? "claims can't all be read" : 'data is about to be deleted'}`;
     const voterSummary = `${remainingCount} of ${view.voters} voters would stay healthy${dataLossNote}; it needs ${requiredCount}`;
     return decideTooFewVoters(
       shrink,
@@ -261,8 +264,13 @@ function decideUnverifiable(
   if (shrink.from === 0 && shrink.deletesClaims) return denyClaimsOfStoppedSet(shrink);
   return deny('Unverifiable', {
     why: [`${describeShrink(shrink)} is refused: ${why}.`, describeDataLoss(shrink)],
-    next: [['retry once etcd can be judged'], ...buildAdvice(shrink)],
+    next: [buildRetryAdvice(observation), ...buildAdvice(shrink)],
   });
+}
+
+function buildRetryAdvice({ failure, isTransient }: ClusterObservation): Advice {
+  if (failure === null) return buildObstacleAdvice(null);
+  return buildObstacleAdvice({ kind: isTransient ? 'ReadFailed' : 'Misconfigured' });
 }
 
 /** Denies the deletion of a StatefulSet that has no replicas but owns claims. No retry would find its members. */

@@ -5,7 +5,7 @@ import {
 } from '../../webhook/admission/deadline.ts';
 import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import {
-  INTERNAL_ERROR_MESSAGE,
+  describeFailedReview,
   PATHS,
   createReviewHandler,
 } from '../../webhook/admission/review-handler.ts';
@@ -113,9 +113,9 @@ export function serveKubernetes(
       return reportVerdict(reviewId, toObjectRequest(result.request), verdict, reporter);
     },
     // Fail open, as if the webhook were unreachable: the deletion of each pod is still reviewed.
-    onError({ reviewId, request: [request] }, error, message) {
+    onError({ reviewId, request: [request] }, error) {
       reportFailure(toObjectRequest(request), error, reporter);
-      const warning = `etcd-guard has not checked this change: ${message ?? INTERNAL_ERROR_MESSAGE}`;
+      const warning = `etcd-guard has not checked this change: ${describeFailedReview(error)}`;
       return allowed(reviewId, { warnings: [warning] });
     },
     onMalformed: (error) => reporter.logFailure({ err: new Error(error) }),
@@ -298,6 +298,7 @@ function decideShrink(
     removedPods: removedPods.map(({ name }) => name),
     view,
     ...describeObstacle(obstacle),
+    hasUnreadClaim: evidence.pods.some(({ isClaimUnread }) => isClaimUnread),
     lastCopyRisk: deletesClaims ? findLastCopyRisk(removedPods, view, answers) : undefined,
   });
 }
@@ -336,7 +337,9 @@ function addDataLossWarning(
   );
   if (verdict.kind === 'deny' || podsLosingData.length === 0) return verdict;
   const podNames = formatNames(podsLosingData.map(({ name }) => name));
-  const warning = `The data of ${podNames} is lost with the pods, as its claims are being deleted: save a snapshot first (${formatRepairLink('save-a-snapshot')}).`;
+  const warning = podsLosingData.every(({ isClaimUnread }) => isClaimUnread)
+    ? `etcd-guard could not read the claims of ${podNames}, and has not checked that their data outlives the pods.`
+    : `The data of ${podNames} is lost with the pods, as its claims are being deleted: save a snapshot first (${formatRepairLink('save-a-snapshot')}).`;
   return { ...verdict, warnings: [...verdict.warnings, warning] };
 }
 

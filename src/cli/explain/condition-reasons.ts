@@ -79,12 +79,14 @@ export const FAILURE_REASONS: Explanations = {
   NotInForceConnectionRefused: [
     NOT_IN_FORCE,
     'Nothing listens at the address and port that the guard connects to.',
-    "Name etcd's client port in spec.members.port. A member that listens on 127.0.0.1 only can't be reached.",
+    "Name etcd's client port in spec.members.port.",
+    "An etcd that is embedded in another program may listen on loopback only, whatever ports its pod declares. It can't be guarded: `kubectl label statefulset NAME -n NS etcd-guard.io/protect=disabled`, or delete an EtcdGuard that you wrote.",
   ],
   NotInForceNoAnswer: [
     NOT_IN_FORCE,
-    "Members do not answer in time, or can't be found.",
-    "Open the network from the namespace etcd-guard to etcd's client port: look at NetworkPolicies and service meshes.",
+    "Members don't answer: they don't run, have no address, or their connections are reset or time out.",
+    'See whether the pods run: `kubectl get pods -n NS -o wide`.',
+    "If they do, open the network from the namespace etcd-guard to etcd's client port: look at NetworkPolicies and service meshes.",
   ],
   NotInForceTLS: [
     NOT_IN_FORCE,

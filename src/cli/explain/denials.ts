@@ -48,12 +48,14 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
       '… MEMBER is down',
       "Another member's container has exited, or its pod waits for a cordoned node.",
       'Uncordon that node, or read why it exited: `kubectl logs MEMBER -n NS`.',
+      'If a new template mends it, delete its pod: a rollout begins at the highest ordinal, and may not get that far.',
       `Only if the log says that it can't rejoin (its data is lost or broken, or it was removed), replace it (${SEE_REPLACEMENT_STEPS}).`,
     ],
     [
       '… MEMBER is not healthy',
       'Another member answers, but lags, has a CORRUPT alarm, disagrees with the others, or refuses the guard.',
       `Lag resolves by itself. For the other causes: \`${formatGuardCommand('status -n NS')}\`.`,
+      `If it keeps listing members that the others don't, as after an upgrade to etcd 3.6, replace it (${SEE_REPLACEMENT_STEPS}).`,
     ],
     [
       '… no pod, and StatefulSet NAME … will make none',
@@ -90,6 +92,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
       '… a cluster of … can spare none',
       'With one or two voters, the quorum is all of them.',
       'Add members. Or accept that etcd stops until the pod is back: set spec.policy.quorum of the EtcdGuard to Warn.',
+      'If its pod runs with --force-new-cluster, first take that out of the template, and restart the pod with break-glass. Its next start would drop the new members.',
     ],
     [
       '… only N of M expected voters are members',
@@ -127,12 +130,14 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
       "etcd-guard can't reach etcd cluster NAME",
       "No member answers: etcd is down, or the guard's connection settings are wrong.",
       'See whether the pods run: `kubectl get pods -n NS`.',
-      `If they do, check NetworkPolicies, and compare spec.members with what \`${formatGuardCommand('init -n NS')}\` prints.`,
+      'If they run but none is Ready, read their logs. If a new pod would mend it, use break-glass on one pod: data on a claim stays.',
+      `If they are Ready, check NetworkPolicies, and compare spec.members with what \`${formatGuardCommand('init -n NS')}\` prints.`,
     ],
     [
       '… worked before …',
-      "Members reject the guard's certificate or login: the certificates have expired, or the authority or the password has changed.",
-      `Follow ${formatRepairLink('the-certificate-authority-or-the-password-changes')}. If etcd has to restart, set spec.suspend of its EtcdGuard until it has restarted.`,
+      "Members reject the guard's certificate or login: a certificate has expired or is revoked, or the authority or the password has changed.",
+      "If the message says that etcd rejects the guard's client certificate, give the EtcdGuard another. etcd needs no restart for that.",
+      `Otherwise follow ${formatRepairLink('the-certificate-authority-or-the-password-changes')}. If etcd has to restart, set spec.suspend of its EtcdGuard until it has restarted.`,
       'A controller that was refused waits up to 17 minutes. The message has the command that makes it retry at once.',
     ],
     [
@@ -166,6 +171,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
       'A member that comes back empty under its old id exits at once, or votes and can lose acknowledged writes.',
       'If the message says that etcd needs or may need this copy, repair the other members first.',
       `If etcd is healthy, replace the member (${SEE_REPLACEMENT_STEPS}). The message has the commands filled in, if the pod shows how it starts.`,
+      'If an operator runs the pods without a StatefulSet, have the operator replace the member.',
       "If the message says that the guard can't talk to a member whose pod is Ready, check its certificate, the login and the network first.",
       'To remove the whole etcd, first set spec.suspend of its EtcdGuard. If it is scaled to 0 already, retry once its pods are gone.',
     ],
@@ -188,7 +194,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
   InternalError: [
     [
       "Refused, since etcd-guard can't find out …",
-      'The API server does not answer the guard, or a permission or the CRD is missing.',
+      'Or "ran out of time". The API server does not answer the guard, or a permission or the CRD is missing.',
       'Retry. If it lasts: `kubectl logs -n etcd-guard deploy/etcd-guard`.',
     ],
   ],

@@ -9,7 +9,7 @@ import {
 } from '../rule-context.ts';
 import { describeOperatorCheck } from '../operator.ts';
 import { formatBreakGlassCommand, describeInactiveBreakGlass } from '../rules/break-glass.ts';
-import type { TargetFacts } from '../situation.ts';
+import { type TargetFacts, type PodFacts } from '../situation.ts';
 import { describeLostNode } from './lost-node.ts';
 import { describeMissingVoters } from './missing-voters.ts';
 import {
@@ -20,6 +20,7 @@ import {
   formatClusterSummary,
   formatRetrySuffix,
 } from './format.ts';
+import { buildLogAdvice } from './unhealthy-member.ts';
 
 /** The parts of the message that denies a pod's deletion or eviction. */
 export interface PodDenial extends DenialParts {
@@ -70,10 +71,29 @@ function describeRiskWithoutLeader({ data }: TargetFacts): string {
     : 'data may be lost';
 }
 
+/** True if no pod is Ready or answers, so that the fault is etcd's own, and the target's data outlives its pod. */
+export function isHangingWithData({
+  guard,
+  situation: { target, pods, answers },
+}: RuleContext): boolean {
+  if (guard?.membersRunOnNodes === true || target.onLostNode === true) return false;
+  return (
+    target.data.kind === 'retained' &&
+    pods.length > 0 &&
+    pods.every(({ name, unready }) => unready === true && answers?.get(name)?.kind === 'silent')
+  );
+}
+
 function describeOverrideRisk(context: RuleContext): string {
   const { view, situation } = context;
   if (view?.leader.kind === 'leaderless') return describeRiskWithoutLeader(situation.target);
   if (findLastCopyRisk(context) !== null) return 'data may be lost';
+  if (isHangingWithData(context)) return 'its data stays';
+  return describeRiskToQuorum(context);
+}
+
+function describeRiskToQuorum(context: RuleContext): string {
+  const { view, situation } = context;
   if (view?.leader.kind !== 'confirmed' || !hasTooFewVoters(context))
     return 'unchecked, etcd may stop';
   if (isBelowExpectedQuorum(context)) return 'etcd runs on with too few voters';
@@ -96,7 +116,11 @@ export function describeVoterShortage(
   const hasLostVoters = voters < expectedVoters;
   if (voters <= 2 && !hasLostVoters) {
     const cause = `a cluster of ${voters === 1 ? 'one voter' : 'two voters'} can spare none`;
-    return { cause, next: [['add members until there are three']], offersOverride: true };
+    return {
+      cause,
+      next: [buildAddMembersAdvice('add members until there are three', context.situation.pods)],
+      offersOverride: true,
+    };
   }
   const { causes, next, isTransient } = describeMissingVoters(context);
   if (voters > 2 && !isBelowExpectedQuorum(context))
@@ -108,6 +132,18 @@ export function describeVoterShortage(
     next: [...next, buildRejoinAdvice(context), [lowerExpectedAdvice]],
     offersOverride: true,
   };
+}
+
+/** Returns `text`, the advice to add members, unless the next start of a pod would drop them again. */
+export function buildAddMembersAdvice(
+  text: string,
+  pods: readonly Pick<PodFacts, 'name' | 'setup'>[],
+): Advice {
+  const forced = pods.find(({ setup }) => setup?.forcesNewCluster);
+  if (forced === undefined) return [text];
+  return [
+    `add no members yet: ${forced.name} runs with --force-new-cluster (ETCD_FORCE_NEW_CLUSTER), so its next start drops them. Take that out of its template, and restart the pod first, with break-glass on it`,
+  ];
 }
 
 /**
@@ -128,7 +164,7 @@ function buildRejoinAdvice({ situation, view }: RuleContext): Advice {
 
 /** Advises on a proof that has failed. A member that answers but serves no read often waits for its disk. */
 export function buildFailedProofAdvice(context: RuleContext): readonly Advice[] {
-  const { proof, target } = context.situation;
+  const { proof } = context.situation;
   const stalledPods = context.remainingHealthyVoters
     .flatMap(({ pods }) => pods)
     .filter((pod) => proof?.get(pod)?.served === false);
@@ -136,9 +172,7 @@ export function buildFailedProofAdvice(context: RuleContext): readonly Advice[] 
   if (first === undefined)
     return [['retry in a few seconds; if that does not help, read the logs of etcd']];
   const text = `check the disk and the log of ${formatNames(stalledPods)}${formatRetrySuffix(context)}`;
-  return context.guard?.podsFrom === 'addresses' || context.guard?.membersRunOnNodes === true
-    ? [[text]]
-    : [[text, `kubectl logs ${first} -n ${target.namespace} --all-containers --tail=50`]];
+  return [buildLogAdvice(text, first, context)];
 }
 
 /** Returns a clause that compares the healthy voters that would remain with the number that is required. */

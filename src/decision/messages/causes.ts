@@ -1,6 +1,7 @@
-import { NO_ANSWER, type HealthProblem, type PodCause } from '../cause.ts';
+import { NO_ANSWER, type HealthProblem, type PodCause, type NamedMember } from '../cause.ts';
 import type { MemberView } from '../cluster-view.ts';
 import type { ProofFailure } from '../proof.ts';
+import { formatNames } from '../../text/names.ts';
 
 // The one place that puts causes into words. In all phrases, "it" is the member.
 
@@ -22,10 +23,11 @@ const PHRASES = {
   NotTls: 'TLS: it answers without TLS',
   ClosedAtOnce: 'it closed the connection at once (does it want TLS?)',
   ClosedInHandshake: 'TLS: it closed the connection during the handshake (does it speak TLS?)',
+  ClosedAfterHandshake: "TLS: it closed the connection once it had etcd-guard's certificate",
   NoMemberId: 'it answers Status without a member id',
   NoPod: 'it has no pod',
   NoKnownPod: 'no pod is known to run it',
-  OtherMemberList: 'gives another member list',
+  NoMemberList: 'gives no member list',
   OtherLeader: 'does not name the confirmed leader',
   CorruptAlarm: 'has a CORRUPT alarm',
   Terminating: 'its pod is terminating',
@@ -53,6 +55,7 @@ export function describeCause(cause: HealthProblem): string {
       return `TLS settings that cannot be used: ${cause.text}`;
     case 'LookupFailed':
       return `name look-up failed: ${cause.text}`;
+    case 'CertificateRejected':
     case 'TlsAlert':
       return `TLS: it rejected the handshake (${cause.text})`;
     case 'TlsError':
@@ -72,6 +75,8 @@ export function describeCause(cause: HealthProblem): string {
       return `authentication as '${cause.user}' failed: ${describeCause(cause.cause)}`;
     case 'NoStatus':
       return `${cause.first === null ? 'it answered MemberList' : describeCause(cause.first)}; then ${describeCause(cause.cause)}`;
+    case 'OtherMemberList':
+      return `gives another member list${listMembers(', which also has', cause.extra)}${listMembers(', and lacks', cause.missing)}`;
     case 'Reserved':
       return describeReservation(cause);
     case 'Behind':
@@ -94,6 +99,11 @@ export function summarizeHealthProblem(member: Pick<MemberView, 'problem'>): str
   return member.problem?.kind === 'Reserved'
     ? 'its deletion was allowed'
     : describeHealthProblem(member);
+}
+
+function listMembers(prefix: string, members: readonly NamedMember[]): string {
+  const names = members.map(({ id, name }) => `${name} ${id}`.trim());
+  return names.length === 0 ? '' : `${prefix} ${formatNames(names)}`;
 }
 
 function describeEndedContainer({

@@ -3,11 +3,11 @@ import type { MemberListState } from '../cluster-view.ts';
 import { withReadResults } from '../read-results.ts';
 import { type PodFacts, type Reservation, findCause } from '../situation.ts';
 import { describeCause, describeHealthProblem } from './causes.ts';
+import { formatNames, MAX_NAMES_SHOWN } from '../../text/names.ts';
 
 // Phrases that the messages of several rules share.
 
-/** The number of names that a message lists before it says "and N more". */
-export const MAX_NAMES_SHOWN = 5;
+export { formatNames, MAX_NAMES_SHOWN };
 
 /** Returns the name of the target, which is the pod under review. */
 export function getTargetName({ situation: { target } }: RuleContext): string {
@@ -57,12 +57,6 @@ export function formatClusterName(context: RuleContext): string {
 /** Returns, for example, `default/etcd`. Messages use this name for both the EtcdGuard and its cluster. */
 export function formatGuardName({ guard, situation: { target } }: RuleContext): string {
   return `${guard?.namespace ?? target.namespace}/${guard?.name ?? '?'}`;
-}
-
-/** Joins the first few names with commas and appends how many more there are. */
-export function formatNames(names: readonly string[], limit = MAX_NAMES_SHOWN): string {
-  const shown = names.slice(0, limit).join(', ');
-  return names.length > limit ? `${shown} and ${names.length - limit} more` : shown;
 }
 
 /**

@@ -13,10 +13,10 @@ import {
   describeSharedAddress,
   formatRetrySuffix,
 } from './format.ts';
-import { buildCertificateAdvice } from './rejected-credentials.ts';
 import { formatRepairLink } from './repair-page.ts';
-import { buildReplaceAdvice } from './replace-member.ts';
+import { buildReplaceAdvice, pointToReplacement } from './replace-member.ts';
 import { describeSurplusMembers } from './surplus-members.ts';
+import { buildOutdatedPodAdvice, buildUnhealthyAdvice } from './unhealthy-member.ts';
 
 /** A clause that explains why a voter does not count towards the quorum, and the suggested steps. */
 interface MissingVoter {
@@ -142,7 +142,10 @@ function describeDisruptedMember(
   );
   const reservation = situation.reservations.find(({ pod }) => member.pods.includes(pod));
   if (isTerminating || reservation === undefined) {
-    return { cause: `${name} is being deleted`, next: [[retry]], isTransient: true };
+    // A pod on a lost node stays Terminating for good.
+    const isOutOfReach = member.problem?.kind === 'Timeout' || member.problem?.kind === 'NoRoute';
+    const text = isOutOfReach ? `${retry}; if its pod stays Terminating, check its node` : retry;
+    return { cause: `${name} is being deleted`, next: [[text]], isTransient: true };
   }
   if (reservation.hypothetical)
     return { cause: `${name} would go first`, next: [[retry]], isTransient: true };
@@ -217,22 +220,52 @@ function getCandidatePods(
 function describeUnhealthyMember(member: MemberView, context: RuleContext): MissingVoter {
   const name = getMemberName(member);
   if (member.health === 'Unknown')
-    return describeDownMember(member, context) ?? describeSilentMember(member, context);
+    return withOutdatedPodAdvice(
+      name,
+      describeDownMember(member, context) ?? describeSilentMember(member, context),
+      context,
+    );
   if (member.health === 'Unhealthy') {
     const cause = `${name} is not healthy (${describeHealthProblem(member)})`;
-    const advice = buildCertificateAdvice(name, context);
+    const advice = buildUnhealthyAdvice(member, context);
     if (advice !== null) return { cause, next: [advice] };
     return { cause, next: [[`retry once ${name} is healthy again`]], hasGenericAdvice: true };
   }
+  return describeMemberLosingData(member, context);
+}
+
+function describeMemberLosingData(
+  member: MemberView,
+  { guard, situation }: RuleContext,
+): MissingVoter {
+  const name = getMemberName(member);
+  const pod = situation.pods.find((candidate) => candidate.name === name);
+  if (pod?.isClaimUnread === true)
+    return {
+      cause: `the claim of ${name} can't be read`,
+      next: [['retry once etcd-guard can read it']],
+    };
+  const advice: Advice =
+    pod?.setup?.customOwner === undefined
+      ? [`replace ${name} first. The steps`, formatGuardCommand('explain ClaimTerminating', guard)]
+      : [`replace ${name} first: ${pointToReplacement([name], situation)}`];
   return {
     cause: `${name} would lose its data with its pod (${member.dataAtRisk})`,
-    next: [
-      [
-        `replace ${name} first. The steps`,
-        formatGuardCommand('explain ClaimTerminating', context.guard),
-      ],
-    ],
+    next: [advice],
   };
+}
+
+/** A rollout begins at the highest ordinal, so it never reaches a stopped pod that its new template would mend. */
+function withOutdatedPodAdvice(
+  pod: string,
+  voter: MissingVoter,
+  context: RuleContext,
+): MissingVoter {
+  const answer = context.situation.answers?.get(pod);
+  const mayBeMended =
+    answer?.kind === 'silent' && answer.isStopped === true && answer.cause.kind !== 'NodeCordoned';
+  const advice = mayBeMended ? buildOutdatedPodAdvice(pod, context) : null;
+  return advice === null ? voter : { cause: voter.cause, next: [advice, ...voter.next] };
 }
 
 /** Describes a silent member whose pod status shows the cause. Returns null if it does not. */

@@ -1,6 +1,6 @@
 import type { Advice } from '../../text/denial.ts';
 import type { RuleContext } from '../rule-context.ts';
-import { type Answer, findCause } from '../situation.ts';
+import { type Answer, findCause, type Guard } from '../situation.ts';
 import { formatGuardName } from './format.ts';
 import { formatRetryCommand, formatSuspendCommand } from './guard-command.ts';
 import { formatRepairLink } from './repair-page.ts';
@@ -28,16 +28,8 @@ export function describeChangedCredentials(
     formatRetryCommand(situation.target),
   ] as const;
   if (rejectedSettings.has('tls') && guard.usesTls === true) {
-    return {
-      why: 'TLS worked before, so the certificate authority has changed, a certificate has expired, or spec.members.tls was edited.',
-      next: [
-        [
-          `to restart etcd with new ones, suspend its guard until that is done (see ${REPAIR_LINK})`,
-          formatSuspendCommand(guard),
-        ],
-        retry,
-      ],
-    };
+    const { why, next } = describeChangedTls(guard, context);
+    return { why, next: [...next, retry] };
   }
   if (!rejectedSettings.has('login')) return null;
   return {
@@ -55,6 +47,35 @@ export function describeChangedCredentials(
   };
 }
 
+function describeChangedTls(
+  guard: Guard,
+  context: RuleContext,
+): { readonly why: string; readonly next: readonly Advice[] } {
+  if ([...(context.situation.answers?.values() ?? [])].some(rejectsOwnCertificate)) {
+    return {
+      why: "TLS worked before, but etcd now rejects etcd-guard's client certificate: it has expired, is revoked, or is of another authority.",
+      next: [
+        [
+          `put a certificate that etcd accepts into spec.members.tls of EtcdGuard ${formatGuardName(context)}, or into the Secret named there`,
+        ],
+        [
+          `only if etcd has to restart for a new authority, suspend its guard until that is done (see ${REPAIR_LINK})`,
+          formatSuspendCommand(guard),
+        ],
+      ],
+    };
+  }
+  return {
+    why: 'TLS worked before, so the certificate authority has changed, a certificate has expired, or spec.members.tls was edited.',
+    next: [
+      [
+        `to restart etcd with new ones, suspend its guard until that is done (see ${REPAIR_LINK})`,
+        formatSuspendCommand(guard),
+      ],
+    ],
+  };
+}
+
 /** Returns the advice for a single member whose TLS connection with etcd-guard fails. Null for any other answer. */
 export function buildCertificateAdvice(
   pod: string,
@@ -62,6 +83,11 @@ export function buildCertificateAdvice(
 ): Advice | null {
   if (guard?.usesTls !== true || getRejectedSetting(situation.answers?.get(pod)) !== 'tls')
     return null;
+  if (rejectsOwnCertificate(situation.answers?.get(pod))) {
+    return [
+      `give etcd-guard a client certificate that ${pod} accepts, or restart ${pod} if it has the old authority: see ${REPAIR_LINK}`,
+    ];
+  }
   return [
     `renew the certificates of ${pod}, or restart it if it has the old authority: see ${REPAIR_LINK}`,
   ];
@@ -69,4 +95,10 @@ export function buildCertificateAdvice(
 
 function getRejectedSetting(answer: Answer | undefined) {
   return findRejectedSetting(findCause(answer));
+}
+
+/** True if etcd-guard has accepted the member's certificate, and the member has then refused etcd-guard's. */
+function rejectsOwnCertificate(answer: Answer | undefined): boolean {
+  const kind = findCause(answer)?.kind;
+  return kind === 'ClosedAfterHandshake' || kind === 'CertificateRejected';
 }

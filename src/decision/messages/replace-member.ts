@@ -27,7 +27,7 @@ type KubectlArgs = readonly string[];
 
 /**
  * Returns `text` with the command that replaces the member and its volume. If the command might not work for this etcd,
- * returns `text` with a link to the steps instead.
+ * returns `text` with a pointer to the steps instead.
  */
 export function buildReplaceAdvice(
   text: string,
@@ -35,9 +35,19 @@ export function buildReplaceAdvice(
   context: ReplaceContext,
 ): Advice {
   const command = member && formatReplacement(member, context);
-  return command
-    ? [text, command]
-    : [`${text}: see ${formatRepairLink('replace-a-member-and-its-volume')}`];
+  if (command) return [text, command];
+  return [`${text}: ${pointToReplacement(member?.pods ?? [], context.situation)}`];
+}
+
+/** Says where the steps are that replace the members of these pods. Ours are for the pods of a StatefulSet. */
+export function pointToReplacement(
+  names: readonly string[],
+  { pods }: Pick<Evidence, 'pods'>,
+): string {
+  const owner = pods.find(({ name }) => names.includes(name))?.setup?.customOwner;
+  return owner === undefined
+    ? `see ${formatRepairLink('replace-a-member-and-its-volume')}`
+    : `leave that to the operator of ${owner.kind} ${owner.name}, whose manual says how`;
 }
 
 function formatReplacement(member: MemberView, context: ReplaceContext): string | null {

@@ -39,6 +39,7 @@ import {
 } from '../messages/format.ts';
 import { allow, deny, type RuleResult, type Rule, type RuleMessages } from './rule.ts';
 import { describeProofFailure } from '../messages/causes.ts';
+import { buildSettingsAdvice } from '../messages/unhealthy-member.ts';
 
 // The rules and messages for the reason LeaderProtected: the target pod runs the leader, or a member that may be the
 // leader or is about to become the leader.
@@ -200,7 +201,11 @@ function describeConfirmedLeader(context: RuleContext): PodDenial {
         `${leaderClause}, say the others, but doesn't answer (${describeUnhealthyTarget(context)}).`,
         handOffFailure,
       ],
-      next: [['retry in a few seconds: if it is down, they elect another']],
+      next: [
+        buildSettingsAdvice(getTargetName(context), context) ?? [
+          'retry in a few seconds: if it is down, they elect another. If it goes on leading, check the network between it and etcd-guard',
+        ],
+      ],
     };
   }
   return describeAnsweringLeader(context, leaderClause, handOffFailure);

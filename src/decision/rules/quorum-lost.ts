@@ -30,7 +30,11 @@ export const messages: RuleMessages = {
       ],
       next:
         missing.length === 0
-          ? [['retry once the election has ended']]
+          ? [
+              [
+                'retry in a few seconds; if no leader is elected, check the logs of etcd and the network between its members',
+              ],
+            ]
           : [
               [`bring back ${formatNames(missing)}`, listPodsCommand],
               buildRestoreAdvice(context.situation),

@@ -8,12 +8,12 @@ import {
   type RuleContext,
 } from '../rule-context.ts';
 import { findProofFailure, buildProofStep } from '../proof.ts';
-import type { Obstacle } from '../situation.ts';
 import {
   buildFailedProofAdvice,
   describeDataAtRisk,
   formatPodDenial,
   type PodDenial,
+  isHangingWithData,
 } from '../messages/advice.ts';
 import {
   describeSilentPods,
@@ -23,6 +23,7 @@ import {
   getTargetName,
   describeMissingMemberList,
   listSilentPods,
+  formatRetrySuffix,
 } from '../messages/format.ts';
 import { describeChangedCredentials } from '../messages/rejected-credentials.ts';
 import { formatRepairLink } from '../messages/repair-page.ts';
@@ -36,6 +37,8 @@ import {
   type RuleMessages,
 } from './rule.ts';
 import { describeCause, describeProofFailure } from '../messages/causes.ts';
+import { buildLogAdvice } from '../messages/unhealthy-member.ts';
+import { buildObstacleAdvice } from '../messages/obstacle.ts';
 
 /*
  * The rules for deletions whose safety can't be verified, and their messages. An obstacle is something that keeps the
@@ -213,9 +216,15 @@ function describeUnreachable(context: RuleContext): PodDenial | null {
       `etcd-guard can't reach ${formatClusterName(context)} (${cause}), so ${getTargetName(context)} stays.`,
       describeDataAtRisk(context),
     ],
-    next: [[check]],
+    next: [isHangingWithData(context) ? buildHangingAdvice(context) : [check]],
     details: hasSingleCause ? formatNames(queriedPods) : describeSilentPods(context),
   };
+}
+
+function buildHangingAdvice(context: RuleContext): Advice {
+  const text =
+    'no pod is Ready, so the fault is in etcd. If a new pod would mend it, use the override on one pod. To see the log';
+  return buildLogAdvice(text, getTargetName(context), context);
 }
 
 /** Replaces the advice if there is no member list because members reject etcd-guard's certificate or login. */
@@ -271,25 +280,19 @@ function describeUnclearCluster(context: RuleContext): string | null {
   return `no quorum of voters agrees on a leader${formatSilentPodsSuffix(context)}`;
 }
 
-const OBSTACLE_ADVICE: Readonly<Record<Obstacle['kind'], string>> = {
-  OutOfTime: 'retry',
-  LedgerUnavailable: 'retry once that works',
-  ReadFailed: 'retry',
-  Misconfigured: 'fix that, then retry',
-};
-
 /** Returns the suggested steps for the cause. */
 function suggestNextSteps(context: RuleContext): readonly Advice[] {
   const { obstacle: currentObstacle } = context.situation;
-  if (currentObstacle !== null) return [[OBSTACLE_ADVICE[currentObstacle.kind]]];
+  if (currentObstacle !== null) return [buildObstacleAdvice(currentObstacle)];
   if (context.view?.memberListState === 'conflicting')
     return [[describeSeveralClusters(context.situation.answers).advice]];
   if (answersForAnotherCluster(context)) {
     const link = formatRepairLink('a-member-has-founded-its-own-cluster');
     return [[`check what it runs, and which cluster it has joined: see ${link}`]];
   }
-  if (context.view?.leader.kind !== 'confirmed' && listSilentPods(context).length > 0)
-    return [['retry once they answer']];
+  const silentPods = listSilentPods(context).map(({ name }) => name);
+  if (context.view?.leader.kind !== 'confirmed' && silentPods.length > 0)
+    return [[`bring back ${formatNames(silentPods)}${formatRetrySuffix(context)}`]];
   return buildFailedProofAdvice(context);
 }
 

@@ -19,7 +19,7 @@ import {
 import { hideHostNetworkIps } from './auto-made.ts';
 import { ClaimCache } from '../members/claims.ts';
 import { Connections } from '../connections/connections.ts';
-import { readDataAtRisk } from '../members/data-loss.ts';
+import { readDataAtRisk, type DataRisk } from '../members/data-loss.ts';
 import {
   getActiveEntries,
   toReservations,
@@ -71,7 +71,7 @@ export interface ClusterSnapshot extends LedgerSnapshot {
   /**
    * The `PodFacts.dataAtRisk` values by pod name: data on a persistent volume that would still be lost with its pod.
    */
-  readonly dataAtRiskByPod: ReadonlyMap<string, string>;
+  readonly dataAtRiskByPod: ReadonlyMap<string, DataRisk>;
   /** A caching API reader. It already holds the PersistentVolumeClaims that were read along with the pods. */
   readonly api: ApiGetter;
 }
@@ -188,11 +188,10 @@ export class ClusterReader {
     );
     const records = parseVolumeRecords(snapshot.object);
     const pods = podsWithUsableIps.map((pod) => {
-      const dataAtRisk = snapshot.dataAtRiskByPod.get(pod.name);
       const dataRecord = findPodRecord(records, pod, getMemberPort(guard.spec, pod));
       return {
         ...getPodFacts(pod, guard.spec),
-        ...(dataAtRisk !== undefined && { dataAtRisk }),
+        ...snapshot.dataAtRiskByPod.get(pod.name),
         ...(dataRecord !== null && { dataRecord }),
       };
     });

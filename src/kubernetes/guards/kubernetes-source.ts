@@ -315,7 +315,9 @@ export async function wrapApiError<T>(
     return await request;
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    const advice = adviceByCode[error.code] ?? 'retry once the API server answers.';
+    const advice =
+      adviceByCode[error.code] ??
+      (isTransient(error) ? 'retry once the API server answers.' : 'fix that, then retry.');
     const message = `Refused, since etcd-guard can't find out ${whatWasRead}: ${error.message}. Next: ${advice}`;
     throw new GuardSourceError(message, { cause: error, isTransient: isTransient(error) });
   }

@@ -1,7 +1,7 @@
 import type { ApiGetter } from '../api/api.ts';
 import { getDataRetention } from './data-retention.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
-import type { DataRetention } from '../../decision/situation.ts';
+import { type DataRetention, type PodFacts } from '../../decision/situation.ts';
 import {
   allOutlivePod,
   getClaimNames,
@@ -97,7 +97,9 @@ function getDataRetentionFromClaims(
   };
 }
 
-type DataLoss = readonly [podName: string, reason: string];
+export type DataRisk = Pick<PodFacts, 'dataAtRisk' | 'isClaimUnread'>;
+
+type DataLoss = readonly [podName: string, risk: DataRisk];
 
 /**
  * Finds the pods that will lose their data when they next terminate, although it is on persistent volumes. Returns the
@@ -108,7 +110,7 @@ export async function readDataAtRisk(
   { guard: { namespace, spec, ledger }, readAtMs }: Pick<LoadedGuard, 'guard' | 'readAtMs'>,
   claimCache: ClaimCache,
   remainingMs: TimeBudget,
-): Promise<ReadonlyMap<string, string>> {
+): Promise<ReadonlyMap<string, DataRisk>> {
   if (spec.members.runOn === 'Nodes') return new Map();
   const claims = pods.flatMap((pod) => getClaimNames(pod, getMemberPort(spec, pod)));
   await claimCache.prefetch(claims, remainingMs());
@@ -123,7 +125,9 @@ export async function readDataAtRisk(
       remainingMs,
     );
     if (retention.kind === 'retained' || retention.viaClaimDeletion !== true) return [];
-    return [[pod.name, retention.kind === 'lost' ? retention.where : retention.why]];
+    const dataAtRisk = retention.kind === 'lost' ? retention.where : retention.why;
+    const isClaimUnread = [...claimStates.values()].every((state) => state?.outlivesPod !== false);
+    return [[pod.name, { dataAtRisk, ...(isClaimUnread && { isClaimUnread }) }]];
   });
   // A claim that has a reservation may be deleted at any moment, so its data is at risk. The reservation is ignored
   // once the claim is gone or replaced. Given no pods, `getActiveEntries` returns only the entries for claims.
@@ -135,7 +139,9 @@ export async function readDataAtRisk(
         .catch(() => undefined);
       const isRemoved =
         currentClaim === null || (currentClaim !== undefined && currentClaim.metadata.uid !== uid);
-      return isRemoved ? [] : [[pod, `on claim ${claim}, whose deletion was allowed`]];
+      return isRemoved
+        ? []
+        : [[pod, { dataAtRisk: `on claim ${claim}, whose deletion was allowed` }]];
     },
   );
   return new Map((await Promise.all([...lossesByReservation, ...lossesByClaimState])).flat());

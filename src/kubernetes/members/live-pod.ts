@@ -11,6 +11,7 @@ import { formatAddress } from '../../webhook/server/listen.ts';
 import { getEtcdContainers } from './data-retention.ts';
 import { explainStoppedMember } from './stopped-member.ts';
 import type { PodCause } from '../../decision/cause.ts';
+import { toCustomResourceOwner } from './custom-owner.ts';
 
 /** The client port if neither the EtcdGuard nor the pod names one. */
 const CLIENT_PORT = 2379;
@@ -129,7 +130,9 @@ function getSetupFacts(pod: LivePod, port: number): Pick<PodFacts, 'setup'> {
   );
   const { apiVersion, kind, name = null } = pod.owner ?? {};
   const statefulSet = apiVersion === 'apps/v1' && kind === 'StatefulSet' ? name : null;
-  return setup === undefined ? {} : { setup: { ...setup, statefulSet } };
+  if (setup === undefined) return {};
+  const customOwner = toCustomResourceOwner(pod.owner);
+  return { setup: { ...setup, statefulSet, ...(customOwner && { customOwner }) } };
 }
 
 /**

@@ -42,7 +42,18 @@ function toState(
     firstOrdinal: getFirstOrdinal(set),
     replicas: set.spec?.replicas ?? 1,
     ...(usesRecreate(set) && hasOutdatedPod && { isRecreating: true }),
+    outdatedPods: pods.filter((pod) => hasEarlierTemplate(pod, set)).map((pod) => pod.name),
+    // An owner would revert an edit of ours, but its own template applies like any other.
+    templateUpdate: getTemplateUpdate({ ...set, metadata: {} }),
   };
+}
+
+function hasEarlierTemplate(pod: PodSnapshot, set: StatefulSet): boolean {
+  const [own, newest] = [getPodRevision(pod), getUpdateRevision(set)];
+  // Older controllers write no status after a refused deletion, so their status still names the earlier template.
+  return (
+    own !== undefined && (newest === null ? own === set.status?.updateRevision : own !== newest)
+  );
 }
 
 /** True if the controller deletes all outdated pods at once, and creates none until they are gone. */

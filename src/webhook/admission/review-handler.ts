@@ -9,6 +9,8 @@ import {
   type ReviewResponse,
 } from './response.ts';
 import { parseEnvelope, type ReviewTiming } from './request.ts';
+import { OutOfTimeError } from './deadline.ts';
+import { getErrorMessage } from '../../text/error.ts';
 
 /** Answers parsed AdmissionReviews. Never throws or rejects. */
 export type ReviewHandler = (review: unknown, timing: ReviewTiming) => Reply | Promise<Reply>;
@@ -28,7 +30,7 @@ interface Reviewer<Request extends object> {
    */
   parse(uid: string, request: Json): Request | string | null;
   evaluate(review: ReceivedReview<Request>): Promise<ReviewResponse>;
-  /** Builds the response after an error. `message` is meant for the caller; it is null for an internal error. */
+  /** Builds the response after an error. `message` is the text of a denial; it is null for an internal error. */
   onError(review: ReceivedReview<Request>, error: unknown, message: string | null): ReviewResponse;
   /** Called for a review that could not be parsed. */
   onMalformed(error: string): void;
@@ -66,9 +68,22 @@ async function evaluateAndReply<Request extends object>(
   try {
     return toReply(await reviewer.evaluate(review));
   } catch (error) {
-    const message = error instanceof GuardSourceError ? error.message : null;
-    return toReply(reviewer.onError(review, error, message));
+    return toReply(reviewer.onError(review, error, formatFailureDenial(error)));
   }
+}
+
+function formatFailureDenial(error: unknown): string | null {
+  if (error instanceof OutOfTimeError)
+    return `Refused, since etcd-guard ran out of time: ${error.message}. Next: retry.`;
+  return error instanceof GuardSourceError ? error.message : null;
+}
+
+/** Says why a review failed, for the warning on a request that is allowed all the same. */
+export function describeFailedReview(error: unknown): string {
+  if (error instanceof OutOfTimeError) return error.message;
+  return error instanceof GuardSourceError
+    ? getErrorMessage(error.cause ?? error)
+    : INTERNAL_ERROR_MESSAGE;
 }
 
 function toReply(body: ReviewResponse): Reply {

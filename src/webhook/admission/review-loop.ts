@@ -54,6 +54,8 @@ export interface ReviewKind<R extends ReviewSnapshot, S extends Evidence, Result
    * True if etcd's answers show that the read from Kubernetes was incomplete and must be repeated.
    */
   needsReread?(situation: S, cluster: GuardedCluster, view: ClusterView): boolean;
+  /** True if a denial may need the StatefulSets for its advice, although no pod is missing or terminating. */
+  needsStatefulSets?(situation: S, view: ClusterView): boolean;
 }
 
 const OUT_OF_TIME: Obstacle = { kind: 'OutOfTime' };
@@ -166,10 +168,11 @@ export class ReviewLoop<R extends ReviewSnapshot, S extends Evidence, Result> {
   /** Adds the StatefulSets if a pod is missing or terminating, so a denial can say whether the pod will come back. */
   async #withStatefulSets(cluster: GuardedCluster, situation: S, view: ClusterView): Promise<S> {
     const [guard] = situation.guards;
-    const isPodMissingOrTerminating =
+    const isNeeded =
+      this.#kind.needsStatefulSets?.(situation, view) === true ||
       situation.pods.some(({ terminating }) => terminating) ||
       view.members.some(({ pods }) => pods.length === 0);
-    if (!isPodMissingOrTerminating || guard === undefined || cluster.readStatefulSets === undefined)
+    if (!isNeeded || guard === undefined || cluster.readStatefulSets === undefined)
       return situation;
     const statefulSets = await cluster.readStatefulSets(this.#deadline.callTimeoutMs());
     return { ...situation, guards: situation.guards.with(0, { ...guard, statefulSets }) };

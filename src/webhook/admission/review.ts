@@ -1,4 +1,8 @@
-import { allMembersAnswer, type ClusterView } from '../../decision/cluster-view.ts';
+import {
+  allMembersAnswer,
+  type ClusterView,
+  countAllowedDisruptions,
+} from '../../decision/cluster-view.ts';
 import { needsSuccessor, decide, getClusterView } from '../../decision/decide.ts';
 import { withReadResults } from '../../decision/read-results.ts';
 import type {
@@ -185,6 +189,15 @@ class PodReview implements PodReviewKind {
       return false;
     this.#readBy = 'list';
     return true;
+  }
+
+  /** True if etcd can spare no member, and another pod is stopped, which a new template may mend. */
+  needsStatefulSets({ answers, target }: Situation, view: ClusterView): boolean {
+    const isAnotherPodStopped = [...(answers ?? [])].some(
+      ([pod, answer]) =>
+        pod !== target.name && answer.kind === 'silent' && answer.isStopped === true,
+    );
+    return isAnotherPodStopped && countAllowedDisruptions(view) === 0;
   }
 
   async #handOff(

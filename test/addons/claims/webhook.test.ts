@@ -70,7 +70,11 @@ interface Answer {
   readonly warnings: readonly string[];
 }
 
-async function answerTo(claim: string | KubernetesObject, by = reader): Promise<Answer> {
+async function answerTo(
+  claim: string | KubernetesObject,
+  by = reader,
+  timeoutMs = 5_000,
+): Promise<Answer> {
   const { handle } = serveKubernetes({
     reader: by,
     checkOperator: () => Promise.reject(new Error('no custom resource owns these claims')),
@@ -91,7 +95,7 @@ async function answerTo(claim: string | KubernetesObject, by = reader): Promise<
       oldObject: typeof claim === 'string' ? api.at('PersistentVolumeClaim', claim) : claim,
     },
   };
-  const at = { timeoutMs: 5_000, arrivedAtMs: performance.now() };
+  const at = { timeoutMs, arrivedAtMs: performance.now() };
   const { body } = await handle(review, at);
   const { response } = JSON.parse(JSON.stringify(body));
   const { status = {}, warnings = [] } = response;
@@ -722,4 +726,30 @@ describe.each([10, 100])('beside %i other EtcdGuards', (count) => {
       verb === 'list' && plural === 'pods' && name === '' ? new ApiError('timeout', 'late') : null;
     expect(await isFor('data-etcd-2')).toBe('DataInUse');
   });
+});
+
+it('a review that runs out of time says so, whether it refuses or allows', async () => {
+  api.hold = () => Promise.withResolvers<void>().promise;
+  expect((await answerTo('data-etcd-2', reader, 50)).message).toBe(
+    'PersistentVolumeClaim data-etcd-2 may hold data of etcd. Refused, since etcd-guard ran out of time: its pods were not read in time. Next: retry.',
+  );
+  expect((await answerTo(api.put(claimObject('data-db-2')), reader, 50)).warnings).toEqual([
+    'etcd-guard has not checked whether data-db-2 holds data of etcd: its pods were not read in time',
+  ]);
+});
+
+it('the member in an operator’s bare pod is the operator’s to replace', async () => {
+  const pod = podObject('etcd-2', { spec: claimingSpec('etcd-2') });
+  const owner = {
+    apiVersion: 'etcd.example.com/v1',
+    kind: 'EtcdMember',
+    name: 'kv-2',
+    uid: 'kv',
+    controller: true,
+  };
+  api.put({ ...pod, metadata: { ...pod.metadata, ownerReferences: [owner] } });
+  const advice = 'leave that to the operator of EtcdMember kv-2';
+  expect((await answerTo('data-etcd-2')).message).toContain(advice);
+  etcd.stop('etcd-2');
+  expect((await answerTo('data-etcd-2')).warnings).toEqual([expect.stringContaining(advice)]);
 });

@@ -256,8 +256,19 @@ it('while the EtcdGuards can’t be read it is allowed with a warning: each pod 
     plural === 'etcdguards' ? new ApiError('timeout', 'it did not answer') : null;
   const [answer, warning] = await answerTo(scaling(0));
   expect(answer).toBe('allowed');
-  expect(warning).toMatch(/^etcd-guard has not checked this change: /);
+  expect(warning).toBe('etcd-guard has not checked this change: it did not answer');
   expect(JSON.parse(log)).toMatchObject({ msg: 'could not judge a StatefulSet' });
+});
+
+it('claims that can’t be read are not said to be deleted', async () => {
+  api.put(guardObject({ spec: { policy: { shutdown: 'Allow' } } }));
+  api.fault = ({ plural }) =>
+    plural === 'persistentvolumeclaims' ? new ApiError('timeout', 'late') : null;
+  const answer = await answerTo(scaling(0));
+  expect([answer[0], answer.at(-1)]).toEqual([
+    'allowed',
+    'etcd-guard could not read the claims of etcd-0, etcd-1, etcd-2, and has not checked that their data outlives the pods.',
+  ]);
 });
 
 it('while etcd can’t be judged it is refused', async () => {

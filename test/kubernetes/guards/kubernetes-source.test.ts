@@ -1109,3 +1109,53 @@ test('thousands of guards: nothing is connected to before it is needed', async (
   await lazy.read(deletion('web-1', { metadata: { labels: { app: 'web' } } }), 1_000);
   expect(connect).not.toHaveBeenCalled();
 });
+
+describe('the advice of a denial', () => {
+  test('to an only voter with --force-new-cluster is to restart it before members are added', async () => {
+    etcd = new FakeEtcd(['etcd-0']);
+    const env = [{ name: 'ETCD_FORCE_NEW_CLUSTER', value: 'true' }];
+    const pod = { spec: { containers: [{ name: 'etcd', env }] } };
+    api = new FakeKubernetes(guardObject(), podObject('etcd-0', pod));
+    source = newSource();
+    expect(await refusalOf(deleting('etcd-0', pod))).toMatch(
+      /Next: add no members yet: etcd-0 runs with --force-new-cluster.*restart the pod first.*\nOverride/,
+    );
+  });
+
+  const DELETE = 'kubectl delete pod etcd-0 -n default';
+  const PATCH = `kubectl patch statefulset etcd -p '{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}' -n default`;
+
+  test.each([
+    ['old', { rollingUpdate: { partition: 0 } }, DELETE],
+    ['old', { type: 'RollingUpdate' }, `${PATCH} && ${DELETE}`],
+    ['old', { rollingUpdate: { partition: 1 } }, undefined],
+    ['new', { rollingUpdate: { partition: 0 } }, undefined],
+  ])(
+    'beside a pod that lacks its image, has the %s template and the strategy %j is %s',
+    async (revision, updateStrategy, command) => {
+      const set = {
+        ...statefulSetObject('etcd', 3),
+        spec: { replicas: 3, updateStrategy },
+        status: { updateRevision: 'new' },
+      };
+      api.put(set);
+      const labels = { app: 'etcd', 'controller-revision-hash': revision };
+      const containerStatuses = [
+        { name: 'etcd', state: { waiting: { reason: 'ImagePullBackOff' } } },
+      ];
+      api.put(podObject('etcd-0', { owner: 'etcd', labels, status: { containerStatuses } }));
+      etcd.stop('etcd-0');
+      const refusal = await refusalOf(deleting('etcd-2'));
+      expect(refusal).toMatch(/^deny QuorumAtRisk: .*ImagePullBackOff/);
+      expect(/Next: if the new template mends etcd-0.*\n {2}(.*)/.exec(refusal)?.[1]).toBe(command);
+    },
+  );
+
+  test('is not to replace a member whose claim could not be read', async () => {
+    api.put(podObject('etcd-1', { spec: claimingSpec('etcd-1') }));
+    failing('persistentvolumeclaims', 'get', new ApiError('timeout', 'late'));
+    expect(await refusalOf(deleting('etcd-2'))).toMatch(
+      /the claim of etcd-1 can't be read\.\n.*\nNext: retry once/,
+    );
+  });
+});

@@ -1,0 +1,84 @@
+import type { Advice } from '../../text/denial.ts';
+import { findRejectedSetting } from '../cause.ts';
+import { getMemberName, type MemberView, isLeader } from '../cluster-view.ts';
+import type { RuleContext } from '../rule-context.ts';
+import { findCause } from '../situation.ts';
+import { formatGuardName, formatRetrySuffix } from './format.ts';
+import { buildCertificateAdvice } from './rejected-credentials.ts';
+import { formatRepairLink } from './repair-page.ts';
+import { pointToReplacement } from './replace-member.ts';
+
+/** Advises on a member that answers, but is not healthy. Returns null if waiting is enough. */
+export function buildUnhealthyAdvice(member: MemberView, context: RuleContext): Advice | null {
+  const name = getMemberName(member);
+  switch (member.problem?.kind) {
+    case 'Behind':
+      return null;
+    // The review was nearly out of time, and did not wait for the member as long as usual.
+    case 'Timeout':
+    case 'NameTimeout':
+      return null;
+    case 'OtherMemberList':
+      // A member that is cut off or lags has only missed a change of the list.
+      if (!hasCaughtUp(member, context)) return buildCheckAdvice(name, context);
+      return [
+        `unless a member is being added or removed right now, waiting does not help. Replace ${name}: ${pointToReplacement(member.pods, context.situation)}`,
+      ];
+    case 'CorruptAlarm':
+      return [
+        `replace ${name}, and disarm the alarm: see ${formatRepairLink('an-alarm-is-raised')}`,
+      ];
+    default:
+      return buildSettingsAdvice(name, context) ?? buildCheckAdvice(name, context);
+  }
+}
+
+function hasCaughtUp(member: MemberView, { guard, view, situation }: RuleContext): boolean {
+  const answer = situation.answers?.get(getMemberName(member));
+  const followsLeader = answer?.kind === 'status' && isLeader(view, answer.leader);
+  return followsLeader && Number(member.lag) < (guard?.policy.maxRaftLag ?? 0);
+}
+
+function buildCheckAdvice(pod: string, context: RuleContext): Advice {
+  const text = `retry in a few seconds; if that lasts, check the network and the log of ${pod}`;
+  return buildLogAdvice(text, pod, context);
+}
+
+/** Advises on a member that rejects the EtcdGuard's connection settings. Returns null for any other member. */
+export function buildSettingsAdvice(pod: string, context: RuleContext): Advice | null {
+  const setting = findRejectedSetting(findCause(context.situation.answers?.get(pod)));
+  if (setting === null) return null;
+  return (
+    buildCertificateAdvice(pod, context) ?? [
+      `make ${pod} and spec.members of EtcdGuard ${formatGuardName(context)} agree${formatRetrySuffix(context)}`,
+    ]
+  );
+}
+
+/** Returns `text` with the command that prints the member's log, if the member runs in its pod. */
+export function buildLogAdvice(
+  text: string,
+  pod: string,
+  { guard, situation }: RuleContext,
+): Advice {
+  return guard?.podsFrom === 'addresses' || guard?.membersRunOnNodes === true
+    ? [text]
+    : [text, `kubectl logs ${pod} -n ${situation.target.namespace} --all-containers --tail=50`];
+}
+
+/** Advises deleting a stopped pod that has an outdated template. Returns null for any other pod. */
+export function buildOutdatedPodAdvice(pod: string, { guard }: RuleContext): Advice | null {
+  const set = guard?.statefulSets?.find(({ outdatedPods }) => outdatedPods?.includes(pod));
+  if (guard === null || set?.templateUpdate === undefined) return null;
+  const partition = `'{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}'`;
+  const commands = [
+    ...(set.templateUpdate === 'NeedsPartition'
+      ? [`patch statefulset ${set.name} -p ${partition}`]
+      : []),
+    `delete pod ${pod}`,
+  ];
+  return [
+    `if the new template mends ${pod}, delete that pod: it has the old one, and the rollout does not get to it`,
+    commands.map((args) => `kubectl ${args} -n ${guard.namespace}`).join(' && '),
+  ];
+}
