@@ -22,6 +22,9 @@ const DENIED = `ValidatingAdmissionPolicy '${POLICY}' with binding '${POLICY}' d
 const LABEL = 'etcd-guard.io/protect';
 const CONTROLLER_MANAGER = 'system:kube-controller-manager';
 const LAST_CHECK = '2030-01-01T12:00:00Z';
+/** Owners that are gone. No garbage collector runs here. */
+const SET = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'etcd', uid: 'gone' };
+const CLAIM = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', name: 'data', uid: 'gone-too' };
 /** The API server follows policies, namespaces and EtcdGuards with a delay, and new kinds with one of up to 30 s. */
 const POLL = { timeout: 60_000, interval: 50 };
 
@@ -192,7 +195,7 @@ describe('the policy of deletion protection, without a guard,', { timeout: 120_0
     const etcd = await createEtcd({
       policy: { exempt: ['alice', 'group:storage'] },
       // Another policy holds etcd-guard's account to these.
-      guard: { labels: { 'etcd-guard.io/made-by': 'auto-protect' } },
+      guard: { labels: { 'etcd-guard.io/made-by': 'auto-protect' }, ownerReferences: [SET, CLAIM] },
     });
     await expectRefused(etcd);
     const client = await api.client({ user, groups: [...groups, 'system:masters'] });
@@ -210,6 +213,13 @@ describe('the policy of deletion protection, without a guard,', { timeout: 120_0
     expect(await tryDelete(etcd.claim)).not.toContain('Argo CD');
   });
 
+  it('refuses the garbage collector an EtcdGuard that its claims do not own yet', async () => {
+    const etcd = await createEtcd({ guard: { ownerReferences: [SET] } });
+    await expectRefused(etcd);
+    const collector = await api.client({ user: GARBAGE_COLLECTOR, groups: ['system:masters'] });
+    expect(await listRefused(etcd, collector).finally(() => collector.close())).toEqual(KINDS);
+  });
+
   it('judges each etcd of a namespace by its own EtcdGuard, also in a collection', async () => {
     const open = await createEtcd({ policy: { deletionProtection: false } });
     const kept = await addEtcd(`shop-${count}`, 'kv', {});
@@ -222,7 +232,10 @@ describe('the policy of deletion protection, without a guard,', { timeout: 120_0
   });
 
   it('lets go what is terminating already, and all of a namespace that is', async () => {
-    const etcd = await createEtcd({ ...breakGlass('x'), guard: { finalizers: ['example.com/a'] } });
+    const etcd = await createEtcd({
+      ...breakGlass('x'),
+      guard: { finalizers: ['example.com/a'], ownerReferences: [CLAIM] },
+    });
     await api.admin.delete(etcd.claim);
     await api.admin.patch(etcd.claim, { metadata: { annotations: null } });
     const collector = await api.client({ user: GARBAGE_COLLECTOR, groups: ['system:masters'] });
@@ -272,8 +285,7 @@ describe('the policy of deletion protection, without a guard,', { timeout: 120_0
   });
 
   it('tells the garbage collector how a claim loses its owner', async () => {
-    const owner = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'etcd', uid: 'gone' };
-    const etcd = await createEtcd({ claim: { ownerReferences: [owner] } });
+    const etcd = await createEtcd({ claim: { ownerReferences: [SET] } });
     await expectRefused(etcd);
     const collector = await api.client({ user: GARBAGE_COLLECTOR, groups: ['system:masters'] });
     const refusal = await tryDelete(etcd.claim, collector).finally(() => collector.close());

@@ -54,7 +54,7 @@ spec:
     - expression: request.kind.kind != 'Namespace'
       messageExpression: "'This namespace has the data of ' + variables.cluster + ', which has deletion protection. To delete the data, first ' + variables.lift"
       reason: Forbidden
-    - expression: variables.target.metadata.uid != variables.guard.metadata.uid || variables.isNamespaceTerminating || variables.isGarbageCollector || request.userInfo.username == 'system:serviceaccount:etcd-guard:etcd-guard'
+    - expression: variables.target.metadata.uid != variables.guard.metadata.uid || variables.isNamespaceTerminating || variables.isGarbageCollector && variables.target.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == 'PersistentVolumeClaim') || request.userInfo.username == 'system:serviceaccount:etcd-guard:etcd-guard'
       messageExpression: "'This EtcdGuard keeps the claims of ' + variables.cluster + ', which has deletion protection. To leave them unprotected, first ' + variables.lift"
       reason: Forbidden
     - expression: "!variables.guard.status.volumes[?variables.target.metadata.uid].?claim.hasValue() || variables.isNamespaceTerminating || variables.target.?status.?phase.orValue('') == 'Lost' || variables.hasBreakGlass || has(variables.guard.status.leader) && variables.isReviewed"

@@ -93,12 +93,13 @@ spec:
       messageExpression: >-
         'This namespace has the data of ' + variables.cluster + ', which has deletion protection.
         To delete the data, first ' + variables.lift
-    # In a namespace that is Terminating nothing is kept, or it would hang. The garbage collector takes an EtcdGuard of
-    # auto-protect only after its last claim.
+    # In a namespace that is Terminating nothing is kept, or it would hang. The garbage collector takes an EtcdGuard that
+    # claims own only after the last of them. Claims become owners some time after they are recorded.
     - expression: >-
         variables.target.metadata.uid != variables.guard.metadata.uid ||
         variables.isNamespaceTerminating ||
-        variables.isGarbageCollector ||
+        variables.isGarbageCollector &&
+        variables.target.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == 'PersistentVolumeClaim') ||
         request.userInfo.username == 'system:serviceaccount:etcd-guard:etcd-guard'
       reason: Forbidden
       messageExpression: >-
