@@ -48,10 +48,11 @@ END
   "$kubectl" kustomize "$scratch" >"$dir/$2"
 }
 
-# As deploy/kustomization.yaml has them.
-conditions="$(printf '../deploy/webhook/components/%s, ' match-conditions deletion-protection etcd-only)"
+# As deploy/kustomization.yaml has them. Its admission policy comes apart, since before 1.30 it would fail the apply.
+conditions="$(printf '../deploy/webhook/components/%s, ' match-conditions etcd-only)"
 render webhook install.yaml "$conditions"
 render overlays/webhook/cert-manager install-cert-manager.yaml "$conditions"
 render overlays/webhook/fail-open install-fail-open.yaml "$conditions"
 render overlays/webhook/legacy install-legacy.yaml
 render etcd etcd.yaml
+cp "$root/deploy/webhook/components/deletion-protection/policy.yaml" "$dir/deletion-protection.yaml"

@@ -145,6 +145,9 @@ it('the upgrade from the release before deletion protection, and its rollback, l
   expect(await readStored('stays')).toEqual({ ...isProtected, deletionProtection: undefined });
   await deleteStatefulSet('after');
   for (const namespace of ['before', 'after']) {
+    await expect
+      .poll(() => readStored(namespace), POLL)
+      .toMatchObject({ claims: 3, owners: claimOwners });
     await expect.poll(() => tryRemove(getClaimsPath(namespace)), POLL).toBe('allowed');
     await isGone(api, getGuardPath(namespace), POLL.timeout);
   }

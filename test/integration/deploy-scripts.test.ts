@@ -154,19 +154,20 @@ describe('scripts/release-manifests.sh', () => {
     expect(await release(image)).toMatchObject({ exitCode: 0 });
     const files = (await readdir(scratch.path)).toSorted();
     expect(files).toEqual([
+      'deletion-protection.yaml',
       'etcd.yaml',
       'install-cert-manager.yaml',
       'install-fail-open.yaml',
       'install-legacy.yaml',
       'install.yaml',
     ]);
-    for (const file of files.filter((name) => name !== 'etcd.yaml')) {
+    for (const file of files.filter((name) => name.startsWith('install'))) {
       const objects = objectsIn(await readFile(join(scratch.path, file), 'utf8'));
       expect(workload(only(objects, 'Deployment')).container.image).toBe(image);
       const webhooks = JSON.stringify(only(objects, 'ValidatingWebhookConfiguration'));
       expect(webhooks.includes('looks-like-etcd')).toBe(file !== 'install-legacy.yaml');
-      const hasPolicy = objects.some(({ kind }) => kind === 'ValidatingAdmissionPolicyBinding');
-      expect(hasPolicy).toBe(file !== 'install-legacy.yaml');
+      // Servers before 1.30 take these files, too.
+      expect(objects.map(({ kind }) => kind)).not.toContain('ValidatingAdmissionPolicy');
     }
     expect((await readdir(ROOT)).filter((name) => name.startsWith('.release'))).toEqual([]);
   });
