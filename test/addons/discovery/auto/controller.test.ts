@@ -132,6 +132,11 @@ async function relabel(value: string | null): Promise<void> {
   await pass();
 }
 
+/** Removes the label every five seconds, as a tool might. */
+async function fight(minutes: number): Promise<void> {
+  for (let second = 0; second < 60 * minutes; second += 5) await relabel(null);
+}
+
 describe('a new etcd', () => {
   it('gets nothing until it is Ready; then a dry run, the label, and a guard with nothing copied', async () => {
     const metadata = { labels: { 'argocd.argoproj.io/instance': 'shop' }, annotations: { a: 'b' } };
@@ -476,9 +481,6 @@ describe('a guard that was made', () => {
   it('has the label put back once a minute if a tool keeps removing it', async () => {
     const countRestored = () =>
       eventReasons().filter((reason) => reason === 'LabelRestored').length;
-    const fight = async (minutes: number) => {
-      for (let second = 0; second < 60 * minutes; second += 5) await relabel(null);
-    };
     await fight(3);
     const before = countRestored();
     await fight(10);
@@ -858,10 +860,11 @@ describe('a guard with recorded claims', () => {
   });
 });
 
+const setField = (deletionProtection: boolean | null) =>
+  edit({ spec: { policy: { deletionProtection } } });
+
 describe('deletion protection', () => {
   const FIELD = 'spec.policy.deletionProtection';
-  const setField = (deletionProtection: boolean | null) =>
-    edit({ spec: { policy: { deletionProtection } } });
 
   it('is part of a new guard', async () => {
     start({ deletionProtection: true });
