@@ -20,7 +20,7 @@
 #                      or without a way to npm's registry, from the same commands and files. The image of
 #                      etcd is this machine's etcd, under the name that deploy/etcd gives
 #
-# It needs kubectl, curl, openssl, and for a local build root. Exit code: 0 if everything came out as announced,
+# It needs kubectl, curl, openssl, Helm (scripts/helm.sh), and for a local build root. Exit code: 0 if everything came out as announced,
 # 1 if something did not, 2 for wrong usage, 3 if there is no cluster to run it on.
 set -euo pipefail
 
@@ -669,14 +669,33 @@ is_protected_again() {
   story_leader_is_refused
 }
 
-# The etcd with TLS, as if nobody had ever protected it.
-protected_by_itself() {
-  story_heading 'An etcd without an EtcdGuard, a label or a Role is protected without a command'
-  story_succeeds delete etcdguards,rolebindings,roles --all -n etcd
-  story_succeeds label namespace etcd etcd-guard.io/protect-
-  with_components injection auto-protect
+# run_helm ARGUMENT...: prints a command of Helm and runs it in the checkout, with the cluster and the image of this run.
+run_helm() {
+  local program options=("${kubectl[@]:1}")
+  program="$("$root/scripts/helm.sh")" || die 'there is no Helm'
+  [ -z "$context" ] || options=(--kube-context "$context")
+  case "${image##*/}" in
+    '') ;;
+    *@sha256:*) options+=(--set-string "image.repository=${image%@*},image.digest=${image#*@}") ;;
+    *) options+=(--set-string "image.repository=${image%:*},image.tag=${image##*:}") ;;
+  esac
+  printf '$ helm %s\n' "$*"
+  (cd "$root" && "$program" "$@" "${options[@]}" >/dev/null) || story_fail "helm $1 failed"
+}
+
+# The etcd with TLS. The uninstall has taken its EtcdGuard, its label and its Role.
+asks_for_secrets() {
+  local arguments
+  story_heading "After the README's command, an etcd without an EtcdGuard, a label or a Role is protected"
+  has_none roles,rolebindings || story_fail "still there: $story_progress"
+  read -ra arguments < <(sed -n 's/^helm \(install etcd-guard deploy\/chart \)/\1/p' "$root/README.md") ||
+    die 'README.md has no helm install'
+  run_helm "${arguments[@]}"
   story_until 'the Event that it needs Secrets' has_event NeedsSecrets
-  with_components injection auto-protect auto-protect-secrets
+  run_helm upgrade etcd-guard deploy/chart -n etcd-guard --wait --reset-then-reuse-values --set autoProtect.secrets=true
+}
+
+protected_with_secrets() {
   story_until 'the Event that it is protected' has_event AutoProtected
   story_succeeds get events -n etcd --field-selector=source=etcd-guard,involvedObject.kind=StatefulSet
   is_protected_again
@@ -691,24 +710,77 @@ says_no() {
   is_protected_again
 }
 
-goes_as_a_whole() {
-  story_heading 'It is scaled to 0 and back, then deleted and made anew'
+label_returns() {
+  story_heading "The namespace's label is removed, and comes back"
+  story_succeeds label namespace etcd etcd-guard.io/protect-
+  story_until 'the label' has_label
+  is_protected_again
+}
+
+has_label() { [ "$(story_ask get namespace etcd -o 'jsonpath={.metadata.labels.etcd-guard\.io/protect}')" = auto ]; }
+
+goes_to_zero() {
+  story_heading 'It is scaled to 0 and back'
   story_succeeds scale statefulset etcd -n etcd --replicas=0
   story_until 'all pods to go' has_none pods
   story_succeeds scale statefulset etcd -n etcd --replicas=3
   is_protected_again
-  story_ask apply view-last-applied statefulset etcd -n etcd >"$scratch/statefulset.yaml"
+}
+
+# --- deletion protection -------------------------------------------------------------------------------
+
+tls_etcdctl() {
+  local folder=/etc/etcd/server
+  story_succeeds exec -n etcd etcd-0 -c etcd -- etcdctl --endpoints=https://127.0.0.1:2379 \
+    --cacert="$folder/ca.crt" --cert="$folder/tls.crt" --key="$folder/tls.key" "$@"
+}
+
+delete_statefulset() {
   story_succeeds delete statefulset etcd -n etcd
-  story_until 'its pods and its guard to go' has_none pods,etcdguards
+  story_until 'its pods to go' has_none pods
+}
+
+# is_kept ARGUMENT...: kubectl delete is refused for deletion protection.
+is_kept() {
+  story_show delete "$@" --wait=false
+  [[ "$story_code" -ne 0 && "$story_output" = *'has deletion protection'* ]] || story_fail "not refused: delete $*"
+}
+
+data_outlives_statefulset() {
+  local key
+  story_heading 'Its StatefulSet is deleted: the guard stays, and keeps the data for the next one'
+  for key in 1 2 3; do tls_etcdctl put "kept/$key" "$key"; done
+  story_ask apply view-last-applied statefulset etcd -n etcd >"$scratch/statefulset.yaml"
+  delete_statefulset
+  for key in 0 1 2; do is_kept pvc "data-etcd-$key" -n etcd; done
+  is_kept etcdguard etcd -n etcd
+  is_kept namespace etcd
   story_succeeds apply -f "$scratch/statefulset.yaml"
   is_protected_again
+  tls_etcdctl get kept/ --prefix --print-value-only
+  [ "$story_output" = $'1\n2\n3' ] || story_fail 'keys are lost'
 }
+
+data_goes_on_request() {
+  local command
+  story_heading 'After the command of the refusal the claims go, and the guard with the last of them'
+  delete_statefulset
+  is_kept namespace etcd
+  command="$(grep -o "kubectl patch etcdguard .*'" <<<"$story_output")" || story_fail 'the refusal has no command'
+  eval "story_succeeds ${command#kubectl }"
+  story_until 'the protection to be lifted' may_delete pvc --all -n etcd
+  story_succeeds delete pvc --all -n etcd
+  story_until 'the guard to go' has_none pvc,etcdguards
+  story_succeeds delete namespace etcd
+}
+
+may_delete() { story_progress="$(story_ask delete "$@" --dry-run=server 2>&1)"; }
 
 # --- repairs -------------------------------------------------------------------------------------------
 
-repairs_work() {
+# They have namespaces of their own and mostly wait, so they run beside the steps that leave the guard's pods alone.
+start_repairs() {
   local program tools etcd=''
-  story_heading 'Each repair of docs/repair.md, by its commands'
   program="$("$root/scripts/kubectl.sh")" || die 'no kubectl here knows components of kustomize'
   if [ -z "$context" ]; then
     # A restore needs etcdutl, which came with etcd 3.5.
@@ -719,19 +791,39 @@ repairs_work() {
       --copy "$tools/etcdutl:/usr/local/bin/etcdutl" "$etcd" "$scratch/repairs.tar" "$tools"/etcd{,ctl,utl}
     "$local/cluster" load-image "$scratch/repairs.tar"
   fi
-  KUBECTL="$program ${kubectl[*]:1}" ETCD_IMAGE="$etcd" "$root/scripts/e2e-repairs.sh" || story_fail 'a repair failed'
+  # With nice, or their many kubectls would starve the members of a local build.
+  KUBECTL="$program ${kubectl[*]:1}" ETCD_IMAGE="$etcd" nice "$root/scripts/e2e-repairs.sh" >"$scratch/repairs.log" 2>&1 &
+  running=($!)
+}
+
+repairs_work() {
+  local code=0
+  story_heading 'Each repair of docs/repair.md, by its commands'
+  wait "${running[0]}" || code=$?
+  running=()
+  cat "$scratch/repairs.log"
+  [ "$code" -eq 0 ] || story_fail 'a repair failed'
 }
 
 # --- and away ------------------------------------------------------------------------------------------
 
-removed() {
-  local leader
-  leader="$(story_leader)"
-  story_heading 'Uninstalled: nobody is locked out, and nothing is left'
+uninstall() {
   printf '$ scripts/uninstall.sh\n'
   KUBECTL="${kubectl[*]}" "$root/scripts/uninstall.sh" || story_fail 'scripts/uninstall.sh failed'
+}
+
+nobody_is_locked_out() {
+  local leader
+  leader="$(story_leader)"
+  story_heading 'Uninstalled: nobody is locked out'
+  uninstall
   story_succeeds delete pod -n etcd "$leader" --dry-run=server
-  story_succeeds delete namespace etcd
+}
+
+removed() {
+  story_heading 'Nothing is left'
+  uninstall
+  story_succeeds delete namespace etcd --ignore-not-found
   story_until 'nothing to be left' nothing_is_left
   installed=''
   found="$(wc -l <"$scratch/after" | tr -d ' ') objects, all of them there before"
@@ -793,12 +885,18 @@ step 'the component injection' with_injection
 step 'an injected file, read in its container' injected_file_is_read
 step 'a rolling update with the readiness gate' rolls_with_the_gate
 step 'etcd with TLS, in its namespace made anew' etcd_with_tls
+step 'uninstalled, and the leader can be deleted' nobody_is_locked_out
 if story_ask get validatingadmissionpolicies.v1.admissionregistration.k8s.io >/dev/null 2>&1; then
-  step 'the repairs, with TLS and without' repairs_work
-  step 'auto-protect, without Secrets and with them' protected_by_itself
+  step "auto-protect by the README's command asks for Secrets" asks_for_secrets
+  step 'the repairs begin' start_repairs
+  step 'auto-protect with Secrets' protected_with_secrets
   step 'auto-protect takes no for an answer' says_no
-  step 'auto-protect lets the whole go, and protects the next' goes_as_a_whole
+  step 'auto-protect puts the label back' label_returns
+  step 'auto-protect lets etcd stop and start' goes_to_zero
+  step 'deletion protection keeps the data of a deleted etcd' data_outlives_statefulset
+  step 'after the printed command nothing of it is left' data_goes_on_request
+  step 'the rest of the repairs, with TLS and without' repairs_work
 else
-  results+=('left out     the repairs and auto-protect, which are tried from Kubernetes 1.30 on')
+  results+=('left out     the repairs, auto-protect and deletion protection, which are tried from Kubernetes 1.30 on')
 fi
 step 'removed, with nothing left' removed

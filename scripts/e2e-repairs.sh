@@ -1,20 +1,21 @@
 #!/usr/bin/env bash
 # Breaks deploy/etcd in each way that docs/repair.md describes, repairs it by the commands of that page or
-# of the guard's refusal, and checks that no write is lost. Without TLS and with it, side by side.
+# of the guard's refusal, and checks that no write is lost. Side by side: without TLS and under deletion
+# protection, and with TLS and no such protection.
 # It also pastes the blocks as a tired person would: unedited, with wrong values, too late, and twice.
 #
 #   scripts/e2e-repairs.sh [NAMESPACE]...
 #
-#   NAMESPACE   PREFIX-plain-members, PREFIX-tls-members, PREFIX-plain-quorum or PREFIX-tls-quorum: the
-#               repairs of members or of a lost quorum, in a namespace that is made and deleted again.
-#               By default all four, with the prefix e2e
+#   NAMESPACE   PREFIX-plain-SET or PREFIX-tls-SET, a namespace that is made and deleted again. SET is members,
+#               quorum (repaired from a survivor) or snapshot. By default all six, with the prefix e2e
 #   --help      this text
 #
 #   KUBECTL       which kubectl, with arguments if need be (default kubectl); 1.27 or newer
 #   ETCD_IMAGE    in place of the one that deploy/etcd names; it needs etcd, etcdctl and etcdutl
 #   REPAIRS       the repairs to run, in place of all: names of the functions in this script
 #
-# For a throw-away cluster that has the guard, and the image busybox:1.37. scripts/e2e-cluster.sh runs it.
+# For a throw-away cluster that has the guard, installed as in the README, and the image busybox:1.37.
+# scripts/e2e-cluster.sh runs it.
 # Exit code: 0 if all repairs worked, 1 if one did not, 2 for wrong usage.
 # shellcheck disable=SC2317  # repairs are called by name
 set -euo pipefail
@@ -25,11 +26,11 @@ usage() { sed -n '2,/^set -/{/^set -/d;s/^# \{0,1\}//;p;}' "${BASH_SOURCE[0]}"; 
 say() { printf '# %4d s  %s\n' "$SECONDS" "$*"; }
 die() { say "FAIL $*"; exit 1; }
 
-[ $# -gt 0 ] || set -- e2e-{plain,tls}-{members,quorum}
+[ $# -gt 0 ] || set -- e2e-{plain,tls}-{members,quorum,snapshot}
 for namespace in "$@"; do
   case "$namespace" in
     -h | --help) usage; exit 0 ;;
-    *-plain-members | *-tls-members | *-plain-quorum | *-tls-quorum) ;;
+    *-plain-members | *-tls-members | *-plain-quorum | *-tls-quorum | *-plain-snapshot | *-tls-snapshot) ;;
     *) usage >&2; exit 2 ;;
   esac
 done
@@ -78,6 +79,8 @@ expect_stop() {
 # paste_replacement POD: runs the command with which the guard refuses to delete the pod's claim.
 paste_replacement() {
   expect_answer $'Next: to replace the member and its volume:\n' pvc "data-$1"
+  # etcd changes its member list only once all members have been connected for five seconds.
+  sleep 5
   eval "$(sed -n '/^Next: to replace/{n;p;}' <<<"$answer")" || die 'the command of the refusal'
 }
 
@@ -125,6 +128,12 @@ check_writes() {
   [ "$(ctl etcd-0 member list | grep -c ', started, ')" -eq 3 ] || die 'there are not three members'
 }
 
+check_no_glass_is_broken() {
+  local annotations
+  annotations="$(get '{.items[*].metadata.annotations}' pvc,pods)"
+  [[ "$annotations" != *break-glass* ]] || die 'a break-glass is left behind'
+}
+
 # --- ways to break it ------------------------------------------------------------------------
 
 install() {
@@ -134,18 +143,28 @@ install() {
     NAMESPACE="$NS" deploy/etcd/components/tls/make-certificates.sh
     follow tls
   fi
-  # With a quota of 8 MiB, which is quickly filled, and a CPU request that lets twelve members share two processors.
+  # With a quota of 8 MiB, which is quickly filled, and a CPU request that lets eighteen members share two processors.
+  # Probes come sooner, and a member without a quorum, which ignores SIGTERM, is killed sooner.
   kubectl kustomize "$root/$folder" |
     sed -e "s/^  namespace: etcd\$/  namespace: $NS/; s/\.etcd\.etcd\.svc/.etcd.$NS.svc/; s/1073741824/8388608/" \
-      -e 's/cpu: 100m/cpu: 40m/' \
+      -e 's/cpu: 100m/cpu: 60m/; s/periodSeconds: 5$/periodSeconds: 2/; s/failureThreshold: 120$/failureThreshold: 300/' \
+      -e 's/terminationGracePeriodSeconds: 30$/terminationGracePeriodSeconds: 3/' \
       -e "1,/^---/s/^  name: etcd\$/  name: $NS/" -e "${ETCD_IMAGE:+s|image: .*|image: $ETCD_IMAGE|}" |
     kubectl apply -f -
+  ! is_protected || set_protection "$NS" true
 }
+
+is_protected() { [[ "$NS" = *-plain-* ]]; }
+
+# set_protection NAMESPACE true|false
+set_protection() { kubectl -n "$1" patch etcdguard etcd --type=merge -p "{\"spec\":{\"policy\":{\"deletionProtection\":$2}}}"; }
 
 # wipe POD...: they come back with empty volumes.
 wipe() {
   suspend_guard true
-  delete "${@/#/pvc/data-}" "${@/#/pod/}"
+  each delete_claim "$@"
+  delete pod "$@"
+  retry is_gone pvc "${@/#/data-}"
   suspend_guard false
 }
 
@@ -272,12 +291,12 @@ slips_change_nothing() {
 survivor_restores_the_quorum() {
   local right='POD=etcd-2 LOST=(etcd-0 etcd-1)' wrong='POD=etcd-0 LOST=(etcd-1 etcd-2)'
   suspend_guard true
+  ! is_protected || expect_answer 'denied the request' pvc data-etcd-0
   set_strategy '{"type":"OnDelete","rollingUpdate":null}'
   # With these peers, no empty member can happen to join and so bring a quorum back.
   kubectl -n "$NS" set env statefulset/etcd ETCD_INITIAL_CLUSTER_STATE=new \
     "ETCD_INITIAL_CLUSTER=etcd-0=$(peer_url etcd-0),nobody=$SCHEME://127.0.0.1:1"
-  delete pvc/data-etcd-{0,1} pod/etcd-{0,1}
-  suspend_guard false
+  wipe etcd-0 etcd-1
   expect_answer 'from etcd-2 (the survivor with the highest raft index)' pod etcd-2
   retry runs etcd-0
   expect_stop 'fill in' survivor
@@ -336,9 +355,10 @@ list_repairs() {
   local members='leader_is_replaced member_without_pod_is_removed corrupt_alarm_ends stray_member_is_replaced nospace_alarm_ends'
   case "$NS" in
     *-tls-members) echo "$members" ;;
-    *-members) echo slips_change_nothing "$members" restore_is_taken_back ;;
-    *-tls-quorum) echo survivor_restores_the_quorum snapshot_restores_the_quorum authority_changes password_changes ;;
-    *) echo survivor_restores_the_quorum snapshot_restores_the_quorum password_changes ;;
+    *-members) echo slips_change_nothing "$members" ;;
+    *-quorum) echo survivor_restores_the_quorum ;;
+    *-tls-snapshot) echo snapshot_restores_the_quorum authority_changes password_changes ;;
+    *) echo snapshot_restores_the_quorum restore_is_taken_back password_changes ;;
   esac
 }
 
@@ -359,15 +379,28 @@ run_in_namespace() {
     settle
     write_key "after $repair"
     check_writes
+    check_no_glass_is_broken
     say "ok $NS: $repair"
   done
+}
+
+# The API server takes a moment to see that the protection is lifted.
+delete_namespaces() {
+  local _
+  for _ in {1..10}; do
+    kubectl delete namespace "${namespaces[@]}" --ignore-not-found >/dev/null && return
+    sleep 1
+  done
+  return 1
 }
 
 scratch="$(mktemp -d "${TMPDIR:-/tmp}/etcd-guard-repairs.XXXXXX")"
 namespaces=() pids=() code=0
 finish() {
+  local namespace
   [ "${#pids[@]}" -eq 0 ] || kill "${pids[@]}" 2>/dev/null || true
-  [ "${#namespaces[@]}" -eq 0 ] || kubectl delete namespace "${namespaces[@]}" >/dev/null
+  for namespace in ${namespaces[@]+"${namespaces[@]}"}; do set_protection "$namespace" false >/dev/null || true; done
+  [ "${#namespaces[@]}" -eq 0 ] || delete_namespaces
   rm -rf "$scratch"
 }
 trap finish EXIT
