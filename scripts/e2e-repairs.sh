@@ -202,7 +202,12 @@ stray_member_is_replaced() {
   wait_ready etcd-2
   kubectl -n "$NS" rollout undo statefulset/etcd
   set_strategy null
-  expect_answer 'docs/repair.md#a-member-has-founded-its-own-cluster' pvc data-etcd-2
+  if is_protected; then
+    # The status names no leader, so the API server's policy answers in place of the guard.
+    expect_answer 'has deletion protection' pvc data-etcd-2
+  else
+    expect_answer 'docs/repair.md#a-member-has-founded-its-own-cluster' pvc data-etcd-2
+  fi
   expect_stop 'same leader' stray POD=etcd-0
   for _ in $(seq "$(status etcd-0 Revision)"); do ctl etcd-2 put stray yes; done
   expect_stop 'etcd-2 has more data' stray POD=etcd-2
