@@ -379,6 +379,9 @@ describe('an auto-made guard', { timeout: 180_000 }, () => {
     await admin.patch(`${site.guards}/etcd`, { spec: { suspend: true } });
     await site.uninstall();
     await site.waitForEvent('EtcdDeleted');
+    expect(await cluster.metrics()).toContain(
+      'etcdguard_auto_protect_idle{namespace="applied-again",guard="etcd"} 1',
+    );
     await site.waitForOwners(CLAIMS);
     await cluster.run('applied-again', buildStatefulSet(etcd), etcd);
     await site.waitForOwners(['etcd', ...CLAIMS]);

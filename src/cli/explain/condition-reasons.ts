@@ -27,6 +27,7 @@ export const FAILURE_REASONS: Explanations = {
   ClaimTerminating: [
     'the data of some members is lost when their pods end',
     "Their PersistentVolumeClaim is being deleted, is lost or is gone. They keep answering until their pods end, but don't count towards the quorum when another pod is to be deleted.",
+    'If `kubectl get etcdguards -n NS` shows ClaimOwnerDeleted, nothing is deleted yet: see that reason instead.',
     `Save a snapshot now, then replace these members (${SEE_REPLACEMENT_STEPS}).`,
   ],
   ClaimOwnerDeleted: [
