@@ -162,7 +162,7 @@ class Installation {
     const [, target = '', patch = ''] =
       new RegExp(`kubectl patch (${kind} [^']+) -p '([^']+)'`).exec(message) ?? [];
     const result = await cluster.api.kubectl('patch', ...target.split(' '), '-p', patch);
-    expect(result).toMatchObject({ exitCode: 0 });
+    if (result.exitCode !== 0) throw new Error(result.stderr);
   }
 
   async readCondition(type: string): Promise<string> {
@@ -403,7 +403,9 @@ describe('an auto-made guard', { timeout: 180_000 }, () => {
 
     await admin.patch(site.core, { metadata: { labels: null } });
     await site.waitForEvent('LabelRestored');
-    await waitForText(() => site.tryDelete('pods/etcd-1'), 'would keep 1 healthy voter');
+    await expect
+      .poll(() => site.tryDelete('pods/etcd-1'), POLL)
+      .toContain('would keep 1 healthy voter');
   });
 
   it('keeps the claims under shutdown: Deny if the deletion of the StatefulSet goes unreviewed', async () => {
@@ -542,7 +544,7 @@ describe('with autoProtect.deletionProtection', { timeout: 180_000 }, () => {
     await site.giveClaimsToSet();
     await site.runPrinted(await site.readCondition('DeletionProtected'), 'etcdguard');
     await site.uninstall();
-    await waitForMatch(() => admin.list(site.claims), []);
-    await waitForMatch(() => site.listGuardNames(), []);
+    await expect.poll(() => admin.list(site.claims), POLL).toEqual([]);
+    await expect.poll(() => site.listGuardNames(), POLL).toEqual([]);
   });
 });

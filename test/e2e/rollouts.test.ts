@@ -135,7 +135,8 @@ describe('a rollout of the guard, by the real scheduler and controllers', () => 
         readFileSync(join(all, name, 'kustomization.yaml')).includes('kind: Deployment'),
       );
     expect(others).toContain('openshift');
-    await apply(...others);
+    // One of them needs the policy.
+    await apply('deletion-protection', ...others);
     expect(await outcome()).toBe('finished');
   });
 

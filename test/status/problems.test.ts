@@ -346,15 +346,16 @@ describe('a missing Service', () => {
   });
 });
 
+const listClaims = (guard = 'etcd') =>
+  listRecordedClaims(api.at('EtcdGuard', guard)).map(({ name }) => name);
+
+function putMembers(labels = { app: 'etcd' }): void {
+  for (const pod of PODS) api.put(podObject(pod, { labels, spec: claimingSpec(pod) }));
+}
+
 describe('claims', () => {
   const OWNER = { kind: 'StatefulSet', name: 'etcd', uid: 'uid-of-set-etcd' };
   const REMOVE_OWNERS = `kubectl patch pvc data-etcd-0 data-etcd-1 data-etcd-2 -n default --type=merge -p '{"metadata":{"ownerReferences":null}}'`;
-  const listClaims = (guard = 'etcd') =>
-    listRecordedClaims(api.at('EtcdGuard', guard)).map(({ name }) => name);
-
-  function putMembers(labels = { app: 'etcd' }): void {
-    for (const pod of PODS) api.put(podObject(pod, { labels, spec: claimingSpec(pod) }));
-  }
 
   beforeEach(async () => {
     for (const pod of PODS) api.put(claimObject(`data-${pod}`, { owner: OWNER }));

@@ -5,6 +5,7 @@ import { keepGuardsWithPrecedence } from '../../kubernetes/guards/auto-made.ts';
 import {
   buildEmptyCluster,
   type ClusterReader,
+  type ClusterSnapshot,
   type ParsedGuardObject,
 } from '../../kubernetes/guards/cluster-reader.ts';
 import {
@@ -152,21 +153,26 @@ async function readUsedClaim(
     ),
   );
   const record = findVolumeRecord(guard.object, request);
-  // `helm uninstall` may be followed at once by `kubectl delete pvc`.
-  const isShutDown =
-    spec.policy.shutdown === 'Allow' &&
-    absentPods.length === 0 &&
-    (await areAllPodsGoing(snapshot.livePods, snapshot.api, context.remainingMs));
   return {
     clusters: [{ ...cluster, pods: [...cluster.pods, ...absentFacts] }],
     facts: {
       ...facts,
       dataAlreadyLost: absentPods.length === 0 && losesDataByPod.every(Boolean),
       ...(record !== undefined && { dataRecord: toDataRecord(record) }),
-      ...(isShutDown && { shutDown: true }),
+      ...(await readShutdown(snapshot, absentPods, context)),
       templateUpdate: await readTemplateUpdate(getPodFacts(pod, spec), context),
     },
   };
+}
+
+/** Under `shutdown: Allow`, `helm uninstall` may be followed at once by `kubectl delete pvc`. */
+async function readShutdown(
+  { guard, livePods, api }: ClusterSnapshot,
+  absentPods: readonly LivePod[],
+  { remainingMs }: ReadContext,
+): Promise<Pick<ClaimFacts, 'shutDown'>> {
+  if (guard.spec.policy.shutdown !== 'Allow' || absentPods.length > 0) return {};
+  return (await areAllPodsGoing(livePods, api, remainingMs)) ? { shutDown: true } : {};
 }
 
 /** True if the guard's suspension lets the claim go, so that its pods need not be read. */

@@ -28,17 +28,16 @@ interface ShutdownRequest {
  */
 export async function readShutdown(
   pod: PodSnapshot,
-  { caller, isOwnerGone }: ShutdownRequest,
+  request: ShutdownRequest,
   api: ApiGetter,
   timeoutMs: number,
 ): Promise<'stop' | 'recreate' | null> {
   const { namespace, owner } = pod;
-  if (owner === null || !isStatefulSet(owner))
-    return isOwnerGone && mayBeGarbageCollector(caller) ? 'stop' : null;
+  if (owner === null || !isStatefulSet(owner)) return isCollected(request) ? 'stop' : null;
   try {
     const set = await api.get(statefulSetsIn(namespace), owner.name, timeoutMs);
     if (set?.metadata.uid !== owner.uid || isStopped(set)) return 'stop';
-    return set.metadata.deletionTimestamp === undefined && isRecreated(pod, set, caller)
+    return set.metadata.deletionTimestamp === undefined && isRecreated(pod, set, request.caller)
       ? 'recreate'
       : null;
   } catch {
@@ -59,6 +58,10 @@ export async function readShutdownFacts(
     recreated: true,
     data: await readExactDataRetention(pod, api, remainingMs),
   };
+}
+
+function isCollected({ caller, isOwnerGone }: ShutdownRequest): boolean {
+  return isOwnerGone && mayBeGarbageCollector(caller);
 }
 
 function isStopped(set: StatefulSet): boolean {

@@ -67,7 +67,7 @@ function withoutEtcd(s: ClaimSituation): Core | null {
   const lost = judgeLost(s);
   if (lost !== null) return lost;
   if (!isWatched(s)) return may('Suspended');
-  const guards = s.guards.map(({ suspended: _, ...guard }) => guard);
+  const guards = s.guards.map(({ suspended: _suspended, ...guard }) => guard);
   const early = withoutEtcdOrPhase({ ...asPods(s, ''), guards });
   if (early?.kind !== 'allow') return null;
   return may(early.reason === 'BreakGlass' ? 'BreakGlass' : 'ExemptCaller');
@@ -167,10 +167,13 @@ function judgeVoters(
   return stands ? may('NothingToLose', !s.request.dryRun) : mayNot('Unverifiable');
 }
 
+function hasPassingObstacle({ obstacle }: ClaimSituation): boolean {
+  return ['OutOfTime', 'LedgerUnavailable', 'ReadFailed'].includes(obstacle?.kind ?? '');
+}
+
 /** Rows 8 and 9, where no quorum is seen now. */
 function unseen(s: ClaimSituation, { neverSawQuorum, policy }: Guard): Core | null {
-  const passes = ['OutOfTime', 'LedgerUnavailable', 'ReadFailed'].includes(s.obstacle?.kind ?? '');
-  if (neverSawQuorum !== true || passes || s.claim.protectedBy) return null;
+  if (neverSawQuorum !== true || hasPassingObstacle(s) || s.claim.protectedBy) return null;
   const isHeard = [...(s.answers?.values() ?? [])].some(({ kind }) => kind !== 'silent');
   if (s.claim.noSignOfEtcd && !isHeard) return may('NotAMember', !s.request.dryRun);
   return policy.unknown === 'AllowUntilSeen' ? may('Unverifiable', !s.request.dryRun) : null;
