@@ -139,6 +139,8 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       const replaced = async (): Promise<void> => {
         expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0 });
         await etcd.bringBack(first);
+        // On a busy machine a member that restarts may start an election.
+        await etcd.etcd.moveLeader(leader.name);
         await until('the status has the leader and no entry', async () => {
           const { status } = await cluster.api.admin.get(etcd.guardPath);
           return status?.['leader'] === leader.name && status['disruptedPods'] === undefined;

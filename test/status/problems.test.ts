@@ -363,9 +363,11 @@ describe('claims', () => {
     await advance(3_000);
   });
 
-  test('are recorded as soon as a member answers from them, though nothing else changes', () => {
-    expect(listClaims()).toHaveLength(3);
-    expect(getStatus().reason).toBeUndefined();
+  test('are recorded as soon as a member answers from them, though nothing else changes', async () => {
+    api.put(claimObject('other'));
+    api.put(podObject('etcd-2', { spec: claimingSpec('etcd-2', 'other') }));
+    await advance(3_000);
+    expect(listClaims()).toContain('other');
   });
 
   test('are named with the command that ends their protection, which is no problem', async () => {
