@@ -81,8 +81,8 @@ const QUICK: Lengths = {
 
 export const USAGE = `Usage: npm run bench -- [--quick] [--only PART,...] [--placement WHERE] [--json [FILE]]
 
-Measures what etcd-guard costs, and what it saves etcd's clients. All parts together take up to
-25 minutes.
+Measures what etcd-guard costs, and what it saves etcd's clients. All parts together take about
+27 minutes.
   --quick              shorter, and so less exact
   --only PART,...      these parts only
   --placement WHERE    apart: load on one processor, what is compared on another (the default);

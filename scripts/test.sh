@@ -2,7 +2,7 @@
 # Fetches the programs that the chosen tests need, and runs those tests.
 #
 #   scripts/test.sh            check, unit, naive and main: under five minutes on two cores
-#   scripts/test.sh all        every part, with `cluster` if this machine can run it: about 45 minutes
+#   scripts/test.sh all        every part, with `cluster` if this machine can run it: about 50 minutes
 #   scripts/test.sh PART...    the named parts
 #
 #   check          format, lint, types, shell scripts
