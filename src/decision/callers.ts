@@ -27,7 +27,7 @@ export const NODE_CONTROLLER = `${KUBE_SYSTEM_ACCOUNT_PREFIX}node-controller`;
 export const GARBAGE_COLLECTOR = `${KUBE_SYSTEM_ACCOUNT_PREFIX}generic-garbage-collector`;
 
 /** Any controller, if kube-controller-manager runs without --use-service-account-credentials. */
-const CONTROLLER_MANAGER = 'system:kube-controller-manager';
+export const CONTROLLER_MANAGER = 'system:kube-controller-manager';
 
 /** True for the garbage collector, and for the account that it shares where controllers have none of their own. */
 export function mayBeGarbageCollector(caller: Caller | undefined): boolean {

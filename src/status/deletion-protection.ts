@@ -12,7 +12,7 @@ import {
   toDeletionProtector,
 } from '../kubernetes/guards/deletion-protection.ts';
 import type { VolumeRecords } from '../kubernetes/guards/volume-records.ts';
-import { capitalize } from '../text/sentence.ts';
+import { capitalize, toSentence } from '../text/sentence.ts';
 import type { CachedGuard } from './watched-guards.ts';
 
 /** Builds the DeletionProtected condition. Returns null unless `policy.deletionProtection` is true. */
@@ -39,7 +39,7 @@ export function describeDeletionProtection({
   readonly conditions?: readonly Readonly<Record<'type' | 'message', string>>[] | undefined;
 }): readonly string[] {
   return conditions.flatMap(({ type, message }) =>
-    type === 'DeletionProtected' ? `${capitalize(message)}.` : [],
+    type === 'DeletionProtected' ? toSentence(message) : [],
   );
 }
 

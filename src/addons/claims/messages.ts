@@ -37,10 +37,11 @@ export function formatVerdict({ kind, reason, evaluation, overriddenReason }: Cl
     const content = describeProtection(evaluation, overriddenReason);
     return { message: formatContent(content, evaluation), warnings: [] };
   }
-  return formatUnprotectedVerdict(kind, reason, evaluation, overriddenReason);
+  return formatRowVerdict(kind, reason, evaluation, overriddenReason);
 }
 
-function formatUnprotectedVerdict(
+/** Formats the verdict of a row of the table. */
+function formatRowVerdict(
   kind: ClaimDecision['kind'],
   reason: ClaimReason,
   evaluation: ClaimEvaluation,
@@ -201,9 +202,9 @@ function describeProtection(evaluation: ClaimEvaluation, rowReason?: ClaimReason
     : [];
   const denial =
     rowReason === undefined || isProtectedAndStopping(evaluation)
-      ? ''
+      ? null
       : MESSAGES[rowReason](evaluation);
-  if (typeof denial === 'string') {
+  if (denial === null || typeof denial === 'string') {
     const why = `${describeClaimData(evaluation)}, which has deletion protection: its data stays when etcd is stopped or deleted.`;
     return { why: [why], next: [...keep, ...unprotect, buildOverrideAdvice(evaluation)] };
   }

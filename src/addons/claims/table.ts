@@ -141,7 +141,7 @@ export const ROWS: readonly Row[] = [
     kind: 'allow',
     applies: (evaluation) =>
       evaluation.situation.claim.hasNoVolume ||
-      isLeftOver(evaluation.situation) ||
+      isFreedByShutdown(evaluation.situation) ||
       isLostAndIdle(evaluation),
   },
   {
@@ -277,7 +277,7 @@ function deny(reason: ClaimReason, evaluation: ClaimEvaluation): ClaimDecision {
  * True if etcd is shut down, and nothing keeps the claim. An operator might have removed the pods only temporarily, so
  * its claims go only once their owner is deleted.
  */
-function isLeftOver({ claim, request, guards }: ClaimSituation): boolean {
+function isFreedByShutdown({ claim, request, guards }: ClaimSituation): boolean {
   const isCollected =
     mayBeGarbageCollector(request.user) &&
     guards.every(({ policy }) => policy.shutdown === 'Allow');

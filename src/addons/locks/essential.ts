@@ -1,3 +1,4 @@
+import { CONTROLLER_MANAGER } from '../../decision/callers.ts';
 import { isDeepStrictEqual } from 'node:util';
 import { formatResourceName, type Change, type ObjectFacts } from './change.ts';
 
@@ -101,8 +102,6 @@ function isKubelet({ user }: Change): boolean {
 }
 
 const KUBE_SYSTEM_ACCOUNT_PREFIX = 'system:serviceaccount:kube-system:';
-/** When controllers have no service accounts of their own, they all run as this user. */
-const CONTROLLER_MANAGER = 'system:kube-controller-manager';
 const SCHEDULER = 'system:kube-scheduler';
 /** etcd-guard's default service account, which sets the readiness gate conditions of pods. */
 const ETCD_GUARD_ACCOUNT = 'system:serviceaccount:etcd-guard:etcd-guard';

@@ -5,7 +5,7 @@ export interface DeletionProtector {
   readonly namespace: string;
   readonly name: string;
   /** The tool that applies the EtcdGuard, and would revert a patch; null if none is known. */
-  readonly managedBy: 'Argo CD' | 'Flux' | 'Helm' | null;
+  readonly managedBy: string | null;
 }
 
 /** Returns the step that turns deletion protection off. */

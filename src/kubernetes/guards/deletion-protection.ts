@@ -1,4 +1,5 @@
 import type { DeletionProtector } from '../../decision/messages/deletion-protection.ts';
+import { findManagingTool } from '../../objects/managing-tool.ts';
 import { compareNames } from '../../text/compare-names.ts';
 import { toRecord } from '../../text/json.ts';
 import type { KubernetesObject } from '../api/api.ts';
@@ -30,19 +31,8 @@ export function listProtectedClaims(guard: unknown): readonly RecordedClaim[] {
   return getDeletionProtection(guard) === true ? listRecordedClaims(guard) : [];
 }
 
-/** The labels and annotations that these tools put on what they apply. Flux's releases have Helm's, too. */
-const MARKS_OF_TOOLS = [
-  ['Flux', 'kustomize.toolkit.fluxcd.io/name'],
-  ['Flux', 'helm.toolkit.fluxcd.io/name'],
-  ['Argo CD', 'argocd.argoproj.io/tracking-id'],
-  ['Argo CD', 'argocd.argoproj.io/instance'],
-  ['Helm', 'meta.helm.sh/release-name'],
-] as const;
-
 /** Returns what a message needs to say how the guard's protection is turned off. */
 export function toDeletionProtector({ metadata }: KubernetesObject): DeletionProtector {
-  const { namespace = '', name, labels, annotations } = metadata;
-  const marks = { ...labels, ...annotations };
-  const [managedBy = null] = MARKS_OF_TOOLS.find(([, key]) => Object.hasOwn(marks, key)) ?? [];
-  return { namespace, name, managedBy };
+  const { namespace = '', name } = metadata;
+  return { namespace, name, managedBy: findManagingTool(metadata) };
 }

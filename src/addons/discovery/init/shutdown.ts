@@ -3,19 +3,10 @@ import { getClaimNames } from '../../../kubernetes/members/claims.ts';
 import { getDataRetention } from '../../../kubernetes/members/data-retention.ts';
 import type { Member } from '../../../kubernetes/members/member.ts';
 import type { StatefulSet } from '../../../objects/kinds.ts';
+import { findManagingTool } from '../../../objects/managing-tool.ts';
 import { CLIENT_PORT, findClientUrl } from '../client-url.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
 import { findController, isOwnedByOperator } from '../operators.ts';
-
-/** The labels and annotations with which tools mark the objects that they install and uninstall. */
-const TOOL_KEYS: readonly (readonly [key: string, tool: string])[] = [
-  ['meta.helm.sh/release-name', 'Helm'],
-  ['argocd.argoproj.io/tracking-id', 'Argo CD'],
-  ['argocd.argoproj.io/instance', 'Argo CD'],
-  ['kustomize.toolkit.fluxcd.io/name', 'Flux'],
-  ['kapp.k14s.io/app', 'kapp'],
-  ['applyset.kubernetes.io/part-of', 'an ApplySet'],
-];
 
 /**
  * Decides whether the guard gets `policy.shutdown: Allow`, with a note for the user. Returns null if no tool or
@@ -45,11 +36,7 @@ export function proposeShutdown(
 function findTool(statefulSet: StatefulSet): string | null {
   const owner = findController(statefulSet);
   if (owner !== null) return `${owner.kind} ${owner.name}`;
-  const labelsAndAnnotations = {
-    ...statefulSet.metadata?.labels,
-    ...statefulSet.metadata?.annotations,
-  };
-  const [, tool] = TOOL_KEYS.find(([key]) => key in labelsAndAnnotations) ?? [];
+  const tool = findManagingTool(statefulSet.metadata);
   return tool ?? statefulSet.metadata?.labels?.['app.kubernetes.io/managed-by'] ?? null;
 }
 
