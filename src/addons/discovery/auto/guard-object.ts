@@ -139,8 +139,9 @@ function planOwners(guard: KubernetesObject, etcd: FoundEtcd | null, lastWritten
   const isAdopted =
     owner !== null && !isOwnedBy(guard, owner.uid) && lastWritten['owner'] !== owner.uid;
   // A Service or a pod may still name an operator's object that is deleted, and that the garbage collector has taken
-  // off the guard. A StatefulSet was read, so it exists.
-  const exists = isAdopted || etcd?.kind === 'StatefulSet';
+  // off the guard. It leaves the claims, so a guard without any owner has lost them in another way.
+  const hasNoOwner = (guard.metadata.ownerReferences ?? []).length === 0;
+  const exists = isAdopted || hasNoOwner || etcd?.kind === 'StatefulSet';
   const wanted = listWantedOwners(guard, exists ? owner : null);
   // Without any owner the guard would never be collected.
   const owners = wanted.length > 0 ? wanted : (guard.metadata.ownerReferences ?? []);

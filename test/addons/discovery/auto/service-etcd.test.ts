@@ -502,3 +502,14 @@ it("does not give a guard back the operator's object that the garbage collector 
   expect(guard()).toMatchObject(patch);
   expect(ownerReferences).toMatchObject([{ name: 'data-kv-a' }]);
 });
+
+it("gives a guard whose owners were all removed the operator's object back, so that its etcd does not seem deleted", async () => {
+  api.put(headlessService());
+  putMembers();
+  await pass();
+  await seeVoters(3, { volumes: recordClaims(['kv-a']) });
+  const patch = { metadata: { ownerReferences: null } };
+  await api.patch(guardsIn('default'), 'kv', patch, { timeoutMs: 1_000 });
+  await pass();
+  expect(guard()?.metadata.ownerReferences?.[0]).toMatchObject({ kind: 'KvCluster' });
+});
