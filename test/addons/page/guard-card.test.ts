@@ -51,6 +51,21 @@ it.each(['Writable', 'Progressing', 'ServiceFound', 'Resilient'] as const)(
   },
 );
 
+it('tells of deletion protection, which needs no attention', () => {
+  const look = guardLook();
+  const protection = {
+    type: 'DeletionProtected',
+    status: 'True',
+    reason: 'ClaimsProtected',
+    message: 'it keeps data-etcd-0',
+    lastTransitionTime: '',
+  } as const;
+  const status = { ...look.status, conditions: [...look.status.conditions, protection] };
+  const card = renderGuardCard(GUARD, { observation: { ...look, status }, failure: null, atMs: 0 });
+  expect(textOf(card.toString())).toContain('It keeps data-etcd-0.');
+  expect(textOf(card.toString())).not.toContain('Needs attention');
+});
+
 describe('the headline', () => {
   it.each<[string, LookOptions]>([
     [
