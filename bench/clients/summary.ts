@@ -25,8 +25,6 @@ const COLUMNS = ['scene', 'counted', ...SETTINGS];
 const ALL_SCENES = [...SCENES, ...FAULT_SCENES];
 /** An orderly change of leader drops the writes that are under way: none in most runs, a few in some. */
 const DROPPED_WRITES = 10;
-/** In any setting it now and then pauses them for just over the half second from which a pause counts. */
-const PAUSE_SECONDS = 1;
 
 /** Returns the aims with the guard. Each has to hold in every run. */
 export function judge(runs: readonly Run[]): Row[] {
@@ -47,7 +45,7 @@ export function judge(runs: readonly Run[]): Row[] {
 function compareWithBudget(runs: readonly Run[], scene: FaultScene): Row[] {
   const margins: Partial<Counts> = {
     hurtWrites: scene.reviewSeconds * WRITES_PER_SECOND + DROPPED_WRITES,
-    secondsWithoutQuorum: scene.reviewSeconds + (scene.leaderChanges ?? 0) * PAUSE_SECONDS,
+    secondsWithoutQuorum: scene.reviewSeconds,
     membersLeftDown: 0,
   };
   return COUNTS.flatMap(([count, label]) => {

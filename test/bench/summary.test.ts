@@ -71,7 +71,7 @@ test.each([
   [LOST_NODE, 'membersLeftDown', [0, 0], 0, 'members left down'],
   // In a drain a review costs the clients nothing.
   [STALLED_DISK, 'hurtWrites', [0, 1], 12, 'writes failed or slow'],
-  [STALLED_DISK, 'secondsWithoutQuorum', [0, 0], 1, 'seconds without a quorum'],
+  [STALLED_DISK, 'secondsWithoutQuorum', [0, 0], 0, 'seconds without a quorum'],
   [STARVED_GUARD, 'secondsWithoutQuorum', [0, 0], 0, 'seconds without a quorum'],
 ] as const)(
   'case %#: one run with the guard may exceed those with a budget by their spread and a review',
