@@ -8,7 +8,7 @@ import { asRecord, parseJson, type Json } from '../../../text/json.ts';
 import { parseJsonAnnotation, getLastApplied } from '../last-applied.ts';
 import { AUTOMATED_CALLERS } from '../operators.ts';
 import { isOwnedBy, type FoundEtcd } from './found-etcd.ts';
-import { hasOwners, listWantedOwners, toOwnerReference } from './guard-owners.ts';
+import { getOwners, hasOwners, listWantedOwners, toOwnerReference } from './guard-owners.ts';
 
 /** The fields of a guard's spec that auto-protect keeps up to date. */
 export interface DiscoveredFields {
@@ -140,12 +140,10 @@ function planOwners(guard: KubernetesObject, etcd: FoundEtcd | null, lastWritten
     owner !== null && !isOwnedBy(guard, owner.uid) && lastWritten['owner'] !== owner.uid;
   // A Service or a pod may still name an operator's object that is deleted, and that the garbage collector has taken
   // off the guard. It leaves the claims, so a guard without any owner has lost them in another way.
-  const hasNoOwner = (guard.metadata.ownerReferences ?? []).length === 0;
-  const exists = isAdopted || hasNoOwner || etcd?.kind === 'StatefulSet';
+  const exists = isAdopted || getOwners(guard).length === 0 || etcd?.kind === 'StatefulSet';
   const wanted = listWantedOwners(guard, exists ? owner : null);
   // Without any owner the guard would never be collected.
-  const owners = wanted.length > 0 ? wanted : (guard.metadata.ownerReferences ?? []);
-  return { owners, isAdopted };
+  return { owners: wanted.length > 0 ? wanted : getOwners(guard), isAdopted };
 }
 
 /**

@@ -16,7 +16,7 @@ export function listWantedOwners(
   guard: KubernetesObject,
   workload: OwnerReference | null,
 ): readonly OwnerReference[] {
-  const current = guard.metadata.ownerReferences ?? [];
+  const current = getOwners(guard);
   const workloads =
     workload === null || current.some(({ uid }) => uid === workload.uid)
       ? current.filter((owner) => !isClaimOwner(owner))
@@ -55,9 +55,13 @@ export async function dropDeletedClaims(
   return { ...guard, status: { ...getRawStatus(guard), volumes: Object.fromEntries(records) } };
 }
 
+export function getOwners({ metadata }: KubernetesObject): readonly OwnerReference[] {
+  return metadata.ownerReferences ?? [];
+}
+
 /** True if the guard has exactly these owners. */
-export function hasOwners({ metadata }: KubernetesObject, owners: readonly OwnerReference[]) {
-  const uids = new Set((metadata.ownerReferences ?? []).map(({ uid }) => uid));
+export function hasOwners(guard: KubernetesObject, owners: readonly OwnerReference[]) {
+  const uids = new Set(getOwners(guard).map(({ uid }) => uid));
   return uids.size === owners.length && owners.every(({ uid }) => uids.has(uid));
 }
 
