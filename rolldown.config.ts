@@ -22,8 +22,7 @@ const besideTheBundle = {
 const httpWithoutUndici = {
   name: 'http-without-undici',
   resolveId: (source: string) => (/^(?:node:)?http$/.test(source) ? '\0http' : null),
-  load: (id: string) =>
-    id === '\0http' ? "module.exports = process.getBuiltinModule('node:http');" : null,
+  load: (id: string) => (id === '\0http' ? "module.exports = process.getBuiltinModule('node:http');" : null),
 };
 
 /**

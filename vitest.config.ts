@@ -86,9 +86,7 @@ export default defineConfig({
         plugins: [leaveOutIncomplete(IS_MAIN_JOB_ONLY ? NEEDS_OF_MAIN_JOB : needsIn('test/e2e/'))],
         test: {
           name: 'e2e',
-          include: IS_MAIN_JOB_ONLY
-            ? NEEDS_OF_MAIN_JOB.map(([file]) => file)
-            : ['test/e2e/**/*.test.ts'],
+          include: IS_MAIN_JOB_ONLY ? NEEDS_OF_MAIN_JOB.map(([file]) => file) : ['test/e2e/**/*.test.ts'],
           ...KUBERNETES,
         },
       },

@@ -81,14 +81,11 @@ export class Child {
 }
 
 /** The other end: answers what the parent asks, and ends when the parent has gone. */
-export function answerParent(
-  methods: Readonly<Record<string, (params: unknown) => Promise<unknown>>>,
-): void {
+export function answerParent(methods: Readonly<Record<string, (params: unknown) => Promise<unknown>>>): void {
   process.on('message', (message) => {
     const { id, method, params } = questionSchema.parse(message);
     const run = methods[method];
-    const answered =
-      run === undefined ? Promise.reject(new Error(`no method '${method}'`)) : run(params);
+    const answered = run === undefined ? Promise.reject(new Error(`no method '${method}'`)) : run(params);
     answered.then(
       (result) => process.send?.({ id, result }),
       (error: unknown) => process.send?.({ id, error: String(error) }),

@@ -26,10 +26,7 @@ async function makeOne({ admin }: KubeApiserver, etcd: EtcdCluster, index: numbe
       metadata: { name: namespace, labels: PROTECTED },
     });
   }
-  await admin.create(
-    `/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards`,
-    guardDocument(etcd, index),
-  );
+  await admin.create(`/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards`, guardDocument(etcd, index));
   const pods = `/api/v1/namespaces/${namespace}/pods`;
   for (const { name } of etcd.members) {
     await admin.create(pods, podManifest({ name, namespace, app: 'etcd' }));

@@ -43,11 +43,7 @@ export async function countCalls({ admin }: KubeApiserver): Promise<number> {
 }
 
 /** Returns the sum of a metric's samples; with `label` (`name="value"`), of those that have it. */
-export async function sumMetric(
-  { metrics }: HasMetrics,
-  name: string,
-  label = '',
-): Promise<number> {
+export async function sumMetric({ metrics }: HasMetrics, name: string, label = ''): Promise<number> {
   const response = await fetch(`http://${metrics}/metrics`);
   const lines = (await response.text()).split('\n');
   return sumSamples(

@@ -4,9 +4,7 @@ import { join } from 'node:path';
 import { PART_NAMES } from './part-names.ts';
 import type { Measured } from './result.ts';
 
-const PAGES = ['README.md', 'docs/performance.md'].map((page) =>
-  join(import.meta.dirname, '..', page),
-);
+const PAGES = ['README.md', 'docs/performance.md'].map((page) => join(import.meta.dirname, '..', page));
 /** A marker, an empty line, and the passage that it names: everything up to the next empty line. */
 const PASSAGE = /^<!-- bench: ([\w-]+) -->\n\n((?:.+\n)+)/gm;
 
@@ -26,17 +24,11 @@ export function updatePage(page: string, measured: Measured): string {
 }
 
 export async function updateDocs(measured: Measured): Promise<void> {
-  for (const path of PAGES)
-    await writeFile(path, updatePage(await readFile(path, 'utf8'), measured));
+  for (const path of PAGES) await writeFile(path, updatePage(await readFile(path, 'utf8'), measured));
 }
 
-export function formatTable(
-  columns: readonly string[],
-  lines: readonly (readonly string[])[],
-): string {
-  return [formatRow(columns), `|${'---|'.repeat(columns.length)}`, ...lines.map(formatRow)].join(
-    '\n',
-  );
+export function formatTable(columns: readonly string[], lines: readonly (readonly string[])[]): string {
+  return [formatRow(columns), `|${'---|'.repeat(columns.length)}`, ...lines.map(formatRow)].join('\n');
 }
 
 function formatRow(cells: readonly string[]): string {
@@ -48,9 +40,7 @@ function formatPassage(name: string, text: string): string {
 }
 
 function buildPassages(measured: Measured, oldFigures: string): Readonly<Record<string, string>> {
-  const ofParts = [...measured.results.values()].flatMap(({ passages = {} }) =>
-    Object.entries(passages),
-  );
+  const ofParts = [...measured.results.values()].flatMap(({ passages = {} }) => Object.entries(passages));
   return {
     machine: describeMachine(measured),
     figures: formatFigures(measured, oldFigures),

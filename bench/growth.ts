@@ -4,15 +4,7 @@ import type { Guard } from './guard.ts';
 import { namespaceOf } from './guard-documents.ts';
 import { until } from '../test/harness/until.ts';
 import { processorMs, residentMiB } from './process-figures.ts';
-import {
-  atMost,
-  inMiB,
-  inMicroseconds,
-  inMs,
-  type Figure,
-  type Row,
-  type Table,
-} from './result.ts';
+import { atMost, inMiB, inMicroseconds, inMs, type Figure, type Row, type Table } from './result.ts';
 import { deletionReview } from './reviews.ts';
 import { ALLOWED, REFUSED, type Stage } from './stage.ts';
 import { median } from './statistics.ts';
@@ -168,16 +160,7 @@ export function growthTables(measured: readonly Growth[], where: string): readon
     },
     {
       title: `Guards ${where}: reviewed`,
-      columns: [
-        'guards',
-        'refused',
-        'processor time',
-        'unguarded',
-        'processor time',
-        'resident after',
-        'scrape',
-        'of',
-      ],
+      columns: ['guards', 'refused', 'processor time', 'unguarded', 'processor time', 'resident after', 'scrape', 'of'],
       lines: per((one) => [
         inMs(one.refusedMs),
         inMicroseconds(one.refusedProcessorMs),

@@ -22,11 +22,7 @@ export function guardDocument(etcd: EtcdCluster, index = 0): unknown {
 }
 
 /** A file of so many guards, each in a namespace of its own. */
-export async function writeGuards(
-  directory: string,
-  etcd: EtcdCluster,
-  count = 1,
-): Promise<string> {
+export async function writeGuards(directory: string, etcd: EtcdCluster, count = 1): Promise<string> {
   const file = join(directory, `guards-${count}.yaml`);
   const documents = Array.from({ length: count }, (_, index) => guardDocument(etcd, index));
   // JSON is YAML.

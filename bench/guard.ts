@@ -115,10 +115,7 @@ export class Guard {
   }
 }
 
-async function listening(
-  child: ChildProcess,
-  withinMs: number,
-): Promise<z.infer<typeof listeningSchema>> {
+async function listening(child: ChildProcess, withinMs: number): Promise<z.infer<typeof listeningSchema>> {
   const { promise, resolve, reject } = Promise.withResolvers<z.infer<typeof listeningSchema>>();
   let text = '';
   const read = (chunk: string): void => {

@@ -39,8 +39,7 @@ async function measure(bench: Bench): Promise<Measured> {
     const startMs = performance.now();
     results.set(name, await measurePart(bench, name));
     bench.progress(`part ${name} took ${((performance.now() - startMs) / 1_000).toFixed(0)} s`);
-    if (options.json !== null && options.json !== '-')
-      await writeFile(options.json, jsonOf(measured));
+    if (options.json !== null && options.json !== '-') await writeFile(options.json, jsonOf(measured));
   }
   return measured;
 }

@@ -89,9 +89,7 @@ export function failed(what: string, error: unknown): Row {
 
 /** Columns of equal width; those of numbers are to the right. */
 export function columnsOf(cells: readonly (readonly string[])[]): string {
-  const widths = (cells[0] ?? []).map((_, column) =>
-    Math.max(...cells.map((line) => line[column]?.length ?? 0)),
-  );
+  const widths = (cells[0] ?? []).map((_, column) => Math.max(...cells.map((line) => line[column]?.length ?? 0)));
   const lines = cells.map((line) =>
     line.map((cell, column) => padded(cell, widths[column] ?? 0, isNumeric(cells, column))),
   );
@@ -103,7 +101,5 @@ function padded(cell: string, width: number, right: boolean): string {
 }
 
 function isNumeric([, ...lines]: readonly (readonly string[])[], column: number): boolean {
-  return lines.every((line) =>
-    /^(-|-?[\d.]+( ?(ms|µs|s|MiB|KiB|%|\/s))?)$/.test(line[column] ?? ''),
-  );
+  return lines.every((line) => /^(-|-?[\d.]+( ?(ms|µs|s|MiB|KiB|%|\/s))?)$/.test(line[column] ?? ''));
 }

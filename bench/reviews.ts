@@ -73,8 +73,7 @@ function pod({ name, app, namespace = 'default' }: ReviewedPod): unknown {
       },
       annotations: {
         'checksum/config': '3f0c8a2f1b7de0a5f1c2f6d04b8d7b52a97f2f6b54e1c0d7d2b0a8d2b5e1f9c3',
-        'cni.projectcalico.org/containerID':
-          '9b1c4e7d02f35a68c0d4b7e1f2a3958674c1d0e9b8a7f6e5d4c3b2a190817263',
+        'cni.projectcalico.org/containerID': '9b1c4e7d02f35a68c0d4b7e1f2a3958674c1d0e9b8a7f6e5d4c3b2a190817263',
         'cni.projectcalico.org/podIP': '10.42.3.17/32',
         'cni.projectcalico.org/podIPs': '10.42.3.17/32',
         'prometheus.io/port': '2381',
@@ -142,14 +141,12 @@ function spec(name: string, app: string): unknown {
         ],
       },
     },
-    topologySpreadConstraints: ['topology.kubernetes.io/zone', 'kubernetes.io/hostname'].map(
-      (topologyKey) => ({
-        maxSkew: 1,
-        topologyKey,
-        whenUnsatisfiable: 'DoNotSchedule',
-        labelSelector: { matchLabels: { app, 'app.kubernetes.io/instance': 'main' } },
-      }),
-    ),
+    topologySpreadConstraints: ['topology.kubernetes.io/zone', 'kubernetes.io/hostname'].map((topologyKey) => ({
+      maxSkew: 1,
+      topologyKey,
+      whenUnsatisfiable: 'DoNotSchedule',
+      labelSelector: { matchLabels: { app, 'app.kubernetes.io/instance': 'main' } },
+    })),
     schedulerName: 'default-scheduler',
     tolerations: ['not-ready', 'unreachable'].map((taint) => ({
       key: `node.kubernetes.io/${taint}`,
@@ -235,13 +232,7 @@ function probe(path: string, failureThreshold: number): unknown {
   };
 }
 
-const CONDITIONS = [
-  'PodReadyToStartContainers',
-  'Initialized',
-  'Ready',
-  'ContainersReady',
-  'PodScheduled',
-];
+const CONDITIONS = ['PodReadyToStartContainers', 'Initialized', 'Ready', 'ContainersReady', 'PodScheduled'];
 
 function status(): unknown {
   return {
@@ -266,8 +257,7 @@ function status(): unknown {
         restartCount: 0,
         image: IMAGE,
         imageID: `registry.k8s.io/etcd@${DIGEST}`,
-        containerID:
-          'containerd://0c2f7a9be3d14856a1c0f9e8d7b6a5948372615fedcba09876543210a1b2c3d4',
+        containerID: 'containerd://0c2f7a9be3d14856a1c0f9e8d7b6a5948372615fedcba09876543210a1b2c3d4',
         started: true,
       },
     ],

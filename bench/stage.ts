@@ -62,16 +62,9 @@ export class Stage {
   }
 
   /** Milliseconds of raw etcd3 requests, one after another, so many or for so long. */
-  etcdTimes(
-    kind: EtcdTime,
-    until: { readonly count: number } | { readonly ms: number },
-  ): Promise<readonly number[]> {
+  etcdTimes(kind: EtcdTime, until: { readonly count: number } | { readonly ms: number }): Promise<readonly number[]> {
     const withinMs = 60_000 + ('ms' in until ? until.ms : 0);
-    return this.#parts.etcdClient.ask(
-      'times',
-      { kind, ...until },
-      { result: timesSchema, withinMs },
-    );
+    return this.#parts.etcdClient.ask('times', { kind, ...until }, { result: timesSchema, withinMs });
   }
 
   /** Another guard, on the processor of those that are compared. */

@@ -79,8 +79,7 @@ export async function createOtherPod(
 ): Promise<KubeObject> {
   const { namespace, name, claim } = pod;
   const labels = buildLabels('shop', name);
-  const volumes =
-    claim === undefined ? [] : [await createClaim(admin, { namespace, name: claim, labels })];
+  const volumes = claim === undefined ? [] : [await createClaim(admin, { namespace, name: claim, labels })];
   return admin.create(`/api/v1/namespaces/${namespace}/pods`, {
     metadata: { name, labels, annotations: NOTES },
     spec: {
@@ -149,10 +148,7 @@ function buildEtcdPodSpec(name: string, { members, certificates }: EtcdCluster) 
       `--listen-client-urls=${hasTls ? 'https' : 'http'}://0.0.0.0:${members[0]?.port}`,
       ...(hasTls ? tlsArgs : []),
     ],
-    volumeMounts: [
-      { name: 'data', mountPath: '/data' },
-      ...(hasTls ? [{ name: 'tls', mountPath: '/tls' }] : []),
-    ],
+    volumeMounts: [{ name: 'data', mountPath: '/data' }, ...(hasTls ? [{ name: 'tls', mountPath: '/tls' }] : [])],
   };
   const volumes = hasTls ? [{ name: 'tls', secret: { secretName: `${name}-server` } }] : [];
   return { nodeName: NODE, containers: [container], volumes };

@@ -151,8 +151,7 @@ function handleBrokenPipe(config: Config): void {
 const config = parseConfig(process.argv.slice(2));
 handleBrokenPipe(config);
 try {
-  process.exitCode =
-    reportUnsupportedNodeVersion() ?? (await run(config, createProcessStreams(config)));
+  process.exitCode = reportUnsupportedNodeVersion() ?? (await run(config, createProcessStreams(config)));
 } catch (error) {
   writeStderr(`etcd-guard: ${getErrorMessage(error)}\n`);
   process.exitCode = config.command === 'serve' ? EXIT_INTERNAL.serve : EXIT_INTERNAL.other;

@@ -35,9 +35,7 @@ const END_TO_END: Readonly<Record<string, string>> = {
 };
 
 function filesOf(folder: string): readonly string[] {
-  return readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((f) =>
-    f.endsWith('.ts'),
-  );
+  return readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((f) => f.endsWith('.ts'));
 }
 
 interface Import {
@@ -89,32 +87,23 @@ describe('the layout of src', () => {
 
   test('an add-on is registered in one line, and loaded only when one of its hooks is called', () => {
     const lines = readFileSync(join(SRC, 'addons/registry.ts'), 'utf8').split('\n');
-    const registered = lines.flatMap((line) => [
-      ...new Set(line.match(/(?<==> import\('\.\/)[^/]+/g)),
-    ]);
+    const registered = lines.flatMap((line) => [...new Set(line.match(/(?<==> import\('\.\/)[^/]+/g))]);
     const folders = readdirSync(join(SRC, 'addons')).filter((name) => name !== 'registry.ts');
     expect(registered.sort()).toEqual(folders.sort());
     expect(lines.filter((line) => /^import (?!type)/.test(line))).toEqual([]);
-    expect(
-      imports().filter(({ file, target }) => file === 'main.ts' && addOn(target) !== null),
-    ).toEqual([]);
+    expect(imports().filter(({ file, target }) => file === 'main.ts' && addOn(target) !== null)).toEqual([]);
   });
 
-  test.each(['test', 'scripts', 'bench'])(
-    'in %s, only its own tests import an add-on, or its tests',
-    (folder) => {
-      const wrong = imports(join(SRC, '..', folder)).filter(({ file, target }) => {
-        const imported = addOn(target.replace('../test/', ''));
-        return imported !== null && imported !== (END_TO_END[file] ?? addOn(file));
-      });
-      expect(wrong).toEqual([]);
-    },
-  );
+  test.each(['test', 'scripts', 'bench'])('in %s, only its own tests import an add-on, or its tests', (folder) => {
+    const wrong = imports(join(SRC, '..', folder)).filter(({ file, target }) => {
+      const imported = addOn(target.replace('../test/', ''));
+      return imported !== null && imported !== (END_TO_END[file] ?? addOn(file));
+    });
+    expect(wrong).toEqual([]);
+  });
 
   test('no test gets add-ons by way of the registry', () => {
-    const wrong = imports(import.meta.dirname).filter(
-      ({ target }) => target === 'addons/registry.ts',
-    );
+    const wrong = imports(import.meta.dirname).filter(({ target }) => target === 'addons/registry.ts');
     expect(wrong).toEqual([]);
   });
 
@@ -164,9 +153,7 @@ describe('the layout of src', () => {
         imported.filter((path) => !/^(decision|text)\//.test(path)),
         `in ${file}`,
       ).toEqual([]);
-      expect(text, `in ${file}`).not.toMatch(
-        /Date\.now|new Date\(\)|process\.|performance\.|Math\.random/,
-      );
+      expect(text, `in ${file}`).not.toMatch(/Date\.now|new Date\(\)|process\.|performance\.|Math\.random/);
     }
   });
 

@@ -59,15 +59,12 @@ test('pages that the program, manifests, scripts and tests name are there', () =
 
 /** Messages of versions that people have may name them; the last one is a heading. */
 describe('what earlier versions refer to is there', () => {
-  test.each([
-    'docs/command-line.md',
-    'docs/decision.md',
-    'docs/injection.md',
-    'docs/locks.md',
-    'docs/operating.md',
-  ])('%s', (page) => {
-    expect(existsSync(join(ROOT, page))).toBe(true);
-  });
+  test.each(['docs/command-line.md', 'docs/decision.md', 'docs/injection.md', 'docs/locks.md', 'docs/operating.md'])(
+    '%s',
+    (page) => {
+      expect(existsSync(join(ROOT, page))).toBe(true);
+    },
+  );
 
   test('docs/operating.md, "Trouble with certificates"', () => {
     expect(text('docs/operating.md')).toMatch(/^#+ Trouble with certificates$/m);

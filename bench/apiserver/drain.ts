@@ -86,8 +86,7 @@ async function measureBurst({ replica }: Installation, pods: readonly Pod[]): Pr
   const spared = await sumMetric(replica, REVIEWS, 'reason="Spared"');
   const refused = outcomes.filter(({ status }) => status === 'rejected').length;
   const failed = Math.max(refused + pods.length - reviewed, 1 - spared);
-  for (const pod of pods.filter((_, index) => outcomes[index]?.status === 'fulfilled'))
-    await pod.replace();
+  for (const pod of pods.filter((_, index) => outcomes[index]?.status === 'fulfilled')) await pod.replace();
   return { seconds, processorMs: usedMs, failed };
 }
 

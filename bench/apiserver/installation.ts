@@ -128,8 +128,7 @@ export class Installation {
         members: { port: etcd.members[0]?.port },
       },
     });
-    for (const namespace of [AUTO, BY_HAND])
-      await createEtcd(api.admin, etcd, { namespace, name: 'etcd' });
+    for (const namespace of [AUTO, BY_HAND]) await createEtcd(api.admin, etcd, { namespace, name: 'etcd' });
     await this.restartReplica();
     await this.waitUntilHealthy();
   }

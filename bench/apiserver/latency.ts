@@ -46,10 +46,7 @@ const BESIDE_LOCK = 'label of a ConfigMap beside an ExclusiveLock';
 const PLAIN_LABEL = 'label of a ConfigMap that no webhook sees';
 
 /** Times the same changes where no webhook sees them, where the API server finds no sign of etcd, and where the guard is asked. */
-export async function measureLatency(
-  bench: Bench,
-  installation: Installation,
-): Promise<PartResult> {
+export async function measureLatency(bench: Bench, installation: Installation): Promise<PartResult> {
   const kinds = [...(await listPodKinds(installation)), ...(await listLockKinds(installation))];
   return report(await measure(bench, kinds));
 }
@@ -59,11 +56,7 @@ async function listPodKinds({ api: { admin }, etcd }: Installation): Promise<rea
   const [{ name: followerName } = { name: 'none' }] = await etcd.followers();
   const plain = await Pod.create(admin, { namespace: UNWATCHED, name: 'shop-0' });
   const shop = await Pod.create(admin, { namespace: AUTO, name: 'shop-0' });
-  const client = await Pod.create(
-    admin,
-    { namespace: AUTO, name: 'client-0' },
-    { 'client-of': 'etcd' },
-  );
+  const client = await Pod.create(admin, { namespace: AUTO, name: 'client-0' }, { 'client-of': 'etcd' });
   const leader = await Pod.read(admin, AUTO, leaderName);
   const follower = await Pod.read(admin, AUTO, followerName);
   const ownLeader = await Pod.read(admin, BY_HAND, leaderName);
@@ -165,9 +158,7 @@ let labels = 0;
 function timeLabel(admin: KubeClient, namespace: string): Promise<number> {
   labels += 1;
   const metadata = { labels: { turn: String(labels) } };
-  return time(() =>
-    admin.patch(`/api/v1/namespaces/${namespace}/configmaps/settings`, { metadata }),
-  );
+  return time(() => admin.patch(`/api/v1/namespaces/${namespace}/configmaps/settings`, { metadata }));
 }
 
 async function time(work: () => Promise<unknown>): Promise<number> {

@@ -28,10 +28,7 @@ export class Pod {
   ): Promise<Pod> {
     await createOtherPod(admin, pod);
     const path = `/api/v1/namespaces/${pod.namespace}/pods/${pod.name}/status`;
-    return new Pod(
-      admin,
-      await admin.patch(path, { metadata: { labels }, status: { phase: 'Running' } }),
-    );
+    return new Pod(admin, await admin.patch(path, { metadata: { labels }, status: { phase: 'Running' } }));
   }
 
   /** A graceful DELETE, as kubectl's. */

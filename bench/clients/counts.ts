@@ -25,24 +25,20 @@ export interface Counts {
 
 /** Counts the writes that failed or were slow. */
 export function countHurtWrites(writes: readonly Write[]): number {
-  return writes.filter(
-    ({ dueMs, acknowledgedMs }) => acknowledgedMs === null || acknowledgedMs - dueMs > SLOW_MS,
-  ).length;
+  return writes.filter(({ dueMs, acknowledgedMs }) => acknowledgedMs === null || acknowledgedMs - dueMs > SLOW_MS)
+    .length;
 }
 
 /** Counts the writes that were acknowledged and whose keys etcd no longer has. */
 export function countLostWrites(writes: readonly Write[], stored: ReadonlySet<string>): number {
-  return writes.filter(({ key, acknowledgedMs }) => acknowledgedMs !== null && !stored.has(key))
-    .length;
+  return writes.filter(({ key, acknowledgedMs }) => acknowledgedMs !== null && !stored.has(key)).length;
 }
 
 /** Adds up the long pauses in which no member acknowledged a write, from the first write that was due to the last. */
 export function countSecondsWithoutQuorum(writes: readonly Write[]): number {
   const [firstMs, lastMs] = [writes.at(0)?.dueMs ?? 0, writes.at(-1)?.dueMs ?? 0];
   const acknowledged = writes.flatMap(({ acknowledgedMs }) => acknowledgedMs ?? []);
-  const times = [firstMs, ...acknowledged.filter((ms) => ms < lastMs), lastMs].sort(
-    (a, b) => a - b,
-  );
+  const times = [firstMs, ...acknowledged.filter((ms) => ms < lastMs), lastMs].sort((a, b) => a - b);
   const pauses = times.map((ms, index) => ms - (times[index - 1] ?? ms));
   return pauses.filter((ms) => ms > OUTAGE_MS).reduce((sum, ms) => sum + ms, 0) / 1_000;
 }

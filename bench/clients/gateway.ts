@@ -8,11 +8,7 @@ const agent = new Agent({ keepAlive: true });
 /** Calls a method of etcd's JSON gateway, once. Throws unless it succeeds in time. */
 export async function callEtcd(url: string, method: string, body: object = {}): Promise<unknown> {
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const call = request(
-      `${url}/v3/${method}`,
-      { method: 'POST', agent, timeout: TIMEOUT_MS },
-      resolve,
-    );
+    const call = request(`${url}/v3/${method}`, { method: 'POST', agent, timeout: TIMEOUT_MS }, resolve);
     call.on('timeout', () => call.destroy(new Error(`${method}: no answer in time`)));
     call.on('error', reject).end(JSON.stringify(body));
   });

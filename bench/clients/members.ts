@@ -186,9 +186,7 @@ export class Members {
   }
 
   async #readStatus(pod: string): Promise<{ pod: string; id: string; leader: string }> {
-    const status = statusSchema.parse(
-      await callEtcd(this.#getClientUrl(pod), 'maintenance/status'),
-    );
+    const status = statusSchema.parse(await callEtcd(this.#getClientUrl(pod), 'maintenance/status'));
     return { pod, id: status.header.member_id, leader: status.leader };
   }
 

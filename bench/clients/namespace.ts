@@ -45,10 +45,7 @@ export class Namespace {
   }
 
   /** Resolves once another pod of that name runs. */
-  async waitUntilReplaced(
-    { metadata: { name, uid } }: KubeObject,
-    timeoutMs = WAIT.timeoutMs,
-  ): Promise<void> {
+  async waitUntilReplaced({ metadata: { name, uid } }: KubeObject, timeoutMs = WAIT.timeoutMs): Promise<void> {
     const isReplaced = async (): Promise<boolean> => {
       const current = await this.getPod(name);
       return current.metadata.uid !== uid && current.status?.['phase'] === 'Running';
@@ -126,11 +123,7 @@ export class Namespace {
     }
   }
 
-  async #waitFor(
-    path: string,
-    field: string,
-    expected: (value: unknown) => boolean,
-  ): Promise<void> {
+  async #waitFor(path: string, field: string, expected: (value: unknown) => boolean): Promise<void> {
     const isThere = ({ status }: KubeObject): boolean => expected(status?.[field]);
     await until(`${field} of ${path}`, () => this.#admin.get(path).then(isThere), WAIT);
   }

@@ -47,18 +47,13 @@ export class Node {
 }
 
 /** Stands in for the scheduler: binds each new pod to the node that `chooseNode` names. Returns what stops it. */
-export function startScheduler(
-  { admin }: KubeApiserver,
-  chooseNode: (pod: KubeObject) => string,
-): () => Promise<void> {
+export function startScheduler({ admin }: KubeApiserver, chooseNode: (pod: KubeObject) => string): () => Promise<void> {
   const stopped = new AbortController();
   const bind = (pod: KubeObject): void => {
     const { namespace, name, uid } = pod.metadata;
     const binding = { metadata: { name, uid }, target: { name: chooseNode(pod) } };
     // It may be gone, or bound after an earlier event.
-    admin
-      .text('POST', `/api/v1/namespaces/${namespace}/pods/${name}/binding`, binding)
-      .catch(() => undefined);
+    admin.text('POST', `/api/v1/namespaces/${namespace}/pods/${name}/binding`, binding).catch(() => undefined);
   };
   const handlers = {
     synced: (pods: readonly KubeObject[]) => pods.forEach((pod) => bind(pod)),

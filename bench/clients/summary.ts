@@ -123,13 +123,6 @@ function formatNumber(value: number): string {
   return value.toLocaleString('en', { maximumFractionDigits: value < 10 ? 1 : 0 });
 }
 
-function select(
-  runs: readonly Run[],
-  { title }: Scene,
-  setting: Setting,
-  count: keyof Counts,
-): number[] {
-  return runs
-    .filter((run) => run.scene === title && run.setting === setting)
-    .map((run) => run[count]);
+function select(runs: readonly Run[], { title }: Scene, setting: Setting, count: keyof Counts): number[] {
+  return runs.filter((run) => run.scene === title && run.setting === setting).map((run) => run[count]);
 }

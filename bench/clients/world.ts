@@ -168,9 +168,7 @@ export class World {
     const { template } = deploymentSchema.parse((await this.#api.admin.get(DEPLOYMENT)).spec);
     const { cpu } = template.spec.containers[0].resources.requests;
     const millicores = Number.parseFloat(cpu) * (cpu.endsWith('m') ? 1 : 1_000);
-    const starvations = await Promise.all(
-      this.#replicaPids.map((pid) => starveProcess(pid, millicores)),
-    );
+    const starvations = await Promise.all(this.#replicaPids.map((pid) => starveProcess(pid, millicores)));
     try {
       await work();
     } finally {

@@ -79,25 +79,19 @@ async function measure(bench: Bench, scene: Scene) {
   const { api, etcd, sizes, restartReplica } = scene;
   const { admin } = api;
   const { crowdedEtcds, otherPods, allEtcds } = sizes;
-  const createNamespace = (name: string) =>
-    admin.create('/api/v1/namespaces', { metadata: { name } });
-  const createCrowdedEtcd = (index: number) =>
-    createEtcd(admin, etcd, { namespace: CROWDED, name: `store${index}` });
+  const createNamespace = (name: string) => admin.create('/api/v1/namespaces', { metadata: { name } });
+  const createCrowdedEtcd = (index: number) => createEtcd(admin, etcd, { namespace: CROWDED, name: `store${index}` });
 
   bench.progress(`${crowdedEtcds} etcds beside ${otherPods} pods`);
   await createNamespace(CROWDED);
   await forEachNumber(0, crowdedEtcds, createCrowdedEtcd);
-  await forEachNumber(0, otherPods, (index) =>
-    createOtherPod(admin, { namespace: CROWDED, name: `shop-${index}` }),
-  );
+  await forEachNumber(0, otherPods, (index) => createOtherPod(admin, { namespace: CROWDED, name: `shop-${index}` }));
   await createOtherPod(admin, { namespace: CROWDED, name: 'postgres-0', claim: 'data-postgres-0' });
   const replica = await restartReplica();
   const stallMs = await measureLongestStall(replica, waitUntilProtected(replica, crowdedEtcds));
   const crowdedMiB = await peakResidentMiB(replica.process.pid);
 
-  bench.progress(
-    `${inMiB(crowdedMiB)}, longest stall ${inMs(stallMs)}; growing to ${allEtcds} etcds`,
-  );
+  bench.progress(`${inMiB(crowdedMiB)}, longest stall ${inMs(stallMs)}; growing to ${allEtcds} etcds`);
   await forEachNumber(crowdedEtcds, allEtcds, async (index) => {
     await createNamespace(`team-${index}`);
     await createEtcd(admin, etcd, { namespace: `team-${index}`, name: 'etcd' });
@@ -117,8 +111,7 @@ async function measure(bench: Bench, scene: Scene) {
 /** Waits until this many guards have found their etcd's leader. Rejects if the replica ends. */
 async function waitUntilProtected(replica: Replica, count: number): Promise<void> {
   const isDone = async () =>
-    !replica.process.running ||
-    (await sumMetric(replica, 'etcdguard_cluster_has_leader')) === count;
+    !replica.process.running || (await sumMetric(replica, 'etcdguard_cluster_has_leader')) === count;
   await until(`${count} etcds are protected`, isDone, WAIT);
   if (!replica.process.running) throw new Error(`the guard ended:\n${replica.process.output}`);
 }
@@ -148,10 +141,7 @@ async function countCallsForClaim(api: KubeApiserver, replica: Replica, claim: s
   return calls;
 }
 
-function report(
-  { crowdedEtcds, otherPods, allEtcds }: Sizes,
-  data: Awaited<ReturnType<typeof measure>>,
-): PartResult {
+function report({ crowdedEtcds, otherPods, allEtcds }: Sizes, data: Awaited<ReturnType<typeof measure>>): PartResult {
   const { stallMs, crowdedMiB, grownMiB, restartedMiB, claimCalls } = data;
   const crowded = `${crowdedEtcds} etcds beside ${otherPods.toLocaleString('en')} other pods`;
   const peakMiB = Math.max(grownMiB, restartedMiB);

@@ -5,13 +5,7 @@ import { LOST_NODE, STALLED_DISK, STARVED_GUARD, type FaultScene } from '../clie
 import { SETTINGS, type Setting } from '../clients/manifests.ts';
 import { runScene } from '../clients/run.ts';
 import { SCENES, type Scene } from '../clients/scenes.ts';
-import {
-  describeRuns,
-  formatAllCounts,
-  formatHeadlines,
-  judge,
-  type Run,
-} from '../clients/summary.ts';
+import { describeRuns, formatAllCounts, formatHeadlines, judge, type Run } from '../clients/summary.ts';
 import { World, type Etcd, type Layout } from '../clients/world.ts';
 import { WRITES_PER_SECOND } from '../clients/writer.ts';
 import { failed, type PartResult, type Row } from '../result.ts';
@@ -42,9 +36,7 @@ export async function clients(bench: Bench): Promise<PartResult> {
   const versions = await World.use(program, async (world) => {
     const session = { bench, world, runs, failures };
     // Alone, as all etcds share the guard; and first, before its code is warm.
-    await runSideBySide(1, (setting) =>
-      repeatFaults(session, setting, [STARVED_GUARD], starvedRounds),
-    );
+    await runSideBySide(1, (setting) => repeatFaults(session, setting, [STARVED_GUARD], starvedRounds));
     await runSideBySide(etcdsAtOnce, (setting) =>
       repeatFaults(session, setting, [LOST_NODE, STALLED_DISK], faultRounds),
     );
@@ -61,14 +53,9 @@ export async function clients(bench: Bench): Promise<PartResult> {
   return { rows: [...judge(runs), ...failures], tables: [], passages, data: runs };
 }
 
-async function runSideBySide(
-  etcdsOfEachSetting: number,
-  work: (setting: Setting) => Promise<void>,
-): Promise<void> {
+async function runSideBySide(etcdsOfEachSetting: number, work: (setting: Setting) => Promise<void>): Promise<void> {
   const settings = Array.from({ length: etcdsOfEachSetting }, () => SETTINGS).flat();
-  await Promise.all(
-    settings.map((setting, index) => sleep(index * STAGGER_MS).then(() => work(setting))),
-  );
+  await Promise.all(settings.map((setting, index) => sleep(index * STAGGER_MS).then(() => work(setting))));
 }
 
 async function repeatFaults(
@@ -110,12 +97,7 @@ async function useEtcd(
   });
 }
 
-async function record(
-  { bench, runs }: Session,
-  setting: Setting,
-  scene: Scene,
-  etcd: Etcd,
-): Promise<void> {
+async function record({ bench, runs }: Session, setting: Setting, scene: Scene, etcd: Etcd): Promise<void> {
   const startMs = performance.now();
   const counts = await runScene(scene, etcd);
   const seconds = (performance.now() - startMs) / 1_000;

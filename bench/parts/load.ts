@@ -1,15 +1,7 @@
 import type { Bench } from '../bench.ts';
 import type { Rate } from '../load.ts';
 import { processorMs } from '../process-figures.ts';
-import {
-  atLeast,
-  inMicroseconds,
-  inMs,
-  noAim,
-  perSecond,
-  type PartResult,
-  type Row,
-} from '../result.ts';
+import { atLeast, inMicroseconds, inMs, noAim, perSecond, type PartResult, type Row } from '../result.ts';
 import { SHOTS, type ShotName, type Stage } from '../stage.ts';
 import { median } from '../statistics.ts';
 

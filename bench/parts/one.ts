@@ -1,20 +1,6 @@
 import type { Bench } from '../bench.ts';
-import {
-  ONE_BY_ONE_COLUMNS,
-  oneByOne,
-  oneByOneCells,
-  type OneByOne,
-  type Timed,
-} from '../one-by-one.ts';
-import {
-  inMs,
-  noAim,
-  perSecond,
-  type Figure,
-  type PartResult,
-  type Row,
-  type Table,
-} from '../result.ts';
+import { ONE_BY_ONE_COLUMNS, oneByOne, oneByOneCells, type OneByOne, type Timed } from '../one-by-one.ts';
+import { inMs, noAim, perSecond, type Figure, type PartResult, type Row, type Table } from '../result.ts';
 import { SHOTS } from '../stage.ts';
 
 type Measured = ReadonlyMap<Timed, OneByOne>;

@@ -8,10 +8,7 @@ export interface Sample<Value> {
 export type Condition = { readonly not: boolean; readonly anyOf: readonly string[] } | null;
 
 /** What tells those who have something from those who lack it. Throws where no such condition does. */
-export function conditionFor(
-  having: readonly Sample<unknown>[],
-  lacking: readonly Sample<unknown>[],
-): Condition {
+export function conditionFor(having: readonly Sample<unknown>[], lacking: readonly Sample<unknown>[]): Condition {
   if (lacking.length === 0) return null;
   for (const [one, other, not] of [
     [having, lacking, false],
@@ -19,8 +16,7 @@ export function conditionFor(
   ] as const) {
     const elsewhere = new Set(other.flatMap(({ on }) => [...on]));
     const anyOf = new Set(one.flatMap(({ on }) => [...on].filter((name) => !elsewhere.has(name))));
-    if (one.every(({ on }) => [...on].some((name) => anyOf.has(name))))
-      return { not, anyOf: [...anyOf] };
+    if (one.every(({ on }) => [...on].some((name) => anyOf.has(name)))) return { not, anyOf: [...anyOf] };
   }
   const names = having.map(({ on }) => [...on].join(' with ') || 'none');
   throw new Error(`no condition of the chart says: ${names.join(', or ')}`);

@@ -15,10 +15,7 @@ export const CHART = 'deploy/chart';
 const TEMPLATES = `${CHART}/templates`;
 
 /** What is made of deploy/webhook and its components: paths in the repository, and what is to stand there. */
-export async function generated(
-  root: string,
-  kubectl: string,
-): Promise<ReadonlyMap<string, string>> {
+export async function generated(root: string, kubectl: string): Promise<ReadonlyMap<string, string>> {
   const all = await samples(root, kubectl);
   const switches = (await components(root)).filter(hasSwitch);
   const values = [
@@ -31,15 +28,9 @@ export async function generated(
   return new Map([
     ...templates(all, values),
     [`${CHART}/values.yaml`, await format(valuesYaml(values), { ...config, parser: 'yaml' })],
-    [
-      `${CHART}/values.schema.json`,
-      await format(JSON.stringify(schemaOf(values)), { ...config, parser: 'json' }),
-    ],
+    [`${CHART}/values.schema.json`, await format(JSON.stringify(schemaOf(values)), { ...config, parser: 'json' })],
     [`${CHART}/README.md`, between(readme, 'values', valuesTable(values))],
-    [
-      `${CHART}/Chart.yaml`,
-      chart.replaceAll(/^((?:appV|v)ersion: ).*$/gm, `$1${packageJson.version}`),
-    ],
+    [`${CHART}/Chart.yaml`, chart.replaceAll(/^((?:appV|v)ersion: ).*$/gm, `$1${packageJson.version}`)],
   ]);
 }
 
@@ -52,10 +43,7 @@ async function valuesOf(root: string, component: string): Promise<readonly Settl
 }
 
 /** A file for each kind of object. */
-function templates(
-  all: Awaited<ReturnType<typeof samples>>,
-  values: readonly Settled[],
-): ReadonlyMap<string, string> {
+function templates(all: Awaited<ReturnType<typeof samples>>, values: readonly Settled[]): ReadonlyMap<string, string> {
   const writer = new TemplateWriter(values);
   const tree = merge(all);
   const files = new Map<string, string>();

@@ -17,10 +17,7 @@ function matches(pattern: string, [kind = '', name = '', ...fields]: Place): boo
   const [object = '', path = ''] = pattern.split(' ');
   if (object !== kind && object !== `${kind}/${name}`) return false;
   const wanted = path.split('.');
-  return (
-    wanted.length === fields.length &&
-    wanted.every((field, index) => field === '*' || field === fields[index])
-  );
+  return wanted.length === fields.length && wanted.every((field, index) => field === '*' || field === fields[index]);
 }
 
 /** The value that stands for what the manifests have at this place; elsewhere than there it may be something else. */
@@ -58,9 +55,7 @@ function below(from: unknown, [first, ...rest]: readonly string[]): readonly unk
   const entries: readonly (readonly [string, unknown])[] = Array.isArray(from)
     ? from.map((one: unknown) => [identityOf(one), one])
     : Object.entries(Object(from));
-  return entries
-    .filter(([key]) => first === '*' || first === key)
-    .flatMap(([, one]) => below(one, rest));
+  return entries.filter(([key]) => first === '*' || first === key).flatMap(([, one]) => below(one, rest));
 }
 
 const PROTECTED = { 'etcd-guard.io/protect': 'enabled' };
@@ -68,8 +63,7 @@ const EXPRESSION = { key: 'etcd-guard.io/protect', operator: 'In', values: ['ena
 
 /** A template for what says which namespaces are protected, whatever object it is in. */
 export function selectorTemplate(found: unknown): string | undefined {
-  if (isDeepStrictEqual(found, { matchLabels: PROTECTED }))
-    return 'toYaml .Values.namespaceSelector';
+  if (isDeepStrictEqual(found, { matchLabels: PROTECTED })) return 'toYaml .Values.namespaceSelector';
   if (isDeepStrictEqual(found, EXPRESSION)) return 'include "etcd-guard.protected" .';
   return undefined;
 }

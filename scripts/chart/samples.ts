@@ -65,11 +65,7 @@ export async function samples(root: string, kubectl: string): Promise<readonly S
 }
 
 /** What the kustomization with these components and overlays renders. */
-export async function renderWith(
-  root: string,
-  kubectl: string,
-  on: readonly string[],
-): Promise<Objects> {
+export async function renderWith(root: string, kubectl: string, on: readonly string[]): Promise<Objects> {
   // Kustomizations refer to others by relative paths only.
   const folder = await mkdtemp(join(root, '.chart.'));
   try {

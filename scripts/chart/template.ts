@@ -1,14 +1,7 @@
 import { stringify } from 'yaml';
 import type { Condition } from './conditions.ts';
 import type { Node, Part } from './merge.ts';
-import {
-  selectorTemplate,
-  valueAt,
-  valuesInto,
-  wordTemplate,
-  type Place,
-  type Settled,
-} from './places.ts';
+import { selectorTemplate, valueAt, valuesInto, wordTemplate, type Place, type Settled } from './places.ts';
 import { switchOf } from './values.ts';
 
 type Lines = readonly string[];
@@ -64,8 +57,7 @@ export class TemplateWriter {
     const place = key.split('/');
     const all = [WANTED[place[0] ?? ''] ?? null, when && expression(when)];
     const conditions = all.filter((one) => one !== null);
-    const condition =
-      conditions.length > 1 ? `and ${conditions.map(inParentheses).join(' ')}` : conditions[0];
+    const condition = conditions.length > 1 ? `and ${conditions.map(inParentheses).join(' ')}` : conditions[0];
     const lines = ['---', ...this.#inner(node, place, 0)];
     return `${guarded(condition ?? null, '', lines).join('\n')}\n`;
   }
@@ -80,16 +72,12 @@ export class TemplateWriter {
     const written = (isList ? node.parts : nameFirst(node.parts)).map((part) => {
       const below = [...place, part.key];
       const more = isList ? undefined : this.#added(place).find(({ field }) => field === part.key);
-      if (more !== undefined)
-        return this.#together(part, below, { value: more.value.name, indent });
-      const own = isList
-        ? this.#element(part.node, below, indent)
-        : this.#field(part, below, indent);
+      if (more !== undefined) return this.#together(part, below, { value: more.value.name, indent });
+      const own = isList ? this.#element(part.node, below, indent) : this.#field(part, below, indent);
       return { condition: part.when && expression(part.when), own };
     });
     const lines = written.flatMap(({ condition, own }, index) => {
-      const isSame = (other: number): boolean =>
-        condition !== null && written[other]?.condition === condition;
+      const isSame = (other: number): boolean => condition !== null && written[other]?.condition === condition;
       return [
         ...(condition === null || isSame(index - 1) ? [] : [`${pad}{{- if ${condition} }}`]),
         ...own,
@@ -173,10 +161,7 @@ export class TemplateWriter {
     const pad = ' '.repeat(indent);
     const lines = cases.flatMap(({ when, node }, index) => {
       const word = when === null ? 'else' : `${index === 0 ? '' : 'else '}if ${expression(when)}`;
-      return [
-        `${pad}{{- ${word} }}`,
-        ...this.#field({ key: place.at(-1) ?? '', when, node }, place, indent),
-      ];
+      return [`${pad}{{- ${word} }}`, ...this.#field({ key: place.at(-1) ?? '', when, node }, place, indent)];
     });
     return [...lines, `${pad}{{- end }}`];
   }
@@ -247,8 +232,7 @@ function guarded(condition: string | null, pad: string, lines: Lines): Lines {
 /** An element's first field carries its dash, so that it must always be there. */
 function nameFirst(parts: readonly Part[]): readonly Part[] {
   const first =
-    parts.find(({ key }) => key === 'apiVersion' || key === 'name') ??
-    parts.find(({ when }) => when === null);
+    parts.find(({ key }) => key === 'apiVersion' || key === 'name') ?? parts.find(({ when }) => when === null);
   return first === undefined ? parts : [first, ...parts.filter((part) => part !== first)];
 }
 

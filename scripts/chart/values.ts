@@ -146,8 +146,7 @@ export const VALUES: readonly Value[] = [
   },
   {
     name: 'webhook.port',
-    description:
-      'Port of the pods for reviews. Control planes of private GKE clusters reach only 443 and 10250.',
+    description: 'Port of the pods for reviews. Control planes of private GKE clusters reach only 443 and 10250.',
     schema: { type: 'integer', minimum: 1024, maximum: 65_535 },
     at: `${CONTAINER}.ports.https.containerPort`,
   },
@@ -193,8 +192,7 @@ export const VALUES: readonly Value[] = [
   },
   {
     name: 'crds.enabled',
-    description:
-      'Installs and upgrades the CRDs: EtcdGuard and, with `exclusiveLocks`, ExclusiveLock.',
+    description: 'Installs and upgrades the CRDs: EtcdGuard and, with `exclusiveLocks`, ExclusiveLock.',
     schema: SWITCH,
     fallback: true,
   },
@@ -218,8 +216,7 @@ export const VALUES: readonly Value[] = [
   },
   {
     name: 'commonLabels',
-    description:
-      'Labels for all objects, such as the one by which your Prometheus selects monitors.',
+    description: 'Labels for all objects, such as the one by which your Prometheus selects monitors.',
     schema: LABELS,
     fallback: {},
   },
@@ -252,9 +249,7 @@ export const OF_COMPONENTS: readonly Value[] = [
     description:
       'What happens to deletions and evictions in the namespaces that it has labelled while no replica answers in time: `Ignore` lets them through, `FailForEtcd` refuses those of etcd, `Fail` also other evictions and claims.',
     schema: { enum: ['Fail', 'FailForEtcd', 'Ignore'] },
-    ofWebhooks: ['pods', 'claims', 'restarts'].map(
-      (name) => `${name}.auto.etcd-guard.io failurePolicy`,
-    ),
+    ofWebhooks: ['pods', 'claims', 'restarts'].map((name) => `${name}.auto.etcd-guard.io failurePolicy`),
     // Kubernetes has no FailForEtcd. What that closes is in the component fail-for-etcd.
     template: 'eq .Values.autoProtect.failurePolicy "Fail" | ternary "Fail" "Ignore"',
     fallback: 'Ignore',

@@ -70,9 +70,7 @@ function same(one: Counts, other: Counts): boolean {
 }
 
 function byLabels(samples: readonly MetricSample[], by: readonly string[]): Counts {
-  return new Map(
-    samples.map(({ labels, value }) => [by.map((key) => labels[key] ?? '').join('/'), value]),
-  );
+  return new Map(samples.map(({ labels, value }) => [by.map((key) => labels[key] ?? '').join('/'), value]));
 }
 
 function inBraces(labels: Readonly<Record<string, string>>): string {

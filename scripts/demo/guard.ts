@@ -67,9 +67,7 @@ export class Guard {
     await authority.writeTo(directory, CA_FILE);
     const names = ['127.0.0.1', 'localhost'];
     await authority.issueFiles(directory, 'guard', { commonName: 'etcd-guard', names });
-    const others = Array.from({ length: replicas - 1 }, (_, index) =>
-      startReplica(index + 2, options),
-    );
+    const others = Array.from({ length: replicas - 1 }, (_, index) => startReplica(index + 2, options));
     const started = await Promise.all([startReplica(1, options), ...others]);
     const front = replicas > 1 ? await Front.start(started.map(({ https }) => https)) : null;
     return new Guard(started, front, authority.cert);
@@ -91,9 +89,7 @@ export class Guard {
 
   /** Samples of one metric, those of all replicas added up. */
   async metric(name: string): Promise<readonly MetricSample[]> {
-    const samples = await Promise.all(
-      this.metricsAddresses.map((address) => scrape(address, name)),
-    );
+    const samples = await Promise.all(this.metricsAddresses.map((address) => scrape(address, name)));
     const sums = new Map<string, MetricSample>();
     for (const { labels, value } of samples.flat()) {
       const series = JSON.stringify(labels);
@@ -106,9 +102,7 @@ export class Guard {
   async answeredBy(pod: string, sinceMs: number): Promise<string> {
     // The answer may be out before its line in the log has been read.
     return until(`a log line about ${pod}`, () => {
-      const answering = this.#replicas.filter(({ process }) =>
-        hasDecided(process.output, pod, sinceMs),
-      );
+      const answering = this.#replicas.filter(({ process }) => hasDecided(process.output, pod, sinceMs));
       return answering.map(({ process }) => process.name).join(' and ') || undefined;
     });
   }
@@ -128,10 +122,7 @@ export class Guard {
   }
 }
 
-async function startReplica(
-  number: number,
-  { directory, args, namespace }: GuardOptions,
-): Promise<Replica> {
+async function startReplica(number: number, { directory, args, namespace }: GuardOptions): Promise<Replica> {
   // As the Deployment that ships has them.
   const pod = namespace && { POD_NAMESPACE: namespace, POD_NAME: `etcd-guard-${number}` };
   const process = await ManagedProcess.start(
@@ -156,13 +147,7 @@ function hasDecided(log: string, pod: string, sinceMs: number): boolean {
   const lines = log.split('\n').filter((line) => line.includes('"msg":"decided"'));
   return lines.some((line) => {
     const { success, data } = decidedSchema.safeParse(parseJson(line));
-    return (
-      success &&
-      data.pod === pod &&
-      !data.dryRun &&
-      !KUBELET.test(data.user) &&
-      data.time >= sinceMs
-    );
+    return success && data.pod === pod && !data.dryRun && !KUBELET.test(data.user) && data.time >= sinceMs;
   });
 }
 
@@ -183,10 +168,7 @@ async function scrape(address: string, name: string): Promise<readonly MetricSam
 }
 
 function parseSample(line: string): MetricSample {
-  const labels = [...line.matchAll(/(\w+)="([^"]*)"/g)].map(([, key = '', value = '']) => [
-    key,
-    value,
-  ]);
+  const labels = [...line.matchAll(/(\w+)="([^"]*)"/g)].map(([, key = '', value = '']) => [key, value]);
   return {
     labels: Object.fromEntries(labels),
     value: Number(line.slice(line.lastIndexOf(' ') + 1)),

@@ -71,11 +71,7 @@ export class KubernetesStage implements Stage {
     }
     await writeFile(join(directory, GUARD_FILE), guardManifest(etcd));
     const { port } = new URL(guard.url);
-    await api.apply(
-      ...manifests,
-      webhookConfiguration(Number(port), guard.ca),
-      buildClaimsWebhook(guard),
-    );
+    await api.apply(...manifests, webhookConfiguration(Number(port), guard.ca), buildClaimsWebhook(guard));
     const stage = new KubernetesStage(parts, guard, kubelets);
     for (const { name } of etcd.members) await stage.#becomesReady(name);
     return stage;
@@ -84,13 +80,7 @@ export class KubernetesStage implements Stage {
   async protect(): Promise<void> {
     const { etcd } = this.#parts;
     chapter('One label and one object protect an etcd');
-    await this.#succeeds(
-      'kubectl',
-      'label',
-      'namespace',
-      'default',
-      'etcd-guard.io/protect=enabled',
-    );
+    await this.#succeeds('kubectl', 'label', 'namespace', 'default', 'etcd-guard.io/protect=enabled');
     await this.#succeeds('cat', GUARD_FILE);
     await this.#succeeds('kubectl', 'apply', '-f', GUARD_FILE);
     const { name } = await etcd.leader();
@@ -122,18 +112,13 @@ export class KubernetesStage implements Stage {
     );
     const inLedger = pods.filter(({ metadata: { uid = '' } }) => reserved.has(uid));
     this.#reserved = inLedger.map(({ metadata }) => metadata.name);
-    return Promise.all([
-      this.#attemptOf(one, outcomes[0], sinceMs),
-      this.#attemptOf(other, outcomes[1], sinceMs),
-    ]);
+    return Promise.all([this.#attemptOf(one, outcomes[0], sinceMs), this.#attemptOf(other, outcomes[1], sinceMs)]);
   }
 
   async showReservation(pod: string): Promise<void> {
     const pods = this.#reserved.join(', ');
     check(pods === pod, `${pod} was reserved, and no other; but reserved were: ${pods || 'none'}`);
-    remark(
-      `before it went, ${pod} stood in the EtcdGuard's status.disruptedPods, where every replica looks`,
-    );
+    remark(`before it went, ${pod} stood in the EtcdGuard's status.disruptedPods, where every replica looks`);
   }
 
   async showEvents(reasons: readonly string[]): Promise<void> {
@@ -263,9 +248,7 @@ export class KubernetesStage implements Stage {
       deleted: heard,
     };
     // Should it end early, what it has not heard is missed below.
-    const watch = this.#parts.api.admin
-      .watch(GUARDS, handlers, ended.signal)
-      .catch(() => undefined);
+    const watch = this.#parts.api.admin.watch(GUARDS, handlers, ended.signal).catch(() => undefined);
     await Promise.race([watching, watch]);
     const result = await what();
     ended.abort();
@@ -279,11 +262,7 @@ export class KubernetesStage implements Stage {
   }
 
   /** Replicas take turns, so that none answers what it was itself that allowed. */
-  async #attemptOf(
-    pod: string,
-    { exitCode, text }: CommandOutcome,
-    sinceMs: number,
-  ): Promise<Attempt> {
+  async #attemptOf(pod: string, { exitCode, text }: CommandOutcome, sinceMs: number): Promise<Attempt> {
     const by = await this.guard.answeredBy(pod, sinceMs);
     this.guard.askAnother(by);
     return { allowed: exitCode === 0, text, outcome: `exit code ${exitCode}, answered by ${by}` };

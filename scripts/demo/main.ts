@@ -2,11 +2,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import {
-  startEtcdCluster,
-  type EtcdCluster,
-  type EtcdClusterOptions,
-} from '../../test/harness/etcd-cluster.ts';
+import { startEtcdCluster, type EtcdCluster, type EtcdClusterOptions } from '../../test/harness/etcd-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kube-apiserver.ts';
 import { kubernetesBinaries } from '../../test/harness/kubernetes-binaries.ts';
 import { freePort } from '../../test/harness/loopback.ts';
@@ -78,9 +74,7 @@ async function setUp(kubernetes: boolean, signal: AbortSignal): Promise<Everythi
   const env = { PATH: path, ...(api && { KUBECONFIG: api.kubeconfig }) };
   const shell = new Shell({ cwd: directory, env, signal });
   const parts = { etcd, shell, directory };
-  const stage = await (api === null
-    ? ReviewsStage.start(parts)
-    : KubernetesStage.start({ ...parts, api }));
+  const stage = await (api === null ? ReviewsStage.start(parts) : KubernetesStage.start({ ...parts, api }));
   const prometheus = await watching(stage.guard);
   plain(await introduction(etcd, api));
   return { ...parts, kubeconfig: api?.kubeconfig ?? null, prometheus, stage };
@@ -119,9 +113,7 @@ async function watching(guard: Guard): Promise<Prometheus | null> {
   try {
     requireBinary('promtool');
     return await startPrometheus({
-      scrapeConfigs: [
-        { job_name: 'etcd-guard', static_configs: [{ targets: guard.metricsAddresses }] },
-      ],
+      scrapeConfigs: [{ job_name: 'etcd-guard', static_configs: [{ targets: guard.metricsAddresses }] }],
     });
   } catch (error) {
     if (!(error instanceof MissingBinary)) throw error;
@@ -142,10 +134,7 @@ async function introduction(etcd: EtcdCluster, api: KubeApiserver | null): Promi
 
 async function keepRunning(everything: Everything, stop: AbortSignal): Promise<void> {
   const { etcd, stage, prometheus, directory, kubeconfig } = everything;
-  const settings = [
-    'export PATH="$PWD/bin:$PATH"',
-    ...(kubeconfig === null ? [] : [`KUBECONFIG=${kubeconfig}`]),
-  ];
+  const settings = ['export PATH="$PWD/bin:$PATH"', ...(kubeconfig === null ? [] : [`KUBECONFIG=${kubeconfig}`])];
   plain('\nAll of it goes on running. In another terminal, begin with\n');
   plain(`  cd ${directory} && ${settings.join(' ')}\n`);
   plain(

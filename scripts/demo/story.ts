@@ -120,9 +120,7 @@ async function protectionFollowsTheLeader(scene: Scene): Promise<void> {
   const seconds = ((performance.now() - killedAt) / 1000).toFixed(1);
   check(!dryRun.allowed, `${leader} could have been deleted while one of three members is dead`);
   check((await etcd.leader()).name === leader, `${leader} is protected, but does not lead`);
-  remark(
-    `${seconds} s later ${leader} leads and is protected; until then both survivors were refused`,
-  );
+  remark(`${seconds} s later ${leader} leads and is protected; until then both survivors were refused`);
 
   const attempt = await stage.deletePod(leader);
   refused(attempt, ` ${leader} leads etcd cluster default/etcd`);
@@ -142,9 +140,7 @@ interface Tried {
 
 /** The one that is refused as leader; or one that is allowed to go, which none may be. */
 async function protectedOrLost(pods: readonly string[], stage: Stage): Promise<Tried | undefined> {
-  const tried = await Promise.all(
-    pods.map(async (pod) => ({ pod, attempt: await stage.dryRun(pod) })),
-  );
+  const tried = await Promise.all(pods.map(async (pod) => ({ pod, attempt: await stage.dryRun(pod) })));
   return (
     tried.find(({ attempt }) => attempt.allowed) ??
     tried.find(({ pod, attempt }) => attempt.text.includes(` ${pod} leads `))

@@ -151,11 +151,7 @@ const ROWS: readonly Row[] = [
         width: 12,
         queries: [
           {
-            expr: increase(
-              'etcdguard_admission_requests_total',
-              'decision, reason',
-              ', guard!="", dry_run="false"',
-            ),
+            expr: increase('etcdguard_admission_requests_total', 'decision, reason', ', guard!="", dry_run="false"'),
             legend: '{{decision}} {{reason}}',
           },
         ],
@@ -284,9 +280,7 @@ const ROWS: readonly Row[] = [
         kind: 'table',
         unit: 'none',
         width: 8,
-        queries: [
-          { expr: 'count by (version, node) (etcdguard_build_info)', legend: '{{version}}' },
-        ],
+        queries: [{ expr: 'count by (version, node) (etcdguard_build_info)', legend: '{{version}}' }],
       },
       {
         title: 'Memory',
@@ -294,9 +288,7 @@ const ROWS: readonly Row[] = [
         kind: 'timeseries',
         unit: 'bytes',
         width: 8,
-        queries: [
-          { expr: 'process_resident_memory_bytes{job="etcd-guard"}', legend: '{{instance}}' },
-        ],
+        queries: [{ expr: 'process_resident_memory_bytes{job="etcd-guard"}', legend: '{{instance}}' }],
       },
       {
         title: 'Event loop: 99 % of timers are late by at most',
@@ -304,9 +296,7 @@ const ROWS: readonly Row[] = [
         kind: 'timeseries',
         unit: 's',
         width: 8,
-        queries: [
-          { expr: 'nodejs_eventloop_lag_p99_seconds{job="etcd-guard"}', legend: '{{instance}}' },
-        ],
+        queries: [{ expr: 'nodejs_eventloop_lag_p99_seconds{job="etcd-guard"}', legend: '{{instance}}' }],
       },
       {
         title: 'Files that could not be reloaded',
@@ -354,9 +344,7 @@ export function dashboard(): string {
 export function queries(): readonly string[] {
   return ROWS.flatMap(({ panels }) => panels)
     .flatMap((panel) => panel.queries)
-    .map(({ expr }) =>
-      expr.replaceAll('$__rate_interval', '1m').replaceAll(/"\$(?:namespace|guard)"/g, '".*"'),
-    );
+    .map(({ expr }) => expr.replaceAll('$__rate_interval', '1m').replaceAll(/"\$(?:namespace|guard)"/g, '".*"'));
 }
 
 function variables(): readonly unknown[] {

@@ -22,10 +22,7 @@ export async function generated(root: string): Promise<ReadonlyMap<string, strin
   const files = [
     ['docs/metrics.md', tables.reduce((text, [name, table]) => between(text, name, table), docs)],
     [`${MONITORING}/prometheus-rule.yaml`, await pretty(root, prometheusRule(alerts), 'yaml')],
-    [
-      'deploy/webhook/components/dashboard/etcd-guard.json',
-      await pretty(root, dashboard(), 'json'),
-    ],
+    ['deploy/webhook/components/dashboard/etcd-guard.json', await pretty(root, dashboard(), 'json')],
   ] as const;
   return new Map(files);
 }

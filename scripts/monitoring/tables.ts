@@ -51,8 +51,8 @@ export function alertsTable(alerts: readonly Alert[]): string {
 }
 
 /** What the guard and its add-ons count. */
-export const ALL_METRICS = [METRICS, ...(await loadHooks(ADD_ONS, 'metricDescriptions'))].flatMap(
-  (described) => Object.values<MetricDescription>(described),
+export const ALL_METRICS = [METRICS, ...(await loadHooks(ADD_ONS, 'metricDescriptions'))].flatMap((described) =>
+  Object.values<MetricDescription>(described),
 );
 
 function valuesText(values: readonly string[] | string): string {

@@ -44,9 +44,7 @@ export function defineCommand<Config, Resources extends { close(): void }>(
       }
     } catch (error) {
       // Exit code 3 means that the state of etcd could not be determined.
-      const failure = isKubernetesError(error)
-        ? new CommandError([describeError(error)], 3)
-        : error;
+      const failure = isKubernetesError(error) ? new CommandError([describeError(error)], 3) : error;
       const exitCode = reportCommandError(failure, streams);
       // If a signal stopped the command, the abort reason is the exit code for that signal.
       return streams.stop.aborted ? Number(streams.stop.reason) : exitCode;
@@ -54,8 +52,7 @@ export function defineCommand<Config, Resources extends { close(): void }>(
   };
 }
 
-const PERMISSIONS_HINT =
-  'docs/command-line.md lists the rights that you need; --context selects another user.';
+const PERMISSIONS_HINT = 'docs/command-line.md lists the rights that you need; --context selects another user.';
 const HINTS: Readonly<Partial<Record<ApiError['code'], string>>> = {
   forbidden: PERMISSIONS_HINT,
   unauthorized: PERMISSIONS_HINT,
@@ -73,9 +70,7 @@ const OWN_PERMISSIONS_HINT =
 export function describeError(error: unknown): string {
   const cause = error instanceof GuardSourceError ? error.cause : error;
   if (cause instanceof ApiError) {
-    const hint = SERVICE_ACCOUNT_FORBIDDEN.test(cause.message)
-      ? OWN_PERMISSIONS_HINT
-      : HINTS[cause.code];
+    const hint = SERVICE_ACCOUNT_FORBIDDEN.test(cause.message) ? OWN_PERMISSIONS_HINT : HINTS[cause.code];
     return hint === undefined ? cause.message : `${cause.message}. ${hint}`;
   }
   return getErrorMessage(error);

@@ -14,10 +14,7 @@ export function connectForCommand(settings: ConnectionSettings): EtcdCluster {
  * seconds to start. If a member did not answer and the event loop was busy for at least half of the timeout, the
  * request is repeated once.
  */
-export function withRetryWhenBusy(
-  etcd: EtcdCluster,
-  activeMs: ActiveMs = getProcessActiveMs,
-): EtcdCluster {
+export function withRetryWhenBusy(etcd: EtcdCluster, activeMs: ActiveMs = getProcessActiveMs): EtcdCluster {
   const retryIfBusy = async <T>(
     timeoutMs: number,
     ask: () => Promise<ReadonlyMap<string, T>>,
@@ -30,10 +27,7 @@ export function withRetryWhenBusy(
     const second = await ask();
     // Keep the first answer of a member that misses only the second request.
     return new Map(
-      Array.from(second, ([pod, answer]) => [
-        pod,
-        isSilent(answer) ? (first.get(pod) ?? answer) : answer,
-      ]),
+      Array.from(second, ([pod, answer]) => [pod, isSilent(answer) ? (first.get(pod) ?? answer) : answer]),
     );
   };
   return {

@@ -24,19 +24,12 @@ export interface CommandHooks {
    */
   readonly listEtcdNames: (pods: readonly Stored<Pod>[]) => readonly string[];
   /** Loads EtcdGuards from files instead of Kubernetes; throws a CommandError that names every problem. */
-  readonly openGuardFiles: (
-    files: readonly string[],
-    namespace: string | null,
-  ) => Promise<GuardAccess>;
+  readonly openGuardFiles: (files: readonly string[], namespace: string | null) => Promise<GuardAccess>;
   /**
    * Lists the add-on's objects, such as ExclusiveLocks, that `etcd-guard status` shows below the guards.
    * A null namespace means all namespaces.
    */
-  readonly listObjects: (
-    api: CommandApi,
-    namespace: string | null,
-    nowMs: number,
-  ) => Promise<readonly ObjectReport[]>;
+  readonly listObjects: (api: CommandApi, namespace: string | null, nowMs: number) => Promise<readonly ObjectReport[]>;
 }
 
 /** Maps each hook of an add-on to a function that imports the module exporting it. */

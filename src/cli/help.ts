@@ -46,14 +46,10 @@ function formatOption(option: Option): string {
     ...(defaultValue === undefined ? [] : [`default ${defaultValue}`]),
   ];
   // Strip Markdown links and backticks.
-  const description = option.description
-    .replace(/\[([^\]]+)\]\([^)]+\)/g, '$1')
-    .replaceAll('`', '');
+  const description = option.description.replace(/\[([^\]]+)\]\([^)]+\)/g, '$1').replaceAll('`', '');
   const [first = '', ...others] = description.split('\n');
   const firstWithNotes = notes.length === 0 ? first : `${first} (${notes.join(', ')})`;
-  const lines = [firstWithNotes, ...others].flatMap((part) =>
-    wrap(part, WIDTH - DESCRIPTION_COLUMN),
-  );
+  const lines = [firstWithNotes, ...others].flatMap((part) => wrap(part, WIDTH - DESCRIPTION_COLUMN));
   const flag = `  ${flags}`;
   const indented = lines.map((line) => `${' '.repeat(DESCRIPTION_COLUMN)}${line}\n`).join('');
   return flag.length >= DESCRIPTION_COLUMN

@@ -4,11 +4,8 @@
  */
 export function checkNodejsVersion(version: string, supportedRange: string): string | null {
   const [major, minor = 0] = version.split('.').map(Number);
-  const releases = supportedRange
-    .split('||')
-    .map((range) => range.replace('^', '').split('.').map(Number));
-  if (releases.some(([releaseMajor, minMinor = 0]) => releaseMajor === major && minMinor <= minor))
-    return null;
+  const releases = supportedRange.split('||').map((range) => range.replace('^', '').split('.').map(Number));
+  if (releases.some(([releaseMajor, minMinor = 0]) => releaseMajor === major && minMinor <= minor)) return null;
   const names = releases.map(([releaseMajor, minMinor]) =>
     minMinor === undefined ? `${releaseMajor}` : `${releaseMajor}.${minMinor}+`,
   );

@@ -25,9 +25,7 @@ const COMMAND_DEFINITIONS = {
   completion: COMPLETION,
 };
 
-type CommandConfig = ReturnType<
-  (typeof COMMAND_DEFINITIONS)[keyof typeof COMMAND_DEFINITIONS]['parse']
->;
+type CommandConfig = ReturnType<(typeof COMMAND_DEFINITIONS)[keyof typeof COMMAND_DEFINITIONS]['parse']>;
 
 /**
  * The parsed command line. `problems` lists everything that is wrong with an invalid command line. `topic` is the
@@ -51,9 +49,7 @@ export type ConfigOf<Name extends Config['command']> = Readonly<Extract<Config, 
 export type ServeConfig = ConfigOf<'serve'>;
 
 /** All commands, by name. */
-export const COMMANDS: ReadonlyMap<string, Command<CommandConfig>> = new Map(
-  Object.entries(COMMAND_DEFINITIONS),
-);
+export const COMMANDS: ReadonlyMap<string, Command<CommandConfig>> = new Map(Object.entries(COMMAND_DEFINITIONS));
 
 const HELP_FLAGS: ReadonlySet<string> = new Set(['--help', '-h']);
 const KNOWN_COMMANDS_HINT = `the commands are ${[...COMMANDS.keys()].join(', ')}`;

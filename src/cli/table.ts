@@ -15,17 +15,10 @@ const MIN_WRAP_WIDTH = 16;
  * Formats a table as kubectl does, with a trailing newline. If it exceeds `width`, tries short
  * titles, then wrapped cells, and finally one line per cell.
  */
-export function formatTable(
-  columns: readonly Column[],
-  rows: readonly Cells[],
-  width = Infinity,
-): string {
+export function formatTable(columns: readonly Column[], rows: readonly Cells[], width = Infinity): string {
   const titles = columns.map(({ title }) => title);
   const shortTitles = columns.map((column) => column.shortTitle ?? column.title);
-  const allRows = [
-    sumWidths(measureColumns([titles, ...rows])) <= width ? titles : shortTitles,
-    ...rows,
-  ];
+  const allRows = [sumWidths(measureColumns([titles, ...rows])) <= width ? titles : shortTitles, ...rows];
   const widths = shrinkColumns(measureColumns(allRows), columns, width);
   if (widths === null) return formatBlocks(titles, rows, width);
   return allRows.flatMap((row) => formatRow(row, widths)).join('');
@@ -33,9 +26,7 @@ export function formatTable(
 
 function measureColumns(rows: readonly Cells[]): readonly number[] {
   const [titles = []] = rows;
-  return titles.map((_, index) =>
-    rows.reduce((maxWidth, row) => Math.max(maxWidth, row[index]?.length ?? 0), 0),
-  );
+  return titles.map((_, index) => rows.reduce((maxWidth, row) => Math.max(maxWidth, row[index]?.length ?? 0), 0));
 }
 
 function sumWidths(widths: readonly number[]): number {
@@ -55,9 +46,7 @@ function shrinkColumns(
   while (sumWidths(widths) > width) {
     const widest = Math.max(...widths.filter((_, column) => columns[column]?.wraps === true));
     if (widest <= MIN_WRAP_WIDTH) return null;
-    const column = widths.findIndex(
-      (columnWidth, index) => columnWidth === widest && columns[index]?.wraps === true,
-    );
+    const column = widths.findIndex((columnWidth, index) => columnWidth === widest && columns[index]?.wraps === true);
     widths[column] = widest - 1;
   }
   return widths;

@@ -3,10 +3,7 @@
  * already aborted). Returns a function that removes the listeners. Unlike `AbortSignal.any`, `onAbort` leaks no memory
  * when thousands of requests share a long-lived signal.
  */
-export function onAbort(
-  signals: readonly AbortSignal[],
-  callback: (reason: unknown) => void,
-): () => void {
+export function onAbort(signals: readonly AbortSignal[], callback: (reason: unknown) => void): () => void {
   const listener = (event: Event): void => {
     unsubscribe();
     callback(event.target instanceof AbortSignal ? event.target.reason : undefined);

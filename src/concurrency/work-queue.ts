@@ -59,10 +59,7 @@ export class WorkQueue {
     const entry = this.#entries.get(key) ?? this.#createEntry(key);
     entry.isForgotten = false;
     const { debounceMs, minIntervalMs } = this.#timing;
-    this.#schedule(
-      entry,
-      Math.max(performance.now() + debounceMs, entry.startedAt + minIntervalMs),
-    );
+    this.#schedule(entry, Math.max(performance.now() + debounceMs, entry.startedAt + minIntervalMs));
   }
 
   /** Removes the key. A run in progress continues. If the key is added again, the next run starts after that run. */

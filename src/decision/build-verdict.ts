@@ -1,10 +1,5 @@
 import { toSingleLine } from '../text/sanitize.ts';
-import {
-  hasNeverSeenQuorum,
-  hasStaleReservation,
-  losesVolume,
-  type RuleContext,
-} from './rule-context.ts';
+import { hasNeverSeenQuorum, hasStaleReservation, losesVolume, type RuleContext } from './rule-context.ts';
 import { formatOperatorWarning, isAllowedAsOperator } from './operator.ts';
 import { allow, type AllowOutcome, type RuleResult } from './rules/rule.ts';
 import { MESSAGES } from './table.ts';
@@ -44,8 +39,7 @@ function buildAllowVerdict(context: RuleContext, outcome: AllowOutcome): Allow {
   // Don't reuse the target's reservation if it might expire before this deletion happens. Don't reuse it either if the
   // request is allowed only because no quorum was ever seen. In that case, the compare-and-swap that writes a new
   // reservation has to confirm that no other review has seen a quorum meanwhile.
-  const needsNewReservation =
-    hasStaleReservation(context) || (reserve === 'required' && hasNeverSeenQuorum(context));
+  const needsNewReservation = hasStaleReservation(context) || (reserve === 'required' && hasNeverSeenQuorum(context));
   const reusedReservation = needsNewReservation ? null : context.targetReservation;
   return {
     ...outcome,
@@ -57,10 +51,7 @@ function buildAllowVerdict(context: RuleContext, outcome: AllowOutcome): Allow {
   };
 }
 
-function buildAllowWarnings(
-  context: RuleContext,
-  { reason, reserve, successor }: AllowOutcome,
-): readonly string[] {
+function buildAllowWarnings(context: RuleContext, { reason, reserve, successor }: AllowOutcome): readonly string[] {
   const { data } = context.situation.target;
   const warnings = [
     ...(MESSAGES[reason].warnings?.(context) ?? []),
@@ -70,8 +61,7 @@ function buildAllowWarnings(
   ];
   // The rule `only-voter-warned` has its own warning about data loss. Its `reserve` is 'ifPossible', so this warning is
   // not added as well.
-  const mayWarnOfDataLoss =
-    reason !== 'NotAMember' && (reserve === 'required' || losesVolume(context));
+  const mayWarnOfDataLoss = reason !== 'NotAMember' && (reserve === 'required' || losesVolume(context));
   if (data.kind === 'lost' && mayWarnOfDataLoss) {
     warnings.push(`${getTargetName(context)} keeps its data ${data.where}: it goes with the pod.`);
   }
@@ -103,8 +93,7 @@ function buildClusterWarnings(context: RuleContext): readonly string[] {
     );
   }
   const addressConflict = describeSharedAddress(context.situation.pods);
-  if (addressConflict !== null)
-    warnings.push(`${addressConflict}: only one member can be asked there.`);
+  if (addressConflict !== null) warnings.push(`${addressConflict}: only one member can be asked there.`);
   const noSpaceMembers = context.view.noSpace;
   if (noSpaceMembers.length > 0) {
     warnings.push(

@@ -4,16 +4,12 @@ const GROUP_PREFIX = 'group:';
 
 /** True if a policy entry (a user name or `group:NAME`) matches the caller. */
 function matchesCaller(entry: string, { name, groups }: Caller): boolean {
-  return entry.startsWith(GROUP_PREFIX)
-    ? groups.includes(entry.slice(GROUP_PREFIX.length))
-    : entry === name;
+  return entry.startsWith(GROUP_PREFIX) ? groups.includes(entry.slice(GROUP_PREFIX.length)) : entry === name;
 }
 
 /** True if every guard lists the caller in `policy.exempt`. */
 export function isExempt(caller: Caller, guards: readonly Guard[]): boolean {
-  return guards.every(({ policy: { exempt = [] } }) =>
-    exempt.some((entry) => matchesCaller(entry, caller)),
-  );
+  return guards.every(({ policy: { exempt = [] } }) => exempt.some((entry) => matchesCaller(entry, caller)));
 }
 
 const KUBE_SYSTEM_ACCOUNT_PREFIX = 'system:serviceaccount:kube-system:';
@@ -73,17 +69,11 @@ const ALL_SERVICE_ACCOUNTS = `${GROUP_PREFIX}system:serviceaccounts`;
 
 /** True for a service account that does not belong to one of Kubernetes' controllers that delete pods. */
 export function isThirdPartyAccount({ name }: Caller): boolean {
-  return (
-    name.startsWith('system:serviceaccount:') && !CONTROLLERS.has(name) && !COLLECTORS.has(name)
-  );
+  return name.startsWith('system:serviceaccount:') && !CONTROLLERS.has(name) && !COLLECTORS.has(name);
 }
 
 /** True if the policy gives this caller a hand-off instead of a denial. */
-export function isEligibleForHandOff(
-  policy: Policy,
-  operation: Operation,
-  caller: Caller,
-): boolean {
+export function isEligibleForHandOff(policy: Policy, operation: Operation, caller: Caller): boolean {
   if (policy.leader === 'HandOff') return true;
   return policy.handOff.some((entry) => {
     if (entry === 'Evictions') return operation === 'eviction';

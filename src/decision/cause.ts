@@ -41,13 +41,7 @@ export type PodCause =
 type ErrorCause =
   | {
       readonly kind:
-        | 'NotSent'
-        | 'NotGrpc'
-        | 'NotTls'
-        | 'ClosedAtOnce'
-        | 'ClosedInHandshake'
-        | 'ClosedAfterHandshake'
-        | 'NoMemberId';
+        'NotSent' | 'NotGrpc' | 'NotTls' | 'ClosedAtOnce' | 'ClosedInHandshake' | 'ClosedAfterHandshake' | 'NoMemberId';
     }
   | {
       readonly kind:

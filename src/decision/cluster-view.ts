@@ -1,14 +1,6 @@
 import { identifyPods, type Identities } from './identity.ts';
 import type { MemberId } from './member-id.ts';
-import type {
-  Answer,
-  Guard,
-  ListedMember,
-  PodFacts,
-  Reservation,
-  Situation,
-  StatusAnswer,
-} from './situation.ts';
+import type { Answer, Guard, ListedMember, PodFacts, Reservation, Situation, StatusAnswer } from './situation.ts';
 import { NO_ANSWER, type HealthProblem } from './cause.ts';
 
 /** A member's health. Only `Healthy` members count towards the quorum. */
@@ -40,11 +32,7 @@ export interface MemberView {
 }
 
 /** Returns the member's pod name if known, else its member name, else (if it never started) its id. */
-export function getMemberName({
-  pods,
-  name,
-  id,
-}: Pick<MemberView, 'pods' | 'name' | 'id'>): string {
+export function getMemberName({ pods, name, id }: Pick<MemberView, 'pods' | 'name' | 'id'>): string {
   return pods[0] ?? (name || id);
 }
 
@@ -58,10 +46,7 @@ export type LeaderView =
   | { readonly kind: 'unclear' };
 
 /** True if a quorum of voters names this member as leader. */
-export function isLeader(
-  view: Pick<ClusterView, 'leader'> | null | undefined,
-  id: MemberId | null,
-): boolean {
+export function isLeader(view: Pick<ClusterView, 'leader'> | null | undefined, id: MemberId | null): boolean {
   return view?.leader.kind === 'confirmed' && view.leader.id === id;
 }
 
@@ -222,9 +207,7 @@ function toListKey(list: readonly ListedMember[]): string {
 /** Returns every member list that a quorum of its own voters reports with the same cluster id. */
 function findAgreedLists(statuses: readonly PodStatus[]): readonly AgreedList[] {
   const reports = statuses.flatMap(({ id, clusterId, memberList }) =>
-    memberList === null
-      ? []
-      : [{ reporter: id, clusterId, key: toListKey(memberList), members: memberList }],
+    memberList === null ? [] : [{ reporter: id, clusterId, key: toListKey(memberList), members: memberList }],
   );
   const reportsByList = Map.groupBy(reports, ({ clusterId, key }) => `${clusterId} ${key}`);
   return [...reportsByList.values()].flatMap((lists) => {
@@ -273,9 +256,7 @@ function buildViewFromList(
   statuses: readonly PodStatus[],
   cluster: ClusterState & Pick<HealthContext, 'answers' | 'proof'>,
 ): ClusterView {
-  const voterIds = new Set(
-    list.members.filter((member) => !member.learner).map((member) => member.id),
-  );
+  const voterIds = new Set(list.members.filter((member) => !member.learner).map((member) => member.id));
   const clusterStatuses = statuses.filter(({ clusterId }) => clusterId === list.clusterId);
   const voterStatuses = clusterStatuses.filter(({ id }) => voterIds.has(id));
   const leader = determineLeader(voterStatuses, voterIds);
@@ -299,26 +280,20 @@ function buildViewFromList(
     voters: voterIds.size,
     expectedVoters: Math.max(voterIds.size, cluster.guard.voters ?? 0),
     quorum: getQuorumSize(voterIds.size),
-    healthyVoters: members.filter((member) => !member.learner && member.health === 'Healthy')
-      .length,
+    healthyVoters: members.filter((member) => !member.learner && member.health === 'Healthy').length,
     noSpace: [...new Set(voterStatuses.flatMap(({ noSpace }) => noSpace))],
     corrupt: [...context.corrupt],
-    ...(clusterStatuses.some(
-      ({ hasCorruptAlarmWithoutMember }) => hasCorruptAlarmWithoutMember,
-    ) && { hasCorruptAlarmWithoutMember: true }),
+    ...(clusterStatuses.some(({ hasCorruptAlarmWithoutMember }) => hasCorruptAlarmWithoutMember) && {
+      hasCorruptAlarmWithoutMember: true,
+    }),
     candidateMemberIds: (pod) => identities.candidateMemberIds(pod),
   };
 }
 
 /** Returns the leader that a quorum of voters names, whether or not the leader itself answers. */
-function determineLeader(
-  voterStatuses: readonly PodStatus[],
-  voterIds: ReadonlySet<MemberId>,
-): LeaderView {
+function determineLeader(voterStatuses: readonly PodStatus[], voterIds: ReadonlySet<MemberId>): LeaderView {
   if (allReportNoLeader(voterStatuses)) return { kind: 'leaderless' };
-  const namedLeaders = [...voterIds].map((voter) =>
-    findReportedLeader(voterStatuses.filter(({ id }) => id === voter)),
-  );
+  const namedLeaders = [...voterIds].map((voter) => findReportedLeader(voterStatuses.filter(({ id }) => id === voter)));
   for (const id of voterIds) {
     const votes = namedLeaders.filter((leader) => leader === id).length;
     if (votes >= getQuorumSize(voterIds.size)) return { kind: 'confirmed', id };
@@ -352,9 +327,7 @@ interface HealthContext extends ClusterState {
 function buildMemberView(member: ListedMember, context: HealthContext): MemberView {
   const { id, name, learner, peerUrls = [] } = member;
   const memberStatuses = context.statuses.filter((status) => status.id === id);
-  const pods = [
-    ...new Set([...memberStatuses.map(({ pod }) => pod), ...context.identities.getPods(id)]),
-  ];
+  const pods = [...new Set([...memberStatuses.map(({ pod }) => pod), ...context.identities.getPods(id)])];
   const problems = listHealthProblems(member, memberStatuses, pods, context);
   const lag = getLag(memberStatuses, context);
   const lagging = lag !== null && isBehind(lag, memberStatuses, context);
@@ -373,8 +346,7 @@ function buildMemberView(member: ListedMember, context: HealthContext): MemberVi
     dataAtRisk,
     namesItselfLeader,
   };
-  if (memberStatuses.length === 0)
-    return { ...partialView, ...getSilentMemberHealth(partialView, context) };
+  if (memberStatuses.length === 0) return { ...partialView, ...getSilentMemberHealth(partialView, context) };
   return { ...partialView, health: problem === null ? 'Healthy' : 'Unhealthy', problem };
 }
 
@@ -393,9 +365,7 @@ function getSilentMemberHealth(
     return answer === undefined || answer.kind === 'status' ? [] : [answer];
   });
   const health = failedAnswers.some(({ kind }) => kind === 'error') ? 'Unhealthy' : 'Unknown';
-  const hasCandidatePod = allPods.some(({ name }) =>
-    identities.candidateMemberIds(name).includes(id),
-  );
+  const hasCandidatePod = allPods.some(({ name }) => identities.candidateMemberIds(name).includes(id));
   const noPod = { kind: hasCandidatePod ? 'NoKnownPod' : 'NoPod' } as const;
   return { health, problem: failedAnswers[0]?.cause ?? (pods.length === 0 ? noPod : NO_ANSWER) };
 }
@@ -408,15 +378,11 @@ function listHealthProblems(
   { leader, list, corrupt, pods: allPods, reservations }: HealthContext,
 ): readonly HealthProblem[] {
   const memberPods = allPods.filter(({ name }) => pods.includes(name));
-  const reservation = reservations.find(
-    (candidate) => !candidate.isForTarget && pods.includes(candidate.pod),
-  );
+  const reservation = reservations.find((candidate) => !candidate.isForTarget && pods.includes(candidate.pod));
   const problems: readonly (HealthProblem | false)[] = [
     ...memberStatuses.map(({ memberList }) =>
       // Learners don't serve MemberList.
-      memberList === null
-        ? !learner && { kind: 'NoMemberList' as const }
-        : compareLists(memberList, list),
+      memberList === null ? !learner && { kind: 'NoMemberList' as const } : compareLists(memberList, list),
     ),
     memberStatuses.some((status) => status.leader === null || status.leader !== leader) && {
       kind: 'OtherLeader',
@@ -444,23 +410,14 @@ function subtractMembers(members: readonly ListedMember[], others: readonly List
   return members.filter(({ id }) => !others.some((other) => other.id === id));
 }
 
-function getLag(
-  memberStatuses: readonly PodStatus[],
-  { highestIndex }: HealthContext,
-): bigint | null {
-  const [applied] = memberStatuses
-    .map(({ appliedIndex }) => appliedIndex)
-    .sort((a, b) => (a < b ? -1 : 1));
+function getLag(memberStatuses: readonly PodStatus[], { highestIndex }: HealthContext): bigint | null {
+  const [applied] = memberStatuses.map(({ appliedIndex }) => appliedIndex).sort((a, b) => (a < b ? -1 : 1));
   if (applied === undefined) return null;
   return highestIndex > applied ? highestIndex - applied : 0n;
 }
 
 /** True if the lag reaches `maxRaftLag`, unless the member has just served a linearizable read. */
-function isBehind(
-  lag: bigint,
-  memberStatuses: readonly PodStatus[],
-  { guard, proof }: HealthContext,
-): boolean {
+function isBehind(lag: bigint, memberStatuses: readonly PodStatus[], { guard, proof }: HealthContext): boolean {
   if (lag < BigInt(guard.policy.maxRaftLag)) return false;
   return !memberStatuses.every(({ pod }) => proof?.get(pod)?.served === true);
 }

@@ -93,9 +93,7 @@ function evaluateRules(context: RuleContext): Decision {
     if (applies === false) continue;
     // A rule that needs more facts to tell whether it applies returns the step that gets those facts.
     const result = applies === true ? rule.outcome(context) : applies;
-    return result.kind === 'allow' || result.kind === 'deny'
-      ? buildVerdict(context, result)
-      : result;
+    return result.kind === 'allow' || result.kind === 'deny' ? buildVerdict(context, result) : result;
   }
   throw new Error('no rule applied; the last rule must match everything');
 }
@@ -104,15 +102,7 @@ function evaluateRules(context: RuleContext): Decision {
  * If a pod's candidate members get different decisions, the earliest in this list wins. A denial comes first, then the
  * steps that must precede a verdict. The last three entries are the `reserve` values of an allow.
  */
-const STRICTEST_FIRST = [
-  'deny',
-  'ask',
-  'handOff',
-  'prove',
-  'required',
-  'ifPossible',
-  'no',
-] as const;
+const STRICTEST_FIRST = ['deny', 'ask', 'handOff', 'prove', 'required', 'ifPossible', 'no'] as const;
 
 function getStrictnessRank(decision: Decision): number {
   return STRICTEST_FIRST.indexOf(decision.kind === 'allow' ? decision.reserve : decision.kind);

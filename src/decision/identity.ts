@@ -33,10 +33,8 @@ export function identifyPods(
   const identities = new Map(
     pods.map((pod): [string, PodIdentity] => {
       const answer = answers.get(pod.name);
-      if (answer?.kind !== 'status')
-        return [pod.name, { ids: matchSilentPod(pod, memberList, pods), answered: false }];
-      const isListed =
-        answer.clusterId === clusterId && memberList.some(({ id }) => id === answer.id);
+      if (answer?.kind !== 'status') return [pod.name, { ids: matchSilentPod(pod, memberList, pods), answered: false }];
+      const isListed = answer.clusterId === clusterId && memberList.some(({ id }) => id === answer.id);
       return [pod.name, { ids: isListed ? [answer.id] : [], answered: true }];
     }),
   );
@@ -76,9 +74,7 @@ function matchByUrl(
   pods: readonly PodFacts[],
 ): readonly ListedMember[] {
   const { address } = pod;
-  const exact = memberList.filter(
-    ({ clientAddresses }) => address !== null && clientAddresses.includes(address),
-  );
+  const exact = memberList.filter(({ clientAddresses }) => address !== null && clientAddresses.includes(address));
   if (exact.length === 1) return exact;
   const byHost = memberList.filter((member) => sharesHost(pod, member));
   const [first, second] = byHost;

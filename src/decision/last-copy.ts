@@ -33,9 +33,7 @@ export function findNewerData(
   // Require only an agreed member list, not a confirmed leader. Otherwise a deletion that is normally denied would be
   // allowed during an election.
   if (view.memberListState !== 'agreed') return null;
-  const ownAnswer = volume.pods
-    .map((pod) => answers.get(pod))
-    .find((answer) => answer?.kind === 'status');
+  const ownAnswer = volume.pods.map((pod) => answers.get(pod)).find((answer) => answer?.kind === 'status');
   // A follower may have a higher index than the others just because it answered a moment later. The leader's Status
   // after the proof comes later still.
   if (ownAnswer !== undefined && followsAgreedCluster(ownAnswer, view))
@@ -65,22 +63,16 @@ function compareIndexes(own: bigint, others: bigint | null): LastCopyRisk | null
  * Returns the leader's raft index after it has served a linearizable read, or null if it has served none. No member of
  * the same history can have reported a higher index before that read.
  */
-export function findLeaderIndexAfterRead(
-  view: ClusterView,
-  proof: Evidence['proof'],
-): bigint | null {
+export function findLeaderIndexAfterRead(view: ClusterView, proof: Evidence['proof']): bigint | null {
   for (const { served, statusAfterRead: status } of proof?.values() ?? []) {
-    if (served && status?.clusterId === view.clusterId && isLeader(view, status.id))
-      return status.raftIndex;
+    if (served && status?.clusterId === view.clusterId && isLeader(view, status.id)) return status.raftIndex;
   }
   return null;
 }
 
 /** True if the member belongs to the agreed cluster, and follows the confirmed leader if there is one. */
 function followsAgreedCluster({ clusterId, leader }: StatusAnswer, view: ClusterView): boolean {
-  return (
-    clusterId === view.clusterId && (view.leader.kind !== 'confirmed' || isLeader(view, leader))
-  );
+  return clusterId === view.clusterId && (view.leader.kind !== 'confirmed' || isLeader(view, leader));
 }
 
 function buildNewerDataAdvice(guard: Guard, isProtected = false): readonly Advice[] {
@@ -100,7 +92,5 @@ function buildNewerDataAdvice(guard: Guard, isProtected = false): readonly Advic
 /** While a CORRUPT alarm names no member, any voter may hold the last good copy. */
 export const CORRUPT_ALARM_WITHOUT_MEMBER: LastCopyRisk = {
   cause: 'etcd has a CORRUPT alarm that names no member, so the others may be the damaged ones',
-  buildAdvice: () => [
-    [`find the damaged member, and replace it: see ${formatRepairLink('an-alarm-is-raised')}`],
-  ],
+  buildAdvice: () => [[`find the damaged member, and replace it: see ${formatRepairLink('an-alarm-is-raised')}`]],
 };

@@ -37,12 +37,9 @@ export function findReasonToStay(context: RuleContext): ReasonToStay | null {
  */
 export function buildStallCheck(context: RuleContext): ProofStep | null {
   const { proof, obstacle } = context.situation;
-  if (proof !== null || obstacle !== null || findReasonToStay(context)?.kind !== 'LeaderNamed')
-    return null;
+  if (proof !== null || obstacle !== null || findReasonToStay(context)?.kind !== 'LeaderNamed') return null;
   const pods = listPodsNamingLeader(context);
-  return pods.every((pod) => mayBeStalled(pod, context))
-    ? { kind: 'prove', pods: pods.map(({ name }) => name) }
-    : null;
+  return pods.every((pod) => mayBeStalled(pod, context)) ? { kind: 'prove', pods: pods.map(({ name }) => name) } : null;
 }
 
 function listPodsNamingLeader({ situation: { pods, answers } }: RuleContext): readonly PodFacts[] {

@@ -14,9 +14,7 @@ interface OperatorFacts {
 
 /** True if the caller could be an operator, and every guard has `policy.shutdown: Allow`. */
 export function mayBeAllowedAsOperator({ request, guards }: OperatorFacts): boolean {
-  return (
-    isThirdPartyAccount(request.user) && guards.every(({ policy }) => policy.shutdown === 'Allow')
-  );
+  return isThirdPartyAccount(request.user) && guards.every(({ policy }) => policy.shutdown === 'Allow');
 }
 
 /** True if the caller is known to be etcd's operator, and every guard has `policy.shutdown: Allow`. */
@@ -30,10 +28,7 @@ export function isAllowedAsOperator(facts: OperatorFacts): boolean {
  * of these members are collected. No running member is then left to confirm that they were removed.
  */
 export function isGarbageCollectionAllowed({ request, guards }: OperatorFacts): boolean {
-  return (
-    request.user.name === GARBAGE_COLLECTOR &&
-    guards.every(({ policy }) => policy.shutdown === 'Allow')
-  );
+  return request.user.name === GARBAGE_COLLECTOR && guards.every(({ policy }) => policy.shutdown === 'Allow');
 }
 
 /** Returns the warning that an operator gets instead of a denial. It quotes the denial's first line. */

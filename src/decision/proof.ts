@@ -25,24 +25,18 @@ export function findProofFailure(context: RuleContext): ProofFailure | null {
   const leader = view.members.find(({ id }) => isLeader(view, id));
   // The target's own reservation is no disruption, so a target that leads and is reserved passes this check.
   if (leader === undefined || leader.isDisrupted) return { kind: 'LeaderDisrupted' };
-  if (context.memberId !== leader.id && isNamedLeaderAfterReads(context))
-    return { kind: 'JustElected' };
-  const failures = remainingHealthyVoters.flatMap(
-    (member) => findVoterFailure(member, view, context) ?? [],
-  );
+  if (context.memberId !== leader.id && isNamedLeaderAfterReads(context)) return { kind: 'JustElected' };
+  const failures = remainingHealthyVoters.flatMap((member) => findVoterFailure(member, view, context) ?? []);
   const provenCount = remainingHealthyVoters.length - failures.length;
   // The proof fails if no voter would remain.
-  const holds =
-    provenCount > 0 && provenCount >= Math.min(view.quorum, remainingHealthyVoters.length);
+  const holds = provenCount > 0 && provenCount >= Math.min(view.quorum, remainingHealthyVoters.length);
   return holds ? null : (failures[0] ?? { kind: 'NoVoterLeft' });
 }
 
 /** Returns the remaining healthy voters that have passed the proof. */
 export function listProvenVoters(context: RuleContext): readonly MemberView[] {
   const { view, remainingHealthyVoters } = context;
-  return remainingHealthyVoters.filter(
-    (member) => view !== null && findVoterFailure(member, view, context) === null,
-  );
+  return remainingHealthyVoters.filter((member) => view !== null && findVoterFailure(member, view, context) === null);
 }
 
 /** Builds the step that requests a proof from the remaining healthy voters and the lagging voters. */
@@ -75,29 +69,18 @@ function getAnsweringPods({ pods }: MemberView, { situation }: RuleContext): rea
 function isNamedLeaderAfterReads({ memberId, view, situation }: RuleContext): boolean {
   if (memberId === null) return false;
   return [...(situation.proof ?? [])].some(
-    ([, { statusAfterRead }]) =>
-      statusAfterRead?.clusterId === view?.clusterId && statusAfterRead?.leader === memberId,
+    ([, { statusAfterRead }]) => statusAfterRead?.clusterId === view?.clusterId && statusAfterRead?.leader === memberId,
   );
 }
 
 /** Returns how the member has failed the proof, or null if it has passed. */
-function findVoterFailure(
-  member: MemberView,
-  view: ClusterView,
-  context: RuleContext,
-): ProofFailure | null {
+function findVoterFailure(member: MemberView, view: ClusterView, context: RuleContext): ProofFailure | null {
   const pods = getAnsweringPods(member, context);
-  const [failure] = pods.flatMap(
-    (pod) => checkAnswer(context.situation.proof?.get(pod), member, view) ?? [],
-  );
+  const [failure] = pods.flatMap((pod) => checkAnswer(context.situation.proof?.get(pod), member, view) ?? []);
   return failure === undefined ? null : { ...failure, pods };
 }
 
-function checkAnswer(
-  answer: ProofAnswer | undefined,
-  member: MemberView,
-  view: ClusterView,
-): VoterFailure | null {
+function checkAnswer(answer: ProofAnswer | undefined, member: MemberView, view: ClusterView): VoterFailure | null {
   if (answer?.served !== true) return { kind: 'ReadNotServed', cause: answer?.cause ?? NO_ANSWER };
   const { statusAfterRead } = answer;
   if (statusAfterRead === null) return { kind: 'NoStatusAfterRead' };

@@ -13,19 +13,14 @@ export function listHealthyVoters({ members }: ClusterView): readonly MemberView
 
 /** True if only a read shows whether the member works: its pod is not Ready, or it has entries left to apply. */
 export function isInDoubt(member: MemberView, pods: Evidence['pods']): boolean {
-  return (
-    member.lag !== 0n || pods.some(({ name, unready }) => unready && member.pods.includes(name))
-  );
+  return member.lag !== 0n || pods.some(({ name, unready }) => unready && member.pods.includes(name));
 }
 
 /**
  * Returns the view for display: a member is Unhealthy if it has failed its read, or was ahead of the leader. No verdict
  * is based on this view.
  */
-export function withReadResults(
-  view: ClusterView,
-  evidence: Pick<Evidence, 'answers' | 'proof'>,
-): ClusterView {
+export function withReadResults(view: ClusterView, evidence: Pick<Evidence, 'answers' | 'proof'>): ClusterView {
   if (evidence.proof === null) return view;
   const members = view.members.map((member): MemberView => {
     const problem = member.health === 'Healthy' ? findProblem(member, view, evidence) : null;
@@ -46,7 +41,5 @@ function findProblem(
   });
   if (isAhead) return { kind: 'AheadOfLeader' };
   const failedRead = pods.map((pod) => proof?.get(pod)).find((read) => read?.served === false);
-  return failedRead === undefined
-    ? null
-    : { kind: 'NoReads', cause: failedRead.cause ?? NO_ANSWER };
+  return failedRead === undefined ? null : { kind: 'NoReads', cause: failedRead.cause ?? NO_ANSWER };
 }

@@ -1,10 +1,4 @@
-import {
-  isLeader,
-  hasQuorum,
-  countVotersToKeep,
-  type ClusterView,
-  type MemberView,
-} from './cluster-view.ts';
+import { isLeader, hasQuorum, countVotersToKeep, type ClusterView, type MemberView } from './cluster-view.ts';
 import { findNewerData, CORRUPT_ALARM_WITHOUT_MEMBER, type LastCopyRisk } from './last-copy.ts';
 import type { MemberId } from './member-id.ts';
 import type { Answer, Guard, Reservation, Situation } from './situation.ts';
@@ -44,9 +38,7 @@ export function hasStaleReservation({ targetReservation }: RuleContext): boolean
 
 /** True if the target answers with the id of another cluster. */
 export function answersForAnotherCluster({ view, answer }: RuleContext): boolean {
-  return (
-    answer?.kind === 'status' && view?.clusterId !== null && answer.clusterId !== view?.clusterId
-  );
+  return answer?.kind === 'status' && view?.clusterId !== null && answer.clusterId !== view?.clusterId;
 }
 
 /** True if a quorum of voters names the target as leader. */
@@ -80,9 +72,7 @@ export function hasTooFewVoters(context: RuleContext): boolean {
  * `ClusterView.expectedVoters`.
  */
 export function isBelowExpectedQuorum(context: RuleContext): boolean {
-  return (
-    hasTooFewVoters(context) && context.remainingHealthyVoters.length >= (context.view?.quorum ?? 0)
-  );
+  return hasTooFewVoters(context) && context.remainingHealthyVoters.length >= (context.view?.quorum ?? 0);
 }
 
 /** True if the target's data is on a persistent volume, but the volume's claim will or might be deleted too. */
@@ -115,7 +105,5 @@ export function findLastCopyRisk({ situation, view, member }: RuleContext): Last
   const dataRecord = pods.find(({ name }) => name === target.name)?.dataRecord;
   const newerData = findNewerData({ pods: [target.name], dataRecord }, view, answers, proof);
   if (newerData !== null) return newerData;
-  return view.hasCorruptAlarmWithoutMember === true && member?.learner === false
-    ? CORRUPT_ALARM_WITHOUT_MEMBER
-    : null;
+  return view.hasCorruptAlarmWithoutMember === true && member?.learner === false ? CORRUPT_ALARM_WITHOUT_MEMBER : null;
 }

@@ -318,9 +318,7 @@ export type Obstacle =
 
 /** The progress of the hand-off for this request's target. */
 export type HandOffState =
-  | { readonly kind: 'not-attempted' }
-  | { readonly kind: 'moved' }
-  | { readonly kind: 'failed'; readonly cause: string };
+  { readonly kind: 'not-attempted' } | { readonly kind: 'moved' } | { readonly kind: 'failed'; readonly cause: string };
 
 /** The complete input of a decision. */
 export interface Situation {
@@ -348,10 +346,7 @@ export interface Situation {
 }
 
 /** The data that a review has gathered about a cluster, for any kind of object under review. */
-export type Evidence = Pick<
-  Situation,
-  'guards' | 'pods' | 'reservations' | 'answers' | 'proof' | 'obstacle'
->;
+export type Evidence = Pick<Situation, 'guards' | 'pods' | 'reservations' | 'answers' | 'proof' | 'obstacle'>;
 
 /** All reasons that a decision can have. The rules that return them are listed in table.ts. */
 export const REASONS = [

@@ -16,10 +16,7 @@ interface Candidate extends LeaderRef {
  * Chooses the next leader among voters that have just served a read: the one whose pod is Ready and will probably stay
  * longest, because every change of leader can stall writes. Returns null if none of them has a pod.
  */
-export function chooseSuccessor(
-  voters: readonly MemberView[],
-  pods: readonly PodFacts[],
-): LeaderRef | null {
+export function chooseSuccessor(voters: readonly MemberView[], pods: readonly PodFacts[]): LeaderRef | null {
   const candidates = voters.flatMap(({ id, lag, pods: [pod] }): readonly Candidate[] => {
     if (pod === undefined) return [];
     const facts: Partial<PodFacts> = pods.find(({ name }) => name === pod) ?? {};

@@ -82,8 +82,7 @@ export class Authentication {
       this.#recordTimeout(connection, token, outcome);
       if (outcome.ok || outcome.failure.kind !== 'error') return outcome;
       const { failure } = outcome;
-      const credentials =
-        attempt < MAX_ATTEMPTS && needsLogin(failure, token) ? this.#credentials : null;
+      const credentials = attempt < MAX_ATTEMPTS && needsLogin(failure, token) ? this.#credentials : null;
       if (credentials === null) {
         return {
           ok: false,
@@ -101,11 +100,7 @@ export class Authentication {
     return this.#tokenByIssuer.get(connection) ?? this.#latestToken;
   }
 
-  #recordTimeout(
-    connection: Requester,
-    token: Interceptor | null,
-    outcome: Outcome<unknown>,
-  ): void {
+  #recordTimeout(connection: Requester, token: Interceptor | null, outcome: Outcome<unknown>): void {
     if (token === null) return;
     if (!outcome.ok && outcome.failure.kind === 'timeout') this.#timedOut.add(connection);
     else this.#timedOut.delete(connection);
@@ -135,8 +130,7 @@ export class Authentication {
     // The cached token may have caused the timeout, so log in again. Don't wait for the login here: it hangs without a
     // quorum, and the cached token may still be valid.
     if (this.#timedOut.has(connection)) void this.#logIn(connection, credentials);
-    if (this.#tokenByIssuer.get(connection) === rejectedToken)
-      this.#tokenByIssuer.delete(connection);
+    if (this.#tokenByIssuer.get(connection) === rejectedToken) this.#tokenByIssuer.delete(connection);
     // The last attempt needs the member's own token: the member might be the only one with a new JWT key.
     const token = attempt === 1 ? this.#getToken(connection) : this.#tokenByIssuer.get(connection);
     if (token && token !== rejectedToken) return { ok: true, value: token };
@@ -169,10 +163,7 @@ export class Authentication {
     return login;
   }
 
-  async #authenticate(
-    connection: Requester,
-    credentials: Credentials,
-  ): Promise<Outcome<Interceptor>> {
+  async #authenticate(connection: Requester, credentials: Credentials): Promise<Outcome<Interceptor>> {
     const { username, password } = credentials;
     const window = createRequestWindow(this.#clock, this.#clock.now() + LOGIN_TIMEOUT_MS);
     const outcome = await connection.request(
@@ -183,8 +174,7 @@ export class Authentication {
       window,
       null,
     );
-    if (!outcome.ok)
-      return { ok: false, failure: toLoginFailure(getDisplayName(credentials), outcome.failure) };
+    if (!outcome.ok) return { ok: false, failure: toLoginFailure(getDisplayName(credentials), outcome.failure) };
     const token = createTokenInterceptor(outcome.value.token);
     this.#tokenByIssuer.set(connection, token);
     this.#latestToken = token;

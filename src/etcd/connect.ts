@@ -45,8 +45,7 @@ export function connectEtcd(
   const pendingLookups = new Map<string, Promise<unknown>>();
   /** Shares concurrent look-ups of a host, because each hung look-up occupies one of libuv's few threads. */
   const lookUpOnce = (host: string): Promise<unknown> => {
-    const running =
-      pendingLookups.get(host) ?? lookup(host).finally(() => pendingLookups.delete(host));
+    const running = pendingLookups.get(host) ?? lookup(host).finally(() => pendingLookups.delete(host));
     pendingLookups.set(host, running);
     return running;
   };
@@ -70,9 +69,7 @@ export function connectEtcd(
       const answer =
         address === null
           ? query(null, roundContext)
-          : connections.use({ ...endpoint, address }, keepOpenMs, (connection) =>
-              query(connection, roundContext),
-            );
+          : connections.use({ ...endpoint, address }, keepOpenMs, (connection) => query(connection, roundContext));
       return [endpoint.pod, await answer];
     });
     return new Map(await Promise.all(answers).finally(cancel));
@@ -105,8 +102,7 @@ export function connectEtcd(
       const cancel = clock.after(timeoutMs, () => resolve({ ok: false, failure: TIMED_OUT }));
       const request: MemberRequest<unknown> = {
         method: 'MoveLeader',
-        send: (client, options) =>
-          client.maintenance.moveLeader({ targetID: formatDecimalMemberId(to) }, options),
+        send: (client, options) => client.maintenance.moveLeader({ targetID: formatDecimalMemberId(to) }, options),
       };
       const pendingMove = connections.use({ ...leader, address }, IDLE_TIMEOUT_MS, (connection) =>
         authentication.request(connection, request, window, () => undefined),
@@ -115,8 +111,7 @@ export function connectEtcd(
       if (outcome.ok) return;
       const { failure } = outcome;
       // etcd 3.7 cancels the call at the deadline instead of answering it.
-      const isCancelled =
-        failure.connection === 'lost' && clock.now() >= window.untilMs - ROUNDING_MS;
+      const isCancelled = failure.connection === 'lost' && clock.now() >= window.untilMs - ROUNDING_MS;
       const isTimeout = isCancelled || getEtcdError(failure.cause) === TRANSFER_TIMED_OUT;
       const reported = isTimeout ? TIMED_OUT : failure;
       throw buildMoveLeaderError(reported.kind, leader.pod, toCause(reported, timeoutMs));

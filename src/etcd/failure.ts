@@ -16,8 +16,7 @@ export interface Failure {
 }
 
 /** The result of a request. `src/etcd` returns a member's failures instead of throwing them. */
-export type Outcome<T> =
-  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly failure: Failure };
+export type Outcome<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly failure: Failure };
 
 export const TIMED_OUT: Failure = { kind: 'timeout', cause: NO_ANSWER, connection: 'lost' };
 
@@ -82,9 +81,7 @@ export function classifyError(error: unknown): Failure {
 export function classifyTlsError(error: unknown): Failure {
   const failure = classifyError(error);
   // etcd checks its list of revoked certificates after the handshake, and then closes the connection without a word.
-  return failure.cause.kind === 'ClosedAtOnce'
-    ? { ...failure, cause: { kind: 'ClosedAfterHandshake' } }
-    : failure;
+  return failure.cause.kind === 'ClosedAtOnce' ? { ...failure, cause: { kind: 'ClosedAfterHandshake' } } : failure;
 }
 
 /** Classifies an error from a DNS look-up. */

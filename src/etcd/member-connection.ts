@@ -77,11 +77,7 @@ export class MemberConnection {
   /**
    * Sends a request, with the auth token if there is one. Never rejects. Only a DNS look-up can outlast the deadline.
    */
-  async request<T>(
-    request: MemberRequest<T>,
-    window: RequestWindow,
-    token: Interceptor | null,
-  ): Promise<Outcome<T>> {
+  async request<T>(request: MemberRequest<T>, window: RequestWindow, token: Interceptor | null): Promise<Outcome<T>> {
     const outcome = await this.#sendWithRetries(request, window, token);
     if (this.#closed) this.discard();
     return outcome;
@@ -125,8 +121,7 @@ export class MemberConnection {
     const { clock, observer, tls } = this.#context;
     const startMs = clock.now();
     if (startMs >= window.untilMs) return { ok: false, failure: TIMED_OUT };
-    const interceptors =
-      token === null ? [rewriteInvalidTokenError] : [rewriteInvalidTokenError, token];
+    const interceptors = token === null ? [rewriteInvalidTokenError] : [rewriteInvalidTokenError, token];
     const options = { deadline: window.wallClockDeadlineMs, interceptors };
     let outcome: Outcome<T>;
     try {
@@ -139,12 +134,7 @@ export class MemberConnection {
     }
     if (request.method !== null) {
       const seconds = (clock.now() - startMs) / 1000;
-      observer.observeEtcdRequest(
-        request.method,
-        toOutcomeLabel(outcome),
-        seconds,
-        this.#target.address,
-      );
+      observer.observeEtcdRequest(request.method, toOutcomeLabel(outcome), seconds, this.#target.address);
     }
     return outcome;
   }
@@ -156,9 +146,7 @@ export class MemberConnection {
   #open(): Promise<Session | Failure> {
     const host = parseHost(this.#target.address);
     if (host === null) {
-      return Promise.resolve(
-        buildErrorFailure({ kind: 'InvalidAddress', text: this.#target.address }),
-      );
+      return Promise.resolve(buildErrorFailure({ kind: 'InvalidAddress', text: this.#target.address }));
     }
     if (isIP(host) !== 0) return Promise.resolve(this.#connect());
     this.#opening ??= this.#lookUp(host).finally(() => {

@@ -1,20 +1,7 @@
 import type { IMember, IRangeResponse, IStatusResponse } from 'etcd3';
-import type {
-  Answer,
-  ListedMember,
-  SilentAnswer,
-  StatusAnswer,
-  ProofAnswer,
-} from '../decision/situation.ts';
+import type { Answer, ListedMember, SilentAnswer, StatusAnswer, ProofAnswer } from '../decision/situation.ts';
 import type { Authentication } from './authentication.ts';
-import {
-  buildErrorFailure,
-  getEtcdError,
-  TIMED_OUT,
-  toCause,
-  type Failure,
-  type Outcome,
-} from './failure.ts';
+import { buildErrorFailure, getEtcdError, TIMED_OUT, toCause, type Failure, type Outcome } from './failure.ts';
 import { parseIdentity, parseMemberList, parseStatus } from './member-answer.ts';
 import type { MemberRequest, MemberConnection, RequestWindow } from './member-connection.ts';
 import type { Cause } from '../decision/cause.ts';
@@ -78,19 +65,11 @@ export const askStatus: MemberQuery<Answer> = async (connection, context) => {
   const { authentication, window, timeoutMs } = context;
   const responses: Responses = {};
   const send = <T>(request: MemberRequest<T>) =>
-    authentication.request(
-      connection,
-      request,
-      window,
-      (failure) => (responses.rejection = failure),
-    );
+    authentication.request(connection, request, window, (failure) => (responses.rejection = failure));
   const requests = Promise.all([
     send(STATUS).then((outcome) => (responses.status = toStatusOutcome(outcome))),
     send(MEMBER_LIST).then(
-      (outcome) =>
-        (responses.list = outcome.ok
-          ? { ok: true, value: parseMemberList(outcome.value) }
-          : outcome),
+      (outcome) => (responses.list = outcome.ok ? { ok: true, value: parseMemberList(outcome.value) } : outcome),
     ),
   ]);
   // Drop the connection now. The timed-out request drops it too, but the next round might reuse the connection first.
@@ -115,9 +94,7 @@ function buildAnswer(responses: Responses, connection: Connection, timeoutMs: nu
 function toStatusOutcome(outcome: Outcome<IStatusResponse>): Outcome<StatusAnswer> {
   if (!outcome.ok) return outcome;
   const value = parseStatus(outcome.value);
-  return value === null
-    ? { ok: false, failure: buildErrorFailure(NO_MEMBER_ID) }
-    : { ok: true, value };
+  return value === null ? { ok: false, failure: buildErrorFailure(NO_MEMBER_ID) } : { ok: true, value };
 }
 
 /** Returns the error that the member answered before its Status was due, or null if it answered none. */
@@ -126,11 +103,7 @@ function findOtherError({ rejection, list }: Responses): Cause | null {
   return list?.ok === false && list.failure.kind === 'error' ? list.failure.cause : null;
 }
 
-function buildSilentAnswer(
-  { resolving }: Connection,
-  failure: Failure | undefined,
-  timeoutMs: number,
-): SilentAnswer {
+function buildSilentAnswer({ resolving }: Connection, failure: Failure | undefined, timeoutMs: number): SilentAnswer {
   if (failure?.kind === 'unreachable') return { kind: 'silent', cause: failure.cause };
   const cause: Cause = { kind: resolving ? 'NameTimeout' : 'Timeout', ms: timeoutMs };
   return { kind: 'silent', cause, timedOut: true };

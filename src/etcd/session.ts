@@ -4,13 +4,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { subscribe } from 'node:diagnostics_channel';
 import { isIP, Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import {
-  credentials,
-  Channel,
-  connectivityState,
-  type ChannelCredentials,
-  type ChannelOptions,
-} from '@grpc/grpc-js';
+import { credentials, Channel, connectivityState, type ChannelCredentials, type ChannelOptions } from '@grpc/grpc-js';
 import { noop } from 'cockatiel';
 import { Etcd3, type IOptions } from 'etcd3';
 import { checkIdentities } from '../tls/certificate-checks.ts';
@@ -146,8 +140,7 @@ export function buildClientOptions(target: MemberTarget, tls: TlsSettings | null
       'grpc.dns_min_time_between_resolutions_ms': 100,
       ...(target.serverName !== null && { 'grpc.default_authority': target.serverName }),
       ...(tlsCredentials !== null && {
-        'grpc.ssl_target_name_override':
-          names.find((name) => isIP(name) === 0) ?? FALLBACK_SERVER_NAME,
+        'grpc.ssl_target_name_override': names.find((name) => isIP(name) === 0) ?? FALLBACK_SERVER_NAME,
       }),
       // The channel gets our TLS credentials, which accept a certificate for any of `names`. The credentials that etcd3
       // builds accept only a certificate for the server name that is sent (SNI).
@@ -157,11 +150,7 @@ export function buildClientOptions(target: MemberTarget, tls: TlsSettings | null
 }
 
 /** Returns the names that are accepted in the member's certificate. A mismatch error mentions the last one. */
-function getCertificateNames({
-  address,
-  serverName,
-  dnsNames = [],
-}: MemberTarget): readonly string[] {
+function getCertificateNames({ address, serverName, dnsNames = [] }: MemberTarget): readonly string[] {
   return serverName === null ? [...dnsNames, parseHost(address) ?? address] : [serverName];
 }
 
@@ -191,20 +180,14 @@ function createTlsCredentials(names: readonly string[], tls: TlsSettings): Chann
   });
 }
 
-type ChannelFactory = (
-  target: string,
-  credentials: ChannelCredentials,
-  options: ChannelOptions,
-) => Channel;
+type ChannelFactory = (target: string, credentials: ChannelCredentials, options: ChannelOptions) => Channel;
 
 /**
  * Returns a factory that gives all services of an etcd3 client the same channel, and thus one TCP connection. grpc-js
  * would share connections through a global pool, which it scans on every connect and close. With a thousand clusters
  * that costs more than connecting.
  */
-export function createSharedChannelFactory(
-  tlsCredentials: ChannelCredentials | null,
-): ChannelFactory {
+export function createSharedChannelFactory(tlsCredentials: ChannelCredentials | null): ChannelFactory {
   let channel: SessionChannel | null = null;
   return (target, defaultCredentials, options) => {
     if (channel === null || channel.closed) {

@@ -120,13 +120,9 @@ const webhookConfiguration = {
       },
     },
   ],
-} as const satisfies Shape<V1ValidatingWebhookConfiguration> &
-  Shape<V1MutatingWebhookConfiguration>;
+} as const satisfies Shape<V1ValidatingWebhookConfiguration> & Shape<V1MutatingWebhookConfiguration>;
 /** A ValidatingWebhookConfiguration or a MutatingWebhookConfiguration. */
-export type WebhookConfiguration = Checked<
-  V1ValidatingWebhookConfiguration,
-  typeof webhookConfiguration
->;
+export type WebhookConfiguration = Checked<V1ValidatingWebhookConfiguration, typeof webhookConfiguration>;
 export const parseWebhookConfiguration = buildParser<WebhookConfiguration>(webhookConfiguration);
 
 const budget = {

@@ -1,10 +1,4 @@
-import type {
-  V1Container,
-  V1ContainerStatus,
-  V1Pod,
-  V1PodSpec,
-  V1Volume,
-} from '@kubernetes/client-node';
+import type { V1Container, V1ContainerStatus, V1Pod, V1PodSpec, V1Volume } from '@kubernetes/client-node';
 import { getField, toRecord } from '../text/json.ts';
 import { commonFields } from './metadata.ts';
 import { buildParser, type Checked, type Shape } from './shape.ts';

@@ -34,11 +34,7 @@ type WireShape<T> = unknown extends T
 
 type ScalarShape<T> = T extends string ? 'string' : T extends number ? 'number' : 'boolean';
 
-type FieldShape<T> = unknown extends T
-  ? 'unknown'
-  : [T] extends [string]
-    ? 'string!'
-    : WireShape<NonNullable<T>>;
+type FieldShape<T> = unknown extends T ? 'unknown' : [T] extends [string] ? 'string!' : WireShape<NonNullable<T>>;
 
 /**
  * A client-node type, reduced to the fields that a shape lists, so that code can't read a field that was not checked.
@@ -61,15 +57,7 @@ type WireChecked<T, S> = S extends 'unknown'
 
 type RequiredKeys<S> = { [Key in keyof S]: S[Key] extends 'string!' ? Key : never }[keyof S];
 
-type AnyShape =
-  | 'string'
-  | 'string!'
-  | 'strings'
-  | 'number'
-  | 'boolean'
-  | 'unknown'
-  | readonly [AnyShape]
-  | ObjectShape;
+type AnyShape = 'string' | 'string!' | 'strings' | 'number' | 'boolean' | 'unknown' | readonly [AnyShape] | ObjectShape;
 
 interface ObjectShape {
   readonly [field: string]: AnyShape;

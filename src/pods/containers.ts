@@ -1,10 +1,7 @@
 import type { Container, ContainerStatus, PodSpec, PodStatus } from '../objects/pod.ts';
 
 /** Returns the regular containers and the native sidecars (init containers with `restartPolicy: Always`). */
-export function getLongRunningContainers({
-  containers = [],
-  initContainers = [],
-}: PodSpec = {}): readonly Container[] {
+export function getLongRunningContainers({ containers = [], initContainers = [] }: PodSpec = {}): readonly Container[] {
   const sidecars = initContainers.filter(({ restartPolicy }) => restartPolicy === 'Always');
   return [...containers, ...sidecars];
 }
@@ -23,8 +20,7 @@ export function getCommandLine({ command = [], args = [] }: Container): readonly
 }
 
 /** Matches `etcd` as a word or at the end of a path or image name, and flags that only members have. */
-const MEMBER_PATTERN =
-  /(^|[\s/])etcd(?=$|[\s:@])|--?(listen-client-urls|initial-advertise-peer-urls)\b/;
+const MEMBER_PATTERN = /(^|[\s/])etcd(?=$|[\s:@])|--?(listen-client-urls|initial-advertise-peer-urls)\b/;
 
 /** True if the container appears to run an etcd member rather than a sidecar of one. */
 export function runsEtcd(container: Container): boolean {
@@ -36,9 +32,7 @@ export function runsEtcd(container: Container): boolean {
 export function startsEtcdDirectly(container: Container): boolean {
   const command = getCommandLine(container).join(' ');
   // An explicit command overrides the image's entrypoint.
-  return command === ''
-    ? /(^|\/)etcd(?![-\w])/.test(container.image ?? '')
-    : /(^|[\s/])etcd(\s|$)/.test(command);
+  return command === '' ? /(^|\/)etcd(?![-\w])/.test(container.image ?? '') : /(^|[\s/])etcd(\s|$)/.test(command);
 }
 
 /** True if `envFrom`, a script or a launcher may give etcd options that the container's spec does not show. */

@@ -17,22 +17,16 @@ export interface OptionLookup {
 type VariablePrefix = 'ETCD' | 'ETCDCTL';
 
 /** Looks up options such as `data-dir` as etcd does: first on the command line, then in the environment. */
-export function getEtcdOptions(
-  container: Container,
-  pod: Pod,
-  variablePrefix: VariablePrefix = 'ETCD',
-): OptionLookup {
+export function getEtcdOptions(container: Container, pod: Pod, variablePrefix: VariablePrefix = 'ETCD'): OptionLookup {
   const environment = buildEnvironment(container, pod);
-  const toVariableName = (name: string): string =>
-    `${variablePrefix}_${name.toUpperCase().replaceAll('-', '_')}`;
+  const toVariableName = (name: string): string => `${variablePrefix}_${name.toUpperCase().replaceAll('-', '_')}`;
   const words = getCommandLine(container).map((word) => environment.expand(word));
   return {
     getValue: (name) =>
       findFlag(words, name) ??
       findInScript(words, { name, variable: toVariableName(name) }, environment) ??
       nonEmpty(environment.value(toVariableName(name))),
-    isOn: (name) =>
-      isSwitchedOn(words.join('\n'), { name, variable: toVariableName(name) }, environment),
+    isOn: (name) => isSwitchedOn(words.join('\n'), { name, variable: toVariableName(name) }, environment),
   };
 }
 
@@ -43,11 +37,7 @@ interface EtcdOption {
 }
 
 /** True if a boolean option is enabled. Its flag needs no value and never consumes the next argument. */
-function isSwitchedOn(
-  commandLine: string,
-  { name, variable }: EtcdOption,
-  environment: ContainerVariables,
-): boolean {
+function isSwitchedOn(commandLine: string, { name, variable }: EtcdOption, environment: ContainerVariables): boolean {
   const flag = `(?<![\\w-])--?${name}(?![\\w-])(?:=["']?(?<value>\\w*))?`;
   const match = [...commandLine.matchAll(new RegExp(flag, 'g'))].at(-1);
   if (match !== undefined) return parseBoolean(match.groups?.['value'] ?? 'true');
@@ -146,10 +136,7 @@ function buildEnvironment(container: Container, pod: Pod): ContainerVariables {
   };
 }
 
-function resolveFieldRef(
-  { fieldRef }: NonNullable<EnvVar['valueFrom']>,
-  { metadata = {}, spec = {} }: Pod,
-): string {
+function resolveFieldRef({ fieldRef }: NonNullable<EnvVar['valueFrom']>, { metadata = {}, spec = {} }: Pod): string {
   const fields = {
     'metadata.name': metadata.name,
     'metadata.namespace': metadata.namespace,

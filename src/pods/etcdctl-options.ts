@@ -32,16 +32,12 @@ function buildFlags(etcd: OptionLookup): readonly string[] | null {
     .filter((url) => LOOPBACK_URL.test(url))
     .map((url) => url.replace(LOOPBACK_URL, '$1://127.0.0.1:$2'));
   const plainUrl = loopbackUrls.find((url) => url.startsWith('http:'));
-  if (plainUrl !== undefined)
-    return plainUrl === DEFAULT_ENDPOINT ? [] : [`--endpoints=${plainUrl}`];
+  if (plainUrl !== undefined) return plainUrl === DEFAULT_ENDPOINT ? [] : [`--endpoints=${plainUrl}`];
   return buildFlagsWithoutPlainLoopback(etcd, loopbackUrls);
 }
 
 /** Returns the flags for a member that has no plain HTTP listener on loopback. */
-function buildFlagsWithoutPlainLoopback(
-  etcd: OptionLookup,
-  loopbackUrls: readonly string[],
-): readonly string[] | null {
+function buildFlagsWithoutPlainLoopback(etcd: OptionLookup, loopbackUrls: readonly string[]): readonly string[] | null {
   // A member that signs its own certificate ignores its trusted CA.
   const isAutoTls = etcd.isOn('auto-tls') && etcd.getValue('cert-file') === null;
   const ca = isAutoTls ? null : etcd.getValue('trusted-ca-file');
@@ -61,8 +57,6 @@ function buildTlsFlags({ getValue }: OptionLookup, ca: string | null): readonly 
   // Prefer the peer certificate if the same CA is trusted for peers and clients. A peer certificate always allows
   // client authentication; a server certificate usually does.
   const prefix = getValue('peer-trusted-ca-file') === ca ? 'peer-' : '';
-  const [cert, key] = ['cert', 'key'].map(
-    (part) => getValue(`${prefix}${part}-file`) ?? UNKNOWN_VALUE,
-  );
+  const [cert, key] = ['cert', 'key'].map((part) => getValue(`${prefix}${part}-file`) ?? UNKNOWN_VALUE);
   return [`--cacert=${ca}`, `--cert=${cert}`, `--key=${key}`];
 }

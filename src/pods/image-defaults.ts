@@ -21,19 +21,13 @@ const BITNAMI_DEFAULTS: ImageDefaults = {
 const OFFICIAL_IMAGE = /(^|\/)([\w-]*(coreos|etcd-development)-)?etcd$/;
 
 /** Returns the image's defaults, judging by its name and tag, which mirrors preserve. */
-export function getImageDefaults({
-  image = '',
-  command = [],
-  args = [],
-}: Container): ImageDefaults {
+export function getImageDefaults({ image = '', command = [], args = [] }: Container): ImageDefaults {
   const { repository, tag } = parseImage(image);
   const words = [...command, ...args];
   // A script that calls `cd` may leave the image's working directory.
   if (words.some((word) => /(^|[\s;&])cd\s/.test(word))) return UNKNOWN_DEFAULTS;
   if (isBitnami(repository, tag)) return command.length === 0 ? BITNAMI_DEFAULTS : UNKNOWN_DEFAULTS;
-  return OFFICIAL_IMAGE.test(repository)
-    ? { workingDir: getWorkingDir(tag), dataDir: null }
-    : UNKNOWN_DEFAULTS;
+  return OFFICIAL_IMAGE.test(repository) ? { workingDir: getWorkingDir(tag), dataDir: null } : UNKNOWN_DEFAULTS;
 }
 
 function parseImage(image: string): { repository: string; tag: string } {
@@ -55,8 +49,7 @@ const FIRST_KUBERNETES_TAG_WITH_WORKING_DIR = { 5: 23, 6: 5 };
 /** Returns the image's working directory, or null if the tag does not show it. */
 function getWorkingDir(tag: string): string | null {
   const kubernetesTag = /^3\.(\d+)\.(\d+)-\d+$/.exec(tag);
-  const [, minor, patch] =
-    kubernetesTag ?? /^v3\.(\d+)\.(\d+)(-(amd64|arm64|ppc64le|s390x))?$/.exec(tag) ?? [];
+  const [, minor, patch] = kubernetesTag ?? /^v3\.(\d+)\.(\d+)(-(amd64|arm64|ppc64le|s390x))?$/.exec(tag) ?? [];
   if (minor === undefined) return null;
   const firstPatches: Readonly<Record<string, number>> =
     kubernetesTag === null ? FIRST_WITH_WORKING_DIR : FIRST_KUBERNETES_TAG_WITH_WORKING_DIR;

@@ -29,9 +29,7 @@ export function listFileSources(path: string, mounts: readonly Mount[]): readonl
   const mount = findContainingMount(path, mounts);
   if (mount === undefined) return [];
   const file = `${mount.subPath}${path.slice(mount.path.length)}`.replace(/^\//, '');
-  return listVolumeSources(mount.volume.definition).flatMap((source) =>
-    findKeysForFile(source, file),
-  );
+  return listVolumeSources(mount.volume.definition).flatMap((source) => findKeysForFile(source, file));
 }
 
 interface VolumeSource {
@@ -41,11 +39,7 @@ interface VolumeSource {
 }
 
 /** Returns the Secrets and ConfigMaps that provide the files of a volume. */
-export function listVolumeSources({
-  secret,
-  configMap,
-  projected,
-}: Volume): readonly VolumeSource[] {
+export function listVolumeSources({ secret, configMap, projected }: Volume): readonly VolumeSource[] {
   // A secret volume names its Secret in `secretName`, while a projected source uses `name`.
   const directSource = {
     configMap,

@@ -87,9 +87,7 @@ export function toPodSnapshot(pod: Pod, defaultNamespace = ''): PodSnapshot | nu
     nodeName,
     neverScheduled: spec !== undefined && nodeName === null,
     phase: nonEmpty(pod.status?.phase),
-    containers: getLongRunningContainers(spec).map((container) =>
-      toContainerSnapshot(container, pod),
-    ),
+    containers: getLongRunningContainers(spec).map((container) => toContainerSnapshot(container, pod)),
     containerStatuses: listContainerStatuses(pod.status).map(toStatusSnapshot),
   };
 }

@@ -21,9 +21,7 @@ export function getRejoinRequirements(container: Container, { getValue }: Option
   // A script that runs etcdctl, or sets the state twice, decides by itself how to start.
   const stateSettingCount = commandLine.match(STATE_SETTING)?.length ?? 0;
   const isPlainEtcd =
-    startsEtcdByCommandOrEntrypoint(container) &&
-    !commandLine.includes('etcdctl') &&
-    getValue('config-file') === null;
+    startsEtcdByCommandOrEntrypoint(container) && !commandLine.includes('etcdctl') && getValue('config-file') === null;
   // If ETCD_INITIAL_CLUSTER_STATE has to be set, the command line must not set the state too: the two would conflict.
   if (!isPlainEtcd || stateSettingCount > (needsStateVariable ? 0 : 1)) return null;
   return { needsMemberAdd: true, needsStateVariable };

@@ -12,9 +12,7 @@ import { getLongRunningContainers, runsEtcd } from './containers.ts';
  * RestartContainer. If no container is known to run etcd, all containers count.
  */
 export function restartsEtcd(before: Pod, after: Pod): boolean {
-  const updatedByName = new Map(
-    getLongRunningContainers(after.spec).map((container) => [container.name, container]),
-  );
+  const updatedByName = new Map(getLongRunningContainers(after.spec).map((container) => [container.name, container]));
   const containers = getLongRunningContainers(before.spec);
   const etcdContainers = containers.filter(runsEtcd);
   return (etcdContainers.length > 0 ? etcdContainers : containers).some((container) => {
@@ -24,8 +22,7 @@ export function restartsEtcd(before: Pod, after: Pod): boolean {
       container.image !== changed.image ||
       listRestartingResources(container).some(
         (name) =>
-          formatRequestAndLimit(name, container, before.spec) !==
-          formatRequestAndLimit(name, changed, after.spec),
+          formatRequestAndLimit(name, container, before.spec) !== formatRequestAndLimit(name, changed, after.spec),
       )
     );
   });
@@ -39,11 +36,7 @@ function listRestartingResources({ resizePolicy = [] }: Container): readonly str
 }
 
 /** Formats a container's request and limit of a resource for comparison. The limit defaults to the pod's. */
-function formatRequestAndLimit(
-  name: string,
-  { resources }: Container,
-  spec: PodSpec | undefined,
-): string {
+function formatRequestAndLimit(name: string, { resources }: Container, spec: PodSpec | undefined): string {
   const limit = getOwn(resources?.limits, name) ?? getOwn(spec?.resources?.limits, name);
   return JSON.stringify([getOwn(resources?.requests, name), limit]);
 }

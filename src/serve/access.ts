@@ -15,10 +15,7 @@ export type Access = Awaited<ReturnType<typeof loadAccess>>;
  * Loads the client CA and the metrics port's certificate and token. Throws a ServerError if a file is
  * unusable.
  */
-export async function loadAccess(
-  { clients, metricsTls, metricsTokenFile }: ServeConfig,
-  telemetry: AccessTelemetry,
-) {
+export async function loadAccess({ clients, metricsTls, metricsTokenFile }: ServeConfig, telemetry: AccessTelemetry) {
   const clientCa = clients && (await loadClientAuthority(clients.caFile));
   const certificate = metricsTls && (await loadCertificate(metricsTls));
   const token = metricsTokenFile === null ? null : await loadBearerToken(metricsTokenFile);
@@ -34,11 +31,7 @@ export async function loadAccess(
     /** Polls the files and applies new versions to the servers. */
     watch({ webhook, metricsServer }: Pick<ServerSetup, 'webhook' | 'metricsServer'>): Poller {
       const watches = [
-        clientCa?.watch(
-          buildReloadEvents('authority of clients', telemetry, (ca) =>
-            webhook.useClientAuthority(ca),
-          ),
-        ),
+        clientCa?.watch(buildReloadEvents('authority of clients', telemetry, (ca) => webhook.useClientAuthority(ca))),
         certificate?.watch(
           buildReloadEvents('certificate of the metrics port', telemetry, (next) => {
             if ('setSecureContext' in metricsServer) {
@@ -58,11 +51,7 @@ export async function loadAccess(
 }
 
 /** Builds reload callbacks that apply a new version of a file and log the outcome. */
-function buildReloadEvents<T>(
-  description: string,
-  { metrics, log }: AccessTelemetry,
-  apply: (value: T) => void,
-) {
+function buildReloadEvents<T>(description: string, { metrics, log }: AccessTelemetry, apply: (value: T) => void) {
   return {
     onReloaded(value: T) {
       apply(value);

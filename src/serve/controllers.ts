@@ -49,8 +49,7 @@ export function createControllers(context: ControllersContext) {
     onFailed: (error) => warnings.warn('EtcdGuards', "can't follow the EtcdGuards", error),
   });
   const mayWrite = (): boolean => lease.isHeld;
-  const onFailed = (subject: string, error: ApiError): void =>
-    warnings.warn(subject, "can't keep the status", error);
+  const onFailed = (subject: string, error: ApiError): void => warnings.warn(subject, "can't keep the status", error);
   const reconciler = new StatusReconciler({
     api,
     reader,
@@ -60,9 +59,7 @@ export function createControllers(context: ControllersContext) {
     roleLabels,
     recordEvent: context.recordEvent,
     isInjectionInstalled: optionalFeatures.includes('injection'),
-    hooks: runningAddOns.flatMap(
-      (addOn) => addOn.createReconcileHook?.({ api, mayWrite, onFailed }) ?? [],
-    ),
+    hooks: runningAddOns.flatMap((addOn) => addOn.createReconcileHook?.({ api, mayWrite, onFailed }) ?? []),
     onObserved({ namespace, name }, { view, voters, ...gauges }) {
       if (!lease.isHeld) return;
       gaugesByGuard.set(toObjectKey({ namespace, name }), { namespace, name, ...gauges });
@@ -87,8 +84,7 @@ export function createControllers(context: ControllersContext) {
       metrics.forgetClusters();
       gaugesByGuard.clear();
     },
-    onFailed: (error) =>
-      warnings.warn('Lease', "can't get the Lease: status is not kept by this replica", error),
+    onFailed: (error) => warnings.warn('Lease', "can't get the Lease: status is not kept by this replica", error),
   });
   return {
     start() {
@@ -101,8 +97,7 @@ export function createControllers(context: ControllersContext) {
     /** True if a cached EtcdGuard in the namespace lists this uid in `status.volumes`. */
     isRecordedVolume: (namespace: string, uid: string) =>
       guards.listInNamespace(namespace).some(({ volumeUids }) => volumeUids.includes(uid)),
-    listWatchedGuards: (namespace: string) =>
-      guards.isFollowing ? guards.listInNamespace(namespace) : [],
+    listWatchedGuards: (namespace: string) => (guards.isFollowing ? guards.listInNamespace(namespace) : []),
     /** Returns all guards, whether or not this replica holds the Lease. */
     listGuards: () => guards.all,
     /** Stops the controllers and releases the Lease, within a few seconds. */

@@ -58,15 +58,12 @@ export async function openKubernetesBackend(
       onView: (guard, view) => controllers.recordReview(guard, view),
     });
   const reader = createReader(api);
-  const source = new KubernetesSource(reader, 'name', (namespace) =>
-    controllers.listWatchedGuards(namespace),
-  );
+  const source = new KubernetesSource(reader, 'name', (namespace) => controllers.listWatchedGuards(namespace));
   const checkOperator = createOperatorCheck(api);
   const events = createEventRecorder(api, context.log);
   const recordEvent: RecordEvent = (newEvent) => events.recordEvent(newEvent);
   const mayWrite = (): boolean => controllers.mayWrite();
-  const isRecordedVolume = (namespace: string, uid: string): boolean =>
-    controllers.isRecordedVolume(namespace, uid);
+  const isRecordedVolume = (namespace: string, uid: string): boolean => controllers.isRecordedVolume(namespace, uid);
   const addOnContext = {
     ...context,
     api,
@@ -77,18 +74,11 @@ export async function openKubernetesBackend(
     mayWrite,
     isRecordedVolume,
   };
-  const runningAddOns = (await loadHooks(context.addOns, 'serveKubernetes')).map((serve) =>
-    serve(addOnContext),
-  );
+  const runningAddOns = (await loadHooks(context.addOns, 'serveKubernetes')).map((serve) => serve(addOnContext));
   const podNamespace = access?.kind === 'service-account' ? api.namespace : null;
   const namespace = environment['POD_NAMESPACE'] || podNamespace;
   const controllers = createControllers({ ...addOnContext, running: runningAddOns, namespace });
-  const status = createStatusSource(
-    api,
-    createReader,
-    controllers.listGuards,
-    webhookConfiguration,
-  );
+  const status = createStatusSource(api, createReader, controllers.listGuards, webhookConfiguration);
   const validationWebhook = createValidationWebhook(
     runningAddOns.flatMap(({ advise }) => advise ?? []),
     validateGuard,
@@ -97,9 +87,7 @@ export async function openKubernetesBackend(
     source,
     checkOperator,
     extraHandlers: new Map(
-      [...runningAddOns, validationWebhook].flatMap(({ path, handle }) =>
-        path && handle ? [[path, handle]] : [],
-      ),
+      [...runningAddOns, validationWebhook].flatMap(({ path, handle }) => (path && handle ? [[path, handle]] : [])),
     ),
     recordEvent,
     status,
@@ -122,11 +110,9 @@ export async function openKubernetesBackend(
 /** Creates the Event recorder. Its failures never block a review. */
 function createEventRecorder(api: KubernetesApi, log: Logger): EventRecorder {
   return new EventRecorder(api, {
-    onFailing: (error) =>
-      log.warn({ err: error }, 'could not write Events; no answer depends on them'),
+    onFailing: (error) => log.warn({ err: error }, 'could not write Events; no answer depends on them'),
     onWrittenAgain: () => log.info('Events are written again'),
-    onDropped: ({ reason, message }, dropped) =>
-      log.debug({ reason, message, dropped }, 'an Event was not written'),
+    onDropped: ({ reason, message }, dropped) => log.debug({ reason, message, dropped }, 'an Event was not written'),
   });
 }
 
@@ -156,10 +142,7 @@ function createStatusSource(
     async observe({ namespace, name }) {
       const object = await reader.api.get(guardsIn(namespace), name, API_TIMEOUT_MS);
       if (object === null || object.metadata.deletionTimestamp !== undefined) return null;
-      const resolved = await reader.resolve(
-        object,
-        createTimeBudget(OBSERVATION_TIMEOUT_MS, API_TIMEOUT_MS),
-      );
+      const resolved = await reader.resolve(object, createTimeBudget(OBSERVATION_TIMEOUT_MS, API_TIMEOUT_MS));
       const scope = readWebhookScope(configurationApi, webhookConfiguration);
       const pods = resolved.snapshot?.livePods ?? [];
       const protection = await readProtection(reader.api, namespace, scope, pods);

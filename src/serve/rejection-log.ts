@@ -25,8 +25,7 @@ export class RejectionLog {
     this.#timer ??= setTimeout(() => this.flush(), MINUTE_MS).unref();
     const count = (this.#counts.get(kind) ?? 0) + 1;
     this.#counts.set(kind, count);
-    if (count <= MAX_LINES_PER_MINUTE)
-      this.#log.warn({ kind, summary: SUMMARY }, 'refused what is no review');
+    if (count <= MAX_LINES_PER_MINUTE) this.#log.warn({ kind, summary: SUMMARY }, 'refused what is no review');
   }
 
   /** Ends the current minute and logs how many lines were suppressed. */
@@ -35,8 +34,7 @@ export class RejectionLog {
     this.#timer = undefined;
     for (const [kind, count] of this.#counts) {
       const leftOut = count - MAX_LINES_PER_MINUTE;
-      if (leftOut > 0)
-        this.#log.warn({ kind, leftOut, summary: SUMMARY }, 'refused more of what is no review');
+      if (leftOut > 0) this.#log.warn({ kind, leftOut, summary: SUMMARY }, 'refused more of what is no review');
     }
     this.#counts.clear();
   }

@@ -51,10 +51,7 @@ export async function serve(
 async function openBackend(config: ServeConfig, context: ServeContext): Promise<Backend> {
   const { guards } = config;
   if (guards.kind === 'files') {
-    return (await requireAddOnHook(context.addOns, 'serveFiles', '--guards'))(
-      guards.files,
-      context,
-    );
+    return (await requireAddOnHook(context.addOns, 'serveFiles', '--guards'))(guards.files, context);
   }
   // Imported lazily: loading client-node costs 0.4 s and 40 MiB.
   const { openKubernetesBackend } = await import('./kubernetes-backend.ts');

@@ -2,25 +2,15 @@ import type { CertificateLocation } from './certificates/context.ts';
 import { CertificateRotator } from './certificates/rotator.ts';
 import type { ServeConfig } from '../cli/options.ts';
 import type { KubernetesApi } from '../kubernetes/api/api.ts';
-import {
-  loadCertificate,
-  type CertificateFiles,
-  type ServingCertificate,
-} from '../webhook/server/certificate.ts';
+import { loadCertificate, type CertificateFiles, type ServingCertificate } from '../webhook/server/certificate.ts';
 import { createSelfSignedCertificate } from './certificates/issue.ts';
-import {
-  listWebhookConfigurations,
-  watchWebhookConfigurations,
-} from './certificates/configuration-watch.ts';
+import { listWebhookConfigurations, watchWebhookConfigurations } from './certificates/configuration-watch.ts';
 import type { WebhookServer } from '../webhook/server/webhook-server.ts';
 import { WorkQueue } from '../concurrency/work-queue.ts';
 import type { Telemetry } from './telemetry.ts';
 
 /** What is needed to keep the certificate in a Secret. `ServeConfig.certificate.namespace` overrides `namespace`. */
-export interface CertificateStorage extends Pick<
-  CertificateLocation,
-  'namespace' | 'addOnConfigurations'
-> {
+export interface CertificateStorage extends Pick<CertificateLocation, 'namespace' | 'addOnConfigurations'> {
   readonly api: KubernetesApi;
 }
 
@@ -84,10 +74,7 @@ async function serveFromFiles(
 async function serveSelfSigned({ serve, log }: CertificateSink): Promise<ManagedCertificate> {
   const selfSigned = await createSelfSignedCertificate(new Date());
   const caBundle = Buffer.from(selfSigned.cert).toString('base64');
-  log.info(
-    { caBundle, notAfter: selfSigned.leaf.validToDate },
-    'no --tls-cert: serving a self-signed certificate',
-  );
+  log.info({ caBundle, notAfter: selfSigned.leaf.validToDate }, 'no --tls-cert: serving a self-signed certificate');
   serve(selfSigned);
   return { served: Promise.resolve(), stop: () => undefined };
 }

@@ -31,8 +31,7 @@ export async function openTraces(
   const onFailed = (problem: string): void => log.warn({ problem }, 'could not send traces');
   const tracing = new Tracing({ version, sampleRatio, onFailed });
   return {
-    connect: (settings, observer) =>
-      traceEtcd(connectEtcd(settings, traceEtcdRequests(observer, tracing)), tracing),
+    connect: (settings, observer) => traceEtcd(connectEtcd(settings, traceEtcdRequests(observer, tracing)), tracing),
     wrapHandler: (handle) => traceReviews(handle, tracing),
     close: () => tracing.close(),
   };

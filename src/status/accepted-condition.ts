@@ -1,10 +1,7 @@
 import { isAutoMade, hasSeenQuorumOrIsSuspended } from '../kubernetes/guards/auto-made.ts';
 import { matchesLabels, formatSelector } from '../kubernetes/guards/label-selector.ts';
 import type { ClusterSnapshot, ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
-import {
-  getDeletionProtection,
-  listProtectedClaims,
-} from '../kubernetes/guards/deletion-protection.ts';
+import { getDeletionProtection, listProtectedClaims } from '../kubernetes/guards/deletion-protection.ts';
 import type { EtcdGuard } from '../kubernetes/guards/guard-resource.ts';
 import type { Protection } from '../kubernetes/guards/unprotected-pods.ts';
 import { getClaimNames } from '../kubernetes/members/claims.ts';
@@ -40,20 +37,13 @@ export function buildAcceptedCondition(resolved: GuardWithContext): AcceptedCond
   const { guard, problem, snapshot, protectionGap, isClosedByName } = resolved;
   if (guard === null) return buildFalseCondition('Invalid', problem);
   if (guard.spec.suspend === true) return checkOverlap(resolved) ?? buildSuspendedCondition();
-  if (protectionGap !== null)
-    return buildFalseCondition(protectionGap.reason, protectionGap.message);
+  if (protectionGap !== null) return buildFalseCondition(protectionGap.reason, protectionGap.message);
   if (snapshot === null) return buildUnknownCondition('PodsNotRead', "its pods can't be read");
   if (snapshot.livePods.length === 0) {
-    return buildFalseCondition(
-      'NoPodSelected',
-      describeNoPodSelected(formatSelector(guard.spec.selector)),
-    );
+    return buildFalseCondition('NoPodSelected', describeNoPodSelected(formatSelector(guard.spec.selector)));
   }
   const accepted = checkSpecWarnings(guard, snapshot);
-  return (
-    checkOverlap(resolved) ??
-    (isClosedByName === true ? withMissedNames(accepted, guard, snapshot) : accepted)
-  );
+  return checkOverlap(resolved) ?? (isClosedByName === true ? withMissedNames(accepted, guard, snapshot) : accepted);
 }
 
 /**
@@ -67,36 +57,25 @@ function withMissedNames(
 ): AcceptedCondition {
   const pods = livePods.map(({ name }) => name);
   const claims = livePods.flatMap((pod) => getClaimNames(pod, getMemberPort(spec, pod)));
-  const missed = Object.entries({ evict: pods, 'delete the claims': claims }).flatMap(
-    ([action, names]) => {
-      const others = names.filter((name) => !name.includes('etcd'));
-      return others.length === 0 ? [] : [`${action} ${formatNames(others)}`];
-    },
-  );
+  const missed = Object.entries({ evict: pods, 'delete the claims': claims }).flatMap(([action, names]) => {
+    const others = names.filter((name) => !name.includes('etcd'));
+    return others.length === 0 ? [] : [`${action} ${formatNames(others)}`];
+  });
   if (missed.length === 0) return accepted;
   const message = `${accepted.message}; but while etcd-guard is late or down, nothing stops a request to ${missed.join(' or to ')}, since "etcd" is not in these names: set autoProtect.failurePolicy=Fail to refuse those, too`;
-  return accepted.reason === 'Accepted'
-    ? buildTrueCondition('NoEtcdInName', message)
-    : { ...accepted, message };
+  return accepted.reason === 'Accepted' ? buildTrueCondition('NoEtcdInName', message) : { ...accepted, message };
 }
 
 /**
  * Returns the condition of a guard that shares pods with other guards, or null if it shares none. An overlap of a
  * user guard and an auto-made one is reported by the one that does not apply.
  */
-function checkOverlap({
-  object,
-  snapshot,
-  namespaceGuards,
-}: GuardWithContext): AcceptedCondition | null {
+function checkOverlap({ object, snapshot, namespaceGuards }: GuardWithContext): AcceptedCondition | null {
   const { namespace, name: ownName } = object.metadata;
   const pods = snapshot?.livePods ?? [];
   const others = namespaceGuards
     .filter((other) => other.namespace === namespace && other.name !== ownName)
-    .filter(
-      ({ selector }) =>
-        selector !== null && pods.some(({ labels }) => matchesLabels(selector, labels)),
-    );
+    .filter(({ selector }) => selector !== null && pods.some(({ labels }) => matchesLabels(selector, labels)));
   const autoMade = others.filter((other) => other.autoMade);
   const userGuards = others.filter((other) => !other.autoMade);
   if (!isAutoMade(object.metadata)) {
@@ -156,8 +135,7 @@ export function buildOverlapCondition(guardNames: readonly string[]): AcceptedCo
 
 /** Builds the condition of a guard whose etcd is being shut down. */
 export function buildSuspendedCondition(): AcceptedCondition {
-  const message =
-    'spec.suspend is true: this etcd is being shut down, so each of its pods may be deleted';
+  const message = 'spec.suspend is true: this etcd is being shut down, so each of its pods may be deleted';
   return buildFalseCondition('Suspended', message);
 }
 

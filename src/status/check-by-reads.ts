@@ -10,9 +10,7 @@ export async function checkByReads(
   timeoutMs: number,
 ): Promise<ClusterView> {
   const pods = new Set(listHealthyVoters(view).flatMap((voter) => voter.pods));
-  const answering = endpoints.filter(
-    ({ pod }) => pods.has(pod) && answers.get(pod)?.kind === 'status',
-  );
+  const answering = endpoints.filter(({ pod }) => pods.has(pod) && answers.get(pod)?.kind === 'status');
   return withReadResults(view, { answers, proof: await etcd.prove(answering, timeoutMs) });
 }
 

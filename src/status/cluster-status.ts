@@ -170,10 +170,7 @@ export function buildClusterStatus(
 
 function buildConditions(
   cluster: ObservedCluster | UnobservedCluster,
-  {
-    Accepted,
-    ...extras
-  }: Omit<StatusExtras, 'hasSeenQuorum'> & { readonly Accepted: AcceptedCondition },
+  { Accepted, ...extras }: Omit<StatusExtras, 'hasSeenQuorum'> & { readonly Accepted: AcceptedCondition },
   now: string,
 ): readonly ObservedCondition[] {
   const { status, reason, message } = Accepted;
@@ -202,9 +199,7 @@ function buildConditions(
 }
 
 /** The fields of a condition that tell since when it has had its status. */
-export type ConditionTransition = Readonly<
-  Record<'type' | 'status' | 'lastTransitionTime', string>
->;
+export type ConditionTransition = Readonly<Record<'type' | 'status' | 'lastTransitionTime', string>>;
 
 /** Carries over `lastTransitionTime` for each condition whose status has not changed. */
 export function withTransitionTimes(
@@ -213,9 +208,7 @@ export function withTransitionTimes(
 ): ClusterStatus {
   const conditions = status.conditions.map((condition) => {
     const times = previousConditions
-      .filter(
-        (candidate) => candidate.type === condition.type && candidate.status === condition.status,
-      )
+      .filter((candidate) => candidate.type === condition.type && candidate.status === condition.status)
       .map(({ lastTransitionTime }) => lastTransitionTime);
     // Take the earliest time. Compare the parsed times, because only some of the strings have fractional seconds.
     const [lastTransitionTime = ''] = [...times, condition.lastTransitionTime].sort(
@@ -259,10 +252,7 @@ const SEVERITY_ORDER: readonly string[] = [
  */
 const SEVERITY_ORDER_BEFORE_QUORUM = SEVERITY_ORDER.toSpliced(3, 0, 'Injects');
 
-function findMostSevereReason(
-  conditions: readonly ObservedCondition[],
-  hasSeenQuorum: boolean,
-): string | null {
+function findMostSevereReason(conditions: readonly ObservedCondition[], hasSeenQuorum: boolean): string | null {
   const failing = conditions.filter(({ status }) => status !== 'True');
   const order = hasSeenQuorum ? SEVERITY_ORDER : SEVERITY_ORDER_BEFORE_QUORUM;
   const [first] = order.flatMap((name) =>
@@ -271,10 +261,7 @@ function findMostSevereReason(
   return first?.reason ?? null;
 }
 
-const UNKNOWN_CONDITION = buildUnknownCondition(
-  'NotReachable',
-  'not known while Reachable is not True',
-);
+const UNKNOWN_CONDITION = buildUnknownCondition('NotReachable', 'not known while Reachable is not True');
 
 const UNKNOWN_COUNTS = {
   voters: null,
@@ -313,14 +300,9 @@ export const UNKNOWN_MEMBER: ObservedMember = {
   lag: null,
 };
 
-function listPodsWithoutMember({
-  view: { members },
-  pods,
-}: ObservedCluster): readonly ObservedMember[] {
+function listPodsWithoutMember({ view: { members }, pods }: ObservedCluster): readonly ObservedMember[] {
   const memberPods = new Set(members.flatMap((member) => member.pods));
-  return pods
-    .filter(({ name }) => !memberPods.has(name))
-    .map(({ name }) => ({ ...UNKNOWN_MEMBER, pod: name }));
+  return pods.filter(({ name }) => !memberPods.has(name)).map(({ name }) => ({ ...UNKNOWN_MEMBER, pod: name }));
 }
 
 function compareByPodName(a: ObservedMember, b: ObservedMember): number {
@@ -333,15 +315,9 @@ function buildResilientCondition({ view, pods, placement }: ObservedCluster): Co
   const weaknesses = findWeaknesses(view, pods, placement);
   const [mostSevere] = weaknesses;
   if (mostSevere === undefined) {
-    return buildTrueCondition(
-      'LossTolerated',
-      'there are enough voters to lose one, and no learner is behind',
-    );
+    return buildTrueCondition('LossTolerated', 'there are enough voters to lose one, and no learner is behind');
   }
-  return buildFalseCondition(
-    mostSevere.reason,
-    weaknesses.map(({ sentence }) => sentence).join('; '),
-  );
+  return buildFalseCondition(mostSevere.reason, weaknesses.map(({ sentence }) => sentence).join('; '));
 }
 
 function buildReachableCondition(cluster: ObservedCluster): ConditionState {
@@ -357,18 +333,13 @@ function buildReachableCondition(cluster: ObservedCluster): ConditionState {
   if (cluster.pods.length === 0) {
     return buildFalseCondition('NoPodSelected', describeNoPodSelected(cluster.selector ?? null));
   }
-  return buildFalseCondition(
-    'NoAgreedMemberList',
-    [noListMessage, ...describeFailedAnswers(cluster)].join('; '),
-  );
+  return buildFalseCondition('NoAgreedMemberList', [noListMessage, ...describeFailedAnswers(cluster)].join('; '));
 }
 
 function describeFailedAnswers({ pods, answers }: ObservedCluster): readonly string[] {
   return pods.flatMap(({ name }) => {
     const answer = answers.get(name);
-    return answer === undefined || answer.kind === 'status'
-      ? []
-      : `${name}: ${describeCause(answer.cause)}`;
+    return answer === undefined || answer.kind === 'status' ? [] : `${name}: ${describeCause(answer.cause)}`;
   });
 }
 
@@ -388,22 +359,15 @@ const CORRUPT_ALARM_WITHOUT_MEMBER = {
 function buildHealthyCondition(view: ClusterView): ConditionState {
   if (view.memberListState !== 'agreed') return UNKNOWN_CONDITION;
   const leaderProblem =
-    LEADER_PROBLEMS[view.leader.kind] ??
-    (view.hasCorruptAlarmWithoutMember ? CORRUPT_ALARM_WITHOUT_MEMBER : null);
-  const unhealthyVoters = view.members.filter(
-    ({ learner, health }) => !learner && health !== 'Healthy',
-  );
+    LEADER_PROBLEMS[view.leader.kind] ?? (view.hasCorruptAlarmWithoutMember ? CORRUPT_ALARM_WITHOUT_MEMBER : null);
+  const unhealthyVoters = view.members.filter(({ learner, health }) => !learner && health !== 'Healthy');
   // A NOSPACE alarm blocks writes but not the quorum, so it does not affect health.
-  const noSpaceMessages = view.noSpace.map(
-    (id) => `${describeAlarm(view, id, 'NOSPACE')}, so that writes are refused`,
-  );
+  const noSpaceMessages = view.noSpace.map((id) => `${describeAlarm(view, id, 'NOSPACE')}, so that writes are refused`);
   if (leaderProblem === null && unhealthyVoters.length === 0) {
     const healthyMessage = 'a leader is confirmed and all voters are healthy';
     return buildTrueCondition('AllVotersHealthy', [healthyMessage, ...noSpaceMessages].join('; '));
   }
-  const voterMessages = unhealthyVoters.map(
-    (member) => `${getMemberName(member)}: ${summarizeHealthProblem(member)}`,
-  );
+  const voterMessages = unhealthyVoters.map((member) => `${getMemberName(member)}: ${summarizeHealthProblem(member)}`);
   const message = [
     ...(leaderProblem === null ? [] : [leaderProblem.message]),
     ...voterMessages,

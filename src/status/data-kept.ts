@@ -7,9 +7,7 @@ import { buildFalseCondition, type ConditionState } from '../kubernetes/api/meta
  * Returns the DataKept=False condition if any member would lose its data with its pod, and null
  * otherwise.
  */
-export function buildDataKeptCondition(
-  pods: readonly Pick<PodFacts, 'name' | 'dataAtRisk'>[],
-): ConditionState | null {
+export function buildDataKeptCondition(pods: readonly Pick<PodFacts, 'name' | 'dataAtRisk'>[]): ConditionState | null {
   const affectedPods = pods.flatMap(({ name, dataAtRisk }) =>
     dataAtRisk === undefined ? [] : `${name} (${dataAtRisk})`,
   );

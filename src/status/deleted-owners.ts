@@ -15,9 +15,7 @@ type Snapshot = Pick<ClusterSnapshot, 'object' | 'guard' | 'api' | 'livePods'>;
  * Returns the DataKept=False condition if the owners of recorded claims are deleted. Returns null otherwise, and while a
  * claim is terminating, which is worse and has other advice. Rejects with an ApiError.
  */
-export async function readDeletedOwnerCondition(
-  snapshot: Snapshot,
-): Promise<ConditionState | null> {
+export async function readDeletedOwnerCondition(snapshot: Snapshot): Promise<ConditionState | null> {
   const { object, guard, api } = snapshot;
   const reads = listRecordedClaims(object).map(async ({ name, uid }) => {
     const claim = await api.get(claimsIn(guard.namespace), name, API_TIMEOUT_MS);

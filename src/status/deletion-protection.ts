@@ -1,11 +1,7 @@
 import { buildUnprotectAdvice } from '../decision/messages/deletion-protection.ts';
 import { formatNames } from '../decision/messages/format.ts';
 import type { KubernetesObject } from '../kubernetes/api/api.ts';
-import {
-  buildFalseCondition,
-  buildTrueCondition,
-  type ConditionState,
-} from '../kubernetes/api/metav1.ts';
+import { buildFalseCondition, buildTrueCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
 import {
   getDeletionProtection,
   listRecordedClaims,
@@ -38,9 +34,7 @@ export function describeDeletionProtection({
 }: {
   readonly conditions?: readonly Readonly<Record<'type' | 'message', string>>[] | undefined;
 }): readonly string[] {
-  return conditions.flatMap(({ type, message }) =>
-    type === 'DeletionProtected' ? toSentence(message) : [],
-  );
+  return conditions.flatMap(({ type, message }) => (type === 'DeletionProtected' ? toSentence(message) : []));
 }
 
 /**

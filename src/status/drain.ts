@@ -19,9 +19,7 @@ export function withAssumedDeletions(
     async read(...args) {
       const result = await source.read(...args);
       const { namespace, name } = result.target;
-      const otherPods = deletedPods.filter(
-        (pod) => pod.namespace === namespace && pod.name !== name,
-      );
+      const otherPods = deletedPods.filter((pod) => pod.namespace === namespace && pod.name !== name);
       const assumedReservations = otherPods.map((pod): Reservation => ({
         pod: pod.name,
         isForTarget: false,

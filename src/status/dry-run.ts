@@ -59,8 +59,7 @@ const SERVICE_URL_PATTERN = /https:\/\/(?<name>[-a-z0-9]+)\.(?<namespace>[-a-z0-
 
 /** Appends troubleshooting advice to the API server's message about a failed webhook call. */
 function appendAdvice(message: string): string {
-  const { name = 'etcd-guard', namespace = 'etcd-guard' } =
-    SERVICE_URL_PATTERN.exec(message)?.groups ?? {};
+  const { name = 'etcd-guard', namespace = 'etcd-guard' } = SERVICE_URL_PATTERN.exec(message)?.groups ?? {};
   const messageWithPeriod = message.replace(/\.?$/, '.');
   if (/x509|certificate/.test(message)) {
     return `${messageWithPeriod} Its certificate is not trusted: docs/operating.md, "Trouble with certificates", tells what to do.`;
@@ -101,9 +100,7 @@ export function overrideIfUnprotected(
     return { ...result, warnings: [...result.warnings, explanation] };
   }
   const hypotheticalVerdict =
-    reason === 'Unverifiable'
-      ? []
-      : [`The guard, if it were asked, would ${decision} it (${reason}): ${message}`];
+    reason === 'Unverifiable' ? [] : [`The guard, if it were asked, would ${decision} it (${reason}): ${message}`];
   const unprotectedMessage = `${pod} is not protected, so it would be deleted. ${explanation}`;
   return {
     ...result,

@@ -50,14 +50,8 @@ export function buildGuardStatus(
   const { guard, pods, failure = 'its pods are not known' } = resolved.cluster;
   const selector = resolved.snapshot && formatSelector(resolved.snapshot.guard.spec.selector);
   const observedCluster =
-    roundResult === null
-      ? { failure, pods }
-      : { ...roundResult, pods, selector, placement: getPlacement(resolved) };
-  const quorumSeenTime = getQuorumSeenTime(
-    resolved,
-    roundResult !== null && hasQuorum(roundResult.view),
-    now,
-  );
+    roundResult === null ? { failure, pods } : { ...roundResult, pods, selector, placement: getPlacement(resolved) };
+  const quorumSeenTime = getQuorumSeenTime(resolved, roundResult !== null && hasQuorum(roundResult.view), now);
   const hasSeenQuorum = quorumSeenTime !== null;
   const InForce = buildInForceCondition(guard.policy, hasSeenQuorum, observedCluster);
   const extras = {
@@ -101,11 +95,7 @@ export function getStoredWorkloadConditions({ storedStatus }: ResolvedGuard): Wo
  * Returns when a quorum of the cluster was first seen, or null if none ever was. Earlier versions of etcd-guard did not
  * store that time, so a stored number of voters also shows that a quorum was seen.
  */
-function getQuorumSeenTime(
-  { guard, storedStatus }: ResolvedGuard,
-  hasQuorumNow: boolean,
-  now: string,
-): string | null {
+function getQuorumSeenTime({ guard, storedStatus }: ResolvedGuard, hasQuorumNow: boolean, now: string): string | null {
   const { quorumSeenTime, voters, lastCheckTime = now } = storedStatus;
   if (quorumSeenTime !== undefined) return quorumSeenTime;
   if (voters !== undefined) return lastCheckTime;
@@ -135,10 +125,7 @@ function withLastKnownVoters(status: ClusterStatus, resolved: GuardWithContext):
 /**
  * True if etcd's members were queried. An unusable guard, or one that selects no pod, says nothing about etcd's health.
  */
-function wereMembersQueried(
-  { conditions }: ClusterStatus,
-  { snapshot }: GuardWithContext,
-): boolean {
+function wereMembersQueried({ conditions }: ClusterStatus, { snapshot }: GuardWithContext): boolean {
   const hasPods = snapshot !== null && snapshot.livePods.length > 0;
   return hasPods && !conditions.some(({ reason }) => reason === 'NotAsked');
 }
@@ -163,8 +150,7 @@ function buildInjectsCondition({
   storedStatus,
   isInjectionInstalled,
 }: GuardWithContext): ConditionState | null {
-  const isInstalled =
-    isInjectionInstalled ?? !storedStatus.conditions?.some(({ type }) => type === 'Injects');
+  const isInstalled = isInjectionInstalled ?? !storedStatus.conditions?.some(({ type }) => type === 'Injects');
   if (isInstalled || !hasInjectSpec(object)) return null;
   return buildFalseCondition('InjectionNotInstalled', INJECTION_MISSING_WARNING);
 }

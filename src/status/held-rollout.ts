@@ -72,9 +72,7 @@ export class RolloutMonitor {
       overdue.map(async (deletion) => {
         const { pod, statefulSet } = deletion;
         const options = { source: this.#context.source, user: STATEFUL_SET_CONTROLLER };
-        const result = isUnprotected(pod.name, protectionGap)
-          ? null
-          : await reviewLocally(pod, 'delete', options);
+        const result = isUnprotected(pod.name, protectionGap) ? null : await reviewLocally(pod, 'delete', options);
         const condition = buildProgressingCondition(deletion, result, wasHeld);
         if (condition !== null) this.#recordEvent(statefulSet, condition);
         return condition;
@@ -87,9 +85,7 @@ export class RolloutMonitor {
     { guard: { namespace }, livePods }: ClusterSnapshot,
     wasHeld: boolean,
   ): Promise<readonly PendingDeletion[]> {
-    const names = new Set(
-      livePods.flatMap(({ owner }) => (owner && isStatefulSet(owner) ? owner.name : [])),
-    );
+    const names = new Set(livePods.flatMap(({ owner }) => (owner && isStatefulSet(owner) ? owner.name : [])));
     const sets = await Promise.all(
       Array.from(names, (name) =>
         nullIfUnreadable(this.#context.api.get(statefulSetsIn(namespace), name, API_TIMEOUT_MS)),
@@ -102,9 +98,7 @@ export class RolloutMonitor {
       if (set === null || pod === null) return [];
       const { name, uid } = set.metadata;
       const statefulSet = { apiVersion: 'apps/v1', kind: 'StatefulSet', namespace, name, uid };
-      const waitMs = isAlreadyOverdue
-        ? 0
-        : HELD_AFTER_MS + (set.spec?.minReadySeconds ?? 0) * 1_000;
+      const waitMs = isAlreadyOverdue ? 0 : HELD_AFTER_MS + (set.spec?.minReadySeconds ?? 0) * 1_000;
       const previous = this.#pending?.find((deletion) => deletion.pod.uid === pod.uid);
       return { statefulSet, pod, dueAt: previous?.dueAt ?? performance.now() + waitMs };
     });

@@ -1,11 +1,7 @@
 import { findRejectedSetting } from '../decision/cause.ts';
 import { describeCause } from '../decision/messages/causes.ts';
 import type { Answer, Policy } from '../decision/situation.ts';
-import {
-  buildFalseCondition,
-  buildTrueCondition,
-  type ConditionState,
-} from '../kubernetes/api/metav1.ts';
+import { buildFalseCondition, buildTrueCondition, type ConditionState } from '../kubernetes/api/metav1.ts';
 
 type FailedAnswer = Exclude<Answer, { readonly kind: 'status' }>;
 
@@ -20,15 +16,13 @@ const REASONS: readonly { reason: string; matches: (answer: FailedAnswer) => boo
   { reason: 'NotInForceNoAnswer', matches: ({ kind }) => kind === 'silent' },
 ];
 
-const NEVER_SEEN_MESSAGE =
-  "no quorum of its etcd has ever been seen, so pods that can't be judged may be deleted";
+const NEVER_SEEN_MESSAGE = "no quorum of its etcd has ever been seen, so pods that can't be judged may be deleted";
 
 const LOOPBACK_HINT =
   "An etcd that is embedded in another program may listen on loopback only, and then can't be guarded: label its StatefulSet etcd-guard.io/protect=disabled, or delete an EtcdGuard that you wrote";
 
 /** The members' answers, or the reason why etcd-guard could not query them. */
-type AnswersOrFailure =
-  { readonly answers: ReadonlyMap<string, Answer> } | { readonly failure: string };
+type AnswersOrFailure = { readonly answers: ReadonlyMap<string, Answer> } | { readonly failure: string };
 
 /**
  * Builds the InForce condition. With `policy.unknown: AllowUntilSeen`, a guard allows deletions that it can't
@@ -41,16 +35,11 @@ export function buildInForceCondition(
 ): ConditionState | null {
   if (unknownPolicy !== 'AllowUntilSeen') return null;
   if (hasSeenQuorum) return buildTrueCondition('QuorumSeen', 'a quorum of its etcd has been seen');
-  if ('failure' in result)
-    return buildFalseCondition('NotInForceNotAsked', `${NEVER_SEEN_MESSAGE}: ${result.failure}`);
-  const failures = [...result.answers].flatMap(([pod, answer]) =>
-    answer.kind === 'status' ? [] : [{ pod, answer }],
-  );
+  if ('failure' in result) return buildFalseCondition('NotInForceNotAsked', `${NEVER_SEEN_MESSAGE}: ${result.failure}`);
+  const failures = [...result.answers].flatMap(([pod, answer]) => (answer.kind === 'status' ? [] : [{ pod, answer }]));
   const { reason = 'NotInForceNoQuorum' } =
     REASONS.find(({ matches }) => failures.some(({ answer }) => matches(answer))) ?? {};
-  const details = failures
-    .map(({ pod, answer }) => `${pod}: ${describeCause(answer.cause)}`)
-    .join('; ');
+  const details = failures.map(({ pod, answer }) => `${pod}: ${describeCause(answer.cause)}`).join('; ');
   const message = `${NEVER_SEEN_MESSAGE}: ${details || 'its members answer, and form no quorum'}`;
   return buildFalseCondition(
     reason,

@@ -42,17 +42,11 @@ export function getReconcileDelayMs(
 ): number {
   const now = performance.now();
   const intervalMs = getIdleIntervalMs(schedules.size);
-  const isUrgent = ({ changedAt }: ReconcileSchedule): boolean =>
-    now - changedAt < IDLE_INTERVAL_MS;
+  const isUrgent = ({ changedAt }: ReconcileSchedule): boolean => now - changedAt < IDLE_INTERVAL_MS;
   if (isUrgent(schedule)) {
-    const rateLimitMs =
-      ([...schedules.values()].filter(isUrgent).length * 1_000) / URGENT_RECONCILES_PER_SECOND;
+    const rateLimitMs = ([...schedules.values()].filter(isUrgent).length * 1_000) / URGENT_RECONCILES_PER_SECOND;
     const sinceChangeMs = now - schedule.changedAt;
-    return Math.max(
-      MIN_RECONCILE_INTERVAL_MS,
-      Math.min(sinceChangeMs, IDLE_INTERVAL_MS - sinceChangeMs),
-      rateLimitMs,
-    );
+    return Math.max(MIN_RECONCILE_INTERVAL_MS, Math.min(sinceChangeMs, IDLE_INTERVAL_MS - sinceChangeMs), rateLimitMs);
   }
   const untilOffsetMs = intervalMs - ((now + schedule.jitter * intervalMs) % intervalMs);
   return untilOffsetMs < MIN_RECONCILE_INTERVAL_MS ? intervalMs : untilOffsetMs;
@@ -82,11 +76,7 @@ export function getStatusMaxAgeMs(objectCount: number, sinceWrittenMs: number): 
 /**
  * True if `lastCheckTime` needs renewing. A time far in the future, written by a wrong clock, is also renewed.
  */
-export function needsStatusRefresh(
-  lastCheckTime: string | undefined,
-  nowMs: number,
-  maxAgeMs: number,
-): boolean {
+export function needsStatusRefresh(lastCheckTime: string | undefined, nowMs: number, maxAgeMs: number): boolean {
   if (lastCheckTime === undefined) return maxAgeMs < Infinity;
   return Math.abs(nowMs - Date.parse(lastCheckTime)) > maxAgeMs;
 }

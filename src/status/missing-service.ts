@@ -17,9 +17,7 @@ export async function readServiceFoundCondition(
   // A forbidden read gives 'unknown' rather than null, so that the Service is not reported as missing.
   const services = await Promise.all(
     names.map((name) =>
-      api
-        .get(servicesIn(guard.namespace), name, API_TIMEOUT_MS)
-        .catch(onApiError('unknown', 'forbidden')),
+      api.get(servicesIn(guard.namespace), name, API_TIMEOUT_MS).catch(onApiError('unknown', 'forbidden')),
     ),
   );
   const missing = names.filter((_name, index) => services[index] === null);

@@ -16,8 +16,7 @@ export function findNextDeletion(set: StatefulSet, pods: readonly LivePod[]): Li
   const { metadata = {} } = set;
   if (metadata.deletionTimestamp !== undefined) return null;
   const ownPods = pods.filter(({ owner }) => owner?.uid === metadata.uid);
-  if (usesRecreate(set))
-    return ownPods.findLast((pod) => !pod.terminating && isOutdated(pod, set)) ?? null;
+  if (usesRecreate(set)) return ownPods.findLast((pod) => !pod.terminating && isOutdated(pod, set)) ?? null;
   return findNextInOrder(set, ownPods);
 }
 
@@ -40,9 +39,7 @@ function splitByOrdinal(pods: readonly LivePod[], set: StatefulSet) {
   // `spec.replicas` may be huge, so the list is limited to the number of pods plus one by skipping the lowest ordinals.
   // If any ordinal is skipped, the list still has an undefined entry, which shows that a pod is missing.
   const skippedCount = Math.max(0, count - pods.length - 1);
-  const replicas = Array.from({ length: count - skippedCount }, (_, index) =>
-    byOrdinal.get(start + count - 1 - index),
-  );
+  const replicas = Array.from({ length: count - skippedCount }, (_, index) => byOrdinal.get(start + count - 1 - index));
   const surplus = pods
     .filter((pod) => getOrdinal(pod) < start || getOrdinal(pod) >= start + count)
     .sort((a, b) => getOrdinal(b) - getOrdinal(a));
@@ -50,19 +47,14 @@ function splitByOrdinal(pods: readonly LivePod[], set: StatefulSet) {
 }
 
 /** Returns the pod that a rolling update deletes next, or null. `replicas` begins with the highest ordinal. */
-function findNextUpdate(
-  set: StatefulSet,
-  replicas: readonly (LivePod | undefined)[],
-): LivePod | null {
+function findNextUpdate(set: StatefulSet, replicas: readonly (LivePod | undefined)[]): LivePod | null {
   const { updateStrategy: { type, rollingUpdate } = {}, replicas: count = 1 } = set.spec ?? {};
   if (type === 'OnDelete') return null;
   const updatable = replicas.slice(0, Math.max(0, count - (rollingUpdate?.partition ?? 0)));
-  const needsUpdate = (pod: LivePod | undefined): pod is LivePod =>
-    pod?.terminating === false && isOutdated(pod, set);
+  const needsUpdate = (pod: LivePod | undefined): pod is LivePod => pod?.terminating === false && isOutdated(pod, set);
   // From Kubernetes 1.37 on, the controller replaces unready pods first, and then waits for them. An earlier one may go on
   // with a higher ordinal, but it retries at once when the replaced pod gets Ready.
-  if (updatable.some((pod) => pod !== undefined && !isReady(pod) && !isOutdated(pod, set)))
-    return null;
+  if (updatable.some((pod) => pod !== undefined && !isReady(pod) && !isOutdated(pod, set))) return null;
   const next = updatable.find((pod) => needsUpdate(pod) || !isReady(pod));
   return needsUpdate(next) ? next : null;
 }

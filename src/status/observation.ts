@@ -81,10 +81,7 @@ export interface Observation extends Omit<GuardSnapshot, 'cluster' | 'pods' | 'b
  * everything again. A member counts as not answering if a review with `timeoutMs` would not have
  * waited for it.
  */
-export async function observe(
-  snapshot: GuardSnapshot,
-  dryRunOptions: DryRunOptions,
-): Promise<Observation> {
+export async function observe(snapshot: GuardSnapshot, dryRunOptions: DryRunOptions): Promise<Observation> {
   const { cluster, buildStatus, pods: selectedPods, ...rest } = snapshot;
   const [roundResult, pods] = await Promise.all([
     cluster.failure === undefined ? askMembers(cluster, dryRunOptions.timeoutMs) : null,
@@ -112,12 +109,7 @@ export async function askMembers(
   const answers = await cluster.etcd.ask(cluster.endpoints, memberTimeoutMs, options);
   // If the StatefulSet's replicas can't be read, keep expecting the former number of voters. Only the status stores
   // that number, so one failed read must not erase it.
-  const view = await readCurrentView(
-    cluster,
-    answers,
-    memberTimeoutMs,
-    cluster.formerVoters?.count,
-  );
+  const view = await readCurrentView(cluster, answers, memberTimeoutMs, cluster.formerVoters?.count);
   return {
     answers,
     view: await checkByReadsIfInDoubt(cluster, { answers, view }, memberTimeoutMs),
@@ -135,16 +127,13 @@ async function dryRunVerdicts(
     const result = await reviewLocally(pod, operation, dryRunOptions);
     // If `protectionGap` lists individual pods, only their deletes bypass the webhook; their evictions are reviewed.
     const isReviewed = operation === 'eviction' && protectionGap?.pods !== undefined;
-    const { decision, reason, message } = isReviewed
-      ? result
-      : overrideIfUnprotected(result, name, protectionGap);
+    const { decision, reason, message } = isReviewed ? result : overrideIfUnprotected(result, name, protectionGap);
     return { result, verdict: { decision, reason: reason ?? result.reason, message } };
   };
   const { result, verdict } = await dryRun('delete');
   // These are the only cases in which a delete and an eviction get different verdicts.
   const mayDiffer = result.reason === 'LeaderProtected' || protectionGap?.pods?.includes(name);
-  const evictionVerdict =
-    mayDiffer && nodeName !== null ? (await dryRun('eviction')).verdict : verdict;
+  const evictionVerdict = mayDiffer && nodeName !== null ? (await dryRun('eviction')).verdict : verdict;
   return {
     pod: name,
     node: nodeName,
@@ -165,9 +154,7 @@ export function describeAnswer(answer: Answer | undefined): string {
 
 /** Builds the message that no member answered, with the causes for the first three. */
 export function describeNoAnswers(answers: ReadonlyMap<string, Answer>): string {
-  const causes = [...answers]
-    .slice(0, 3)
-    .map(([pod, answer]) => `${pod}: ${describeAnswer(answer)}`);
+  const causes = [...answers].slice(0, 3).map(([pod, answer]) => `${pod}: ${describeAnswer(answer)}`);
   return `no member answers from here (${causes.join(', ')})`;
 }
 

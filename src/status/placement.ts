@@ -45,14 +45,10 @@ interface NodeSummary {
 
 /** Returns the sentence about members whose data goes with their pods, or null if none is known. */
 export function describeEphemeralData({ pods }: Placement, voters: number): string | null {
-  const names = pods.flatMap(({ pod, port }) =>
-    isDataCertainlyEphemeral(pod, port) ? [pod.name] : [],
-  );
+  const names = pods.flatMap(({ pod, port }) => (isDataCertainlyEphemeral(pod, port) ? [pod.name] : []));
   if (names.length === 0) return null;
   const consequence =
-    voters === 1
-      ? "a drain of its node takes all of etcd's data"
-      : 'each drain or deletion empties a member';
+    voters === 1 ? "a drain of its node takes all of etcd's data" : 'each drain or deletion empties a member';
   return `the data of ${formatNames(names)} is on no volume that outlives its pod, so ${consequence}: save a snapshot, then move the data to a PersistentVolumeClaim`;
 }
 

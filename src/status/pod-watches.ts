@@ -2,13 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Pod } from '../objects/pod.ts';
 import { type PodSnapshot, isFinished } from '../pods/pod.ts';
 import type { LabelSelector } from '../kubernetes/guards/label-selector.ts';
-import type {
-  ApiError,
-  KubernetesApi,
-  ListOptions,
-  Resource,
-  Stored,
-} from '../kubernetes/api/api.ts';
+import type { ApiError, KubernetesApi, ListOptions, Resource, Stored } from '../kubernetes/api/api.ts';
 import { Informer } from '../kubernetes/api/informer.ts';
 import type { ProtectedNamespaces } from './protected-namespaces.ts';
 import { maySelect } from '../kubernetes/guards/watched-guard.ts';

@@ -1,10 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import {
-  toApiError,
-  type ApiError,
-  type KubernetesApi,
-  type KubernetesObject,
-} from '../kubernetes/api/api.ts';
+import { toApiError, type ApiError, type KubernetesApi, type KubernetesObject } from '../kubernetes/api/api.ts';
 import { Informer } from '../kubernetes/api/informer.ts';
 import {
   readWebhookScope,

@@ -8,11 +8,7 @@ export interface ReconcileHook {
    * Called after each reconcile, with the guard's `namespace/name` and the members' answers by pod name. Returns true
    * if work is pending and the next reconcile should come soon.
    */
-  onReconciled(
-    key: string,
-    resolved: ResolvedGuard,
-    answers: ReadonlyMap<string, Answer>,
-  ): Promise<boolean>;
+  onReconciled(key: string, resolved: ResolvedGuard, answers: ReadonlyMap<string, Answer>): Promise<boolean>;
   /** Called when the guard has been deleted. */
   forget(key: string): void;
   /** Called when this replica stops holding the Lease. */

@@ -25,8 +25,7 @@ export async function syncRoleLabels(
   // Remove all labels if the guard is suspended. Otherwise the admission policy that reads them
   // (docs/fallback-policy.md) would still protect the leader.
   const view = cluster.guard.suspended === true ? null : observedView;
-  if (view !== null && (view.memberListState !== 'agreed' || view.leader.kind !== 'confirmed'))
-    return;
+  if (view !== null && (view.memberListState !== 'agreed' || view.leader.kind !== 'confirmed')) return;
   const changes = (snapshot?.livePods ?? [])
     .map((pod) => ({ pod, role: view && getRole(pod, view) }))
     .filter(({ pod, role }) => (pod.labels[ROLE_LABEL] ?? null) !== role)
@@ -38,22 +37,12 @@ export async function syncRoleLabels(
 }
 
 /** Removes the label from pods that no guard selects any more. */
-export async function removeStaleRoleLabels(
-  guards: WatchedGuards,
-  context: WriteContext,
-): Promise<void> {
+export async function removeStaleRoleLabels(guards: WatchedGuards, context: WriteContext): Promise<void> {
   try {
-    const labelledPods = await context.api.list(
-      podsIn(null),
-      { labelSelector: ROLE_LABEL },
-      API_TIMEOUT_MS,
-    );
+    const labelledPods = await context.api.list(podsIn(null), { labelSelector: ROLE_LABEL }, API_TIMEOUT_MS);
     const unguardedPods = labelledPods
       .flatMap((object) => toLivePod(object) ?? [])
-      .filter(
-        (pod) =>
-          !guards.listInNamespace(pod.namespace).some((guard) => maySelect(guard, pod.labels)),
-      );
+      .filter((pod) => !guards.listInNamespace(pod.namespace).some((guard) => maySelect(guard, pod.labels)));
     for (const pod of unguardedPods) await patchRoleLabel(pod, null, context);
   } catch (error) {
     reportUnlessDeleted(error, context);

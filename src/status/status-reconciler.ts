@@ -5,19 +5,10 @@ import type { Guard } from '../decision/situation.ts';
 import { UNTIL_NEXT_POLL_MS } from '../etcd/types.ts';
 import { toObjectKey, parseObjectKey, type NamespacedName } from '../kubernetes/guards/names.ts';
 import { matchesLabels, mayOverlap } from '../kubernetes/guards/label-selector.ts';
-import {
-  onApiError,
-  toApiError,
-  type KubernetesObject,
-  API_TIMEOUT_MS,
-} from '../kubernetes/api/api.ts';
+import { onApiError, toApiError, type KubernetesObject, API_TIMEOUT_MS } from '../kubernetes/api/api.ts';
 import type { ClusterReader, ResolvedGuard } from '../kubernetes/guards/cluster-reader.ts';
 import { guardsIn } from '../kubernetes/guards/guard-resource.ts';
-import {
-  parseVolumeRecords,
-  updateVolumeRecords,
-  type VolumeRecords,
-} from '../kubernetes/guards/volume-records.ts';
+import { parseVolumeRecords, updateVolumeRecords, type VolumeRecords } from '../kubernetes/guards/volume-records.ts';
 import type { GuardGauges } from '../telemetry/metrics.ts';
 import { KubernetesSource } from '../kubernetes/guards/kubernetes-source.ts';
 import type { ProtectionGap } from '../kubernetes/guards/protection.ts';
@@ -164,14 +155,9 @@ export class StatusReconciler {
     const key = toObjectKey(guard);
     if (oldGuard?.generation !== guard.generation || oldGuard.uid !== guard.uid) {
       this.#onSpecChanged(guard, oldGuard);
-    } else if (
-      oldGuard.hasSeenQuorumOrIsSuspended !== guard.hasSeenQuorumOrIsSuspended &&
-      !guard.autoMade
-    ) {
+    } else if (oldGuard.hasSeenQuorumOrIsSuspended !== guard.hasSeenQuorumOrIsSuspended && !guard.autoMade) {
       // This user guard may have gained or lost precedence over auto-made guards, so their status may be outdated.
-      const autoMade = this.#context.guards
-        .listInNamespace(guard.namespace)
-        .filter((other) => other.autoMade);
+      const autoMade = this.#context.guards.listInNamespace(guard.namespace).filter((other) => other.autoMade);
       for (const other of autoMade) this.#markChanged(toObjectKey(other));
     }
     // Ignore the event for our own write. It may arrive before the write's response.
@@ -198,8 +184,7 @@ export class StatusReconciler {
     for (const other of this.#context.guards.listInNamespace(guard.namespace)) {
       const { selector } = other;
       if (other.name === guard.name || selector === null) continue;
-      if (selectors.some((candidate) => mayOverlap(candidate, selector)))
-        this.#markChanged(toObjectKey(other));
+      if (selectors.some((candidate) => mayOverlap(candidate, selector))) this.#markChanged(toObjectKey(other));
     }
     this.#scheduleLabelCleanup();
   }
@@ -237,9 +222,7 @@ export class StatusReconciler {
   }
 
   #syncPodWatches(namespace: string): void {
-    const selectors = this.#context.guards
-      .listInNamespace(namespace)
-      .map(({ selector }) => selector);
+    const selectors = this.#context.guards.listInNamespace(namespace).map(({ selector }) => selector);
     this.#pods.syncNamespace(namespace, selectors);
   }
 
@@ -299,19 +282,12 @@ export class StatusReconciler {
   /** Reads the guard's pods, asks etcd, and writes the result. */
   async #observeAndWrite(key: string, object: KubernetesObject, state: GuardState): Promise<void> {
     const { reader, guards, isInjectionInstalled, onObserved } = this.#context;
-    const resolved = await reader.resolve(
-      object,
-      createTimeBudget(RECONCILE_TIMEOUT_MS, API_TIMEOUT_MS),
-    );
+    const resolved = await reader.resolve(object, createTimeBudget(RECONCILE_TIMEOUT_MS, API_TIMEOUT_MS));
     const { guard, failure } = resolved.cluster;
     // Leave the etcd connections open if the next reconcile comes soon.
-    const keepOpenMs =
-      this.#getDelayMs(object, state) < UNTIL_NEXT_POLL_MS ? UNTIL_NEXT_POLL_MS : 0;
+    const keepOpenMs = this.#getDelayMs(object, state) < UNTIL_NEXT_POLL_MS ? UNTIL_NEXT_POLL_MS : 0;
     const pods = resolved.snapshot?.livePods ?? [];
-    const { protectionGap, isClosedByName } = this.#namespaces.findProtection(
-      guard.namespace,
-      pods,
-    );
+    const { protectionGap, isClosedByName } = this.#namespaces.findProtection(guard.namespace, pods);
     const [roundResult, workload, nodes] = await Promise.all([
       askMembers(resolved.cluster, RECONCILE_TIMEOUT_MS, { keepOpenMs }),
       this.#readWorkloadConditions(resolved, protectionGap, state),
@@ -349,16 +325,12 @@ export class StatusReconciler {
     const { snapshot } = resolved;
     if (snapshot === null) return stored;
     const [Progressing, ServiceFound, DataKept] = await Promise.all([
-      rollouts
-        .check(snapshot, protectionGap, stored.Progressing !== null)
-        .catch((error: unknown) => {
-          // The dry run in `check` reports a failed read as one of these errors, not as an ApiError.
-          const isFailedRead = error instanceof GuardSourceError || error instanceof OutOfTimeError;
-          return isFailedRead ? stored.Progressing : onApiError(stored.Progressing)(error);
-        }),
-      readServiceFoundCondition(snapshot, this.#context.reader.api).catch(
-        onApiError(stored.ServiceFound),
-      ),
+      rollouts.check(snapshot, protectionGap, stored.Progressing !== null).catch((error: unknown) => {
+        // The dry run in `check` reports a failed read as one of these errors, not as an ApiError.
+        const isFailedRead = error instanceof GuardSourceError || error instanceof OutOfTimeError;
+        return isFailedRead ? stored.Progressing : onApiError(stored.Progressing)(error);
+      }),
+      readServiceFoundCondition(snapshot, this.#context.reader.api).catch(onApiError(stored.ServiceFound)),
       readDeletedOwnerCondition(snapshot).catch(onApiError(stored.DataKept)),
     ]);
     return { Progressing, ServiceFound, DataKept };
@@ -391,9 +363,7 @@ export class StatusReconciler {
     if (next === null || !mayWrite()) return;
     const options = { subresource: 'status', timeoutMs: API_TIMEOUT_MS } as const;
     const request = api.replace(guardsIn(resolved.cluster.guard.namespace), next.object, options);
-    state.lastWrittenVersion = request
-      .then(({ metadata }) => metadata.resourceVersion)
-      .catch(() => null);
+    state.lastWrittenVersion = request.then(({ metadata }) => metadata.resourceVersion).catch(() => null);
     await request;
     state.writtenAt = performance.now();
     if (next.hasChanges) state.changedAt = state.writtenAt;
@@ -413,17 +383,11 @@ export class StatusReconciler {
   }
 
   /** Updates the role labels and runs the add-ons' hooks. */
-  async #writeToPods(
-    resolved: ResolvedGuard,
-    { view, answers }: RoundResult,
-    state: GuardState,
-  ): Promise<void> {
+  async #writeToPods(resolved: ResolvedGuard, { view, answers }: RoundResult, state: GuardState): Promise<void> {
     const { roleLabels, hooks } = this.#context;
     if (roleLabels) await syncRoleLabels(resolved, view, this.#context);
     const key = toObjectKey(resolved.cluster.guard);
-    const hasPendingWork = await Promise.all(
-      hooks.map((hook) => hook.onReconciled(key, resolved, answers)),
-    );
+    const hasPendingWork = await Promise.all(hooks.map((hook) => hook.onReconciled(key, resolved, answers)));
     // The delay before the next reconcile is the time since `changedAt`. Moving `changedAt` forward caps that delay at
     // `PENDING_HOOK_INTERVAL_MS`.
     if (hasPendingWork.includes(true))
@@ -431,11 +395,7 @@ export class StatusReconciler {
   }
 }
 
-function toClusterMetrics(
-  { cluster }: ResolvedGuard,
-  view: ClusterView,
-  status: ClusterStatus,
-): ClusterMetrics {
+function toClusterMetrics({ cluster }: ResolvedGuard, view: ClusterView, status: ClusterStatus): ClusterMetrics {
   return {
     view,
     voters: status.voters,
@@ -443,9 +403,7 @@ function toClusterMetrics(
     pods: cluster.pods.length,
     suspended: cluster.guard.suspended === true,
     podsLosingData: cluster.pods.filter(({ dataAtRisk }) => dataAtRisk !== undefined).length,
-    inForce: !status.conditions.some(
-      (condition) => condition.type === 'InForce' && condition.status === 'False',
-    ),
+    inForce: !status.conditions.some((condition) => condition.type === 'InForce' && condition.status === 'False'),
   };
 }
 
@@ -454,8 +412,6 @@ function toClusterMetrics(
  * health.
  */
 function summarizeView({ memberListState, leader, members }: ClusterView): string {
-  const health = members
-    .map(({ id, health: state, learner }) => `${id} ${state} ${learner}`)
-    .sort();
+  const health = members.map(({ id, health: state, learner }) => `${id} ${state} ${learner}`).sort();
   return JSON.stringify([memberListState, leader, health]);
 }

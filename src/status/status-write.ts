@@ -59,8 +59,7 @@ export function buildStatusWrite(update: StatusUpdate): StatusWrite | null {
     Object.keys(activeEntries).length === Object.keys(entries).length &&
     isDeepStrictEqual(getClaimUids(parseVolumeRecords(object)), getClaimUids(update.volumes));
   const nowMs = Date.parse(update.status.lastCheckTime);
-  if (unchanged && !needsStatusRefresh(previous.lastCheckTime, nowMs, update.maxStatusAgeMs))
-    return null;
+  if (unchanged && !needsStatusRefresh(previous.lastCheckTime, nowMs, update.maxStatusAgeMs)) return null;
   const ledger = Object.keys(activeEntries).length === 0 ? {} : { disruptedPods: activeEntries };
   const volumes = Object.keys(update.volumes).length === 0 ? {} : { volumes: update.volumes };
   const status = { ...getUnknownFields(object), ...next, ...ledger, ...volumes };
@@ -72,10 +71,7 @@ function getClaimUids(records: VolumeRecords): ReadonlySet<string> {
 }
 
 /** Returns the part of a status whose changes cause a write. */
-function toComparable(
-  { conditions = [], ...rest }: GuardStatus,
-  { ignoreMessages }: StatusUpdate,
-): unknown {
+function toComparable({ conditions = [], ...rest }: GuardStatus, { ignoreMessages }: StatusUpdate): unknown {
   const comparedConditions = conditions.map((condition) =>
     ignoreMessages ? { ...condition, message: '' } : condition,
   );
@@ -85,9 +81,7 @@ function toComparable(
 
 /** Returns the status fields that this version does not know. Replicas of a newer version may rely on them. */
 function getUnknownFields(object: KubernetesObject): Json {
-  return Object.fromEntries(
-    Object.entries(getRawStatus(object)).filter(([field]) => !isKnownStatusField(field)),
-  );
+  return Object.fromEntries(Object.entries(getRawStatus(object)).filter(([field]) => !isKnownStatusField(field)));
 }
 
 const MAX_MESSAGE_LENGTH = 1_024;
@@ -112,9 +106,7 @@ function keepStableValues(next: GuardStatus, previous: GuardStatus): GuardStatus
   return {
     ...next,
     members: (next.members ?? []).map((member) => keepStableLag(member, previous.members ?? [])),
-    conditions: (next.conditions ?? []).map((condition) =>
-      keepStableCondition(condition, previous.conditions ?? []),
-    ),
+    conditions: (next.conditions ?? []).map((condition) => keepStableCondition(condition, previous.conditions ?? [])),
   };
 }
 

@@ -1,25 +1,13 @@
 import { describeProblems } from './problems.ts';
 import type { OverallHealth } from './weaknesses.ts';
 import type { NamespacedName } from '../kubernetes/guards/names.ts';
-import {
-  isAutoMade,
-  hasSeenQuorumOrIsSuspended,
-  mayBeSuperseded,
-} from '../kubernetes/guards/auto-made.ts';
-import {
-  getDeletionProtection,
-  listProtectedClaims,
-} from '../kubernetes/guards/deletion-protection.ts';
+import { isAutoMade, hasSeenQuorumOrIsSuspended, mayBeSuperseded } from '../kubernetes/guards/auto-made.ts';
+import { getDeletionProtection, listProtectedClaims } from '../kubernetes/guards/deletion-protection.ts';
 import type { WatchedGuard } from '../kubernetes/guards/watched-guard.ts';
 import { parseVolumeRecords } from '../kubernetes/guards/volume-records.ts';
 import type { KubernetesApi, KubernetesObject } from '../kubernetes/api/api.ts';
 import { Informer, type InformerEvents } from '../kubernetes/api/informer.ts';
-import {
-  parseGuard,
-  guardsIn,
-  parseGuardStatus,
-  type GuardStatus,
-} from '../kubernetes/guards/guard-resource.ts';
+import { parseGuard, guardsIn, parseGuardStatus, type GuardStatus } from '../kubernetes/guards/guard-resource.ts';
 
 /** The part of an EtcdGuard that the informer caches. It is kept small because there may be thousands of EtcdGuards. */
 export interface CachedGuard extends NamespacedName, WatchedGuard {
@@ -45,17 +33,13 @@ export interface CachedGuard extends NamespacedName, WatchedGuard {
 /** The informer cache of all guards. It may lag, so reviews read guards and ledgers from the API server. */
 export type WatchedGuards = Informer<CachedGuard>;
 
-export function watchGuards(
-  api: KubernetesApi,
-  events: InformerEvents<CachedGuard>,
-): WatchedGuards {
+export function watchGuards(api: KubernetesApi, events: InformerEvents<CachedGuard>): WatchedGuards {
   return new Informer(
     api,
     {
       resource: guardsIn(null),
       // A terminating guard no longer protects anything.
-      convert: (object) =>
-        object.metadata.deletionTimestamp === undefined ? toCachedGuard(object) : null,
+      convert: (object) => (object.metadata.deletionTimestamp === undefined ? toCachedGuard(object) : null),
     },
     events,
   );
@@ -89,9 +73,7 @@ const SAFETY_CONDITIONS: ReadonlySet<string> = new Set(['Accepted', 'Resilient']
 /** Derives the overall health from a stored status. Healthy=Unknown counts as `trouble`. */
 function getStoredHealth(stored: GuardStatus): OverallHealth {
   const { conditions = [] } = stored;
-  const isUnsafe = conditions.some(
-    ({ type, status }) => status === 'False' && SAFETY_CONDITIONS.has(type),
-  );
+  const isUnsafe = conditions.some(({ type, status }) => status === 'False' && SAFETY_CONDITIONS.has(type));
   if (isUnsafe || describeProblems(stored).length > 0) return 'trouble';
   const healthy = conditions.find(({ type }) => type === 'Healthy');
   if (healthy === undefined) return 'unknown';

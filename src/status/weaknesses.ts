@@ -9,12 +9,7 @@ import {
 import { formatNames } from '../decision/messages/format.ts';
 import { formatGuardCommand } from '../decision/messages/guard-command.ts';
 import { toSentence } from '../text/sentence.ts';
-import {
-  describeCrowdedNode,
-  describeEphemeralData,
-  MIN_RESILIENT_VOTERS,
-  type Placement,
-} from './placement.ts';
+import { describeCrowdedNode, describeEphemeralData, MIN_RESILIENT_VOTERS, type Placement } from './placement.ts';
 import { summarizeHealthProblem } from '../decision/messages/causes.ts';
 import type { PodFacts } from '../decision/situation.ts';
 import { buildAddMembersAdvice } from '../decision/messages/advice.ts';
@@ -24,12 +19,7 @@ import { buildAddMembersAdvice } from '../decision/messages/advice.ts';
  */
 interface Weakness {
   readonly reason:
-    | 'ClaimTerminating'
-    | 'TooFewVoters'
-    | 'VotersLost'
-    | 'LearnerNotInSync'
-    | 'DataNotPersistent'
-    | 'QuorumOnOneNode';
+    'ClaimTerminating' | 'TooFewVoters' | 'VotersLost' | 'LearnerNotInSync' | 'DataNotPersistent' | 'QuorumOnOneNode';
   /** The explanation, without a trailing full stop. */
   readonly sentence: string;
 }
@@ -45,11 +35,7 @@ export function findWeaknesses(
 ): readonly Weakness[] {
   if (view.memberListState !== 'agreed') return [];
   const learners = view.members.filter(({ learner, health }) => learner && health !== 'Healthy');
-  const ofMembers = [
-    ...checkTooFewVoters(view, pods),
-    ...checkVotersLost(view),
-    ...learners.map(toLearnerWeakness),
-  ];
+  const ofMembers = [...checkTooFewVoters(view, pods), ...checkVotersLost(view), ...learners.map(toLearnerWeakness)];
   const ofPlacement = checkPlacement(view, placement);
   return [
     ...checkDataAtRisk(view),
@@ -62,21 +48,15 @@ export function findWeaknesses(
 export function describeWeaknesses({
   conditions = [],
 }: {
-  readonly conditions?:
-    readonly Readonly<Record<'type' | 'status' | 'message', string>>[] | undefined;
+  readonly conditions?: readonly Readonly<Record<'type' | 'status' | 'message', string>>[] | undefined;
 }): readonly string[] {
   return conditions.flatMap(({ type, status, message }) =>
     type === 'Resilient' && status === 'False' ? toSentence(message) : [],
   );
 }
 
-function checkPlacement(
-  { members, voters }: ClusterView,
-  placement: Placement,
-): readonly Weakness[] {
-  const voterPods = new Set(
-    members.flatMap(({ learner, pods }) => (learner ? [] : pods.slice(0, 1))),
-  );
+function checkPlacement({ members, voters }: ClusterView, placement: Placement): readonly Weakness[] {
+  const voterPods = new Set(members.flatMap(({ learner, pods }) => (learner ? [] : pods.slice(0, 1))));
   const pods = placement.pods.filter(({ pod }) => voterPods.has(pod.name));
   const candidates = [
     {
@@ -85,9 +65,7 @@ function checkPlacement(
     },
     { reason: 'QuorumOnOneNode', sentence: describeCrowdedNode({ ...placement, pods }, voters) },
   ] as const;
-  return candidates.flatMap(({ reason, sentence }) =>
-    sentence === null ? [] : { reason, sentence },
-  );
+  return candidates.flatMap(({ reason, sentence }) => (sentence === null ? [] : { reason, sentence }));
 }
 
 function checkDataAtRisk(view: ClusterView): readonly Weakness[] {
@@ -98,10 +76,7 @@ function checkDataAtRisk(view: ClusterView): readonly Weakness[] {
   return [{ reason: 'ClaimTerminating', sentence }];
 }
 
-function checkTooFewVoters(
-  view: ClusterView,
-  pods: readonly Pick<PodFacts, 'name' | 'setup'>[],
-): readonly Weakness[] {
+function checkTooFewVoters(view: ClusterView, pods: readonly Pick<PodFacts, 'name' | 'setup'>[]): readonly Weakness[] {
   const { voters } = view;
   if (voters >= MIN_RESILIENT_VOTERS) return [];
   const subject = voters === 1 ? 'its only voter' : 'either of its two voters';
@@ -110,12 +85,8 @@ function checkTooFewVoters(
     .map(({ name }) => name)
     .filter((pod) => view.candidateMemberIds(pod).every((id) => id === null));
   const verb = podsWithoutMember.length === 1 ? 'runs' : 'run';
-  const suffix =
-    podsWithoutMember.length === 0 ? '' : ` (${formatNames(podsWithoutMember)} ${verb} no member)`;
-  const [advice] = buildAddMembersAdvice(
-    `add members until there are ${MIN_RESILIENT_VOTERS}`,
-    pods,
-  );
+  const suffix = podsWithoutMember.length === 0 ? '' : ` (${formatNames(podsWithoutMember)} ${verb} no member)`;
+  const [advice] = buildAddMembersAdvice(`add members until there are ${MIN_RESILIENT_VOTERS}`, pods);
   const sentence = `etcd stops with the loss of ${subject}: ${advice}${suffix}`;
   return [{ reason: 'TooFewVoters', sentence }];
 }

@@ -5,8 +5,7 @@ export interface Exposition {
 }
 
 export const TEXT_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
-export const OPEN_METRICS_CONTENT_TYPE =
-  'application/openmetrics-text; version=1.0.0; charset=utf-8';
+export const OPEN_METRICS_CONTENT_TYPE = 'application/openmetrics-text; version=1.0.0; charset=utf-8';
 
 /**
  * Returns `text`, which is in the Prometheus format, converted to OpenMetrics if the Accept header prefers
@@ -29,9 +28,7 @@ function prefersOpenMetrics(accept: string): boolean {
   const openMetricsQuality = getQuality(
     ({ type, version }) => type === 'application/openmetrics-text' && version === '1.0.0',
   );
-  return (
-    openMetricsQuality > 0 && openMetricsQuality >= getQuality(({ type }) => type === 'text/plain')
-  );
+  return openMetricsQuality > 0 && openMetricsQuality >= getQuality(({ type }) => type === 'text/plain');
 }
 
 function parseMediaRange(text: string) {

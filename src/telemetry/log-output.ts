@@ -85,12 +85,9 @@ export class LogOutput {
   #writeNotice(): void {
     const droppedLines = this.#droppedLines;
     this.#droppedLines = 0;
-    this.#blocked = !this.#stream.write(
-      this.#options.formatDroppedNotice(droppedLines),
-      (error) => {
-        if (error) this.#droppedLines += droppedLines;
-      },
-    );
+    this.#blocked = !this.#stream.write(this.#options.formatDroppedNotice(droppedLines), (error) => {
+      if (error) this.#droppedLines += droppedLines;
+    });
   }
 
   #takeOldest(): Buffer {

@@ -11,11 +11,7 @@ type LogLevel = (typeof LOG_LEVELS)[number];
  * message, never with a stack. The destination is required, because pino's default destination retries forever at exit
  * if the process that reads stdout is gone.
  */
-export function createLogger(
-  level: LogLevel,
-  destination: DestinationStream,
-  formatLine = escapeJsonControls,
-): Logger {
+export function createLogger(level: LogLevel, destination: DestinationStream, formatLine = escapeJsonControls): Logger {
   const options = {
     level,
     base: null,

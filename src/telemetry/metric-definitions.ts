@@ -41,8 +41,7 @@ export const METRICS = {
   requests: {
     name: 'etcdguard_admission_requests_total',
     type: 'counter',
-    summary:
-      'Reviews of pod deletions and evictions that were answered. One request may cause two reviews.',
+    summary: 'Reviews of pod deletions and evictions that were answered. One request may cause two reviews.',
     absent: 'Each series is absent until its first review, except for reason Unverifiable.',
     labels: {
       operation: [...OPERATIONS, ''],
@@ -55,8 +54,7 @@ export const METRICS = {
   denials: {
     name: 'etcdguard_denials_total',
     type: 'counter',
-    summary:
-      'Reviews of deletions and evictions of guarded pods that were refused; dry runs are not counted.',
+    summary: 'Reviews of deletions and evictions of guarded pods that were refused; dry runs are not counted.',
     absent: 'Absent while there is no EtcdGuard.',
     labels: { operation: OPERATIONS, reason: DENIAL_REASONS, ...GUARD_LABELS },
   },
@@ -89,16 +87,14 @@ export const METRICS = {
   breakGlass: {
     name: 'etcdguard_break_glass_total',
     type: 'counter',
-    summary:
-      'Reviews that were allowed without a check because of a break-glass annotation; dry runs are not counted.',
+    summary: 'Reviews that were allowed without a check because of a break-glass annotation; dry runs are not counted.',
     absent: 'Absent while there is no EtcdGuard.',
     labels: GUARD_LABELS,
   },
   reservations: {
     name: 'etcdguard_reservations',
     type: 'gauge',
-    summary:
-      'Pods whose deletion was allowed, but that are still there; each counts as gone for the other members.',
+    summary: 'Pods whose deletion was allowed, but that are still there; each counts as gone for the other members.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
     exportedBy: STATUS_REPLICA,
@@ -183,8 +179,7 @@ export const METRICS = {
     type: 'gauge',
     summary:
       '1 if etcd had this alarm when last asked, for any member, even a removed one, else 0. etcd refuses writes until the alarm is disarmed.',
-    absent:
-      'Absent while no quorum gives a member list, until the cluster was checked, and on other replicas.',
+    absent: 'Absent while no quorum gives a member list, until the cluster was checked, and on other replicas.',
     labels: { ...GUARD_LABELS, alarm: ['NOSPACE', 'CORRUPT'] },
     exportedBy: STATUS_REPLICA,
   },
@@ -192,8 +187,7 @@ export const METRICS = {
     name: 'etcdguard_cluster_leader_changes_total',
     type: 'counter',
     summary: 'Changes of the leader. Several between two checks count as one.',
-    absent:
-      'Absent until the cluster was checked. Stays on a replica that no longer writes the status.',
+    absent: 'Absent until the cluster was checked. Stays on a replica that no longer writes the status.',
     labels: GUARD_LABELS,
     exportedBy: STATUS_REPLICA,
   },

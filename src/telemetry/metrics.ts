@@ -138,8 +138,7 @@ export class Metrics implements EtcdRequestObserver {
   collectGuardGauges(rows: () => Iterable<GuardGauges>): void {
     const { reservations, guardedPods, suspended, inForce, membersLosingData } = this.#metrics;
     this.#beforeScrape.push(() => {
-      for (const gauge of [reservations, guardedPods, suspended, inForce, membersLosingData])
-        gauge.reset();
+      for (const gauge of [reservations, guardedPods, suspended, inForce, membersLosingData]) gauge.reset();
       for (const row of rows()) {
         const labels = getGuardLabels(row);
         reservations.set(labels, row.reservations);
@@ -152,9 +151,7 @@ export class Metrics implements EtcdRequestObserver {
   }
 
   /** Adds these counts to the gauge of unguarded etcd pods at each scrape. Several sources may be registered. */
-  collectUnguardedPods(
-    pods: () => Iterable<readonly [namespace: string, pods: number, reason?: string]>,
-  ): void {
+  collectUnguardedPods(pods: () => Iterable<readonly [namespace: string, pods: number, reason?: string]>): void {
     const { unguardedPods } = this.#metrics;
     // The reset must run before all sources add their counts.
     this.#beforeScrape.unshift(() => unguardedPods.reset());
@@ -248,9 +245,7 @@ export class Metrics implements EtcdRequestObserver {
     this.#clusters.set(getGuardKey(guard), {
       labels,
       members: view.members,
-      unknownVoters: isAgreed
-        ? 0
-        : ((lastKnownVoters === undefined ? lastAgreedVoters : lastKnownVoters) ?? 0),
+      unknownVoters: isAgreed ? 0 : ((lastKnownVoters === undefined ? lastAgreedVoters : lastKnownVoters) ?? 0),
       disruptionsAllowed: countAllowedDisruptions(view),
       hasLeader: leader !== null,
       alarms: isAgreed ? listAlarms(view) : null,
@@ -319,9 +314,7 @@ export class Metrics implements EtcdRequestObserver {
    */
   async #dropCountersOfDeletedGuards(): Promise<void> {
     const cutoffMs = this.#monotonicMs() - KEPT_AFTER_REMOVAL_MS;
-    const expiredKeys = new Set(
-      [...this.#removedAtMs].filter(([, time]) => time <= cutoffMs).map(([key]) => key),
-    );
+    const expiredKeys = new Set([...this.#removedAtMs].filter(([, time]) => time <= cutoffMs).map(([key]) => key));
     if (expiredKeys.size === 0) return;
     for (const key of expiredKeys) this.#removedAtMs.delete(key);
     for (const counter of this.#guardCounters) {

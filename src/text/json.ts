@@ -53,10 +53,7 @@ export function toStringMap(value: unknown): Readonly<Record<string, string>> {
 }
 
 /** Returns the value of a key, or undefined if the key is absent or only inherited, such as `constructor`. */
-export function getOwn<T>(
-  map: Readonly<Record<string, T>> | undefined,
-  key: string,
-): T | undefined {
+export function getOwn<T>(map: Readonly<Record<string, T>> | undefined, key: string): T | undefined {
   return map !== undefined && Object.hasOwn(map, key) ? map[key] : undefined;
 }
 

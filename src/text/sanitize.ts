@@ -36,10 +36,7 @@ export function truncateLine(text: string, maxLength: number): string {
 
 /** Escapes text for use in HTML content or a quoted attribute, and replaces control characters. */
 export function escapeHtml(text: string): string {
-  return stripControlCharacters(text).replaceAll(
-    /[&<>"'`]/g,
-    (character) => `&#${character.charCodeAt(0)};`,
-  );
+  return stripControlCharacters(text).replaceAll(/[&<>"'`]/g, (character) => `&#${character.charCodeAt(0)};`);
 }
 
 /** True if `stripControlCharacters` would return the text unchanged. */
@@ -53,9 +50,7 @@ export function isPrintable(text: string): boolean {
  */
 export function escapeJsonControls(json: string): string {
   return json.replaceAll(CONTROLS_WITHIN_LINES, (controls) =>
-    Array.from({ length: controls.length }, (_, index) =>
-      formatHexEscape('u', controls.charCodeAt(index), 4),
-    ).join(''),
+    Array.from({ length: controls.length }, (_, index) => formatHexEscape('u', controls.charCodeAt(index), 4)).join(''),
   );
 }
 
@@ -63,9 +58,7 @@ export function escapeJsonControls(json: string): string {
 export function escapeYamlControls(yaml: string): string {
   return yaml.replaceAll(CONTROLS_WITHIN_LINES, (controls) =>
     // YAML escapes are code points, not surrogate pairs.
-    Array.from(controls, (character) =>
-      formatHexEscape('U', character.codePointAt(0) ?? 0, 8),
-    ).join(''),
+    Array.from(controls, (character) => formatHexEscape('U', character.codePointAt(0) ?? 0, 8)).join(''),
   );
 }
 

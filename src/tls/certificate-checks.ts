@@ -12,9 +12,7 @@ export function checkIdentity(name: string, certificate: PeerCertificate): Error
   if (isIP(name) === 0) return checkServerIdentity(name, certificate);
   if (new X509Certificate(certificate.raw).checkIP(name) !== undefined) return undefined;
   const names = certificate.subjectaltname?.split(', ') ?? [];
-  const ips = names
-    .filter((altName) => altName.startsWith(IP_PREFIX))
-    .map((ip) => ip.slice(IP_PREFIX.length));
+  const ips = names.filter((altName) => altName.startsWith(IP_PREFIX)).map((ip) => ip.slice(IP_PREFIX.length));
   return new Error(
     `Hostname/IP does not match certificate's altnames: IP: ${name} is not in the cert's list: ${ips.join(', ')}`,
   );
@@ -24,10 +22,7 @@ export function checkIdentity(name: string, certificate: PeerCertificate): Error
  * Returns undefined if the certificate is valid for any of the names, otherwise the error for the
  * last name.
  */
-export function checkIdentities(
-  names: readonly string[],
-  certificate: PeerCertificate,
-): Error | undefined {
+export function checkIdentities(names: readonly string[], certificate: PeerCertificate): Error | undefined {
   const errors = names.map((name) => checkIdentity(name, certificate));
   return errors.includes(undefined) ? undefined : errors.at(-1);
 }
@@ -37,9 +32,7 @@ export function checkIdentities(
  * certificate, and might be left with no authority to trust.
  */
 export function validateCaBundle(ca: string): void {
-  const blocks = ca.match(
-    /-----BEGIN (?:(?:TRUSTED|X509) )?CERTIFICATE-----.*?-----END [^-]*-----/gs,
-  );
+  const blocks = ca.match(/-----BEGIN (?:(?:TRUSTED|X509) )?CERTIFICATE-----.*?-----END [^-]*-----/gs);
   if (blocks === null) throw new Error('it holds no certificate');
   for (const block of blocks) void new X509Certificate(block);
   createSecureContext({ ca });

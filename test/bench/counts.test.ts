@@ -54,25 +54,13 @@ describe('changes of leader', () => {
 
   test.each<[string, string[], number]>([
     ['the first election is none', [], 0],
-    [
-      'a leader that is elected again is none',
-      ['a lost leader a at term 2', 'a elected leader a at term 3'],
-      0,
-    ],
+    ['a leader that is elected again is none', ['a lost leader a at term 2', 'a elected leader a at term 3'], 0],
     [
       'one is counted once, whenever the followers learn of it',
-      [
-        'b elected leader b at term 3',
-        'c elected leader a at term 2',
-        'c changed leader from a to b at term 3',
-      ],
+      ['b elected leader b at term 3', 'c elected leader a at term 2', 'c changed leader from a to b at term 3'],
       1,
     ],
-    [
-      'there and back are two',
-      ['b changed leader from a to b at term 3', 'a elected leader a at term 4'],
-      2,
-    ],
+    ['there and back are two', ['b changed leader from a to b at term 3', 'a elected leader a at term 4'], 2],
     ['a new etcd begins its terms anew', ['c elected leader c at term 2'], 1],
   ])('%s', (_, messages, changes) => {
     expect(countLeaderChanges(buildLog(...FIRST, ...messages))).toBe(changes);

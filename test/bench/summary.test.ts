@@ -1,10 +1,5 @@
 import { expect, test } from 'vitest';
-import {
-  FAULT_SCENES,
-  LOST_NODE,
-  STALLED_DISK,
-  STARVED_GUARD,
-} from '../../bench/clients/faults.ts';
+import { FAULT_SCENES, LOST_NODE, STALLED_DISK, STARVED_GUARD } from '../../bench/clients/faults.ts';
 import { SETTINGS } from '../../bench/clients/manifests.ts';
 import { SCENES } from '../../bench/clients/scenes.ts';
 import {
@@ -87,9 +82,7 @@ test.each([
       ...budget.map((value) => buildRun('PodDisruptionBudget', value)),
     ];
     expect(listMissed([...others, buildRun('etcd-guard', limit)])).toEqual([]);
-    expect(listMissed([...others, buildRun('etcd-guard', limit + 1)])).toEqual([
-      `with the guard, ${label}: ${title}`,
-    ]);
+    expect(listMissed([...others, buildRun('etcd-guard', limit + 1)])).toEqual([`with the guard, ${label}: ${title}`]);
   },
 );
 

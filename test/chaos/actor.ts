@@ -92,11 +92,9 @@ export class Actor {
       case 'dry-run':
         return client.delete(path, { gracePeriodSeconds, dryRun: ['All'] });
       case 'collection':
-        await client.text(
-          'DELETE',
-          `/api/v1/namespaces/${NAMESPACE}/pods?labelSelector=app%3Detcd`,
-          { gracePeriodSeconds },
-        );
+        await client.text('DELETE', `/api/v1/namespaces/${NAMESPACE}/pods?labelSelector=app%3Detcd`, {
+          gracePeriodSeconds,
+        });
         return;
       case 'evict':
       case 'evict-dry-run':

@@ -28,9 +28,7 @@ export async function goCalmly(calm: Calm): Promise<void> {
   let leaderRefused = 0;
   let trouble = '';
   const left = (): readonly string[] =>
-    world.members
-      .map(({ name }) => name)
-      .filter((name) => name !== world.leader() && !deleted.includes(name));
+    world.members.map(({ name }) => name).filter((name) => name !== world.leader() && !deleted.includes(name));
   try {
     await whole(calm);
     await replaceLosing(calm);
@@ -65,8 +63,7 @@ async function replaceLosing(calm: Calm): Promise<void> {
     const member = world.members.find(({ name }) => name === next);
     if (member === undefined || calm.over.aborted) return;
     await world.membership.leave(member);
-    const replaced = async (): Promise<boolean> =>
-      (await deleteOneOf([member.name], calm)) !== null;
+    const replaced = async (): Promise<boolean> => (await deleteOneOf([member.name], calm)) !== null;
     await until(`${member.name} is replaced`, replaced, { timeoutMs: 2 * WHOLE_MS });
   }
 }

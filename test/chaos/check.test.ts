@@ -159,13 +159,8 @@ describe('the quorum', () => {
   });
 
   it('is not spared while a pod goes slowly', () => {
-    const going: Line = [
-      LATER + 100,
-      { kind: 'pod', name: 'etcd-1', uid: 'etcd-1-1', state: 'terminating' },
-    ];
-    expect(broken(review('etcd-1', LATER), going, review('etcd-2', LATER + 90_000))).toEqual([
-      'quorum',
-    ]);
+    const going: Line = [LATER + 100, { kind: 'pod', name: 'etcd-1', uid: 'etcd-1-1', state: 'terminating' }];
+    expect(broken(review('etcd-1', LATER), going, review('etcd-2', LATER + 90_000))).toEqual(['quorum']);
   });
 
   it('is spared again once what was allowed is refused by something else', () => {
@@ -233,10 +228,7 @@ describe('the quorum', () => {
     expect(broken(dead, review('etcd-1', LATER, down))).toEqual([]);
     expect(broken(review('etcd-1', LATER, down))).toEqual(['quorum']);
     // The second time it is allowed under the entry of the first, and given its reason.
-    const back = [
-      process('etcd-1', 'started', LATER + 100),
-      belief('etcd-1', 'etcd-0', LATER + 200),
-    ];
+    const back = [process('etcd-1', 'started', LATER + 100), belief('etcd-1', 'etcd-0', LATER + 200)];
     const again = review('etcd-1', LATER + 1_000, down);
     expect(broken(dead, review('etcd-1', LATER, down), ...back, again)).toEqual([]);
     const other = process('etcd-2', 'ended', LATER + 300);
@@ -280,10 +272,7 @@ describe('a claim', () => {
   });
 
   it('that goes leaves nobody to rely on until its member is replaced', () => {
-    const back = [
-      process('etcd-1', 'started', LATER + 1_000),
-      belief('etcd-1', 'etcd-0', LATER + 1_500),
-    ];
+    const back = [process('etcd-1', 'started', LATER + 1_000), belief('etcd-1', 'etcd-0', LATER + 1_500)];
     const next = LATER + 90_000;
     const second = process('etcd-2', 'ended', next - 1_000);
     for (const allowed of [[down, slip('etcd-1', LATER)], [down]]) {
@@ -309,9 +298,7 @@ describe('a review', () => {
       const disturbed: Line = [LATER - 50, { kind: 'replica', replica: 0, state }];
       expect(broken(disturbed, late)).toEqual([]);
       expect(broken(disturbed, lost)).toEqual([]);
-      expect(broken(disturbed, review('etcd-1', LATER, { outcome: 'failed', replica: 1 }))).toEqual(
-        ['time'],
-      );
+      expect(broken(disturbed, review('etcd-1', LATER, { outcome: 'failed', replica: 1 }))).toEqual(['time']);
     }
   });
 });

@@ -5,8 +5,7 @@ import { inOrder, Timeline } from './timeline.ts';
 export const PROMISES = {
   leader: 'the confirmed leader is never taken away',
   quorum: 'voters allowed away never exceed what the quorum spares',
-  claims:
-    'claims are only let go of members that are not well, while a quorum of others keeps its data',
+  claims: 'claims are only let go of members that are not well, while a quorum of others keeps its data',
   writes: 'acknowledged writes are never lost',
   time: 'every review is answered within its time',
   liveness: 'once all is healthy, followers can be deleted and the leader cannot',
@@ -207,8 +206,7 @@ class Check {
     }
     // While no guard answered, nobody had to allow it.
     for (const claim of this.#lostClaims) {
-      if (claim.t < from - MARGIN_MS && this.#isOut(claim, t))
-        gone.set(claim.pod, 'loses its data');
+      if (claim.t < from - MARGIN_MS && this.#isOut(claim, t)) gone.set(claim.pod, 'loses its data');
     }
     gone.delete(pod);
     return gone;

@@ -106,10 +106,7 @@ export async function write(
 }
 
 /** etcdctl at these members; throws with what it said. */
-export async function etcdctl(
-  members: readonly Member[],
-  ...args: readonly string[]
-): Promise<string> {
+export async function etcdctl(members: readonly Member[], ...args: readonly string[]): Promise<string> {
   const endpoints = members.map(({ address }) => address).join(',');
   const { stdout } = await execa(
     requireBinary('etcdctl'),

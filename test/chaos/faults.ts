@@ -56,8 +56,7 @@ export class Faults {
     this.#timers.clear();
     for (const undo of this.#undone) undo();
     await Promise.all(this.#running);
-    if (this.#alarmed)
-      await this.#disarm().catch((error: unknown) => this.#trouble('alarm', error));
+    if (this.#alarmed) await this.#disarm().catch((error: unknown) => this.#trouble('alarm', error));
   }
 
   async #carryOut(fault: Fault): Promise<void> {

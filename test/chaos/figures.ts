@@ -35,10 +35,7 @@ export function figuresOf(events: readonly Event[], findings: Findings): readonl
     row('elected meanwhile', `${findings.electedMeanwhile} of those allowed`),
     row('faults', `${faults.length}: ${counted(faults)}`),
     row('elections', String(elections(of('belief')))),
-    row(
-      'writes',
-      `${written.length} acknowledged, ${isRead ? `${kept} of them found again` : 'not read back'}`,
-    ),
+    row('writes', `${written.length} acknowledged, ${isRead ? `${kept} of them found again` : 'not read back'}`),
     row('calm rounds', of('liveness').map(calm).join('; ')),
   ];
 }
@@ -57,8 +54,7 @@ function calm({ deleted, leaderRefused, tookMs }: EventOf<'liveness'>): string {
 }
 
 function unanswered(reviews: readonly Review[]): string {
-  const of = (outcome: Review['outcome']): number =>
-    reviews.filter((review) => review.outcome === outcome).length;
+  const of = (outcome: Review['outcome']): number => reviews.filter((review) => review.outcome === outcome).length;
   return `${of('failed')}, and ${of('abandoned')} that the API server hung up on`;
 }
 

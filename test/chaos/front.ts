@@ -152,10 +152,7 @@ export class Front {
     }
   }
 
-  #record(
-    request: Request,
-    asked: { from: number; replica: number; url: string; answer: Answer },
-  ): void {
+  #record(request: Request, asked: { from: number; replica: number; url: string; answer: Answer }): void {
     const operation = operationOf(request, asked.url);
     const name = request.oldObject?.metadata.name ?? request.name;
     const pod = operation === 'claim' ? memberOf(name) : name;
@@ -186,9 +183,7 @@ function operationOf({ operation }: Request, url: string): Review['operation'] {
 
 /** A claim that is being deleted, or has no volume yet, is nobody's: a guard does not annotate that. */
 function isInUse({ oldObject }: Request): boolean {
-  return (
-    oldObject?.metadata.deletionTimestamp === undefined && oldObject?.status?.phase === 'Bound'
-  );
+  return oldObject?.metadata.deletionTimestamp === undefined && oldObject?.status?.phase === 'Bound';
 }
 
 function isDryRun({ dryRun, object }: Request): boolean {

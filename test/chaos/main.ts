@@ -89,9 +89,7 @@ async function main(): Promise<number> {
   }
   switch (options.command) {
     case 'check':
-      return options.setting === 'quorum'
-        ? judge(options.file)
-        : judgeEpisodes(options.setting, options.file);
+      return options.setting === 'quorum' ? judge(options.file) : judgeEpisodes(options.setting, options.file);
     case 'schedule': {
       const { seed, members } = options;
       const round = { seed, number: 0, members, lengthMs: 60_000, namespaces: true };
@@ -101,8 +99,7 @@ async function main(): Promise<number> {
     case 'run':
       requireBinary('etcd');
       requireBinary('etcdctl');
-      if ((await kubernetesBinaries('--quick')) === undefined)
-        throw new MissingBinary('kube-apiserver');
+      if ((await kubernetesBinaries('--quick')) === undefined) throw new MissingBinary('kube-apiserver');
       return run(options);
   }
 }
@@ -121,9 +118,7 @@ try {
   code = await Promise.race([main(), interrupted()]);
 } catch (error) {
   const missing = error instanceof MissingBinary;
-  process.stderr.write(
-    `chaos: ${missing ? error.message : String(error instanceof Error ? error.stack : error)}\n`,
-  );
+  process.stderr.write(`chaos: ${missing ? error.message : String(error instanceof Error ? error.stack : error)}\n`);
   if (missing) code = EXIT.missing;
 }
 await reapEverything();

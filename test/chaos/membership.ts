@@ -124,23 +124,17 @@ export class Membership {
   }
 
   async #remove(member: Member, id: string): Promise<void> {
-    const without = (voters: readonly string[]): readonly string[] =>
-      voters.filter((name) => name !== member.name);
+    const without = (voters: readonly string[]): readonly string[] => voters.filter((name) => name !== member.name);
     const remove = async (): Promise<true> => {
       await removeMember(this.#ctl, id);
       return true;
     };
-    await this.#change(without, () =>
-      until('member remove', remove, { timeoutMs: WITHIN_MS.remove, intervalMs: 500 }),
-    );
+    await this.#change(without, () => until('member remove', remove, { timeoutMs: WITHIN_MS.remove, intervalMs: 500 }));
     this.#list(this.#listed.filter((one) => one !== member));
   }
 
   /** Until it is done, and if it fails, both may be so. */
-  async #change(
-    change: (voters: readonly string[]) => readonly string[],
-    work: () => Promise<unknown>,
-  ): Promise<void> {
+  async #change(change: (voters: readonly string[]) => readonly string[], work: () => Promise<unknown>): Promise<void> {
     this.#tell([...this.#voters, ...this.#voters.map(change)]);
     await work();
     this.#tell(this.#voters.map(change));

@@ -95,9 +95,7 @@ const OPTIONS = {
   broken: VALUE,
   faults: VALUE,
 };
-type Values = Readonly<
-  Partial<Record<keyof typeof OPTIONS, string> & Record<'plain' | 'without-guard', boolean>>
->;
+type Values = Readonly<Partial<Record<keyof typeof OPTIONS, string> & Record<'plain' | 'without-guard', boolean>>>;
 
 /** null: the arguments are wrong, or help was asked for. */
 export function parseOptions(args: readonly string[], freshSeed: () => number): Options | null {
@@ -166,13 +164,10 @@ function parseProgram(values: Values): Pick<RunOptions, 'program' | 'revision' |
   return { program, revision, withoutGuard };
 }
 
-function detailsOf(
-  values: Values,
-): Pick<RunOptions, 'seconds' | 'actors' | 'history' | 'broken' | 'plain'> {
+function detailsOf(values: Values): Pick<RunOptions, 'seconds' | 'actors' | 'history' | 'broken' | 'plain'> {
   const { minutes = '1', seconds, actors = '4', history = null, plain = false, broken } = values;
   return {
-    seconds:
-      seconds === undefined ? numberFrom(minutes, 0.1, 1_440) * 60 : numberFrom(seconds, 5, 86_400),
+    seconds: seconds === undefined ? numberFrom(minutes, 0.1, 1_440) * 60 : numberFrom(seconds, 5, 86_400),
     actors: numberFrom(actors, 1, 20),
     history,
     plain,

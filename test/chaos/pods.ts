@@ -85,9 +85,7 @@ export class Pods {
 
   /** Final DELETEs that were refused. */
   get refusals(): readonly string[] {
-    return this.#kubelets.flatMap(({ refusals }) =>
-      refusals.map(({ pod, message }) => `${pod}: ${message}`),
-    );
+    return this.#kubelets.flatMap(({ refusals }) => refusals.map(({ pod, message }) => `${pod}: ${message}`));
   }
 
   /** What the kubelet says of the container, when it ends or begins again within its pod. */

@@ -108,12 +108,10 @@ describe('the command line', () => {
       setting: 'data',
       revision: 'v1',
     });
-    expect(parse('--setting=outage', '--faults=nodeLost,apiSlow', '--without-guard')).toMatchObject(
-      {
-        faults: ['nodeLost', 'apiSlow'],
-        withoutGuard: true,
-      },
-    );
+    expect(parse('--setting=outage', '--faults=nodeLost,apiSlow', '--without-guard')).toMatchObject({
+      faults: ['nodeLost', 'apiSlow'],
+      withoutGuard: true,
+    });
     expect(parse('schedule', '--seed', '7')).toEqual({ command: 'schedule', seed: 7, members: 3 });
   });
 

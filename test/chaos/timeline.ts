@@ -56,18 +56,13 @@ export class Timeline {
   /** Whether all the time it ran, was reached without delay and knew a leader: nobody can call it dead. */
   wasWell(member: string, from: number, to: number): boolean {
     const states = this.#within(member, from, to);
-    return (
-      states.length > 0 &&
-      states.every((state) => isUseful(state) && !state.slowed && !state.ending)
-    );
+    return states.length > 0 && states.every((state) => isUseful(state) && !state.slowed && !state.ending);
   }
 
   /** Whether a process that was started after this moment has known a leader by then. */
   isBack(member: string, since: number, by: number): boolean {
     const before = this.#within(member, since, since)[0] ?? UNKNOWN;
-    return this.#within(member, since, by).some(
-      (state) => state.starts > before.starts && isUseful(state),
-    );
+    return this.#within(member, since, by).some((state) => state.starts > before.starts && isUseful(state));
   }
 
   /**
@@ -121,11 +116,7 @@ export function inOrder(events: readonly Event[]): readonly Event[] {
 }
 
 /** What was so at `from`, and what came until `to`. */
-function within<T extends { readonly t: number }>(
-  sorted: readonly T[],
-  from: number,
-  to: number,
-): readonly T[] {
+function within<T extends { readonly t: number }>(sorted: readonly T[], from: number, to: number): readonly T[] {
   const next = firstAfter(sorted, from);
   const states: T[] = sorted.slice(Math.max(0, next - 1), next);
   for (let at = next; at < sorted.length; at += 1) {
@@ -164,10 +155,7 @@ function after(state: MemberState, event: OfMember): MemberState {
   }
 }
 
-function afterProcess(
-  { starts }: MemberState,
-  state: EventOf<'process'>['state'],
-): Partial<MemberState> {
+function afterProcess({ starts }: MemberState, state: EventOf<'process'>['state']): Partial<MemberState> {
   switch (state) {
     case 'started':
       return { running: true, paused: false, ending: false, leader: null, starts: starts + 1 };

@@ -178,9 +178,7 @@ export class World {
     const [first] = this.members;
     // No controller acts on it, but by it a claim is in use between two pods, too.
     const replicas = this.members.length;
-    await this.api.apply(
-      statefulSet({ name: 'etcd', claims: true }, { replicas, port: first?.port }),
-    );
+    await this.api.apply(statefulSet({ name: 'etcd', claims: true }, { replicas, port: first?.port }));
     await this.api.apply({
       apiVersion: 'etcd-guard.io/v1alpha1',
       kind: 'EtcdGuard',

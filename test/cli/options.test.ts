@@ -38,10 +38,7 @@ function problemsOf(args: readonly string[]): readonly string[] {
 
 describe('a command by itself', () => {
   it.each<[string, object]>([
-    [
-      LEAST.init,
-      { command: 'init', cluster: CLUSTER, names: [], namespace: null, allNamespaces: false },
-    ],
+    [LEAST.init, { command: 'init', cluster: CLUSTER, names: [], namespace: null, allNamespaces: false }],
     [
       LEAST.serve,
       {
@@ -82,10 +79,7 @@ describe('a command by itself', () => {
       },
     ],
     [LEAST.check, { command: 'check', ...ASKED, pod: 'etcd-0', eviction: false, output: 'text' }],
-    [
-      LEAST.wait,
-      { command: 'wait', ...ASKED, pod: 'etcd-0', condition: 'healthy', timeoutMs: 30_000 },
-    ],
+    [LEAST.wait, { command: 'wait', ...ASKED, pod: 'etcd-0', condition: 'healthy', timeoutMs: 30_000 }],
     [
       LEAST.handoff,
       {
@@ -120,16 +114,10 @@ describe('an option', () => {
     ['serve --listen=127.0.0.1:0', { listen: { host: '127.0.0.1', port: 0 } }],
     ['serve --metrics-listen=[::1]:80', { metricsListen: { host: '::1', port: 80 } }],
     ['serve --tls-cert=c --tls-key=k', { tls: { certFile: 'c', keyFile: 'k' }, metricsTls: null }],
-    [
-      'serve --metrics-tls-cert=c --metrics-tls-key=k',
-      { tls: null, metricsTls: { certFile: 'c', keyFile: 'k' } },
-    ],
+    ['serve --metrics-tls-cert=c --metrics-tls-key=k', { tls: null, metricsTls: { certFile: 'c', keyFile: 'k' } }],
     ['serve --metrics-token-file=t', { metricsTokenFile: 't' }],
     ['serve --client-ca=c', { clients: { caFile: 'c', names: [] } }],
-    [
-      'serve --client-ca=c --client-name=a --client-name=b',
-      { clients: { caFile: 'c', names: ['a', 'b'] } },
-    ],
+    ['serve --client-ca=c --client-name=a --client-name=b', { clients: { caFile: 'c', names: ['a', 'b'] } }],
     [
       'serve --certificate-secret=a --service=b --webhook-configuration=c -n d',
       { certificate: { secret: 'a', service: 'b', configuration: 'c', namespace: 'd' } },
@@ -149,10 +137,7 @@ describe('an option', () => {
     ['serve --status-page=on', { statusPage: true }],
     ['serve --log-level=warn --log-level=error', { logLevel: 'error' }],
     ['status etcd --namespace shop', { name: 'etcd', namespace: 'shop', allNamespaces: false }],
-    [
-      'status --kubeconfig=k --context=c',
-      { guards: { ...CLUSTER, kubeconfig: 'k', context: 'c' } },
-    ],
+    ['status --kubeconfig=k --context=c', { guards: { ...CLUSTER, kubeconfig: 'k', context: 'c' } }],
     ['status -Aw -o json', { allNamespaces: true, watch: true, output: 'json' }],
     ['status -nshop -oyaml', { namespace: 'shop', output: 'yaml' }],
     ['status -n=shop -o=name', { namespace: 'shop', output: 'name' }],
@@ -219,8 +204,7 @@ describe('help', () => {
 
 describe('what is wrong', () => {
   it('is told all at once', () => {
-    const wrong =
-      'handoff a_b c --to=pod/etcd-1 --frob --yes=1 --timeout=31s --guards=g --context=c -n N_';
+    const wrong = 'handoff a_b c --to=pod/etcd-1 --frob --yes=1 --timeout=31s --guards=g --context=c -n N_';
     expect(read(wrong)).toStrictEqual({
       command: 'invalid',
       topic: 'handoff',
@@ -251,11 +235,7 @@ describe('what is wrong', () => {
     ['status -n -A', '-n needs a value'],
     ['status --context -Aw', '--context needs a value'],
     ['serve --metrics-token-file -nfoo', '--metrics-token-file needs a value'],
-    [
-      'status -n --via=phone',
-      '-n needs a value',
-      "--via must be one of auto, direct, webhook (found 'phone')",
-    ],
+    ['status -n --via=phone', '-n needs a value', "--via must be one of auto, direct, webhook (found 'phone')"],
     [
       'status -n -o -o=xml',
       '-n needs a value',
@@ -322,33 +302,18 @@ describe('what is wrong', () => {
     ['check etcd-0 -n Shop', "'Shop' is not the name of a namespace"],
     ['check pods/etcd-0', "'pods/etcd-0' is not the name of a pod: write etcd-0, not pods/etcd-0"],
     ['check etcd-0 etcd-1', "unexpected argument 'etcd-1'"],
-    [
-      'check node/a etcd-0',
-      "'etcd-0' is not a node: write node/etcd-0, or check the pod in a separate command",
-    ],
+    ['check node/a etcd-0', "'etcd-0' is not a node: write node/etcd-0, or check the pod in a separate command"],
     ['check node/A', "'A' is not the name of a node"],
-    [
-      'check node/a --guards=g',
-      'checking nodes needs a Kubernetes cluster: leave out --guards, or name a pod',
-    ],
+    ['check node/a --guards=g', 'checking nodes needs a Kubernetes cluster: leave out --guards, or name a pod'],
     ['check shop/etcd-0', "'shop/etcd-0' is not the name of a pod: write etcd-0 -n shop"],
-    [
-      'check shop/etcd/0',
-      "'shop/etcd/0' is not the name of a pod: it takes lower-case letters, digits, - and .",
-    ],
+    ['check shop/etcd/0', "'shop/etcd/0' is not the name of a pod: it takes lower-case letters, digits, - and ."],
     ['status shop/etcd', "'shop/etcd' is not the name of an EtcdGuard: write etcd -n shop"],
     [
       'status etcdguard.etcd-guard.io/etcd',
       "'etcdguard.etcd-guard.io/etcd' is not the name of an EtcdGuard: write etcd, not etcdguard.etcd-guard.io/etcd",
     ],
-    [
-      'handoff --guard eg/etcd',
-      "'eg/etcd' is not the name of an EtcdGuard: write etcd, not eg/etcd",
-    ],
-    [
-      'handoff --guard /etcd',
-      "'/etcd' is not the name of an EtcdGuard: it takes lower-case letters, digits, - and .",
-    ],
+    ['handoff --guard eg/etcd', "'eg/etcd' is not the name of an EtcdGuard: write etcd, not eg/etcd"],
+    ['handoff --guard /etcd', "'/etcd' is not the name of an EtcdGuard: it takes lower-case letters, digits, - and ."],
     ['wait etcd-0', '--for is missing: deletable or healthy'],
     ['wait etcd-0 --for=gone', "--for must be one of deletable, healthy (found 'gone')"],
     ['handoff etcd-0 --to=etcd-0', "leadership can't be moved from etcd-0 to itself"],
@@ -363,21 +328,11 @@ describe('what is wrong', () => {
     ['help constructor', `no help on 'constructor'; ${KNOWN}`],
     ['__proto__', `unknown command '__proto__'; ${KNOWN}`],
     ['constructor', `unknown command 'constructor'; ${KNOWN}`],
-    [
-      '--__proto__=x',
-      `'--__proto__=x' comes before the command; put options after the command; ${KNOWN}`,
-    ],
+    ['--__proto__=x', `'--__proto__=x' comes before the command; put options after the command; ${KNOWN}`],
     ['-n shop status', `'-n' comes before the command; put options after the command; ${KNOWN}`],
-    [
-      '--guards=g',
-      `'--guards=g' comes before the command; put options after the command; ${KNOWN}`,
-    ],
+    ['--guards=g', `'--guards=g' comes before the command; put options after the command; ${KNOWN}`],
     ['status --__proto__=x', "unknown option '--__proto__'"],
-    [
-      'status --__proto__ --constructor',
-      "unknown option '--__proto__'",
-      "unknown option '--constructor'",
-    ],
+    ['status --__proto__ --constructor', "unknown option '--__proto__'", "unknown option '--constructor'"],
   ])('%s', (line, ...problems) => {
     expect(problemsOf(line.split(' '))).toStrictEqual(problems);
   });

@@ -43,38 +43,32 @@ function asked() {
 }
 
 describe('an API server that starts, and says when to come back', () => {
-  it.each(['table', 'json'] as const)(
-    'is told of at once by status --watch (%s)',
-    async (output) => {
-      server.handle = ({ path }, response) => {
-        const items = path.endsWith('/etcdguards') ? [GUARD] : [];
-        answer(response, 200, listOf(1, ...items));
-      };
-      const { streams, stop, out, err } = said();
-      const watching = status(
-        { command: 'status', ...asked(), allNamespaces: false, output, watch: true },
-        { streams, environment: {}, addOns: [] },
-      );
-      await until('the first look', () => out() !== '');
-      server.handle = STARTING;
-      await until('it is told', () => err().includes('with HTTP 503: starting'), AT_ONCE);
-      stop.abort();
-      expect(await watching).toBe(0);
-    },
-  );
+  it.each(['table', 'json'] as const)('is told of at once by status --watch (%s)', async (output) => {
+    server.handle = ({ path }, response) => {
+      const items = path.endsWith('/etcdguards') ? [GUARD] : [];
+      answer(response, 200, listOf(1, ...items));
+    };
+    const { streams, stop, out, err } = said();
+    const watching = status(
+      { command: 'status', ...asked(), allNamespaces: false, output, watch: true },
+      { streams, environment: {}, addOns: [] },
+    );
+    await until('the first look', () => out() !== '');
+    server.handle = STARTING;
+    await until('it is told', () => err().includes('with HTTP 503: starting'), AT_ONCE);
+    stop.abort();
+    expect(await watching).toBe(0);
+  });
 
-  it.each(['deletable', 'healthy'] as const)(
-    'is told of at once by wait --for=%s',
-    async (condition) => {
-      server.handle = STARTING;
-      const { streams, out, err } = said();
-      const waiting = wait(
-        { command: 'wait', ...asked(), pod: 'etcd-0', condition, timeoutMs: 500 },
-        { streams, environment: {}, addOns: [] },
-      );
-      await until('it is told', () => err().includes('with HTTP 503: starting'), AT_ONCE);
-      expect(await waiting).toBe(1);
-      expect(out()).toBe('');
-    },
-  );
+  it.each(['deletable', 'healthy'] as const)('is told of at once by wait --for=%s', async (condition) => {
+    server.handle = STARTING;
+    const { streams, out, err } = said();
+    const waiting = wait(
+      { command: 'wait', ...asked(), pod: 'etcd-0', condition, timeoutMs: 500 },
+      { streams, environment: {}, addOns: [] },
+    );
+    await until('it is told', () => err().includes('with HTTP 503: starting'), AT_ONCE);
+    expect(await waiting).toBe(1);
+    expect(out()).toBe('');
+  });
 });

@@ -27,12 +27,9 @@ describe('a table', () => {
   it('then wraps names, behind their hyphens and slashes', () => {
     const rows = [['observability/etcd-of-the-metrics', '3/3', '1']];
     expect(formatTable(COLUMNS, rows, 44)).toBe(
-      [
-        'GUARD                   HEALTHY  DISRUPTIONS',
-        'observability/etcd-of-  3/3      1',
-        'the-metrics',
-        '',
-      ].join('\n'),
+      ['GUARD                   HEALTHY  DISRUPTIONS', 'observability/etcd-of-  3/3      1', 'the-metrics', ''].join(
+        '\n',
+      ),
     );
   });
 
@@ -55,23 +52,18 @@ describe('a table', () => {
     );
   });
 
-  it.each([20, 40, 80, 120])(
-    'of the longest names fits %i columns and loses no letter',
-    (width) => {
-      const name = Array.from({ length: 253 }, (_, at) =>
-        at % 13 === 12 ? '-' : 'abcdefghi'[at % 9],
-      ).join('');
-      const wide: readonly Column[] = [
-        { title: 'POD', wraps: true },
-        { title: 'ROLE' },
-        { title: 'LEADER', wraps: true },
-      ];
-      const text = formatTable(wide, [[name, 'Follower', name]], width);
-      expect(widest(text)).toBeLessThanOrEqual(width);
-      // One more is the e of Follower.
-      expect(text.replaceAll(/[^a-i-]/g, '').length).toBe(2 * name.length + 1);
-    },
-  );
+  it.each([20, 40, 80, 120])('of the longest names fits %i columns and loses no letter', (width) => {
+    const name = Array.from({ length: 253 }, (_, at) => (at % 13 === 12 ? '-' : 'abcdefghi'[at % 9])).join('');
+    const wide: readonly Column[] = [
+      { title: 'POD', wraps: true },
+      { title: 'ROLE' },
+      { title: 'LEADER', wraps: true },
+    ];
+    const text = formatTable(wide, [[name, 'Follower', name]], width);
+    expect(widest(text)).toBeLessThanOrEqual(width);
+    // One more is the e of Follower.
+    expect(text.replaceAll(/[^a-i-]/g, '').length).toBe(2 * name.length + 1);
+  });
 });
 
 describe('a text', () => {

@@ -50,9 +50,7 @@ export class FakeClock implements Clock {
   }
 
   #next(untilMs: number): Timer | undefined {
-    return [...this.#timers]
-      .filter(({ atMs }) => atMs <= untilMs)
-      .sort((one, other) => one.atMs - other.atMs)[0];
+    return [...this.#timers].filter(({ atMs }) => atMs <= untilMs).sort((one, other) => one.atMs - other.atMs)[0];
   }
 }
 

@@ -103,9 +103,7 @@ describe('the cases together', () => {
   test('name every clause of docs/decision.md, and none that it does not have', () => {
     const clauses = [...DOCS.matchAll(/^#### (.+)$/gm)].map(([, title]) => title);
     const named = comments.flatMap((one) =>
-      [...one.comments.matchAll(/clause ("[^"]+"|\d+)/gi)].map(([, title = '']) =>
-        title.replaceAll('"', ''),
-      ),
+      [...one.comments.matchAll(/clause ("[^"]+"|\d+)/gi)].map(([, title = '']) => title.replaceAll('"', '')),
     );
     expect(new Set(named)).toEqual(new Set(clauses));
   });

@@ -120,11 +120,7 @@ function listed(words: Words, letter: string, learner: boolean): ListedMember {
   };
 }
 
-function situationOf(
-  words: Words,
-  { verb }: Description,
-  pods: readonly string[],
-): Cluster['situation'] {
+function situationOf(words: Words, { verb }: Description, pods: readonly string[]): Cluster['situation'] {
   const name = words.text('target');
   if (name === null) throw new Error('a description needs a target');
   const guards = Number(words.text('guards') ?? '1');
@@ -216,8 +212,7 @@ function downCause(words: Words): DownCause | null {
 
 function dataOf(words: Words): DataRetention {
   const on = 'on claim data, which';
-  if (words.has('claimGoes'))
-    return { kind: 'lost', where: `${on} is being deleted`, viaClaimDeletion: true };
+  if (words.has('claimGoes')) return { kind: 'lost', where: `${on} is being deleted`, viaClaimDeletion: true };
   if (words.has('claimUnread')) {
     return { kind: 'unknown', why: `it is ${on} can't be read`, viaClaimDeletion: true };
   }
@@ -230,9 +225,7 @@ function dataOf(words: Words): DataRetention {
 function policyOf(words: Words): Policy {
   return {
     leader: words.choice('leader', ['Deny', 'HandOff']),
-    handOff: words.has('handOff')
-      ? words.items('handOff').map(whole)
-      : ['Evictions', 'Controllers'],
+    handOff: words.has('handOff') ? words.items('handOff').map(whole) : ['Evictions', 'Controllers'],
     exempt: words.items('exempt').map(whole),
     quorum: words.choice('quorum', ['Enforce', 'Warn']),
     unknown: words.choice('unknown', ['Deny', 'Allow', 'AllowUntilSeen']),
@@ -292,9 +285,7 @@ function reservationsOf(words: Words, target: string): readonly Reservation[] {
       pod: name,
       ageMs: value === null ? entry.ageMs : millis(value),
     })),
-    ...words
-      .items('candidate')
-      .map(({ name, value }) => ({ ...entry, pod: name, handOffTo: idOf(value ?? '') })),
+    ...words.items('candidate').map(({ name, value }) => ({ ...entry, pod: name, handOffTo: idOf(value ?? '') })),
     ...(own === null ? [] : [{ ...entry, ...ownOf(words, own), pod: target, isForTarget: true }]),
   ];
   return all.map((one) => ({ ...one, expiresInMs: Math.max(0, 120_000 - one.ageMs) }));
@@ -396,11 +387,7 @@ function namedBy(words: Words, pod: string, now: MemberId | null): MemberId | nu
   return named === 'none' ? null : idOf(named);
 }
 
-function listOf(
-  words: Words,
-  pod: string,
-  members: readonly ListedMember[],
-): readonly ListedMember[] | null {
+function listOf(words: Words, pod: string, members: readonly ListedMember[]): readonly ListedMember[] | null {
   const other = words.of('lists', pod) ?? words.of('lists', '*');
   if (other === undefined || other === null) return members;
   if (other === 'none') return null;
@@ -431,7 +418,5 @@ function proofOf(words: Words, pod: string, now: MemberId | null): ProofAnswer |
   const fault = words.of('proofs', pod) ?? words.of('proofs', '*') ?? null;
   if (fault === null) return good;
   const known = faults[fault];
-  return known === undefined
-    ? { ...good, statusAfterRead: { ...statusAfterRead, leader: idOf(fault) } }
-    : known;
+  return known === undefined ? { ...good, statusAfterRead: { ...statusAfterRead, leader: idOf(fault) } } : known;
 }

@@ -4,9 +4,7 @@ import { parseMemberId, type MemberId } from '../../src/decision/member-id.ts';
 import type { Answer, ListedMember, Situation } from '../../src/decision/situation.ts';
 import type { Verdict } from '../../src/decision/verdict.ts';
 
-const IDS: readonly MemberId[] = ['8211f1d0f64f3269', '91bc3c398fb3c146', '2943212f5e2cf73'].map(
-  parseMemberId,
-);
+const IDS: readonly MemberId[] = ['8211f1d0f64f3269', '91bc3c398fb3c146', '2943212f5e2cf73'].map(parseMemberId);
 const LEADER = parseMemberId('2943212f5e2cf73');
 
 const MEMBERS: readonly ListedMember[] = IDS.map((id, i) => ({
@@ -261,10 +259,7 @@ describe('texts from outside', () => {
   test.each([
     ['why a proof fails', { proof: new Map([['etcd-1', unserved()]]) }],
     ['why a hand-off failed', { handOff: { kind: 'failed' as const, cause: NASTY } }],
-    [
-      'why no reservation can be made',
-      { obstacle: { kind: 'LedgerUnavailable' as const, cause: NASTY } },
-    ],
+    ['why no reservation can be made', { obstacle: { kind: 'LedgerUnavailable' as const, cause: NASTY } }],
     [
       'the reason of a break-glass',
       { target: { ...situation('etcd-2').target, breakGlass: { reason: NASTY, until: null } } },

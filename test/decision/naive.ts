@@ -48,9 +48,7 @@ export function decideNaively(s: Situation): Core {
   if (guard === undefined) throw new Error('row 1 covers this');
   if (s.answers === null) return warnOperator(s, withoutAnswers(s, guard));
   const world = look(s, guard, s.answers);
-  return combine(
-    readings(world).map((id, _, all) => warnOperator(s, judge(world, id, all.length === 1))),
-  );
+  return combine(readings(world).map((id, _, all) => warnOperator(s, judge(world, id, all.length === 1))));
 }
 
 function warnOperator(s: Situation, core: Core): Core {
@@ -62,15 +60,12 @@ function warnOperator(s: Situation, core: Core): Core {
 export function isOperator({ guards, request, operatorCheck }: Situation): boolean {
   const { name } = request.user;
   if (guards.some(({ policy }) => policy.shutdown !== 'Allow')) return false;
-  if (!name.startsWith('system:serviceaccount:') || isController(name) || isCollector(name))
-    return false;
+  if (!name.startsWith('system:serviceaccount:') || isController(name) || isCollector(name)) return false;
   return operatorCheck?.kind === 'operator';
 }
 
 function isCollector(user: string): boolean {
-  return /^system:serviceaccount:kube-system:(namespace-controller|(generic|pod)-garbage-collector)$/.test(
-    user,
-  );
+  return /^system:serviceaccount:kube-system:(namespace-controller|(generic|pod)-garbage-collector)$/.test(user);
 }
 
 /** Row 4 needs etcd for an ended pod; rows 5 to 7 do not, but come after it. */
@@ -94,10 +89,8 @@ function withoutEtcd(s: Situation): Core | null {
     return allow(s, 'Suspended', null, 'no');
   if (isShutDown(s) && !s.guards.some(({ policy }) => policy.shutdown !== 'Allow'))
     return allow(s, 'Suspended', null, 'ifPossible');
-  if (s.target.mirror || s.target.unscheduled)
-    return allow(s, 'NotRunningHere', null, 'ifPossible');
-  if (s.guards.length > 1)
-    return withoutEtcdOrPhase(s) ?? { kind: 'deny', reason: 'AmbiguousGuard', member: null };
+  if (s.target.mirror || s.target.unscheduled) return allow(s, 'NotRunningHere', null, 'ifPossible');
+  if (s.guards.length > 1) return withoutEtcdOrPhase(s) ?? { kind: 'deny', reason: 'AmbiguousGuard', member: null };
   return null;
 }
 
@@ -118,9 +111,7 @@ function volumeGoes({ target: { data } }: Situation): boolean {
 function mayAlways({ guards, request }: Situation): boolean {
   const { name: user, groups } = request.user;
   const named = (entry: string): boolean =>
-    entry.startsWith('group:')
-      ? groups.some((group) => entry === `group:${group}`)
-      : entry === user;
+    entry.startsWith('group:') ? groups.some((group) => entry === `group:${group}`) : entry === user;
   return !guards.some(({ policy }) => !policy.exempt?.some(named));
 }
 
@@ -150,18 +141,14 @@ export function look(s: Situation, guard: Guard, answers: ReadonlyMap<string, An
   const [only] = agreed;
   if (agreed.length !== 1 || only === undefined) {
     // An answer without a list may be a voter's; only a learner by its own list is none.
-    const voters = heard.filter(
-      ({ status: { id, memberList } }) => !isLearnerIn(memberList ?? [], id),
-    );
+    const voters = heard.filter(({ status: { id, memberList } }) => !isLearnerIn(memberList ?? [], id));
     const leaderless = agreed.length === 0 && allNameNobody(voters);
     return { s, guard, heard, clusterId: null, list: null, leader: null, leaderless };
   }
   const { clusterId, list } = only;
   const voters = votersOf(list);
   const named = voters.map((id) => nameGivenBy(heard, clusterId, id));
-  const leader = voters.find(
-    (id) => named.filter((name) => name === id).length >= majority(voters.length),
-  );
+  const leader = voters.find((id) => named.filter((name) => name === id).length >= majority(voters.length));
   const leaderless = allNameNobody(
     heard.filter(({ status }) => status.clusterId === clusterId && voters.includes(status.id)),
   );
@@ -189,9 +176,7 @@ function agreedLists(
     const givers = votersOf(memberList).filter((id) =>
       heard.some(
         ({ status }) =>
-          status.id === id &&
-          status.memberList !== null &&
-          fingerprint(status.clusterId, status.memberList) === print,
+          status.id === id && status.memberList !== null && fingerprint(status.clusterId, status.memberList) === print,
       ),
     );
     if (givers.length >= majority(votersOf(memberList).length) && !found.has(print))
@@ -200,11 +185,7 @@ function agreedLists(
   return [...found.values()];
 }
 
-function nameGivenBy(
-  heard: World['heard'],
-  clusterId: string,
-  id: MemberId,
-): MemberId | null | 'silent' {
+function nameGivenBy(heard: World['heard'], clusterId: string, id: MemberId): MemberId | null | 'silent' {
   const names = heard
     .filter(({ status }) => status.id === id && status.clusterId === clusterId)
     .map(({ status }) => status.leader);
@@ -246,9 +227,7 @@ function statusOf(w: World, pod: string): StatusAnswer | null {
 /** The members that a pod which gives no Status matches: by URL or host, and by name. */
 function matches(w: World, pod: PodFacts): MemberId[] {
   const list = w.list ?? [];
-  const byAddress = list.filter(
-    ({ clientAddresses }) => pod.address !== null && clientAddresses.includes(pod.address),
-  );
+  const byAddress = list.filter(({ clientAddresses }) => pod.address !== null && clientAddresses.includes(pod.address));
   const byHost = list.filter((member) => isHostOf(pod, member));
   const [sole] = byHost;
   const hostIsClear =
@@ -264,8 +243,7 @@ function matches(w: World, pod: PodFacts): MemberId[] {
 function isHostOf(pod: PodFacts, member: ListedMember): boolean {
   return member.hosts.some(
     (host) =>
-      pod.hosts.includes(host) ||
-      (/[^0-9.]/.test(host) && pod.hosts.some((short) => host.startsWith(`${short}.`))),
+      pod.hosts.includes(host) || (/[^0-9.]/.test(host) && pod.hosts.some((short) => host.startsWith(`${short}.`))),
   );
 }
 
@@ -303,14 +281,10 @@ function distinct(all: readonly Reading[]): Reading[] {
 type Flaw = 'lag' | 'other';
 
 export function flaw(w: World, id: MemberId): Flaw | null {
-  const answers = w.heard.filter(
-    ({ status }) => status.id === id && status.clusterId === w.clusterId,
-  );
+  const answers = w.heard.filter(({ status }) => status.id === id && status.clusterId === w.clusterId);
   if (answers.length === 0 || !isSound(w, id)) return 'other';
   const going = w.s.pods.some(
-    (pod) =>
-      claims(w, pod).includes(id) &&
-      (pod.terminating || pod.pending === true || isReserved(w.s, pod.name)),
+    (pod) => claims(w, pod).includes(id) && (pod.terminating || pod.pending === true || isReserved(w.s, pod.name)),
   );
   if (going) return 'other';
   const lags =
@@ -321,9 +295,7 @@ export function flaw(w: World, id: MemberId): Flaw | null {
 
 /** It answers, follows the leader, and has a list and data like the others'. */
 export function isSound(w: World, id: MemberId): boolean {
-  const answers = w.heard.filter(
-    ({ status }) => status.id === id && status.clusterId === w.clusterId,
-  );
+  const answers = w.heard.filter(({ status }) => status.id === id && status.clusterId === w.clusterId);
   const print = w.list === null ? '' : fingerprint(w.clusterId ?? '', w.list);
   const sound = answers.every(
     ({ status }) =>
@@ -331,9 +303,7 @@ export function isSound(w: World, id: MemberId): boolean {
       fingerprint(status.clusterId, status.memberList) === print &&
       status.leader === w.leader,
   );
-  const corrupt = w.heard.some(
-    ({ status }) => status.clusterId === w.clusterId && status.corrupt.includes(id),
-  );
+  const corrupt = w.heard.some(({ status }) => status.clusterId === w.clusterId && status.corrupt.includes(id));
   return answers.length > 0 && sound && !corrupt;
 }
 
@@ -360,9 +330,7 @@ interface After {
 function afterwards(w: World, id: Reading): After {
   const voters = votersOf(w.list ?? []);
   const mayForget = w.s.pods.filter(({ dataAtRisk }) => dataAtRisk !== undefined);
-  const others = voters.filter(
-    (voter) => voter !== id && !mayForget.some((pod) => claims(w, pod).includes(voter)),
-  );
+  const others = voters.filter((voter) => voter !== id && !mayForget.some((pod) => claims(w, pod).includes(voter)));
   const isHealthy = id !== null && voters.includes(id) && flaw(w, id) === null;
   const expected = isHealthy ? (w.guard.voters ?? 0) : 0;
   return {
@@ -384,9 +352,7 @@ function askForProof(w: World, after: After): Core | null {
 }
 
 export function podsAnsweringAs(w: World, id: MemberId): string[] {
-  return w.heard
-    .filter(({ status }) => status.id === id && status.clusterId === w.clusterId)
-    .map(({ pod }) => pod);
+  return w.heard.filter(({ status }) => status.id === id && status.clusterId === w.clusterId).map(({ pod }) => pod);
 }
 
 function listProven(w: World, after: After): readonly MemberId[] {
@@ -405,17 +371,13 @@ function listProven(w: World, after: After): readonly MemberId[] {
 
 export function proofStands(w: World, target: MemberId, after: After): boolean {
   const going = w.s.pods.some(
-    (pod) =>
-      w.leader !== null &&
-      claims(w, pod).includes(w.leader) &&
-      (pod.terminating || isReserved(w.s, pod.name)),
+    (pod) => w.leader !== null && claims(w, pod).includes(w.leader) && (pod.terminating || isReserved(w.s, pod.name)),
   );
   const proven = listProven(w, after);
   const need = Math.min(majority(votersOf(w.list ?? []).length), after.members.length);
   const words = [...(w.s.proof?.values() ?? [])].map((given) => given.statusAfterRead);
   const elected =
-    target !== w.leader &&
-    words.some((word) => word?.leader === target && word.clusterId === w.clusterId);
+    target !== w.leader && words.some((word) => word?.leader === target && word.clusterId === w.clusterId);
   return !going && !elected && proven.length > 0 && proven.length >= need;
 }
 
@@ -449,16 +411,10 @@ function finishedForGood(w: World, id: Reading): Core | null {
 function knownDown(w: World, id: Reading): Core | null {
   const { downCause, data } = w.s.target;
   const { members, quorum } = afterwards(w, id);
-  const kept =
-    data.kind === 'retained' ||
-    (w.leader !== null && members.length >= quorum && !isLastCopy(w, id));
-  const evidence = w.guard.membersRunOnNodes
-    ? ['NodeOutOfService']
-    : ['NodeOutOfService', 'ContainersEnded'];
+  const kept = data.kind === 'retained' || (w.leader !== null && members.length >= quorum && !isLastCopy(w, id));
+  const evidence = w.guard.membersRunOnNodes ? ['NodeOutOfService'] : ['NodeOutOfService', 'ContainersEnded'];
   const mayGo = [targetIsSilent(w), kept, !volumeGoes(w.s)].every(Boolean) || leftByPause(w);
-  return evidence.includes(downCause ?? '') && mayGo
-    ? allow(w.s, 'KnownDown', id, 'ifPossible')
-    : null;
+  return evidence.includes(downCause ?? '') && mayGo ? allow(w.s, 'KnownDown', id, 'ifPossible') : null;
 }
 
 /** Clause "A lost node". */
@@ -472,8 +428,7 @@ function leavesLostNode(w: World, id: Reading): Core | null {
     pods.every(({ name, unready }) => unready === true || !naming.includes(name)),
   ];
   if (conditions.includes(false)) return null;
-  if (naming.length > 0 && proof === null)
-    return obstacle === null ? { kind: 'prove', pods: naming } : null;
+  if (naming.length > 0 && proof === null) return obstacle === null ? { kind: 'prove', pods: naming } : null;
   const mayRun =
     naming.some((pod) => proof?.get(pod)?.served !== false) ||
     pods.some(({ name, ready }) => ready && statusOf(w, name) === null);
@@ -482,8 +437,7 @@ function leavesLostNode(w: World, id: Reading): Core | null {
 
 /** Clause "etcd's own operator": what the garbage collector finds when etcd has stopped. */
 function leftByPause({ s, guard }: World): boolean {
-  if (s.request.user.name !== 'system:serviceaccount:kube-system:generic-garbage-collector')
-    return false;
+  if (s.request.user.name !== 'system:serviceaccount:kube-system:generic-garbage-collector') return false;
   if (!s.target.customOwner || guard.policy.shutdown !== 'Allow') return false;
   const answering = [...(s.answers ?? [])].filter(([, { kind }]) => kind !== 'silent');
   return answering.length === 0 && !s.pods.some(({ ready }) => ready);
@@ -497,16 +451,13 @@ function isLastCopy(w: World, id: Reading): boolean {
 }
 
 export function hasUnnamedAlarm(w: World): boolean {
-  return w.heard.some(
-    ({ status }) => status.clusterId === w.clusterId && status.hasCorruptAlarmWithoutMember,
-  );
+  return w.heard.some(({ status }) => status.clusterId === w.clusterId && status.hasCorruptAlarmWithoutMember);
 }
 
 /** True unless some other voter has got as far as the volume of these pods, by their answer or else by its record. */
 export function isAheadOfOthers(w: World, pods: readonly string[], recorded?: DataRecord): boolean {
   const [live] = pods.flatMap((pod) => statusOf(w, pod) ?? []);
-  const follows = (status: StatusAnswer): boolean =>
-    w.leader === null || status.leader === w.leader;
+  const follows = (status: StatusAnswer): boolean => w.leader === null || status.leader === w.leader;
   if (live?.clusterId === w.clusterId && follows(live)) {
     const leaders = [...(w.s.proof?.values() ?? [])]
       .flatMap(({ served, statusAfterRead }) => (served ? (statusAfterRead ?? []) : []))
@@ -536,32 +487,25 @@ function wasNeverSeen(s: Situation, guard: Guard, w: World | null): boolean {
 /** Row 10: no sign of etcd in the pod, nor from any other. */
 function nobodys(s: Situation, guard: Guard, w: World | null): Core | null {
   const isHeard = [...(s.answers?.values() ?? [])].some(({ kind }) => kind !== 'silent');
-  const applies =
-    s.target.noSignOfEtcd && !guard.membersRunOnNodes && !isHeard && wasNeverSeen(s, guard, w);
+  const applies = s.target.noSignOfEtcd && !guard.membersRunOnNodes && !isHeard && wasNeverSeen(s, guard, w);
   return applies ? enteredAnew(s, 'NotAMember') : null;
 }
 
 /** Row 11: an only voter that hangs. */
 function hangsAlone(w: World, id: Reading): Core | null {
   const { s, guard } = w;
-  if (w.leader !== null || guard.policy.quorum !== 'Warn' || s.target.data.kind !== 'retained')
-    return null;
-  const hasCompany =
-    s.pods.length > 1 || w.heard.some(({ status }) => (status.memberList ?? []).length > 1);
+  if (w.leader !== null || guard.policy.quorum !== 'Warn' || s.target.data.kind !== 'retained') return null;
+  const hasCompany = s.pods.length > 1 || w.heard.some(({ status }) => (status.memberList ?? []).length > 1);
   const isOfOne = guard.hadOneVoter === true && [undefined, 1].includes(guard.voters);
   const isUndisturbed = s.obstacle === null && s.handOff.kind === 'not-attempted';
-  return [!hasCompany, isOfOne, isUndisturbed].includes(false)
-    ? null
-    : allow(s, 'Unverifiable', id, 'ifPossible');
+  return [!hasCompany, isOfOne, isUndisturbed].includes(false) ? null : allow(s, 'Unverifiable', id, 'ifPossible');
 }
 
 /** Row 11, and row 16 where it stands for it. */
 function unclear(w: World, id: Reading): Core | null {
   const lost = w.leader === null && w.leaderless;
   if (w.list === null)
-    return lost
-      ? { kind: 'deny', reason: 'QuorumLost', member: null }
-      : unverifiable(w.s, w.guard, null, w);
+    return lost ? { kind: 'deny', reason: 'QuorumLost', member: null } : unverifiable(w.s, w.guard, null, w);
   const own = statusOf(w, w.s.target.name);
   const foreign = own !== null && own.clusterId !== w.clusterId;
   return foreign || (w.leader === null && !lost) ? unverifiable(w.s, w.guard, id, w) : null;
@@ -585,8 +529,7 @@ function isAloneAndWarned(w: World, id: MemberId): boolean {
 /** A member that names itself leader, refuted only by a full quorum's proof for another. */
 function selfNamed(w: World, id: MemberId, after: After): Core | null {
   const names = w.heard.some(
-    ({ status }) =>
-      status.clusterId === w.clusterId && status.id === id && status.leader === status.id,
+    ({ status }) => status.clusterId === w.clusterId && status.id === id && status.leader === status.id,
   );
   if (!names) return null;
   const mayBeEnough = after.members.length + after.laggards.length >= after.quorum;
@@ -599,9 +542,7 @@ function selfNamed(w: World, id: MemberId, after: After): Core | null {
 /** Anybody's word counts here: an ended pod that somebody still names is looked at more closely. */
 function namedLeader(w: World): boolean {
   const named = w.heard.flatMap(({ status }) => (status.leader === null ? [] : [status.leader]));
-  return w.list === null
-    ? named.length > 0
-    : readings(w).some((id) => id !== null && named.includes(id));
+  return w.list === null ? named.length > 0 : readings(w).some((id) => id !== null && named.includes(id));
 }
 
 function isCandidate(w: World, id: MemberId): boolean {
@@ -628,10 +569,7 @@ function handOverIfProven(w: World, id: MemberId, after: After): Core | null {
 function askDoubtful(w: World, after: After): Core | null {
   const isInDoubt = (id: MemberId): boolean =>
     w.s.pods.some((pod) => pod.unready === true && claims(w, pod).includes(id)) ||
-    w.heard.some(
-      ({ status }) =>
-        status.id === id && status.clusterId === w.clusterId && behind(w, status) > 0n,
-    );
+    w.heard.some(({ status }) => status.id === id && status.clusterId === w.clusterId && behind(w, status) > 0n);
   const mayBeEnough = after.members.length + after.laggards.length >= after.quorum;
   return mayBeEnough && after.members.some(isInDoubt) ? askForProof(w, after) : null;
 }
@@ -654,9 +592,7 @@ function mayHandOff(w: World, id: MemberId, alone: boolean): boolean {
 function candidate(w: World, after: After): MemberId | null {
   const all = listProven(w, after).map((id) => {
     const [name = ''] = podsAnsweringAs(w, id);
-    const answers = w.heard.filter(
-      ({ status }) => status.id === id && status.clusterId === w.clusterId,
-    );
+    const answers = w.heard.filter(({ status }) => status.id === id && status.clusterId === w.clusterId);
     const lag = Math.max(0, ...answers.map(({ status }) => Number(behind(w, status))));
     return { id, name, lag, pod: w.s.pods.find((pod) => pod.name === name) };
   });
@@ -743,12 +679,7 @@ function ownEntry(s: Situation): { readonly ageMs: number; readonly reason: Reas
 
 // ---- answers ----
 
-function allow(
-  s: Situation,
-  reason: Reason,
-  member: MemberId | null,
-  reserve: 'required' | 'ifPossible' | 'no',
-): Core {
+function allow(s: Situation, reason: Reason, member: MemberId | null, reserve: 'required' | 'ifPossible' | 'no'): Core {
   const nothing = s.request.dryRun || (ownEntry(s) !== null && !staleOwn(s));
   return { kind: 'allow', reason, member, reserve: nothing ? 'no' : reserve };
 }
@@ -762,8 +693,7 @@ function unverifiable(s: Situation, guard: Guard, member: MemberId | null, w: Wo
   const refused: Core = { kind: 'deny', reason: 'Unverifiable', member };
   // "If the move fails or is not confirmed in time, the request is refused", whatever the policy.
   if (s.handOff.kind !== 'not-attempted' || guard.policy.unknown === 'Deny') return refused;
-  if (guard.policy.unknown === 'Allow')
-    return volumeGoes(s) ? refused : allow(s, 'Unverifiable', member, 'ifPossible');
+  if (guard.policy.unknown === 'Allow') return volumeGoes(s) ? refused : allow(s, 'Unverifiable', member, 'ifPossible');
   return wasNeverSeen(s, guard, w) ? enteredAnew(s, 'Unverifiable', member) : refused;
 }
 

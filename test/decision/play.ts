@@ -123,8 +123,7 @@ function report(
   const healthy = (view?.members ?? []).filter(
     ({ id, learner, health }) => !learner && health === 'Healthy' && id !== verdict.member,
   );
-  const arithmetic =
-    view?.memberListState === 'agreed' ? ` after=${healthy.length} quorum=${view.quorum}` : '';
+  const arithmetic = view?.memberListState === 'agreed' ? ` after=${healthy.length} quorum=${view.quorum}` : '';
   const reserve = verdict.kind === 'allow' && verdict.reserve !== 'no' ? verdict.reserve : null;
   return [
     `${verdict.kind} ${verdict.reason}${arithmetic}${reserve === null ? '' : ` reserve=${reserve}`}`,

@@ -111,8 +111,7 @@ async function paste(command = 'false'): Promise<readonly string[]> {
 /** Returns the options that etcdctl receives. */
 async function pasteEtcdctl(setup: Setup): Promise<readonly string[]> {
   const [call = ''] = await paste(formatEtcdctl(buildSituation(setup), 'a', 'alarm list'));
-  const [, options] =
-    /^-n\|default\|exec\|a\|-c\|server\|--\|etcdctl\|(.*)alarm\|list$/.exec(call) ?? [];
+  const [, options] = /^-n\|default\|exec\|a\|-c\|server\|--\|etcdctl\|(.*)alarm\|list$/.exec(call) ?? [];
   return options?.split('|').slice(0, -1) ?? [call];
 }
 
@@ -122,11 +121,7 @@ describe('etcdctl', () => {
 
   it.each<[string, Setup, readonly string[]]>([
     ['a plain etcd', {}, []],
-    [
-      'another port',
-      { env: { ETCD_LISTEN_CLIENT_URLS: 'http://[::]:4001' } },
-      ['--endpoints=http://127.0.0.1:4001'],
-    ],
+    ['another port', { env: { ETCD_LISTEN_CLIENT_URLS: 'http://[::]:4001' } }, ['--endpoints=http://127.0.0.1:4001']],
     [
       'no listener on loopback',
       {
@@ -158,11 +153,7 @@ describe('etcdctl', () => {
     [
       'TLS without a trusted CA',
       { env: { ...TLS, ETCD_TRUSTED_CA_FILE: '' } },
-      [
-        '--endpoints=https://127.0.0.1:2379',
-        '--insecure-transport=false',
-        '--insecure-skip-tls-verify',
-      ],
+      ['--endpoints=https://127.0.0.1:2379', '--insecure-transport=false', '--insecure-skip-tls-verify'],
     ],
     [
       'options that its variables have already',
@@ -191,9 +182,7 @@ describe('etcdctl', () => {
   it('logs in with the Secret of the guard, unless the container names a user', async () => {
     const password = { name: 'login', key: 'root.txt' };
     const guard = { login: { user: "o'brien", password } };
-    expect(await pasteEtcdctl({ guard })).toEqual([
-      String.raw`--user=o'brien:login jsonpath={.data.root\.txt}`,
-    ]);
+    expect(await pasteEtcdctl({ guard })).toEqual([String.raw`--user=o'brien:login jsonpath={.data.root\.txt}`]);
     expect(await pasteEtcdctl({ guard, env: { ETCDCTL_USER: 'root:x' } })).toEqual([]);
   });
 
@@ -209,8 +198,7 @@ describe('the replacement of a member', () => {
   const ADD = '-n|default|exec|a|-c|server|--|etcdctl|member|add|c|--peer-urls=http://c:2380';
   const STATE = '-n|default|set|env|statefulset/db|-c|server|ETCD_INITIAL_CLUSTER_STATE=existing';
   const POD = '-n|default|delete|pod|c|--now|--ignore-not-found|--wait=false';
-  const PARTITION =
-    '-n|default|patch|statefulset/db|-p|{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}';
+  const PARTITION = '-n|default|patch|statefulset/db|-p|{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}';
   const BITNAMI = { image: 'bitnami/etcd:3.6.4', command: [] };
   const NEW = { ETCD_INITIAL_CLUSTER_STATE: 'new' };
 
@@ -254,16 +242,10 @@ describe('the replacement of a member', () => {
   it.each<[string, Setup]>([
     ['the state is a flag', { container: { command: ['etcd', '--initial-cluster-state=new'] } }],
     ['a config file has the settings', { env: { ETCD_CONFIG_FILE: '/etcd.yaml' } }],
-    [
-      'a script manages members',
-      { container: { command: ['sh', '-c', 'etcdctl member add $POD; exec etcd'] } },
-    ],
+    ['a script manages members', { container: { command: ['sh', '-c', 'etcdctl member add $POD; exec etcd'] } }],
     ['an unknown program starts etcd', { container: { command: ['/start.sh'] } }],
     ['its StatefulSet was not read', { statefulSet: null }],
-    [
-      'a partition keeps the old template',
-      { statefulSet: withStrategy({ rollingUpdate: { partition: 3 } }) },
-    ],
+    ['a partition keeps the old template', { statefulSet: withStrategy({ rollingUpdate: { partition: 3 } }) }],
     ['all pods would be recreated', { statefulSet: withStrategy({ type: 'Recreate' }) }],
     [
       'an operator owns the StatefulSet',
@@ -298,8 +280,6 @@ describe('the replacement of a member', () => {
 
 it('each repair that messages name is a section of docs/repair.md', () => {
   const page = readFileSync(new URL('../../docs/repair.md', import.meta.url), 'utf8');
-  const anchors = page
-    .match(/(?<=^##+ ).+/gm)
-    ?.map((title) => title.toLowerCase().replaceAll(' ', '-'));
+  const anchors = page.match(/(?<=^##+ ).+/gm)?.map((title) => title.toLowerCase().replaceAll(' ', '-'));
   expect(anchors).toEqual(expect.arrayContaining([...REPAIR_ANCHORS]));
 });

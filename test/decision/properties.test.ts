@@ -5,13 +5,7 @@ import type { MemberId } from '../../src/decision/member-id.ts';
 import { parseMemberId } from '../../src/decision/member-id.ts';
 import { formatOperatorWarning } from '../../src/decision/operator.ts';
 import { isAllowedAsOperator } from '../../src/decision/operator.ts';
-import type {
-  Answer,
-  ListedMember,
-  ProofAnswer,
-  Situation,
-  StatusAnswer,
-} from '../../src/decision/situation.ts';
+import type { Answer, ListedMember, ProofAnswer, Situation, StatusAnswer } from '../../src/decision/situation.ts';
 import type { Allow, Decision, Verdict } from '../../src/decision/verdict.ts';
 import { scenes, type Scene } from './random-situation.ts';
 
@@ -173,8 +167,7 @@ function renamedAnswer(answer: Answer): Answer {
   return {
     ...answer,
     id: newId(answer.id),
-    memberList:
-      answer.memberList?.map((m) => ({ ...m, id: newId(m.id), name: newName(m.name) })) ?? null,
+    memberList: answer.memberList?.map((m) => ({ ...m, id: newId(m.id), name: newName(m.name) })) ?? null,
     leader: answer.leader === null ? null : newId(answer.leader),
     corrupt: answer.corrupt.map(newId),
   };
@@ -194,8 +187,7 @@ function renamedProof(proof: ProofAnswer): ProofAnswer {
 function soundAnswer({ situation, answers }: Scene): StatusAnswer | null {
   for (const { name } of situation.pods) {
     const answer = answers.get(name);
-    if (answer?.kind === 'status' && answer.memberList !== null && answer.leader !== null)
-      return answer;
+    if (answer?.kind === 'status' && answer.memberList !== null && answer.leader !== null) return answer;
   }
   return null;
 }
@@ -272,9 +264,7 @@ function withRecovered(scene: Scene): Scene | null {
     ({ name }) => name !== situation.target.name && answers.get(name)?.kind === 'silent',
   );
   const plain = silent.flatMap((pod) =>
-    (model?.memberList ?? [])
-      .filter((m) => isPlainly(m, pod, scene))
-      .map((member) => ({ pod, member })),
+    (model?.memberList ?? []).filter((m) => isPlainly(m, pod, scene)).map((member) => ({ pod, member })),
   );
   const [found] = plain;
   if (found === undefined || model === null) return null;
@@ -329,12 +319,8 @@ describe('safety, counted from what was seen alone', () => {
       if (!needsProof(verdict)) return;
       const [guard] = at.guards;
       const { member } = verdict;
-      const seen = [...(at.answers ?? [])].flatMap(([pod, a]) =>
-        a.kind === 'status' ? [{ pod, a }] : [],
-      );
-      const counted = seen
-        .map(({ a: { memberList } }) => memberList)
-        .filter((list) => list !== null);
+      const seen = [...(at.answers ?? [])].flatMap(([pod, a]) => (a.kind === 'status' ? [{ pod, a }] : []));
+      const counted = seen.map(({ a: { memberList } }) => memberList).filter((list) => list !== null);
       const witnesses = counted.map((list) => {
         const voters = list.filter(({ learner, id }) => !learner && id !== member);
         const total = list.filter(({ learner }) => !learner).length;
@@ -368,8 +354,7 @@ function listsThatLead(at: Situation, id: MemberId | null): readonly (readonly L
   return statuses.flatMap(({ memberList, clusterId }) => {
     const voters = (memberList ?? []).filter(({ learner }) => !learner);
     const naming = statuses.filter(
-      (a) =>
-        a.memberList?.length === memberList?.length && a.clusterId === clusterId && a.leader === id,
+      (a) => a.memberList?.length === memberList?.length && a.clusterId === clusterId && a.leader === id,
     );
     const named = voters.filter((voter) => naming.some((a) => a.id === voter.id));
     const isVoter = voters.some((voter) => voter.id === id);

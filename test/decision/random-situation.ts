@@ -37,8 +37,7 @@ interface PodSketch {
   readonly address: 'own' | 'next' | 'none';
   readonly hosts: 'own' | 'shared' | 'none';
   readonly named: 'own' | 'next' | 'unnamed';
-  readonly proof:
-    'good' | 'unserved' | 'noAfter' | 'leader' | 'target' | 'id' | 'cluster' | 'absent';
+  readonly proof: 'good' | 'unserved' | 'noAfter' | 'leader' | 'target' | 'id' | 'cluster' | 'absent';
 }
 
 /** A random cluster with a request; `answers` and `proof` are what asking would bring. */
@@ -161,11 +160,7 @@ const targetSketch = fc.record({
     [1, { reason: 'ok', until: 'tomorrow' }],
     [1, { reason: null, until: '2026-01-15T12:00:01Z' }],
   ),
-  downCause: weighted(
-    [14, null],
-    [1, 'ContainersEnded' as const],
-    [1, 'NodeOutOfService' as const],
-  ),
+  downCause: weighted([14, null], [1, 'ContainersEnded' as const], [1, 'NodeOutOfService' as const]),
   data: weighted(
     [4, { kind: 'retained' as const }],
     [1, { kind: 'retained' as const, onHostPath: true as const }],
@@ -206,19 +201,11 @@ function sketchesOf(voters: fc.Arbitrary<number>): fc.Arbitrary<SceneSketch> {
     ownReason: fc.constantFrom('Spared' as const, 'NothingToLose' as const, 'KnownDown' as const),
     handOffTo: weighted([10, null], [1, 0], [1, 1]),
     handOff: weighted([10, 'none'], [1, 'moved'], [1, 'failed']),
-    obstacle: weighted(
-      [12, null],
-      [1, 'OutOfTime'],
-      [1, 'LedgerUnavailable'],
-      [1, 'ReadFailed'],
-      [1, 'Misconfigured'],
-    ),
+    obstacle: weighted([12, null], [1, 'OutOfTime'], [1, 'LedgerUnavailable'], [1, 'ReadFailed'], [1, 'Misconfigured']),
   });
 }
 
-export const scenes = sketchesOf(weighted([1, 1], [2, 2], [8, 3], [2, 4], [4, 5], [1, 7])).map(
-  buildScene,
-);
+export const scenes = sketchesOf(weighted([1, 1], [2, 2], [8, 3], [2, 4], [4, 5], [1, 7])).map(buildScene);
 
 /** Clusters of one voter, or of two that may have one pod. Few of `scenes` are that small. */
 export const smallScenes = sketchesOf(weighted([3, 1], [1, 2])).map(buildScene);
@@ -392,11 +379,7 @@ const RECORDS = {
   otherCluster: { clusterId: 'f00', raftIndex: 10n },
 };
 
-function reservationsOf(
-  { sketch, members }: Numbered,
-  numbers: readonly number[],
-  target: number,
-): Reservation[] {
+function reservationsOf({ sketch, members }: Numbered, numbers: readonly number[], target: number): Reservation[] {
   const others = numbers.filter((i) => i !== target && pod(sketch, i).reserved);
   const to = sketch.handOffTo === null ? null : (members[sketch.handOffTo]?.id ?? null);
   const all: Reservation[] = others.map((i, nth) => ({

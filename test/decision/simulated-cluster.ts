@@ -112,15 +112,11 @@ export class SimulatedCluster {
   }
 
   #leads(member: Member): boolean {
-    return (
-      active(member) && member.names === member.id && this.#followers(member).length >= this.quorum
-    );
+    return active(member) && member.names === member.id && this.#followers(member).length >= this.quorum;
   }
 
   #followers(leader: Member): readonly Member[] {
-    return this.members.filter(
-      (member) => reaches(member, leader) && active(member) && member.term <= leader.term,
-    );
+    return this.members.filter((member) => reaches(member, leader) && active(member) && member.term <= leader.term);
   }
 
   /** Takes note of who can be of use; to be called after every event. */

@@ -197,9 +197,7 @@ export class SimulatedGuard {
       case 'deny':
         return null;
       case 'allow':
-        return (yield* this.#secured(decision, situation))
-          ? this.#permit(decision, situation)
-          : 'again';
+        return (yield* this.#secured(decision, situation)) ? this.#permit(decision, situation) : 'again';
       case 'ask': {
         const answers = yield* this.#answers();
         const asked = { ...situation, answers, proof: null };
@@ -255,9 +253,7 @@ export class SimulatedGuard {
     const pods = cluster.podFacts();
     if (surroundings.collector !== true && surroundings.lostNodes !== true) return pods;
     return pods.map((pod) =>
-      isShownReady(cluster.of(pod.name), this.#world)
-        ? { ...pod, ready: true }
-        : { ...pod, unready: true },
+      isShownReady(cluster.of(pod.name), this.#world) ? { ...pod, ready: true } : { ...pod, unready: true },
     );
   }
 
@@ -299,8 +295,7 @@ export class SimulatedGuard {
   /** True: it is written down before anything is decided by it. */
   *#sawFirstQuorum(situation: Situation): Generator<void, boolean> {
     const view = getClusterView(situation);
-    if (situation.guards[0]?.neverSawQuorum !== true || view === null || !hasQuorum(view))
-      return false;
+    if (situation.guards[0]?.neverSawQuorum !== true || view === null || !hasQuorum(view)) return false;
     yield* this.#pause();
     const world = this.#world;
     if (world.version === this.#version) {
@@ -345,12 +340,9 @@ export class SimulatedGuard {
       if (answers.has(member.pod)) continue;
       yield* this.#pause();
       const cut = cutOff[this.#ask.guard]?.has(member.index) === true || member.uid === null;
-      const answer: Answer = cut
-        ? { kind: 'silent', cause: { kind: 'NoRoute' } }
-        : cluster.status(member);
+      const answer: Answer = cut ? { kind: 'silent', cause: { kind: 'NoRoute' } } : cluster.status(member);
       answers.set(member.pod, answer);
-      if (surroundings.hangingMembers && answer.kind === 'silent')
-        this.#timedOut.set(member.pod, answer);
+      if (surroundings.hangingMembers && answer.kind === 'silent') this.#timedOut.set(member.pod, answer);
     }
     this.#seenAt = this.#askedAt;
     return answers;
@@ -460,9 +452,7 @@ export class SimulatedGuard {
     const view = getClusterView(situation);
     // Under an entry that stands it keeps the reason of that one, but is judged by now.
     const isUnjudged =
-      given === 'Unverifiable' ||
-      given === 'Suspended' ||
-      (given === 'ExemptCaller' && !this.#ask.byOperator);
+      given === 'Unverifiable' || given === 'Suspended' || (given === 'ExemptCaller' && !this.#ask.byOperator);
     const reason = isUnjudged && reserve === 'no' && view !== null ? 'Spared' : given;
     const isRepeat = reserve === 'no' && view !== null && hasQuorum(view);
     return { ask: this.#ask, reason, askedAt: this.#askedAt, seenAt: this.#seenAt, isRepeat };

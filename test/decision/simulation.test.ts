@@ -66,9 +66,7 @@ test.each(['Allow', 'Deny'] as const)(
   (shutdown) => {
     const surroundings = { ...USUAL, shutdown };
     expect(breakOf(WHOLE, RUNS / 3, surroundings)).toBeNull();
-    const unchecked = seeds(50).some((seed) =>
-      simulate(seed, WHOLE, surroundings).reasons.has('Suspended'),
-    );
+    const unchecked = seeds(50).some((seed) => simulate(seed, WHOLE, surroundings).reasons.has('Suspended'));
     expect(unchecked).toBe(shutdown === 'Allow');
   },
   600_000,
@@ -92,9 +90,7 @@ test.each(['Allow', 'Deny'] as const)(
   (shutdown) => {
     const surroundings = { ...USUAL, shutdown, operator: true } as const;
     expect(breakOf(WHOLE, RUNS / 3, surroundings)).toBeNull();
-    const isWarned = seeds(50).some((seed) =>
-      simulate(seed, WHOLE, surroundings).reasons.has('ExemptCaller'),
-    );
+    const isWarned = seeds(50).some((seed) => simulate(seed, WHOLE, surroundings).reasons.has('ExemptCaller'));
     expect(isWarned).toBe(shutdown === 'Allow');
   },
   600_000,
@@ -116,9 +112,7 @@ test.each([
 test('leadership is not handed to a member whose disk stalls, unless the proof is left out', () => {
   const surroundings = { ...USUAL, stalledDisks: true } as const;
   expect(breakOf(WHOLE, RUNS / 2, surroundings)).toBeNull();
-  expect(() => simulate(SEEDS.stalled, { ...WHOLE, proof: false }, surroundings)).toThrow(
-    /whose disk stalls/,
-  );
+  expect(() => simulate(SEEDS.stalled, { ...WHOLE, proof: false }, surroundings)).toThrow(/whose disk stalls/);
 }, 600_000);
 
 describe('data that goes with its pod', () => {
@@ -181,8 +175,7 @@ describe('each part of the design is needed: without it, a run breaks that else 
     (part) => {
       const without = { ...WHOLE, [part]: false };
       // Few hand-offs fail by themselves once their proof holds.
-      const surroundings: Surroundings =
-        part === 'restore' ? { ...USUAL, refusedMoves: true } : USUAL;
+      const surroundings: Surroundings = part === 'restore' ? { ...USUAL, refusedMoves: true } : USUAL;
       const seed = breakOf(without, SEARCH, surroundings)?.seed ?? SEEDS[part];
       expect(() => simulate(seed, WHOLE, surroundings)).not.toThrow();
       expect(() => simulate(seed, without, surroundings)).toThrow(BrokenError);

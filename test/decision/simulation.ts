@@ -51,11 +51,7 @@ export class BrokenError extends Error {
  * - leadership is handed to a member whose disk has stalled since before the guard began to ask; or
  * - a member goes unchecked, though its StatefulSet has had replicas ever since it was asked for.
  */
-export function simulate(
-  seed: number,
-  design: Design = WHOLE,
-  surroundings: Surroundings = USUAL,
-): Outcome {
+export function simulate(seed: number, design: Design = WHOLE, surroundings: Surroundings = USUAL): Outcome {
   return new Simulation(seed, design, surroundings).run();
 }
 
@@ -92,9 +88,7 @@ class Simulation {
   constructor(seed: number, design: Design, surroundings: Surroundings) {
     this.#dice = new Dice(seed);
     this.#cluster = new SimulatedCluster(this.#dice.pick([1, 2, 3, 3, 3, 4, 5, 5]));
-    const cutOff = surroundings.neverSawQuorum
-      ? this.#cluster.members.map(({ index }) => index)
-      : [];
+    const cutOff = surroundings.neverSawQuorum ? this.#cluster.members.map(({ index }) => index) : [];
     this.#world = {
       cluster: this.#cluster,
       dice: this.#dice,
@@ -212,15 +206,11 @@ class Simulation {
     this.#note(`guard ${ask.guard} permits ${ask.pod} (${reason}), asked at ${permit.askedAt}`);
     this.#reasons.set(reason, (this.#reasons.get(reason) ?? 0) + 1);
     if (reason === 'Unverifiable' && !this.#risksOnlyDowntime()) {
-      if (this.#world.quorumSeen)
-        this.#broken(`${ask.pod} goes unjudged, though a quorum was seen`);
+      if (this.#world.quorumSeen) this.#broken(`${ask.pod} goes unjudged, though a quorum was seen`);
       // What becomes of an etcd that no guard has seen is not held against it.
       return this.#note(`something else refuses ${ask.pod}`);
     }
-    this.#pending = [
-      ...this.#pending,
-      { permit, untilMs: ask.startedMs + this.#world.surroundings.requestMs },
-    ];
+    this.#pending = [...this.#pending, { permit, untilMs: ask.startedMs + this.#world.surroundings.requestMs }];
     // With quorum: Warn a repeated request keeps the reason of its reservation, quorum or not.
     if (this.#world.surroundings.acceptsDowntime) return;
     if (reason === 'Spared' || reason === 'NothingToLose') this.#checkQuorum(permit);
@@ -248,8 +238,7 @@ class Simulation {
 
   #checkShutdown({ ask, reason }: Permit): void {
     const { nowMs, atZeroUntilMs } = this.#world;
-    if (['Suspended', 'KnownDown', 'ExemptCaller'].includes(reason))
-      this.#regardlessMs.set(ask.pod, nowMs);
+    if (['Suspended', 'KnownDown', 'ExemptCaller'].includes(reason)) this.#regardlessMs.set(ask.pod, nowMs);
     if (reason !== 'Suspended' || atZeroUntilMs > ask.startedMs) return;
     this.#broken(`${ask.pod} goes unchecked, though its etcd is to run`);
   }
@@ -257,26 +246,21 @@ class Simulation {
   #checkData({ ask, askedAt }: Permit, hasStopped: boolean): void {
     if (this.#world.surroundings.onEmptyDirs !== true) return;
     const others = this.#cluster.members.filter(
-      ({ pod, activeAt, empty, index }) =>
-        pod !== ask.pod && activeAt >= askedAt && !empty && !this.#taken.has(index),
+      ({ pod, activeAt, empty, index }) => pod !== ask.pod && activeAt >= askedAt && !empty && !this.#taken.has(index),
     );
     if (others.length >= this.#cluster.quorum) return;
     if (hasStopped && ask.byCollector && this.#world.surroundings.shutdown === 'Allow') {
       this.#collected += 1;
       return;
     }
-    this.#broken(
-      `${ask.pod} may go with its data, and ${others.length} others are known to have it`,
-    );
+    this.#broken(`${ask.pod} may go with its data, and ${others.length} others are known to have it`);
   }
 
   #checkQuorum({ ask, askedAt }: Permit): void {
     const { members, quorum } = this.#cluster;
     this.#forgetLate();
     // What goes during this review whatever the ledger has would go after it just as well.
-    const foreseeable = members.filter(
-      ({ pod }) => (this.#regardlessMs.get(pod) ?? -1) < ask.startedMs,
-    );
+    const foreseeable = members.filter(({ pod }) => (this.#regardlessMs.get(pod) ?? -1) < ask.startedMs);
     const lost = foreseeable.filter(
       ({ index, pod, uselessSince }) =>
         this.#taken.has(index) ||
@@ -297,8 +281,7 @@ class Simulation {
   #forgetLate(): void {
     // The API server asks anew if the pod of that name is another one meanwhile.
     this.#pending = this.#pending.filter(
-      ({ untilMs, permit: { ask } }) =>
-        untilMs > this.#world.nowMs && this.#cluster.of(ask.pod).uid === ask.uid,
+      ({ untilMs, permit: { ask } }) => untilMs > this.#world.nowMs && this.#cluster.of(ask.pod).uid === ask.uid,
     );
   }
 
@@ -311,8 +294,7 @@ class Simulation {
     const member = this.#cluster.of(ask.pod);
     if (this.#dice.oneIn(4)) return this.#note(`something else refuses ${ask.pod}`);
     if (member.uid !== ask.uid || member.terminating) return;
-    if (!['Suspended', 'ExemptCaller'].includes(pending.permit.reason))
-      this.#checkLeader(pending.permit, member);
+    if (!['Suspended', 'ExemptCaller'].includes(pending.permit.reason)) this.#checkLeader(pending.permit, member);
     this.#note(`${ask.pod} is deleted`);
     member.terminating = true;
     this.#taken.add(member.index);

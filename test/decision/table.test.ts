@@ -7,10 +7,7 @@ const DOCS = readFileSync(new URL('../../docs/decision.md', import.meta.url), 'u
 
 /** The rows of a Markdown table whose first column counts up: number and reason. */
 function rowsOf(markdown: string): readonly (readonly [number, string])[] {
-  return [...markdown.matchAll(/^\| *(\d+) *\| *`?(\w+)`? *\|/gm)].map(([, row, reason = '']) => [
-    Number(row),
-    reason,
-  ]);
+  return [...markdown.matchAll(/^\| *(\d+) *\| *`?(\w+)`? *\|/gm)].map(([, row, reason = '']) => [Number(row), reason]);
 }
 
 test('docs/decision.md has the rows of the rules, in the order in which they are asked', () => {
@@ -25,10 +22,7 @@ test('rows count up by one, each with one reason', () => {
 
 test.each(REASONS)('%s has a file for its rules', (reason) => {
   const file = reason.replaceAll(/(?<!^)(?=[A-Z])/g, '-').toLowerCase();
-  const text = readFileSync(
-    new URL(`../../src/decision/rules/${file}.ts`, import.meta.url),
-    'utf8',
-  );
+  const text = readFileSync(new URL(`../../src/decision/rules/${file}.ts`, import.meta.url), 'utf8');
   const here = [...text.matchAll(/^ {2}id: '([\w-]+)'/gm)].map(([, id]) => id);
   const ids = RULES.filter((rule) => rule.reason === reason).map(({ id }) => id);
   expect(here).toEqual(ids);

@@ -41,8 +41,7 @@ function verdictByNamed(scene: Scene): 'allow' | 'deny' | null {
   for (let step = 0; step < STEPS; step += 1) {
     const decision = decide(situation);
     const view = getClusterView(situation);
-    if (view !== null && !allMembersAnswer(view, scene.answers.get(situation.target.name)))
-      return null;
+    if (view !== null && !allMembersAnswer(view, scene.answers.get(situation.target.name))) return null;
     if (decision.kind === 'allow' || decision.kind === 'deny') return decision.kind;
     situation = after(decision, situation, scene);
   }
@@ -62,10 +61,7 @@ function withSharedAlarms(scene: Scene): Scene {
   const statuses = [...scene.answers.values()].filter((answer) => answer.kind === 'status');
   const corrupt = [...new Set(statuses.flatMap((answer) => answer.corrupt))];
   const answers = new Map(
-    [...scene.answers].map(([pod, answer]) => [
-      pod,
-      answer.kind === 'status' ? { ...answer, corrupt } : answer,
-    ]),
+    [...scene.answers].map(([pod, answer]) => [pod, answer.kind === 'status' ? { ...answer, corrupt } : answer]),
   );
   return { ...scene, answers };
 }

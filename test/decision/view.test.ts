@@ -13,9 +13,7 @@ function healthIn(text: string): readonly string[] {
 }
 
 test('a member that refuses is Unhealthy, a silent one Unknown', () => {
-  expect(
-    healthIn('delete voters=(a*,b,c,d,e) refusing=(d:"permission denied") silent=(e) target=a'),
-  ).toEqual([
+  expect(healthIn('delete voters=(a*,b,c,d,e) refusing=(d:"permission denied") silent=(e) target=a')).toEqual([
     'a Healthy',
     'b Healthy',
     'c Healthy',
@@ -26,22 +24,18 @@ test('a member that refuses is Unhealthy, a silent one Unknown', () => {
 
 test('a member that no pod is known to run is Unknown', () => {
   expect(healthIn('delete voters=(a*,b,c) pods=(a,b) target=a')[2]).toBe('c Unknown it has no pod');
-  expect(
-    healthIn('delete voters=(a*,b,c) pods=(a,b,x) silent=(x) hosts=(x:none) target=a')[2],
-  ).toBe('c Unknown no pod is known to run it');
+  expect(healthIn('delete voters=(a*,b,c) pods=(a,b,x) silent=(x) hosts=(x:none) target=a')[2]).toBe(
+    'c Unknown no pod is known to run it',
+  );
 });
 
 test('the view of a round is made once, and anew whenever it would look different', () => {
   const cluster = clusterOf(parse('delete voters=(a*,b,c) target=b'));
   const situation = { ...cluster.situation, answers: cluster.answers(cluster.leader) };
   const view = getClusterView(situation);
-  expect(getClusterView({ ...situation, reservations: [], obstacle: { kind: 'OutOfTime' } })).toBe(
-    view,
-  );
+  expect(getClusterView({ ...situation, reservations: [], obstacle: { kind: 'OutOfTime' } })).toBe(view);
 
-  const reservations = [
-    { pod: 'c', isForTarget: false, ageMs: 1000, reason: 'Spared', handOffTo: null } as const,
-  ];
+  const reservations = [{ pod: 'c', isForTarget: false, ageMs: 1000, reason: 'Spared', handOffTo: null } as const];
   const reserved = getClusterView({ ...situation, reservations });
   expect(reserved?.healthyVoters).toBe(2);
   expect(getClusterView({ ...situation, reservations: [...reservations] })).not.toBe(reserved);

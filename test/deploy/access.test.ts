@@ -15,9 +15,7 @@ describe('the component client-certificate', () => {
         names: ['kube-apiserver-webhooks'],
       },
     });
-    expect(mounts).toEqual(
-      new Map([['/etc/etcd-guard/client-ca', 'configmap etcd-guard-client-ca']]),
-    );
+    expect(mounts).toEqual(new Map([['/etc/etcd-guard/client-ca', 'configmap etcd-guard-client-ca']]));
   });
 });
 
@@ -55,11 +53,8 @@ describe('the component metrics-auth', () => {
   });
 });
 
-test.each(['client-certificate', 'metrics-auth'])(
-  '%s names no file that it does not mount',
-  (name) => {
-    const { args, mounts } = accessOfComponent(name);
-    const files = args.flatMap((arg) => /=(\/etc\/.+)$/.exec(arg)?.[1] ?? []);
-    expect(new Set(files.map((file) => dirname(file)))).toEqual(new Set(mounts.keys()));
-  },
-);
+test.each(['client-certificate', 'metrics-auth'])('%s names no file that it does not mount', (name) => {
+  const { args, mounts } = accessOfComponent(name);
+  const files = args.flatMap((arg) => /=(\/etc\/.+)$/.exec(arg)?.[1] ?? []);
+  expect(new Set(files.map((file) => dirname(file)))).toEqual(new Set(mounts.keys()));
+});

@@ -15,20 +15,13 @@ describe('the condition that tells ways to install apart', () => {
     ['one component', ways('a', 'a b'), ways('', 'b'), { not: false, anyOf: ['a'] }],
     ['either of two', ways('a', 'b', 'a b'), ways('', 'c'), { not: false, anyOf: ['a', 'b'] }],
     ['none of one', ways('', 'b'), ways('a', 'a b'), { not: true, anyOf: ['a'] }],
-    [
-      'one, where another is always on',
-      ways('m a'),
-      ways('m', 'm b'),
-      { not: false, anyOf: ['a'] },
-    ],
+    ['one, where another is always on', ways('m a'), ways('m', 'm b'), { not: false, anyOf: ['a'] }],
   ])('is for %s', (_what, having, lacking, condition) => {
     expect(conditionFor(having, lacking)).toEqual(condition);
   });
 
   test('is none for two components that only count together', () => {
-    expect(() => conditionFor(ways('a b'), ways('', 'a', 'b'))).toThrow(
-      'no condition of the chart says: a with b',
-    );
+    expect(() => conditionFor(ways('a b'), ways('', 'a', 'b'))).toThrow('no condition of the chart says: a with b');
   });
 });
 

@@ -5,9 +5,7 @@ import { z } from 'zod';
 import { DEPLOY, kustomization, only, ownObjects } from './manifests.ts';
 import { workload } from './pods.ts';
 
-const operationsSchema = z.array(
-  z.object({ op: z.string(), path: z.string(), value: z.unknown() }),
-);
+const operationsSchema = z.array(z.object({ op: z.string(), path: z.string(), value: z.unknown() }));
 const mergedSchema = z.object({
   spec: z.object({
     template: z.object({
@@ -15,9 +13,7 @@ const mergedSchema = z.object({
         containers: z.tuple([
           z.object({
             name: z.string(),
-            volumeMounts: z.array(
-              z.object({ name: z.string(), mountPath: z.string(), readOnly: z.literal(true) }),
-            ),
+            volumeMounts: z.array(z.object({ name: z.string(), mountPath: z.string(), readOnly: z.literal(true) })),
           }),
         ]),
         volumes: z.array(
@@ -47,9 +43,7 @@ const ARGUMENT = '/spec/template/spec/containers/0/args/-';
 export function accessOfComponent(name: string): ComponentAccess {
   const path = `webhook/components/${name}`;
   const base = workload(only(ownObjects(kustomization('webhook')), 'Deployment'));
-  const operations = operationsSchema.parse(
-    parse(readFileSync(join(DEPLOY, path, 'deployment.yaml'), 'utf8')),
-  );
+  const operations = operationsSchema.parse(parse(readFileSync(join(DEPLOY, path, 'deployment.yaml'), 'utf8')));
   const added = operations.flatMap((one) => (one.path === ARGUMENT ? [String(one.value)] : []));
   const { containers, volumes } = merged(name).spec.template.spec;
   const [{ name: container, volumeMounts }] = containers;
@@ -60,9 +54,7 @@ export function accessOfComponent(name: string): ComponentAccess {
       volume.secret ? `secret ${volume.secret.secretName}` : `configmap ${volume.configMap?.name}`,
     ]),
   );
-  const mounts = new Map(
-    volumeMounts.map((mount) => [mount.mountPath, sources.get(mount.name) ?? 'nothing']),
-  );
+  const mounts = new Map(volumeMounts.map((mount) => [mount.mountPath, sources.get(mount.name) ?? 'nothing']));
   return { args: [...base.container.args, ...added], operations, mounts };
 }
 

@@ -63,9 +63,7 @@ spec:
             description: 'How many there are.',
             minimum: 1,
             maximum: 7,
-            'x-kubernetes-validations': [
-              { rule: 'self != 4', message: 'four is no number for voters' },
-            ],
+            'x-kubernetes-validations': [{ rule: 'self != 4', message: 'four is no number for voters' }],
           },
           names: { type: 'array', items: { type: 'string', maxLength: 9 } },
           labels: {
@@ -88,11 +86,7 @@ spec:
         columns: columns.map(([title, field, description]) => ({ title, field, description })),
       });
     const one = make(before, ['Quorum', 'quorum', 'How many it needs.']);
-    const two = make(
-      one,
-      ['Learners', 'learners', 'Without a vote.'],
-      ['Quorum', 'quorum', 'Half.'],
-    );
+    const two = make(one, ['Learners', 'learners', 'Without a vote.'], ['Quorum', 'quorum', 'Half.']);
     expect(parse(two).spec.versions[0].additionalPrinterColumns).toEqual([
       column('Quorum', 'quorum', 'Half.'),
       column('Learners', 'learners', 'Without a vote.'),

@@ -25,14 +25,7 @@ test('each request is for exactly one half of a webhook: their conditions negate
   expect(listExpressions('need-not-wait-for-guard')).toEqual(closed.map((one) => `!(${one})`));
 });
 
-test.each(['looks-like-etcd', 'of-no-job'])(
-  'a deletion waits only if %s of etcd-only holds',
-  (name) => {
-    const { expression } = conditionSchema.parse(
-      matchConditions(0).find((one) => one.name === name),
-    );
-    expect(closed[0]).toContain(
-      `&& (${expression.replace("request.operation != 'DELETE' || ", '')})`,
-    );
-  },
-);
+test.each(['looks-like-etcd', 'of-no-job'])('a deletion waits only if %s of etcd-only holds', (name) => {
+  const { expression } = conditionSchema.parse(matchConditions(0).find((one) => one.name === name));
+  expect(closed[0]).toContain(`&& (${expression.replace("request.operation != 'DELETE' || ", '')})`);
+});

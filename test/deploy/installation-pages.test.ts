@@ -16,23 +16,17 @@ describe('the off switch', () => {
     );
   });
 
-  test.each(['docs/operating.md', 'docs/refused.md', 'deploy/webhook/60-webhook.yaml'])(
-    'is the same in %s',
-    (page) => {
-      expect(readPage(page)).toContain(readOffSwitch());
-    },
-  );
+  test.each(['docs/operating.md', 'docs/refused.md', 'deploy/webhook/60-webhook.yaml'])('is the same in %s', (page) => {
+    expect(readPage(page)).toContain(readOffSwitch());
+  });
 
   test('is nowhere printed as the deletion of the pods’ webhook configuration alone', () => {
     const files = ['src', 'docs', 'deploy']
       .flatMap((folder) =>
-        readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' }).map((file) =>
-          join(folder, file),
-        ),
+        readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' }).map((file) => join(folder, file)),
       )
       .filter((file) => /\.(?:ts|md|ya?ml|txt)$/.test(file));
-    const partial =
-      /delete validatingwebhookconfigurations? etcd-guard(?!-locks| etcd-guard-locks)/;
+    const partial = /delete validatingwebhookconfigurations? etcd-guard(?!-locks| etcd-guard-locks)/;
     expect(['README.md', ...files].filter((file) => partial.test(readPage(file)))).toEqual([]);
   });
 });

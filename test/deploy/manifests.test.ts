@@ -23,9 +23,7 @@ const etcdObjects = ownObjects(kustomization('etcd'));
 const etcd = workload(only(etcdObjects, 'StatefulSet'));
 
 const selectorSchema = z.object({ matchLabels: z.record(z.string(), z.string()) });
-const portsSchema = z.array(
-  z.object({ name: z.string(), port: z.number(), targetPort: z.string().optional() }),
-);
+const portsSchema = z.array(z.object({ name: z.string(), port: z.number(), targetPort: z.string().optional() }));
 const webhook = z.record(z.string(), z.unknown());
 const webhooksSchema = z.object({ webhooks: z.tuple([webhook]) });
 
@@ -48,9 +46,7 @@ describe('the folder deploy', () => {
   );
 
   test('has no manifest that no kustomization names, and none is named that is not there', () => {
-    const manifests = files.filter(
-      (file) => file.endsWith('.yaml') && !file.endsWith('kustomization.yaml'),
-    );
+    const manifests = files.filter((file) => file.endsWith('.yaml') && !file.endsWith('kustomization.yaml'));
     const folders = new Set(all.map(({ path }) => path));
     const namedFiles = named.filter((name) => !folders.has(name));
     expect(new Set([...namedFiles, ...BY_HAND])).toEqual(new Set(manifests));
@@ -59,13 +55,9 @@ describe('the folder deploy', () => {
   test('has kustomizations that refer to each other and to nothing else', () => {
     const kinds = new Map(all.map(({ path, kind }) => [path, kind]));
     const bases = all.flatMap(({ path, resources, bases: old }) =>
-      [...resources, ...old]
-        .filter((name) => !name.endsWith('.yaml'))
-        .map((name) => join(path, name)),
+      [...resources, ...old].filter((name) => !name.endsWith('.yaml')).map((name) => join(path, name)),
     );
-    const components = all.flatMap(({ path, components: some }) =>
-      some.map((name) => join(path, name)),
-    );
+    const components = all.flatMap(({ path, components: some }) => some.map((name) => join(path, name)));
     expect(bases.map((path) => kinds.get(path))).toEqual(bases.map(() => 'Kustomization'));
     expect(components.map((path) => kinds.get(path))).toEqual(components.map(() => 'Component'));
   });
@@ -73,14 +65,7 @@ describe('the folder deploy', () => {
   test.each(['webhook', 'etcd', 'overlays/webhook/legacy', 'overlays/etcd/legacy'])(
     '%s can be read by the kustomize of kubectl 1.20 and older',
     (path) => {
-      const known = new Set([
-        'apiVersion',
-        'kind',
-        'resources',
-        'bases',
-        'patchesJson6902',
-        'images',
-      ]);
+      const known = new Set(['apiVersion', 'kind', 'resources', 'bases', 'patchesJson6902', 'images']);
       const { fields, resources } = kustomization(path);
       expect(fields.filter((field) => !known.has(field))).toEqual([]);
       expect(resources.filter((name) => !name.endsWith('.yaml'))).toEqual([]);
@@ -93,9 +78,7 @@ describe('the folder deploy', () => {
   ])('%s names the tag of its image in its kustomization and nowhere else', (path, file) => {
     const [image] = kustomization(path).images;
     expect(text(`deploy/${file}`)).toMatch(new RegExp(`image: ${image?.name}\\n`));
-    const replaced = kustomization('components/private-registry').images.find(
-      ({ name }) => name === image?.name,
-    );
+    const replaced = kustomization('components/private-registry').images.find(({ name }) => name === image?.name);
     expect(replaced?.newTag).toBe(image?.newTag);
   });
 });
@@ -174,17 +157,14 @@ describe('the Deployment of the guard', () => {
   });
 });
 
-test.each(['not-ready', 'unreachable'])(
-  'the guard leaves a node that is %s long before other pods do',
-  (taint) => {
-    expect(guard.pod['tolerations']).toContainEqual({
-      key: `node.kubernetes.io/${taint}`,
-      operator: 'Exists',
-      effect: 'NoExecute',
-      tolerationSeconds: 30,
-    });
-  },
-);
+test.each(['not-ready', 'unreachable'])('the guard leaves a node that is %s long before other pods do', (taint) => {
+  expect(guard.pod['tolerations']).toContainEqual({
+    key: `node.kubernetes.io/${taint}`,
+    operator: 'Exists',
+    effect: 'NoExecute',
+    tolerationSeconds: 30,
+  });
+});
 
 describe('what points at the guard', () => {
   const ports = containerPorts(guard);
@@ -478,9 +458,7 @@ describe('the image', () => {
   test('has the Node that the tests run on, and the version of the package', () => {
     expect(dockerfile).toContain(`/node:${packageJson.devDependencies.node}-`);
     expect(dockerfile).toContain(`ARG VERSION=${packageJson.version}\n`);
-    expect(kustomization('webhook').images).toEqual([
-      { name: 'etcd-guard', newTag: packageJson.version },
-    ]);
+    expect(kustomization('webhook').images).toEqual([{ name: 'etcd-guard', newTag: packageJson.version }]);
   });
 
   test.each(['README.md', 'docs/operating.md'])('is named in %s by that version', (page) => {
@@ -499,8 +477,8 @@ describe('the image', () => {
       .split('\n')
       .filter((line) => line.startsWith('!'))
       .map((line) => line.slice(1));
-    const copied = [...dockerfile.matchAll(/^COPY (?!--from)(.+) \S+$/gm)].flatMap(
-      ([, names = '']) => names.split(' '),
+    const copied = [...dockerfile.matchAll(/^COPY (?!--from)(.+) \S+$/gm)].flatMap(([, names = '']) =>
+      names.split(' '),
     );
     // `minikube image build` reads the Dockerfile from the context, too.
     expect(new Set(allowed)).toEqual(new Set(['Dockerfile', ...copied]));
@@ -535,22 +513,15 @@ describe('the operating guide', () => {
       .filter(({ kind }) => kind.endsWith('RoleBinding'))
       .map(({ roleRef }) => roleSchema.parse(roleRef));
     const granted = guardObjects
-      .filter(({ kind, metadata: { name } }) =>
-        bound.some((role) => role.kind === kind && role.name === name),
-      )
+      .filter(({ kind, metadata: { name } }) => bound.some((role) => role.kind === kind && role.name === name))
       .flatMap(({ rules, metadata }) =>
-        rulesSchema
-          .parse(rules)
-          .flatMap(({ apiGroups: [group], resources, resourceNames, verbs }) =>
-            resources.flatMap((resource) => {
-              const type = group === '' ? resource : `${resource}.${group}`;
-              const what = [type, ...(resourceNames.length > 0 ? [resourceNames.join(', ')] : [])];
-              return verbs.map(
-                (verb) =>
-                  `| ${metadata.namespace ?? 'cluster'} | \`${what.join(': ')}\` | ${verb} |`,
-              );
-            }),
-          ),
+        rulesSchema.parse(rules).flatMap(({ apiGroups: [group], resources, resourceNames, verbs }) =>
+          resources.flatMap((resource) => {
+            const type = group === '' ? resource : `${resource}.${group}`;
+            const what = [type, ...(resourceNames.length > 0 ? [resourceNames.join(', ')] : [])];
+            return verbs.map((verb) => `| ${metadata.namespace ?? 'cluster'} | \`${what.join(': ')}\` | ${verb} |`);
+          }),
+        ),
       );
     const [, section = ''] = /## Rights\n([\s\S]+?)\n## /.exec(text('docs/security.md')) ?? [];
     const rows = [...section.matchAll(/^(\| [\w-]+ \| `.+?` \| \w+ \|) (.+) \|$/gm)];

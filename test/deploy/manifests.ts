@@ -84,9 +84,7 @@ export function ownObjects({ path, resources }: Kustomization): readonly Manifes
 
 /** The one object of this kind, and of this name if one is given; throws otherwise. */
 export function only(objects: readonly Manifest[], kind: string, name?: string): Manifest {
-  const found = objects.filter(
-    (one) => one.kind === kind && (name === undefined || one.metadata.name === name),
-  );
+  const found = objects.filter((one) => one.kind === kind && (name === undefined || one.metadata.name === name));
   const [first] = found;
   if (first === undefined || found.length > 1) {
     throw new Error(`${found.length} of ${kind} ${name ?? ''}, not one`);

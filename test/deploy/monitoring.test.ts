@@ -87,8 +87,7 @@ describe('what is said to be wrong with an expression', () => {
 });
 
 test('what is made of the code and the alerts is what `npm run docs:metrics` makes', async () => {
-  for (const [path, content] of await generated(ROOT))
-    expect(text(path), `in ${path}`).toBe(content);
+  for (const [path, content] of await generated(ROOT)) expect(text(path), `in ${path}`).toBe(content);
 });
 
 describe.each(alerts)('$alert', ({ alert, expr, annotations }) => {
@@ -112,20 +111,13 @@ describe.each(alerts)('$alert', ({ alert, expr, annotations }) => {
     expect(annotations.runbook).toBe(page);
     const [title, ...sections] = [...text(page).matchAll(/^#+ (.+)$/gm)].map(([, head]) => head);
     expect(title).toBe(alert);
-    expect(sections).toEqual([
-      'What it means',
-      'What to look at',
-      'What to do',
-      'When to ignore it',
-    ]);
+    expect(sections).toEqual(['What it means', 'What to look at', 'What to do', 'When to ignore it']);
     expect(text(page)).toMatch(/^\*\*Impact:\*\* (?:It can wait|Act now)/m);
     expect(text(page)).toMatch(/^ {4}kubectl |^ {4}curl |^ {4}etcdctl /m);
   });
 
   test('is tested to fire, to resolve, and not to fire in a near miss', () => {
-    const firing = casesOf(alert).map((checks) =>
-      checks.map(({ exp_alerts: some }) => some.length),
-    );
+    const firing = casesOf(alert).map((checks) => checks.map(({ exp_alerts: some }) => some.length));
     expect(firing.some((some) => some.includes(1) && some.at(-1) === 0)).toBe(true);
     expect(firing.some((some) => some.every((count) => count === 0))).toBe(true);
   });
@@ -136,18 +128,14 @@ const ruleTestSchema = z.object({
   tests: z.array(
     z.object({
       name: z.string(),
-      alert_rule_test: z.array(
-        z.object({ alertname: z.string(), exp_alerts: z.array(z.unknown()).max(1) }),
-      ),
+      alert_rule_test: z.array(z.object({ alertname: z.string(), exp_alerts: z.array(z.unknown()).max(1) })),
     }),
   ),
 });
 
 function casesOf(alert: Alert['alert']) {
   const { tests } = ruleTestSchema.parse(parse(text(`test/deploy/alerts/${alert}.yaml`)));
-  return tests.map(({ alert_rule_test: checks }) =>
-    checks.filter(({ alertname }) => alertname === alert),
-  );
+  return tests.map(({ alert_rule_test: checks }) => checks.filter(({ alertname }) => alertname === alert));
 }
 
 function namesIn(folder: string): readonly string[] {
@@ -185,8 +173,7 @@ describe('the dashboard', () => {
     for (const { expr, legendFormat } of targets) {
       const { groupings } = parseExpression(expr.replaceAll('$__rate_interval', '5m'));
       const left = groupings.length === 0 ? TARGET : groupings;
-      for (const [, label] of legendFormat.matchAll(/\{\{(\w+)\}\}/g))
-        expect(left).toContain(label);
+      for (const [, label] of legendFormat.matchAll(/\{\{(\w+)\}\}/g)) expect(left).toContain(label);
     }
   });
 
@@ -209,9 +196,7 @@ describe('the dashboard', () => {
 
   test('can be asked for one data source, namespace and guard', () => {
     expect(templating.list.map(({ name }) => name)).toEqual(['datasource', 'namespace', 'guard']);
-    for (const [, query = ''] of dashboard().matchAll(
-      /"definition": "label_values\((.+), \w+\)"/g,
-    )) {
+    for (const [, query = ''] of dashboard().matchAll(/"definition": "label_values\((.+), \w+\)"/g)) {
       expect(faultsOf(query.replaceAll(String.raw`\"`, '"'))).toEqual([]);
     }
   });
@@ -235,7 +220,5 @@ test('the PrometheusRule has the rules of the plain file', () => {
   const [, rule] = ownObjects(kustomization('webhook/components/monitoring'));
   expect(rule).toMatchObject({ kind: 'PrometheusRule', metadata: { namespace: 'etcd-guard' } });
   expect(rule?.spec).toEqual(parse(text(RULES)));
-  expect(objectsIn(text('deploy/webhook/components/monitoring/prometheus-rule.yaml'))).toHaveLength(
-    1,
-  );
+  expect(objectsIn(text('deploy/webhook/components/monitoring/prometheus-rule.yaml'))).toHaveLength(1);
 });

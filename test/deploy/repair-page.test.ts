@@ -9,9 +9,10 @@ import { kustomization, only, ownObjects } from './manifests.ts';
 import { workload } from './pods.ts';
 
 const BLOCKS = new Map(
-  [...readPage('docs/repair.md').matchAll(/^```sh (\w+)\n(.+?)\n```$/gms)].map(
-    ([, name = '', block = '']) => [name, block],
-  ),
+  [...readPage('docs/repair.md').matchAll(/^```sh (\w+)\n(.+?)\n```$/gms)].map(([, name = '', block = '']) => [
+    name,
+    block,
+  ]),
 );
 const SETTINGS = new Set(['setup', 'tls', 'login']);
 const REPAIRS = [...BLOCKS.keys()].filter((name) => !SETTINGS.has(name));
@@ -106,9 +107,7 @@ test('the block survivor breaks the glass of the lost claims alone, for some min
     `${SURVIVES} *' delete pvc '*) ;;`,
   );
   expect(listClaimChanges(calls)).toEqual(
-    ['data-etcd-0', 'data-etcd-1'].flatMap((claim) =>
-      ['set', 'delete', 'unset'].map((change) => `${change} ${claim}`),
-    ),
+    ['data-etcd-0', 'data-etcd-1'].flatMap((claim) => ['set', 'delete', 'unset'].map((change) => `${change} ${claim}`)),
   );
   const [, until = ''] = /break-glass-until=(\S+)/.exec(calls) ?? [];
   expect(isBreakGlassActive({ reason: 'any', until }, Date.now())).toBe(true);
@@ -123,11 +122,7 @@ test.each([
     `${SETUP}\n${ONE_TRY}\n${fillIn('survivor', SURVIVOR)}`,
     `${SURVIVES} *' delete pvc '*) ${deletion} ;;`,
   );
-  expect(listClaimChanges(calls)).toEqual([
-    'set data-etcd-0',
-    'delete data-etcd-0',
-    'unset data-etcd-0',
-  ]);
+  expect(listClaimChanges(calls)).toEqual(['set data-etcd-0', 'delete data-etcd-0', 'unset data-etcd-0']);
   expect(calls).not.toContain('delete pod');
 });
 

@@ -31,11 +31,8 @@ test('the floor under the webhook looks at DELETEs of pods labelled leader where
 test('the floor leaves to the webhook whoever gets a hand-off there', async () => {
   const [policy] = await documents(`${FLOOR}policy.yaml`);
   const condition = z.object({ name: z.string(), expression: z.string() });
-  const { spec } = z
-    .object({ spec: z.object({ matchConditions: z.array(condition) }) })
-    .parse(policy);
-  const { expression = '' } =
-    spec.matchConditions.find(({ name }) => name === 'not-handed-over') ?? {};
+  const { spec } = z.object({ spec: z.object({ matchConditions: z.array(condition) }) }).parse(policy);
+  const { expression = '' } = spec.matchConditions.find(({ name }) => name === 'not-handed-over') ?? {};
   const users = Array.from(expression.matchAll(/'([^']+)'/g), ([, user]) => user);
   expect(new Set(users)).toEqual(CONTROLLERS);
 });
@@ -57,9 +54,7 @@ describe('what the labels need', () => {
 
   test('is one more argument, which has a list to be added to', async () => {
     const patch = await documents(`${FLOOR}role-labels.yaml`);
-    expect(patch).toEqual([
-      [{ op: 'add', path: '/spec/template/spec/containers/0/args/-', value: '--role-labels' }],
-    ]);
+    expect(patch).toEqual([[{ op: 'add', path: '/spec/template/spec/containers/0/args/-', value: '--role-labels' }]]);
     const [deployment] = await documents(`${WEBHOOK}40-deployment.yaml`);
     const { spec } = z
       .object({

@@ -27,25 +27,13 @@ const schemaSchema: z.ZodType<Schema> = z.lazy(() =>
 const definitionSchema = z.object({
   group: z.string(),
   names: z.object({ kind: z.string() }),
-  versions: z.tuple([
-    z.object({ name: z.string(), schema: z.object({ openAPIV3Schema: schemaSchema }) }),
-  ]),
+  versions: z.tuple([z.object({ name: z.string(), schema: z.object({ openAPIV3Schema: schemaSchema }) })]),
 });
 
 /** Fields that are a map from names that the writer chooses. */
-const MAPS = new Set([
-  'annotations',
-  'data',
-  'hard',
-  'labels',
-  'limits',
-  'matchLabels',
-  'properties',
-  'requests',
-]);
+const MAPS = new Set(['annotations', 'data', 'hard', 'labels', 'limits', 'matchLabels', 'properties', 'requests']);
 
-const NESTED_SCHEMA =
-  "import('kubernetes-models/apiextensions.k8s.io/v1/JSONSchemaProps').IJSONSchemaProps";
+const NESTED_SCHEMA = "import('kubernetes-models/apiextensions.k8s.io/v1/JSONSchemaProps').IJSONSchemaProps";
 
 /** The package that has the types of a group's objects. */
 function packageOf(group: string): string {
@@ -81,8 +69,7 @@ function definedBy({ spec }: Manifest): readonly [string, string] {
 
 function objectType(properties: Readonly<Record<string, Schema>>, required: readonly string[]) {
   const fields = Object.entries(properties).map(
-    ([name, schema]) =>
-      `${JSON.stringify(name)}${required.includes(name) ? '' : '?'}: ${fieldType(schema)}`,
+    ([name, schema]) => `${JSON.stringify(name)}${required.includes(name) ? '' : '?'}: ${fieldType(schema)}`,
   );
   return `{ ${fields.join('; ')} }`;
 }
@@ -98,8 +85,7 @@ function fieldType(schema: Schema): string {
   const { type = '', properties = {}, required = [], additionalProperties, items = {} } = schema;
   if (schema.enum !== undefined) return schema.enum.map((one) => JSON.stringify(one)).join(' | ');
   if (type === 'array') return `ReadonlyArray<${fieldType(items)}>`;
-  if (additionalProperties !== undefined)
-    return `Record<string, ${fieldType(additionalProperties)}>`;
+  if (additionalProperties !== undefined) return `Record<string, ${fieldType(additionalProperties)}>`;
   if (type === 'object') return objectType(properties, required);
   const scalar = SCALARS[type];
   if (scalar === undefined) throw new Error(`no type for ${JSON.stringify(schema)}`);

@@ -62,9 +62,7 @@ describe.each(workflows)('the workflow $file', ({ text, steps, runs, permissions
 
   test("runs package.json's own scripts", () => {
     const named = [...runs.join('\n').matchAll(/npm run (?:--\S+ )*([\w:-]+)/g)];
-    const unknown = named
-      .map(([, name = '']) => name)
-      .filter((name) => !(name in packageJson.scripts));
+    const unknown = named.map(([, name = '']) => name).filter((name) => !(name in packageJson.scripts));
     expect(unknown).toEqual([]);
   });
 
@@ -96,9 +94,7 @@ describe('the workflows', () => {
     const { strategy } = ciMatrixSchema.parse(workflow('ci.yml').jobs['test']);
     const script = readFileSync(join(ROOT, 'scripts/test.sh'), 'utf8');
     const all = /^all_parts='([^']*)'/m.exec(script)?.[1]?.trim().split(' ');
-    expect(strategy.matrix.parts.flatMap((parts) => parts.split(' ')).toSorted()).toEqual(
-      all?.toSorted(),
-    );
+    expect(strategy.matrix.parts.flatMap((parts) => parts.split(' ')).toSorted()).toEqual(all?.toSorted());
   });
 
   test('run the demo for changes of files that are there', () => {
@@ -126,16 +122,8 @@ test('Renovate finds the releases that scripts fetch', () => {
   const found = ['kubernetes', 'helm', 'other-node'].flatMap((name) => {
     const script = readFileSync(join(ROOT, `scripts/${name}.sh`), 'utf8');
     const [pattern] = customManagers[0].matchStrings;
-    return [...script.matchAll(new RegExp(pattern, 'g'))].map(
-      ({ groups }) => groups?.['packageName'],
-    );
+    return [...script.matchAll(new RegExp(pattern, 'g'))].map(({ groups }) => groups?.['packageName']);
   });
   const node = 'conda-forge/nodejs';
-  expect(found).toEqual([
-    'conda-forge/kubernetes-server',
-    'conda-forge/kubernetes-helm',
-    node,
-    node,
-    node,
-  ]);
+  expect(found).toEqual(['conda-forge/kubernetes-server', 'conda-forge/kubernetes-helm', node, node, node]);
 });

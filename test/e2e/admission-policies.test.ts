@@ -1,10 +1,7 @@
 import { execa } from 'execa';
 import { delimiter, dirname } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import {
-  BREAK_GLASS_ANNOTATION,
-  BREAK_GLASS_UNTIL_ANNOTATION,
-} from '../../src/decision/rules/break-glass.ts';
+import { BREAK_GLASS_ANNOTATION, BREAK_GLASS_UNTIL_ANNOTATION } from '../../src/decision/rules/break-glass.ts';
 import { only, renderTogether, type Manifest } from '../deploy/manifests.ts';
 import { PROTECTED } from '../harness/admission-webhook.ts';
 import { currentKubectl } from '../harness/current-kubectl.ts';
@@ -13,11 +10,7 @@ import { isGone } from '../harness/gone.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import type { KubeClient } from '../harness/kube-client.ts';
 import { requireBinary } from '../harness/require-binary.ts';
-import {
-  evictionVersion,
-  hasAdmissionPolicies,
-  hasMatchConditions,
-} from '../harness/server-abilities.ts';
+import { evictionVersion, hasAdmissionPolicies, hasMatchConditions } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
 
 const COLLECTOR = 'system:serviceaccount:kube-system:pod-garbage-collector';
@@ -159,8 +152,7 @@ describe('without a guard', () => {
 
     async function refusesOne({ annotations = {}, phase, user }: Deletion): Promise<boolean> {
       await place({ name: 'etcd-0', labels: { 'etcd-guard.io/role': 'leader' }, annotations });
-      if (phase !== undefined)
-        await api.admin.patch(`${PODS}/etcd-0/status`, { status: { phase } });
+      if (phase !== undefined) await api.admin.patch(`${PODS}/etcd-0/status`, { status: { phase } });
       return refuses(user);
     }
 
@@ -168,17 +160,11 @@ describe('without a guard', () => {
       ['that is pending', {}],
       ['that runs', { phase: 'Running' }],
       ['that is lost sight of', { phase: 'Unknown' }],
-      [
-        'by the garbage collector',
-        { user: 'system:serviceaccount:kube-system:generic-garbage-collector' },
-      ],
+      ['by the garbage collector', { user: 'system:serviceaccount:kube-system:generic-garbage-collector' }],
       ['by a kubelet', { user: 'system:node:a' }],
       ['with other annotations', { annotations: { 'example.com/x': 'y' } }],
       ['with a blank reason', { annotations: { [BREAK_GLASS_ANNOTATION]: ' \t ' } }],
-      [
-        'with an end and no reason',
-        { annotations: { [BREAK_GLASS_UNTIL_ANNOTATION]: '2030-01-01T00:00:00Z' } },
-      ],
+      ['with an end and no reason', { annotations: { [BREAK_GLASS_UNTIL_ANNOTATION]: '2030-01-01T00:00:00Z' } }],
       ...['', 'tomorrow', '2030-01-01', '2030-01-01T00:00:00', ' 2030-01-01T00:00:00Z'].map(
         (end): [string, Deletion] => [`until ${JSON.stringify(end)}`, breakGlass(end)],
       ),
@@ -193,10 +179,7 @@ describe('without a guard', () => {
       ['a rolling update replaces', { user: CONTROLLER }],
       ['has to leave a tainted node', { user: TAINTS }],
       ['an operator replaces', { user: 'system:serviceaccount:kv:operator' }],
-      [
-        'a rolling update replaces, without credentials of its own',
-        { user: 'system:kube-controller-manager' },
-      ],
+      ['a rolling update replaces, without credentials of its own', { user: 'system:kube-controller-manager' }],
       ['somebody gave a reason for', breakGlass()],
       ...['2030-01-01T00:00:00Z', '2030-01-01t00:00:00.5+02:00', '2020-01-01T00:00:00Z'].map(
         (end): [string, Deletion] => [`somebody gave a reason for until ${end}`, breakGlass(end)],
@@ -222,11 +205,7 @@ describe('without a guard', () => {
   });
 
   it('with the component hibernation the garbage collector clears what ended, and nothing that runs', async () => {
-    const hibernating = await renderTogether(
-      await currentKubectl(),
-      ['webhook'],
-      ['webhook/components/hibernation'],
-    );
+    const hibernating = await renderTogether(await currentKubectl(), ['webhook'], ['webhook/components/hibernation']);
     const collector = await api.client({ user: COLLECTOR });
     const clears = (pod: string): Promise<boolean> =>
       collector.delete(`${PODS}/${pod}`, { gracePeriodSeconds: 0 }).then(
@@ -255,17 +234,13 @@ describe('without a guard', () => {
     expect(await remove('etcd-1')).toMatchObject({ exitCode: 0 });
     await api.apply(only(objects, 'ValidatingWebhookConfiguration'));
     await becomes(1);
-    expect((await remove('etcd-0')).stderr).toContain(
-      'failed calling webhook "pods.etcd-guard.io"',
-    );
+    expect((await remove('etcd-0')).stderr).toContain('failed calling webhook "pods.etcd-guard.io"');
     const eviction = {
       apiVersion: await evictionVersion(api),
       kind: 'Eviction',
       metadata: { name: 'etcd-0', namespace: 'default' },
     };
-    await expect(api.admin.text('POST', `${PODS}/etcd-0/eviction`, eviction)).rejects.toThrow(
-      'failed calling webhook',
-    );
+    await expect(api.admin.text('POST', `${PODS}/etcd-0/eviction`, eviction)).rejects.toThrow('failed calling webhook');
     // As the kubelet does once its containers have ended.
     const ends = await api.admin.delete(`${PODS}/etcd-1`, { gracePeriodSeconds: 0 }).then(
       () => true,
@@ -302,8 +277,7 @@ describe('without a guard', () => {
       if (stderr.includes('failed calling webhook "statefulsets.')) return true;
       throw new Error(stderr);
     };
-    const scales = (to: number): Promise<boolean> =>
-      asks('scale', 'statefulset/db', `--replicas=${to}`);
+    const scales = (to: number): Promise<boolean> => asks('scale', 'statefulset/db', `--replicas=${to}`);
     await until('changes of StatefulSets are reviewed', () => scales(2));
     expect(await scales(0)).toBe(true);
     expect(await asks('delete', 'statefulset/db')).toBe(true);

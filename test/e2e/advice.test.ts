@@ -21,9 +21,7 @@ const COMMANDS = readdirSync(RUNBOOKS).flatMap((file) => {
 });
 const REFUSED_PAGE = readFileSync(new URL('../refused.md', RUNBOOKS), 'utf8');
 /** The commands of that page that only look. */
-const LOOKS = new Set(
-  REFUSED_PAGE.match(/(?<=`)kubectl (get|describe|logs|exec [^`]+ status) [^`]+/g),
-);
+const LOOKS = new Set(REFUSED_PAGE.match(/(?<=`)kubectl (get|describe|logs|exec [^`]+ status) [^`]+/g));
 COMMANDS.push(...Array.from(LOOKS, (line) => ['refused.md', line] as const));
 /** Those that put an end to something, or want what is not here: a kubelet, or cert-manager. */
 const LEFT_OUT =
@@ -75,9 +73,7 @@ describe('advice', { timeout: 180_000 }, () => {
 
   /** What of a whole installation the commands look at. */
   async function install(): Promise<void> {
-    const { cert, key } = await (
-      await CertificateAuthority.create()
-    ).issue({ commonName: 'guard' });
+    const { cert, key } = await (await CertificateAuthority.create()).issue({ commonName: 'guard' });
     const data = { 'tls.crt': btoa(cert), 'tls.key': btoa(key) };
     const metadata = { name: 'etcd-guard-tls', namespace: 'etcd-guard' };
     const lock = {
@@ -92,22 +88,19 @@ describe('advice', { timeout: 180_000 }, () => {
     }
   }
 
-  it.each(COMMANDS.filter(([, command]) => !LEFT_OUT.test(command)))(
-    '%s: %s',
-    async (_file, line) => {
-      const command = fillInNames(line);
-      const log = cluster.replicas.map((replica) => replica.process.output).join('');
-      const { exitCode, stderr } = await shell.run(command, log);
-      // A log in which grep finds nothing is good news.
-      const nothing = / logs .*\| grep /.test(command) && exitCode === 1 && stderr === '';
-      // The members here run beside their pods, in which init therefore finds none.
-      const noEtcd = / init /.test(command) && exitCode === 4;
-      expect({ exitCode: nothing || noEtcd ? 0 : exitCode, stderr }).toStrictEqual({
-        exitCode: 0,
-        stderr: expect.not.stringMatching(/error|deprecated/i),
-      });
-    },
-  );
+  it.each(COMMANDS.filter(([, command]) => !LEFT_OUT.test(command)))('%s: %s', async (_file, line) => {
+    const command = fillInNames(line);
+    const log = cluster.replicas.map((replica) => replica.process.output).join('');
+    const { exitCode, stderr } = await shell.run(command, log);
+    // A log in which grep finds nothing is good news.
+    const nothing = / logs .*\| grep /.test(command) && exitCode === 1 && stderr === '';
+    // The members here run beside their pods, in which init therefore finds none.
+    const noEtcd = / init /.test(command) && exitCode === 4;
+    expect({ exitCode: nothing || noEtcd ? 0 : exitCode, stderr }).toStrictEqual({
+      exitCode: 0,
+      stderr: expect.not.stringMatching(/error|deprecated/i),
+    });
+  });
 
   it('about the alarm of a member that was replaced ends it, and REASON follows', async () => {
     const watch = 'etcd-guard.io/watch-until=2100-01-01T00:00:00Z';
@@ -136,9 +129,7 @@ describe('advice', { timeout: 180_000 }, () => {
     await until('a pod is gone', async () => (await db.pods()).length === 2);
     const refused = await asked('db-1');
     expect(refused).toMatchObject({ exitCode: 1 });
-    expect(refused.stderr).toContain(
-      'db-2 has no pod, and StatefulSet db (replicas: 2) will make none',
-    );
+    expect(refused.stderr).toContain('db-2 has no pod, and StatefulSet db (replicas: 2) will make none');
     expect(refused.stderr).toMatch(/ member remove \w+\nTo keep it instead, scale up/);
     expect(await scaledTo(3)).toMatchObject({ exitCode: 0 });
     await db.rolledOut();

@@ -159,8 +159,7 @@ class Installation {
 
   /** Runs the `kubectl patch` of that kind in a message. */
   async runPrinted(message: string, kind: string): Promise<void> {
-    const [, target = '', patch = ''] =
-      new RegExp(`kubectl patch (${kind} [^']+) -p '([^']+)'`).exec(message) ?? [];
+    const [, target = '', patch = ''] = new RegExp(`kubectl patch (${kind} [^']+) -p '([^']+)'`).exec(message) ?? [];
     const result = await cluster.api.kubectl('patch', ...target.split(' '), '-p', patch);
     if (result.exitCode !== 0) throw new Error(result.stderr);
   }
@@ -326,9 +325,7 @@ describe('an auto-made guard', { timeout: 180_000 }, () => {
     await site.waitForEvent('NotReplaced');
     expect(await site.tryDelete('pods/etcd-0')).toMatch(LEADER_DENIED);
     expect(await site.tryDelete('pods/etcd-1')).toBe('allowed');
-    expect(await site.tryDelete('persistentvolumeclaims/data-etcd-1')).toMatch(
-      /denied .*wrong-port\/etcd\b/s,
-    );
+    expect(await site.tryDelete('persistentvolumeclaims/data-etcd-1')).toMatch(/denied .*wrong-port\/etcd\b/s);
     await expect(site.scale(1)).rejects.toThrow('would stop etcd cluster wrong-port/etcd');
 
     await admin.patch(`${site.guards}/mine`, { spec: { members: { port: getPort(sharedEtcd) } } });
@@ -355,9 +352,7 @@ describe('an auto-made guard', { timeout: 180_000 }, () => {
   it('goes with claims that are deleted while the pods end, and is made again for a reinstallation', async () => {
     const site = await Installation.create('reinstalled', sharedEtcd);
     await admin.delete(site.set);
-    const deletion = await cluster.api.kubectl(
-      ...'delete pvc --all -n reinstalled --wait=false'.split(' '),
-    );
+    const deletion = await cluster.api.kubectl(...'delete pvc --all -n reinstalled --wait=false'.split(' '));
     expect(deletion).toMatchObject({
       exitCode: 0,
       stderr: expect.stringContaining('is lost with it'),
@@ -379,16 +374,11 @@ describe('an auto-made guard', { timeout: 180_000 }, () => {
     await admin.patch(`${site.guards}/etcd`, { spec: { suspend: true } });
     await site.uninstall();
     await site.waitForEvent('EtcdDeleted');
-    expect(await cluster.metrics()).toContain(
-      'etcdguard_auto_protect_idle{namespace="applied-again",guard="etcd"} 1',
-    );
+    expect(await cluster.metrics()).toContain('etcdguard_auto_protect_idle{namespace="applied-again",guard="etcd"} 1');
     await site.waitForOwners(CLAIMS);
     await cluster.run('applied-again', buildStatefulSet(etcd), etcd);
     await site.waitForOwners(['etcd', ...CLAIMS]);
-    await waitForText(
-      () => site.tryDelete('persistentvolumeclaims/data-etcd-0'),
-      'this may be the last copy',
-    );
+    await waitForText(() => site.tryDelete('persistentvolumeclaims/data-etcd-0'), 'this may be the last copy');
   });
 
   it('is made while a member is down, and gets the label of its namespace back', async () => {
@@ -396,16 +386,13 @@ describe('an auto-made guard', { timeout: 180_000 }, () => {
     await etcd.killMember('etcd-2');
     const site = await Installation.prepare('two-of-three', etcd);
     const set = await admin.create(site.set.replace(/\/etcd$/, ''), buildStatefulSet(etcd));
-    for (const ordinal of [0, 1])
-      await cluster.runPod(set, ordinal, etcd.member(`etcd-${ordinal}`).host);
+    for (const ordinal of [0, 1]) await cluster.runPod(set, ordinal, etcd.member(`etcd-${ordinal}`).host);
     await admin.patch(`${site.set}/status`, { status: { replicas: 2, readyReplicas: 2 } });
     await site.waitForGuard({ ...ENFORCE, status: { health: '2/3' } });
 
     await admin.patch(site.core, { metadata: { labels: null } });
     await site.waitForEvent('LabelRestored');
-    await expect
-      .poll(() => site.tryDelete('pods/etcd-1'), POLL)
-      .toContain('would keep 1 healthy voter');
+    await expect.poll(() => site.tryDelete('pods/etcd-1'), POLL).toContain('would keep 1 healthy voter');
   });
 
   it('keeps the claims under shutdown: Deny if the deletion of the StatefulSet goes unreviewed', async () => {
@@ -488,8 +475,7 @@ describe("an operator's bare pods", { timeout: 180_000 }, () => {
 describe('the guard that init prints', { timeout: 180_000 }, () => {
   it("lets a StatefulSet be deleted if it is Helm's and its data stays", async () => {
     const site = await Installation.create('released', sharedEtcd);
-    const tryUninstall = () =>
-      admin.delete(site.set, { dryRun: ['All'] }).then(() => 'allowed', String);
+    const tryUninstall = () => admin.delete(site.set, { dryRun: ['All'] }).then(() => 'allowed', String);
     await admin.patch(site.set, { metadata: { labels: { [PROTECT]: 'disabled' } } });
     await site.waitForEvent('GuardRemoved');
     await site.applyInit();
@@ -510,9 +496,7 @@ describe('with autoProtect.deletionProtection', { timeout: 180_000 }, () => {
     site = await Installation.create('protected', sharedEtcd);
     await cluster.install(DELETION_PROTECTION);
     await site.waitForGuard({ spec: { policy: { deletionProtection: true } } });
-    const { stdout } = await cluster.api.kubectl(
-      ...'get etcdguards -n protected -o wide'.split(' '),
-    );
+    const { stdout } = await cluster.api.kubectl(...'get etcdguards -n protected -o wide'.split(' '));
     expect(stdout).toMatch(/DELETION PROTECTION\n.* true$/);
     const args = ['status', '-n', 'protected', '--kubeconfig', cluster.api.kubeconfig];
     const status = await execa(process.execPath, [inject('program'), ...args]);
@@ -529,9 +513,7 @@ describe('with autoProtect.deletionProtection', { timeout: 180_000 }, () => {
     await admin.delete(site.set, { propagationPolicy: 'Foreground' });
     await site.endPods();
     await site.waitForGuard({ status: { reason: 'ClaimOwnerDeleted' } });
-    expect(await site.tryDelete('persistentvolumeclaims/data-etcd-0')).toContain(
-      'has deletion protection',
-    );
+    expect(await site.tryDelete('persistentvolumeclaims/data-etcd-0')).toContain('has deletion protection');
 
     await site.runPrinted(await site.readCondition('DataKept'), 'pvc');
     await waitForText(() => admin.text('GET', site.set).catch(String), 'not found');

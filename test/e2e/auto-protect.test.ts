@@ -4,11 +4,7 @@ import { parse } from 'yaml';
 import { z } from 'zod';
 import { Semaphore } from '../../src/concurrency/semaphore.ts';
 import { AutoProtected } from '../harness/auto-protected.ts';
-import {
-  startEtcdCluster,
-  type EtcdCluster,
-  type EtcdClusterOptions,
-} from '../harness/etcd-cluster.ts';
+import { startEtcdCluster, type EtcdCluster, type EtcdClusterOptions } from '../harness/etcd-cluster.ts';
 import { GUARD_USER } from '../harness/guarded-cluster.ts';
 import type { KubeClient } from '../harness/kube-client.ts';
 import { freePort } from '../harness/loopback.ts';
@@ -39,8 +35,7 @@ const setIn = (namespace: string) => `/apis/apps/v1/namespaces/${namespace}/stat
 const labelled = (value: string | null, key = PROTECT) => ({
   metadata: { labels: { [key]: value } },
 });
-const scale = (replicas: number) =>
-  admin.patch(`${setIn('variables')}/scale`, { spec: { replicas } });
+const scale = (replicas: number) => admin.patch(`${setIn('variables')}/scale`, { spec: { replicas } });
 const read = (file = '') => readFile(file, 'utf8');
 
 async function startEtcd(members: number, options: EtcdClusterOptions = {}): Promise<EtcdCluster> {
@@ -110,8 +105,7 @@ function inForce(namespace: string, name = 'etcd') {
 }
 
 async function hasGuards(namespace: string, names: readonly string[]): Promise<void> {
-  const found = async () =>
-    (await admin.list(guardsIn(namespace))).map(({ metadata }) => metadata.name);
+  const found = async () => (await admin.list(guardsIn(namespace))).map(({ metadata }) => metadata.name);
   await expect.poll(found, { timeout: PATIENT.timeoutMs }).toEqual(names);
 }
 
@@ -141,19 +135,13 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
     for (const shape of ['flags', 'variables', 'one-member', 'auto-tls']) await inForce(shape);
     expect(await answerIn('flags')).toMatch(LEADS);
     expect(await eventsOf('flags', 'AutoProtected')).toContain(`${PROTECT}=disabled`);
-    expect(await admin.text('GET', `${guardsIn('flags')}/etcd`)).toContain(
-      '"manager":"etcd-guard-auto-protect"',
-    );
+    expect(await admin.text('GET', `${guardsIn('flags')}/etcd`)).toContain('"manager":"etcd-guard-auto-protect"');
     for (const shape of WITH_SECRETS) {
-      expect(await eventsOf(shape, 'NeedsSecrets')).toContain(
-        `init etcd -n ${shape} | kubectl apply -f -`,
-      );
+      expect(await eventsOf(shape, 'NeedsSecrets')).toContain(`init etcd -n ${shape} | kubectl apply -f -`);
       expect(await cluster.metrics()).toContain(
         `etcdguard_unguarded_pods{namespace="${shape}",reason="NeedsSecrets"} 1`,
       );
-      expect((await admin.get(`/api/v1/namespaces/${shape}`)).metadata.labels).not.toHaveProperty([
-        PROTECT,
-      ]);
+      expect((await admin.get(`/api/v1/namespaces/${shape}`)).metadata.labels).not.toHaveProperty([PROTECT]);
     }
   });
 
@@ -168,12 +156,8 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
     await cluster.install('autoProtect.secrets=true', 'autoProtect.failurePolicy=Fail');
     for (const shape of WITH_SECRETS) await inForce(shape);
     expect((await inForce('flags')).metadata).toMatchObject({ generation: 1 });
-    const objects = ['/api/v1/events', `${GUARDS}/etcdguards`].map((path) =>
-      admin.text('GET', path),
-    );
-    const shown = [cluster.log, await cluster.metrics(), ...(await Promise.all(objects))].join(
-      '\n',
-    );
+    const objects = ['/api/v1/events', `${GUARDS}/etcdguards`].map((path) => admin.text('GET', path));
+    const shown = [cluster.log, await cluster.metrics(), ...(await Promise.all(objects))].join('\n');
     expect(shown).toContain('"guard":"password/etcd","verb":"create"');
     for (const content of Object.values(secrets).flatMap((data) => Object.values(data))) {
       expect(shown).not.toContain(content.split('\n')[2] ?? content);
@@ -224,21 +208,12 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
       ...guard,
       metadata: { name: 'etcd', namespace: 'password' },
     });
-    await cluster.api.kubectlWith(
-      sameName,
-      'apply',
-      '--server-side',
-      '--force-conflicts',
-      '-f',
-      '-',
-    );
+    await cluster.api.kubectlWith(sameName, 'apply', '--server-side', '--force-conflicts', '-f', '-');
     await hasGuards('script', []);
     await hasGuards('config-file', []);
     await hasGuards('auto-tls', ['mine']);
     const taken = () => admin.text('GET', `${guardsIn('password')}/etcd`);
-    await expect
-      .poll(taken, { timeout: PATIENT.timeoutMs })
-      .not.toMatch(/made-by|ownerReferences|shutdown/);
+    await expect.poll(taken, { timeout: PATIENT.timeoutMs }).not.toMatch(/made-by|ownerReferences|shutdown/);
   });
 
   it('may write its own label and its own guards, and nothing else', async () => {
@@ -254,27 +229,21 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
       ['flags', labelled(null)],
       ['kube-system', labelled('auto')],
     ] as const) {
-      await expect(own.patch(`/api/v1/namespaces/${namespace}`, patch)).rejects.toThrow(
-        'may only add the label',
-      );
+      await expect(own.patch(`/api/v1/namespaces/${namespace}`, patch)).rejects.toThrow('may only add the label');
     }
     const theirs = `${guardsIn('auto-tls')}/mine`;
     await expect(own.delete(theirs)).rejects.toThrow('may only write EtcdGuards');
-    await expect(
-      own.patch(theirs, labelled('auto-protect', 'etcd-guard.io/made-by')),
-    ).rejects.toThrow('may only write EtcdGuards');
-    const spec = { members: { addresses: { 'etcd-0': etcds.plain.member('etcd-0').address } } };
-    await expect(own.patch(`${guardsIn('flags')}/etcd`, { spec })).rejects.toThrow(
-      'may write neither',
+    await expect(own.patch(theirs, labelled('auto-protect', 'etcd-guard.io/made-by'))).rejects.toThrow(
+      'may only write EtcdGuards',
     );
+    const spec = { members: { addresses: { 'etcd-0': etcds.plain.member('etcd-0').address } } };
+    await expect(own.patch(`${guardsIn('flags')}/etcd`, { spec })).rejects.toThrow('may write neither');
     await expect(own.delete('/api/v1/namespaces/script/secrets/root')).rejects.toThrow('forbidden');
   });
 
   it('lets the whole go, and not half of it', async () => {
     await expect(scale(1)).rejects.toThrow('denied');
-    expect(
-      await cluster.api.kubectl('scale', 'sts/etcd', '-n', 'variables', '--replicas=0'),
-    ).toMatchObject({
+    expect(await cluster.api.kubectl('scale', 'sts/etcd', '-n', 'variables', '--replicas=0')).toMatchObject({
       exitCode: 0,
       stderr: expect.stringContaining('Warning'),
     });
@@ -313,9 +282,7 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
         for (const name of names) await inForce(tenant, name);
       }
       expect([...answers].filter((answer) => !LEADS.test(answer))).toEqual([]);
-      expect(await admin.text('GET', '/metrics')).not.toMatch(
-        /^apiserver_flowcontrol_rejected_requests_total/m,
-      );
+      expect(await admin.text('GET', '/metrics')).not.toMatch(/^apiserver_flowcontrol_rejected_requests_total/m);
     },
     600_000,
   );

@@ -121,12 +121,7 @@ describe('guards from a cluster, whatever fails', () => {
       // Its own certificate, whose key is in a Secret.
       selfSigned: true,
       port,
-      args: [
-        `--kubeconfig=${kubeconfig}`,
-        '--log-level=debug',
-        `--metrics-token-file=${token}`,
-        '--role-labels',
-      ],
+      args: [`--kubeconfig=${kubeconfig}`, '--log-level=debug', `--metrics-token-file=${token}`, '--role-labels'],
     });
     for (const [name, value] of Object.entries(await ownSecret())) {
       if (value.includes('PRIVATE KEY')) planted.push(...plantedKey(`own ${name}`, value));
@@ -260,9 +255,7 @@ describe('guards from a cluster, whatever fails', () => {
         apiVersion: 'rbac.authorization.k8s.io/v1',
         kind: 'Role',
         metadata: { name: 'secrets', namespace: NAMESPACE },
-        rules: [
-          { apiGroups: [''], resources: ['secrets'], resourceNames: readable, verbs: ['get'] },
-        ],
+        rules: [{ apiGroups: [''], resources: ['secrets'], resourceNames: readable, verbs: ['get'] }],
       },
       {
         apiVersion: 'rbac.authorization.k8s.io/v1',
@@ -329,9 +322,7 @@ describe('guards from a cluster, whatever fails', () => {
   }
 
   function leaks(): readonly string[] {
-    return [...said].flatMap(([where, text]) =>
-      leaksIn(text, planted).map((what) => `${where}: ${what}`),
-    );
+    return [...said].flatMap(([where, text]) => leaksIn(text, planted).map((what) => `${where}: ${what}`));
   }
 
   it('each fails in its own way, and the refusal says so', async () => {
@@ -365,9 +356,7 @@ describe('guards from a cluster, whatever fails', () => {
   /** What is logged of the Secret that somebody else has written to. */
   function mended() {
     return until('the broken Secret is noticed', () =>
-      guard.log.find(({ msg }) =>
-        /the certificate needs attention|back into the Secret/.test(String(msg)),
-      ),
+      guard.log.find(({ msg }) => /the certificate needs attention|back into the Secret/.test(String(msg))),
     );
   }
 
@@ -391,10 +380,7 @@ describe('guards from a cluster, whatever fails', () => {
 
   it('and so do the commands, which read the Secrets themselves', async () => {
     for (const output of ['table', 'json', 'yaml']) {
-      said.set(
-        `status -o ${output}`,
-        await cli('status', '-A', '--via=direct', `--output=${output}`),
-      );
+      said.set(`status -o ${output}`, await cli('status', '-A', '--via=direct', `--output=${output}`));
     }
     for (const { name } of traps) {
       const args = ['check', `${name}-0`, '--via=direct', '--output=yaml'];

@@ -102,9 +102,7 @@ describe('a certificate that looks after itself, two replicas with the rights th
   }
 
   async function caBundle(): Promise<string> {
-    const { webhooks } = configurationSchema.parse(
-      JSON.parse(await api.admin.text('GET', CONFIGURATION)),
-    );
+    const { webhooks } = configurationSchema.parse(JSON.parse(await api.admin.text('GET', CONFIGURATION)));
     return Buffer.from(webhooks[0]?.clientConfig.caBundle ?? '', 'base64').toString();
   }
 
@@ -116,9 +114,7 @@ describe('a certificate that looks after itself, two replicas with the rights th
 
   /** Reviews that the replicas have answered. */
   async function answered(): Promise<number> {
-    const counts = await Promise.all(
-      replicas.map((replica) => replica.samples('etcdguard_admission_requests_total{')),
-    );
+    const counts = await Promise.all(replicas.map((replica) => replica.samples('etcdguard_admission_requests_total{')));
     return counts.flatMap((one) => Object.values(one)).reduce((sum, count) => sum + count, 0);
   }
 
@@ -143,11 +139,7 @@ describe('a certificate that looks after itself, two replicas with the rights th
         const { 'tls.crt': cert = '', 'ca.crt': ca = '' } = await stored();
         const leaf = new X509Certificate(cert);
         const served = await Promise.all(ports.map((port) => servedBy(port)));
-        return (
-          condition(leaf) &&
-          served.every((one) => one === leaf.fingerprint256) &&
-          (await caBundle()) === ca
-        );
+        return condition(leaf) && served.every((one) => one === leaf.fingerprint256) && (await caBundle()) === ca;
       },
       { timeoutMs: 100_000, intervalMs: 200 },
     );
@@ -172,9 +164,7 @@ describe('a certificate that looks after itself, two replicas with the rights th
     const { webhooks } = configurationSchema.parse(
       JSON.parse(await api.admin.text('GET', `${CONFIGURATIONS}/by-hand`)),
     );
-    return webhooks.map(({ clientConfig: { caBundle: one } }) =>
-      Buffer.from(one, 'base64').toString(),
-    );
+    return webhooks.map(({ clientConfig: { caBundle: one } }) => Buffer.from(one, 'base64').toString());
   }
 
   it('is one for replicas that start at the same instant, and the API server trusts it', async () => {
@@ -195,9 +185,7 @@ describe('a certificate that looks after itself, two replicas with the rights th
       });
       expect(replica.log.filter(({ level }) => level === 'error')).toStrictEqual([]);
     }
-    const made = replicas
-      .flatMap(({ log }) => log)
-      .filter(({ msg }) => msg === 'made a new authority');
+    const made = replicas.flatMap(({ log }) => log).filter(({ msg }) => msg === 'made a new authority');
     expect(made).toHaveLength(1);
   });
 
@@ -215,27 +203,23 @@ describe('a certificate that looks after itself, two replicas with the rights th
   });
 
   function writes(): number {
-    return replicas.flatMap(({ log }) => log).filter(({ msg }) => msg === 'wrote the caBundle')
-      .length;
+    return replicas.flatMap(({ log }) => log).filter(({ msg }) => msg === 'wrote the caBundle').length;
   }
 
   // As a job does that deploys again and again: more often than a rival's caBundle is written over at once.
-  itOnce(
-    'is trusted again within a second, however often the webhook configuration is replaced',
-    async () => {
-      const configuration = JSON.stringify(webhookConfiguration(balancer.port, ''));
-      const before = writes();
-      for (let time = 0; time < 7; time += 1) {
-        const replaced = await api.kubectlWith(configuration, 'replace', '-f', '-');
-        expect(replaced.exitCode).toBe(0);
-        const isWritten = async (): Promise<boolean> => (await caBundle()).includes('BEGIN');
-        await until('the caBundle is written', isWritten, { timeoutMs: 1_000, intervalMs: 20 });
-      }
-      await isTrusted();
-      // Replicas see each other's writes, and leave them as they are.
-      expect(writes()).toBe(before + 7);
-    },
-  );
+  itOnce('is trusted again within a second, however often the webhook configuration is replaced', async () => {
+    const configuration = JSON.stringify(webhookConfiguration(balancer.port, ''));
+    const before = writes();
+    for (let time = 0; time < 7; time += 1) {
+      const replaced = await api.kubectlWith(configuration, 'replace', '-f', '-');
+      expect(replaced.exitCode).toBe(0);
+      const isWritten = async (): Promise<boolean> => (await caBundle()).includes('BEGIN');
+      await until('the caBundle is written', isWritten, { timeoutMs: 1_000, intervalMs: 20 });
+    }
+    await isTrusted();
+    // Replicas see each other's writes, and leave them as they are.
+    expect(writes()).toBe(before + 7);
+  });
 
   it('is trusted again when the webhook configuration is deleted and created anew', async () => {
     await api.admin.delete(CONFIGURATION);
@@ -389,14 +373,7 @@ describe('a certificate that looks after itself, two replicas with the rights th
 
     it('scripts/webhook-certs.sh makes what serves, and what patch-ca-bundle.sh takes', async () => {
       const made = join(directory.path, 'own');
-      const result = await run(
-        'webhook-certs.sh',
-        '--name',
-        '127.0.0.1',
-        '--secret',
-        'by-hand',
-        made,
-      );
+      const result = await run('webhook-certs.sh', '--name', '127.0.0.1', '--secret', 'by-hand', made);
       expect(result).toMatchObject({ exitCode: 0 });
       expect(await run('patch-ca-bundle.sh', ...NAME, join(made, 'ca.crt'))).toMatchObject({
         exitCode: 0,
@@ -406,19 +383,13 @@ describe('a certificate that looks after itself, two replicas with the rights th
       const guard = await startGuard({
         program: inject('program'),
         guards: null,
-        args: [
-          `--kubeconfig=${api.kubeconfig}`,
-          `--tls-cert=${made}/tls.crt`,
-          `--tls-key=${made}/tls.key`,
-        ],
+        args: [`--kubeconfig=${api.kubeconfig}`, `--tls-cert=${made}/tls.crt`, `--tls-key=${made}/tls.key`],
       });
       expect(await ask(guard.https, ca)).toBe(200);
       await guard.stop();
       const { type } = z
         .object({ type: z.string() })
-        .parse(
-          JSON.parse(await api.admin.text('GET', '/api/v1/namespaces/etcd-guard/secrets/by-hand')),
-        );
+        .parse(JSON.parse(await api.admin.text('GET', '/api/v1/namespaces/etcd-guard/secrets/by-hand')));
       expect(type).toBe('kubernetes.io/tls');
     });
 
@@ -434,9 +405,7 @@ describe('a certificate that looks after itself, two replicas with the rights th
       });
       // What the signer does; it need not look at the request here, whose key the leaf must have.
       await writeFile(join(directory.path, 'signer.key'), await authority.exportKey());
-      const { request } = z
-        .object({ request: z.string() })
-        .parse((await api.admin.get(`${requests}/${name}`)).spec);
+      const { request } = z.object({ request: z.string() }).parse((await api.admin.get(`${requests}/${name}`)).spec);
       await writeFile(join(directory.path, 'asked.csr'), Buffer.from(request, 'base64'));
       const { stdout: cert } = await execa(
         requireBinary('openssl'),
@@ -484,11 +453,7 @@ class Load {
   readonly #review: () => Promise<void>;
   #stopped = false;
 
-  constructor(
-    ports: readonly number[],
-    caBundle: () => Promise<string>,
-    review: () => Promise<void>,
-  ) {
+  constructor(ports: readonly number[], caBundle: () => Promise<string>, review: () => Promise<void>) {
     this.#ports = ports;
     this.#caBundle = caBundle;
     this.#review = review;

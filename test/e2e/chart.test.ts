@@ -84,9 +84,7 @@ function listPolicies(objects: Objects): ReadonlyMap<string, string> {
   const webhooks = z
     .array(z.object({ name: z.string(), failurePolicy: z.string() }))
     .parse(objects['ValidatingWebhookConfiguration/etcd-guard']?.['webhooks']);
-  return new Map(
-    webhooks.map((one) => [one.name.replace('.etcd-guard.io', ''), one.failurePolicy]),
-  );
+  return new Map(webhooks.map((one) => [one.name.replace('.etcd-guard.io', ''), one.failurePolicy]));
 }
 
 function lockRule(group: string, name: string) {
@@ -115,15 +113,10 @@ describe('the chart', () => {
     }
   });
 
-  it.each(switches)(
-    'has a value for the component %s, which gives what that gives',
-    async (name) => {
-      const values = set([switchOf(name), true]);
-      expect(plain(await chart({ values }))).toEqual(
-        plain(await renderWith(ROOT, kubectl, [...DEFAULTS, name])),
-      );
-    },
-  );
+  it.each(switches)('has a value for the component %s, which gives what that gives', async (name) => {
+    const values = set([switchOf(name), true]);
+    expect(plain(await chart({ values }))).toEqual(plain(await renderWith(ROOT, kubectl, [...DEFAULTS, name])));
+  });
 
   it('has autoProtect.secrets for the component auto-protect-secrets, and no auto-protect without its policies', async () => {
     const values = { autoProtect: { enabled: true, secrets: true } };
@@ -137,17 +130,11 @@ describe('the chart', () => {
     const flag = 'auto-protect-deletion-protection';
     const values = { autoProtect: { enabled: true, deletionProtection: true } };
     const objects = await chart({ values });
-    expect(plain(objects)).toEqual(
-      plain(await renderWith(ROOT, kubectl, [...DEFAULTS, 'auto-protect', flag])),
-    );
-    expect(workload(only(Object.values(objects), 'Deployment')).container.args).toContain(
-      `--${flag}`,
-    );
+    expect(plain(objects)).toEqual(plain(await renderWith(ROOT, kubectl, [...DEFAULTS, 'auto-protect', flag])));
+    expect(workload(only(Object.values(objects), 'Deployment')).container.args).toContain(`--${flag}`);
     await expect(chart({ values, kubernetes: '1.29.0' })).rejects.toThrow('needs Kubernetes 1.30');
     const component = [`webhook/components/${flag}`];
-    await expect(renderTogether(kubectl, ['webhook'], component)).rejects.toThrow(
-      'deletion-protection.etcd-guard.io',
-    );
+    await expect(renderTogether(kubectl, ['webhook'], component)).rejects.toThrow('deletion-protection.etcd-guard.io');
     await expect(renderTogether(kubectl, ['.'], component)).resolves.toBeDefined();
   });
 
@@ -155,27 +142,18 @@ describe('the chart', () => {
     [{}, DEFAULTS],
     [set(['webhook.etcdOnly', false]), ['match-conditions', 'deletion-protection']],
     [
-      set(
-        ['webhook.evictionFailurePolicy', 'Ignore'],
-        ['restarts.enabled', true],
-        ['hibernation.enabled', true],
-      ),
+      set(['webhook.evictionFailurePolicy', 'Ignore'], ['restarts.enabled', true], ['hibernation.enabled', true]),
       [...DEFAULTS, 'evictions-by-budget', 'hibernation', 'restarts'],
     ],
-  ])(
-    'with FailForEtcd and %j is what fail-for-etcd gives, whose webhooks come last',
-    async (others, names) => {
-      const objects = await chart({ values: { ...others, ...FAIL_FOR_ETCD } });
-      expect(plain(objects)).toEqual(
-        plain(await renderWith(ROOT, kubectl, [...names, 'fail-for-etcd'])),
-      );
-      expect([...listPolicies(objects).keys()]).toEqual([
-        ...listPolicies(await chart({ values: others })).keys(),
-        'other-pods.auto',
-        'other-claims.auto',
-      ]);
-    },
-  );
+  ])('with FailForEtcd and %j is what fail-for-etcd gives, whose webhooks come last', async (others, names) => {
+    const objects = await chart({ values: { ...others, ...FAIL_FOR_ETCD } });
+    expect(plain(objects)).toEqual(plain(await renderWith(ROOT, kubectl, [...names, 'fail-for-etcd'])));
+    expect([...listPolicies(objects).keys()]).toEqual([
+      ...listPolicies(await chart({ values: others })).keys(),
+      'other-pods.auto',
+      'other-claims.auto',
+    ]);
+  });
 
   it.each<Release>([
     { kubernetes: '1.29.9' },
@@ -199,17 +177,13 @@ describe('the chart', () => {
         restarts: { enabled: true },
       };
       const policies = [...listPolicies(await chart({ values }))];
-      expect(policies.filter(([, policy]) => policy !== 'Ignore')).toEqual(
-        closed.map((name) => [name, 'Fail']),
-      );
+      expect(policies.filter(([, policy]) => policy !== 'Ignore')).toEqual(closed.map((name) => [name, 'Fail']));
     },
   );
 
   it('takes all components together', async () => {
     const values = set(...switches.map((name) => [switchOf(name), true] as const));
-    expect(plain(await chart({ values }))).toEqual(
-      plain(await renderWith(ROOT, kubectl, [...DEFAULTS, ...switches])),
-    );
+    expect(plain(await chart({ values }))).toEqual(plain(await renderWith(ROOT, kubectl, [...DEFAULTS, ...switches])));
   });
 
   it.each([
@@ -217,9 +191,7 @@ describe('the chart', () => {
     ['secret', 'given-certificate'],
   ])('with certificate.source %s is what %s gives', async (source, name) => {
     const values = set(['certificate.source', source]);
-    expect(plain(await chart({ values }))).toEqual(
-      plain(await renderWith(ROOT, kubectl, [...DEFAULTS, name])),
-    );
+    expect(plain(await chart({ values }))).toEqual(plain(await renderWith(ROOT, kubectl, [...DEFAULTS, name])));
   });
 
   it('is what the overlay legacy gives where the server is older than 1.25', async () => {
@@ -235,9 +207,7 @@ describe('the chart', () => {
     [set(['webhook.etcdOnly', false]), '1.36.0', ['match-conditions', 'deletion-protection']],
     [set(['webhook.evictionFailurePolicy', 'Ignore']), '1.29.9', ['evictions-by-budget']],
   ])('with %j on Kubernetes %s has the components %j', async (values, kubernetes, names) => {
-    expect(plain(await chart({ values, kubernetes }))).toEqual(
-      plain(await renderWith(ROOT, kubectl, names)),
-    );
+    expect(plain(await chart({ values, kubernetes }))).toEqual(plain(await renderWith(ROOT, kubectl, names)));
   });
 
   it('leaves the namespace to Helm where it is that of the release', async () => {
@@ -251,10 +221,7 @@ describe('values of the chart', () => {
   const digest = `sha256:${'0123456789abcdef'.repeat(4)}`;
 
   it.each([
-    [
-      { repository: 'registry.example.com:5000/etcd-guard' },
-      /^registry.example.com:5000\/etcd-guard:\d/,
-    ],
+    [{ repository: 'registry.example.com:5000/etcd-guard' }, /^registry.example.com:5000\/etcd-guard:\d/],
     [{ tag: '1.2.3' }, /^etcd-guard:1\.2\.3$/],
     [{ tag: '1.2.3', digest }, new RegExp(`^etcd-guard@${digest}$`)],
   ])('%j names the image', async (image, expected) => {
@@ -277,14 +244,9 @@ describe('values of the chart', () => {
       image: { pullPolicy: 'Always' },
     };
     const { spec, pod, container } = workload(only(await manifests({ values }), 'Deployment'));
-    const { replicaCount, podLabels, podAnnotations, extraArgs, image, resources, ...ofPod } =
-      values;
+    const { replicaCount, podLabels, podAnnotations, extraArgs, image, resources, ...ofPod } = values;
     expect(spec.replicas).toBe(replicaCount);
-    const tolerations = [
-      { tolerationSeconds: 30 },
-      { tolerationSeconds: 30 },
-      ...values.tolerations,
-    ];
+    const tolerations = [{ tolerationSeconds: 30 }, { tolerationSeconds: 30 }, ...values.tolerations];
     expect(pod).toMatchObject({ ...ofPod, tolerations });
     expect(spec.template.metadata).toMatchObject({
       labels: podLabels,
@@ -300,9 +262,7 @@ describe('values of the chart', () => {
     const other = await chart({ values: { priorityClassName: 'important' } });
     expect(JSON.stringify(other)).not.toContain('system-cluster-critical');
     expect(JSON.stringify(other['ResourceQuota/critical-pods'])).toContain('"important"');
-    expect(await chart({ values: { priorityClassName: '' } })).not.toHaveProperty([
-      'ResourceQuota/critical-pods',
-    ]);
+    expect(await chart({ values: { priorityClassName: '' } })).not.toHaveProperty(['ResourceQuota/critical-pods']);
   });
 
   it('say what the webhook does', async () => {
@@ -332,11 +292,7 @@ describe('values of the chart', () => {
     const own = { key: 'kubernetes.io/metadata.name', operator: 'NotIn', values: ['etcd-guard'] };
     const automatic = { key: 'etcd-guard.io/protect', operator: 'In', values: ['auto'] };
     const protectedOnes = {
-      matchExpressions: [
-        { key: 'tier', operator: 'In', values: ['data'] },
-        ...namespaceSelector.matchExpressions,
-        own,
-      ],
+      matchExpressions: [{ key: 'tier', operator: 'In', values: ['data'] }, ...namespaceSelector.matchExpressions, own],
     };
     expect(only(objects, 'ValidatingWebhookConfiguration')['webhooks']).toMatchObject([
       { namespaceSelector: protectedOnes },
@@ -381,11 +337,7 @@ describe('values of the chart', () => {
   it('name what else can be locked, which the guard may then read, except for Secrets', async () => {
     const resources = ['cronjobs.batch', 'secrets', 'ingresses.networking.k8s.io'];
     const objects = await chart({ values: { exclusiveLocks: { enabled: true, resources } } });
-    const rules = [
-      lockRule('batch', 'cronjobs'),
-      lockRule('', 'secrets'),
-      lockRule('networking.k8s.io', 'ingresses'),
-    ];
+    const rules = [lockRule('batch', 'cronjobs'), lockRule('', 'secrets'), lockRule('networking.k8s.io', 'ingresses')];
     expect(objects['ValidatingWebhookConfiguration/etcd-guard-locks']).toMatchObject({
       webhooks: [{ rules: expect.arrayContaining(rules) }, {}],
     });

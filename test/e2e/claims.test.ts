@@ -22,8 +22,7 @@ const PODS = '/api/v1/namespaces/default/pods';
 const STATEFUL_SETS = '/apis/apps/v1/namespaces/default/statefulsets';
 const GUARDS = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards';
 const DRY_RUN = { dryRun: ['All'] };
-const CONFIGURATION =
-  '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard';
+const CONFIGURATION = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard';
 const configurationSchema = z.object({ webhooks: z.array(z.looseObject({ name: z.string() })) });
 
 /**
@@ -99,13 +98,10 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
   it('stay in phase Lost while their members serve', async () => {
     const claims = db.etcd.members.map(({ name }) => claimOf(name));
     const setPhase = (phase: string) =>
-      Promise.all(
-        claims.map((name) => api.admin.patch(`${CLAIMS}/${name}/status`, { status: { phase } })),
-      );
+      Promise.all(claims.map((name) => api.admin.patch(`${CLAIMS}/${name}/status`, { status: { phase } })));
     await setPhase('Lost');
     try {
-      for (const claim of claims)
-        expect(await remove(claim)).toContain('Its PersistentVolume is gone');
+      for (const claim of claims) expect(await remove(claim)).toContain('Its PersistentVolume is gone');
     } finally {
       await setPhase('Bound');
     }
@@ -116,8 +112,7 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
     const { name = '', id = '' } = follower ?? {};
     await db.etcd.put('before', 'kept');
     const refusal = await remove(`data-${name}`);
-    const [, commands = ''] =
-      /Next: to replace the member and its volume:\n(.+)/.exec(refusal) ?? [];
+    const [, commands = ''] = /Next: to replace the member and its volume:\n(.+)/.exec(refusal) ?? [];
     expect(commands).toContain(`member remove ${id} && `);
     const shell = await RunbookShell.open(api, db.etcd, inject('program'));
     // For its first five seconds etcd takes a cluster for too unhealthy to lose a member.
@@ -270,10 +265,7 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
       await down.apply();
       await down.etcd.killMember('down-1');
       await down.etcd.killMember('down-2');
-      await until(
-        'dead members may be replaced',
-        async () => (await mayGo('down-1')) && mayGo('down-2'),
-      );
+      await until('dead members may be replaced', async () => (await mayGo('down-1')) && mayGo('down-2'));
       // While no guard runs, only the deletions of pods wait for it.
       const { webhooks } = configurationSchema.parse(await api.admin.get(CONFIGURATION));
       await api.admin.patch(CONFIGURATION, {
@@ -315,9 +307,7 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
     for (const { metadata } of claims) {
       if (metadata.deletionTimestamp === undefined) continue;
       // Refused while another one is being replaced.
-      await api.admin
-        .delete(`${PODS}/${metadata.name.replace('data-', '')}`)
-        .catch(() => undefined);
+      await api.admin.delete(`${PODS}/${metadata.name.replace('data-', '')}`).catch(() => undefined);
     }
   }
 

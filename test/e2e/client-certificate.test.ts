@@ -4,12 +4,7 @@ import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { stringify } from 'yaml';
 import { PROTECTED, webhookConfiguration } from '../harness/admission-webhook.ts';
 import { CertificateAuthority } from '../harness/certificates.ts';
-import {
-  deleteReview,
-  guardFile,
-  startGuard,
-  type GuardProcess,
-} from '../harness/guard-process.ts';
+import { deleteReview, guardFile, startGuard, type GuardProcess } from '../harness/guard-process.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import { freePort } from '../harness/loopback.ts';
 import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
@@ -76,9 +71,7 @@ describe('an API server that presents a certificate', () => {
       webhookConfiguration(port, guard.ca),
     );
     const merge = { metadata: { labels: PROTECTED } };
-    const namespace = await until('the namespace', () =>
-      admin.request('GET', '/api/v1/namespaces/default'),
-    );
+    const namespace = await until('the namespace', () => admin.request('GET', '/api/v1/namespaces/default'));
     await admin.request('PUT', '/api/v1/namespaces/default', {
       ...namespace,
       metadata: { ...namespace.metadata, ...merge.metadata },

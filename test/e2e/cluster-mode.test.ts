@@ -14,13 +14,7 @@ import {
   type GuardProcess,
   type LogLine,
 } from '../harness/guard-process.ts';
-import {
-  GuardedCluster,
-  ledgerIn,
-  nodeOf,
-  type Entry,
-  type GuardedEtcd,
-} from '../harness/guarded-cluster.ts';
+import { GuardedCluster, ledgerIn, nodeOf, type Entry, type GuardedEtcd } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
 import { KubeError, type KubeObject } from '../harness/kube-client.ts';
 import type { KubeletOptions } from '../harness/kubelet.ts';
@@ -113,14 +107,11 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
   async function may(verb: string, what: string): Promise<boolean> {
     const [resource, subresource] = what.split('/');
     const group = resource === 'etcdguards' ? 'etcd-guard.io' : '';
-    const { status } = await api.admin.create(
-      '/apis/authorization.k8s.io/v1/subjectaccessreviews',
-      {
-        apiVersion: 'authorization.k8s.io/v1',
-        kind: 'SubjectAccessReview',
-        spec: { user: GUARD_USER, resourceAttributes: { verb, group, resource, subresource } },
-      },
-    );
+    const { status } = await api.admin.create('/apis/authorization.k8s.io/v1/subjectaccessreviews', {
+      apiVersion: 'authorization.k8s.io/v1',
+      kind: 'SubjectAccessReview',
+      spec: { user: GUARD_USER, resourceAttributes: { verb, group, resource, subresource } },
+    });
     return status?.['allowed'] === true;
   }
 
@@ -159,9 +150,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
 
   /** Waits for an Event of this reason on the object. */
   function event(uid: string, reason: string): Promise<Event> {
-    return until(`an Event ${reason}`, async () =>
-      (await eventsOf(uid)).find((one) => one.reason === reason),
-    );
+    return until(`an Event ${reason}`, async () => (await eventsOf(uid)).find((one) => one.reason === reason));
   }
 
   it('come with the rights that the guard uses, and no others', async () => {
@@ -194,9 +183,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
     const answers = await Promise.all(
       asked.map(async ([verb, what]) => ((await may(verb, what)) ? [`${verb} ${what}`] : [])),
     );
-    expect(answers.flat()).toStrictEqual(
-      asked.slice(0, 14).map(([verb, what]) => `${verb} ${what}`),
-    );
+    expect(answers.flat()).toStrictEqual(asked.slice(0, 14).map(([verb, what]) => `${verb} ${what}`));
   });
 
   describe('Events', () => {
@@ -218,12 +205,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
       const row = /Warning +LeaderProtected +\S.* +etcd-guard +Delete of etcd-\d by/;
       expect((await api.kubectl('describe', `pod/${leader.name}`)).stdout).toMatch(row);
       expect((await api.kubectl('describe', 'etcdguard/etcd')).stdout).toMatch(row);
-      const { stdout } = await api.kubectl(
-        'get',
-        'events',
-        '--field-selector',
-        'source=etcd-guard',
-      );
+      const { stdout } = await api.kubectl('get', 'events', '--field-selector', 'source=etcd-guard');
       expect(stdout).toMatch(new RegExp(`Warning +LeaderProtected +pod/${leader.name} +Delete of`));
       expect(stdout).toMatch(/Warning +LeaderProtected +etcdguard\/etcd +Delete of/);
     });
@@ -265,9 +247,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
         other.process.signal('SIGTERM');
         await other.process.exit;
         const lines = spoken(other);
-        expect(lines).toMatchObject([
-          { level: 'warn', msg: 'could not write Events; no answer depends on them' },
-        ]);
+        expect(lines).toMatchObject([{ level: 'warn', msg: 'could not write Events; no answer depends on them' }]);
         expect(JSON.stringify(lines)).toMatch(/missing permission .*\\"create\\" on \\"events\\"/);
       } finally {
         await other.stop();
@@ -284,9 +264,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
       expect(refusal.stderr).toContain(
         `Error from server (Forbidden): ${REFUSED}${leader.name} leads etcd cluster default/etcd.\nNext: evict it, `,
       );
-      expect(refusal.stderr).toMatch(
-        new RegExp(`\\[member ${leader.id}, term \\d+; 3/3 voters healthy, quorum 2]$`),
-      );
+      expect(refusal.stderr).toMatch(new RegExp(`\\[member ${leader.id}, term \\d+; 3/3 voters healthy, quorum 2]$`));
       expect(refusal.stderr).toContain(`Or delete a follower: ${first.name}, ${second.name}.`);
       expect(await entries()).toStrictEqual([]);
       await stays(leader);
@@ -307,9 +285,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
       const refused = await etcd.remove(second.name);
       expect(refused).toMatchObject({ exitCode: 1, stdout: '' });
       expect(refused.stderr).toContain(`Error from server (Forbidden): ${REFUSED}${second.name} `);
-      expect(refused.stderr).toContain(
-        `Without ${second.name}, etcd cluster default/etcd would keep 1 `,
-      );
+      expect(refused.stderr).toContain(`Without ${second.name}, etcd cluster default/etcd would keep 1 `);
       expect((await etcd.remove(leader.name)).stderr).toContain(`${leader.name} leads`);
       await stays(second);
       await stays(leader);
@@ -348,9 +324,10 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
         reason: 'PreconditionStale',
       });
       const { metadata } = await api.admin.get(path);
-      await expect(
-        api.admin.delete(path, { preconditions: { uid: metadata.uid } }),
-      ).rejects.toMatchObject({ code: 403, reason: 'Forbidden' });
+      await expect(api.admin.delete(path, { preconditions: { uid: metadata.uid } })).rejects.toMatchObject({
+        code: 403,
+        reason: 'Forbidden',
+      });
       expect(await entries()).toStrictEqual([]);
       await stays(leader);
     });
@@ -409,9 +386,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
           if (at % 10 === 9) return leader;
           return at % 2 === 0 ? first : second;
         });
-        const granted = await Promise.all(
-          targets.map(async ({ name }) => ((await wasDeleted(name)) ? [name] : [])),
-        );
+        const granted = await Promise.all(targets.map(async ({ name }) => ((await wasDeleted(name)) ? [name] : [])));
         const gone = [...new Set(granted.flat())];
         expect(gone, `round ${round}`).toHaveLength(1);
         expect(gone).not.toContain(leader.name);
@@ -428,35 +403,25 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
       const { first, second } = await etcd.roles();
       const reviews = await Promise.all([reviewOf(first), reviewOf(second)]);
       const names = [first.name, second.name];
-      const answers = await Promise.all(
-        Array.from({ length: 50 }, (_, at) => ask(at >> 1, reviews[at % 2])),
-      );
-      const granted = names.filter((_, which) =>
-        answers.some(({ allowed }, at) => at % 2 === which && allowed),
-      );
+      const answers = await Promise.all(Array.from({ length: 50 }, (_, at) => ask(at >> 1, reviews[at % 2])));
+      const granted = names.filter((_, which) => answers.some(({ allowed }, at) => at % 2 === which && allowed));
       expect(granted).toHaveLength(1);
       expect(await entries()).toMatchObject([{ pod: granted[0], reason: 'Spared' }]);
     });
 
-    it.each([1, 2])(
-      'of an eviction of the leader and deletes of the followers let one go (round %i)',
-      async () => {
-        const { leader, first, second } = await etcd.roles();
-        const reviews = [
-          evictionReview(leader.name),
-          ...(await Promise.all([reviewOf(first), reviewOf(second)])),
-        ];
-        const answers = await Promise.all(
-          Array.from({ length: 30 }, (_, at) => ask(Math.floor(at / 3), reviews[at % 3])),
-        );
-        const granted = [leader, first, second].filter((_, which) =>
-          answers.some(({ allowed }, at) => at % 3 === which && allowed),
-        );
-        expect(granted.length).toBeLessThanOrEqual(1);
-        const reserved = await entries();
-        expect(reserved.map(({ pod }) => pod)).toStrictEqual(granted.map(({ name }) => name));
-      },
-    );
+    it.each([1, 2])('of an eviction of the leader and deletes of the followers let one go (round %i)', async () => {
+      const { leader, first, second } = await etcd.roles();
+      const reviews = [evictionReview(leader.name), ...(await Promise.all([reviewOf(first), reviewOf(second)]))];
+      const answers = await Promise.all(
+        Array.from({ length: 30 }, (_, at) => ask(Math.floor(at / 3), reviews[at % 3])),
+      );
+      const granted = [leader, first, second].filter((_, which) =>
+        answers.some(({ allowed }, at) => at % 3 === which && allowed),
+      );
+      expect(granted.length).toBeLessThanOrEqual(1);
+      const reserved = await entries();
+      expect(reserved.map(({ pod }) => pod)).toStrictEqual(granted.map(({ name }) => name));
+    });
   });
 
   /** To one replica or the other. */
@@ -506,9 +471,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
   /** How many Status requests the first replica has had answered. */
   async function statusRequests(): Promise<number> {
     const samples = await replicas[0].samples('etcdguard_etcd_request_duration_seconds_count');
-    return (
-      samples['etcdguard_etcd_request_duration_seconds_count{method="Status",outcome="ok"}'] ?? 0
-    );
+    return samples['etcdguard_etcd_request_duration_seconds_count{method="Status",outcome="ok"}'] ?? 0;
   }
 
   /** Waits until both replicas refuse this deletion in these words: rights take effect with a delay. */
@@ -547,11 +510,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
 
     it('is refused without the right to read its Secret, and without the Secret', async () => {
       await bothSay(follower, `Secret default/${SECRET} (spec.members.tls) can't be read`);
-      const { exitCode } = await api.kubectl(
-        'apply',
-        '-f',
-        `${MANIFESTS}components/secrets/secrets-role.yaml`,
-      );
+      const { exitCode } = await api.kubectl('apply', '-f', `${MANIFESTS}components/secrets/secrets-role.yaml`);
       expect(exitCode).toBe(0);
       await bothSay(follower, `Secret default/${SECRET} (spec.members.tls) does not exist`);
     });
@@ -559,9 +518,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
     it('is asked with the Secret as it is now, however often that is rotated', async () => {
       const { caFile, certFile, keyFile } = secure.etcd.certificates ?? {};
       if (!caFile || !certFile || !keyFile) throw new Error('no certificates');
-      const [ca, crt, key] = await Promise.all(
-        [caFile, certFile, keyFile].map((file) => readFile(file, 'utf8')),
-      );
+      const [ca, crt, key] = await Promise.all([caFile, certFile, keyFile].map((file) => readFile(file, 'utf8')));
       const right = { 'ca.crt': ca ?? '', 'tls.crt': crt ?? '', 'tls.key': key ?? '' };
       const stranger = await CertificateAuthority.create('stranger');
       const strange = await stranger.issue({ commonName: 'client' });

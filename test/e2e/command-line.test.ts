@@ -6,12 +6,7 @@ import { parse, parseAllDocuments, stringify } from 'yaml';
 import { z } from 'zod';
 import { PROTECTED, REFUSED, webhookConfiguration } from '../harness/admission-webhook.ts';
 import { runCommand, runProgram } from '../harness/command-line.ts';
-import {
-  startEtcdCluster,
-  type CommandResult,
-  type EtcdCluster,
-  type EtcdMember,
-} from '../harness/etcd-cluster.ts';
+import { startEtcdCluster, type CommandResult, type EtcdCluster, type EtcdMember } from '../harness/etcd-cluster.ts';
 import { etcdPod } from '../harness/etcd-pods.ts';
 import { startGuard, type GuardProcess } from '../harness/guard-process.ts';
 import { GUARD_USER, install } from '../harness/guarded-cluster.ts';
@@ -57,9 +52,7 @@ const itemsSchema = z.object({
       spec: z.looseObject({}),
       status: z.looseObject({
         conditions: z
-          .array(
-            z.looseObject({ type: z.string(), reason: z.string(), lastTransitionTime: z.string() }),
-          )
+          .array(z.looseObject({ type: z.string(), reason: z.string(), lastTransitionTime: z.string() }))
           .optional(),
       }),
       pods: z.array(z.looseObject({ pod: z.string(), message: z.string() })),
@@ -100,13 +93,7 @@ describe('the command line against a cluster', () => {
     await contexts(api.kubeconfig, kubeconfig);
     const { name } = await etcd.leader();
     await until('the webhook is in force', async () => {
-      const { stderr } = await api.kubectl(
-        'delete',
-        'pod',
-        name,
-        `--namespace=${NAMESPACE}`,
-        '--dry-run=server',
-      );
+      const { stderr } = await api.kubectl('delete', 'pod', name, `--namespace=${NAMESPACE}`, '--dry-run=server');
       return stderr.includes(REFUSED);
     });
   });
@@ -242,9 +229,7 @@ describe('the command line against a cluster', () => {
         },
       ]);
       expect(items[0]?.metadata).not.toHaveProperty('managedFields');
-      const times = items[0]?.status.conditions?.map(
-        ({ lastTransitionTime }) => lastTransitionTime,
-      );
+      const times = items[0]?.status.conditions?.map(({ lastTransitionTime }) => lastTransitionTime);
       expect(times?.[0]).toBe(since);
       expect(times?.[1]).not.toBe(since);
       expect(items[0]?.status.conditions?.[2]).toMatchObject({
@@ -259,10 +244,7 @@ describe('the command line against a cluster', () => {
       const title = /^shop\/etcd +etcd-\d +3\/3 +2 +1$/m;
       expect((await etcdGuard(['status'])).stdout).toMatch(title);
       expect((await etcdGuard(['status', 'etcd', '-A', '--context=bare'])).stdout).toMatch(title);
-      const named = await etcdGuard(
-        ['status', '-n', NAMESPACE, '--context=bare', `--kubeconfig=${kubeconfig}`],
-        {},
-      );
+      const named = await etcdGuard(['status', '-n', NAMESPACE, '--context=bare', `--kubeconfig=${kubeconfig}`], {});
       expect(named.stdout).toMatch(title);
       expect(await etcdGuard(['status', '--context=bare'])).toStrictEqual({
         exitCode: 0,
@@ -305,9 +287,7 @@ describe('the command line against a cluster', () => {
       await api.apply(guardOf('empty', 'nobody'));
       const result = await etcdGuard(['status', 'empty']);
       expect(result).toMatchObject({ exitCode: 3, stderr: '' });
-      expect(result.stdout).toContain(
-        '\nshop/empty: No pod of this namespace matches spec.selector (app=nobody).\n',
-      );
+      expect(result.stdout).toContain('\nshop/empty: No pod of this namespace matches spec.selector (app=nobody).\n');
       await api.admin.delete(`${GUARDS}/empty`);
     });
 
@@ -358,10 +338,7 @@ describe('the command line against a cluster', () => {
           operation: 'delete',
           decision,
           reason,
-          message:
-            decision === 'deny'
-              ? message
-              : `The API server and its webhooks would allow removing ${name}.`,
+          message: decision === 'deny' ? message : `The API server and its webhooks would allow removing ${name}.`,
           warnings,
           leader: null,
           term: null,
@@ -486,10 +463,7 @@ describe('the command line against a cluster', () => {
     return etcd.members.map(({ name }) => `${of}-${name}`);
   }
 
-  function checkNodes(
-    nodes: readonly string[],
-    ...more: readonly string[]
-  ): Promise<CommandResult> {
+  function checkNodes(nodes: readonly string[], ...more: readonly string[]): Promise<CommandResult> {
     return etcdGuard(['check', ...nodes.map((node) => `node/${node}`), ...more]);
   }
 
@@ -508,17 +482,13 @@ describe('the command line against a cluster', () => {
         ...SPREAD.flatMap((of) => [
           namespace(of, PROTECTED),
           guardOf('etcd', 'etcd', of),
-          ...etcd.members.map((one) =>
-            etcdPod(one, { nodeName: `${of}-${one.name}`, namespace: of }),
-          ),
+          ...etcd.members.map((one) => etcdPod(one, { nodeName: `${of}-${one.name}`, namespace: of })),
         ]),
       );
       for (const of of SPREAD) for (const member of etcd.members) await runs(member, of);
     });
 
-    afterAll(() =>
-      api.kubectl('delete', 'etcdguards', '-A', '--field-selector=metadata.namespace!=shop'),
-    );
+    afterAll(() => api.kubectl('delete', 'etcdguards', '-A', '--field-selector=metadata.namespace!=shop'));
 
     it('names who takes over leadership, puts the leader last, and moves nothing', async () => {
       const { name: leader } = await etcd.leader();
@@ -635,9 +605,7 @@ describe('the command line against a cluster', () => {
       );
       const check = await etcdGuard(['check', 'etcd-0'], nobody);
       expect(check).toMatchObject({ exitCode: 3, stdout: '' });
-      expect(check.stderr).toMatch(
-        /^etcd-guard: missing permission "get" on "pods" in namespace shop: /,
-      );
+      expect(check.stderr).toMatch(/^etcd-guard: missing permission "get" on "pods" in namespace shop: /);
     });
 
     it('who may not read the Secret has the API server asked', async () => {
@@ -786,9 +754,7 @@ describe('the command line against a cluster', () => {
       const beside = await etcdGuard(['handoff', '-y']);
       expect(beside).toMatchObject({ exitCode: 1, stdout: '' });
       expect(beside.stderr).toMatch(
-        new RegExp(
-          `a hand-off from ${leader.name} is under way already \\(for \\d+ s\\); try again later\n$`,
-        ),
+        new RegExp(`a hand-off from ${leader.name} is under way already \\(for \\d+ s\\); try again later\n$`),
       );
       expect((await etcd.leader()).id).toBe(leader.id);
       await clearLedger();
@@ -832,9 +798,7 @@ describe('the command line against a cluster', () => {
   describe('from where members can’t be reached', () => {
     beforeAll(async () => {
       doors = await Promise.all(etcd.members.map(({ address }) => door(address)));
-      const addresses = Object.fromEntries(
-        etcd.members.map(({ name }, index) => [name, doors[index]?.address]),
-      );
+      const addresses = Object.fromEntries(etcd.members.map(({ name }, index) => [name, doors[index]?.address]));
       await api.admin.patch(`${GUARDS}/etcd`, { spec: { members: { addresses } } });
       // The guard goes in before the doors are shut.
       const { leader } = await roles();
@@ -856,9 +820,7 @@ describe('the command line against a cluster', () => {
         guard: 'etcd',
         decision: 'deny',
         reason: 'LeaderProtected',
-        message: expect.stringContaining(
-          `${leader.name} leads etcd cluster shop/etcd.\nNext: evict it`,
-        ),
+        message: expect.stringContaining(`${leader.name} leads etcd cluster shop/etcd.\nNext: evict it`),
         via: 'webhook',
       });
       const allowed = await etcdGuard(['check', follower.name]);
@@ -938,11 +900,9 @@ describe('the command line against a cluster', () => {
   });
 
   it('status --watch outlasts the API server', async () => {
-    const watching = await ManagedProcess.start(
-      process.execPath,
-      [inject('program'), 'status', '--watch'],
-      { env: { ...process.env, KUBECONFIG: kubeconfig } },
-    );
+    const watching = await ManagedProcess.start(process.execPath, [inject('program'), 'status', '--watch'], {
+      env: { ...process.env, KUBECONFIG: kubeconfig },
+    });
     await watching.waitForOutput(/DELETE NOW/);
     await api.restart(async () => {
       await watching.waitForOutput(/etcd-guard: .*can't reach/);
@@ -964,9 +924,7 @@ describe('the command line against a cluster', () => {
     expect(lost.stdout).toContain(
       '\nshop/etcd: Voters and quorum are those of the last member list that a quorum agreed on',
     );
-    expect(lost.stdout).toMatch(
-      new RegExp(`^${survivor?.name ?? ''} +names no leader +deny \\(QuorumLost\\)$`, 'm'),
-    );
+    expect(lost.stdout).toMatch(new RegExp(`^${survivor?.name ?? ''} +names no leader +deny \\(QuorumLost\\)$`, 'm'));
     expect(lost.stdout).toMatch(/^etcd-2 +connection refused +deny \(QuorumLost\)$/m);
     expect(lost.stdout).toContain(
       'shop/etcd: No quorum of voters agrees on a member list. Voters answer, but none reports a leader.\n',

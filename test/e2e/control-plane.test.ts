@@ -81,9 +81,7 @@ describe(
         { reject: false },
       );
       expect(exitCode).toBe(0);
-      expect(stdout).toMatch(
-        new RegExp(`^Order: cp-\\d, then cp-\\d, then ${leader}, each once`, 'm'),
-      );
+      expect(stdout).toMatch(new RegExp(`^Order: cp-\\d, then cp-\\d, then ${leader}, each once`, 'm'));
     });
 
     it('is recognised by init, which prints what its API server takes', async () => {

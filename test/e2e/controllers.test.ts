@@ -172,9 +172,7 @@ describe('what controllers delete', { timeout: 180_000 }, () => {
       expect(left).toContain(leader);
       for (const name of left) {
         const reason = name === leader ? 'LeaderProtected' : 'QuorumAtRisk';
-        await until(`${name} is refused with ${reason}`, () =>
-          refusalsOf(name, since).includes(reason),
-        );
+        await until(`${name} is refused with ${reason}`, () => refusalsOf(name, since).includes(reason));
         const reasons = refusalsOf(name, since);
         const first = reasons.indexOf(reason);
         // A proof needs the member that has just been let go, and finds it stopping.
@@ -182,8 +180,7 @@ describe('what controllers delete', { timeout: 180_000 }, () => {
         const after = reasons.slice(first).map(() => reason);
         expect({ name, reasons }).toStrictEqual({ name, reasons: [...before, ...after] });
       }
-      for (const { metadata } of await db.pods())
-        expect(metadata.deletionTimestamp).toBeUndefined();
+      for (const { metadata } of await db.pods()) expect(metadata.deletionTimestamp).toBeUndefined();
       await db.etcd.put('still', 'writable');
       return left;
     }

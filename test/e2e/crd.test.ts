@@ -10,11 +10,7 @@ import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserve
 import { KubeError, type KubeObject } from '../harness/kube-client.ts';
 import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { hasCel } from '../harness/server-abilities.ts';
-import {
-  DEFAULT_SPEC,
-  FULL_SPEC,
-  INVALID_SPECS,
-} from '../kubernetes/guards/guard-resource-specs.ts';
+import { DEFAULT_SPEC, FULL_SPEC, INVALID_SPECS } from '../kubernetes/guards/guard-resource-specs.ts';
 
 const GUARDS = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards';
 const MANIFESTS = fileURLToPath(new URL('../../deploy/webhook/', import.meta.url));
@@ -124,10 +120,7 @@ describe('EtcdGuards on a real API server', () => {
   it('get their defaults', async () => {
     const minimal = await api.admin.create(GUARDS, guard('minimal'));
     expect(minimal.spec).toEqual({ selector, ...DEFAULT_SPEC });
-    const partial = await api.admin.create(
-      GUARDS,
-      guard('partial', { selector, policy: { quorum: 'Warn' } }),
-    );
+    const partial = await api.admin.create(GUARDS, guard('partial', { selector, policy: { quorum: 'Warn' } }));
     expect(partial.spec?.['policy']).toEqual({ ...DEFAULT_SPEC.policy, quorum: 'Warn' });
   });
 
@@ -160,14 +153,11 @@ describe('EtcdGuards on a real API server', () => {
     return withoutIndexes(await creating.then(() => 'created', String));
   }
 
-  it.each(INVALID_SPECS.filter(({ cel }) => cel === undefined))(
-    'are refused with $name',
-    async ({ spec, field }) => {
-      const answer = await answerTo(spec);
-      expect(answer).toContain('EtcdGuard.etcd-guard.io "invalid" is invalid: ');
-      expect(answer).toContain(withoutIndexes(`${field}: `));
-    },
-  );
+  it.each(INVALID_SPECS.filter(({ cel }) => cel === undefined))('are refused with $name', async ({ spec, field }) => {
+    const answer = await answerTo(spec);
+    expect(answer).toContain('EtcdGuard.etcd-guard.io "invalid" is invalid: ');
+    expect(answer).toContain(withoutIndexes(`${field}: `));
+  });
 
   it.each(INVALID_SPECS.filter(({ cel }) => cel === true))(
     'are refused by CEL, or else by the program, with $name',
@@ -182,29 +172,26 @@ describe('EtcdGuards on a real API server', () => {
     { given: [], callers: [] },
     { given: ['kate'], callers: ['kate'] },
     { given: ['kate', 'Controllers'], callers: ['kate', 'Controllers'] },
-  ])(
-    'have the callers that a server-side apply gives, from $given on',
-    async ({ given, callers }) => {
-      const name = `applied-${callers.length}-${given?.length ?? 'default'}`;
-      const applied = async (handOff: readonly string[] | undefined): Promise<unknown> => {
-        const document = guard(name, { selector, ...(handOff && { policy: { handOff } }) });
-        const asked = await api.kubectlWith(
-          JSON.stringify(document),
-          'apply',
-          '--server-side',
-          '--filename=-',
-          '--output=jsonpath={.spec.policy.handOff}',
-        );
-        expect(asked).toMatchObject({ exitCode: 0 });
-        return JSON.parse(asked.stdout);
-      };
-      expect(await applied(given)).toEqual(callers);
-      for (const next of [['jane'], ['Controllers', 'jane'], [], ['Evictions']]) {
-        expect(await applied(next)).toEqual(next);
-      }
-      expect(await applied(given)).toEqual(callers);
-    },
-  );
+  ])('have the callers that a server-side apply gives, from $given on', async ({ given, callers }) => {
+    const name = `applied-${callers.length}-${given?.length ?? 'default'}`;
+    const applied = async (handOff: readonly string[] | undefined): Promise<unknown> => {
+      const document = guard(name, { selector, ...(handOff && { policy: { handOff } }) });
+      const asked = await api.kubectlWith(
+        JSON.stringify(document),
+        'apply',
+        '--server-side',
+        '--filename=-',
+        '--output=jsonpath={.spec.policy.handOff}',
+      );
+      expect(asked).toMatchObject({ exitCode: 0 });
+      return JSON.parse(asked.stdout);
+    };
+    expect(await applied(given)).toEqual(callers);
+    for (const next of [['jane'], ['Controllers', 'jane'], [], ['Evictions']]) {
+      expect(await applied(next)).toEqual(next);
+    }
+    expect(await applied(given)).toEqual(callers);
+  });
 
   it('are refused by kubectl when a field is misspelt, and pruned when nobody looks', async () => {
     const misspelt = guard('misspelt', { selector, policy: { quorom: 'Warn' }, polcy: {} });
@@ -289,10 +276,7 @@ describe('EtcdGuards on a real API server', () => {
 
     it.each([
       ['an entry without a time', { disruptedPods: { a: { pod: 'a', by: 'b', reason: 'C' } } }],
-      [
-        'an entry of no time',
-        { disruptedPods: { a: { pod: 'a', by: 'b', reason: 'C', time: 'today' } } },
-      ],
+      ['an entry of no time', { disruptedPods: { a: { pod: 'a', by: 'b', reason: 'C', time: 'today' } } }],
       ['a member that is neither well nor unwell', { members: [{ health: 'Fine' }] }],
       ['a decimal id', { members: [{ health: 'Healthy', id: '18446744073709551615' }] }],
     ])('is refused with %s', async (_, content) => {
@@ -311,16 +295,7 @@ describe('EtcdGuards on a real API server', () => {
         const { stdout } = await api.kubectl('get', kind, 'printed');
         const rows = stdout.split('\n').map((line) => line.split(/ {2,}/));
         expect(rows).toEqual([
-          [
-            'NAME',
-            'LEADER',
-            'HEALTHY',
-            'QUORUM',
-            'DISRUPTIONS ALLOWED',
-            'AGE',
-            'REASON',
-            'LAST CHECK',
-          ],
+          ['NAME', 'LEADER', 'HEALTHY', 'QUORUM', 'DISRUPTIONS ALLOWED', 'AGE', 'REASON', 'LAST CHECK'],
           ['printed', 'etcd-0', '3/3', '2', '1', age, 'NamespaceNotLabelled', '12m'],
         ]);
       }

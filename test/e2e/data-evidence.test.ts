@@ -1,15 +1,6 @@
 import { readFile, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import {
-  afterAll,
-  afterEach,
-  beforeAll,
-  describe,
-  expect,
-  inject,
-  it,
-  onTestFinished,
-} from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
 import { CertificateAuthority } from '../harness/certificates.ts';
 import { bindClaim, CLAIM_PROTECTION, claimOf, CLAIMS, onClaims } from '../harness/claims.ts';
 import { raiseAlarm } from '../harness/etcd-alarms.ts';
@@ -83,9 +74,7 @@ async function readHealth(guard: string): Promise<unknown> {
 
 /** Deletes a member's claim as a dry run. Returns the denial, or ALLOWED. */
 function tryDeleteClaim({ name }: EtcdMember): Promise<string> {
-  return api.admin
-    .delete(`${CLAIMS}/${claimOf(name)}`, { dryRun: ['All'] })
-    .then(() => ALLOWED, String);
+  return api.admin.delete(`${CLAIMS}/${claimOf(name)}`, { dryRun: ['All'] }).then(() => ALLOWED, String);
 }
 
 /** Returns the denial, or else the guard's logged reasons for allowing it: without a webhook there are none. */
@@ -251,25 +240,20 @@ describe('claims on which the guard sees no data', () => {
     let canStart = true;
     const { etcd } = await startEtcd('pending', {
       guard: UNTIL_SEEN,
-      run: (members) => (pod) =>
-        canStart ? runsMembersOf(members)(pod) : Promise.reject(new Error('no sandbox')),
+      run: (members) => (pod) => (canStart ? runsMembersOf(members)(pod) : Promise.reject(new Error('no sandbox'))),
     });
     const path = `${STATEFUL_SETS}/pending`;
     const setRetention = (whenScaled: string) =>
       api.admin.patch(path, { spec: { persistentVolumeClaimRetentionPolicy: { whenScaled } } });
     const tryScaleDown = () =>
-      api.admin
-        .patch(`${path}/scale?dryRun=All`, { spec: { replicas: 1 } })
-        .then(() => ALLOWED, String);
+      api.admin.patch(`${path}/scale?dryRun=All`, { spec: { replicas: 1 } }).then(() => ALLOWED, String);
 
     canStart = false;
     await setSuspended('pending', true);
     for (const { name } of etcd.members) {
       await until('the pod is deleted', () => api.admin.text('DELETE', `${PODS}/${name}`));
     }
-    await expect
-      .poll(() => listPhases('pending'), PATIENT)
-      .toEqual(['Pending', 'Pending', 'Pending']);
+    await expect.poll(() => listPhases('pending'), PATIENT).toEqual(['Pending', 'Pending', 'Pending']);
     await setSuspended('pending', false);
 
     expect(await tryScaleDown()).toBe(ALLOWED);
@@ -289,9 +273,7 @@ describe('claims on which the guard sees no data', () => {
     await api.admin.delete(`${GUARDS}/outage`);
     await api.apply(buildGuard('outage', UNTIL_SEEN));
     for (const member of etcd.members) {
-      expect(await tryDeleteClaim(member)).toContain(
-        'which has no leader: this may be the last copy',
-      );
+      expect(await tryDeleteClaim(member)).toContain('which has no leader: this may be the last copy');
     }
   });
 });
@@ -317,8 +299,7 @@ describe('alarms', () => {
   it('CORRUPT of one member does not keep that member from being replaced', async () => {
     const { etcd, follower } = await startEtcd('damaged', {
       run: (members) => {
-        const replace = (name: string) =>
-          rm(members.member(name).dataDir, { recursive: true, force: true });
+        const replace = (name: string) => rm(members.member(name).dataDir, { recursive: true, force: true });
         return onClaims({ api, replace, start: runsMembersOf(members), signal: ended.signal });
       },
     });
@@ -346,9 +327,7 @@ describe('alarms', () => {
     await raiseAlarm(etcd, 'NOSPACE', follower.id);
     await removeFromEtcd(etcd, follower);
     const alarm = `member ${follower.id}, which was removed, has a NOSPACE alarm`;
-    await expect
-      .poll(() => readHealth('full'), PATIENT)
-      .toMatchObject({ message: expect.stringContaining(alarm) });
+    await expect.poll(() => readHealth('full'), PATIENT).toMatchObject({ message: expect.stringContaining(alarm) });
     expect((await api.admin.get(`${GUARDS}/full`)).status).toMatchObject({
       reason: 'NoSpaceAlarm',
     });
@@ -375,9 +354,7 @@ describe('an invalid EtcdGuard for other pods', () => {
   // When a review fails, the guard falls back on whether the claim is named like one of etcd.
   it.each(['store', 'etcd'])('has no effect on the claims of the StatefulSet %s', async (name) => {
     const { etcd, follower } = await startEtcd(name);
-    await storeWithoutAdvice(
-      buildGuard('other', { members: { addresses: { 'other-0': 'host:99999' } } }),
-    );
+    await storeWithoutAdvice(buildGuard('other', { members: { addresses: { 'other-0': 'host:99999' } } }));
     onTestFinished(() => api.admin.delete(`${GUARDS}/other`));
     for (const member of etcd.members) await expectClaimDenied(member, IN_USE);
 

@@ -3,10 +3,7 @@ import { delimiter, dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CHART } from '../../scripts/chart/files.ts';
 import { GARBAGE_COLLECTOR } from '../../src/decision/callers.ts';
-import {
-  BREAK_GLASS_ANNOTATION,
-  BREAK_GLASS_UNTIL_ANNOTATION,
-} from '../../src/decision/rules/break-glass.ts';
+import { BREAK_GLASS_ANNOTATION, BREAK_GLASS_UNTIL_ANNOTATION } from '../../src/decision/rules/break-glass.ts';
 import { objectsIn, only, ROOT } from '../deploy/manifests.ts';
 import { installChart } from '../harness/auto-protected.ts';
 import { GUARD_USER } from '../harness/guarded-cluster.ts';
@@ -143,11 +140,7 @@ describe('the policy of deletion protection, without a guard,', { timeout: 120_0
 
   it.each<[string, Setup, readonly string[]]>([
     ['that has a leader', { status: LEADS }, NOT_THE_CLAIM],
-    [
-      'that has one, under enabled',
-      { status: LEADS, labels: { [LABEL]: 'enabled' } },
-      NOT_THE_CLAIM,
-    ],
+    ['that has one, under enabled', { status: LEADS, labels: { [LABEL]: 'enabled' } }, NOT_THE_CLAIM],
     ['that has one, and has lost its label', { status: LEADS, labels: {} }, KINDS],
     ['that has one, and a misspelt label', { status: LEADS, labels: { [LABEL]: 'enable' } }, KINDS],
     ['in a namespace labelled disabled', { labels: { [LABEL]: 'disabled' } }, []],
@@ -163,11 +156,7 @@ describe('the policy of deletion protection, without a guard,', { timeout: 120_0
     ['whose claim is Lost', { phase: 'Lost' }, NOT_THE_CLAIM],
     ['with break-glass on the claim', breakGlass('disk is gone'), NOT_THE_CLAIM],
     ['with a blank reason', breakGlass(' \t'), KINDS],
-    [
-      'with break-glass beyond the last check',
-      breakGlass('x', '2030-01-01t12:00:01z'),
-      NOT_THE_CLAIM,
-    ],
+    ['with break-glass beyond the last check', breakGlass('x', '2030-01-01t12:00:01z'), NOT_THE_CLAIM],
     ['with break-glass that ended before it', breakGlass('x', '2030-01-01T13:00:00+02:00'), KINDS],
     ['with break-glass until tomorrow', breakGlass('x', 'tomorrow'), KINDS],
   ])('refuses, of an etcd %s: $2', async (_what, setup, kinds) => {
@@ -294,13 +283,9 @@ describe('the policy of deletion protection, without a guard,', { timeout: 120_0
   });
 
   it('passes the type check of Kubernetes', async () => {
-    const manager = await api.startControllerManager([
-      'validatingadmissionpolicy-status-controller',
-    ]);
+    const manager = await api.startControllerManager(['validatingadmissionpolicy-status-controller']);
     const readCheck = async () =>
-      (await api.admin.get(`${ADMISSION}/validatingadmissionpolicies/${POLICY}`)).status?.[
-        'typeChecking'
-      ];
+      (await api.admin.get(`${ADMISSION}/validatingadmissionpolicies/${POLICY}`)).status?.['typeChecking'];
     await expect.poll(readCheck, POLL).toBeDefined();
     await manager.kill();
     expect(await readCheck()).toEqual({});

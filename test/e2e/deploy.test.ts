@@ -83,9 +83,7 @@ describeOnce('kustomizations, rendered', () => {
       '--tls-cert=/etc/etcd-guard/tls/tls.crt',
       '--tls-key=/etc/etcd-guard/tls/tls.key',
     ]);
-    expect(container.volumeMounts).toEqual([
-      { name: 'tls', mountPath: '/etc/etcd-guard/tls', readOnly: true },
-    ]);
+    expect(container.volumeMounts).toEqual([{ name: 'tls', mountPath: '/etc/etcd-guard/tls', readOnly: true }]);
     const serving = only(objects, 'Certificate', 'etcd-guard').spec;
     expect(pod.volumes).toEqual([{ name: 'tls', secret: { secretName: serving?.['secretName'] } }]);
     expect(serving?.['dnsNames']).toContain('etcd-guard.etcd-guard.svc');
@@ -123,9 +121,7 @@ describeOnce('kustomizations, rendered', () => {
     const objects = await renderTogether(
       kubectl,
       ['webhook'],
-      ['match-conditions', 'monitoring', 'dashboard', 'secrets'].map(
-        (name) => `webhook/components/${name}`,
-      ),
+      ['match-conditions', 'monitoring', 'dashboard', 'secrets'].map((name) => `webhook/components/${name}`),
     );
     expect(only(objects, 'ValidatingWebhookConfiguration')['webhooks']).toMatchObject([
       { matchConditions: [{ name: 'not-terminating-already' }] },
@@ -185,9 +181,7 @@ describeOnce('kustomizations, rendered', () => {
     const files = Object.entries(settings).filter(([name]) => name.endsWith('_FILE'));
     expect(files).toHaveLength(6);
     for (const [, file] of files) {
-      expect(container.volumeMounts.some(({ mountPath }) => file.startsWith(`${mountPath}/`))).toBe(
-        true,
-      );
+      expect(container.volumeMounts.some(({ mountPath }) => file.startsWith(`${mountPath}/`))).toBe(true);
     }
     expect(pod.volumes).toMatchObject([
       { name: 'server-tls', secret: { secretName: 'etcd-server-tls' } },
@@ -232,9 +226,7 @@ describeOnce('kustomizations, rendered', () => {
     const outside = objects.filter(({ metadata }) => metadata.namespace !== 'etcd-guard');
     expect(outside.length).toBeGreaterThan(0);
     for (const { metadata } of outside) {
-      expect(
-        names.some((name) => name.replace('--field-selector=metadata.name=', '') === metadata.name),
-      ).toBe(true);
+      expect(names.some((name) => name.replace('--field-selector=metadata.name=', '') === metadata.name)).toBe(true);
     }
   });
 });
@@ -254,10 +246,7 @@ function expanded(env: readonly Variable[], pod: string): Readonly<Record<string
   const fields: Readonly<Record<string, string>> = { ETCD_NAME: pod, POD_NAMESPACE: 'etcd' };
   for (const { name, value } of env) {
     const text = value ?? fields[name] ?? '';
-    values[name] = text.replaceAll(
-      /\$\((\w+)\)/g,
-      (reference, used: string) => values[used] ?? reference,
-    );
+    values[name] = text.replaceAll(/\$\((\w+)\)/g, (reference, used: string) => values[used] ?? reference);
   }
   return values;
 }
@@ -484,9 +473,7 @@ describe('on a real API server', () => {
   async function prepareDryRuns(): Promise<readonly string[]> {
     // There already, unless these tests are run without those before them.
     await Promise.all(
-      ['etcd-guard', 'etcd', 'etcd-control-plane'].map((name) =>
-        api.kubectl('create', 'namespace', name),
-      ),
+      ['etcd-guard', 'etcd', 'etcd-control-plane'].map((name) => api.kubectl('create', 'namespace', name)),
     );
     return (await done('api-resources', '--no-headers')).split('\n');
   }
@@ -500,8 +487,7 @@ describe('on a real API server', () => {
           const words = line.trim().split(/\s+/);
           // Before 1.20 the third column was the group, without the version.
           return (
-            words.at(-1) === kind &&
-            words.some((word) => apiVersion === word || apiVersion.startsWith(`${word}/`))
+            words.at(-1) === kind && words.some((word) => apiVersion === word || apiVersion.startsWith(`${word}/`))
           );
         }) &&
         (apiVersion !== 'policy/v1' || served.some((line) => / policy\/v1 /.test(line)));
@@ -545,12 +531,7 @@ describe('on a real API server', () => {
     ['watch validatingwebhookconfigurations/etcd-guard'],
     ['patch validatingwebhookconfigurations/etcd-guard'],
   ])('the guard may %s', async (question) => {
-    const { stdout, exitCode } = await api.kubectl(
-      'auth',
-      'can-i',
-      ...question.split(' '),
-      AS_GUARD,
-    );
+    const { stdout, exitCode } = await api.kubectl('auth', 'can-i', ...question.split(' '), AS_GUARD);
     expect([stdout.trim(), exitCode]).toEqual(['yes', 0]);
   });
 
@@ -595,12 +576,7 @@ describe('on a real API server', () => {
       ['create serviceaccounts --subresource=token -n etcd-guard'],
     ]),
   )('the guard may not %s', async (question) => {
-    const { stdout, exitCode } = await api.kubectl(
-      'auth',
-      'can-i',
-      ...question.split(' '),
-      AS_GUARD,
-    );
+    const { stdout, exitCode } = await api.kubectl('auth', 'can-i', ...question.split(' '), AS_GUARD);
     expect([stdout.trim().replace(/^no .*/, 'no'), exitCode]).toEqual(['no', 1]);
   });
 
@@ -623,10 +599,7 @@ describe('on a real API server', () => {
       await done('delete', '-k', etcd, '--wait=false');
       await until(
         'the namespace says what it waits for',
-        async () =>
-          (await done('get', 'namespace', 'etcd', '-o', 'json')).includes(
-            NO_ANSWER.replaceAll('"', '\\"'),
-          ),
+        async () => (await done('get', 'namespace', 'etcd', '-o', 'json')).includes(NO_ANSWER.replaceAll('"', '\\"')),
         { timeoutMs: 60_000 },
       );
       // The two-line rescue: this, and apply it again when the guard is back.
@@ -683,13 +656,7 @@ describe('on a real API server', () => {
       expect(first).toContain('etcd-guard is gone, and nothing else of it is left');
       await done('label', 'pod', '-n', 'etcd', 'etcd-1', 'etcd-guard.io/injected-');
       expect(await uninstall()).toBe('uninstall.sh: etcd-guard is gone, and nothing of it is left');
-      for (const kind of [
-        'crd',
-        'clusterrole',
-        'clusterrolebinding',
-        'validatingwebhookconfiguration',
-        'namespace',
-      ]) {
+      for (const kind of ['crd', 'clusterrole', 'clusterrolebinding', 'validatingwebhookconfiguration', 'namespace']) {
         expect(await done('get', kind, '-o', 'name')).not.toContain('etcd-guard');
       }
       expect(await done('get', 'namespaces', '-l', 'etcd-guard.io/protect', '-o', 'name')).toBe('');

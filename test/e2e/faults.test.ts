@@ -5,12 +5,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, inject, it } from 'v
 import { REFUSED } from '../harness/admission-webhook.ts';
 import type { EtcdMember } from '../harness/etcd-cluster.ts';
 import { claim, runsMembersOf } from '../harness/etcd-pods.ts';
-import {
-  deleteReview,
-  evictionReview,
-  type GuardProcess,
-  type ReviewResponse,
-} from '../harness/guard-process.ts';
+import { deleteReview, evictionReview, type GuardProcess, type ReviewResponse } from '../harness/guard-process.ts';
 import { GuardedCluster, nodeOf, type GuardedEtcd } from '../harness/guarded-cluster.ts';
 import { alias } from '../harness/loopback.ts';
 import { ManagedProcess } from '../harness/managed-process.ts';
@@ -53,9 +48,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
 
       const refused = await etcd.remove(second.name);
       expect(refused.exitCode).toBe(1);
-      expect(refused.stderr).toMatch(
-        new RegExp(`^${escaped(FORBIDDEN)}${second.name} ${waitsFor(first.name)}$`),
-      );
+      expect(refused.stderr).toMatch(new RegExp(`^${escaped(FORBIDDEN)}${second.name} ${waitsFor(first.name)}$`));
       const leading = await etcd.remove(leader.name);
       expect(leading.stderr).toMatch(
         new RegExp(`${leader.name} leads etcd cluster default/etcd and ${waitsFor(first.name)}$`),
@@ -110,9 +103,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       await Promise.all([first, second].map(({ name }) => etcd.isDown(name)));
       const refused = await etcd.remove(first.name);
       expect(refused.exitCode).toBe(1);
-      expect(refused.stderr).toMatch(
-        /(Can't tell whether etcd cluster default\/etcd can spare|has no leader: )/,
-      );
+      expect(refused.stderr).toMatch(/(Can't tell whether etcd cluster default\/etcd can spare|has no leader: )/);
       expect(refused.stderr).toContain(
         `then delete it again:\n  kubectl annotate pod ${first.name} -n default etcd-guard.io/break-glass="REASON"`,
       );
@@ -161,9 +152,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0 });
       await etcd.replace(first);
       const refused = await etcd.remove(second.name);
-      expect(refused.stderr).toMatch(
-        new RegExp(`^${escaped(FORBIDDEN)}${second.name} ${waitsFor(first.name)}$`),
-      );
+      expect(refused.stderr).toMatch(new RegExp(`^${escaped(FORBIDDEN)}${second.name} ${waitsFor(first.name)}$`));
       expect((await etcd.remove(leader.name)).stderr).toContain(`${leader.name} leads`);
       const since = new Date();
       expect(await etcd.remove(first.name, '--wait=false')).toMatchObject({ exitCode: 0 });
@@ -257,9 +246,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
         ),
       );
       await etcd.etcd.moveLeader(candidate.name);
-      const third = etcd.etcd.members.find(
-        ({ name }) => name !== leader.name && name !== candidate.name,
-      );
+      const third = etcd.etcd.members.find(({ name }) => name !== leader.name && name !== candidate.name);
       const needed = await refusal(other, await reviewOf(etcd, third?.name ?? ''));
       expect(needed.message).toContain(`Without ${third?.name}, etcd cluster default/moving`);
       await etcd.evict(leader.name);
@@ -296,16 +283,12 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       const late = await refusal(cluster.replicas[1], evictionReview(leader.name));
       expect(performance.now() - startedMs).toBeLessThan(10_000);
       expect(late).toMatchObject({ code: 429, reason: 'TooManyRequests' });
-      expect(late.message).toContain(
-        'Moving leadership failed (no new leader was confirmed in time).',
-      );
+      expect(late.message).toContain('Moving leadership failed (no new leader was confirmed in time).');
 
       await etcd.reserve(leader.name, 121, { handOffTo: first.id });
-      expect(await cluster.replicas[0].review(await reviewOf(etcd, first.name, DRY))).toMatchObject(
-        {
-          allowed: true,
-        },
-      );
+      expect(await cluster.replicas[0].review(await reviewOf(etcd, first.name, DRY))).toMatchObject({
+        allowed: true,
+      });
       await etcd.evict(leader.name);
       expect([first.id, second.id]).toContain((await etcd.etcd.leader()).id);
       await etcd.isGone(leader.name);
@@ -444,9 +427,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
           const { code, reason, message } = await refusal(cluster.replicas[0], asked);
           expect(performance.now() - startedMs).toBeLessThan(10_000);
           expect({ code, reason }).toStrictEqual(
-            asked === eviction
-              ? { code: 429, reason: 'TooManyRequests' }
-              : { code: 500, reason: 'InternalError' },
+            asked === eviction ? { code: 429, reason: 'TooManyRequests' } : { code: 500, reason: 'InternalError' },
           );
           expect(message).toMatch(
             /^Refused, since etcd-guard can't find out what is guarded: .*the API server.*\. Next: retry once the API server answers\.$/,
@@ -474,9 +455,10 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
     it('are made for an eviction of the very pod that its precondition names', async () => {
       const { first } = await etcd.roles();
       const pod = await etcd.pod(first.name);
-      await expect(
-        etcd.evict(first.name, { preconditions: { uid: 'of-another-pod' } }),
-      ).rejects.toMatchObject({ code: 409, reason: 'Conflict' });
+      await expect(etcd.evict(first.name, { preconditions: { uid: 'of-another-pod' } })).rejects.toMatchObject({
+        code: 409,
+        reason: 'Conflict',
+      });
       expect(await etcd.ledger()).toStrictEqual({});
       const since = new Date();
       await etcd.evict(first.name, { preconditions: { uid: pod?.metadata.uid } });
@@ -515,9 +497,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       await etcd.replace(first);
       await etcd.isDown(first.name);
       const held = await etcd.remove(second.name);
-      expect(held.stderr).toMatch(
-        new RegExp(`^${escaped(FORBIDDEN)}${second.name} ${waitsFor(first.name)}$`),
-      );
+      expect(held.stderr).toMatch(new RegExp(`^${escaped(FORBIDDEN)}${second.name} ${waitsFor(first.name)}$`));
       expect((await etcd.remove(leader.name)).stderr).toContain(`${leader.name} leads`);
 
       // Its repair: a new member in its place, then a new pod.
@@ -556,10 +536,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       const broken = await etcd.remove(...names);
       expect(broken.exitCode).toBe(0);
       expect(broken.stderr.split('\n')).toStrictEqual(
-        names.map(
-          (name) =>
-            `Warning: etcd-guard lets ${name} go unchecked: etcd-guard.io/break-glass is set.`,
-        ),
+        names.map((name) => `Warning: etcd-guard lets ${name} go unchecked: etcd-guard.io/break-glass is set.`),
       );
     });
   });
@@ -596,16 +573,12 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
     for (const name of dead) {
       const { exitCode, stderr } = await etcd.remove(name, '--dry-run=server');
       expect(exitCode).toBe(1);
-      expect(stderr).toContain(
-        'It is down, but its data would go with it (on claim data, which is being deleted).',
-      );
+      expect(stderr).toContain('It is down, but its data would go with it (on claim data, which is being deleted).');
     }
   });
 
   describe('Secrets', () => {
-    const ROLE = fileURLToPath(
-      new URL('../../deploy/webhook/components/secrets/secrets-role.yaml', import.meta.url),
-    );
+    const ROLE = fileURLToPath(new URL('../../deploy/webhook/components/secrets/secrets-role.yaml', import.meta.url));
 
     beforeAll(async () => {
       await cluster.api.kubectl('apply', '-f', ROLE);
@@ -638,29 +611,14 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
         cluster.replicas,
         secure,
         first.name,
-        cantTell(
-          secure,
-          first.name,
-          `${title} lacks tls\\.key \\(it has ca\\.crt, tls\\.crt\\)`,
-          mend,
-        ),
+        cantTell(secure, first.name, `${title} lacks tls\\.key \\(it has ca\\.crt, tls\\.crt\\)`, mend),
       );
       await writeSecret(cluster, 'etcd-client-tls', { ...right, 'ca.crt': 'no certificate' });
       const noAuthority = `${title} has an unusable ca\\.crt: it holds no certificate`;
-      await bothSay(
-        cluster.replicas,
-        secure,
-        first.name,
-        cantTell(secure, first.name, noAuthority, mend),
-      );
+      await bothSay(cluster.replicas, secure, first.name, cantTell(secure, first.name, noAuthority, mend));
       await writeSecret(cluster, 'etcd-client-tls', { ...right, 'tls.key': 'no key' });
       const noKey = `${title} has an unusable tls\\.key: .+`;
-      await bothSay(
-        cluster.replicas,
-        secure,
-        first.name,
-        cantTell(secure, first.name, noKey, mend),
-      );
+      await bothSay(cluster.replicas, secure, first.name, cantTell(secure, first.name, noKey, mend));
 
       const old = await secure.etcd.issue({
         commonName: 'client',
@@ -782,10 +740,7 @@ async function reviewOf(guarded: GuardedEtcd, name: string, options = {}): Promi
 }
 
 /** What a replica says against a review, which it has to refuse. */
-async function refusal(
-  replica: GuardProcess,
-  review: unknown,
-): Promise<NonNullable<ReviewResponse['status']>> {
+async function refusal(replica: GuardProcess, review: unknown): Promise<NonNullable<ReviewResponse['status']>> {
   const { allowed, status } = await replica.review(review);
   if (allowed || status === undefined) throw new Error('it was allowed');
   return status;
@@ -815,11 +770,7 @@ function cantTell({ guardPath }: GuardedEtcd, pod: string, why: string, then: st
   );
 }
 
-async function setNodeReady(
-  { api }: GuardedCluster,
-  member: string,
-  status: string,
-): Promise<void> {
+async function setNodeReady({ api }: GuardedCluster, member: string, status: string): Promise<void> {
   const now = new Date().toISOString();
   const ready = { type: 'Ready', status, lastHeartbeatTime: now, lastTransitionTime: now };
   await api.admin.patch(`/api/v1/nodes/${nodeOf(member)}/status`, {
@@ -828,11 +779,7 @@ async function setNodeReady(
 }
 
 /** Anew, so that nothing of its former content stays. */
-async function writeSecret(
-  { api }: GuardedCluster,
-  name: string,
-  stringData: Record<string, string>,
-): Promise<void> {
+async function writeSecret({ api }: GuardedCluster, name: string, stringData: Record<string, string>): Promise<void> {
   const metadata = { name, namespace: 'default' };
   await api.kubectl('delete', 'secret', name, '--ignore-not-found');
   await api.apply({ apiVersion: 'v1', kind: 'Secret', metadata, stringData });

@@ -102,9 +102,7 @@ describe('an API server whose places are taken by evictions that wait for the gu
     await evict();
     await until('evictions take all places', async () => asked > 3 && !(await isHeard()));
     if (offered) await api.apply(...objectsIn(readFileSync(COMPONENT, 'utf8')));
-    const heard = await until('the guard is heard', isHeard, { timeoutMs: 6_000 }).catch(
-      () => false,
-    );
+    const heard = await until('the guard is heard', isHeard, { timeoutMs: 6_000 }).catch(() => false);
     expect(heard).toBe(offered);
   });
 });

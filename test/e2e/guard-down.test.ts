@@ -158,11 +158,8 @@ describe('in a namespace with exclusive locks, while no guard runs,', () => {
     await api.admin.delete(pod);
     await applyWebhooks('etcd-guard-locks', '--set=exclusiveLocks.enabled=true');
     const change = { metadata: { labels: { aura: 'red' } } };
-    const refusal = () =>
-      api.admin.patch('/api/v1/namespaces/locked/configmaps/one', change).then(() => '', String);
-    await until('changes wait', async () =>
-      (await refusal()).includes('failed calling webhook "locks.etcd-guard.io"'),
-    );
+    const refusal = () => api.admin.patch('/api/v1/namespaces/locked/configmaps/one', change).then(() => '', String);
+    await until('changes wait', async () => (await refusal()).includes('failed calling webhook "locks.etcd-guard.io"'));
 
     const kubelet = await api.client({ user: 'system:node:a', groups: ['system:nodes'] });
     clients.push(kubelet);
@@ -183,11 +180,7 @@ describe('the off switch of the README, while no guard runs,', () => {
 
   afterAll(async () => {
     if (looks) {
-      await api.kubectl(
-        'delete',
-        'validatingadmissionpolicies,validatingadmissionpolicybindings',
-        '--all',
-      );
+      await api.kubectl('delete', 'validatingadmissionpolicies,validatingadmissionpolicybindings', '--all');
     }
     await directory?.remove();
   });
@@ -204,17 +197,11 @@ describe('the off switch of the README, while no guard runs,', () => {
       `--kube-version=${looks ? '1.34.3' : '1.20.2'}`,
       ...parts.map((part) => `--set=${part}.enabled=true`),
     ]);
-    await api.apply(
-      ...objectsIn(stdout).filter(({ apiVersion }) => apiVersion.startsWith('admission')),
-    );
+    await api.apply(...objectsIn(stdout).filter(({ apiVersion }) => apiVersion.startsWith('admission')));
     await api.kubectl('label', 'namespace', 'default', 'etcd-guard.io/lock=enabled');
     const attempt = (): Promise<string> => create(MEMBER).then(() => '', String);
-    await until('no pod can be made', async () =>
-      (await attempt()).includes('locks.etcd-guard.io'),
-    );
-    await expect(api.admin.delete(`${PODS}/${pod}`, { dryRun: ['All'] })).rejects.toThrow(
-      'etcd-guard',
-    );
+    await until('no pod can be made', async () => (await attempt()).includes('locks.etcd-guard.io'));
+    await expect(api.admin.delete(`${PODS}/${pod}`, { dryRun: ['All'] })).rejects.toThrow('etcd-guard');
 
     expect(await api.kubectl(...readOffSwitchArguments(looks))).toMatchObject({
       exitCode: 0,
@@ -226,9 +213,7 @@ describe('the off switch of the README, while no guard runs,', () => {
     const kinds = looks ? [...KINDS, 'ValidatingAdmissionPolicyBinding'] : KINDS;
     await api.kubectl('label', 'namespace', 'default', 'etcd-guard.io/lock-');
     const left = await api.kubectl('get', kinds.join(), '-o=jsonpath={.items[*].metadata.name}');
-    expect(left.stdout).toBe(
-      looks ? 'auto-protect-guards.etcd-guard.io auto-protect-namespaces.etcd-guard.io' : '',
-    );
+    expect(left.stdout).toBe(looks ? 'auto-protect-guards.etcd-guard.io auto-protect-namespaces.etcd-guard.io' : '');
   });
 });
 
@@ -275,12 +260,7 @@ describe('an upgrade keeps a pod protected that does not look like etcd, if an E
   }
 
   it('by the chart, until its pods are labelled', async () => {
-    await helm(
-      'install',
-      'etcd-guard',
-      join(directory.path, FIRST_CHART, CHART),
-      '--create-namespace',
-    );
+    await helm('install', 'etcd-guard', join(directory.path, FIRST_CHART, CHART), '--create-namespace');
     await until('the guard is taken', () => guardIt().then(() => true));
     await until('it is protected', async () => !(await canGo(hidden, dryRun)));
 

@@ -56,12 +56,7 @@ describe('a real API server with a stand-in kubelet', () => {
 
   async function becomesReady(name: string): Promise<ManagedProcess> {
     await api.apply(pod(name));
-    const waited = await api.kubectl(
-      'wait',
-      '--for=condition=Ready',
-      `pod/${name}`,
-      '--timeout=20s',
-    );
+    const waited = await api.kubectl('wait', '--for=condition=Ready', `pod/${name}`, '--timeout=20s');
     expect(waited).toMatchObject({ exitCode: 0 });
     const process = processes.get(name);
     if (process === undefined) throw new Error(`nothing was started for ${name}`);
@@ -113,9 +108,7 @@ describe('a real API server with a stand-in kubelet', () => {
         {
           name: 'closed.example.com',
           clientConfig: { url: 'https://127.0.0.1:1/' },
-          rules: [
-            { apiGroups: [''], apiVersions: ['v1'], operations: ['DELETE'], resources: ['pods'] },
-          ],
+          rules: [{ apiGroups: [''], apiVersions: ['v1'], operations: ['DELETE'], resources: ['pods'] }],
           admissionReviewVersions: ['v1'],
           sideEffects: 'None',
           failurePolicy: 'Fail',

@@ -50,8 +50,7 @@ it('reports a missing Service with the rights that are shipped', async () => {
 it("reports a rollout that is held up while etcd can't be reached, and its command wakes the controller", async () => {
   const { admin } = cluster.api;
   const since = new Date();
-  const countDenials = () =>
-    cluster.decisions('db-2', since).filter(({ decision }) => decision === 'deny').length;
+  const countDenials = () => cluster.decisions('db-2', since).filter(({ decision }) => decision === 'deny').length;
   await admin.patch(GUARD, { spec: { members: { tls: { insecureSkipVerify: true } } } });
   await run('kubectl rollout restart statefulset db');
   // Each refusal doubles the controller's wait. After these it is at its maximum of 1,000 s.
@@ -91,15 +90,12 @@ it('shows the denials of all replicas by the command of docs/metrics.md', async 
   const { metadata } = await cluster.api.admin.get(`/api/v1/namespaces/default/pods/${name}`);
   // Each replica denies once. The API server would send all reviews to the same one.
   const review = deleteReview(name, { metadata });
-  for (const replica of cluster.replicas)
-    expect(await replica.review(review)).toMatchObject({ allowed: false });
+  for (const replica of cluster.replicas) expect(await replica.review(review)).toMatchObject({ allowed: false });
   // The replicas run in no pods. Their addresses stand for pod names, and exec runs on this machine.
   const addresses = cluster.replicas.map(({ url }) => new URL(url).host);
   const kubectl = `kubectl() { if [ "$1" = get ]; then echo ${addresses.join(' ')}; else "$NODE" "$7" "\${8/127.0.0.1:8080/$4}"; fi; }`;
   const lines = (await run(`${kubectl}\n${command}`)).split('\n');
-  const samples = await Promise.all(
-    cluster.replicas.map((replica) => replica.samples('etcdguard_denials_total')),
-  );
+  const samples = await Promise.all(cluster.replicas.map((replica) => replica.samples('etcdguard_denials_total')));
   const counts = samples.flatMap((series) => Object.values(series)).filter((count) => count > 0);
   expect(lines.map((line) => Number(line.split(' ').at(-1)))).toEqual(counts);
   const ofLeader = lines.filter((line) => /denials_total\{.*reason="LeaderProtected"/.test(line));

@@ -18,10 +18,9 @@ const NAMES: Readonly<Record<string, string>> = {
   RELEASE: 'db',
   REVISION: '1',
 };
-const [UNINSTALL = '', UNDO = ''] = readBlocks(
-  'docs/protect-your-etcd.md',
-  'Uninstalling the etcd',
-).map((block) => block.replaceAll(/\b[A-Z]+\b/g, (name) => NAMES[name] ?? name));
+const [UNINSTALL = '', UNDO = ''] = readBlocks('docs/protect-your-etcd.md', 'Uninstalling the etcd').map((block) =>
+  block.replaceAll(/\b[A-Z]+\b/g, (name) => NAMES[name] ?? name),
+);
 
 let cluster: GuardedCluster;
 let db: StatefulEtcd;
@@ -87,8 +86,7 @@ const listPodUids = async () => (await db.pods()).map(({ metadata }) => metadata
 const listReleased = () => run('kubectl get service/db statefulset/db --ignore-not-found -o name');
 
 it('an uninstall that the guard has stopped halfway shows in REASON, and the documented rollback undoes it', async () => {
-  const tryDeletion = async () =>
-    (await paste('kubectl delete statefulset db --dry-run=server')).stderr;
+  const tryDeletion = async () => (await paste('kubectl delete statefulset db --dry-run=server')).stderr;
   await expect.poll(tryDeletion, POLL).toContain('would stop etcd cluster default/db');
   const pods = await listPodUids();
 

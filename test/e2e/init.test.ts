@@ -145,12 +145,7 @@ client-transport-security: {cert-file: /pki/tls.crt, key-file: /pki/tls.key}
   },
   'clients-of-one-name': {
     container: {
-      command: [
-        'etcd',
-        ...TLS,
-        '--trusted-ca-file=/pki/ca.crt',
-        '--client-cert-allowed-hostname=guard.example',
-      ],
+      command: ['etcd', ...TLS, '--trusted-ca-file=/pki/ca.crt', '--client-cert-allowed-hostname=guard.example'],
     },
     files: PKI,
     secrets: {
@@ -228,8 +223,7 @@ beforeAll(async () => {
     auth: { username: 'root', password: PASSWORD },
   });
   const commands = runsCommands(api, { addressOf: allocateAddresses(NETWORK), image: IMAGE });
-  const run = (pod: KubeObject) =>
-    (pod.metadata.namespace === 'secure' ? runsMembersOf(secure) : commands)(pod);
+  const run = (pod: KubeObject) => (pod.metadata.namespace === 'secure' ? runsMembersOf(secure) : commands)(pod);
   kubelets = await Promise.all(NODES.map((nodeName) => startKubelet({ api, nodeName, run })));
   void schedules(api, NODES, ended.signal);
   const all = {
@@ -271,10 +265,7 @@ describe('etcd-guard init | kubectl apply -f -', () => {
     expect(saidOf('operated')).toContain('that operator is warned, not refused (shutdown: Allow)');
     const path = await until('the leader is kept from others', async () => {
       const leader = String((await isReached('operated', 3)).status?.['leader']);
-      return (
-        (await answerTo('operated', leader)).includes(`${leader} leads`) &&
-        podIn('operated', leader)
-      );
+      return (await answerTo('operated', leader)).includes(`${leader} leads`) && podIn('operated', leader);
     });
     const operator = await api.client({ user: ACCOUNT });
     await operator.delete(path);
@@ -331,9 +322,7 @@ describe('etcd-guard init | kubectl apply -f -', () => {
       await api.admin.patch('/api/v1/namespaces/secure/secrets/client', { stringData });
       return answerTo('secure', leader);
     };
-    expect(await answerWith(new Date(Date.now() - 3_600_000))).toMatch(
-      /can't reach etcd cluster secure\/kv.*TLS/s,
-    );
+    expect(await answerWith(new Date(Date.now() - 3_600_000))).toMatch(/can't reach etcd cluster secure\/kv.*TLS/s);
     expect(await answerWith(new Date(Date.now() + 3_600_000))).toContain(`${leader} leads`);
   });
 
@@ -420,10 +409,7 @@ async function rolledOut(namespace: string, kind: string): Promise<void> {
     const text = await api.admin.text('GET', workloadIn(namespace, kind));
     const { metadata, spec, status } = JSON.parse(text);
     const counts = [status.replicas, status.updatedReplicas, status.readyReplicas];
-    return (
-      status.observedGeneration === metadata.generation &&
-      counts.every((count) => count === spec.replicas)
-    );
+    return status.observedGeneration === metadata.generation && counts.every((count) => count === spec.replicas);
   };
   await until(`${namespace} is rolled out`, isDone, PATIENT);
 }
@@ -468,11 +454,7 @@ async function install(namespace: string, installation: Installation): Promise<v
 }
 
 /** Its data is gone with its pods. */
-function workload(
-  kind: 'Deployment' | 'StatefulSet',
-  replicas: number,
-  ...args: string[]
-): Installation {
+function workload(kind: 'Deployment' | 'StatefulSet', replicas: number, ...args: string[]): Installation {
   return { kind, replicas, container: { command: ['etcd', CLIENT, ADVERTISED, ...args] } };
 }
 
@@ -487,12 +469,7 @@ async function demanding(etcd: EtcdCluster): Promise<Installation> {
     kind: 'StatefulSet',
     replicas: members.length,
     container: {
-      args: [
-        listens,
-        ...TLS.slice(2),
-        '--trusted-ca-file=/config/bundle.crt',
-        `--initial-cluster=${peers.join()}`,
-      ],
+      args: [listens, ...TLS.slice(2), '--trusted-ca-file=/config/bundle.crt', `--initial-cluster=${peers.join()}`],
       env: [{ name: 'ETCD_ROOT_PASSWORD_FILE', value: '/pki/root-password' }],
     },
     files: { ...pair(await pairIn(serverCertificate)), 'root-password': PASSWORD },
@@ -511,10 +488,7 @@ function read(file = ''): Promise<string> {
 
 async function installOperated(): Promise<void> {
   const metadata = { name: 'kv', namespace: 'operated' };
-  await api.apply(
-    { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'operated' } },
-    ...OPERATOR,
-  );
+  await api.apply({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'operated' } }, ...OPERATOR);
   const owner = await until('the API server knows its kind', () =>
     api.admin.create('/apis/example.com/v1/namespaces/operated/kvclusters', {
       apiVersion: 'example.com/v1',

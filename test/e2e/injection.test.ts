@@ -21,12 +21,8 @@ const GATE = { conditionType: 'etcd-guard.io/InSync' };
 
 const podSchema = z.looseObject({
   spec: z.looseObject({
-    containers: z.array(
-      z.looseObject({ volumeMounts: z.array(z.looseObject({ name: z.string() })).default([]) }),
-    ),
-    initContainers: z
-      .array(z.looseObject({ volumeMounts: z.array(z.unknown()).default([]) }))
-      .default([]),
+    containers: z.array(z.looseObject({ volumeMounts: z.array(z.looseObject({ name: z.string() })).default([]) })),
+    initContainers: z.array(z.looseObject({ volumeMounts: z.array(z.unknown()).default([]) })).default([]),
     volumes: z.array(z.looseObject({ name: z.string() })).default([]),
     readinessGates: z.array(z.unknown()).default([]),
     terminationGracePeriodSeconds: z.number(),
@@ -38,262 +34,248 @@ const conditionsSchema = z.looseObject({
     .default([]),
 });
 
-describe(
-  'injection, by two replicas with the rights that are shipped',
-  { timeout: 240_000 },
-  () => {
-    let cluster: GuardedCluster;
-    let api: KubeApiserver;
+describe('injection, by two replicas with the rights that are shipped', { timeout: 240_000 }, () => {
+  let cluster: GuardedCluster;
+  let api: KubeApiserver;
+
+  beforeAll(async () => {
+    cluster = await GuardedCluster.start(inject('program'), {
+      args: ['--injection'],
+      manifests: ['components/injection/rbac.yaml'],
+    });
+    ({ api } = cluster);
+    await cluster.register('injection');
+    await api.apply(
+      {
+        apiVersion: 'v1',
+        kind: 'ConfigMap',
+        metadata: { name: 'hello', namespace: 'default' },
+        data: { 'hello.txt': 'hello' },
+      },
+      guard('web', {
+        files: [{ configMap: 'hello', mountPath: '/etc/config' }],
+        readinessGate: true,
+        terminationGracePeriodSeconds: 60,
+      }),
+    );
+    await until('the webhook is in force', async () => {
+      const made = await api.admin.text('POST', `${PODS}?dryRun=All`, podOf('probe', { app: 'web' }));
+      return made.includes('etcd-guard.io/injected');
+    });
+  });
+
+  afterAll(async () => {
+    await cluster?.stop();
+  });
+
+  /** kubectl create, which shows warnings. */
+  async function created(...given: Parameters<typeof podOf>) {
+    const pod = JSON.stringify(podOf(...given));
+    const args = ['create', '--validate=false', '-o', 'json', '-f', '-'];
+    const { exitCode, stdout, stderr } = await api.kubectlWith(pod, ...args);
+    expect({ exitCode, stderr: exitCode === 0 ? '' : stderr }).toEqual({
+      exitCode: 0,
+      stderr: '',
+    });
+    const object: KubeObject = JSON.parse(stdout);
+    return { object, pod: podSchema.parse(object).spec, warnings: stderr.trim() };
+  }
+
+  it('a pod with the label is given the files, the gate, the grace period and a label', async () => {
+    const { object, pod, warnings } = await created(
+      'generated-',
+      { app: 'web' },
+      {
+        initContainers: [{ name: 'init', image: 'web' }],
+        containers: [
+          { name: 'main', image: 'web' },
+          { name: 'sidecar', image: 'web' },
+        ],
+      },
+    );
+    expect(warnings).toBe('');
+    expect(object.metadata.name).toMatch(/^generated-\w+$/);
+    expect(object.metadata.labels).toEqual({ app: 'web', ...ASKING, ...INJECTED });
+    expect(pod.volumes).toContainEqual(VOLUME);
+    for (const { volumeMounts } of pod.containers) expect(volumeMounts).toContainEqual(MOUNT);
+    expect(JSON.stringify(pod.initContainers)).not.toContain('etcd-guard');
+    expect(pod.readinessGates).toEqual([GATE]);
+    expect(pod.terminationGracePeriodSeconds).toBe(60);
+  });
+
+  it('a pod without the label is given nothing, and nobody is asked', async () => {
+    const { object, pod, warnings } = await created('without', {
+      app: 'web',
+      'etcd-guard.io/inject': 'disabled',
+    });
+    expect(warnings).toBe('');
+    expect(object.metadata.labels).not.toHaveProperty('etcd-guard.io/injected');
+    expect(JSON.stringify(pod)).not.toContain('etcd-guard-hello');
+    expect(pod.readinessGates).toEqual([]);
+    expect(pod.terminationGracePeriodSeconds).toBe(30);
+  });
+
+  it('a ConfigMap that does not exist keeps no pod from being made, nor from starting', async () => {
+    const files = [{ configMap: 'none.such', mountPath: '/etc/none' }];
+    await api.apply(guard('missing', { files }));
+    const { pod, warnings } = await created('missing', { app: 'missing' });
+    expect(warnings).toBe('Warning: ConfigMap default/none.such does not exist: /etc/none is empty until it does.');
+    expect(pod.volumes).toContainEqual(
+      expect.objectContaining({
+        configMap: { name: 'none.such', optional: true, defaultMode: 420 },
+      }),
+    );
+  });
+
+  async function condition(pod: string, type: string) {
+    const { status } = await api.admin.get(`${PODS}/${pod}`);
+    return conditionsSchema.parse(status).conditions.find((one) => one.type === type);
+  }
+
+  async function conditionIs(pod: string, status: string, reason: string): Promise<void> {
+    await until(
+      `${pod} is ${status} ${reason}`,
+      async () => {
+        const found = await condition(pod, GATE.conditionType);
+        return found?.status === status && found.reason === reason;
+      },
+      LONG,
+    );
+  }
+
+  async function readiness(pod: string) {
+    const containers = (await condition(pod, 'ContainersReady'))?.status;
+    return { containers, pod: (await condition(pod, 'Ready'))?.status };
+  }
+
+  describe('a rolling update of pods with the gate', () => {
+    let db: StatefulEtcd;
+    /** By member: the process that has not yet caught up. */
+    const slow = new Map<string, ManagedProcess>();
+    /** Members that are stopped as soon as they serve, before anybody is told where they are. */
+    const toBeSlow = new Set<string>();
 
     beforeAll(async () => {
-      cluster = await GuardedCluster.start(inject('program'), {
-        args: ['--injection'],
-        manifests: ['components/injection/rbac.yaml'],
-      });
-      ({ api } = cluster);
-      await cluster.register('injection');
-      await api.apply(
-        {
-          apiVersion: 'v1',
-          kind: 'ConfigMap',
-          metadata: { name: 'hello', namespace: 'default' },
-          data: { 'hello.txt': 'hello' },
+      db = await StatefulEtcd.start(api, {
+        name: 'db',
+        firstHost: 201,
+        podManagementPolicy: 'Parallel',
+        labels: ASKING,
+        guard: { policy: { maxRaftLag: LAG }, inject: { readinessGate: true } },
+        run: (etcd) => async (pod) => {
+          const running = await runsMembersOf(etcd)(pod);
+          const { name } = pod.metadata;
+          if (toBeSlow.delete(name)) {
+            const { process } = etcd.member(name);
+            process.pause();
+            slow.set(name, process);
+          }
+          return running;
         },
-        guard('web', {
-          files: [{ configMap: 'hello', mountPath: '/etc/config' }],
-          readinessGate: true,
-          terminationGracePeriodSeconds: 60,
-        }),
-      );
-      await until('the webhook is in force', async () => {
-        const made = await api.admin.text(
-          'POST',
-          `${PODS}?dryRun=All`,
-          podOf('probe', { app: 'web' }),
-        );
-        return made.includes('etcd-guard.io/injected');
       });
+      await api.startControllerManager(['statefulset']);
+      await db.apply();
     });
 
     afterAll(async () => {
-      await cluster?.stop();
+      for (const process of slow.values()) process.resume();
+      await db?.stop();
     });
 
-    /** kubectl create, which shows warnings. */
-    async function created(...given: Parameters<typeof podOf>) {
-      const pod = JSON.stringify(podOf(...given));
-      const args = ['create', '--validate=false', '-o', 'json', '-f', '-'];
-      const { exitCode, stdout, stderr } = await api.kubectlWith(pod, ...args);
-      expect({ exitCode, stderr: exitCode === 0 ? '' : stderr }).toEqual({
+    it('waits for a member that is slow to catch up, and then goes on', async () => {
+      for (const name of NAMES) await conditionIs(name, 'True', 'HealthyVoter');
+      const before = await uids();
+      const others = async () => {
+        const now = await uids();
+        return [now['db-1'], now['db-0']];
+      };
+      const untouched = [before['db-1'], before['db-0']];
+      toBeSlow.add('db-2');
+      expect(await api.kubectl('rollout', 'restart', 'statefulset/db')).toMatchObject({
         exitCode: 0,
-        stderr: '',
       });
-      const object: KubeObject = JSON.parse(stdout);
-      return { object, pod: podSchema.parse(object).spec, warnings: stderr.trim() };
-    }
+      const member = await until('db-2 runs again', () => slow.get('db-2'), LONG);
 
-    it('a pod with the label is given the files, the gate, the grace period and a label', async () => {
-      const { object, pod, warnings } = await created(
-        'generated-',
-        { app: 'web' },
-        {
-          initContainers: [{ name: 'init', image: 'web' }],
-          containers: [
-            { name: 'main', image: 'web' },
-            { name: 'sidecar', image: 'web' },
-          ],
-        },
-      );
-      expect(warnings).toBe('');
-      expect(object.metadata.name).toMatch(/^generated-\w+$/);
-      expect(object.metadata.labels).toEqual({ app: 'web', ...ASKING, ...INJECTED });
-      expect(pod.volumes).toContainEqual(VOLUME);
-      for (const { volumeMounts } of pod.containers) expect(volumeMounts).toContainEqual(MOUNT);
-      expect(JSON.stringify(pod.initContainers)).not.toContain('etcd-guard');
-      expect(pod.readinessGates).toEqual([GATE]);
-      expect(pod.terminationGracePeriodSeconds).toBe(60);
-    });
+      // Its port takes connections, its container runs: all that a probe of the port would ask.
+      await conditionIs('db-2', 'False', 'NoAnswer');
+      expect(await readiness('db-2')).toEqual({ containers: 'True', pod: 'False' });
 
-    it('a pod without the label is given nothing, and nobody is asked', async () => {
-      const { object, pod, warnings } = await created('without', {
-        app: 'web',
-        'etcd-guard.io/inject': 'disabled',
-      });
-      expect(warnings).toBe('');
-      expect(object.metadata.labels).not.toHaveProperty('etcd-guard.io/injected');
-      expect(JSON.stringify(pod)).not.toContain('etcd-guard-hello');
-      expect(pod.readinessGates).toEqual([]);
-      expect(pod.terminationGracePeriodSeconds).toBe(30);
-    });
+      await writeMuch();
+      expect(await others()).toEqual(untouched);
 
-    it('a ConfigMap that does not exist keeps no pod from being made, nor from starting', async () => {
-      const files = [{ configMap: 'none.such', mountPath: '/etc/none' }];
-      await api.apply(guard('missing', { files }));
-      const { pod, warnings } = await created('missing', { app: 'missing' });
-      expect(warnings).toBe(
-        'Warning: ConfigMap default/none.such does not exist: /etc/none is empty until it does.',
-      );
-      expect(pod.volumes).toContainEqual(
-        expect.objectContaining({
-          configMap: { name: 'none.such', optional: true, defaultMode: 420 },
-        }),
-      );
-    });
-
-    async function condition(pod: string, type: string) {
-      const { status } = await api.admin.get(`${PODS}/${pod}`);
-      return conditionsSchema.parse(status).conditions.find((one) => one.type === type);
-    }
-
-    async function conditionIs(pod: string, status: string, reason: string): Promise<void> {
+      // It gets a few milliseconds in a hundred, and has all of that to catch up with.
+      const sluggish = crawl(member);
+      const whileWaiting: unknown[] = [];
       await until(
-        `${pod} is ${status} ${reason}`,
+        'db-2 is in sync',
         async () => {
-          const found = await condition(pod, GATE.conditionType);
-          return found?.status === status && found.reason === reason;
+          const seen = await others();
+          const found = await condition('db-2', GATE.conditionType);
+          // Read in this order: as long as it is not in sync, nothing else has been touched before.
+          if (found?.status !== 'True') whileWaiting.push(seen);
+          return found?.status === 'True';
         },
         LONG,
       );
-    }
+      sluggish.stop();
+      for (const seen of whileWaiting) expect(seen).toEqual(untouched);
 
-    async function readiness(pod: string) {
-      const containers = (await condition(pod, 'ContainersReady'))?.status;
-      return { containers, pod: (await condition(pod, 'Ready'))?.status };
-    }
-
-    describe('a rolling update of pods with the gate', () => {
-      let db: StatefulEtcd;
-      /** By member: the process that has not yet caught up. */
-      const slow = new Map<string, ManagedProcess>();
-      /** Members that are stopped as soon as they serve, before anybody is told where they are. */
-      const toBeSlow = new Set<string>();
-
-      beforeAll(async () => {
-        db = await StatefulEtcd.start(api, {
-          name: 'db',
-          firstHost: 201,
-          podManagementPolicy: 'Parallel',
-          labels: ASKING,
-          guard: { policy: { maxRaftLag: LAG }, inject: { readinessGate: true } },
-          run: (etcd) => async (pod) => {
-            const running = await runsMembersOf(etcd)(pod);
-            const { name } = pod.metadata;
-            if (toBeSlow.delete(name)) {
-              const { process } = etcd.member(name);
-              process.pause();
-              slow.set(name, process);
-            }
-            return running;
-          },
-        });
-        await api.startControllerManager(['statefulset']);
-        await db.apply();
-      });
-
-      afterAll(async () => {
-        for (const process of slow.values()) process.resume();
-        await db?.stop();
-      });
-
-      it('waits for a member that is slow to catch up, and then goes on', async () => {
-        for (const name of NAMES) await conditionIs(name, 'True', 'HealthyVoter');
-        const before = await uids();
-        const others = async () => {
-          const now = await uids();
-          return [now['db-1'], now['db-0']];
-        };
-        const untouched = [before['db-1'], before['db-0']];
-        toBeSlow.add('db-2');
-        expect(await api.kubectl('rollout', 'restart', 'statefulset/db')).toMatchObject({
-          exitCode: 0,
-        });
-        const member = await until('db-2 runs again', () => slow.get('db-2'), LONG);
-
-        // Its port takes connections, its container runs: all that a probe of the port would ask.
-        await conditionIs('db-2', 'False', 'NoAnswer');
-        expect(await readiness('db-2')).toEqual({ containers: 'True', pod: 'False' });
-
-        await writeMuch();
-        expect(await others()).toEqual(untouched);
-
-        // It gets a few milliseconds in a hundred, and has all of that to catch up with.
-        const sluggish = crawl(member);
-        const whileWaiting: unknown[] = [];
-        await until(
-          'db-2 is in sync',
-          async () => {
-            const seen = await others();
-            const found = await condition('db-2', GATE.conditionType);
-            // Read in this order: as long as it is not in sync, nothing else has been touched before.
-            if (found?.status !== 'True') whileWaiting.push(seen);
-            return found?.status === 'True';
-          },
-          LONG,
-        );
-        sluggish.stop();
-        for (const seen of whileWaiting) expect(seen).toEqual(untouched);
-
-        member.resume();
-        await db.rolledOut();
-        const after = await uids();
-        for (const name of NAMES) {
-          expect(after[name]).not.toBe(before[name]);
-          await conditionIs(name, 'True', 'HealthyVoter');
-        }
-        expect(db.refusals).toEqual([]);
-      });
-
-      it('a pod that is ready stays so when no guard can ask its member', async () => {
-        const [first] = db.etcd.members;
-        first?.process.pause();
-        await until(
-          'the guard does not hear from db-0',
-          async () => {
-            const { status } = await api.admin.get(
-              '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards/db',
-            );
-            return status?.['healthyVoters'] === 2;
-          },
-          LONG,
-        );
-        await conditionIs('db-0', 'True', 'HealthyVoter');
-        expect(await readiness('db-0')).toEqual({ containers: 'True', pod: 'True' });
-        first?.process.resume();
-        await db.etcd.waitHealthy();
-      });
-
-      async function uids(): Promise<Readonly<Record<string, string | undefined>>> {
-        const pods = await db.pods();
-        return Object.fromEntries(pods.map(({ metadata: { name, uid } }) => [name, uid]));
+      member.resume();
+      await db.rolledOut();
+      const after = await uids();
+      for (const name of NAMES) {
+        expect(after[name]).not.toBe(before[name]);
+        await conditionIs(name, 'True', 'HealthyVoter');
       }
-
-      /** Many more entries than a member may be behind, through those that are not slow. */
-      async function writeMuch(): Promise<void> {
-        const hosts = db.etcd.members.filter(({ name }) => !slow.has(name));
-        const client = new Etcd3({ hosts: hosts.map(({ clientUrl }) => clientUrl) });
-        try {
-          for (let written = 0; written < BEHIND; written += AT_ONCE) {
-            await Promise.all(
-              Array.from({ length: AT_ONCE }, (_, at) =>
-                client.put(`bulk/${at}`).value(Buffer.alloc(8 * 1024, at)),
-              ),
-            );
-          }
-        } finally {
-          client.close();
-        }
-      }
+      expect(db.refusals).toEqual([]);
     });
 
-    it('without a guard pods are made as they are', async () => {
-      await Promise.all(cluster.replicas.map((replica) => replica.process.stop()));
-      const { object, pod, warnings } = await created('alone', { app: 'web' });
-      expect(warnings).toBe('');
-      expect(object.metadata.labels).toEqual({ app: 'web', ...ASKING });
-      expect(JSON.stringify(pod)).not.toContain('etcd-guard-hello');
+    it('a pod that is ready stays so when no guard can ask its member', async () => {
+      const [first] = db.etcd.members;
+      first?.process.pause();
+      await until(
+        'the guard does not hear from db-0',
+        async () => {
+          const { status } = await api.admin.get('/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards/db');
+          return status?.['healthyVoters'] === 2;
+        },
+        LONG,
+      );
+      await conditionIs('db-0', 'True', 'HealthyVoter');
+      expect(await readiness('db-0')).toEqual({ containers: 'True', pod: 'True' });
+      first?.process.resume();
+      await db.etcd.waitHealthy();
     });
-  },
-);
+
+    async function uids(): Promise<Readonly<Record<string, string | undefined>>> {
+      const pods = await db.pods();
+      return Object.fromEntries(pods.map(({ metadata: { name, uid } }) => [name, uid]));
+    }
+
+    /** Many more entries than a member may be behind, through those that are not slow. */
+    async function writeMuch(): Promise<void> {
+      const hosts = db.etcd.members.filter(({ name }) => !slow.has(name));
+      const client = new Etcd3({ hosts: hosts.map(({ clientUrl }) => clientUrl) });
+      try {
+        for (let written = 0; written < BEHIND; written += AT_ONCE) {
+          await Promise.all(
+            Array.from({ length: AT_ONCE }, (_, at) => client.put(`bulk/${at}`).value(Buffer.alloc(8 * 1024, at))),
+          );
+        }
+      } finally {
+        client.close();
+      }
+    }
+  });
+
+  it('without a guard pods are made as they are', async () => {
+    await Promise.all(cluster.replicas.map((replica) => replica.process.stop()));
+    const { object, pod, warnings } = await created('alone', { app: 'web' });
+    expect(warnings).toBe('');
+    expect(object.metadata.labels).toEqual({ app: 'web', ...ASKING });
+    expect(JSON.stringify(pod)).not.toContain('etcd-guard-hello');
+  });
+});
 
 const NAMES = ['db-2', 'db-1', 'db-0'];
 const LONG = { timeoutMs: 90_000 };

@@ -24,8 +24,7 @@ import { until } from '../harness/until.ts';
 
 const [kubectl, helm] = await Promise.all([currentKubectl(), helmBinary()]);
 const SECRET = '/api/v1/namespaces/etcd-guard/secrets/etcd-guard-tls';
-const CONFIGURATION =
-  '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard';
+const CONFIGURATION = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard';
 const MINUTES_MS = 300_000;
 /** The chart's note on an upgrade that replaces no program. */
 const SAME_IMAGE = 'The image is still';
@@ -337,11 +336,7 @@ describe('an installation', () => {
   ])(
     'is synchronized by %s again, and loses nothing',
     async (_who, managers) => {
-      const flags = managers.map((name) => [
-        '--server-side',
-        '--force-conflicts',
-        `--field-manager=${name}`,
-      ]);
+      const flags = managers.map((name) => ['--server-side', '--force-conflicts', `--field-manager=${name}`]);
       const faults = await faultsOf(async () => {
         // The first time takes the fields over, the second one is what goes on for ever.
         await apply(manifests.current, ...flags.flat());

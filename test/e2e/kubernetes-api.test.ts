@@ -106,12 +106,7 @@ describe('a real API server', () => {
     const second = api.replace(MAPS, { ...created, data: { by: 'second' } }, { timeoutMs: MS });
     expect((await failureOf(second)).code).toBe('conflict');
     expect(await api.get(MAPS, 'a', MS)).toEqual(first);
-    const patched = await api.patch(
-      MAPS,
-      'a',
-      { data: { by: null, more: 'x' } },
-      { timeoutMs: MS },
-    );
+    const patched = await api.patch(MAPS, 'a', { data: { by: null, more: 'x' } }, { timeoutMs: MS });
     expect(patched).toMatchObject({ data: { more: 'x' } });
     // It rests on a version, and so on a life: another object of that name is none of its business.
     await server.admin.delete('/api/v1/namespaces/default/configmaps/a');
@@ -301,8 +296,7 @@ describe('a real API server', () => {
     const seesAll = async (): Promise<boolean> => {
       const now = await server.admin.list('/api/v1/configmaps?labelSelector=test%3De2e');
       return (
-        now.length === seen.size &&
-        now.every(({ metadata }) => seen.get(metadata.name) === metadata.resourceVersion)
+        now.length === seen.size && now.every(({ metadata }) => seen.get(metadata.name) === metadata.resourceVersion)
       );
     };
     await api.create(MAPS, configMap('a'), MS);

@@ -62,10 +62,7 @@ async function startEtcd(
 }
 
 /** Waits until the status records exactly three volumes, all of the running cluster and with a matching index. */
-async function waitForRecords(
-  etcd: RecoverableEtcd,
-  matches: (raftIndex: number) => boolean,
-): Promise<void> {
+async function waitForRecords(etcd: RecoverableEtcd, matches: (raftIndex: number) => boolean): Promise<void> {
   const { clusterId } = await etcd.readStatus(0);
   const isRecorded = async (): Promise<boolean> => {
     const { status } = await api.admin.get(`${GUARDS}/${etcd.name}`);
@@ -109,11 +106,7 @@ function runKubectl(...args: readonly string[]): Promise<string> {
 }
 
 /** Deletes a member's claim, and returns the warnings. */
-function deleteClaim(
-  etcd: RecoverableEtcd,
-  ordinal: number,
-  ...flags: readonly string[]
-): Promise<string> {
+function deleteClaim(etcd: RecoverableEtcd, ordinal: number, ...flags: readonly string[]): Promise<string> {
   return runKubectl('delete', 'pvc', claimOf(etcd.getPodName(ordinal)), '--wait=false', ...flags);
 }
 
@@ -193,9 +186,7 @@ describe.concurrent('after a full outage', () => {
     await etcd.waitServing(2);
     expect(await expectDenied(getPod(etcd, 2), LAST_COPY)).toMatch(OTHERS_BEHIND);
     const showsIt = async (): Promise<boolean> =>
-      JSON.stringify(await api.admin.get(`${GUARDS}/${etcd.name}`)).includes(
-        'is ahead of the leader',
-      );
+      JSON.stringify(await api.admin.get(`${GUARDS}/${etcd.name}`)).includes('is ahead of the leader');
     await until('the status names the member', showsIt, WAIT);
   });
 });

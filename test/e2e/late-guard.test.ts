@@ -14,8 +14,7 @@ import { UpgradedCluster } from '../harness/upgraded-cluster.ts';
 const POLL = { timeout: 60_000, interval: 200 };
 const SHOP = '/api/v1/namespaces/shop';
 const GUARD = '/apis/etcd-guard.io/v1alpha1/namespaces/shop/etcdguards/etcd';
-const CONFIGURATION =
-  '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard';
+const CONFIGURATION = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard';
 const FAILED_OPEN = 'apiserver_admission_webhook_fail_open_count';
 const DRY_RUN = { dryRun: ['All'] };
 const LEADER_DENIED = /"pods\.auto\.etcd-guard\.io" denied the request: .*\blead/;
@@ -107,10 +106,7 @@ describe('with autoProtect.failurePolicy=FailForEtcd', { timeout: 180_000 }, () 
     await expect.poll(() => cluster.log.slice(start), POLL).toMatch(/"deny".*evict|evict.*"deny"/i);
 
     await cluster.withReplicaPaused(async () => {
-      const [answer] = await Promise.all([
-        getAnswer(admin.delete(claim)),
-        tryEvict(`${SHOP}/pods/web`),
-      ]);
+      const [answer] = await Promise.all([getAnswer(admin.delete(claim)), tryEvict(`${SHOP}/pods/web`)]);
       expect(answer).toContain('failed calling webhook');
       expect((await drain).stderr).toContain('failed calling webhook');
     });
@@ -165,8 +161,7 @@ const ACCOUNT = 'system:serviceaccount:kube-system:';
 const REQUESTS = {
   'delete pod': (name: string, client: KubeClient) => tryDelete(`${MIXED}/pods/${name}`, client),
   'evict pod': (name: string, client: KubeClient) => tryEvict(`${MIXED}/pods/${name}`, client),
-  'delete claim': (name: string, client: KubeClient) =>
-    tryDelete(`${MIXED}/persistentvolumeclaims/${name}`, client),
+  'delete claim': (name: string, client: KubeClient) => tryDelete(`${MIXED}/persistentvolumeclaims/${name}`, client),
   'delete collection of': (name: string, client: KubeClient) => {
     const [resource, object] = name.split('/');
     return tryDelete(`${MIXED}/${resource}?fieldSelector=metadata.name=${object}`, client);
@@ -211,11 +206,7 @@ const OPEN: readonly Case[] = [
   [`${ACCOUNT}namespace-controller`, 'delete collection of', 'persistentvolumeclaims/data-etcd-0'],
 ];
 
-async function createPod(
-  namespace: string,
-  name: string,
-  pod: (typeof PODS)[string],
-): Promise<void> {
+async function createPod(namespace: string, name: string, pod: (typeof PODS)[string]): Promise<void> {
   const { metadata, spec = { containers: [ETCD] }, status = READY } = pod;
   await admin.create(`${namespace}/pods`, { metadata: { name, ...metadata }, spec });
   await admin.patch(`${namespace}/pods/${name}/status`, { status });
@@ -228,8 +219,7 @@ async function send([user, request, name]: Case): Promise<string> {
   });
 }
 
-const getWebhook = ([, request, name]: Case) =>
-  `${request} ${name}`.includes('claim') ? 'claims.auto' : 'pods.auto';
+const getWebhook = ([, request, name]: Case) => (`${request} ${name}`.includes('claim') ? 'claims.auto' : 'pods.auto');
 
 const tryRestart = () =>
   getAnswer(
@@ -254,8 +244,7 @@ describe('while the guard is down', { timeout: 120_000 }, () => {
     });
     JOB.uid = job.metadata.uid ?? '';
     for (const [name, pod] of Object.entries(PODS)) await createPod(MIXED, name, pod);
-    for (const [name, metadata] of Object.entries(CLAIMS))
-      await upgraded.createClaim(MIXED, { name, ...metadata });
+    for (const [name, metadata] of Object.entries(CLAIMS)) await upgraded.createClaim(MIXED, { name, ...metadata });
   }, 120_000);
 
   it.each(CLOSED)('FailForEtcd does not let %s %s %s', async (...request) => {

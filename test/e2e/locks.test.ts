@@ -90,11 +90,7 @@ class Room {
     this.name = name;
   }
 
-  static async open(
-    cluster: LockedCluster,
-    name: string,
-    ...objects: readonly unknown[]
-  ): Promise<Room> {
+  static async open(cluster: LockedCluster, name: string, ...objects: readonly unknown[]): Promise<Room> {
     await cluster.api.apply({
       apiVersion: 'v1',
       kind: 'Namespace',
@@ -132,11 +128,7 @@ class Room {
 
   /** As an actor whom the locks of these tests let pass. */
   asJonny(...args: readonly string[]): Promise<CommandResult> {
-    return this.kubectl(
-      ...args,
-      `--as=system:serviceaccount:${this.name}:jonny-op`,
-      `--as-group=${MASTERS}`,
-    );
+    return this.kubectl(...args, `--as=system:serviceaccount:${this.name}:jonny-op`, `--as-group=${MASTERS}`);
   }
 
   refusal(operation: string, resource: string): object {
@@ -161,16 +153,12 @@ const SOON = { timeoutMs: 10_000 };
 const webhookSchema = z.looseObject({ rules: z.array(z.unknown()) });
 const webhooksSchema = z.object({ webhooks: z.tuple([webhookSchema], webhookSchema) });
 const eventsSchema = z.object({
-  items: z.array(
-    z.object({ reason: z.string(), involvedObject: z.record(z.string(), z.string()) }),
-  ),
+  items: z.array(z.object({ reason: z.string(), involvedObject: z.record(z.string(), z.string()) })),
 });
 const statusSchema = z.object({
   denials: z.number().optional(),
   conditions: z
-    .array(
-      z.object({ type: z.string(), status: z.string(), reason: z.string(), message: z.string() }),
-    )
+    .array(z.object({ type: z.string(), status: z.string(), reason: z.string(), message: z.string() }))
     .default([]),
 });
 
@@ -217,11 +205,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
 
   beforeAll(async () => {
     cluster = await LockedCluster.start(inject('program'));
-    await cluster.api.startControllerManager([
-      'garbagecollector',
-      'namespace',
-      'clusterrole-aggregation',
-    ]);
+    await cluster.api.startControllerManager(['garbagecollector', 'namespace', 'clusterrole-aggregation']);
   });
 
   afterAll(async () => {
@@ -307,9 +291,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     expect(await room.kubectl(...apply)).toMatchObject(changed);
     const replacing = admin.text('PUT', room.path('configmaps/my-cm'), configMap('ways', 'my-cm'));
     expect(await rejection(replacing)).toBe(room.said('UPDATE', 'configmaps'));
-    expect(await room.kubectl('replace', '--force', '-f', file)).toMatchObject(
-      room.refusal('DELETE', 'configmaps'),
-    );
+    expect(await room.kubectl('replace', '--force', '-f', file)).toMatchObject(room.refusal('DELETE', 'configmaps'));
     expect(await room.asJonny(...apply)).toMatchObject(DONE);
     await directory.remove();
   });
@@ -320,9 +302,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       const document = JSON.stringify(lock('applied', 'red', spec));
       const apply = ['apply', '--server-side', '--filename=-'];
       expect(await cluster.api.kubectlWith(document, ...apply)).toMatchObject(DONE);
-      return cluster.api.admin.get(
-        '/apis/etcd-guard.io/v1alpha1/namespaces/applied/exclusivelocks/red',
-      );
+      return cluster.api.admin.get('/apis/etcd-guard.io/v1alpha1/namespaces/applied/exclusivelocks/red');
     };
     const byDefault = { operations: ['UPDATE', 'DELETE'], resources: DEFAULT_RESOURCES };
     expect(await applied({})).toMatchObject({ spec: byDefault });
@@ -344,9 +324,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     expect(await rejection(admin.patch(room.path('configmaps/large'), LABELLING))).toBe(
       room.said('UPDATE', 'configmaps'),
     );
-    expect(await rejection(admin.delete(room.path('secrets/my-secret')))).toBe(
-      room.said('DELETE', 'secrets'),
-    );
+    expect(await rejection(admin.delete(room.path('secrets/my-secret')))).toBe(room.said('DELETE', 'secrets'));
     await until('it is logged', () => cluster.guard.process.output.includes('"name":"my-secret"'));
     const logs = cluster.guard.process.output;
     expect(logs).not.toContain('hidden-from-logs');
@@ -387,28 +365,19 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       lock('dry', 'red', { operations: ['CREATE', 'DELETE'] }),
     );
     const { admin } = room;
-    const remove = (options: object) =>
-      rejection(admin.delete(room.path('configmaps/held'), options));
+    const remove = (options: object) => rejection(admin.delete(room.path('configmaps/held'), options));
     expect(await remove({ dryRun: ['All'] })).toBe(room.said('DELETE', 'configmaps'));
     expect(await denials('dry')).toEqual({});
     expect(await remove({})).toBe(room.said('DELETE', 'configmaps'));
-    expect(await rejection(admin.create(room.path('pods'), pod('dry', 'made')))).toBe(
-      room.said('CREATE', 'pods'),
-    );
+    expect(await rejection(admin.create(room.path('pods'), pod('dry', 'made')))).toBe(room.said('CREATE', 'pods'));
     const counted = await denials('dry');
-    expect(Object.keys(counted).toSorted()).toEqual([
-      denialsOf('CREATE', 'pods'),
-      denialsOf('DELETE', 'configmaps'),
-    ]);
+    expect(Object.keys(counted).toSorted()).toEqual([denialsOf('CREATE', 'pods'), denialsOf('DELETE', 'configmaps')]);
     // API servers before 1.23 ask twice about a DELETE that is refused.
     expect([1, 2]).toContain(counted[denialsOf('DELETE', 'configmaps')]);
     await until('Events on the object and on the lock', async () => {
-      const { items } = eventsSchema.parse(
-        JSON.parse(await admin.text('GET', room.path('events'))),
-      );
+      const { items } = eventsSchema.parse(JSON.parse(await admin.text('GET', room.path('events'))));
       const told = items.map(
-        ({ involvedObject: { kind, apiVersion, name }, reason }) =>
-          `${kind} ${apiVersion} ${name} ${reason}`,
+        ({ involvedObject: { kind, apiVersion, name }, reason }) => `${kind} ${apiVersion} ${name} ${reason}`,
       );
       expect(told).toContain('ConfigMap v1 held Locked');
       expect(told).toContain('ExclusiveLock etcd-guard.io/v1alpha1 red Locked');
@@ -418,9 +387,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
 
   async function denials(namespace: string): Promise<Readonly<Record<string, number>>> {
     const all = Object.entries(await cluster.guard.samples('etcdguard_lock_denials_total{'));
-    return Object.fromEntries(
-      all.filter(([series]) => series.includes(`namespace="${namespace}"`)),
-    );
+    return Object.fromEntries(all.filter(([series]) => series.includes(`namespace="${namespace}"`)));
   }
 
   describeOnce('their status', () => {
@@ -456,18 +423,8 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       }
       const { stdout } = await room.kubectl('get', 'exclusivelocks');
       const [header = '', row = ''] = stdout.split('\n');
-      expect(header.split(/\s{2,}/)).toEqual([
-        'NAME',
-        'MATCHED',
-        'EXCLUSIVE',
-        'UNTIL',
-        'AGE',
-        'REASON',
-        'LAST CHECK',
-      ]);
-      expect(row).toMatch(
-        /^red +3 +ServiceAccount shown\/jonny-op +2099-01-01T00:00:00Z +\d+s +\d+s *$/,
-      );
+      expect(header.split(/\s{2,}/)).toEqual(['NAME', 'MATCHED', 'EXCLUSIVE', 'UNTIL', 'AGE', 'REASON', 'LAST CHECK']);
+      expect(row).toMatch(/^red +3 +ServiceAccount shown\/jonny-op +2099-01-01T00:00:00Z +\d+s +\d+s *$/);
       const path = '/apis/etcd-guard.io/v1alpha1/namespaces/shown/exclusivelocks/red';
       // API servers may ask twice about one request.
       const counted = Object.values(await denials('shown')).reduce((sum, one) => sum + one, 0);
@@ -490,9 +447,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       await watching.waitForOutput(/^watched\/red .* yes \(Enforced\)$/m);
       const path = room.path('exclusivelocks/red');
       await room.admin.patch(path, { spec: { until: '2020-01-01T00:00:00Z' } });
-      await watching.waitForOutput(
-        /Z lock watched\/red: in force no \(Expired\) \(was yes \(Enforced\)\)$/m,
-      );
+      await watching.waitForOutput(/Z lock watched\/red: in force no \(Expired\) \(was yes \(Enforced\)\)$/m);
       await room.admin.delete(path);
       await watching.waitForOutput(/Z lock watched\/red: gone$/m);
       await expect(watching.kill('SIGINT')).resolves.toStrictEqual({ code: 130, signal: null });
@@ -533,11 +488,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     });
 
     it('does not call locked in one condition what is not in another, and sees at once what the rules are given', async () => {
-      const room = await Room.open(
-        cluster,
-        'jobs',
-        lock('jobs', 'red', { resources: ['cronjobs.batch', 'secrets'] }),
-      );
+      const room = await Room.open(cluster, 'jobs', lock('jobs', 'red', { resources: ['cronjobs.batch', 'secrets'] }));
       expect(await condition(room, 'red', ['InForce', 'ResourceNotAsked'])).toContain(
         'do not name cronjobs.batch, so they are not locked',
       );
@@ -648,27 +599,17 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     });
 
     it('garbage collection of what has lost its owner', async () => {
-      const room = await Room.open(
-        cluster,
-        'garbage',
-        configMap('garbage', 'owner', { labels: {} }),
-      );
+      const room = await Room.open(cluster, 'garbage', configMap('garbage', 'owner', { labels: {} }));
       const { admin } = cluster.api;
       const configMaps = '/api/v1/namespaces/garbage/configmaps';
       const owner = await admin.get(`${configMaps}/owner`);
-      const ownerReferences = [
-        { apiVersion: 'v1', kind: 'ConfigMap', name: 'owner', uid: owner.metadata.uid },
-      ];
-      await room.apply(
-        configMap('garbage', 'owned', { ownerReferences }),
-        lock('garbage', 'red', LOCKED),
-      );
+      const ownerReferences = [{ apiVersion: 'v1', kind: 'ConfigMap', name: 'owner', uid: owner.metadata.uid }];
+      await room.apply(configMap('garbage', 'owned', { ownerReferences }), lock('garbage', 'red', LOCKED));
       expect(await rejection(admin.delete(`${configMaps}/owned`))).toContain(REFUSED);
       await admin.delete(`${configMaps}/owner`);
       await until(
         'the owned one is collected',
-        async () =>
-          (await admin.list(configMaps)).every(({ metadata }) => metadata.name !== 'owned'),
+        async () => (await admin.list(configMaps)).every(({ metadata }) => metadata.name !== 'owned'),
         { timeoutMs: 150_000 },
       );
     });
@@ -686,9 +627,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
           }),
         ),
       );
-      expect(await rejection(room.admin.delete(room.path('exclusivelocks/red')))).toContain(
-        REFUSED,
-      );
+      expect(await rejection(room.admin.delete(room.path('exclusivelocks/red')))).toContain(REFUSED);
       await room.admin.delete('/api/v1/namespaces/ending');
       await isGone(cluster.api, '/api/v1/namespaces/ending', 180_000);
     });
@@ -705,14 +644,8 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     );
     const { admin } = room;
     const labelling = admin.patch(room.path('exclusivelocks/red'), { metadata: { labels: RED } });
-    expect(await rejection(labelling)).toContain(
-      'nobody may UPDATE exclusivelocks.etcd-guard.io here',
-    );
-    await room.apply(
-      labelled(
-        lock('itself', 'own', { exclusive: [], resources: ['exclusivelocks.etcd-guard.io'] }),
-      ),
-    );
+    expect(await rejection(labelling)).toContain('nobody may UPDATE exclusivelocks.etcd-guard.io here');
+    await room.apply(labelled(lock('itself', 'own', { exclusive: [], resources: ['exclusivelocks.etcd-guard.io'] })));
     const remove = () => admin.delete(room.path('exclusivelocks/own')).then(() => true);
     expect(await rejection(remove())).toContain(REFUSED);
     await room.label(null);
@@ -779,12 +712,9 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       const { api } = cluster;
       const may = async (user: string, verb: string, resource: string): Promise<boolean> => {
         const resourceAttributes = { namespace: 'default', group: 'etcd-guard.io', resource, verb };
-        const { status } = await api.admin.create(
-          '/apis/authorization.k8s.io/v1/subjectaccessreviews',
-          {
-            spec: { user, resourceAttributes },
-          },
-        );
+        const { status } = await api.admin.create('/apis/authorization.k8s.io/v1/subjectaccessreviews', {
+          spec: { user, resourceAttributes },
+        });
         return status?.['allowed'] === true;
       };
       for (const name of ['view', 'edit', 'admin', 'etcd-guard-edit']) {

@@ -108,8 +108,7 @@ describe('what is in deploy, by the schemas of its kinds', () => {
   /** What the copy of deploy renders; a component with what it is for. */
   async function renderHere(path: string): Promise<readonly Manifest[]> {
     const found = kustomizations().find((one) => one.path === path);
-    if (found?.kind === 'Kustomization')
-      return render(kubectl, join(directory.path, 'deploy', path));
+    if (found?.kind === 'Kustomization') return render(kubectl, join(directory.path, 'deploy', path));
     const base = path.startsWith('etcd') ? 'etcd' : 'webhook';
     const components = [...(ADDS_TO[path] ?? []), path].map((name) => `deploy/${name}`);
     const both = { resources: [`deploy/${base}`], components };
@@ -118,9 +117,7 @@ describe('what is in deploy, by the schemas of its kinds', () => {
   }
 
   /** Mistakes that kustomize renders without a word, with what comes of each. */
-  async function rendered(
-    mistakes: readonly Mistake[],
-  ): Promise<ReadonlyMap<string, readonly Manifest[]>> {
+  async function rendered(mistakes: readonly Mistake[]): Promise<ReadonlyMap<string, readonly Manifest[]>> {
     const results = new Map<string, readonly Manifest[]>();
     for (const { kustomization, file, text, what } of mistakes) {
       const copy = join(directory.path, 'deploy', file);

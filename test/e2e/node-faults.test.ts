@@ -67,9 +67,7 @@ describe.concurrent('two of three members are on lost nodes', () => {
     const hostPath = { path: '/var/lib/etcd' };
     const { guarded, lost } = await loseTwoMembers('local', 165, { hostPath });
     const denial = await expectDenied(guarded, lost[0]);
-    expect(denial).toContain(
-      `Its node ${nodeOf(lost[0])} is not Ready, but the data is on a hostPath`,
-    );
+    expect(denial).toContain(`Its node ${nodeOf(lost[0])} is not Ready, but the data is on a hostPath`);
     const [, command = ''] = /kubectl (taint node .+)/.exec(denial) ?? [];
     expect(await api.kubectl(...command.split(' '))).toMatchObject({ exitCode: 0 });
     await guarded.isGone(lost[0]);
@@ -91,8 +89,7 @@ it('beside a stalled disk leadership stays, and nothing shows that member as hea
   const disk = await stallDisk(stalled.process.pid);
   onTestFinished(() => disk.end());
   const write = () => askGateway([leader.clientUrl], 'kv/put', { key: btoa('key') });
-  for (let count = 0; count < 3; count += 1)
-    await until('a write', async () => (await write()).length > 0);
+  for (let count = 0; count < 3; count += 1) await until('a write', async () => (await write()).length > 0);
 
   const cause = `${stalled.name} did not serve a linearizable read`;
   const since = new Date();
@@ -106,8 +103,7 @@ it('beside a stalled disk leadership stays, and nothing shows that member as hea
   const denial = await expectDenied(guarded, leader.name);
   expect(denial).toContain(cause);
   expect(denial).not.toContain(healthy.name);
-  const showsTwo = async () =>
-    (await api.admin.get(guarded.guardPath)).status?.['health'] === '2/3';
+  const showsTwo = async () => (await api.admin.get(guarded.guardPath)).status?.['health'] === '2/3';
   await until('the status shows 2/3', showsTwo, WAIT);
   expect(await guarded.remove(stalled.name, '--dry-run=server')).toMatchObject({ exitCode: 0 });
 

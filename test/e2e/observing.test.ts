@@ -58,11 +58,7 @@ describe('what is seen of a guard in a cluster', () => {
     const policy = join(directory.path, 'policy.yaml');
     await writeFile(policy, POLICY);
     cluster = await GuardedCluster.start(inject('program'), {
-      apiArgs: [
-        `--audit-policy-file=${policy}`,
-        `--audit-log-path=${auditLog}`,
-        '--audit-log-mode=blocking-strict',
-      ],
+      apiArgs: [`--audit-policy-file=${policy}`, `--audit-log-path=${auditLog}`, '--audit-log-mode=blocking-strict'],
     });
     etcd = await cluster.addEtcd({ name: 'etcd', firstHost: 71 });
   });
@@ -132,24 +128,15 @@ describe('what is seen of a guard in a cluster', () => {
 
       const answers = await Promise.all(
         QUERIES.map(async (query) => {
-          const { stdout } = await execa('bash', [
-            '-o',
-            'pipefail',
-            '-c',
-            query.replaceAll('audit.log', auditLog),
-          ]);
+          const { stdout } = await execa('bash', ['-o', 'pipefail', '-c', query.replaceAll('audit.log', auditLog)]);
           return stdout;
         }),
       );
       const [who = '', refusals = '', breakGlass = ''] = answers;
       expect(who.split('\n')).toEqual(
         expect.arrayContaining([
-          expect.stringMatching(
-            `^\\S+Z\tkubernetes-admin\tdelete\tdefault/${leader.name}\tdeny\tLeaderProtected$`,
-          ),
-          expect.stringMatching(
-            `^\\S+Z\tkubernetes-admin\teviction\tdefault/${first.name}\tallow\tSpared$`,
-          ),
+          expect.stringMatching(`^\\S+Z\tkubernetes-admin\tdelete\tdefault/${leader.name}\tdeny\tLeaderProtected$`),
+          expect.stringMatching(`^\\S+Z\tkubernetes-admin\teviction\tdefault/${first.name}\tallow\tSpared$`),
         ]),
       );
       expect(refusals).toMatch(/^ +\d+ kubernetes-admin LeaderProtected$/m);
@@ -172,19 +159,13 @@ describe('what is seen of a guard in a cluster', () => {
       await until('the cluster was looked at', async () => {
         return (await sample(keeper, LEADS)) === 1;
       });
-      for (const name of [
-        'etcdguard_cluster_',
-        'etcdguard_reservations',
-        'etcdguard_guarded_pods',
-      ]) {
+      for (const name of ['etcdguard_cluster_', 'etcdguard_reservations', 'etcdguard_guarded_pods']) {
         expect(Object.keys(await keeper.samples(name)).length).toBeGreaterThan(0);
         expect(await other.samples(name)).toStrictEqual({});
       }
       for (const replica of cluster.replicas) {
         const own = await replica.samples('etcdguard_break_glass_total{');
-        expect(Object.keys(own)).toStrictEqual([
-          'etcdguard_break_glass_total{guard="etcd",namespace="default"}',
-        ]);
+        expect(Object.keys(own)).toStrictEqual(['etcdguard_break_glass_total{guard="etcd",namespace="default"}']);
         expect(await replica.samples('etcdguard_ready')).toStrictEqual({ etcdguard_ready: 1 });
       }
     });

@@ -48,9 +48,7 @@ beforeAll(async () => {
     rules: [{ apiGroups: ['', 'apps', GROUP], resources: ['*'], verbs: ['*'] }],
   });
   await cluster.api.kubectl(
-    ...`create clusterrolebinding pipeline --clusterrole=pipeline --user=${pipelineUser}`.split(
-      ' ',
-    ),
+    ...`create clusterrolebinding pipeline --clusterrole=pipeline --user=${pipelineUser}`.split(' '),
   );
   pipeline = await cluster.api.client({ user: pipelineUser, groups: ['system:serviceaccounts'] });
 });
@@ -101,9 +99,7 @@ describe.concurrent.each([
       const claims = await listNames(CLAIMS, name);
       if (claims.join() !== pods.map(claimOf).join()) throw new Error(`claims: ${claims.join()}`);
       const status = statusSchema.parse((await admin.get(guard)).status);
-      return (
-        status.health === `${voters}/${voters}` && Object.keys(status.volumes).length >= voters
-      );
+      return status.health === `${voters}/${voters}` && Object.keys(status.volumes).length >= voters;
     };
     await until(`the guard sees ${voters} voters`, isSettled, WAIT);
     return pods;
@@ -152,30 +148,22 @@ describe.concurrent.each([
     const leader = pods[handOffs.indexOf(0)] ?? '';
     await etcd.moveLeadership(leader);
     // The reservation of the drained member may still count.
-    await until(
-      'the leader goes',
-      () => deployer.delete(`${PODS}/${leader}`).then(() => true),
-      WAIT,
-    );
+    await until('the leader goes', () => deployer.delete(`${PODS}/${leader}`).then(() => true), WAIT);
     await expect.poll(() => countHandOffs(leader), POLL).toBe(1);
     await settle(3);
   });
 
-  it(
-    'grows, and shrinks by its leader, also with deletion protection',
-    inOrder,
-    async ({ expect }) => {
-      await setPolicy({ deletionProtection: true });
-      const before = await settle(3);
-      await etcd.change({ size: 4 });
-      const added = (await settle(4)).at(-1) ?? '';
-      expect(await tryToDelete(`${CLAIMS}/${claimOf(added)}`)).toMatch(DENIED);
-      await etcd.moveLeadership(added);
-      await etcd.change({ size: 3 });
-      expect(await settle(3)).toEqual(before);
-      expect(etcd.operator.denials).toEqual([]);
-    },
-  );
+  it('grows, and shrinks by its leader, also with deletion protection', inOrder, async ({ expect }) => {
+    await setPolicy({ deletionProtection: true });
+    const before = await settle(3);
+    await etcd.change({ size: 4 });
+    const added = (await settle(4)).at(-1) ?? '';
+    expect(await tryToDelete(`${CLAIMS}/${claimOf(added)}`)).toMatch(DENIED);
+    await etcd.moveLeadership(added);
+    await etcd.change({ size: 3 });
+    expect(await settle(3)).toEqual(before);
+    expect(etcd.operator.denials).toEqual([]);
+  });
 
   it('has its leader replaced, and the guard is not weakened', inOrder, async ({ expect }) => {
     const { spec, metadata } = await admin.get(guard);
@@ -194,31 +182,26 @@ describe.concurrent.each([
     await setPolicy({ deletionProtection: false });
   });
 
-  it(
-    'keeps the quorum and the claims of absent pods from all others',
-    inOrder,
-    async ({ expect }) => {
-      const pods = await settle(3);
-      const leader = await etcd.findLeader();
-      const [first = '', second = ''] = pods.filter((pod) => pod !== leader);
-      await etcd.operator.stop();
-      await until('a follower goes', () => admin.delete(`${PODS}/${first}`).then(() => true), WAIT);
-      await isGone(cluster.api, `${PODS}/${first}`, WAIT.timeoutMs);
-      for (const client of [admin, deployer, pipeline]) {
-        expect(await tryToDelete(`${PODS}/${second}`, client)).toMatch(DENIED);
-      }
+  it('keeps the quorum and the claims of absent pods from all others', inOrder, async ({ expect }) => {
+    const pods = await settle(3);
+    const leader = await etcd.findLeader();
+    const [first = '', second = ''] = pods.filter((pod) => pod !== leader);
+    await etcd.operator.stop();
+    await until('a follower goes', () => admin.delete(`${PODS}/${first}`).then(() => true), WAIT);
+    await isGone(cluster.api, `${PODS}/${first}`, WAIT.timeoutMs);
+    for (const client of [admin, deployer, pipeline]) {
+      expect(await tryToDelete(`${PODS}/${second}`, client)).toMatch(DENIED);
+    }
 
-      const annotations = { 'etcd-guard.io/break-glass': 'a node has failed' };
-      await admin.patch(`${PODS}/${second}`, { metadata: { annotations } });
-      await admin.delete(`${PODS}/${second}`);
-      await isGone(cluster.api, `${PODS}/${second}`, WAIT.timeoutMs);
-      for (const pod of pods)
-        expect(await tryToDelete(`${CLAIMS}/${claimOf(pod)}`)).toMatch(DENIED);
+    const annotations = { 'etcd-guard.io/break-glass': 'a node has failed' };
+    await admin.patch(`${PODS}/${second}`, { metadata: { annotations } });
+    await admin.delete(`${PODS}/${second}`);
+    await isGone(cluster.api, `${PODS}/${second}`, WAIT.timeoutMs);
+    for (const pod of pods) expect(await tryToDelete(`${CLAIMS}/${claimOf(pod)}`)).toMatch(DENIED);
 
-      etcd.operator.start();
-      await settle(3);
-    },
-  );
+    etcd.operator.start();
+    await settle(3);
+  });
 
   it('is paused, and comes back with its data', inOrder, async ({ expect }) => {
     const [last] = await settle(3);
@@ -228,9 +211,7 @@ describe.concurrent.each([
       await isGone(cluster.api, `${PODS}/${last}`, WAIT.timeoutMs);
     });
     await expect.poll(() => etcd.listPods(), POLL).toEqual([]);
-    await expect
-      .poll(() => listNames(CLAIMS, name), POLL)
-      .toHaveLength(teardown === 'Finalizer' ? 3 : 1);
+    await expect.poll(() => listNames(CLAIMS, name), POLL).toHaveLength(teardown === 'Finalizer' ? 3 : 1);
     await etcd.change({ paused: false });
     await settle(3);
     expect(await etcd.hasKey()).toBe(true);
@@ -243,8 +224,7 @@ describe.concurrent.each([
     await settle(3);
     await setPolicy({ shutdown: 'Deny' });
     await admin.delete(`${CLUSTERS}/${name}`);
-    const readEvents = () =>
-      admin.text('GET', `${EVENTS}?fieldSelector=involvedObject.name=${name}`);
+    const readEvents = () => admin.text('GET', `${EVENTS}?fieldSelector=involvedObject.name=${name}`);
     await expect.poll(readEvents, POLL).toMatch(/garbage-collector refused/);
     await expect
       .poll(() => admin.get(guard), POLL)
@@ -253,9 +233,7 @@ describe.concurrent.each([
 
     await setPolicy({ shutdown: 'Allow', deletionProtection: true });
     await expect.poll(() => etcd.listPods(), POLL).toEqual([]);
-    await expect
-      .poll(() => admin.get(guard), POLL)
-      .toHaveProperty('status.reason', 'ClaimOwnerDeleted');
+    await expect.poll(() => admin.get(guard), POLL).toHaveProperty('status.reason', 'ClaimOwnerDeleted');
     expect((await listNames(CLAIMS, name)).length).toBeGreaterThanOrEqual(2);
     await setPolicy({ deletionProtection: false });
   }
@@ -264,8 +242,7 @@ describe.concurrent.each([
     if (teardown === 'GarbageCollector') await deleteStepByStep(expect);
     else await admin.delete(`${CLUSTERS}/${name}`);
     const paths = [CLUSTERS, MEMBERS, SERVICES, PODS, CLAIMS, GUARDS];
-    const listAll = async () =>
-      (await Promise.all(paths.map((path) => listNames(path, name)))).flat();
+    const listAll = async () => (await Promise.all(paths.map((path) => listNames(path, name)))).flat();
     await expect.poll(listAll, POLL).toEqual([]);
     expect(etcd.operator.denials).toEqual([]);
   });

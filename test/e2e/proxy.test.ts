@@ -76,24 +76,19 @@ describe('an API server behind a proxy', () => {
 
   const FINE = { theirs: 0, ours: 0, said: 'etcd-guard: no EtcdGuard in any namespace\n' };
 
-  it.each(['HTTPS_PROXY', 'https_proxy'])(
-    'is reached as %s says, by kubectl and by us',
-    async (name) => {
-      const before = proxy.asked.length;
-      const found = await bothWith(await kubeconfig(NAME), { [name]: `http://${proxy.address}` });
-      expect(found).toEqual(FINE);
-      expect(proxy.asked.slice(before).every((asked) => asked === `${NAME}:${port}`)).toBe(true);
-      expect(proxy.asked.length).toBeGreaterThanOrEqual(before + 2);
-    },
-  );
+  it.each(['HTTPS_PROXY', 'https_proxy'])('is reached as %s says, by kubectl and by us', async (name) => {
+    const before = proxy.asked.length;
+    const found = await bothWith(await kubeconfig(NAME), { [name]: `http://${proxy.address}` });
+    expect(found).toEqual(FINE);
+    expect(proxy.asked.slice(before).every((asked) => asked === `${NAME}:${port}`)).toBe(true);
+    expect(proxy.asked.length).toBeGreaterThanOrEqual(before + 2);
+  });
 
   it('is reached without one where NO_PROXY names its range', async () => {
     const file = await kubeconfig(HERE, { 'tls-server-name': NAME });
     const variables = { HTTPS_PROXY: `http://${proxy.address}` };
     const before = proxy.asked.length;
-    expect(await bothWith(file, { ...variables, NO_PROXY: 'example.com, 0.0.0.0/8' })).toEqual(
-      FINE,
-    );
+    expect(await bothWith(file, { ...variables, NO_PROXY: 'example.com, 0.0.0.0/8' })).toEqual(FINE);
     expect(proxy.asked).toHaveLength(before);
     expect(await bothWith(file, { ...variables, NO_PROXY: '10.0.0.0/8' })).toEqual(FINE);
     expect(proxy.asked.length).toBeGreaterThanOrEqual(before + 2);
@@ -139,9 +134,7 @@ describe('an API server behind a proxy', () => {
     if (access?.kind !== 'service-account') throw new Error('this is no pod');
     const inside = await connectKubernetes({ ...access, directory });
     const secrets = untypedResource('/api/v1', 'secrets', 'default');
-    await expect(inside.get(secrets, 'a', 5_000)).rejects.toThrow(
-      /does not accept our credentials/,
-    );
+    await expect(inside.get(secrets, 'a', 5_000)).rejects.toThrow(/does not accept our credentials/);
     inside.close();
   });
 });

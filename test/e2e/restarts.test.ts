@@ -74,33 +74,19 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
     });
     const next = await setImage(first.name);
     expect(next.exitCode).toBe(1);
-    expect(next.stderr).toMatch(
-      /denied the request: db-\d .+\nWithout .+ would keep 1 healthy voter/,
-    );
+    expect(next.stderr).toMatch(/denied the request: db-\d .+\nWithout .+ would keep 1 healthy voter/);
   });
 
   it('is no other update: labels are changed without a question', async () => {
     const since = new Date();
     const { leader } = await db.roles();
-    const labelled = await api.kubectl(
-      'label',
-      'pod',
-      leader.name,
-      `seen=${images}`,
-      '--overwrite',
-    );
+    const labelled = await api.kubectl('label', 'pod', leader.name, `seen=${images}`, '--overwrite');
     expect(labelled).toMatchObject({ exitCode: 0, stderr: '' });
     expect(cluster.decisions(leader.name, since)).toStrictEqual([]);
   });
 
   function endAfter(pod: string, activeDeadlineSeconds: number): Promise<CommandResult> {
-    return api.kubectl(
-      'patch',
-      'pod',
-      pod,
-      '-p',
-      JSON.stringify({ spec: { activeDeadlineSeconds } }),
-    );
+    return api.kubectl('patch', 'pod', pod, '-p', JSON.stringify({ spec: { activeDeadlineSeconds } }));
   }
 
   it('is a deadline, too, which ends the pod', async () => {
@@ -123,14 +109,7 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
     const { leader, first } = await db.roles();
     const resize = (pod: string, requests: object): Promise<CommandResult> => {
       const spec = { containers: [{ name: 'etcd', resources: { requests } }] };
-      return api.kubectl(
-        'patch',
-        'pod',
-        pod,
-        '--subresource=resize',
-        '-p',
-        JSON.stringify({ spec }),
-      );
+      return api.kubectl('patch', 'pod', pod, '--subresource=resize', '-p', JSON.stringify({ spec }));
     };
     await offersResize(leader.name);
     await offersResize(first.name);
@@ -166,23 +145,13 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
     const resize = async (pod: string): Promise<string> => {
       await offersResize(pod);
       const spec = { resources: { limits: { memory: '2Gi' } } };
-      return api.admin
-        .patch(`${whole.podPath(pod)}/resize`, { spec })
-        .then(() => 'resized', String);
+      return api.admin.patch(`${whole.podPath(pod)}/resize`, { spec }).then(() => 'resized', String);
     };
     const { leader, first, second } = await whole.roles();
-    const answers = [
-      await resize(leader.name),
-      await resize(first.name),
-      await resize(second.name),
-    ];
+    const answers = [await resize(leader.name), await resize(first.name), await resize(second.name)];
     // Before 1.36 the server refuses it by itself, so no member is restarted unjudged there either.
     const expected = (await hasPodResize(api))
-      ? [
-          /denied the request: whole-\d leads/,
-          /^resized$/,
-          /denied the request: whole-\d has to wait/,
-        ]
+      ? [/denied the request: whole-\d leads/, /^resized$/, /denied the request: whole-\d has to wait/]
       : answers.map(() => /pod-level resources|could not find the requested resource/);
     expect(answers).toEqual(expected.map((text): unknown => expect.stringMatching(text)));
   });

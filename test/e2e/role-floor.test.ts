@@ -29,9 +29,7 @@ describe('role labels, with the rights that the floor brings', { timeout: 120_00
         const { name: leader } = await etcd.etcd.leader();
         const pods = await Promise.all(etcd.etcd.members.map(({ name }) => etcd.pod(name)));
         const labelled = pods.map((pod) => pod?.metadata.labels?.[ROLE]);
-        const right = etcd.etcd.members.map(({ name }) =>
-          name === leader ? 'leader' : 'follower',
-        );
+        const right = etcd.etcd.members.map(({ name }) => (name === leader ? 'leader' : 'follower'));
         return labelled.join() === right.join();
       },
       { timeoutMs: 45_000 },

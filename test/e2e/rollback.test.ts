@@ -27,8 +27,7 @@ afterAll(async () => {
   await upgraded?.stop();
 });
 
-const getGuardPath = (namespace: string) =>
-  `/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards/etcd`;
+const getGuardPath = (namespace: string) => `/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards/etcd`;
 const readGuard = (namespace: string) => cluster.api.admin.get(getGuardPath(namespace));
 
 /** Returns `allowed` or the denial of a dry run. */
@@ -101,8 +100,7 @@ async function deleteStatefulSet(namespace: string): Promise<void> {
 
 const tryRemove = (path: string, options?: unknown) =>
   cluster.api.admin.delete(path, options).then(() => 'allowed', String);
-const getClaimsPath = (namespace: string) =>
-  `/api/v1/namespaces/${namespace}/persistentvolumeclaims`;
+const getClaimsPath = (namespace: string) => `/api/v1/namespaces/${namespace}/persistentvolumeclaims`;
 
 it('the upgrade from the release before deletion protection, and its rollback, lose nothing and leave no guard behind', async () => {
   const { api } = cluster;
@@ -130,9 +128,7 @@ it('the upgrade from the release before deletion protection, and its rollback, l
   await upgraded.changeVersion(upgrade, inject('program'));
   await expect.poll(() => readStored('stays'), POLL).toEqual(isProtected);
   for (const namespace of namespaces) {
-    await expect
-      .poll(() => readStored(namespace), POLL)
-      .toMatchObject({ owners, deletionProtection: true });
+    await expect.poll(() => readStored(namespace), POLL).toMatchObject({ owners, deletionProtection: true });
   }
   await deleteStatefulSet('before');
   await expect.poll(() => readStored('before'), POLL).toMatchObject({ owners: claimOwners });
@@ -145,16 +141,12 @@ it('the upgrade from the release before deletion protection, and its rollback, l
   expect(await readStored('stays')).toEqual({ ...isProtected, deletionProtection: undefined });
   await deleteStatefulSet('after');
   for (const namespace of ['before', 'after']) {
-    await expect
-      .poll(() => readStored(namespace), POLL)
-      .toMatchObject({ claims: 3, owners: claimOwners });
+    await expect.poll(() => readStored(namespace), POLL).toMatchObject({ claims: 3, owners: claimOwners });
     await expect.poll(() => tryRemove(getClaimsPath(namespace)), POLL).toBe('allowed');
     await isGone(api, getGuardPath(namespace), POLL.timeout);
   }
 
   await upgraded.changeVersion(upgrade, inject('program'));
   await expect.poll(() => readStored('stays'), POLL).toEqual(isProtected);
-  await expect
-    .poll(() => tryRemove('/api/v1/namespaces/stays', dryRun), POLL)
-    .toContain('has deletion protection');
+  await expect.poll(() => tryRemove('/api/v1/namespaces/stays', dryRun), POLL).toContain('has deletion protection');
 }, 300_000);

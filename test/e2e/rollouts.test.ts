@@ -9,11 +9,7 @@ import { install } from '../harness/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import type { KubeObject } from '../harness/kube-client.ts';
 import { startKubelet, type Kubelet, type RunningPod } from '../harness/kubelet.ts';
-import {
-  budgetVersion,
-  evictionVersion,
-  hasEvictionPolicies,
-} from '../harness/server-abilities.ts';
+import { budgetVersion, evictionVersion, hasEvictionPolicies } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
 
 const kubectl = await currentKubectl();
@@ -64,10 +60,7 @@ describe('a rollout of the guard, by the real scheduler and controllers', () => 
 
   beforeAll(async () => {
     api = await startKubeApiserver();
-    await Promise.all([
-      api.startControllerManager(['deployment', 'replicaset']),
-      api.startScheduler(),
-    ]);
+    await Promise.all([api.startControllerManager(['deployment', 'replicaset']), api.startScheduler()]);
     await addNode('worker');
     await api.apply(...(await guardWith()));
   });
@@ -103,12 +96,9 @@ describe('a rollout of the guard, by the real scheduler and controllers', () => 
   /** As `kubectl rollout status`. */
   function outcome(path = DEPLOYMENT): Promise<string> {
     const ended = async (): Promise<string | false> => {
-      const { metadata, spec, status } = rolloutSchema.parse(
-        JSON.parse(await api.admin.text('GET', path)),
-      );
+      const { metadata, spec, status } = rolloutSchema.parse(JSON.parse(await api.admin.text('GET', path)));
       if (status.observedGeneration !== metadata.generation) return false;
-      if (status.conditions.some(({ reason }) => reason === 'ProgressDeadlineExceeded'))
-        return 'failed';
+      if (status.conditions.some(({ reason }) => reason === 'ProgressDeadlineExceeded')) return 'failed';
       const counts = [status.replicas, status.updatedReplicas, status.availableReplicas];
       return counts.every((count) => count === spec.replicas) && 'finished';
     };
@@ -131,9 +121,7 @@ describe('a rollout of the guard, by the real scheduler and controllers', () => 
     const all = join(DEPLOY, 'webhook/components');
     const others = readdirSync(all)
       .filter((name) => !Object.hasOwn(LACKING, name))
-      .filter((name) =>
-        readFileSync(join(all, name, 'kustomization.yaml')).includes('kind: Deployment'),
-      );
+      .filter((name) => readFileSync(join(all, name, 'kustomization.yaml')).includes('kind: Deployment'));
     expect(others).toContain('openshift');
     // One of them needs the policy.
     await apply('deletion-protection', ...others);

@@ -89,9 +89,7 @@ describe('a StatefulSet that is to lose pods', { timeout: 180_000 }, () => {
     };
     const refused = await from(3);
     expect(refused.exitCode).toBe(1);
-    expect(refused.stderr).toContain(
-      `${REFUSED}Changing the ordinals of StatefulSet db from 0-2 to 3-5 would stop `,
-    );
+    expect(refused.stderr).toContain(`${REFUSED}Changing the ordinals of StatefulSet db from 0-2 to 3-5 would stop `);
     const allowed = await from(1, '--dry-run=server');
     expect(allowed).toMatchObject({ exitCode: 0 });
     expect(allowed.stderr).toContain('still counts db-0');
@@ -148,10 +146,7 @@ describe('a StatefulSet that is to lose pods', { timeout: 180_000 }, () => {
     await until('the garbage collector is refused the StatefulSet', () =>
       cluster.replicas
         .flatMap(({ log }) => log)
-        .some(
-          ({ statefulSet, user, decision }) =>
-            statefulSet === 'db' && user === COLLECTOR && decision === 'deny',
-        ),
+        .some(({ statefulSet, user, decision }) => statefulSet === 'db' && user === COLLECTOR && decision === 'deny'),
     );
     expect(await db.pods()).toHaveLength(3);
 

@@ -50,10 +50,7 @@ describe('the status page of two replicas', () => {
       });
       expect(item).toMatchObject({ metadata: { name: 'paged' }, failure: null });
       expect(item?.pods.map(({ pod, decision }) => [pod, decision])).toEqual(
-        ['paged-0', 'paged-1', 'paged-2'].map((pod) => [
-          pod,
-          pod === leader.name ? 'deny' : 'allow',
-        ]),
+        ['paged-0', 'paged-1', 'paged-2'].map((pod) => [pod, pod === leader.name ? 'deny' : 'allow']),
       );
       const page = await (await fetch(url)).text();
       expect(page).toContain(`${leader.name} leads. 3 of 3 voters are healthy`);

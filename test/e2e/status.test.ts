@@ -59,10 +59,7 @@ async function read() {
   return statusSchema.parse(status ?? {});
 }
 
-async function shows(
-  expected: Readonly<Record<string, unknown>>,
-  timeoutMs = 15_000,
-): Promise<void> {
+async function shows(expected: Readonly<Record<string, unknown>>, timeoutMs = 15_000): Promise<void> {
   await until(
     `status ${JSON.stringify(expected)}`,
     async () => {
@@ -154,22 +151,14 @@ describe('the status of a guard, with two replicas', () => {
     const [follower] = await etcd.etcd.followers();
     await etcd.etcd.moveLeader(follower?.name ?? '');
     for (const replica of cluster.replicas) {
-      await replica.review(
-        deleteReview('etcd-0', { dryRun: true, metadata: { labels: { app: 'etcd' } } }),
-      );
+      await replica.review(deleteReview('etcd-0', { dryRun: true, metadata: { labels: { app: 'etcd' } } }));
     }
     await shows({ leader: follower?.name }, 5_000);
     await until('the labels follow', async () => {
       const pods = await api.admin.list(PODS);
-      const roles = pods.map(({ metadata }) => [
-        metadata.name,
-        metadata.labels?.['etcd-guard.io/role'],
-      ]);
+      const roles = pods.map(({ metadata }) => [metadata.name, metadata.labels?.['etcd-guard.io/role']]);
       expect(roles).toStrictEqual(
-        etcd.etcd.members.map(({ name }) => [
-          name,
-          name === follower?.name ? 'leader' : 'follower',
-        ]),
+        etcd.etcd.members.map(({ name }) => [name, name === follower?.name ? 'leader' : 'follower']),
       );
       return true;
     });
@@ -271,13 +260,7 @@ describe('what is wrong with an etcd whose voters are all healthy, or that waits
     await api.admin.patch(etcd.guardPath, { metadata: { annotations } });
     const url = `http://127.0.0.104:${await freePort('127.0.0.104')}`;
     const added = await until('the learner is added', async () => {
-      const { exitCode, stdout } = await etcd.etcd.etcdctl(
-        'member',
-        'add',
-        'late',
-        '--learner',
-        `--peer-urls=${url}`,
-      );
+      const { exitCode, stdout } = await etcd.etcd.etcdctl('member', 'add', 'late', '--learner', `--peer-urls=${url}`);
       return exitCode === 0 && stdout;
     });
     const [, id = ''] = /^Member +([0-9a-f]+) added/.exec(added) ?? [];
@@ -295,9 +278,7 @@ describe('what is wrong with an etcd whose voters are all healthy, or that waits
       const { items } = pageSchema.parse(await response.json());
       return JSON.stringify(items[0]?.status).includes(said);
     });
-    expect(await (await fetch(`${page}/?guard=default%2Fetcd`)).text()).toContain(
-      `L${said.slice(1)}.`,
-    );
+    expect(await (await fetch(`${page}/?guard=default%2Fetcd`)).text()).toContain(`L${said.slice(1)}.`);
 
     expect(await etcd.etcd.etcdctl('member', 'remove', id)).toMatchObject({ exitCode: 0 });
     await until('all is well', async () => (await read()).reason === undefined);
@@ -324,9 +305,7 @@ describe('what is wrong with an etcd whose voters are all healthy, or that waits
     const late = await etcd.remove(second.name);
     expect(late.stderr).toContain('has ended with exit code 137, after 7 restarts');
     // No StatefulSet would make its pod again, so the refusal has no command.
-    expect(late.stderr).toContain(
-      "can't rejoin, replace it: see docs/repair.md#replace-a-member-and-its-volume",
-    );
+    expect(late.stderr).toContain("can't rejoin, replace it: see docs/repair.md#replace-a-member-and-its-volume");
     const steps = [
       ['remove', first.id],
       ['add', first.name, `--peer-urls=${first.peerUrl}`],
@@ -441,9 +420,7 @@ describe('an EtcdGuard with unknown: AllowUntilSeen', () => {
 
     await etcd.applyGuard(wrong);
     const { leader, second } = await etcd.roles();
-    expect((await etcd.remove(leader.name)).stderr).toContain(
-      "etcd-guard can't reach etcd cluster",
-    );
+    expect((await etcd.remove(leader.name)).stderr).toContain("etcd-guard can't reach etcd cluster");
     await expect(etcd.evict(second.name)).rejects.toThrow(/etcd-guard can't reach etcd cluster/);
     await shows({ health: '0/3', quorum: 2, voters: 3, reason: 'NoAgreedMemberList' });
     expect(await row()).toMatch(/^etcd +0\/3 +2 +0 +\S+ +NoAgreedMemberList +\S+ *$/);
@@ -466,9 +443,7 @@ describe('when replicas end', () => {
     });
     const { first } = await etcd.roles();
     await etcd.etcd.moveLeader(first.name);
-    await waits.review(
-      deleteReview('etcd-0', { dryRun: true, metadata: { labels: { app: 'etcd' } } }),
-    );
+    await waits.review(deleteReview('etcd-0', { dryRun: true, metadata: { labels: { app: 'etcd' } } }));
     await shows({ leader: first.name }, 5_000);
     const { spec } = await api.admin.get(LEASE);
     expect(spec?.['holderIdentity']).not.toBe('');

@@ -75,10 +75,7 @@ async function shapesOf(guard: GuardProcess): Promise<ReadonlyMap<string, Shape>
   const types = [...text.matchAll(/^# TYPE (etcdguard_\w+) (\w+)$/gm)];
   return new Map(
     types.map(([, name = '', type = '']) => {
-      const ofIt = new RegExp(
-        `^${name}(?<kind>_bucket|_sum|_count)?(?<series>\\{.*\\}) \\S+$`,
-        'gm',
-      );
+      const ofIt = new RegExp(`^${name}(?<kind>_bucket|_sum|_count)?(?<series>\\{.*\\}) \\S+$`, 'gm');
       const labels = [...text.matchAll(ofIt)].map(({ groups }) => {
         const names = [...inOrder(groups?.['series'] ?? '').matchAll(/(\w+)="/g)];
         return `${groups?.['kind'] ?? ''}{${names.map(([, label]) => label).join()}}`;
@@ -258,8 +255,7 @@ describe('an earlier version beside this one', () => {
       expect(await entryOf(leader.name)).toMatchObject({ handOffTo: next.id });
       const third = etcd.etcd.members.find(({ id }) => id !== leader.id && id !== next.id);
       if (third === undefined) throw new Error('three members are needed');
-      const ask = async (member: EtcdMember): Promise<ReviewResponse> =>
-        guards[reader].review(await reviewOf(member));
+      const ask = async (member: EtcdMember): Promise<ReviewResponse> => guards[reader].review(await reviewOf(member));
       expect(refusal(await ask(next))).toContain(`${next.name} leads etcd cluster default/etcd`);
       expect(refusal(await ask(third))).toMatch(needs(third));
       expect(await guards[reader].review(evictionReview(leader.name))).toMatchObject({
@@ -324,13 +320,11 @@ describe('an earlier version beside this one', () => {
         await guard.review(await reviewOf(first, DRY));
         await guard.review(evictionReview(first.name, DRY));
         const counted = await Promise.all(
-          [`${ADMISSIONS}{`, 'etcdguard_denials_total{', 'etcdguard_handoffs_total{'].map(
-            (prefix) => guard.samples(prefix),
+          [`${ADMISSIONS}{`, 'etcdguard_denials_total{', 'etcdguard_handoffs_total{'].map((prefix) =>
+            guard.samples(prefix),
           ),
         );
-        series[age] = counted.flatMap((samples) =>
-          Object.keys(samples).filter((one) => one.includes('guard="etcd"')),
-        );
+        series[age] = counted.flatMap((samples) => Object.keys(samples).filter((one) => one.includes('guard="etcd"')));
       }
       const decided = [
         'decision="deny",dry_run="false",guard="etcd",namespace="default",operation="delete",reason="LeaderProtected"',
@@ -354,16 +348,10 @@ describe('an earlier version beside this one', () => {
           'etcdguard_cluster_voters',
         ]),
       );
-      expect(before.get('etcdguard_cluster_voters')?.labels).toStrictEqual([
-        '{guard,health,namespace}',
-      ]);
+      expect(before.get('etcdguard_cluster_voters')?.labels).toStrictEqual(['{guard,health,namespace}']);
       expect(before.get('etcdguard_admission_duration_seconds')).toStrictEqual({
         type: 'histogram',
-        labels: [
-          '_bucket{decision,le,operation}',
-          '_count{decision,operation}',
-          '_sum{decision,operation}',
-        ],
+        labels: ['_bucket{decision,le,operation}', '_count{decision,operation}', '_sum{decision,operation}'],
       });
       await cluster.run('new');
       await keeperIs(guards.new);
@@ -447,9 +435,7 @@ describe('an earlier version beside this one', () => {
         });
         const before = await status();
         expect(before).toMatchObject(MARK);
-        expect(JSON.stringify(before['disruptedPods'])).toContain(
-          '"zones":{"from":"a","to":["b"]}',
-        );
+        expect(JSON.stringify(before['disruptedPods'])).toContain('"zones":{"from":"a","to":["b"]}');
 
         const { spec: held } = await cluster.api.admin.get(LEASE);
         const last = cluster.rotation.find(({ guard }) => guard === leaving);
@@ -458,9 +444,7 @@ describe('an earlier version beside this one', () => {
         await cluster.remove(last);
         await keeperIs(next.guard);
         const { spec: holds } = await cluster.api.admin.get(LEASE);
-        expect(leaseSchema.parse(holds).holderIdentity).not.toBe(
-          leaseSchema.parse(held).holderIdentity,
-        );
+        expect(leaseSchema.parse(holds).holderIdentity).not.toBe(leaseSchema.parse(held).holderIdentity);
         // Every write of the next one rests on what the last one left.
         await next.guard.review(await reviewOf(first, DRY));
         await until('it has looked', async () => {

@@ -3,27 +3,10 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, it } from 'vitest';
 import { z } from 'zod';
-import {
-  leaderRefusal,
-  PROTECTED,
-  REFUSED,
-  WEBHOOK,
-  webhookConfiguration,
-} from '../harness/admission-webhook.ts';
-import {
-  startEtcdCluster,
-  type CommandResult,
-  type EtcdCluster,
-  type EtcdMember,
-} from '../harness/etcd-cluster.ts';
+import { leaderRefusal, PROTECTED, REFUSED, WEBHOOK, webhookConfiguration } from '../harness/admission-webhook.ts';
+import { startEtcdCluster, type CommandResult, type EtcdCluster, type EtcdMember } from '../harness/etcd-cluster.ts';
 import { becomeReady, etcdPod, runsMembersOf } from '../harness/etcd-pods.ts';
-import {
-  guardFile,
-  guardFor,
-  startGuard,
-  type GuardOptions,
-  type GuardProcess,
-} from '../harness/guard-process.ts';
+import { guardFile, guardFor, startGuard, type GuardOptions, type GuardProcess } from '../harness/guard-process.ts';
 import { isGone } from '../harness/gone.ts';
 import { uncordon } from '../harness/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
@@ -75,16 +58,10 @@ describe('behind a real API server', () => {
     await writeFile(auditPolicy, AUDIT_POLICY);
     etcd = await startEtcdCluster();
     api = await startKubeApiserver({
-      args: [
-        `--audit-policy-file=${auditPolicy}`,
-        `--audit-log-path=${auditLog}`,
-        '--audit-log-mode=blocking-strict',
-      ],
+      args: [`--audit-policy-file=${auditPolicy}`, `--audit-log-path=${auditLog}`, '--audit-log-mode=blocking-strict'],
     });
     kubelets = await Promise.all(
-      etcd.members.map(({ name }) =>
-        startKubelet({ api, nodeName: nodeOf(name), run: runsMembersOf(etcd) }),
-      ),
+      etcd.members.map(({ name }) => startKubelet({ api, nodeName: nodeOf(name), run: runsMembersOf(etcd) })),
     );
     port = await freePort();
     await api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: PROTECTED } });
@@ -177,16 +154,11 @@ describe('behind a real API server', () => {
   }
 
   /** What a metric counted meanwhile: the same process may have served earlier tests. */
-  async function counted(
-    metric: string,
-    meanwhile: () => Promise<void>,
-  ): Promise<Readonly<Record<string, number>>> {
+  async function counted(metric: string, meanwhile: () => Promise<void>): Promise<Readonly<Record<string, number>>> {
     const before = await guard.samples(metric);
     await meanwhile();
     const after = Object.entries(await guard.samples(metric));
-    return Object.fromEntries(
-      after.map(([series, value]) => [series, value - (before[series] ?? 0)]),
-    );
+    return Object.fromEntries(after.map(([series, value]) => [series, value - (before[series] ?? 0)]));
   }
 
   async function refusedEvictions(): Promise<number> {
@@ -235,9 +207,7 @@ describe('behind a real API server', () => {
 
   async function audited(pod: string): Promise<readonly z.infer<typeof auditSchema>[]> {
     const lines = (await readFile(auditLog, 'utf8')).split('\n').filter((line) => line !== '');
-    return lines
-      .map((line) => auditSchema.parse(JSON.parse(line)))
-      .filter(({ objectRef }) => objectRef.name === pod);
+    return lines.map((line) => auditSchema.parse(JSON.parse(line))).filter(({ objectRef }) => objectRef.name === pod);
   }
 
   describe('kubectl delete pod', () => {
@@ -336,36 +306,30 @@ describe('behind a real API server', () => {
 
     it('lets one of two followers go at once, never both', async () => {
       const { first, second } = await roles();
-      const outcomes = await Promise.all([
-        remove(first.name, '--timeout=30s'),
-        remove(second.name, '--timeout=30s'),
-      ]);
+      const outcomes = await Promise.all([remove(first.name, '--timeout=30s'), remove(second.name, '--timeout=30s')]);
       expect(outcomes.filter(({ exitCode }) => exitCode === 0)).toHaveLength(1);
       const refusal = outcomes.find(({ exitCode }) => exitCode === 1);
       expect(refusal?.stderr).toContain(REFUSED);
       expect(await api.admin.list(PODS)).toHaveLength(2);
     });
 
-    itOnce(
-      'with a selector or --all takes one follower at most, and never the leader',
-      async () => {
-        for (const which of ['--selector=app=etcd', '--all']) {
-          const { leader } = await roles();
-          const outcome = await api.kubectl('delete', 'pods', which, '--timeout=30s');
-          expect(outcome).toMatchObject({ exitCode: 1 });
-          expect(outcome.stderr.split('denied the request')).toHaveLength(3);
-          await stays(leader);
-          // Once one delete of several is refused, kubectl waits for none of the others.
-          const staying = (await api.admin.list(PODS)).filter(
-            ({ metadata: { deletionTimestamp } }) => deletionTimestamp === undefined,
-          );
-          expect(staying).toHaveLength(2);
-          await until('one has gone', async () => (await api.admin.list(PODS)).length === 2);
-          await makeWhole();
-          await restartGuard();
-        }
-      },
-    );
+    itOnce('with a selector or --all takes one follower at most, and never the leader', async () => {
+      for (const which of ['--selector=app=etcd', '--all']) {
+        const { leader } = await roles();
+        const outcome = await api.kubectl('delete', 'pods', which, '--timeout=30s');
+        expect(outcome).toMatchObject({ exitCode: 1 });
+        expect(outcome.stderr.split('denied the request')).toHaveLength(3);
+        await stays(leader);
+        // Once one delete of several is refused, kubectl waits for none of the others.
+        const staying = (await api.admin.list(PODS)).filter(
+          ({ metadata: { deletionTimestamp } }) => deletionTimestamp === undefined,
+        );
+        expect(staying).toHaveLength(2);
+        await until('one has gone', async () => (await api.admin.list(PODS)).length === 2);
+        await makeWhole();
+        await restartGuard();
+      }
+    });
 
     it('in a dry run reserves nothing', async () => {
       const { leader, first, second } = await roles();
@@ -404,13 +368,15 @@ describe('behind a real API server', () => {
     it('leaves a stale precondition to the API server, and minds one that holds', async () => {
       const { leader } = await roles();
       const path = `${PODS}/${leader.name}`;
-      await expect(
-        api.admin.delete(path, { preconditions: { uid: 'of-another-pod' } }),
-      ).rejects.toMatchObject({ code: 409, reason: 'Conflict' });
+      await expect(api.admin.delete(path, { preconditions: { uid: 'of-another-pod' } })).rejects.toMatchObject({
+        code: 409,
+        reason: 'Conflict',
+      });
       const { metadata } = await api.admin.get(path);
-      await expect(
-        api.admin.delete(path, { preconditions: { uid: metadata.uid } }),
-      ).rejects.toMatchObject({ code: 403, reason: 'Forbidden' });
+      await expect(api.admin.delete(path, { preconditions: { uid: metadata.uid } })).rejects.toMatchObject({
+        code: 403,
+        reason: 'Forbidden',
+      });
       await stays(leader);
     });
   });
@@ -502,14 +468,7 @@ describe('behind a real API server', () => {
       const deleted = await remove(leader.name, '--namespace=elsewhere', '--wait=false');
       expect(deleted).toMatchObject({ exitCode: 0, stderr: '' });
       expect(guard.log.filter(({ namespace }) => namespace === 'elsewhere')).toStrictEqual([]);
-      await api.kubectl(
-        'delete',
-        'pod',
-        leader.name,
-        '--namespace=elsewhere',
-        '--force',
-        '--grace-period=0',
-      );
+      await api.kubectl('delete', 'pod', leader.name, '--namespace=elsewhere', '--force', '--grace-period=0');
     });
 
     it.each([

@@ -11,11 +11,7 @@ import type { Outcome } from '../../src/etcd/failure.ts';
 export class Observations implements EtcdRequestObserver {
   readonly requests: { method: EtcdMethod; outcome: string; seconds: number }[] = [];
 
-  observeEtcdRequest(
-    method: EtcdMethod,
-    outcome: 'ok' | 'error' | 'timeout',
-    seconds: number,
-  ): void {
+  observeEtcdRequest(method: EtcdMethod, outcome: 'ok' | 'error' | 'timeout', seconds: number): void {
     this.requests.push({ method, outcome, seconds });
   }
 

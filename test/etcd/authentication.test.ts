@@ -130,29 +130,21 @@ describe('Authentication', () => {
   });
 
   it.each([
-    [
-      'user name is empty',
-      'this etcd wants a user for Status, and none is configured (user name is empty)',
-    ],
+    ['user name is empty', 'this etcd wants a user for Status, and none is configured (user name is empty)'],
     [
       'user name not found',
       "this etcd wants a user for Status: the client certificate's common name is not one, and no other is configured (user name not found)",
     ],
   ])('says after "%s" that a user is missing', async (message, said) => {
     const member = new FakeMember(message);
-    expect(describeOutcome(await ask(new Authentication(null, systemClock), member))).toBe(
-      `error: ${said}`,
-    );
+    expect(describeOutcome(await ask(new Authentication(null, systemClock), member))).toBe(`error: ${said}`);
   });
 
-  it.each(['user name not found', 'permission denied'])(
-    'names no hidden user after "%s"',
-    async (message) => {
-      const hidden = new Authentication({ ...CREDENTIALS, shownAs: 'hidden' }, systemClock);
-      const outcome = await ask(hidden, new FakeMember('user name is empty', message));
-      expect(describeOutcome(outcome)).toContain("user 'hidden'");
-    },
-  );
+  it.each(['user name not found', 'permission denied'])('names no hidden user after "%s"', async (message) => {
+    const hidden = new Authentication({ ...CREDENTIALS, shownAs: 'hidden' }, systemClock);
+    const outcome = await ask(hidden, new FakeMember('user name is empty', message));
+    expect(describeOutcome(outcome)).toContain("user 'hidden'");
+  });
 
   it('says that the user is gone', async () => {
     const member = new FakeMember('user name is empty', 'user name not found');
@@ -174,9 +166,9 @@ describe('Authentication', () => {
     });
 
     it('is refused where no voter is asked', async () => {
-      expect(
-        describeOutcome(await ask(new Authentication(CREDENTIALS, systemClock), learner())),
-      ).toBe("error: authentication as 'guard' failed: rpc not supported for learner");
+      expect(describeOutcome(await ask(new Authentication(CREDENTIALS, systemClock), learner()))).toBe(
+        "error: authentication as 'guard' failed: rpc not supported for learner",
+      );
     });
   });
 

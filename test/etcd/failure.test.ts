@@ -61,18 +61,8 @@ describe('failureOf', () => {
       'lost',
       '14 UNAVAILABLE: Name resolution failed for target dns:no-such.invalid:2379',
     ],
-    [
-      'error',
-      'the request could not be sent',
-      'not-tried',
-      '14 UNAVAILABLE: Channel closed before call started',
-    ],
-    [
-      'error',
-      'the request could not be sent',
-      'not-tried',
-      `${NO_CONNECTION}null. Resolution note: `,
-    ],
+    ['error', 'the request could not be sent', 'not-tried', '14 UNAVAILABLE: Channel closed before call started'],
+    ['error', 'the request could not be sent', 'not-tried', `${NO_CONNECTION}null. Resolution note: `],
     [
       'error',
       'it closed the connection at once (does it want TLS?)',

@@ -72,9 +72,7 @@ describe('statusIn', () => {
     ['memberID:255 alarm:CORRUPT ', undefined],
     ['alarm:NOSPACE ', undefined],
   ])('tells from %j whether a CORRUPT alarm names no member', (error, isUnnamed) => {
-    expect(parseStatus({ ...STATUS, errors: [error] })?.hasCorruptAlarmWithoutMember).toBe(
-      isUnnamed,
-    );
+    expect(parseStatus({ ...STATUS, errors: [error] })?.hasCorruptAlarmWithoutMember).toBe(isUnnamed);
   });
 
   it.each([
@@ -97,9 +95,7 @@ describe('statusIn', () => {
   });
 
   it('passes over an alarm of what can be no member', () => {
-    const errors = ['20', '40', '0'].map(
-      (digits) => `memberID:${'9'.repeat(Number(digits))} alarm:CORRUPT`,
-    );
+    const errors = ['20', '40', '0'].map((digits) => `memberID:${'9'.repeat(Number(digits))} alarm:CORRUPT`);
     const read = parseStatus({
       ...STATUS,
       errors: [...errors, 'memberID:17 alarm:CORRUPT'],
@@ -135,10 +131,7 @@ describe('listIn', () => {
   it.each([
     ['has a member without an id', [member(), member({ ID: '0' })]],
     ['has one member twice', [member(), member({ ID: '18' }), member({ name: 'etcd-1' })]],
-    [
-      'is longer than any',
-      Array.from({ length: 101 }, (_, nth) => member({ ID: String(nth + 1) })),
-    ],
+    ['is longer than any', Array.from({ length: 101 }, (_, nth) => member({ ID: String(nth + 1) }))],
   ])('gives no list that %s', (_what, list) => {
     expect(parseMemberList(list)).toBeNull();
   });

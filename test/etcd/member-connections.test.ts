@@ -16,10 +16,7 @@ const poolOf = (most: number): IdlePool => ({ idle: new Set(), maxIdle: most });
 function cluster(pool = poolOf(10), serverName: string | null = null) {
   const clock = new FakeClock();
   const tls = { ca: null, cert: null, key: null, serverName };
-  const connections = new MemberConnections(
-    { tls, clock, observer: new Observations(), lookup },
-    pool,
-  );
+  const connections = new MemberConnections({ tls, clock, observer: new Observations(), lookup }, pool);
   const use = (keepOpenMs: number, endpoint = ENDPOINT) =>
     connections.use(endpoint, keepOpenMs, async (connection) => connection);
   return { clock, connections, use };

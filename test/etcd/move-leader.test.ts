@@ -24,9 +24,7 @@ async function moved(words: string): Promise<unknown> {
   const etcd = connectEtcd({ tls: null, auth: null }, new Observations());
   try {
     const leader = { pod: 'etcd-0', address: `127.0.0.1:${port}` };
-    return await etcd
-      .moveLeader(leader, parseMemberId('2'), 5_000)
-      .catch((error: unknown) => error);
+    return await etcd.moveLeader(leader, parseMemberId('2'), 5_000).catch((error: unknown) => error);
   } finally {
     etcd.close();
   }

@@ -12,9 +12,7 @@ import { systemClock } from '../../src/concurrency/clock.ts';
 const CLIENT = new Etcd3();
 CLIENT.mock({
   exec: async () =>
-    JSON.parse(
-      '{"header":{"member_id":"1","cluster_id":"9"},"leader":"1","raftIndex":"5","errors":[]}',
-    ),
+    JSON.parse('{"header":{"member_id":"1","cluster_id":"9"},"leader":"1","raftIndex":"5","errors":[]}'),
 });
 
 /** Answers everything but the linearizable read, to which it says this. */

@@ -128,10 +128,7 @@ describe('a member whose certificate is checked by serverName', () => {
 });
 
 it('a member that is asked by its name has to have that name', async () => {
-  const [right, wrong] = await Promise.all([
-    members.start(['localhost']),
-    members.start(['127.0.0.1']),
-  ]);
+  const [right, wrong] = await Promise.all([members.start(['localhost']), members.start(['127.0.0.1'])]);
   expect(await asked(`localhost:${right}`, null)).toEqual({ heard: HEARD, sent: 'localhost' });
   expect((await asked(`localhost:${wrong}`, null)).heard).toMatch(MISMATCH);
 });

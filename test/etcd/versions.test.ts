@@ -210,11 +210,7 @@ describe('a cluster in the middle of its own upgrade', () => {
     const source = sourceOf(etcd, loadedGuard({ addresses }));
     const judge = async (pod: string): Promise<string> => {
       const deadline = createDeadline(10_000, nowMs(), nowMs);
-      const { verdict } = await reviewPodRequest(
-        deletion(pod),
-        { guards: source, nowMs },
-        deadline,
-      );
+      const { verdict } = await reviewPodRequest(deletion(pod), { guards: source, nowMs }, deadline);
       return `${verdict.kind} ${verdict.reason}`;
     };
     expect(await judge('etcd-1')).toBe('deny LeaderProtected');

@@ -1,16 +1,7 @@
 import { parseMemberId, type MemberId } from '../../src/decision/member-id.ts';
 import { getQuorumSize } from '../../src/decision/cluster-view.ts';
-import type {
-  Answer,
-  ListedMember,
-  ProofAnswer,
-  StatusAnswer,
-} from '../../src/decision/situation.ts';
-import {
-  buildMoveLeaderError,
-  type EtcdCluster,
-  type MemberEndpoint,
-} from '../../src/etcd/types.ts';
+import type { Answer, ListedMember, ProofAnswer, StatusAnswer } from '../../src/decision/situation.ts';
+import { buildMoveLeaderError, type EtcdCluster, type MemberEndpoint } from '../../src/etcd/types.ts';
 import type { Cause } from '../../src/decision/cause.ts';
 
 /** One call of the port, as far as a test may want to look at it or hold it back. */
@@ -111,18 +102,12 @@ export class FakeEtcd implements EtcdCluster {
     return voters.filter(({ running }) => running).length >= getQuorumSize(voters.length);
   }
 
-  async ask(
-    endpoints: readonly MemberEndpoint[],
-    withinMs: number,
-  ): Promise<ReadonlyMap<string, Answer>> {
+  async ask(endpoints: readonly MemberEndpoint[], withinMs: number): Promise<ReadonlyMap<string, Answer>> {
     const answerOf = (endpoint: MemberEndpoint): Answer => this.#answerOf(endpoint, withinMs);
     return this.#round('ask', endpoints, withinMs, answerOf);
   }
 
-  async prove(
-    endpoints: readonly MemberEndpoint[],
-    withinMs: number,
-  ): Promise<ReadonlyMap<string, ProofAnswer>> {
+  async prove(endpoints: readonly MemberEndpoint[], withinMs: number): Promise<ReadonlyMap<string, ProofAnswer>> {
     const answerOf = (endpoint: MemberEndpoint): ProofAnswer => this.#proofOf(endpoint, withinMs);
     return this.#round('prove', endpoints, withinMs, answerOf);
   }
@@ -182,8 +167,7 @@ export class FakeEtcd implements EtcdCluster {
   #answerOf(endpoint: MemberEndpoint, ms: number): Answer {
     const member = this.#at(endpoint);
     if (member?.running !== true) return { kind: 'silent', cause: explainAbsence(endpoint) };
-    if (member.reach === 'hangs')
-      return { kind: 'silent', cause: { kind: 'Timeout', ms }, timedOut: true };
+    if (member.reach === 'hangs') return { kind: 'silent', cause: { kind: 'Timeout', ms }, timedOut: true };
     if (member.reach === 'forbids') return { kind: 'error', cause: FORBIDDEN };
     return {
       kind: 'status',
@@ -207,8 +191,7 @@ export class FakeEtcd implements EtcdCluster {
     if (member.learner) return { ...unserved, cause: NOT_FOR_LEARNER };
     if (this.#hangs(endpoint, 'prove') || this.#leaderNow() === null)
       return { ...unserved, cause: { kind: 'Timeout', ms } };
-    if (member.reach === 'forbids')
-      return { served: true, statusAfterRead: null, cause: FORBIDDEN };
+    if (member.reach === 'forbids') return { served: true, statusAfterRead: null, cause: FORBIDDEN };
     const leader = this.#namedBy(member);
     return {
       served: true,

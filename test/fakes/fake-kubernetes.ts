@@ -94,11 +94,7 @@ export class FakeKubernetes implements KubernetesApi {
   }
 
   /** Changes an object that is there, as somebody else would. */
-  change(
-    kind: string,
-    name: string,
-    change: (object: KubernetesObject) => KubernetesObject,
-  ): KubernetesObject {
+  change(kind: string, name: string, change: (object: KubernetesObject) => KubernetesObject): KubernetesObject {
     return this.put(change(this.at(kind, name)));
   }
 
@@ -118,9 +114,7 @@ export class FakeKubernetes implements KubernetesApi {
 
   /** By name alone: a test's names are different in different namespaces. */
   find(kind: string, name: string): KubernetesObject | null {
-    const found = [...this.#objects.values()].find(
-      (object) => object.kind === kind && object.metadata.name === name,
-    );
+    const found = [...this.#objects.values()].find((object) => object.kind === kind && object.metadata.name === name);
     return found === undefined ? null : structuredClone(found);
   }
 
@@ -130,11 +124,7 @@ export class FakeKubernetes implements KubernetesApi {
     return found;
   }
 
-  async get<T extends KubernetesObject>(
-    resource: Resource<T>,
-    name: string,
-    withinMs: number,
-  ): Promise<T | null> {
+  async get<T extends KubernetesObject>(resource: Resource<T>, name: string, withinMs: number): Promise<T | null> {
     const { plural } = resource;
     return this.#serve({ verb: 'get', plural, name }, withinMs, () => {
       const found = this.#objects.get(keyOf(resource, name));
@@ -149,20 +139,16 @@ export class FakeKubernetes implements KubernetesApi {
   ): Promise<readonly T[]> {
     const { labelSelector = '', cached } = options;
     const { plural } = resource;
-    return this.#serve(
-      { verb: 'list', plural, name: labelSelector, ...(cached && { cached }) },
-      withinMs,
-      () => {
-        const meets = selectorIn(labelSelector);
-        const prefix = keyOf(resource, '');
-        const listed = [...((cached ? this.#cache : null) ?? this.#objects)]
-          .filter(([key, { metadata }]) => key.startsWith(prefix) && meets(metadata.labels ?? {}))
-          .map(([, object]) => deliver(resource, object));
-        const collector = new ListCollector(resource, options);
-        collector.add(listed.slice(0, options.limit));
-        return collector.objects;
-      },
-    );
+    return this.#serve({ verb: 'list', plural, name: labelSelector, ...(cached && { cached }) }, withinMs, () => {
+      const meets = selectorIn(labelSelector);
+      const prefix = keyOf(resource, '');
+      const listed = [...((cached ? this.#cache : null) ?? this.#objects)]
+        .filter(([key, { metadata }]) => key.startsWith(prefix) && meets(metadata.labels ?? {}))
+        .map(([, object]) => deliver(resource, object));
+      const collector = new ListCollector(resource, options);
+      collector.add(listed.slice(0, options.limit));
+      return collector.objects;
+    });
   }
 
   async create<T extends KubernetesObject>(
@@ -181,18 +167,12 @@ export class FakeKubernetes implements KubernetesApi {
       const next = { ...created, metadata: { ...created.metadata, uid } };
       return deliver(
         resource,
-        dryRun
-          ? { ...next, metadata: { ...next.metadata, resourceVersion: '' } }
-          : this.#store(key, next),
+        dryRun ? { ...next, metadata: { ...next.metadata, resourceVersion: '' } } : this.#store(key, next),
       );
     });
   }
 
-  async delete(
-    resource: Resource,
-    { metadata }: Pick<KubernetesObject, 'metadata'>,
-    withinMs: number,
-  ): Promise<void> {
+  async delete(resource: Resource, { metadata }: Pick<KubernetesObject, 'metadata'>, withinMs: number): Promise<void> {
     const { plural } = resource;
     const { name } = metadata;
     await this.#serve({ verb: 'delete', plural, name }, withinMs, () => {
@@ -249,8 +229,7 @@ export class FakeKubernetes implements KubernetesApi {
       const key = keyOf(resource, name);
       const before = this.#objects.get(key);
       if (before === undefined) throw new ApiError('not-found', `there is no ${plural} ${name}`);
-      const next =
-        subresource === 'status' ? statusPatched(before, patch) : merged(before, asObject(patch));
+      const next = subresource === 'status' ? statusPatched(before, patch) : merged(before, asObject(patch));
       const { uid, resourceVersion } = asObject(next).metadata;
       if (uid !== before.metadata.uid || resourceVersion !== before.metadata.resourceVersion) {
         throw new ApiError('conflict', `${plural} ${name} has been modified`);

@@ -7,11 +7,7 @@ import { buildClusterStatus } from '../../src/status/cluster-status.ts';
 import { buildPodFromName } from '../../src/status/dry-run.ts';
 import type { GuardSnapshot } from '../../src/status/observation.ts';
 import { buildGuardingCondition } from '../../src/status/accepted-condition.ts';
-import type {
-  GuardedCluster,
-  GuardSource,
-  NewReservation,
-} from '../../src/webhook/admission/guard-source.ts';
+import type { GuardedCluster, GuardSource, NewReservation } from '../../src/webhook/admission/guard-source.ts';
 import type { TargetPod } from '../../src/webhook/admission/request.ts';
 import { addressOf } from './etcd.ts';
 import { FakeLedger } from './ledger.ts';
@@ -78,8 +74,7 @@ function fakeGuard({ guard, selector, pods }: LoadedGuard, etcd: EtcdCluster) {
     ledger,
     clusterFor,
     selects({ name, pod, namespace: place }: TargetPod): boolean {
-      const isLabelled =
-        pod !== null && selector !== undefined && matchesLabels(selector, pod.labels);
+      const isLabelled = pod !== null && selector !== undefined && matchesLabels(selector, pod.labels);
       return place === namespace && (isLabelled || pods.some((one) => one.name === name));
     },
     snapshot: (): GuardSnapshot => ({

@@ -199,9 +199,7 @@ export function secretObject(name: string, data: Readonly<Record<string, string>
     apiVersion: 'v1',
     kind: 'Secret',
     metadata: { name, namespace: 'default' },
-    data: Object.fromEntries(
-      Object.entries(data).map(([key, text]) => [key, Buffer.from(text).toString('base64')]),
-    ),
+    data: Object.fromEntries(Object.entries(data).map(([key, text]) => [key, Buffer.from(text).toString('base64')])),
   };
 }
 

@@ -1,9 +1,6 @@
 import type { GuardedCluster, NewReservation } from '../../src/webhook/admission/guard-source.ts';
 
-type LedgerPort = Pick<
-  GuardedCluster,
-  'reservations' | 'reserve' | 'confirmReservation' | 'endReservations'
->;
+type LedgerPort = Pick<GuardedCluster, 'reservations' | 'reserve' | 'confirmReservation' | 'endReservations'>;
 
 interface Entry extends NewReservation {
   readonly pod: string;

@@ -19,9 +19,7 @@ const AT_ONCE = 50;
 const FIXED = readdirSync(CORPUS)
   .filter((file) => file.endsWith('.json'))
   .flatMap((file) =>
-    z
-      .array(z.object({ seed: z.int(), found: z.string() }))
-      .parse(JSON.parse(readFileSync(join(CORPUS, file), 'utf8'))),
+    z.array(z.object({ seed: z.int(), found: z.string() })).parse(JSON.parse(readFileSync(join(CORPUS, file), 'utf8'))),
   );
 
 interface Made {
@@ -48,14 +46,8 @@ async function judged(seed: number): Promise<Made> {
   const quorum = random.oneIn(10) ? 'Warn' : 'Enforce';
   const source = sourceOf(etcd, loadedGuard({ pods, policy: { quorum } }));
   // A hand-off that nobody confirms is waited for: a few, and not for long.
-  const [request, timeoutMs] = random.oneIn(40)
-    ? [eviction(target.pod), 60]
-    : [deletion(target.pod), 10_000];
-  const result = await reviewPodRequest(
-    request,
-    { guards: source, nowMs },
-    createDeadline(timeoutMs, nowMs(), nowMs),
-  );
+  const [request, timeoutMs] = random.oneIn(40) ? [eviction(target.pod), 60] : [deletion(target.pod), 10_000];
+  const result = await reviewPodRequest(request, { guards: source, nowMs }, createDeadline(timeoutMs, nowMs(), nowMs));
   return { etcd, target, result };
 }
 

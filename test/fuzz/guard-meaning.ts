@@ -5,9 +5,7 @@ import { must } from './random.ts';
 
 const CORPUS = join(import.meta.dirname, 'corpus/guards');
 
-export const FIXED = readdirSync(CORPUS).map(
-  (file) => [file, readFileSync(join(CORPUS, file), 'utf8')] as const,
-);
+export const FIXED = readdirSync(CORPUS).map((file) => [file, readFileSync(join(CORPUS, file), 'utf8')] as const);
 
 export const WORDS: readonly Json[] = [
   'selector',
@@ -65,19 +63,12 @@ export function leaves(value: unknown, path = '', into: Map<string, unknown> = n
 }
 
 /** All that was said stands, but for what may be said otherwise; what was not said is a default. */
-export function checkMeaning(
-  said: unknown,
-  understood: unknown,
-  passedOver: readonly string[] = [],
-): void {
+export function checkMeaning(said: unknown, understood: unknown, passedOver: readonly string[] = []): void {
   const kept = leaves(understood);
   for (const [path, value] of leaves(said)) {
     if (passedOver.some((one) => path === one || path.startsWith(`${one}/`))) continue;
     const is = kept.get(path);
-    must(
-      isSame(path, is, value),
-      `${path} was ${JSON.stringify(value)} and is understood as ${JSON.stringify(is)}`,
-    );
+    must(isSame(path, is, value), `${path} was ${JSON.stringify(value)} and is understood as ${JSON.stringify(is)}`);
   }
   const given = leaves(said);
   for (const [path, value] of kept) {

@@ -53,15 +53,12 @@ function checkObject(object: Json): string {
     return 'objects with problems';
   }
   checkMeaning(specOf(object), decoded.guard.spec, ignoredPaths(decoded.guard));
-  return decoded.guard.ignoredFields.length > 0
-    ? 'objects with unknown fields'
-    : 'objects with a guard';
+  return decoded.guard.ignoredFields.length > 0 ? 'objects with unknown fields' : 'objects with a guard';
 }
 
 function checkSelector(object: Json, selector: unknown): void {
   const said = specOf(object);
-  const own =
-    typeof said === 'object' && said !== null && 'selector' in said ? said.selector : null;
+  const own = typeof said === 'object' && said !== null && 'selector' in said ? said.selector : null;
   must(JSON.stringify(own) === JSON.stringify(selector), 'the selector is understood otherwise');
 }
 
@@ -86,9 +83,7 @@ test(`${OBJECTS} made EtcdGuards mean what they say, or have problems that say s
   const tally = new Tally();
   for (let index = 0; index < OBJECTS; index += 1) {
     const random = new Random(seedOf(index));
-    const object = random.oneIn(40)
-      ? junk(random, 4)
-      : mutate(structuredClone(OBJECT), random, WORDS);
+    const object = random.oneIn(40) ? junk(random, 4) : mutate(structuredClone(OBJECT), random, WORDS);
     try {
       tally.add(checkObject(object));
     } catch (error) {
@@ -96,11 +91,7 @@ test(`${OBJECTS} made EtcdGuards mean what they say, or have problems that say s
     }
   }
   report('EtcdGuards', tally.counts);
-  for (const kind of [
-    'objects with a guard',
-    'objects with problems',
-    'objects with unknown fields',
-  ]) {
+  for (const kind of ['objects with a guard', 'objects with problems', 'objects with unknown fields']) {
     expect(tally.counts[kind]).toBeGreaterThan(OBJECTS / 200);
   }
 }, 240_000);

@@ -1,11 +1,6 @@
 import type { IMember, IStatusResponse } from 'etcd3';
 import { getQuorumSize } from '../../src/decision/cluster-view.ts';
-import {
-  askProof,
-  askStatus,
-  type MemberQuery,
-  type RoundContext,
-} from '../../src/etcd/queries.ts';
+import { askProof, askStatus, type MemberQuery, type RoundContext } from '../../src/etcd/queries.ts';
 import { Authentication } from '../../src/etcd/authentication.ts';
 import { classifyError, type Outcome } from '../../src/etcd/failure.ts';
 import { createRequestWindow, type MemberRequest } from '../../src/etcd/member-connection.ts';
@@ -76,11 +71,7 @@ export class LyingEtcd implements EtcdCluster {
     return this.#round(askProof, endpoints, withinMs);
   }
 
-  async #round<A>(
-    question: MemberQuery<A>,
-    endpoints: readonly MemberEndpoint[],
-    withinMs: number,
-  ) {
+  async #round<A>(question: MemberQuery<A>, endpoints: readonly MemberEndpoint[], withinMs: number) {
     const { promise: timeUp } = Promise.withResolvers<void>();
     const context = {
       ...this.#context,
@@ -132,8 +123,7 @@ export class LyingEtcd implements EtcdCluster {
 
   #outcome(member: MadeMember, method: string | null): Outcome<unknown> {
     const random = this.#random;
-    if (member.kind === 'silent')
-      return { ok: false, failure: classifyError(new Error(ERRORS[1])) };
+    if (member.kind === 'silent') return { ok: false, failure: classifyError(new Error(ERRORS[1])) };
     if (member.kind === 'liar' && random.oneIn(12)) {
       return { ok: false, failure: classifyError(new Error(random.pick(ERRORS))) };
     }

@@ -70,12 +70,7 @@ export function junk(random: Random, depth = 3): Json {
     case 6:
       return nested(random.pick([10, 100, 400]));
     default:
-      return objectOf(
-        Array.from({ length: random.below(4) }, () => [
-          random.pick(TEXTS),
-          junk(random, depth - 1),
-        ]),
-      );
+      return objectOf(Array.from({ length: random.below(4) }, () => [random.pick(TEXTS), junk(random, depth - 1)]));
   }
 }
 
@@ -142,12 +137,7 @@ export function mutate(root: Json, random: Random, words: readonly Json[]): Json
   return box[0] ?? null;
 }
 
-function change(
-  place: Place,
-  places: readonly Place[],
-  random: Random,
-  words: readonly Json[],
-): void {
+function change(place: Place, places: readonly Place[], random: Random, words: readonly Json[]): void {
   const { holder, key } = place;
   switch (random.below(7)) {
     case 0:

@@ -251,27 +251,18 @@ function checkStatus(response: Json | undefined): void {
   must(at(status, 'status') === 'Failure', 'the status is no failure');
   must(isGiven(at(status, 'message')), 'no sentence says why');
   const reason = at(status, 'reason');
-  must(
-    typeof reason === 'string' && REASONS[reason] === at(status, 'code'),
-    'a reason with another code',
-  );
+  must(typeof reason === 'string' && REASONS[reason] === at(status, 'code'), 'a reason with another code');
   must(at(status, 'details', 'retryAfterSeconds') === undefined, 'client-go would retry silently');
 }
 
 function checkWarnings(warnings: Json | undefined): void {
   for (const warning of Array.isArray(warnings) ? warnings : []) {
-    must(
-      typeof warning === 'string' && /^[^\p{Cc}]{1,256}$/u.test(warning),
-      `a warning: ${JSON.stringify(warning)}`,
-    );
+    must(typeof warning === 'string' && /^[^\p{Cc}]{1,256}$/u.test(warning), `a warning: ${JSON.stringify(warning)}`);
   }
 }
 
 function readAll(folder: string): readonly (readonly [string, Json])[] {
-  return readdirSync(folder).map((file) => [
-    file,
-    JSON.parse(readFileSync(join(folder, file), 'utf8')),
-  ]);
+  return readdirSync(folder).map((file) => [file, JSON.parse(readFileSync(join(folder, file), 'utf8'))]);
 }
 
 const FIXED = [...readAll(CORPUS), ...readAll(FIXTURES)];

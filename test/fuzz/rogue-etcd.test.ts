@@ -62,9 +62,7 @@ async function play({ rogues, source }: Place, seed: number): Promise<string> {
   }
   // They are the members that they seem to be: nothing forbids the first deletion but the faults.
   if (truthful === 3 && target !== 0) {
-    return verdict.kind === 'allow'
-      ? 'allowed, all truthful'
-      : `refused ${verdict.reason}, all truthful`;
+    return verdict.kind === 'allow' ? 'allowed, all truthful' : `refused ${verdict.reason}, all truthful`;
   }
   return verdict.kind === 'allow' ? `allowed ${verdict.reason}` : `refused ${verdict.reason}`;
 }
@@ -96,48 +94,43 @@ test(`${CASES} rounds with rogue members end in time, let no leader go, and leav
   );
   for (const { source } of places) source.close();
   const open = (): number =>
-    places
-      .flatMap(({ rogues }) => rogues.map(({ connections }) => connections))
-      .reduce((a, b) => a + b);
+    places.flatMap(({ rogues }) => rogues.map(({ connections }) => connections)).reduce((a, b) => a + b);
   await until('every connection closed', () => open() === 0, { timeoutMs: 20_000 });
   await Promise.all(places.flatMap(({ rogues }) => rogues.map((rogue) => rogue.close())));
   report('rogue members', tally.counts);
   expect(tally.counts['allowed, all truthful']).toBeGreaterThan(CASES / 60);
 }, 240_000);
 
-test.each([false, true])(
-  'a Status is read whatever fields later versions add (3.6: %j)',
-  async (since36) => {
-    const random = new Random(1);
-    const member = await RogueMember.start();
-    const members = [{ id: 1n, name: 'etcd-0', address: member.address }];
-    member.play({ id: 1n, leader: 1n, members, since36 }, random, 1);
-    const etcd = connectEtcd({ tls: null, auth: null }, new Observations());
-    const endpoint = { pod: 'etcd-0', address: member.address };
-    expect(Object.fromEntries(await etcd.ask([endpoint], 10_000))).toEqual({
-      'etcd-0': {
-        kind: 'status',
-        id: '1',
-        clusterId: '63',
-        leader: '1',
-        term: 2n,
-        raftIndex: 5_000n,
-        appliedIndex: 5_000n,
-        corrupt: [],
-        noSpace: [],
-        memberList: [
-          {
-            id: '1',
-            name: 'etcd-0',
-            learner: false,
-            peerUrls: ['http://etcd-0.etcd:2380'],
-            clientAddresses: [member.address],
-            hosts: ['etcd-0.etcd', '127.0.0.1'],
-          },
-        ],
-      },
-    });
-    etcd.close();
-    await member.close();
-  },
-);
+test.each([false, true])('a Status is read whatever fields later versions add (3.6: %j)', async (since36) => {
+  const random = new Random(1);
+  const member = await RogueMember.start();
+  const members = [{ id: 1n, name: 'etcd-0', address: member.address }];
+  member.play({ id: 1n, leader: 1n, members, since36 }, random, 1);
+  const etcd = connectEtcd({ tls: null, auth: null }, new Observations());
+  const endpoint = { pod: 'etcd-0', address: member.address };
+  expect(Object.fromEntries(await etcd.ask([endpoint], 10_000))).toEqual({
+    'etcd-0': {
+      kind: 'status',
+      id: '1',
+      clusterId: '63',
+      leader: '1',
+      term: 2n,
+      raftIndex: 5_000n,
+      appliedIndex: 5_000n,
+      corrupt: [],
+      noSpace: [],
+      memberList: [
+        {
+          id: '1',
+          name: 'etcd-0',
+          learner: false,
+          peerUrls: ['http://etcd-0.etcd:2380'],
+          clientAddresses: [member.address],
+          hosts: ['etcd-0.etcd', '127.0.0.1'],
+        },
+      ],
+    },
+  });
+  etcd.close();
+  await member.close();
+});

@@ -42,10 +42,7 @@ export function bytes(field: number, value: Buffer | string): Buffer {
 }
 
 function header(id: bigint): Buffer {
-  return bytes(
-    1,
-    Buffer.concat([number(1, CLUSTER_ID), number(2, id), number(3, 1n), number(4, 2n)]),
-  );
+  return bytes(1, Buffer.concat([number(1, CLUSTER_ID), number(2, id), number(3, 1n), number(4, 2n)]));
 }
 
 function status({ id, leader, since36 }: Knowledge): Buffer {
@@ -128,8 +125,7 @@ function noise(random: Random, length: number): Buffer {
 /** Whatever goes wrong with a request to a member, and more than that. */
 const MISDEEDS: readonly ((request: Request) => void)[] = [
   // Another method's message, noise, truth with a changed byte.
-  ({ stream, knowledge, random }) =>
-    answer(stream, frame(random.pick([status, memberList, range])(knowledge))),
+  ({ stream, knowledge, random }) => answer(stream, frame(random.pick([status, memberList, range])(knowledge))),
   ({ stream, random }) => answer(stream, frame(noise(random, random.below(300)))),
   ({ stream, path, knowledge, random }) => {
     const message = Buffer.from(truth(path, knowledge));
@@ -137,8 +133,7 @@ const MISDEEDS: readonly ((request: Request) => void)[] = [
     answer(stream, frame(message));
   },
   // Frames that lie about their length or their content.
-  ({ stream, random }) =>
-    answer(stream, frame(Buffer.alloc(9), random.pick([0, 8, 10, 2 ** 32 - 1]))),
+  ({ stream, random }) => answer(stream, frame(Buffer.alloc(9), random.pick([0, 8, 10, 2 ** 32 - 1]))),
   ({ stream, path, knowledge }) => answer(stream, frame(truth(path, knowledge), undefined, 1)),
   ({ stream, path, knowledge }) => {
     const message = frame(truth(path, knowledge));
@@ -151,12 +146,7 @@ const MISDEEDS: readonly ((request: Request) => void)[] = [
   ({ stream, random }) =>
     answer(stream, Buffer.alloc(0), {
       'grpc-status': random.pick(['999', '-1', 'x', '', '14', '4', '1']),
-      'grpc-message': random.pick([
-        '%00%1b%5b2J%0d%0a',
-        'x'.repeat(9_000),
-        'etcdserver: no leader',
-        '%',
-      ]),
+      'grpc-message': random.pick(['%00%1b%5b2J%0d%0a', 'x'.repeat(9_000), 'etcdserver: no leader', '%']),
     }),
   ({ stream, path, knowledge }) => {
     stream.respond(GRPC);

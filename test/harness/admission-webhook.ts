@@ -33,11 +33,7 @@ function ruleFor(operation: string, resource: string): unknown {
 }
 
 /** Registers what listens on this port of 127.0.0.1; `ca` is PEM, of one authority or several. */
-export function webhookConfiguration(
-  port: number,
-  ca: string,
-  matchConditions?: readonly unknown[],
-): unknown {
+export function webhookConfiguration(port: number, ca: string, matchConditions?: readonly unknown[]): unknown {
   return {
     apiVersion: 'admissionregistration.k8s.io/v1',
     kind: 'ValidatingWebhookConfiguration',

@@ -22,9 +22,7 @@ const workloadSchema = z.object({
     metadata: z.object({ labels: z.record(z.string(), z.string()) }),
     spec: z.looseObject({
       volumes: z.array(z.unknown()).default([]),
-      containers: z.array(
-        z.looseObject({ name: z.string(), args: z.array(z.string()).default([]) }),
-      ),
+      containers: z.array(z.looseObject({ name: z.string(), args: z.array(z.string()).default([]) })),
     }),
   }),
 });
@@ -176,14 +174,8 @@ export class AutoProtected {
     const { admin } = this.api;
     const { namespace, name, uid } = set.metadata;
     const pods = `/api/v1/namespaces/${namespace}/pods`;
-    const {
-      template,
-      serviceName: subdomain,
-      volumeClaimTemplates,
-    } = workloadSchema.parse(set.spec);
-    const ownerReferences = [
-      { apiVersion: 'apps/v1', kind: 'StatefulSet', name, uid, controller: true },
-    ];
+    const { template, serviceName: subdomain, volumeClaimTemplates } = workloadSchema.parse(set.spec);
+    const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'StatefulSet', name, uid, controller: true }];
     const hostname = `${name}-${ordinal}`;
     const labels = {
       ...template.metadata.labels,

@@ -111,11 +111,7 @@ export class CertificateAuthority {
   }
 
   /** Issues into DIRECTORY/NAME.crt and NAME.key. */
-  async issueFiles(
-    directory: string,
-    name: string,
-    request: CertificateRequest,
-  ): Promise<CertificateFiles> {
+  async issueFiles(directory: string, name: string, request: CertificateRequest): Promise<CertificateFiles> {
     return writeCertificate(directory, name, await this.issue(request));
   }
 
@@ -137,10 +133,7 @@ export class CertificateAuthority {
  * A certificate that signs itself. As cert-manager's SelfSigned issuer makes it, it may sign no other; with `isCa` it
  * is as `openssl req -x509` makes it.
  */
-export async function createSelfSigned(
-  names: readonly string[],
-  isCa = false,
-): Promise<Certificate> {
+export async function createSelfSigned(names: readonly string[], isCa = false): Promise<Certificate> {
   const keys = await generateKeys();
   const usages = KeyUsageFlags.digitalSignature | KeyUsageFlags.keyEncipherment;
   const certificate = await X509CertificateGenerator.createSelfSigned({

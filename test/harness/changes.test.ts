@@ -34,12 +34,7 @@ describe('the changes of an apply', () => {
 
   test('have lists whole, also those that are shorter, longer or empty', () => {
     const live = { handOff: ['Evictions', 'Controllers'] };
-    for (const handOff of [
-      [],
-      ['Evictions'],
-      ['Controllers', 'Evictions'],
-      [...live.handOff, 'x'],
-    ]) {
+    for (const handOff of [[], ['Evictions'], ['Controllers', 'Evictions'], [...live.handOff, 'x']]) {
       expect(changesTo(live, { handOff })).toEqual({ handOff });
     }
   });

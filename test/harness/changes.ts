@@ -25,11 +25,7 @@ function changeOf(live: unknown, said: unknown, saidBefore: unknown): unknown {
 /** Whether it is there, beside what the API server has added. */
 function holds(live: unknown, said: unknown): boolean {
   if (Array.isArray(said)) {
-    return (
-      Array.isArray(live) &&
-      live.length === said.length &&
-      said.every((one, index) => holds(live[index], one))
-    );
+    return Array.isArray(live) && live.length === said.length && said.every((one, index) => holds(live[index], one));
   }
   if (!isFields(said)) return live === said;
   return isFields(live) && Object.entries(said).every(([name, value]) => holds(live[name], value));

@@ -31,10 +31,7 @@ export async function runProgram(
 }
 
 /** Runs a command that asks a cluster in this process, without add-ons: a start of the program costs a second. */
-export async function runCommand(
-  args: readonly string[],
-  environment: Variables,
-): Promise<CommandResult> {
+export async function runCommand(args: readonly string[], environment: Variables): Promise<CommandResult> {
   const { streams, out, err } = said();
   const exitCode = await run(parseConfig(args), { streams, environment, addOns: [] });
   return { exitCode, stdout: out(), stderr: err() };

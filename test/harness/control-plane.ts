@@ -4,12 +4,7 @@ import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
 import { DEPLOY } from '../deploy/manifests.ts';
-import {
-  startEtcdCluster,
-  type CommandResult,
-  type EtcdCluster,
-  type EtcdMember,
-} from './etcd-cluster.ts';
+import { startEtcdCluster, type CommandResult, type EtcdCluster, type EtcdMember } from './etcd-cluster.ts';
 import { becomeReady } from './etcd-pods.ts';
 import { GuardedCluster, uncordon } from './guarded-cluster.ts';
 import type { KubeObject } from './kube-client.ts';
@@ -64,11 +59,7 @@ export class ControlPlane {
     const { certFile, keyFile } = await filesOf(etcd);
     const cluster = await GuardedCluster.start(program, {
       store: etcd,
-      args: [
-        `--control-plane-ca=${certFile}`,
-        `--control-plane-cert=${certFile}`,
-        `--control-plane-key=${keyFile}`,
-      ],
+      args: [`--control-plane-ca=${certFile}`, `--control-plane-cert=${certFile}`, `--control-plane-key=${keyFile}`],
     });
     const { api } = cluster;
     await api.startControllerManager(['deployment', 'replicaset', 'disruption']);
@@ -181,9 +172,7 @@ export class ControlPlane {
         !taken.has(metadata.name) &&
         specSchema.parse(spec ?? {}).unschedulable !== true,
     );
-    const pending = pods.find(
-      (pod) => nodeOf(pod) === undefined && pod.metadata.deletionTimestamp === undefined,
-    );
+    const pending = pods.find((pod) => nodeOf(pod) === undefined && pod.metadata.deletionTimestamp === undefined);
     if (free === undefined || pending === undefined) return;
     const { name } = pending.metadata;
     await admin.text('POST', `${PODS}/${name}/binding`, {

@@ -29,9 +29,7 @@ export class DemandingMember {
           () => undefined,
         );
       else stream.resume();
-      const words = asked
-        ? 'authentication failed, invalid user ID or password'
-        : 'user name is empty';
+      const words = asked ? 'authentication failed, invalid user ID or password' : 'user name is empty';
       stream.respond({ ...REFUSED, 'grpc-message': `etcdserver: ${words}` }, { endStream: true });
     });
   }

@@ -264,8 +264,7 @@ export class EtcdCluster {
   async waitHealthy(timeoutMs = 30_000): Promise<void> {
     const names = this.#servingVoters().map(({ name }) => name);
     const areHealthy = async (): Promise<boolean> => {
-      if (!this.#isOpen())
-        return (await this.etcdctlAt(names, 'endpoint', 'health')).exitCode === 0;
+      if (!this.#isOpen()) return (await this.etcdctlAt(names, 'endpoint', 'health')).exitCode === 0;
       const answers = await this.#ask(names, 'kv/range', { key: btoa('health') });
       return answers.length > 0 && answers.length === names.length;
     };
@@ -382,9 +381,7 @@ export class EtcdCluster {
         `--endpoints=${names.map((name) => this.#find(name).clientUrl).join(',')}`,
         '--dial-timeout=2s',
         '--command-timeout=2s',
-        ...(tls
-          ? [`--cacert=${tls.caFile}`, `--cert=${tls.certFile}`, `--key=${tls.keyFile}`]
-          : []),
+        ...(tls ? [`--cacert=${tls.caFile}`, `--cert=${tls.certFile}`, `--key=${tls.keyFile}`] : []),
         ...this.#trusting(),
         ...(this.#rootPassword === undefined ? [] : [`--user=root:${this.#rootPassword}`]),
         ...args,
@@ -454,11 +451,7 @@ export class EtcdCluster {
     };
   }
 
-  async #launch(
-    member: Blueprint,
-    state: 'new' | 'existing',
-    initialCluster: string,
-  ): Promise<ManagedProcess> {
+  async #launch(member: Blueprint, state: 'new' | 'existing', initialCluster: string): Promise<ManagedProcess> {
     const { serverCertificate: server } = member;
     const args = [
       `--name=${member.name}`,

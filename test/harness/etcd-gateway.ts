@@ -4,11 +4,7 @@ import { json } from 'node:stream/consumers';
 const TIMEOUT_MS = 2_000;
 
 /** Calls a method of etcd's JSON gateway at each of these plain URLs; gives the answers that came in time. */
-export async function askGateway(
-  urls: readonly string[],
-  method: string,
-  body: object,
-): Promise<readonly unknown[]> {
+export async function askGateway(urls: readonly string[], method: string, body: object): Promise<readonly unknown[]> {
   const results = await Promise.allSettled(urls.map((url) => post(`${url}/v3/${method}`, body)));
   return results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
 }

@@ -23,16 +23,11 @@ export interface EtcdPodOptions {
  * The manifest of a pod that stands for an etcd member: same name, its client port declared, its data on a
  * volume that outlives it.
  */
-export function etcdPod(
-  member: Pick<EtcdMember, 'name' | 'port'>,
-  options: EtcdPodOptions,
-): Record<string, unknown> {
+export function etcdPod(member: Pick<EtcdMember, 'name' | 'port'>, options: EtcdPodOptions): Record<string, unknown> {
   const { nodeName, namespace = 'default', labels = { app: 'etcd' }, annotations = {} } = options;
   const { subdomain, claimName } = options;
   const data =
-    claimName === undefined
-      ? { hostPath: { path: '/var/lib/etcd' } }
-      : { persistentVolumeClaim: { claimName } };
+    claimName === undefined ? { hostPath: { path: '/var/lib/etcd' } } : { persistentVolumeClaim: { claimName } };
   return {
     apiVersion: 'v1',
     kind: 'Pod',
@@ -77,10 +72,7 @@ export function runsMembersOf(cluster: EtcdCluster): KubeletOptions['run'] {
 }
 
 /** Waits until the pods at these paths of the API are ready. */
-export async function becomeReady(
-  { admin }: KubeApiserver,
-  ...paths: readonly string[]
-): Promise<void> {
+export async function becomeReady({ admin }: KubeApiserver, ...paths: readonly string[]): Promise<void> {
   for (const path of paths) {
     const isReady = async (): Promise<boolean> => {
       const { status = {} } = await admin.get(path);

@@ -141,10 +141,7 @@ export class GuardProcess {
     this.#directory = init.directory;
   }
 
-  static async start(
-    options: GuardProcessOptions,
-    directory: TemporaryDirectory,
-  ): Promise<GuardProcess> {
+  static async start(options: GuardProcessOptions, directory: TemporaryDirectory): Promise<GuardProcess> {
     const { program, guards, args = [], port = 0, selfSigned = false } = options;
     const guardsFile = join(directory.path, 'guards.yaml');
     if (guards !== null) await writeFile(guardsFile, guards);
@@ -162,9 +159,7 @@ export class GuardProcess {
         `--listen=127.0.0.1:${port}`,
         '--metrics-listen=127.0.0.1:0',
         '--shutdown-delay=0s',
-        ...(selfSigned
-          ? []
-          : [`--tls-cert=${certificate.certFile}`, `--tls-key=${certificate.keyFile}`]),
+        ...(selfSigned ? [] : [`--tls-cert=${certificate.certFile}`, `--tls-key=${certificate.keyFile}`]),
         ...args,
       ],
       {
@@ -178,9 +173,7 @@ export class GuardProcess {
     return new GuardProcess({
       process: started,
       listening: listeningSchema.parse(lines.find(({ msg }) => msg === 'listening')),
-      ca: selfSigned
-        ? Buffer.from(String(made?.['caBundle']), 'base64').toString()
-        : authority.cert,
+      ca: selfSigned ? Buffer.from(String(made?.['caBundle']), 'base64').toString() : authority.cert,
       authority,
       guardsFile,
       certificate,
@@ -195,9 +188,7 @@ export class GuardProcess {
 
   /** The first log line with this message, once there is one. */
   async logged(msg: string): Promise<LogLine> {
-    return this.process.orExplain(`no log line '${msg}'`, 15_000, () =>
-      this.log.find((line) => line['msg'] === msg),
-    );
+    return this.process.orExplain(`no log line '${msg}'`, 15_000, () => this.log.find((line) => line['msg'] === msg));
   }
 
   /** What it has logged about the review of this uid, once it has. */
@@ -208,11 +199,7 @@ export class GuardProcess {
   }
 
   /** Posts any JSON to /validate, or to the path of another webhook. */
-  async post(
-    body: unknown,
-    query = '?timeout=10s',
-    path = '/validate',
-  ): Promise<{ status: number; body: unknown }> {
+  async post(body: unknown, query = '?timeout=10s', path = '/validate'): Promise<{ status: number; body: unknown }> {
     const text = JSON.stringify(body);
     const request = httpsRequest(`https://${this.https}${path}${query}`, {
       method: 'POST',
@@ -365,12 +352,7 @@ export function podResizeReview(pod: string, container: Fields): unknown {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-function updateReview(
-  pod: string,
-  change: Fields,
-  before: Fields = {},
-  request: Fields = {},
-): unknown {
+function updateReview(pod: string, change: Fields, before: Fields = {}, request: Fields = {}): unknown {
   const metadata = { name: pod, namespace: 'default' };
   const spec = { containers: [{ name: 'etcd', image: 'etcd:1' }], ...before };
   const status = { startTime: '2026-01-02T03:04:05Z' };
@@ -388,10 +370,7 @@ function updateReview(
 }
 
 /** The review of a dry run that makes a ConfigMap with these labels. */
-export function creationReview(
-  namespace: string,
-  labels: Readonly<Record<string, string>>,
-): unknown {
+export function creationReview(namespace: string, labels: Readonly<Record<string, string>>): unknown {
   return reviewOf({
     kind: { group: '', version: 'v1', kind: 'ConfigMap' },
     resource: { group: '', version: 'v1', resource: 'configmaps' },

@@ -12,12 +12,7 @@ import {
 } from './etcd-cluster.ts';
 import { becomeReady, etcdPod, runsMembersOf } from './etcd-pods.ts';
 import { isGone } from './gone.ts';
-import {
-  startGuard,
-  type GuardProcess,
-  type GuardProcessOptions,
-  type LogLine,
-} from './guard-process.ts';
+import { startGuard, type GuardProcess, type GuardProcessOptions, type LogLine } from './guard-process.ts';
 import { startKubeApiserver, type KubeApiserver } from './kube-apiserver.ts';
 import { KubeError, type KubeObject } from './kube-client.ts';
 import { startKubelet, type Kubelet, type KubeletOptions, type RunningPod } from './kubelet.ts';
@@ -123,8 +118,7 @@ export class GuardedCluster {
     try {
       await api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: PROTECTED } });
       await install(api, manifests);
-      const start = (node?: string): Promise<GuardProcess> =>
-        startReplica(api, { program, args, node });
+      const start = (node?: string): Promise<GuardProcess> => startReplica(api, { program, args, node });
       const replicas = await Promise.all([start(nodes?.[0]), start(nodes?.[1])]);
       const balancer = await roundRobin(replicas.map(({ https }) => https));
       const authorities = replicas.map(({ ca }) => ca).join('\n');

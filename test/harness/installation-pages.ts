@@ -9,8 +9,7 @@ export function readPage(path: string): string {
 
 /** Returns the command that the README gives to switch the guard off. */
 export function readOffSwitch(): string {
-  const [, command] =
-    /switch all of it off.*?(kubectl delete [^`\n]+)/s.exec(readPage('README.md')) ?? [];
+  const [, command] = /switch all of it off.*?(kubectl delete [^`\n]+)/s.exec(readPage('README.md')) ?? [];
   if (command === undefined) throw new Error('README.md has no off switch');
   return command;
 }

@@ -37,9 +37,7 @@ const ADMIN: Identity = { user: 'kubernetes-admin', groups: ['system:masters'] }
 let found: Promise<string | undefined> | undefined;
 
 /** Starts an API server on loopback with an etcd of its own: empty, without any controller. */
-export async function startKubeApiserver(
-  options: KubeApiserverOptions = {},
-): Promise<KubeApiserver> {
+export async function startKubeApiserver(options: KubeApiserverOptions = {}): Promise<KubeApiserver> {
   found ??= kubernetesBinaries();
   const binaries = await found;
   if (binaries === undefined) throw new MissingBinary('kube-apiserver');
@@ -89,10 +87,7 @@ export class KubeApiserver {
     this.#parts = parts;
   }
 
-  static async start(
-    binaries: string,
-    { args = [], store }: KubeApiserverOptions,
-  ): Promise<KubeApiserver> {
+  static async start(binaries: string, { args = [], store }: KubeApiserverOptions): Promise<KubeApiserver> {
     const directory = await temporaryDirectory('kube-apiserver');
     let etcd: EtcdCluster | undefined;
     try {
@@ -146,10 +141,7 @@ export class KubeApiserver {
 
   /** Writes a kubeconfig for another user, and returns its path. */
   async kubeconfigFor(identity: Identity): Promise<string> {
-    const path = join(
-      this.#parts.directory.path,
-      `${identity.user.replaceAll(/[^\w.-]/g, '-')}.kubeconfig`,
-    );
+    const path = join(this.#parts.directory.path, `${identity.user.replaceAll(/[^\w.-]/g, '-')}.kubeconfig`);
     const certificate = await issueIdentity(this.#parts.authority, identity);
     await writeFile(path, kubeconfigText(this, certificate), { mode: 0o600 });
     return path;
@@ -285,11 +277,7 @@ function storeArguments(etcd: EtcdCluster | undefined): readonly string[] {
     `--etcd-servers=${endpoints.join(',')}`,
     ...(files === undefined
       ? []
-      : [
-          `--etcd-cafile=${files.caFile}`,
-          `--etcd-certfile=${files.certFile}`,
-          `--etcd-keyfile=${files.keyFile}`,
-        ]),
+      : [`--etcd-cafile=${files.caFile}`, `--etcd-certfile=${files.certFile}`, `--etcd-keyfile=${files.keyFile}`]),
   ];
 }
 
@@ -340,10 +328,7 @@ async function serverArguments(init: {
   ];
 }
 
-async function issueIdentity(
-  authority: CertificateAuthority,
-  { user, groups = [] }: Identity,
-): Promise<Certificate> {
+async function issueIdentity(authority: CertificateAuthority, { user, groups = [] }: Identity): Promise<Certificate> {
   return authority.issue({ commonName: user, organizations: groups });
 }
 
@@ -358,9 +343,7 @@ function kubeconfigText(
   return stringify({
     apiVersion: 'v1',
     kind: 'Config',
-    clusters: [
-      { name: 'test', cluster: { server, 'certificate-authority-data': base64(`${ca}\n`) } },
-    ],
+    clusters: [{ name: 'test', cluster: { server, 'certificate-authority-data': base64(`${ca}\n`) } }],
     users: [
       {
         name: 'test',

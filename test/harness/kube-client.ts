@@ -76,9 +76,7 @@ export class KubeError extends Error {
 
 function parseStatus(body: string): { message?: string | undefined; reason?: string | undefined } {
   try {
-    return z
-      .object({ message: z.string().optional(), reason: z.string().optional() })
-      .parse(JSON.parse(body));
+    return z.object({ message: z.string().optional(), reason: z.string().optional() }).parse(JSON.parse(body));
   } catch {
     return {};
   }
@@ -268,9 +266,7 @@ export class KubeClient {
           agent: this.#agent,
           headers: {
             accept: 'application/json',
-            ...(data === undefined
-              ? {}
-              : { 'content-type': type, 'content-length': Buffer.byteLength(data) }),
+            ...(data === undefined ? {} : { 'content-type': type, 'content-length': Buffer.byteLength(data) }),
           },
           ...(signal === undefined ? {} : { signal }),
         },

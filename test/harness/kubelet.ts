@@ -32,9 +32,7 @@ export interface Refusal {
 const FIRST_RETRY_MS = 100;
 const LAST_RETRY_MS = 2_000;
 
-const containersSchema = z.array(
-  z.looseObject({ name: z.string(), image: z.string().default('none') }),
-);
+const containersSchema = z.array(z.looseObject({ name: z.string(), image: z.string().default('none') }));
 
 /** Registers a node and begins to run the pods that are bound to it. */
 export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
@@ -214,11 +212,7 @@ class PodWorker {
   async #delete(): Promise<void> {
     const { uid, namespace = '', name } = this.#pod.metadata;
     const signal = AbortSignal.any([this.#context.signal, this.#gone.signal]);
-    for (
-      let retryMs = FIRST_RETRY_MS;
-      !signal.aborted;
-      retryMs = Math.min(retryMs * 2, LAST_RETRY_MS)
-    ) {
+    for (let retryMs = FIRST_RETRY_MS; !signal.aborted; retryMs = Math.min(retryMs * 2, LAST_RETRY_MS)) {
       try {
         await this.#context.client.delete(this.#path, {
           gracePeriodSeconds: 0,

@@ -8,9 +8,7 @@ const NONE = 3;
  * The directory with kube-apiserver, kubectl and kube-controller-manager; undefined if there is none, and
  * then the script has said why.
  */
-export async function kubernetesBinaries(
-  ...flags: readonly ('--quick' | '--oldest')[]
-): Promise<string | undefined> {
+export async function kubernetesBinaries(...flags: readonly ('--quick' | '--oldest')[]): Promise<string | undefined> {
   const { exitCode, stdout, stderr } = await provided(SCRIPT, flags, true);
   if (exitCode === NONE) return undefined;
   if (exitCode !== 0) throw new Error(`${SCRIPT}: ${stderr}`);

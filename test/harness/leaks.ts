@@ -22,9 +22,7 @@ export function plantedKey(name: string, pem: string): readonly Planted[] {
 /** The names of those that occur in a text: as they are, or in a form that programs give to what they pass on. */
 export function leaksIn(text: string, planted: readonly Planted[]): readonly string[] {
   return planted.flatMap(({ name, value }) => {
-    const found = Object.entries(formsOf(value)).find(([, written]) =>
-      written.some((one) => text.includes(one)),
-    );
+    const found = Object.entries(formsOf(value)).find(([, written]) => written.some((one) => text.includes(one)));
     return found === undefined ? [] : [`${name} (${found[0]})`];
   });
 }
@@ -42,11 +40,7 @@ function formsOf(value: string): Readonly<Record<string, readonly string[]>> {
   return {
     plain: [value],
     json: [JSON.stringify(value).slice(1, -1)],
-    url: [
-      encodeURIComponent(value),
-      encodeURI(value),
-      new URLSearchParams({ v: value }).toString().slice(2),
-    ],
+    url: [encodeURIComponent(value), encodeURI(value), new URLSearchParams({ v: value }).toString().slice(2)],
     html: [value.replaceAll(/[&<>"']/g, (one) => ENTITIES[one] ?? one)],
     base64: [...encoded, ...encoded.map((one) => one.replaceAll('+', '-').replaceAll('/', '_'))],
     hex: [Buffer.from(value).toString('hex'), Buffer.from(value).toString('hex').toUpperCase()],

@@ -6,7 +6,5 @@ export async function loginEtcd(): Promise<string> {
   if (exitCode === 0) return stdout;
   // The earlier lines say what the script tried.
   const reason = stderr.split('\n').at(-1) ?? '';
-  throw new Error(
-    `no etcd that demands a login for Status; to get it: scripts/login-etcd.sh (${reason})`,
-  );
+  throw new Error(`no etcd that demands a login for Status; to get it: scripts/login-etcd.sh (${reason})`);
 }

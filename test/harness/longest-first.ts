@@ -5,8 +5,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 const WEIGHTS: Readonly<Record<string, number>> = { integration: 1, e2e: 1.5, oldest: 1.5 };
 
 /** Short files that wait for a minute or more, and what their size counts for instead. */
-const WAITING =
-  /\/(claims|control-plane|controllers|install|last-copy|operators|role-floor)\.test\.ts$/;
+const WAITING = /\/(claims|control-plane|controllers|install|last-copy|operators|role-floor)\.test\.ts$/;
 const WAITING_BYTES = 20_000;
 
 /** A file of tests, as far as its place in a run depends on it. */
@@ -21,13 +20,9 @@ export interface Sized {
  * Those of a like size go by project: a process is kept only for another file of the same.
  */
 export function longestFirst<T extends Sized>(files: readonly T[]): readonly T[] {
-  const rank = ({ project, bytes }: Sized): number =>
-    Math.floor(Math.log2(bytes * (WEIGHTS[project] ?? 1)));
+  const rank = ({ project, bytes }: Sized): number => Math.floor(Math.log2(bytes * (WEIGHTS[project] ?? 1)));
   return files.toSorted(
-    (one, other) =>
-      rank(other) - rank(one) ||
-      one.project.localeCompare(other.project) ||
-      other.bytes - one.bytes,
+    (one, other) => rank(other) - rank(one) || one.project.localeCompare(other.project) || other.bytes - one.bytes,
   );
 }
 
@@ -45,10 +40,7 @@ export class LongestFirst extends BaseSequencer {
         };
       }),
     );
-    return [
-      ...sorted.filter((file) => !isTogether(file)),
-      ...longestFirst(sized).map(({ file }) => file),
-    ];
+    return [...sorted.filter((file) => !isTogether(file)), ...longestFirst(sized).map(({ file }) => file)];
   }
 }
 

@@ -83,11 +83,7 @@ function passOn(socket: Socket, onward: Socket): void {
   onward.on('error', () => {});
 }
 
-async function listen(
-  host: string,
-  serve: (socket: Socket) => void,
-  wantedPort?: number,
-): Promise<Listener> {
+async function listen(host: string, serve: (socket: Socket) => void, wantedPort?: number): Promise<Listener> {
   const open = new Set<Socket>();
   let connections = 0;
   const server: Server = createServer((socket) => {

@@ -22,9 +22,7 @@ export function buildTolerationArgs(seconds: number): string[] {
 
 /** The same for one pod, as its `spec.tolerations`. */
 export function buildTolerations(seconds: number): unknown[] {
-  return [
-    { key: UNREACHABLE, operator: 'Exists', effect: 'NoExecute', tolerationSeconds: seconds },
-  ];
+  return [{ key: UNREACHABLE, operator: 'Exists', effect: 'NoExecute', tolerationSeconds: seconds }];
 }
 
 export interface LostNode {
@@ -103,11 +101,7 @@ function setReady(admin: KubeClient, name: string, condition: object): Promise<v
 }
 
 /** Also takes off `not-ready`, which the API server gives each new Node and only the life cycle controller removes. */
-async function setUnreachableTaints(
-  admin: KubeClient,
-  name: string,
-  taints: readonly object[],
-): Promise<void> {
+async function setUnreachableTaints(admin: KubeClient, name: string, taints: readonly object[]): Promise<void> {
   const path = `/api/v1/nodes/${name}`;
   const others = taintsSchema
     .parse((await admin.get(path)).spec?.['taints'])
@@ -115,11 +109,7 @@ async function setUnreachableTaints(
   await admin.patch(path, { spec: { taints: [...others, ...taints] } });
 }
 
-async function forceDeleteTerminating(
-  storage: KubeClient,
-  node: string,
-  refusals: string[],
-): Promise<void> {
+async function forceDeleteTerminating(storage: KubeClient, node: string, refusals: string[]): Promise<void> {
   for (const pod of await listPods(storage, node)) {
     const { uid, deletionTimestamp } = pod.metadata;
     if (deletionTimestamp === undefined) continue;

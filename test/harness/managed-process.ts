@@ -61,11 +61,7 @@ export class ManagedProcess {
   }
 
   /** Resolves when the process is ready; if it ends first or takes too long, it is ended and its output is in the error. */
-  static async start(
-    command: string,
-    args: readonly string[],
-    options: ProcessOptions = {},
-  ): Promise<ManagedProcess> {
+  static async start(command: string, args: readonly string[], options: ProcessOptions = {}): Promise<ManagedProcess> {
     const name = options.name ?? basename(command);
     const child = spawn(command, args, {
       env: options.env ?? process.env,
@@ -160,10 +156,7 @@ export class ManagedProcess {
     });
   }
 
-  async #becomeReady(
-    ready: NonNullable<ProcessOptions['ready']>,
-    timeoutMs: number,
-  ): Promise<void> {
+  async #becomeReady(ready: NonNullable<ProcessOptions['ready']>, timeoutMs: number): Promise<void> {
     try {
       await this.orExplain('not ready', timeoutMs, async () => (await ready(this)) || undefined);
     } catch (error) {
@@ -173,14 +166,9 @@ export class ManagedProcess {
   }
 
   /** Like `until`, but gives up when the process ends, and has its output in the error. */
-  async orExplain<T>(
-    what: string,
-    timeoutMs: number,
-    probe: () => Promise<T | undefined> | T | undefined,
-  ): Promise<T> {
+  async orExplain<T>(what: string, timeoutMs: number, probe: () => Promise<T | undefined> | T | undefined): Promise<T> {
     const ended = new AbortController();
-    const watchForEnd = (): void =>
-      ended.abort(new Error(`${what}: it ended ${this.#describeExit()}`));
+    const watchForEnd = (): void => ended.abort(new Error(`${what}: it ended ${this.#describeExit()}`));
     this.#child.once('close', watchForEnd);
     if (!this.running) watchForEnd();
     try {

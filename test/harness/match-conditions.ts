@@ -13,9 +13,7 @@ export type MatchCondition = z.infer<typeof conditionSchema>;
 export function matchConditions(webhook: 0 | 1): readonly MatchCondition[] {
   return ['match-conditions', 'etcd-only'].flatMap((component) => {
     const path = `../../deploy/webhook/components/${component}/${component}.yaml`;
-    const patches = patchesSchema.parse(
-      parse(readFileSync(new URL(path, import.meta.url), 'utf8')),
-    );
+    const patches = patchesSchema.parse(parse(readFileSync(new URL(path, import.meta.url), 'utf8')));
     return patches
       .filter((patch) => patch.path.startsWith(`/webhooks/${webhook}/matchConditions`))
       .flatMap(({ value }) => value);

@@ -11,9 +11,7 @@ export interface ListedMember {
 
 export async function memberList(etcdctl: Etcdctl): Promise<readonly ListedMember[]> {
   const rows = (await etcdctl('member', 'list')).split('\n').map((row) => row.split(', '));
-  return rows.flatMap(([id = '', , name = '', peerUrl = '']) =>
-    id === '' ? [] : [{ id, name, peerUrl }],
-  );
+  return rows.flatMap(([id = '', , name = '', peerUrl = '']) => (id === '' ? [] : [{ id, name, peerUrl }]));
 }
 
 /** An earlier try may have been carried out without an answer. */

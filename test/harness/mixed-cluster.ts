@@ -81,10 +81,7 @@ export class MixedCluster {
       program: this.#programs[age],
       guards: null,
       authority: this.#authority,
-      args: [
-        `--kubeconfig=${kubeconfig}`,
-        `--shutdown-delay=${SHUTDOWN_DELAYS[this.shutdownDelay]}`,
-      ],
+      args: [`--kubeconfig=${kubeconfig}`, `--shutdown-delay=${SHUTDOWN_DELAYS[this.shutdownDelay]}`],
     });
     this.#started.push(guard);
     return guard;

@@ -12,8 +12,6 @@ export async function newerCrd(): Promise<unknown> {
       return Object.fromEntries(Object.entries(value).filter(([name]) => name !== 'enum'));
     }
     const isClosed = key === 'selector' || key === 'metadata';
-    return value.type === 'object' && !isClosed
-      ? { ...value, 'x-kubernetes-preserve-unknown-fields': true }
-      : value;
+    return value.type === 'object' && !isClosed ? { ...value, 'x-kubernetes-preserve-unknown-fields': true } : value;
   });
 }

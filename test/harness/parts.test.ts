@@ -23,13 +23,7 @@ const SAYS: readonly (readonly [RegExp, string])[] = [
   [/requirePlatform\('linux'\)/, 'linux'],
 ];
 /** Of the names that requireBinary is given: bash is everywhere, the others come with kube-apiserver. */
-const NO_PARTS = new Set([
-  'bash',
-  'kube-apiserver',
-  'kube-controller-manager',
-  'kube-scheduler',
-  'kubectl',
-]);
+const NO_PARTS = new Set(['bash', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl']);
 
 function textOf(file: string): string {
   return readFileSync(join(ROOT, file), 'utf8');

@@ -14,8 +14,7 @@ import { requireStallableDisk } from './stalled-disk.ts';
 /** Parts that are more than a program in the PATH; each throws if it is missing. */
 const BEYOND_PATH: Readonly<Record<string, () => unknown>> = {
   kubernetes: () => kubernetes('--quick'),
-  'kube-controller-manager': async () =>
-    requireBinary('kube-controller-manager', await kubernetes('--quick')),
+  'kube-controller-manager': async () => requireBinary('kube-controller-manager', await kubernetes('--quick')),
   'kube-scheduler': async () => requireBinary('kube-scheduler', await kubernetes('--quick')),
   'oldest kubernetes': () => kubernetes('--oldest'),
   'current kubectl': currentKubectl,
@@ -138,10 +137,7 @@ export const NEEDS_OF_MAIN_JOB: Needs = ['auto-protect', 'claims', 'cluster-mode
   });
 
 /** Those that run a second time, on the oldest Kubernetes that there is support for. */
-export const NEEDS_ON_OLDEST: Needs = OLDEST.map((file) => [
-  file,
-  [...(NEEDS[file] ?? []), 'oldest kubernetes'],
-]);
+export const NEEDS_ON_OLDEST: Needs = OLDEST.map((file) => [file, [...(NEEDS[file] ?? []), 'oldest kubernetes']]);
 
 /** Kept, as to look for it again may be to try a download again. */
 const atHand = new Map<string, Promise<string | undefined>>();
@@ -171,8 +167,7 @@ export async function incomplete(
   lack: (part: string) => Promise<string | undefined>,
 ): Promise<ReadonlyMap<string, string>> {
   const lacks = new Map<string, string | undefined>();
-  for (const part of new Set(needs.flatMap(([, parts]) => parts)))
-    lacks.set(part, await lack(part));
+  for (const part of new Set(needs.flatMap(([, parts]) => parts))) lacks.set(part, await lack(part));
   return new Map(
     needs.flatMap(([file, parts]) => {
       const missing = new Set(parts.flatMap((part) => lacks.get(part) ?? []));

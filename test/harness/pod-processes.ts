@@ -19,9 +19,7 @@ const podSpec = z.looseObject({
         command: z.array(z.string()).default(['etcd']),
         args: z.array(z.string()).default([]),
         env: z.array(z.looseObject({ name: z.string(), value: z.string().optional() })).default([]),
-        volumeMounts: z
-          .array(z.looseObject({ name: z.string(), mountPath: z.string() }))
-          .default([]),
+        volumeMounts: z.array(z.looseObject({ name: z.string(), mountPath: z.string() })).default([]),
       }),
     ],
     z.unknown(),
@@ -127,11 +125,7 @@ interface Place {
 }
 
 /** Addresses, names in DNS and paths as they are on this machine. */
-function localized(
-  text: string,
-  { subdomain, containers: [{ volumeMounts }] }: PodSpec,
-  place: Place,
-): string {
+function localized(text: string, { subdomain, containers: [{ volumeMounts }] }: PodSpec, place: Place): string {
   const own = text
     .replaceAll('$(POD_NAME)', place.name)
     .replaceAll('$(POD_IP)', place.podIP)
@@ -139,9 +133,7 @@ function localized(
   const reached =
     subdomain === undefined
       ? own
-      : own.replaceAll(new RegExp(`([-a-z0-9]+)\\.${subdomain}\\b`, 'g'), (_, peer: string) =>
-          place.addressOf(peer),
-        );
+      : own.replaceAll(new RegExp(`([-a-z0-9]+)\\.${subdomain}\\b`, 'g'), (_, peer: string) => place.addressOf(peer));
   const paths = [...place.files, ...volumeMounts.map(({ mountPath }) => mountPath)];
   return paths.reduce((all, path) => all.replaceAll(path, join(place.root, path)), reached);
 }
@@ -199,9 +191,7 @@ export async function schedules(
 ): Promise<void> {
   const bind = async ({ metadata: { name, namespace } }: KubeObject): Promise<boolean> => {
     const found = await admin.list('/api/v1/nodes');
-    const open = found.find(
-      (node) => nodes.includes(node.metadata.name) && node.spec?.['unschedulable'] !== true,
-    );
+    const open = found.find((node) => nodes.includes(node.metadata.name) && node.spec?.['unschedulable'] !== true);
     if (open === undefined) return false;
     const target = { apiVersion: 'v1', kind: 'Node', name: open.metadata.name };
     const binding = { apiVersion: 'v1', kind: 'Binding', metadata: { name, namespace }, target };

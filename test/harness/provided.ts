@@ -18,11 +18,7 @@ export class WrongSetting extends Error {
 }
 
 /** Runs one of the scripts that find or fetch a part. Throws a WrongSetting, and nothing else. */
-export async function provided(
-  script: string,
-  args: readonly string[] = [],
-  showProgress = false,
-): Promise<Provided> {
+export async function provided(script: string, args: readonly string[] = [], showProgress = false): Promise<Provided> {
   const { exitCode, stdout, stderr } = await execa(fileURLToPath(new URL(script, SCRIPTS)), args, {
     reject: false,
     stderr: showProgress ? ['inherit', 'pipe'] : 'pipe',

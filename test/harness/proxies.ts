@@ -48,8 +48,7 @@ export async function socksProxy(names: Names): Promise<Proxy> {
         const name = request[3] === 3 ? request.toString('latin1', 5, 5 + (request[4] ?? 0)) : '';
         asked.push(`${name}:${request.readUInt16BE(request.length - 2)}`);
         const address = names[name];
-        const answer = (code: number): unknown =>
-          socket.write(Buffer.from([5, code, 0, 1, 0, 0, 0, 0, 0, 0]));
+        const answer = (code: number): unknown => socket.write(Buffer.from([5, code, 0, 1, 0, 0, 0, 0, 0, 0]));
         // 4: host unreachable.
         if (address === undefined) answer(4);
         else passOn(socket, address, () => answer(0));
@@ -59,11 +58,7 @@ export async function socksProxy(names: Names): Promise<Proxy> {
   return listening(server, asked);
 }
 
-function passOn(
-  socket: NodeJS.ReadWriteStream & { destroy(): void },
-  address: string,
-  ready: () => unknown,
-): void {
+function passOn(socket: NodeJS.ReadWriteStream & { destroy(): void }, address: string, ready: () => unknown): void {
   const [host = '', port = ''] = address.split(':');
   const target: Socket = connect(Number(port), host, () => {
     ready();

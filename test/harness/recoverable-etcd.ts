@@ -65,10 +65,7 @@ export class RecoverableEtcd {
   }
 
   /** Starts the node that will run the pods; `install` creates them. */
-  static async start(
-    api: KubeApiserver,
-    options: RecoverableEtcdOptions,
-  ): Promise<RecoverableEtcd> {
+  static async start(api: KubeApiserver, options: RecoverableEtcdOptions): Promise<RecoverableEtcd> {
     const host = `127.0.0.${options.firstHost}`;
     const etcd = new RecoverableEtcd(api, options, {
       clientPort: await freePort(host),
@@ -97,9 +94,7 @@ export class RecoverableEtcd {
       containers: [container],
       ...(!claims && { volumes: [{ name: 'data', emptyDir: {} }] }),
     };
-    await this.#api.apply(
-      statefulSet({ name, claims, podManagementPolicy: 'Parallel' }, { replicas: 3, port, spec }),
-    );
+    await this.#api.apply(statefulSet({ name, claims, podManagementPolicy: 'Parallel' }, { replicas: 3, port, spec }));
     await this.waitServing(0, 1, 2);
   }
 
@@ -225,9 +220,7 @@ export class RecoverableEtcd {
 
   /** Returns the flags that etcd and `snapshot restore` have in common. */
   #buildMemberFlags(ordinal: number): readonly string[] {
-    const peers = this.bootstrap.ordinals.map(
-      (peer) => `${this.getPodName(peer)}=${this.#getPeerUrl(peer)}`,
-    );
+    const peers = this.bootstrap.ordinals.map((peer) => `${this.getPodName(peer)}=${this.#getPeerUrl(peer)}`);
     return [
       `--name=${this.getPodName(ordinal)}`,
       `--data-dir=${this.#getDataDir(ordinal)}`,
@@ -252,8 +245,7 @@ export class RecoverableEtcd {
 
   /** Calls a method of the member's JSON gateway until it succeeds. */
   #call(ordinal: number, method: string, body: object): Promise<unknown> {
-    const call = async (): Promise<unknown> =>
-      (await askGateway([this.#getClientUrl(ordinal)], method, body))[0];
+    const call = async (): Promise<unknown> => (await askGateway([this.#getClientUrl(ordinal)], method, body))[0];
     return until(`${this.getPodName(ordinal)} answers ${method}`, call, WAIT);
   }
 

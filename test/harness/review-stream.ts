@@ -119,9 +119,7 @@ export class ReviewStream {
 
   async #ask(shift: number): Promise<void> {
     const { name } = this.#next('ask', shift);
-    const outcome = await this.#request(() =>
-      this.#api.admin.delete(this.#etcd.podPath(name), { dryRun: ['All'] }),
-    );
+    const outcome = await this.#request(() => this.#api.admin.delete(this.#etcd.podPath(name), { dryRun: ['All'] }));
     if (outcome !== 'moot') this.#counts.asked += 1;
   }
 
@@ -129,9 +127,7 @@ export class ReviewStream {
   async #take(how: 'deleted' | 'evicted'): Promise<void> {
     const member = this.#next('take');
     const outcome = await this.#request(() =>
-      how === 'deleted'
-        ? this.#api.admin.delete(this.#etcd.podPath(member.name))
-        : this.#etcd.evict(member.name),
+      how === 'deleted' ? this.#api.admin.delete(this.#etcd.podPath(member.name)) : this.#etcd.evict(member.name),
     );
     if (outcome === 'refused') this.#counts.refused += 1;
     if (outcome !== 'allowed') return;

@@ -51,9 +51,7 @@ export class RunbookShell {
       KUBECTL: requireBinary('kubectl', api.binaries),
       NODE: process.execPath,
       PROGRAM: program,
-      PATH: [directory.path, dirname(requireBinary('etcdctl')), process.env['PATH']].join(
-        delimiter,
-      ),
+      PATH: [directory.path, dirname(requireBinary('etcdctl')), process.env['PATH']].join(delimiter),
     });
   }
 

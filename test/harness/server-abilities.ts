@@ -5,9 +5,7 @@ import type { KubeApiserver } from './kube-apiserver.ts';
 type Server = Pick<KubeApiserver, 'admin'>;
 
 const resourcesSchema = z.object({
-  resources: z.array(
-    z.object({ name: z.string(), group: z.string().optional(), version: z.string().optional() }),
-  ),
+  resources: z.array(z.object({ name: z.string(), group: z.string().optional(), version: z.string().optional() })),
 });
 const groupSchema = z.object({ preferredVersion: z.object({ groupVersion: z.string() }) });
 
@@ -29,22 +27,17 @@ export async function budgetVersion({ admin }: Server): Promise<string> {
 export async function hasCel({ admin }: Server): Promise<boolean> {
   const field = 'x-kubernetes-validations';
   const schema = { type: 'object', [field]: [{ rule: 'has(self.metadata)' }] };
-  const kept = await admin.create(
-    '/apis/apiextensions.k8s.io/v1/customresourcedefinitions?dryRun=All',
-    {
-      apiVersion: 'apiextensions.k8s.io/v1',
-      kind: 'CustomResourceDefinition',
-      metadata: { name: 'probes.example.com' },
-      spec: {
-        group: 'example.com',
-        scope: 'Namespaced',
-        names: { plural: 'probes', singular: 'probe', kind: 'Probe', listKind: 'ProbeList' },
-        versions: [
-          { name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: schema } },
-        ],
-      },
+  const kept = await admin.create('/apis/apiextensions.k8s.io/v1/customresourcedefinitions?dryRun=All', {
+    apiVersion: 'apiextensions.k8s.io/v1',
+    kind: 'CustomResourceDefinition',
+    metadata: { name: 'probes.example.com' },
+    spec: {
+      group: 'example.com',
+      scope: 'Namespaced',
+      names: { plural: 'probes', singular: 'probe', kind: 'Probe', listKind: 'ProbeList' },
+      versions: [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: schema } }],
     },
-  );
+  });
   return JSON.stringify(kept).includes(`"${field}"`);
 }
 
@@ -56,38 +49,32 @@ export async function hasAdmissionPolicies({ admin }: Server): Promise<boolean> 
 
 /** Whether webhooks can be asked under conditions. */
 export async function hasMatchConditions({ admin }: Server): Promise<boolean> {
-  const kept = await admin.create(
-    '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations?dryRun=All',
-    {
-      apiVersion: 'admissionregistration.k8s.io/v1',
-      kind: 'ValidatingWebhookConfiguration',
-      metadata: { name: 'probe' },
-      webhooks: [
-        {
-          name: 'probe.example.com',
-          admissionReviewVersions: ['v1'],
-          clientConfig: { url: 'https://127.0.0.1/' },
-          sideEffects: 'None',
-          matchConditions: [{ name: 'always', expression: 'true' }],
-        },
-      ],
-    },
-  );
+  const kept = await admin.create('/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations?dryRun=All', {
+    apiVersion: 'admissionregistration.k8s.io/v1',
+    kind: 'ValidatingWebhookConfiguration',
+    metadata: { name: 'probe' },
+    webhooks: [
+      {
+        name: 'probe.example.com',
+        admissionReviewVersions: ['v1'],
+        clientConfig: { url: 'https://127.0.0.1/' },
+        sideEffects: 'None',
+        matchConditions: [{ name: 'always', expression: 'true' }],
+      },
+    ],
+  });
   return JSON.stringify(kept).includes('"matchConditions"');
 }
 
 /** Whether budgets can say which pods may always be evicted. */
 export async function hasEvictionPolicies(server: Server): Promise<boolean> {
   const apiVersion = await budgetVersion(server);
-  const kept = await server.admin.create(
-    `/apis/${apiVersion}/namespaces/default/poddisruptionbudgets?dryRun=All`,
-    {
-      apiVersion,
-      kind: 'PodDisruptionBudget',
-      metadata: { name: 'probe' },
-      spec: { maxUnavailable: 1, selector: {}, unhealthyPodEvictionPolicy: 'AlwaysAllow' },
-    },
-  );
+  const kept = await server.admin.create(`/apis/${apiVersion}/namespaces/default/poddisruptionbudgets?dryRun=All`, {
+    apiVersion,
+    kind: 'PodDisruptionBudget',
+    metadata: { name: 'probe' },
+    spec: { maxUnavailable: 1, selector: {}, unhealthyPodEvictionPolicy: 'AlwaysAllow' },
+  });
   return JSON.stringify(kept).includes('"unhealthyPodEvictionPolicy"');
 }
 
@@ -116,8 +103,7 @@ export async function hasResize({ admin }: Server): Promise<boolean> {
 
 /** Whether the limits of a running pod as a whole can be resized. */
 export async function hasPodResize({ admin }: Server): Promise<boolean> {
-  const enabled =
-    /^kubernetes_feature_enabled\{name="InPlacePodLevelResourcesVerticalScaling".* 1$/m;
+  const enabled = /^kubernetes_feature_enabled\{name="InPlacePodLevelResourcesVerticalScaling".* 1$/m;
   return enabled.test(await admin.text('GET', '/metrics'));
 }
 

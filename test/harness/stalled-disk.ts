@@ -42,10 +42,7 @@ export async function stallDisk(pid: number): Promise<StalledDisk> {
   // The kernel resumes the threads of a tracer that dies.
   const end = async (): Promise<void> => void (await strace.kill());
   // strace would hold a killed etcd, too, and whoever waits for its end.
-  const watch = setInterval(
-    () => void isDying(pid).then((dying) => (dying ? end() : undefined)),
-    WATCH_MS,
-  );
+  const watch = setInterval(() => void isDying(pid).then((dying) => (dying ? end() : undefined)), WATCH_MS);
   void strace.exit.then(() => clearInterval(watch));
   return { end };
 }

@@ -61,9 +61,7 @@ export class StatefulEtcd {
       clientPort: await freePort(hosts[0]),
     });
     const kubelets = await Promise.all(
-      etcd.members.map((member) =>
-        startKubelet({ api, nodeName: nodeOf(member.name), run: run(etcd) }),
-      ),
+      etcd.members.map((member) => startKubelet({ api, nodeName: nodeOf(member.name), run: run(etcd) })),
     );
     const stateful = new StatefulEtcd(api, options, { etcd, kubelets });
     stateful.#bindPods();
@@ -152,11 +150,7 @@ export function headlessService(name: string): unknown {
 /** The manifest of a StatefulSet whose pods are etcd members. */
 export function statefulSet(
   { name, podManagementPolicy = 'OrderedReady', labels: more = {}, claims = false }: SetOptions,
-  {
-    replicas,
-    port,
-    spec,
-  }: { readonly replicas: number; readonly port: number | undefined; readonly spec?: unknown },
+  { replicas, port, spec }: { readonly replicas: number; readonly port: number | undefined; readonly spec?: unknown },
 ): KubeObject {
   const labels = { app: name };
   const ports = [{ name: 'client', containerPort: port }];

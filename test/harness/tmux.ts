@@ -48,11 +48,10 @@ export class Tmux {
       return stdout;
     };
     // In the foreground, so that it ends with the tests.
-    const server = await ManagedProcess.start(
-      binary,
-      ['-u', '-S', socket, '-f', '/dev/null', '-D'],
-      { name: 'tmux', env: own },
-    );
+    const server = await ManagedProcess.start(binary, ['-u', '-S', socket, '-f', '/dev/null', '-D'], {
+      name: 'tmux',
+      env: own,
+    });
     const size = ['-x', String(columns), '-y', String(rows)];
     const command = shell ?? ['bash', '--noprofile', '--norc', '-i'];
     try {

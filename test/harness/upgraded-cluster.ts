@@ -112,11 +112,7 @@ async function unpackChart({ path }: TemporaryDirectory, revision: string): Prom
 }
 
 /** Runs Helm's commands in this checkout, without `--wait`: no controller runs the Deployment. */
-async function pasteHelm(
-  { kubeconfig }: KubeApiserver,
-  home: TemporaryDirectory,
-  commands: string,
-): Promise<void> {
+async function pasteHelm({ kubeconfig }: KubeApiserver, home: TemporaryDirectory, commands: string): Promise<void> {
   const script = `helm() { "$HELM" "$@"; }\n${commands.replaceAll(' --wait', '')}`;
   const env = { KUBECONFIG: kubeconfig, HOME: home.path, HELM: await helmBinary(), tag: 'new' };
   await execa('bash', ['-ec', script], { cwd: ROOT, env });

@@ -10,12 +10,7 @@ import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 import { z } from 'zod';
 import { accessOfComponent, monitorOperations } from '../deploy/component.ts';
 import { ROOT } from '../deploy/manifests.ts';
-import {
-  deleteReview,
-  guardFile,
-  startGuard,
-  type GuardProcess,
-} from '../harness/guard-process.ts';
+import { deleteReview, guardFile, startGuard, type GuardProcess } from '../harness/guard-process.ts';
 import { startPrometheus } from '../harness/prometheus.ts';
 import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { requireBinary } from '../harness/require-binary.ts';
@@ -35,20 +30,14 @@ const BLOCKS = [
   ...readFileSync(join(ROOT, 'docs/security.md'), 'utf8').matchAll(
     /^(?<indent> *)```sh\n(?<commands>[\s\S]*?)^ *```$/gm,
   ),
-].map(({ groups }) =>
-  (groups?.['commands'] ?? '').replaceAll(new RegExp(`^${groups?.['indent']}`, 'gm'), ''),
-);
+].map(({ groups }) => (groups?.['commands'] ?? '').replaceAll(new RegExp(`^${groups?.['indent']}`, 'gm'), ''));
 
 interface Answer {
   readonly status: number | undefined;
   readonly body: string;
 }
 
-async function ask(
-  url: string,
-  options: Readonly<Record<string, unknown>>,
-  body?: unknown,
-): Promise<Answer> {
+async function ask(url: string, options: Readonly<Record<string, unknown>>, body?: unknown): Promise<Answer> {
   const sent = request(url, {
     agent: false,
     method: body === undefined ? 'GET' : 'POST',
@@ -190,9 +179,7 @@ const operationSchema = z.object({ op: z.literal('add'), path: z.string(), value
 
 function monitorSettings(): z.infer<typeof settingsSchema> {
   const operations = monitorOperations('metrics-auth').map((one) => operationSchema.parse(one));
-  return settingsSchema.parse(
-    Object.fromEntries(operations.map(({ path, value }) => [path.split('/').at(-1), value])),
-  );
+  return settingsSchema.parse(Object.fromEntries(operations.map(({ path, value }) => [path.split('/').at(-1), value])));
 }
 
 /** Where metrics-auth mounts this key of a Secret. */

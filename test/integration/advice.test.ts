@@ -15,15 +15,9 @@ let directory: TemporaryDirectory;
 let guards: string;
 
 beforeAll(async () => {
-  [etcd, directory] = await Promise.all([
-    startEtcdCluster({ clientCertAuth: true }),
-    temporaryDirectory('advice'),
-  ]);
+  [etcd, directory] = await Promise.all([startEtcdCluster({ clientCertAuth: true }), temporaryDirectory('advice')]);
   guards = join(directory.path, 'guards.yaml');
-  await writeFile(
-    guards,
-    guardFile(guardFor(etcd, { tls: { ...etcd.certificates }, policy: { handOff: [] } })),
-  );
+  await writeFile(guards, guardFile(guardFor(etcd, { tls: { ...etcd.certificates }, policy: { handOff: [] } })));
 });
 
 afterAll(async () => {
@@ -38,8 +32,7 @@ function etcdGuard(...args: readonly string[]) {
 it('moves the leader of an etcd with TLS as its refusal says', async () => {
   const leader = await etcd.leader();
   const { stdout } = await etcdGuard('check', leader.name, '--guards', guards);
-  const [, command = ''] =
-    /Next: move leadership, then retry:\n {2}etcd-guard (.+)/.exec(stdout) ?? [];
+  const [, command = ''] = /Next: move leadership, then retry:\n {2}etcd-guard (.+)/.exec(stdout) ?? [];
   const args = command.split(' ').map((word) => (word === 'FILE' ? guards : word));
   // Nobody is there to be asked.
   expect(await etcdGuard(...args, '--yes')).toMatchObject({ exitCode: 0 });

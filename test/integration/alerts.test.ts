@@ -51,9 +51,7 @@ describe('the alerts, by promtool,', () => {
     const linked = join(directory.path, RULES);
     const links = (await alertsIn(linked)).map(({ annotations }) => annotations.runbook_url);
     expect(links).toStrictEqual(
-      shipped.map(
-        ({ alert }) => `https://git.example.com/etcd-guard/blob/main/docs/runbooks/${alert}.md`,
-      ),
+      shipped.map(({ alert }) => `https://git.example.com/etcd-guard/blob/main/docs/runbooks/${alert}.md`),
     );
     expect(await checkRules(linked)).toMatchObject({ ok: true });
     const forOperator = await readFile(join(dirname(linked), 'prometheus-rule.yaml'), 'utf8');
@@ -67,10 +65,7 @@ describe('the alerts, by promtool,', () => {
     const directory = await temporaryDirectory('prometheus-config');
     const config = join(directory.path, 'prometheus.yaml');
     await writeFile(config, withoutDiscovery(example));
-    await writeFile(
-      join(directory.path, 'etcd-guard.rules.yml'),
-      await readFile(join(ROOT, RULES), 'utf8'),
-    );
+    await writeFile(join(directory.path, 'etcd-guard.rules.yml'), await readFile(join(ROOT, RULES), 'utf8'));
     const { ok, output } = await checkConfig(config);
     await directory.remove();
     expect({ ok, output }).toMatchObject({ ok: true });
@@ -199,12 +194,7 @@ describe('a real Prometheus that scrapes a real guard', { timeout: 150_000 }, ()
   async function fires(alert: string): Promise<Readonly<Record<string, string>>> {
     const firing = `ALERTS{alertname="${alert}",alertstate="firing"}`;
     const [sample] = await prometheus.waitFor(firing, undefined, SOON_MS);
-    const {
-      __name__: _name,
-      alertname: _alert,
-      alertstate: _state,
-      ...rest
-    } = sample?.labels ?? {};
+    const { __name__: _name, alertname: _alert, alertstate: _state, ...rest } = sample?.labels ?? {};
     return rest;
   }
 
@@ -242,10 +232,7 @@ describe('a real Prometheus that scrapes a real guard', { timeout: 150_000 }, ()
 
   it('has the same samples in both formats, each under its own content type', async () => {
     const text = await exposition(guard.url, 'text/plain');
-    const open = await exposition(
-      guard.url,
-      'application/openmetrics-text;version=1.0.0,text/plain;q=0.5',
-    );
+    const open = await exposition(guard.url, 'application/openmetrics-text;version=1.0.0,text/plain;q=0.5');
     expect(text.type).toBe('text/plain; version=0.0.4; charset=utf-8');
     expect(open.type).toBe('application/openmetrics-text; version=1.0.0; charset=utf-8');
     expect(open.body.endsWith('\n# EOF\n')).toBe(true);
@@ -261,9 +248,7 @@ describe('a real Prometheus that scrapes a real guard', { timeout: 150_000 }, ()
       if ((await prometheus.query(query)).length === 0) empty.push(query);
     }
     // With guards from files nobody knows of other pods.
-    expect(empty).toStrictEqual([
-      'max by (namespace) (last_over_time(etcdguard_unguarded_pods{namespace=~".*"}[3m]))',
-    ]);
+    expect(empty).toStrictEqual(['max by (namespace) (last_over_time(etcdguard_unguarded_pods{namespace=~".*"}[3m]))']);
     for (const { expr } of shipped) await prometheus.query(expr);
   });
 
@@ -283,9 +268,7 @@ describe('a real Prometheus that scrapes a real guard', { timeout: 150_000 }, ()
   it('fires both alerts of a certificate that is about to expire, and resolves them when it is renewed', async () => {
     await renew(guard, 10 * DAY_MS);
     await fires('EtcdGuardCertificateExpiring');
-    expect(
-      await prometheus.query('ALERTS{alertname="EtcdGuardCertificateExpiresToday"}'),
-    ).toStrictEqual([]);
+    expect(await prometheus.query('ALERTS{alertname="EtcdGuardCertificateExpiresToday"}')).toStrictEqual([]);
     await renew(guard, DAY_MS / 2);
     await fires('EtcdGuardCertificateExpiresToday');
     await renew(guard, 90 * DAY_MS);
@@ -303,10 +286,7 @@ describe('a real Prometheus that scrapes a real guard', { timeout: 150_000 }, ()
     const members = cluster.members.map(({ name }) => name);
     for (const name of members) cluster.pauseMember(name);
     for (let n = 0; n < 6; n += 1) {
-      const { auditAnnotations } = await guard.review(
-        deleteReview(members[0] ?? ''),
-        '?timeout=3s',
-      );
+      const { auditAnnotations } = await guard.review(deleteReview(members[0] ?? ''), '?timeout=3s');
       expect(auditAnnotations).toMatchObject({ reason: 'Unverifiable' });
     }
     expect(await fires('EtcdGuardNoLeader')).toStrictEqual({ ...GUARD, severity: 'critical' });

@@ -116,27 +116,20 @@ test('nothing that serve says, logs, counts or answers shows a secret, whatever 
     ] as const) {
       await secret(name, content);
       await touch(guard.guardsFile);
-      await until('the broken file is noticed', () =>
-        guard.log.some(({ msg }) => String(msg).includes('unusable')),
-      );
+      await until('the broken file is noticed', () => guard.log.some(({ msg }) => String(msg).includes('unusable')));
     }
     await writeFile(
       guard.guardsFile,
       stringify(document('plain', { auth: { password: 'CANARYinline' }, tls: { keyFile: key } })),
     );
-    await until('the wrong guards are noticed', () =>
-      guard.process.output.includes('spec.members.auth'),
-    );
+    await until('the wrong guards are noticed', () => guard.process.output.includes('spec.members.auth'));
     for (const path of ['/metrics', '/', '/readyz', '/nothing', '/events', '/status.json']) {
       for (const headers of [{}, { authorization: 'Bearer CANARYmetricstoken' }]) {
         const controller = new AbortController();
         const response = await fetch(`${guard.url}${path}`, { headers, signal: controller.signal });
         const reader = response.body?.getReader();
         const first = await reader?.read();
-        said.push(
-          JSON.stringify([...response.headers]),
-          Buffer.from(first?.value ?? []).toString(),
-        );
+        said.push(JSON.stringify([...response.headers]), Buffer.from(first?.value ?? []).toString());
         controller.abort();
       }
     }
@@ -184,10 +177,7 @@ test('nothing that the commands say shows a secret of a kubeconfig or a file', a
       exec: {
         apiVersion: 'client.authentication.k8s.io/v1',
         command: '/bin/sh',
-        args: [
-          '-c',
-          'echo CANARYexecerr >/dev/null; echo \'{"status":{"token":"CANARYexec"}}\'; exit 3',
-        ],
+        args: ['-c', 'echo CANARYexecerr >/dev/null; echo \'{"status":{"token":"CANARYexec"}}\'; exit 3'],
         env: [{ name: 'T', value: 'CANARYenv' }],
       },
     },
@@ -199,15 +189,9 @@ test('nothing that the commands say shows a secret of a kubeconfig or a file', a
     const file = await secret(`kubeconfig-${nth}`, stringify(kubeconfig(user, server)));
     said.push(await cli('status', `--kubeconfig=${file}`, '--via=direct'));
   }
-  const broken = await secret(
-    'broken-kubeconfig',
-    `users: [CANARYbroken\n  - {token: "CANARYline\n`,
-  );
+  const broken = await secret('broken-kubeconfig', `users: [CANARYbroken\n  - {token: "CANARYline\n`);
   said.push(await cli('check', 'etcd-0', `--kubeconfig=${broken}`));
-  const guards = await secret(
-    'guards-with-secrets.yaml',
-    `spec: {members: {auth: {passwordFile: "CANARY\\nfile"}}}\n`,
-  );
+  const guards = await secret('guards-with-secrets.yaml', `spec: {members: {auth: {passwordFile: "CANARY\\nfile"}}}\n`);
   said.push(await cli('status', `--guards=${guards}`));
   const good = await secret(
     'good-guards.json',

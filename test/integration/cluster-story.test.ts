@@ -43,12 +43,8 @@ describe('a wait on a cluster', () => {
   ])('ends when a pod of %s crashes again and again, with its last words', async (ns, pod, n) => {
     const { exitCode, stderr } = await waitBeside(`${ns}|${pod}|CrashLoopBackOff|${n}`);
     expect(exitCode).toBe(1);
-    expect(stderr).toContain(
-      `story: the last that ${pod} has said:\n${LAST_WORDS} (logs -n ${ns} ${pod} `,
-    );
-    expect(stderr).toContain(
-      `${pod} crashes again and again, so there is no use in waiting for etcd`,
-    );
+    expect(stderr).toContain(`story: the last that ${pod} has said:\n${LAST_WORDS} (logs -n ${ns} ${pod} `);
+    expect(stderr).toContain(`${pod} crashes again and again, so there is no use in waiting for etcd`);
   });
 
   it.each([

@@ -1,13 +1,4 @@
-import {
-  afterAll,
-  afterEach,
-  beforeAll,
-  describe,
-  expect,
-  inject,
-  it,
-  onTestFinished,
-} from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { leaderRefusal } from '../harness/admission-webhook.ts';
@@ -44,8 +35,7 @@ describe('the built program and a real etcd', () => {
   });
 
   afterEach(async () => {
-    for (const { name, process } of cluster.members)
-      if (process.running) cluster.resumeMember(name);
+    for (const { name, process } of cluster.members) if (process.running) cluster.resumeMember(name);
     const ended = cluster.members.filter(({ process }) => !process.running);
     await Promise.all(ended.map(({ name }) => cluster.restartMember(name)));
     await cluster.waitHealthy();
@@ -163,14 +153,10 @@ describe('the built program and a real etcd', () => {
       });
       const [spared] = granted;
       const denied = answers.filter(({ name }) => name !== spared);
-      expect(new Set(denied.map((answer) => reasonOf(answer)))).toStrictEqual(
-        new Set(['deny QuorumAtRisk']),
-      );
+      expect(new Set(denied.map((answer) => reasonOf(answer)))).toStrictEqual(new Set(['deny QuorumAtRisk']));
       // A repeated request goes by the entry of the first.
       const repeated = answers.filter(({ name }) => name === spared);
-      expect(new Set(repeated.map((answer) => reasonOf(answer)))).toStrictEqual(
-        new Set(['allow Spared']),
-      );
+      expect(new Set(repeated.map((answer) => reasonOf(answer)))).toStrictEqual(new Set(['allow Spared']));
     }
   });
 
@@ -206,8 +192,7 @@ describe('the built program and a real etcd', () => {
       expect(reviews.map(({ allowed }) => allowed)).toStrictEqual([false, false]);
       return reviews.find(
         ({ member, auditAnnotations }) =>
-          auditAnnotations?.['reason'] === 'LeaderProtected' &&
-          auditAnnotations['member'] === member.id,
+          auditAnnotations?.['reason'] === 'LeaderProtected' && auditAnnotations['member'] === member.id,
       )?.member;
     });
     expect((await cluster.leader()).id).toBe(protectedOne.id);

@@ -208,9 +208,7 @@ describe('serve', () => {
       '--metrics-listen=127.0.0.1:0',
     );
     expect(result).toMatchObject({ exitCode: 1, stdout: '' });
-    expect(result.stderr).toMatch(
-      new RegExp(`^etcd-guard: ${absent}\\.(crt|key) can't be read: .*ENOENT.*\n$`),
-    );
+    expect(result.stderr).toMatch(new RegExp(`^etcd-guard: ${absent}\\.(crt|key) can't be read: .*ENOENT.*\n$`));
   });
 });
 
@@ -346,13 +344,7 @@ describe('of a real cluster', () => {
     });
 
     it('exits with 3 where etcd can’t be judged, though the policy lets the pod go', async () => {
-      const result = await etcdGuard(
-        'check',
-        'etcd-0',
-        `--guards=${await allowing()}`,
-        '-o',
-        'json',
-      );
+      const result = await etcdGuard('check', 'etcd-0', `--guards=${await allowing()}`, '-o', 'json');
       expect(result).toMatchObject({ exitCode: 3, stderr: '' });
       expect(JSON.parse(result.stdout)).toMatchObject({
         decision: 'allow',
@@ -379,9 +371,7 @@ describe('of a real cluster', () => {
             spec: {
               members: {
                 port: cluster.members[0]?.port,
-                addresses: Object.fromEntries(
-                  cluster.members.map(({ name, address }) => [name, address]),
-                ),
+                addresses: Object.fromEntries(cluster.members.map(({ name, address }) => [name, address])),
               },
               policy: {
                 leader: 'Deny',
@@ -400,9 +390,7 @@ describe('of a real cluster', () => {
               quorum: 2,
               disruptionsAllowed: 1,
               reason: null,
-              members: expect.toSatisfy(
-                (members: readonly { readonly pod: string }[]) => members.length === 3,
-              ),
+              members: expect.toSatisfy((members: readonly { readonly pod: string }[]) => members.length === 3),
               conditions: [
                 {
                   type: 'Reachable',

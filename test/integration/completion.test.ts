@@ -36,11 +36,7 @@ describe('completion', () => {
   });
 
   it.each<[string, string[], string[]]>([
-    [
-      'pods behind other words',
-      ['handoff', 'etcd-0', '--guards=NOBODY', '--to=etcd-1'],
-      ['--to=etcd-1'],
-    ],
+    ['pods behind other words', ['handoff', 'etcd-0', '--guards=NOBODY', '--to=etcd-1'], ['--to=etcd-1']],
     ['guards of a file', ['status', '--guards=NOBODY', ''], ['nobody']],
     ['nothing of a file that is not there', ['status', '--guards=/nowhere', ''], []],
   ])('knows %s', async (_, words, candidates) => {
@@ -66,11 +62,7 @@ describe('completion', () => {
   }
 
   const SHELLS = [
-    [
-      'bash',
-      () => [requireBinary('bash'), '--noprofile', '--norc', '-i'],
-      'source <(etcd-guard completion bash)',
-    ],
+    ['bash', () => [requireBinary('bash'), '--noprofile', '--norc', '-i'], 'source <(etcd-guard completion bash)'],
     [
       'zsh',
       () => [requireBinary('zsh'), '-f', '-i'],

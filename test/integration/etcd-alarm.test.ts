@@ -13,9 +13,7 @@ import { deleteReview, guardFile, guardFor, startGuard } from '../harness/guard-
 import { requireBinary } from '../harness/require-binary.ts';
 import { until } from '../harness/until.ts';
 
-const { readinessProbe } = workload(
-  only(ownObjects(kustomization('etcd')), 'StatefulSet'),
-).container;
+const { readinessProbe } = workload(only(ownObjects(kustomization('etcd')), 'StatefulSet')).container;
 
 it('every member tells of a NOSPACE alarm, and stays in its Service', async () => {
   const cluster = await startEtcdCluster({ args: ['--quota-backend-bytes=200000'] });
@@ -98,16 +96,12 @@ async function expectProtectionUnderUnnamedAlarm(cluster: EtcdCluster): Promise<
     guards: guardFile(guardFor(cluster, { policy: { leader: 'HandOff' } })),
   });
   try {
-    const hasAlarm = async () =>
-      (await cluster.etcdctl('alarm', 'list')).stdout.includes('CORRUPT');
+    const hasAlarm = async () => (await cluster.etcdctl('alarm', 'list')).stdout.includes('CORRUPT');
     await until('an alarm', hasAlarm, { timeoutMs: 60_000 });
     const statuses = await until('the alarm in each Status', async () => {
       const answers = await etcd.ask(endpointsOf(cluster.members), 5000);
       const parsed = cluster.members.map(({ name }) => statusOf(answers, name));
-      return (
-        parsed.every(({ hasCorruptAlarmWithoutMember }) => hasCorruptAlarmWithoutMember === true) &&
-        parsed
-      );
+      return parsed.every(({ hasCorruptAlarmWithoutMember }) => hasCorruptAlarmWithoutMember === true) && parsed;
     });
     expect(statuses.flatMap(({ corrupt }) => corrupt)).toEqual([]);
 

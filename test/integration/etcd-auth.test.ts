@@ -71,10 +71,7 @@ describe('authentication', () => {
   it.each([
     [WRONG, "authentication as 'root' failed: authentication failed, invalid user ID or password"],
     [null, 'this etcd wants a user for Range, and none is configured (user name is empty)'],
-    [
-      NOBODY,
-      "user 'nobody' lacks the root role, which this etcd wants for Range (permission denied)",
-    ],
+    [NOBODY, "user 'nobody' lacks the root role, which this etcd wants for Range (permission denied)"],
   ])('as %j is refused in words', async (auth, message) => {
     const client = reader(auth);
     const outcome = await client.read('etcd-0');

@@ -26,8 +26,7 @@ const USER_LIST: MemberRequest<unknown> = {
 /** Of what a learner answers, this alone wants a user in every version. */
 const OWN_READ: MemberRequest<unknown> = {
   method: 'Range',
-  send: (client, options) =>
-    client.kv.range({ key: Buffer.from('etcd-guard'), serializable: true }, options),
+  send: (client, options) => client.kv.range({ key: Buffer.from('etcd-guard'), serializable: true }, options),
 };
 
 /** Sends a request to these members at once; each outcome by the member's name. */

@@ -155,8 +155,7 @@ describe('a plain cluster', () => {
     connectAnew({ clock });
     const forwarder = await Forwarder.to(cluster.member('etcd-0').address);
     const endpoints = [{ pod: 'etcd-0', address: forwarder.address }];
-    const look = async () =>
-      kindsOf(await etcd.ask(endpoints, 2000, { keepOpenMs: UNTIL_NEXT_POLL_MS }));
+    const look = async () => kindsOf(await etcd.ask(endpoints, 2000, { keepOpenMs: UNTIL_NEXT_POLL_MS }));
     expect(await look()).toEqual({ 'etcd-0': 'status' });
     await clock.advance(3_499);
     expect(await look()).toEqual({ 'etcd-0': 'status' });
@@ -197,28 +196,20 @@ describe('moving the leadership', () => {
     const [follower] = await cluster.followers();
     if (follower === undefined) throw new Error('no follower');
     const at = (name: string) => ({ pod: name, address: cluster.member(name).address });
-    await expect(
-      etcd.moveLeader(at(follower.name), parseMemberId(leader.id), 5000),
-    ).rejects.toMatchObject({
+    await expect(etcd.moveLeader(at(follower.name), parseMemberId(leader.id), 5000)).rejects.toMatchObject({
       name: 'EtcdRequestError',
       code: 'error',
       message: `MoveLeader at ${follower.name}: not leader`,
     });
-    await expect(
-      etcd.moveLeader(at(leader.name), parseMemberId('abc'), 5000),
-    ).rejects.toMatchObject({
+    await expect(etcd.moveLeader(at(leader.name), parseMemberId('abc'), 5000)).rejects.toMatchObject({
       code: 'error',
       message: `MoveLeader at ${leader.name}: bad leader transferee`,
     });
+    await expect(etcd.moveLeader({ pod: 'etcd-9', address: null }, parseMemberId('abc'), 5000)).rejects.toMatchObject({
+      code: 'unreachable',
+    });
     await expect(
-      etcd.moveLeader({ pod: 'etcd-9', address: null }, parseMemberId('abc'), 5000),
-    ).rejects.toMatchObject({ code: 'unreachable' });
-    await expect(
-      etcd.moveLeader(
-        { pod: 'etcd-9', address: `127.0.0.1:${await freePort()}` },
-        parseMemberId('abc'),
-        5000,
-      ),
+      etcd.moveLeader({ pod: 'etcd-9', address: `127.0.0.1:${await freePort()}` }, parseMemberId('abc'), 5000),
     ).rejects.toMatchObject({
       code: 'unreachable',
       message: 'MoveLeader at etcd-9: connection refused',
@@ -234,8 +225,7 @@ describe('moving the leadership', () => {
       const { result, ms } = await until('an answer of who leads', async () => {
         const at = endpointsOf([await cluster.leader()])[0];
         if (at === undefined) return false;
-        const moving = () =>
-          etcd.moveLeader(at, parseMemberId(target.id), 700).catch((e: unknown) => e);
+        const moving = () => etcd.moveLeader(at, parseMemberId(target.id), 700).catch((e: unknown) => e);
         const outcome = await timed(moving);
         return String(outcome.result).includes('not leader') ? false : outcome;
       });
@@ -253,9 +243,7 @@ describe('members that go and come back', () => {
   it('a killed one is silent at once, and answers in the very next round once it serves', async () => {
     const endpoints = endpointsOf(cluster.members);
     await cluster.leader();
-    expect(new Set(Object.values(kindsOf(await etcd.ask(endpoints, 5000))))).toEqual(
-      new Set(['status']),
-    );
+    expect(new Set(Object.values(kindsOf(await etcd.ask(endpoints, 5000))))).toEqual(new Set(['status']));
     await cluster.killMember('etcd-1');
     const expected = { 'etcd-0': 'status', 'etcd-2': 'status' };
     for (let round = 0; round < 8; round += 1) {
@@ -337,9 +325,7 @@ describe('a learner', () => {
       const answers = await etcd.ask(endpoints, 5000);
       const { memberList } = statusOf(answers, 'etcd-0');
       // Lists are in the order of ids, which differ from run to run.
-      const learners = Object.fromEntries(
-        memberList?.map(({ name, learner: is }) => [name, is]) ?? [],
-      );
+      const learners = Object.fromEntries(memberList?.map(({ name, learner: is }) => [name, is]) ?? []);
       expect(learners).toEqual({ 'etcd-0': false, [learner.name]: true });
       // It answers Status alone.
       expect(statusOf(answers, learner.name)).toMatchObject({ id: learner.id, memberList: null });

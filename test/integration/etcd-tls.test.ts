@@ -87,9 +87,7 @@ describe('TLS with client certificates', () => {
   });
 
   it('is refused, not silent, by an authority that is not trusted', async () => {
-    expect(await asked({ ...settings, ca: null })).toEqual(
-      all(expect.stringMatching(/^error: TLS: .*certificate/)),
-    );
+    expect(await asked({ ...settings, ca: null })).toEqual(all(expect.stringMatching(/^error: TLS: .*certificate/)));
   });
 
   it('blames the TLS settings if its authority is a new one', async () => {
@@ -97,9 +95,7 @@ describe('TLS with client certificates', () => {
     const etcd = connectEtcd({ tls: { ...settings, ca }, auth: null }, new Observations());
     const answers = await etcd.ask(endpointsOf(cluster.members), 5000);
     etcd.close();
-    expect(Object.fromEntries(answers)).toMatchObject(
-      all({ kind: 'error', cause: { kind: 'TlsError' } }),
-    );
+    expect(Object.fromEntries(answers)).toMatchObject(all({ kind: 'error', cause: { kind: 'TlsError' } }));
   });
 
   it('is refused, not silent, without TLS', async () => {
@@ -134,11 +130,9 @@ it('a denial blames the certificate of the guard if etcd has it on its revocatio
   const { situation } = clusterOf(parse('delete voters=(a*) usesTls target=a'));
   // etcd closes the connection while the client writes to it, which may also show as a reset.
   await expect
-    .poll(
-      async () =>
-        decide({ ...situation, answers: await etcd.ask(endpointsOf(revoking.members), 5000) }),
-      { timeout: 20_000 },
-    )
+    .poll(async () => decide({ ...situation, answers: await etcd.ask(endpointsOf(revoking.members), 5000) }), {
+      timeout: 20_000,
+    })
     .toMatchObject({
       kind: 'deny',
       message: expect.stringMatching(

@@ -33,8 +33,7 @@ function connect() {
   const etcd = connectEtcd({ tls: null, auth: ROOT }, observations);
   onTestFinished(() => etcd.close());
   /** Returns the number of failed requests since the last call. */
-  const takeFailures = (): number =>
-    observations.requests.splice(0).filter(({ outcome }) => outcome !== 'ok').length;
+  const takeFailures = (): number => observations.requests.splice(0).filter(({ outcome }) => outcome !== 'ok').length;
   return { etcd, takeFailures };
 }
 
@@ -117,15 +116,11 @@ describe('a rejected token leads to a new login', { timeout: 120_000 }, () => {
   });
 
   it('after a reinstallation, where etcd waits for the raft index in the old token', async () => {
-    const [old, reinstalled] = await Promise.all([
-      startCluster({ members: 1 }),
-      startCluster({ members: 1 }),
-    ]);
+    const [old, reinstalled] = await Promise.all([startCluster({ members: 1 }), startCluster({ members: 1 })]);
     // Each is a login and a write.
     for (let count = 0; count < 10; count += 1) await old.put('key', 'value');
     const { etcd } = connect();
-    const ask = async ({ members }: typeof old) =>
-      (await etcd.ask(endpointsOf(members), 1000)).get('etcd-0')?.kind;
+    const ask = async ({ members }: typeof old) => (await etcd.ask(endpointsOf(members), 1000)).get('etcd-0')?.kind;
     await until('the old cluster answers', async () => (await ask(old)) === 'status');
     // The first round waits in vain.
     expect(await ask(reinstalled)).not.toBe('status');
@@ -133,15 +128,11 @@ describe('a rejected token leads to a new login', { timeout: 120_000 }, () => {
   });
 });
 
-it(
-  'a member that rejects the token and cannot log in is not silent',
-  { timeout: 120_000 },
-  async () => {
-    const { cluster, etcd, endpoints } = await logIn();
-    await cluster.restartMember('etcd-0');
-    await Promise.all([cluster.killMember('etcd-1'), cluster.killMember('etcd-2')]);
-    expect(kindsOf(await etcd.ask(endpoints, 2000))['etcd-0']).toMatch(
-      /^error: .*(invalid auth token|authentication as 'root' failed)/,
-    );
-  },
-);
+it('a member that rejects the token and cannot log in is not silent', { timeout: 120_000 }, async () => {
+  const { cluster, etcd, endpoints } = await logIn();
+  await cluster.restartMember('etcd-0');
+  await Promise.all([cluster.killMember('etcd-1'), cluster.killMember('etcd-2')]);
+  expect(kindsOf(await etcd.ask(endpoints, 2000))['etcd-0']).toMatch(
+    /^error: .*(invalid auth token|authentication as 'root' failed)/,
+  );
+});

@@ -23,10 +23,7 @@ beforeAll(async () => {
 
 afterAll(() => cluster.stop());
 
-async function connected(
-  work: (etcd: EtcdPort) => Promise<void>,
-  options: ConnectOptions = {},
-): Promise<void> {
+async function connected(work: (etcd: EtcdPort) => Promise<void>, options: ConnectOptions = {}): Promise<void> {
   const etcd = connectEtcd({ tls: null, auth: null }, new Observations(), options);
   try {
     await work(etcd);
@@ -44,18 +41,12 @@ function others(odd: unknown): Readonly<Record<string, unknown>> {
   return { 'etcd-0': 'status', 'etcd-1': 'status', odd };
 }
 
-async function ask(
-  etcd: EtcdPort,
-  address: string | null,
-): Promise<Readonly<Record<string, string>>> {
+async function ask(etcd: EtcdPort, address: string | null): Promise<Readonly<Record<string, string>>> {
   return kindsOf(await etcd.ask(besides(address), WITHIN_MS));
 }
 
 /** What a few rounds over the same client bring. */
-async function askRepeatedly(
-  address: string | null,
-  options: ConnectOptions = {},
-): Promise<readonly unknown[]> {
+async function askRepeatedly(address: string | null, options: ConnectOptions = {}): Promise<readonly unknown[]> {
   const answers: unknown[] = [];
   await connected(async (etcd) => {
     for (let round = 0; round < 3; round += 1) answers.push(await ask(etcd, address));
@@ -169,9 +160,9 @@ it('a new guard says that nobody answers if members reset connections, have no a
     async (etcd) => {
       for (const address of [listener.address, null, 'hangs.example:2379']) {
         const answers = await etcd.ask([{ pod: 'etcd-0', address }], WITHIN_MS);
-        expect(
-          buildInForceCondition({ unknown: 'AllowUntilSeen' }, false, { answers }),
-        ).toMatchObject({ reason: 'NotInForceNoAnswer' });
+        expect(buildInForceCondition({ unknown: 'AllowUntilSeen' }, false, { answers })).toMatchObject({
+          reason: 'NotInForceNoAnswer',
+        });
       }
     },
     { lookup: () => Promise.withResolvers<never>().promise },

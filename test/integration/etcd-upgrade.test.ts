@@ -71,9 +71,7 @@ describe('an etcd that is upgraded member by member', () => {
     await cluster.stopMember(name);
     const leader = await cluster.leader();
     for (const other of others(name)) {
-      expect(await decide(other.name)).toBe(
-        other.id === leader.id ? 'deny LeaderProtected' : 'deny QuorumAtRisk',
-      );
+      expect(await decide(other.name)).toBe(other.id === leader.id ? 'deny LeaderProtected' : 'deny QuorumAtRisk');
     }
     await cluster.upgradeMember(name, binaries);
     await cluster.waitHealthy();
@@ -108,9 +106,7 @@ describe('an etcd that is upgraded member by member', () => {
     expect(reasonOf(await guard.review(evictionReview(next.name)))).toBe('allow Spared');
     expect((await cluster.leader()).id).not.toBe(next.id);
     const counted = await guard.samples('etcdguard_admission_requests_total{');
-    const failed = Object.entries(counted).filter(([series]) =>
-      series.includes('decision="error"'),
-    );
+    const failed = Object.entries(counted).filter(([series]) => series.includes('decision="error"'));
     expect(failed.filter(([, count]) => count > 0)).toEqual([]);
   });
 });

@@ -96,9 +96,7 @@ describe.each([
 
   test('a learner that is asked to move leadership', async () => {
     const to = parseMemberId(world.idOf('etcd-1'));
-    await expect(
-      world.etcd.moveLeader(world.endpoint('etcd-3'), to, PATIENT_MS),
-    ).rejects.toMatchObject({
+    await expect(world.etcd.moveLeader(world.endpoint('etcd-3'), to, PATIENT_MS)).rejects.toMatchObject({
       code: 'error',
       message: 'MoveLeader at etcd-3: rpc not supported for learner',
     });

@@ -14,9 +14,7 @@ import { until } from '../harness/until.ts';
 function runs(pid: number): boolean {
   try {
     // A zombie still has an entry, and its state is Z.
-    return !execFileSync('ps', ['-o', 'stat=', '-p', String(pid)], { encoding: 'utf8' }).startsWith(
-      'Z',
-    );
+    return !execFileSync('ps', ['-o', 'stat=', '-p', String(pid)], { encoding: 'utf8' }).startsWith('Z');
   } catch {
     return false;
   }
@@ -184,9 +182,9 @@ describe('EtcdCluster', () => {
     await expect(cluster.etcdctl('--user=guard:wrong', 'get', 'key')).resolves.toMatchObject({
       stderr: expect.stringContaining('authentication failed'),
     });
-    await expect(
-      cluster.etcdctl('--cert=', '--key=', 'endpoint', 'health'),
-    ).resolves.not.toMatchObject({ exitCode: 0 });
+    await expect(cluster.etcdctl('--cert=', '--key=', 'endpoint', 'health')).resolves.not.toMatchObject({
+      exitCode: 0,
+    });
     expect(member?.clientUrl).toMatch(/^https:/);
   });
 });
@@ -214,9 +212,10 @@ describe('Prometheus', () => {
   });
 
   it('has promtool judge metrics', async () => {
-    await expect(
-      checkMetrics('# HELP a_total A.\n# TYPE a_total counter\na_total 1\n'),
-    ).resolves.toStrictEqual({ ok: true, output: '' });
+    await expect(checkMetrics('# HELP a_total A.\n# TYPE a_total counter\na_total 1\n')).resolves.toStrictEqual({
+      ok: true,
+      output: '',
+    });
     await expect(checkMetrics('a_total{ 1\n')).resolves.toMatchObject({ ok: false });
   });
 });

@@ -4,12 +4,7 @@ import { connect as connectTls, type ConnectionOptions, type TLSSocket } from 'n
 import { gzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from 'vitest';
 import { containerEnvironment } from '../harness/container-environment.ts';
-import {
-  deleteReview,
-  guardFile,
-  startGuard,
-  type GuardProcess,
-} from '../harness/guard-process.ts';
+import { deleteReview, guardFile, startGuard, type GuardProcess } from '../harness/guard-process.ts';
 import { until } from '../harness/until.ts';
 
 /** Two thirds of what the container may take (deploy/webhook/40-deployment.yaml). */
@@ -73,18 +68,14 @@ function tls(options: ConnectionOptions = {}): TLSSocket {
 
 function established(socket: TLSSocket): Promise<TLSSocket> {
   return new Promise((resolve, reject) => {
-    socket
-      .once('secureConnect', () => resolve(socket))
-      .once('close', () => reject(new Error('closed')));
+    socket.once('secureConnect', () => resolve(socket)).once('close', () => reject(new Error('closed')));
   });
 }
 
 /** A review of an honest caller, on a connection of its own, while whatever else goes on. */
 async function honest(): Promise<number> {
   const begunMs = performance.now();
-  const text = await spoken(
-    `${HEAD}Connection: close\r\nContent-Length: ${REVIEW.length}\r\n\r\n${REVIEW}`,
-  );
+  const text = await spoken(`${HEAD}Connection: close\r\nContent-Length: ${REVIEW.length}\r\n\r\n${REVIEW}`);
   expect(text).toMatch(/^HTTP\/1\.1 200 OK\r\n[^]*"allowed":true/);
   const tookMs = performance.now() - begunMs;
   expect(tookMs).toBeLessThan(HONEST_MS);
@@ -121,10 +112,7 @@ function memoryKib(field: 'VmRSS' | 'VmHWM'): number {
 }
 
 /** Runs an attack, tells what it gave and what it took, and gives the most KiB that there ever were. */
-async function peakAfter(
-  what: string,
-  attack: () => Promise<Readonly<Record<string, number>>>,
-): Promise<number> {
+async function peakAfter(what: string, attack: () => Promise<Readonly<Record<string, number>>>): Promise<number> {
   const before = memoryKib('VmRSS');
   const seen = await attack();
   const after = memoryKib('VmRSS');
@@ -151,23 +139,11 @@ test('requests that two readers could take for different ones are read one way, 
     ['a hexadecimal length', `${HEAD}Content-Length: 0x5\r\n\r\n{}   `, [400]],
     ['an endless length', `${HEAD}Content-Length: ${'9'.repeat(30)}\r\n\r\n{}`, [400]],
     ['a length too long for us', `${HEAD}Content-Length: 999999999\r\n\r\n{}`, [413]],
-    [
-      'chunked, but not at last',
-      `${HEAD}Transfer-Encoding: chunked, identity\r\n\r\n0\r\n\r\n`,
-      [400],
-    ],
+    ['chunked, but not at last', `${HEAD}Transfer-Encoding: chunked, identity\r\n\r\n0\r\n\r\n`, [400]],
     ['almost chunked', `${HEAD}Transfer-Encoding: xchunked\r\n\r\n0\r\n\r\n`, [400]],
     ['chunked twice', `${HEAD}Transfer-Encoding: chunked\r\n${CHUNKED}`, [400]],
-    [
-      'a chunk that is longer',
-      `${HEAD}Transfer-Encoding: chunked\r\n\r\n1\r\n${REVIEW}\r\n0\r\n\r\n`,
-      [400],
-    ],
-    [
-      'an endless chunk',
-      `${HEAD}Transfer-Encoding: chunked\r\n\r\n${'f'.repeat(20)}\r\n{}\r\n`,
-      [400],
-    ],
+    ['a chunk that is longer', `${HEAD}Transfer-Encoding: chunked\r\n\r\n1\r\n${REVIEW}\r\n0\r\n\r\n`, [400]],
+    ['an endless chunk', `${HEAD}Transfer-Encoding: chunked\r\n\r\n${'f'.repeat(20)}\r\n{}\r\n`, [400]],
     ['a chunk without size', `${HEAD}Transfer-Encoding: chunked\r\n\r\n\r\n{}\r\n0\r\n\r\n`, [400]],
     ['a blank before the colon', `${HEAD}Content-Length : 2\r\n\r\n{}`, [400]],
     ['a header without name', `${HEAD}: x\r\n\r\n`, [400]],
@@ -194,9 +170,7 @@ describe('protocols and their versions', () => {
 
   test('requests that do not wait for answers get them in order', async () => {
     const wrong = `${HEAD}Content-Length: 4\r\n\r\n"no"`;
-    const text = await spoken(
-      `${HEAD}${BODY}${wrong}${HEAD}${CHUNKED}GET / HTTP/1.1\r\nHost: x\r\n\r\n`,
-    );
+    const text = await spoken(`${HEAD}${BODY}${wrong}${HEAD}${CHUNKED}GET / HTTP/1.1\r\nHost: x\r\n\r\n`);
     expect(statuses(text)).toEqual([200, 400, 200, 404]);
   });
 
@@ -209,9 +183,7 @@ describe('protocols and their versions', () => {
   });
 
   test('no tunnel is opened, and nothing but a continuation is expected of us', async () => {
-    expect(statuses(await spoken('CONNECT etcd-0:2379 HTTP/1.1\r\nHost: x\r\n\r\n', 300))).toEqual(
-      [],
-    );
+    expect(statuses(await spoken('CONNECT etcd-0:2379 HTTP/1.1\r\nHost: x\r\n\r\n', 300))).toEqual([]);
     expect(statuses(await spoken(`${HEAD}Expect: 100-continue\r\n${BODY}`))).toEqual([100, 200]);
     expect(statuses(await spoken(`${HEAD}Expect: a-miracle\r\n${BODY}`))).toEqual([417]);
   });
@@ -256,11 +228,10 @@ describe('while they go on, honest callers are served and memory is bounded', ()
     const peak = await peakAfter('idle connections', async () => {
       for (let nth = 0; nth < IDLE; nth += 100) {
         const sockets = Array.from({ length: 100 }, (_, one) => (one % 2 === 0 ? tls() : tcp()));
-        await until(
-          'a hundred more connections',
-          () => sockets.every((socket) => socket.closed || isSettled(socket)),
-          { timeoutMs: 30_000, intervalMs: 20 },
-        );
+        await until('a hundred more connections', () => sockets.every((socket) => socket.closed || isSettled(socket)), {
+          timeoutMs: 30_000,
+          intervalMs: 20,
+        });
       }
       const honestMs = await honest();
       // More than fit are let go, those that never asked anything first.
@@ -281,10 +252,7 @@ describe('while they go on, honest callers are served and memory is bounded', ()
         socket.on('data', (chunk: Buffer) => (text += chunk.toString()));
         socket.on('close', () => answers.push(text.slice(0, 12)));
         socket.write(nth % 2 === 0 ? HEAD : `${HEAD}Content-Length: 1000\r\n\r\n{`);
-        const drip = setInterval(
-          () => socket.write(nth % 2 === 0 ? `X${performance.now()}: y\r\n` : ' '),
-          500,
-        );
+        const drip = setInterval(() => socket.write(nth % 2 === 0 ? `X${performance.now()}: y\r\n` : ' '), 500);
         socket.on('close', () => clearInterval(drip));
       }
       const honestMs = await honest();
@@ -309,13 +277,9 @@ describe('while they go on, honest callers are served and memory is bounded', ()
         }
         times.push(await honest());
       }
-      await until(
-        'most have been turned away',
-        () => answers.length >= WAVES * BODIES_PER_WAVE - 6,
-        {
-          timeoutMs: 90_000,
-        },
-      );
+      await until('most have been turned away', () => answers.length >= WAVES * BODIES_PER_WAVE - 6, {
+        timeoutMs: 90_000,
+      });
       times.push(await honest());
       expect(answers).toContain('HTTP/1.1 503');
       return { turnedAway: answers.length, 'honest ms': Math.max(...times) };

@@ -58,10 +58,7 @@ describe('a leader change', () => {
   let directory: TemporaryDirectory;
 
   beforeAll(async () => {
-    [etcd, directory] = await Promise.all([
-      startEtcdCluster(),
-      temporaryDirectory('leader-change'),
-    ]);
+    [etcd, directory] = await Promise.all([startEtcdCluster(), temporaryDirectory('leader-change')]);
     const guards = join(directory.path, 'guards.yaml');
     await writeFile(guards, guardFile(guardFor(etcd)));
     guard = await startGuard({

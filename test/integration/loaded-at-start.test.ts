@@ -34,11 +34,7 @@ async function argumentsOfTheImage(): Promise<readonly string[]> {
 
 it('serve, started as in the image, loads neither undici nor the tables of Intl', async () => {
   const hook = `data:text/javascript,${encodeURIComponent(HOOK)}`;
-  const files = [
-    '--guards=/nowhere/guards.yaml',
-    '--tls-cert=/nowhere/crt',
-    '--tls-key=/nowhere/key',
-  ];
+  const files = ['--guards=/nowhere/guards.yaml', '--tls-cert=/nowhere/crt', '--tls-key=/nowhere/key'];
   const own = [...(await argumentsOfTheImage()), '--import', hook];
   const args = [...own, inject('program'), 'serve', ...files];
   const { stderr } = await execa(process.execPath, args, { reject: false, timeout: 30_000 });

@@ -21,10 +21,7 @@ async function fetchHealth(
   host: string,
   tls: { readonly ca: string; readonly servername: string },
 ): Promise<unknown> {
-  const [response]: unknown[] = await once(
-    get({ host, port, path: '/health', ...tls }),
-    'response',
-  );
+  const [response]: unknown[] = await once(get({ host, port, path: '/health', ...tls }), 'response');
   if (!(response instanceof IncomingMessage)) throw new Error('no response');
   return json(response);
 }

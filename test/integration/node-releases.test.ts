@@ -14,28 +14,23 @@ it('says which Node it needs where that is another one', async () => {
   expect(await runProgram(['status', '--guards=none'], {}, await otherNode(20))).toStrictEqual({
     exitCode: 2,
     stdout: '',
-    stderr: expect.stringMatching(
-      /^etcd-guard: needs Node 22\.19\+, 24 or 26, and this is 20\.[^\n]+\n$/,
-    ),
+    stderr: expect.stringMatching(/^etcd-guard: needs Node 22\.19\+, 24 or 26, and this is 20\.[^\n]+\n$/),
   });
 });
 
 // Real members, and the commands, are in test/e2e/node-releases.test.ts.
-it.each([22, 26] as const)(
-  'Node %i serves guards from a file, with a certificate that it makes',
-  async (line) => {
-    const node = await otherNode(line);
-    const guard = await startGuard({
-      program: inject('program'),
-      guards: GUARDS,
-      selfSigned: true,
-      node,
-    });
-    expect(await guard.review(deleteReview('etcd-0'))).toMatchObject({
-      allowed: false,
-      auditAnnotations: { guard: 'default/etcd', reason: 'Unverifiable' },
-    });
-    expect(await guard.metrics()).toContain(`node="v${line}.`);
-    await guard.stop();
-  },
-);
+it.each([22, 26] as const)('Node %i serves guards from a file, with a certificate that it makes', async (line) => {
+  const node = await otherNode(line);
+  const guard = await startGuard({
+    program: inject('program'),
+    guards: GUARDS,
+    selfSigned: true,
+    node,
+  });
+  expect(await guard.review(deleteReview('etcd-0'))).toMatchObject({
+    allowed: false,
+    auditAnnotations: { guard: 'default/etcd', reason: 'Unverifiable' },
+  });
+  expect(await guard.metrics()).toContain(`node="v${line}.`);
+  await guard.stop();
+});

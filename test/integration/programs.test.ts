@@ -61,11 +61,7 @@ describe('KUBEBUILDER_ASSETS', () => {
   it.each([
     ['is not there', 'there is no such directory', () => rm(assets, { recursive: true })],
     ['lacks a program', 'it has no kubectl', () => rm(join(assets, 'kubectl'))],
-    [
-      'has a program that fails',
-      'its kubectl does not run here',
-      () => pretend(join(assets, 'kubectl'), 'exit 1'),
-    ],
+    ['has a program that fails', 'its kubectl does not run here', () => pretend(join(assets, 'kubectl'), 'exit 1')],
   ])('that %s is an error, and nothing else is taken', async (_, why, spoil) => {
     await spoil();
     const stderr = `kubernetes.sh: KUBEBUILDER_ASSETS (${assets}) can't be used: ${why}. Name another directory, or unset it to have one found`;

@@ -113,13 +113,10 @@ describe('scripts/release-chart.sh', () => {
     expect(workload(only(objectsIn(stdout), 'Deployment')).container.image).toBe(IMAGE);
   });
 
-  it.each(['etcd-guard:1.2.3', 'etcd-guard', '@sha256:0', ''])(
-    'refuses "%s", which has no digest',
-    async (image) => {
-      expect(await script('release-chart.sh', image, directory.path)).toMatchObject({
-        exitCode: 2,
-        stderr: expect.stringContaining('is no image with a digest'),
-      });
-    },
-  );
+  it.each(['etcd-guard:1.2.3', 'etcd-guard', '@sha256:0', ''])('refuses "%s", which has no digest', async (image) => {
+    expect(await script('release-chart.sh', image, directory.path)).toMatchObject({
+      exitCode: 2,
+      stderr: expect.stringContaining('is no image with a digest'),
+    });
+  });
 });

@@ -1,12 +1,7 @@
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { fieldsOfCrd, manifest } from '../harness/crd-fields.ts';
-import {
-  BEFORE_FAIL_FOR_ETCD,
-  earlierFile,
-  FIRST_CHART,
-  LAST_RELEASE,
-} from '../harness/earlier-program.ts';
+import { BEFORE_FAIL_FOR_ETCD, earlierFile, FIRST_CHART, LAST_RELEASE } from '../harness/earlier-program.ts';
 import { readPage } from '../harness/installation-pages.ts';
 
 const CRDS = ['10-crd.yaml', 'components/exclusive-locks/crd.yaml'];
@@ -27,9 +22,7 @@ function listAddedFields(newer: unknown, older: unknown): readonly string[] {
 }
 
 async function readCrd(file: string, revision: string | null): Promise<unknown> {
-  return revision === null
-    ? manifest(file)
-    : parse(await earlierFile(`deploy/webhook/${file}`, revision));
+  return revision === null ? manifest(file) : parse(await earlierFile(`deploy/webhook/${file}`, revision));
 }
 
 test.each([
@@ -38,9 +31,7 @@ test.each([
   [FIRST_CHART, LAST_RELEASE],
 ])('docs/upgrading.md names each field that a rollback to %s removes', async (older, newer) => {
   const lists = await Promise.all(
-    CRDS.map(async (file) =>
-      listAddedFields(await readCrd(file, newer), await readCrd(file, older)),
-    ),
+    CRDS.map(async (file) => listAddedFields(await readCrd(file, newer), await readCrd(file, older))),
   );
   const fields = lists.flat();
   expect(fields).not.toEqual([]);

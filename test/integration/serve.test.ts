@@ -47,9 +47,7 @@ function guardOf(addresses: Readonly<Record<string, string>>, name = 'etcd'): un
 const NOBODY = guardFile(guardOf({ 'etcd-0': '127.0.0.1:1' }));
 
 /** On a connection of its own: what was answered, and with which certificate. */
-async function reviewOnNewConnection(
-  at: GuardProcess,
-): Promise<{ body: unknown; fingerprint: string | undefined }> {
+async function reviewOnNewConnection(at: GuardProcess): Promise<{ body: unknown; fingerprint: string | undefined }> {
   const text = JSON.stringify(deleteReview('web-0'));
   const agent = new Agent({ ca: at.ca, maxCachedSessions: 0 });
   const sent = httpsRequest(`https://${at.https}/validate?timeout=10s`, {
@@ -135,34 +133,23 @@ describe('etcd-guard serve', () => {
     };
     const failures = 'etcdguard_reload_failures_total{file="guards"}';
     const failed = async (): Promise<number | undefined> => (await at.samples(failures))[failures];
-    expect([await decides('etcd-0'), await decides('etcd-1')]).toStrictEqual([
-      'default/etcd',
-      'none',
-    ]);
+    expect([await decides('etcd-0'), await decides('etcd-1')]).toStrictEqual(['default/etcd', 'none']);
     expect(await failed()).toBe(0);
 
     await writeFile(at.guardsFile, NOBODY + '---\n' + NOBODY.replace('etcd-0', 'etcd-1'));
-    expect(await at.logged('the new guard files are unusable: keeping the old ones')).toMatchObject(
-      {
-        level: 'error',
-        problems: [
-          `${at.guardsFile}: document 2: metadata.name: default/etcd is defined already, in ${at.guardsFile} document 1`,
-        ],
-      },
-    );
+    expect(await at.logged('the new guard files are unusable: keeping the old ones')).toMatchObject({
+      level: 'error',
+      problems: [
+        `${at.guardsFile}: document 2: metadata.name: default/etcd is defined already, in ${at.guardsFile} document 1`,
+      ],
+    });
     expect(await failed()).toBe(1);
-    expect([await decides('etcd-0'), await decides('etcd-1')]).toStrictEqual([
-      'default/etcd',
-      'none',
-    ]);
+    expect([await decides('etcd-0'), await decides('etcd-1')]).toStrictEqual(['default/etcd', 'none']);
 
     const second = guardOf({ 'etcd-1': '127.0.0.1:1' }, 'second');
     await writeFile(at.guardsFile, NOBODY + '---\n' + guardFile(second));
     expect(await at.logged('guards reloaded')).toMatchObject({ level: 'info', guards: 2 });
-    expect([await decides('etcd-0'), await decides('etcd-1')]).toStrictEqual([
-      'default/etcd',
-      'default/second',
-    ]);
+    expect([await decides('etcd-0'), await decides('etcd-1')]).toStrictEqual(['default/etcd', 'default/second']);
     expect(await failed()).toBe(1);
     expect(await at.samples('etcdguard_guarded_pods')).toStrictEqual({
       'etcdguard_guarded_pods{guard="etcd",namespace="default"}': 1,
@@ -223,9 +210,7 @@ describe('etcd-guard serve', () => {
       // Its member says nothing, so the review takes as long as one member may.
       const slow = at.review(deleteReview('etcd-0'));
       await until('the review is in flight', async () => {
-        const [inFlight] = Object.values(
-          await at.samples('etcdguard_admission_requests_in_flight'),
-        );
+        const [inFlight] = Object.values(await at.samples('etcdguard_admission_requests_in_flight'));
         return inFlight === 1;
       });
       at.process.signal('SIGTERM');
@@ -282,15 +267,9 @@ describe('etcd-guard serve', () => {
         [deleteReview(s), 'QuorumAtRisk'],
         [evictionReview(s), 'QuorumAtRisk'],
         [evictionReview(l), 'LeaderProtected'],
-        [
-          deleteReview(l, { metadata: { deletionTimestamp: '2026-01-01T00:00:00Z' } }),
-          'AlreadyGoing',
-        ],
+        [deleteReview(l, { metadata: { deletionTimestamp: '2026-01-01T00:00:00Z' } }), 'AlreadyGoing'],
         [deleteReview(s, { spec: { nodeName: '' } }), 'NotRunningHere'],
-        [
-          deleteReview(l, { metadata: { annotations: { 'etcd-guard.io/break-glass': 'fire' } } }),
-          'BreakGlass',
-        ],
+        [deleteReview(l, { metadata: { annotations: { 'etcd-guard.io/break-glass': 'fire' } } }), 'BreakGlass'],
       ];
       const answered: string[] = [];
       for (const [review] of series) {
@@ -362,10 +341,8 @@ describe('etcd-guard serve', () => {
         'etcdguard_reservations{guard="etcd",namespace="default"}': 3,
         'etcdguard_guarded_pods{guard="etcd",namespace="default"}': 3,
         'etcdguard_cluster_has_leader{guard="etcd",namespace="default"}': 1,
-        'etcdguard_cluster_voters{guard="etcd",health="healthy",namespace="default"}':
-          expect.any(Number),
-        'etcdguard_cluster_voters{guard="etcd",health="unhealthy",namespace="default"}':
-          expect.any(Number),
+        'etcdguard_cluster_voters{guard="etcd",health="healthy",namespace="default"}': expect.any(Number),
+        'etcdguard_cluster_voters{guard="etcd",health="unhealthy",namespace="default"}': expect.any(Number),
         'etcdguard_cluster_voters{guard="etcd",health="unknown",namespace="default"}': 0,
         'etcdguard_cluster_leader_changes_total{guard="etcd",namespace="default"}': 0,
         etcdguard_keeps_status: 1,
@@ -386,9 +363,7 @@ describe('etcd-guard serve', () => {
         'etcdguard_admission_duration_seconds_count{decision="error",operation="eviction"}': 0,
       });
       const builds = Object.entries(await at.samples('etcdguard_build_info'));
-      expect(builds).toStrictEqual([
-        [expect.stringMatching(/node="v[\d.]+",version="\d+\.\d+\.\d+"/), 1],
-      ]);
+      expect(builds).toStrictEqual([[expect.stringMatching(/node="v[\d.]+",version="\d+\.\d+\.\d+"/), 1]]);
       expect(await checkMetrics(await at.metrics())).toStrictEqual({ ok: true, output: '' });
     });
   });

@@ -3,16 +3,7 @@ import { execa } from 'execa';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
-import {
-  afterAll,
-  afterEach,
-  beforeAll,
-  describe,
-  expect,
-  inject,
-  it,
-  onTestFinished,
-} from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { openPage, startBrowser, type OpenedPage } from '../harness/browser.ts';
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
@@ -85,14 +76,10 @@ async function faultsOf(page: Page, tags: readonly string[]): Promise<readonly s
   const found: unknown = await page.evaluate(`axe.run(document, ${options})`);
   const { violations } = z
     .object({
-      violations: z.array(
-        z.object({ id: z.string(), nodes: z.array(z.object({ target: z.array(z.unknown()) })) }),
-      ),
+      violations: z.array(z.object({ id: z.string(), nodes: z.array(z.object({ target: z.array(z.unknown()) })) })),
     })
     .parse(found);
-  return violations.map(
-    ({ id, nodes }) => `${id}: ${JSON.stringify(nodes.map((node) => node.target))}`,
-  );
+  return violations.map(({ id, nodes }) => `${id}: ${JSON.stringify(nodes.map((node) => node.target))}`);
 }
 
 describe('the status page in a browser', () => {
@@ -142,9 +129,7 @@ describe('the status page in a browser', () => {
     await live(page);
     const card = page.getByRole('article', { name: 'default/etcd' });
     const headline = card.locator('.headline');
-    await headline
-      .getByText(`${leader.name} leads. 3 of 3 voters are healthy, 2 are needed.`)
-      .waitFor();
+    await headline.getByText(`${leader.name} leads. 3 of 3 voters are healthy, 2 are needed.`).waitFor();
     await headline.getByText('One of these may be deleted now:').waitFor();
     await page
       .getByRole('row', { name: new RegExp(`default/${leader.name}.*LeaderProtected`) })
@@ -182,9 +167,7 @@ describe('the status page in a browser', () => {
       if (next === undefined) throw new Error('there is a follower');
       await etcd.moveLeader(next.name);
       await page.locator('.headline', { hasText: `${next.name} leads.` }).waitFor();
-      await page
-        .locator('#announcer', { hasText: `default/etcd: ${next.name} leads.` })
-        .waitFor({ state: 'attached' });
+      await page.locator('#announcer', { hasText: `default/etcd: ${next.name} leads.` }).waitFor({ state: 'attached' });
       const row = page.getByRole('row', { name: new RegExp(`^${next.name} Leader`) });
       await row.getByText('LeaderProtected', { exact: true }).waitFor();
     }
@@ -202,9 +185,7 @@ describe('the status page in a browser', () => {
     await live(page);
     await first.stop();
     await page.locator('#live[data-state=stale]', { hasText: 'Not live' }).waitFor();
-    expect(await page.locator('#announcer').textContent()).toMatch(
-      /^Not live: nothing heard for \d+ s$/,
-    );
+    expect(await page.locator('#announcer').textContent()).toMatch(/^Not live: nothing heard for \d+ s$/);
     await serve({ guards, args: [metrics] });
     await live(page);
     expect(await page.locator('#announcer').textContent()).not.toMatch(/^Not live/);
@@ -250,9 +231,7 @@ describe('the status page in a browser', () => {
     const stops: string[] = [];
     for (let step = 0; step < 11; step += 1) {
       await page.keyboard.press('Tab');
-      const stop = z
-        .object({ name: z.string(), outlined: z.boolean() })
-        .parse(await page.evaluate(FOCUSED));
+      const stop = z.object({ name: z.string(), outlined: z.boolean() }).parse(await page.evaluate(FOCUSED));
       expect(stop.outlined, `${stop.name} shows that it has the focus`).toBe(true);
       stops.push(stop.name);
     }
@@ -264,9 +243,7 @@ describe('the status page in a browser', () => {
       'How to read this',
       'default/etcd',
     ]);
-    expect(stops.slice(6, 9)).toEqual(
-      Array(3).fill(expect.stringContaining('What the caller would read')),
-    );
+    expect(stops.slice(6, 9)).toEqual(Array(3).fill(expect.stringContaining('What the caller would read')));
     expect(stops.slice(9)).toEqual(['as JSON', 'metrics']);
   });
 
@@ -371,10 +348,7 @@ describe('the status page as data', () => {
       usernameFile: join(files.path, 'username'),
       passwordFile: join(files.path, 'password'),
     };
-    await Promise.all([
-      writeFile(paths.usernameFile, 'root'),
-      writeFile(paths.passwordFile, 's3cret'),
-    ]);
+    await Promise.all([writeFile(paths.usernameFile, 'root'), writeFile(paths.passwordFile, 's3cret')]);
     const at = await serve({ guards: guardFile(guardFor(etcd, { auth: paths })) });
     await at.review(deleteReview('etcd-0', { user: 'alice@example.org' }));
     for (const path of ['/', '/api/status']) {

@@ -35,9 +35,7 @@ describe('in a real terminal', () => {
   async function terminal(columns: number, rows = 24, env = {}): Promise<Tmux> {
     const started = await Tmux.start({ columns, rows, env });
     tmux = started;
-    await started.run(
-      `cd ${directory.path}; eg() { ${process.execPath} ${inject('program')} "$@"; }; clear`,
-    );
+    await started.run(`cd ${directory.path}; eg() { ${process.execPath} ${inject('program')} "$@"; }; clear`);
     await started.shows(/^\$$/);
     return started;
   }
@@ -80,13 +78,7 @@ describe('in a real terminal', () => {
       expect(await shell.variable('cursor_flag')).toBe('0');
       await cluster.moveLeader(next);
       const after = await shell.shows(
-        new RegExp(
-          `^LEADER CHANGED: kube-system/etcd-production from ${old} to ${next}`.replaceAll(
-            ' ',
-            '\\s+',
-          ),
-          'm',
-        ),
+        new RegExp(`^LEADER CHANGED: kube-system/etcd-production from ${old} to ${next}`.replaceAll(' ', '\\s+'), 'm'),
         2_000,
       );
       expect(after).toMatch(new RegExp(`^${next} +Leader +Healthy +\\d+ +deny`, 'm'));
@@ -189,10 +181,7 @@ describe('in a real terminal', () => {
       await shell.shows(/\? \[y\/N\]$/);
       await shell.run('y');
       await shell.shows(
-        new RegExp(
-          `^kube-system/etcd-production: leadership moved from ${leader} to ${to}\ncode 0$`,
-          'm',
-        ),
+        new RegExp(`^kube-system/etcd-production: leadership moved from ${leader} to ${to}\ncode 0$`, 'm'),
       );
       expect((await cluster.leader()).name).toBe(to);
     });
@@ -200,12 +189,9 @@ describe('in a real terminal', () => {
 
   it('logs are pretty, unless JSON is asked for', async () => {
     const shell = await terminal(120);
-    const serve =
-      'eg serve --guards=guards.yaml --listen=127.0.0.1:0 --metrics-listen=127.0.0.1:0 --shutdown-delay=0s';
+    const serve = 'eg serve --guards=guards.yaml --listen=127.0.0.1:0 --metrics-listen=127.0.0.1:0 --shutdown-delay=0s';
     await shell.run(serve);
-    await shell.shows(
-      /^\d\d:\d\d:\d\d\.\d{3} INFO {2}listening https=127\.0\.0\.1:\d+ http=127\.0\.0\.1:\d+$/m,
-    );
+    await shell.shows(/^\d\d:\d\d:\d\d\.\d{3} INFO {2}listening https=127\.0\.0\.1:\d+ http=127\.0\.0\.1:\d+$/m);
     await shell.press('C-c');
     await shell.shows(/INFO {2}stopped$/m);
     await shell.run(`clear; ${serve} --log-format=json`);

@@ -178,9 +178,7 @@ describe('traces', () => {
     expect(prove.attributes).toStrictEqual({ 'etcd.asked': 2, 'etcd.answered': 2 });
     const addresses = cluster.members.map(({ address }) => address);
     expect(requestsIn(receiver.childrenOf(ask))).toStrictEqual(
-      addresses
-        .flatMap((address) => [`etcd MemberList ${address}`, `etcd Status ${address}`])
-        .sort(),
+      addresses.flatMap((address) => [`etcd MemberList ${address}`, `etcd Status ${address}`]).sort(),
     );
     const others = addresses.filter((address) => address !== follower?.address);
     expect(requestsIn(receiver.childrenOf(prove))).toStrictEqual(
@@ -200,9 +198,7 @@ describe('traces', () => {
     const move = receiver.childrenOf(root).find(({ name }) => name === 'etcd move leader');
     expect(move?.attributes).toMatchObject({ 'etcd.from': leader.name });
     if (move === undefined) throw new Error('no move');
-    expect(requestsIn(receiver.childrenOf(move))).toStrictEqual([
-      `etcd MoveLeader ${leader.address}`,
-    ]);
+    expect(requestsIn(receiver.childrenOf(move))).toStrictEqual([`etcd MoveLeader ${leader.address}`]);
     const next = await cluster.leader();
     const silent = cluster.members.find(({ id }) => id !== next.id && id !== leader.id);
     silent?.process.pause();
@@ -243,9 +239,7 @@ describe('traces', () => {
   });
 
   /** Stops it, and tells whether it has loaded OpenTelemetry: Node writes down at its end which files it has run. */
-  async function hasLoadedAfterAReview(
-    environment: Readonly<Record<string, string>>,
-  ): Promise<boolean> {
+  async function hasLoadedAfterAReview(environment: Readonly<Record<string, string>>): Promise<boolean> {
     const directory = await temporaryDirectory('loaded');
     const running = await start({ NODE_V8_COVERAGE: directory.path, ...environment });
     const review = deleteReview((await cluster.leader()).name);
@@ -289,8 +283,6 @@ function requestsIn(spans: readonly Span[]): readonly string[] {
 /** Up to the millisecond that the wall clock is read to. */
 function expectWithin(one: Span, root: Span): void {
   const slack = 2_000_000n;
-  expect(BigInt(one.startTimeUnixNano)).toBeGreaterThanOrEqual(
-    BigInt(root.startTimeUnixNano) - slack,
-  );
+  expect(BigInt(one.startTimeUnixNano)).toBeGreaterThanOrEqual(BigInt(root.startTimeUnixNano) - slack);
   expect(BigInt(one.endTimeUnixNano)).toBeLessThanOrEqual(BigInt(root.endTimeUnixNano) + slack);
 }

@@ -1,11 +1,6 @@
 import { afterEach, beforeEach, describe, expect, inject, it } from 'vitest';
 
-import {
-  deleteReview,
-  guardFile,
-  startGuard,
-  type GuardProcess,
-} from '../harness/guard-process.ts';
+import { deleteReview, guardFile, startGuard, type GuardProcess } from '../harness/guard-process.ts';
 import { until } from '../harness/until.ts';
 
 const DROPPED = 'etcdguard_log_lines_dropped_total';

@@ -92,12 +92,7 @@ function broken({ members, requests }: State): string | null {
 }
 
 function isAllowed(request: Request | 'over' | null, voter: Voter): request is Request {
-  return (
-    request !== null &&
-    request !== 'over' &&
-    request.stage === 'allowed' &&
-    request.target === voter
-  );
+  return request !== null && request !== 'over' && request.stage === 'allowed' && request.target === voter;
 }
 
 function ofMember(state: State, voter: Voter): readonly Step<State>[] {
@@ -199,8 +194,7 @@ function judge(state: State, request: Request, { slot, protocol }: Place): Step<
   const left = VOTERS.filter(
     (voter) => voter !== target && (doubts & (1 << voter)) === 0 && state.members[voter]?.answers,
   );
-  if (isInUse(request, member, protocol) || left.length < 2)
-    return { label, next: withRequest(state, slot, 'over') };
+  if (isInUse(request, member, protocol) || left.length < 2) return { label, next: withRequest(state, slot, 'over') };
   if (!fresh && protocol.compareAndSwap) {
     const again = { ...request, stage: 'reads', doubts: 0 } as const;
     return { label, next: withRequest(state, slot, again) };
@@ -230,9 +224,7 @@ function carriedOut(state: State, { target, takes }: Request, slot: number): Ste
 
 /** Whoever has read the ledger before has not read this. */
 function written(state: State, voter: Voter, member: Member): State {
-  const requests = state.requests.map((one) =>
-    one === null || one === 'over' ? one : { ...one, fresh: false },
-  );
+  const requests = state.requests.map((one) => (one === null || one === 'over' ? one : { ...one, fresh: false }));
   return { members: state.members.with(voter, member), requests };
 }
 

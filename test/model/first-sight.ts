@@ -51,9 +51,7 @@ export function firstSight(parts: Parts): Model<State> {
     start: START,
     steps: (state) => [
       ...state.reviews.flatMap((_, slot) => stepsOf(state, parts, slot)),
-      ...(state.seen
-        ? []
-        : [{ label: 'the keeper sees a quorum', next: written(state, { seen: true }) }]),
+      ...(state.seen ? [] : [{ label: 'the keeper sees a quorum', next: written(state, { seen: true }) }]),
     ],
     key: (state) => JSON.stringify({ ...state, reviews: state.reviews.map(text).sort() }),
     broken: ({ wrong }) => wrong,
@@ -80,9 +78,7 @@ const STAGES: Readonly<Record<Review['stage'], (turn: Turn) => Moves>> = {
     if (review.seen) return { 'hears a quorum': to(null, answered), 'hears nobody': to(null) };
     const isSpared = review.hasEntry && !parts.entersAnew;
     return {
-      'hears a quorum': parts.recordsFirst
-        ? to({ ...review, stage: 'records' })
-        : to(null, answered),
+      'hears a quorum': parts.recordsFirst ? to({ ...review, stage: 'records' }) : to(null, answered),
       'hears nobody': isSpared ? goes(turn, state) : to({ ...review, stage: 'enters' }),
     };
   },

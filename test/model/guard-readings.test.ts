@@ -9,10 +9,7 @@ describe('two reviews while guards are edited, explored to the end', () => {
     ['the guard that the cache shows is read by a GET', {}],
     ['all are listed', { guardsReadBy: 'list' }],
   ])('agree on the ledger, and miss no guard: %s', (_, readings) => {
-    const { counterexample, states } = explore(
-      guardReadings({ ...GUARD_READINGS, ...readings }),
-      LIMIT,
-    );
+    const { counterexample, states } = explore(guardReadings({ ...GUARD_READINGS, ...readings }), LIMIT);
     expect(counterexample).toBeNull();
     expect(states).toBeGreaterThan(10_000);
   });

@@ -91,9 +91,7 @@ function broken({ reviews }: State): string | null {
   if (slot >= 0) return `${slot} finds no guard, though one selected the pod all along`;
   const late = reviews.findIndex((one) => one.stage === 'suspended' && !one.wasSuspended);
   if (late >= 0) return `${late} is let go as suspended, which no guard was since it began`;
-  const [first = -1, second = -1] = reviews.map((one) =>
-    one.stage === 'reserved' ? one.ledger : -1,
-  );
+  const [first = -1, second = -1] = reviews.map((one) => (one.stage === 'reserved' ? one.ledger : -1));
   const areTwo = first !== -1 && second !== -1 && first !== second;
   return areTwo ? 'both are let go, each by the ledger of another guard' : null;
 }
@@ -129,12 +127,7 @@ function edited(state: State, index: number, guard: Guard): State {
   return { guards, past: [...state.past, guards], reviews };
 }
 
-function stepsOf(
-  state: State,
-  review: Review,
-  slot: number,
-  readings: GuardReadings,
-): readonly Step<State>[] {
+function stepsOf(state: State, review: Review, slot: number, readings: GuardReadings): readonly Step<State>[] {
   const becomes = (changes: Partial<Review>): State => ({
     ...state,
     reviews: state.reviews.with(slot, { ...review, ...changes }),
@@ -192,10 +185,7 @@ function reads(
 }
 
 /** ... by what was read, which leaves out guards that were not known. */
-function goesUnjudged(
-  found: Guards,
-  { listsBeforeNotGuarded, listsBeforeSuspended }: GuardReadings,
-): boolean {
+function goesUnjudged(found: Guards, { listsBeforeNotGuarded, listsBeforeSuspended }: GuardReadings): boolean {
   return isGuarded(found) ? isSuspended(found) && listsBeforeSuspended : listsBeforeNotGuarded;
 }
 

@@ -69,7 +69,5 @@ function advanceReview(state: State, { readsStatus, listsPods }: Parts): State {
     const seesSecond = second === 'runs' && (listsPods || statusHasSecond);
     return seesSecond ? idle : { ...state, stage: 'decides' };
   }
-  return state.wasRecorded || state.hadSecondPod
-    ? { ...idle, wrong: 'one of two voters goes unjudged' }
-    : idle;
+  return state.wasRecorded || state.hadSecondPod ? { ...idle, wrong: 'one of two voters goes unjudged' } : idle;
 }

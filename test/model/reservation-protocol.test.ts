@@ -59,12 +59,7 @@ const BY_GETS = ['0 GETs etcd-0', '0 GETs etcd-1', '0 GETs etcd-2'];
  * What is left out, and where that shows: in the surroundings as they are, unless others are named. First steps only
  * shorten the search, which would take hundreds of thousands of states from the beginning.
  */
-const MUTATIONS: readonly [
-  string,
-  Partial<Protocol>,
-  Partial<Surroundings>?,
-  (readonly string[])?,
-][] = [
+const MUTATIONS: readonly [string, Partial<Protocol>, Partial<Surroundings>?, (readonly string[])?][] = [
   ['the ledger is written whatever is in it by now', { compareAndSwap: false }, CALM],
   ['pods are read before the ledger', { order: ['pods', 'ledger'] }, CALM],
   ['who loses the swap reads the ledger alone', { readsAllAgain: false }, CALM],
@@ -87,10 +82,7 @@ const MUTATIONS: readonly [
   ['whoever is reserved counts as healthy', { reservedCount: false }, CALM],
   ['whoever is terminating counts as healthy', { seesTerminating: false }, CALM],
   ['an own entry is trusted without a look', { keeps: false }],
-  [
-    'the entry of a hand-off stays its writer’s when another is allowed under it',
-    { rewrites: false },
-  ],
+  ['the entry of a hand-off stays its writer’s when another is allowed under it', { rewrites: false }],
   [
     'a failed hand-off leaves nothing of the entry that it replaced',
     { restores: false },
@@ -138,8 +130,7 @@ function candidateGoes(protocol: Partial<Protocol>): readonly string[] | null {
     '0 chooses etcd-1 to lead',
     '0 reserves etcd-0',
   ]);
-  const steps = (state: State) =>
-    model.steps(state).filter(({ label }) => CANDIDATE_GOES.test(label));
+  const steps = (state: State) => model.steps(state).filter(({ label }) => CANDIDATE_GOES.test(label));
   return explore({ ...model, start, steps }, LIMIT).counterexample;
 }
 
@@ -155,13 +146,7 @@ describe('the candidate of a hand-off', () => {
 });
 
 /** It was let go, and is back before anybody has looked. */
-const BACK = [
-  ...allowing(1),
-  '0 deletes etcd-1',
-  'etcd-1 is gone',
-  'etcd-1 is made anew',
-  'etcd-1 is back',
-];
+const BACK = [...allowing(1), '0 deletes etcd-1', 'etcd-1 is gone', 'etcd-1 is made anew', 'etcd-1 is back'];
 
 describe('entries by name instead of uid', { timeout: TIMEOUT_MS }, () => {
   /** Whether this one can be let go after these steps, if nobody asks for another and no time passes. */

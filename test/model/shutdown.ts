@@ -19,8 +19,7 @@ export interface Parts {
 export const WHOLE: Parts = { readsLive: true, reserves: true, reservesForOperator: true };
 
 interface Pod {
-  readonly stage:
-    'runs' | 'readsSet' | 'unchecked' | 'denied' | 'operator' | 'spared' | 'permitted' | 'gone';
+  readonly stage: 'runs' | 'readsSet' | 'unchecked' | 'denied' | 'operator' | 'spared' | 'permitted' | 'gone';
   readonly reserved: boolean;
   /** By the ledger and the pods that its review read. */
   readonly canBeSpared: boolean;
@@ -91,11 +90,7 @@ function advanced(state: State, pod: Pod, at: number, parts: Parts): State {
     },
     denied: () => to(RUNS),
     operator: () => permitted(parts.reservesForOperator, null),
-    unchecked: () =>
-      permitted(
-        parts.reserves,
-        pod.wasAtZero ? null : 'it goes unchecked, though its etcd is to run',
-      ),
+    unchecked: () => permitted(parts.reserves, pod.wasAtZero ? null : 'it goes unchecked, though its etcd is to run'),
     spared() {
       const isSecond = state.pods.some(({ stage }) => stage === 'permitted' || stage === 'gone');
       return permitted(true, isSecond ? 'it is spared, though another one goes' : null);

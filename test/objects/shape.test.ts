@@ -1,8 +1,4 @@
-import type {
-  V1Container,
-  V1NetworkPolicyIngressRule,
-  V1ObjectMeta,
-} from '@kubernetes/client-node';
+import type { V1Container, V1NetworkPolicyIngressRule, V1ObjectMeta } from '@kubernetes/client-node';
 import { expect, expectTypeOf, test } from 'vitest';
 import { parsePod, type Pod } from '../../src/objects/pod.ts';
 import type { Shape, Wire } from '../../src/objects/shape.ts';

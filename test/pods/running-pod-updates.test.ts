@@ -40,9 +40,7 @@ it.each<[string, object, object, boolean]>([
   const limited = (to: object) => ({
     spec: { resources: { limits: to }, containers: [container] },
   });
-  expect(restartsEtcd(parsePod(limited(limits)), parsePod(limited({ memory: '2Gi' })))).toBe(
-    expected,
-  );
+  expect(restartsEtcd(parsePod(limited(limits)), parsePod(limited({ memory: '2Gi' })))).toBe(expected);
 });
 
 const started = { startTime: '2026-01-15T12:00:00Z' };

@@ -13,9 +13,7 @@ function expression(webhook: 0 | 1, name: string): string {
 
 /** CEL knows integers, which are no numbers of JavaScript. */
 function inCel(value: unknown): unknown {
-  return JSON.parse(JSON.stringify(value), (_key, one: unknown) =>
-    typeof one === 'number' ? BigInt(one) : one,
-  );
+  return JSON.parse(JSON.stringify(value), (_key, one: unknown) => (typeof one === 'number' ? BigInt(one) : one));
 }
 
 function guardTakesItForEtcd(pod: unknown): boolean {
@@ -44,9 +42,7 @@ describe('a pod looks like etcd, to the guard and to the API server,', () => {
   test('by the same signs, whatever else there is', () => {
     // What either side looks for is made of these.
     const pieces = 'etcd ETCD_ client-url peer-urls - _ / = : a Always app'.split(' ');
-    const word = fc
-      .array(fc.constantFrom(...pieces, ' ', '\n'), { maxLength: 3 })
-      .map((some) => some.join(''));
+    const word = fc.array(fc.constantFrom(...pieces, ' ', '\n'), { maxLength: 3 }).map((some) => some.join(''));
     const words = fc.array(word, { maxLength: 2 });
     const port = fc.record({ containerPort: fc.constantFrom(80, 2378, 2379, 2380, 2381) });
     const container = fc.record(
@@ -62,10 +58,7 @@ describe('a pod looks like etcd, to the guard and to the API server,', () => {
       { requiredKeys: ['name'] },
     );
     const containers = fc.array(container, { maxLength: 2 });
-    const spec = fc.record(
-      { containers, initContainers: containers },
-      { requiredKeys: ['containers'] },
-    );
+    const spec = fc.record({ containers, initContainers: containers }, { requiredKeys: ['containers'] });
     const labels = fc.dictionary(word, word, { maxKeys: 2 });
     fc.assert(
       fc.property(spec, labels, (one, some) => {

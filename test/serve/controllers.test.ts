@@ -63,10 +63,7 @@ test('reviews get no watched guards from a watch that has not begun, or has fail
     failures.push(events.onFailed);
     return watch(resource, options, events);
   };
-  const controllers = await buildControllers(
-    api,
-    createLogger('error', { write: () => undefined }),
-  );
+  const controllers = await buildControllers(api, createLogger('error', { write: () => undefined }));
   const count = (): number => controllers.listWatchedGuards('default').length;
   expect(count()).toBe(0);
   controllers.start();

@@ -70,23 +70,14 @@ describe('requests that hold no review', () => {
     await clock.advance(30_001);
     flood('NotJson', 1);
     await clock.advance(MINUTE_MS);
-    expect(lines).toEqual([
-      ...said('NotJson', 10),
-      more('NotJson', 2),
-      ...said('NotJson', 10),
-      more('NotJson', 2),
-    ]);
+    expect(lines).toEqual([...said('NotJson', 10), more('NotJson', 2), ...said('NotJson', 10), more('NotJson', 2)]);
   });
 
   it('of one kind hide none of another', async () => {
     flood('Unauthenticated', 1_000);
     flood('TooLarge', 1);
     await clock.advance(MINUTE_MS);
-    expect(lines).toEqual([
-      ...said('Unauthenticated', 10),
-      ...said('TooLarge'),
-      more('Unauthenticated', 990),
-    ]);
+    expect(lines).toEqual([...said('Unauthenticated', 10), ...said('TooLarge'), more('Unauthenticated', 990)]);
   });
 
   it('that were left out are told of when the program ends, once, and nothing waits any more', async () => {

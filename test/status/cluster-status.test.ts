@@ -35,11 +35,7 @@ function reachableOf(answers: Readonly<Record<string, Answer>>) {
   const answered = { pods, answers: new Map(Object.entries(answers)) };
   const guard = { namespace: 'default', name: 'etcd', policy: policy.parse({}) };
   const view = buildClusterView({ guard, pods, reservations: [] }, answered.answers);
-  const status = buildClusterStatus(
-    { view, ...answered },
-    buildGuardingCondition(pods.length),
-    '2030-01-31T12:00:00Z',
-  );
+  const status = buildClusterStatus({ view, ...answered }, buildGuardingCondition(pods.length), '2030-01-31T12:00:00Z');
   return status.conditions[0];
 }
 
@@ -80,11 +76,7 @@ test('a member whose claim goes is told of first, also of an etcd that is being 
     message: expect.stringContaining(`etcd-0 (${losing})`),
   });
   const [, well] = pods;
-  const kept = buildClusterStatus(
-    { failure: 'not asked', pods: well ? [well] : [] },
-    suspended,
-    now,
-  );
+  const kept = buildClusterStatus({ failure: 'not asked', pods: well ? [well] : [] }, suspended, now);
   expect(kept.reason).toBe('Suspended');
   expect(kept.conditions.map(({ type }) => type)).not.toContain('DataKept');
 });

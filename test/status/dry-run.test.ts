@@ -6,12 +6,8 @@ const LET_THROUGH = { kind: 'allowed', reason: null, warnings: [] } as const;
 it('does not take a dry run that nobody judged for a yes, unless nobody guards the pod', () => {
   const guarded = toDryRunResult(LET_THROUGH, 'etcd-1', { guard: null, mustBeReviewed: true });
   expect(guarded).toMatchObject({ decision: 'allow', reason: 'Unverifiable' });
-  expect(guarded.message).toContain(
-    'would allow removing etcd-1. But no etcd-guard has judged it: ',
-  );
-  expect(
-    toDryRunResult(LET_THROUGH, 'web-1', { guard: null, mustBeReviewed: false }),
-  ).toMatchObject({
+  expect(guarded.message).toContain('would allow removing etcd-1. But no etcd-guard has judged it: ');
+  expect(toDryRunResult(LET_THROUGH, 'web-1', { guard: null, mustBeReviewed: false })).toMatchObject({
     decision: 'allow',
     reason: null,
     message: 'The API server and its webhooks would allow removing web-1.',
@@ -37,7 +33,7 @@ it('says what to look at where the guard does not answer, by the service that wa
     `${hangs}. What to look at: kubectl -n ops get pods; kubectl -n ops describe service guard; kubectl -n ops logs deploy/guard --tail=50.`,
   );
   const untrusted = `${called} "https://127.0.0.1:8443/": x509: certificate signed by unknown authority`;
-  expect(
-    toDryRunResult({ kind: 'unanswered', message: untrusted }, 'etcd-1', expected).message,
-  ).toContain('Trouble with certificates');
+  expect(toDryRunResult({ kind: 'unanswered', message: untrusted }, 'etcd-1', expected).message).toContain(
+    'Trouble with certificates',
+  );
 });

@@ -5,10 +5,7 @@ import { buildInForceCondition } from '../../src/status/in-force.ts';
 import type { Cause } from '../../src/decision/cause.ts';
 
 it.each([
-  [
-    '14 UNAVAILABLE: No connection established. Last error: self-signed certificate',
-    'NotInForceTLS',
-  ],
+  ['14 UNAVAILABLE: No connection established. Last error: self-signed certificate', 'NotInForceTLS'],
   ['3 INVALID_ARGUMENT: etcdserver: user name is empty', 'NotInForceLogin'],
   ['8 RESOURCE_EXHAUSTED: too many requests of this user', 'NotInForceNoAnswer'],
 ])('a member that answers "%s", beside a silent one, gives %s', (message, reason) => {

@@ -62,11 +62,7 @@ test.each<[string, object, string | undefined]>([
 test('all pods are outdated while the controller has not recorded the new revision', () => {
   const metadata = { ...statefulSetObject('etcd', 3).metadata, generation: 2 };
   const findAt = (observedGeneration: number) =>
-    findNext(
-      'old old old',
-      {},
-      { metadata, status: { updateRevision: 'old', observedGeneration } },
-    );
+    findNext('old old old', {}, { metadata, status: { updateRevision: 'old', observedGeneration } });
   expect([findAt(1), findAt(2)]).toEqual(['etcd-2', undefined]);
 });
 

@@ -189,9 +189,7 @@ describe('both', () => {
 });
 
 function podsOn(...nodes: readonly string[]) {
-  return nodes.flatMap(
-    (nodeName) => parsePodSnapshot(podObject('etcd', { spec: { nodeName } })) ?? [],
-  );
+  return nodes.flatMap((nodeName) => parsePodSnapshot(podObject('etcd', { spec: { nodeName } })) ?? []);
 }
 
 describe('nodes', () => {

@@ -1,11 +1,6 @@
 import { expect, test } from 'vitest';
 import { PodWatches } from '../../src/status/pod-watches.ts';
-import type {
-  KubernetesObject,
-  ListOptions,
-  Resource,
-  WatchEvents,
-} from '../../src/kubernetes/api/api.ts';
+import type { KubernetesObject, ListOptions, Resource, WatchEvents } from '../../src/kubernetes/api/api.ts';
 import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
 import { podObject, type PodOptions } from '../fakes/kubernetes-objects.ts';
 
@@ -19,11 +14,7 @@ class Watched extends FakeKubernetes {
   readonly missing = new Set<string>();
   readonly #relists: (() => void)[] = [];
 
-  override watch<T extends KubernetesObject>(
-    resource: Resource<T>,
-    options: ListOptions<T>,
-    events: WatchEvents<T>,
-  ) {
+  override watch<T extends KubernetesObject>(resource: Resource<T>, options: ListOptions<T>, events: WatchEvents<T>) {
     let listed: readonly T[] = [];
     const watch = super.watch(resource, options, {
       ...events,
@@ -32,9 +23,7 @@ class Watched extends FakeKubernetes {
         events.onListed(objects);
       },
     });
-    this.#relists.push(() =>
-      events.onListed(listed.filter(({ metadata: { name } }) => !this.missing.has(name))),
-    );
+    this.#relists.push(() => events.onListed(listed.filter(({ metadata: { name } }) => !this.missing.has(name))));
     const { namespace } = resource;
     if (namespace !== null) this.namespaces.add(namespace);
     return {
@@ -53,8 +42,7 @@ class Watched extends FakeKubernetes {
 function followed(api: FakeKubernetes): { readonly watches: PodWatches; readonly told: string[] } {
   const told: string[] = [];
   const watches = new PodWatches(api, {
-    onChanged: ({ labels, isActive }) =>
-      told.push(`${labels['name']}${isActive ? '' : ' is gone'}`),
+    onChanged: ({ labels, isActive }) => told.push(`${labels['name']}${isActive ? '' : ' is gone'}`),
     onFailed: () => undefined,
   });
   watches.start();
@@ -86,10 +74,7 @@ test('pods that are labelled as etcd are followed everywhere, without a watch fo
   expect(api.namespaces.size).toBe(0);
   api.put(pod('etcd-1', 'etcd'));
   expect(told).toEqual(['etcd-0', 'etcd-1']);
-  expect([...watches.etcdLabelledPods.values()].map(({ labels }) => labels['name'])).toEqual([
-    'etcd-0',
-    'etcd-1',
-  ]);
+  expect([...watches.etcdLabelledPods.values()].map(({ labels }) => labels['name'])).toEqual(['etcd-0', 'etcd-1']);
   // Beside one that selects others, both ways are needed.
   watches.syncNamespace('default', [ETCD, SELECTOR]);
   expect([...api.namespaces]).toEqual(['default']);

@@ -29,8 +29,7 @@ const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const SERVICE = { kind: 'Service', metadata: { name: 'peers', namespace: 'default' } };
 /** Long enough for the periodic reconcile. */
 const INTERVAL_MS = 32_000;
-const RETRY =
-  '`kubectl annotate pod etcd-2 -n default --overwrite etcd-guard.io/retry="$(date +%s)"`';
+const RETRY = '`kubectl annotate pod etcd-2 -n default --overwrite etcd-guard.io/retry="$(date +%s)"`';
 
 let etcd: FakeEtcd;
 let api: FakeKubernetes;
@@ -247,10 +246,7 @@ describe('a rollout', () => {
       verb === 'list' && plural === 'etcdguards' ? new ApiError('refused', 'HTTP 429') : null;
     etcd.alarms = { hasCorruptAlarmWithoutMember: true };
     await advance(2 * INTERVAL_MS);
-    expect([findCondition('Progressing')?.status, findCondition('Writable')?.status]).toEqual([
-      'False',
-      'False',
-    ]);
+    expect([findCondition('Progressing')?.status, findCondition('Writable')?.status]).toEqual(['False', 'False']);
   });
 
   test('stays held up when the Lease changes hands, or a read fails', async () => {
@@ -346,8 +342,7 @@ describe('a missing Service', () => {
   });
 });
 
-const listClaims = (guard = 'etcd') =>
-  listRecordedClaims(api.at('EtcdGuard', guard)).map(({ name }) => name);
+const listClaims = (guard = 'etcd') => listRecordedClaims(api.at('EtcdGuard', guard)).map(({ name }) => name);
 
 function putMembers(labels = { app: 'etcd' }): void {
   for (const pod of PODS) api.put(podObject(pod, { labels, spec: claimingSpec(pod) }));
@@ -396,9 +391,7 @@ describe('claims', () => {
   );
 
   test('that belong to a pod are shown once that pod is gone', async () => {
-    api.put(
-      claimObject('data-etcd-2', { owner: { kind: 'Pod', name: 'etcd-2', uid: 'uid-of-etcd-2' } }),
-    );
+    api.put(claimObject('data-etcd-2', { owner: { kind: 'Pod', name: 'etcd-2', uid: 'uid-of-etcd-2' } }));
     await advance(INTERVAL_MS);
     expect(getStatus().reason).not.toBe('ClaimOwnerDeleted');
     api.remove('Pod', 'etcd-2');
@@ -416,17 +409,12 @@ describe('claims', () => {
   test.each([
     [{}, 3],
     [{ deletionProtection: true }, 0],
-  ])(
-    'of a guard without pods pass to the guard of their pods if that has the policy %j',
-    async (policy, left) => {
-      changeSpec({ policy: { deletionProtection: true } });
-      const labels = { app: 'renamed' };
-      api.put(
-        guardObject({ name: 'renamed', spec: { selector: { matchLabels: labels }, policy } }),
-      );
-      putMembers(labels);
-      await advance(INTERVAL_MS);
-      expect([listClaims().length, listClaims('renamed').length]).toEqual([left, 3]);
-    },
-  );
+  ])('of a guard without pods pass to the guard of their pods if that has the policy %j', async (policy, left) => {
+    changeSpec({ policy: { deletionProtection: true } });
+    const labels = { app: 'renamed' };
+    api.put(guardObject({ name: 'renamed', spec: { selector: { matchLabels: labels }, policy } }));
+    putMembers(labels);
+    await advance(INTERVAL_MS);
+    expect([listClaims().length, listClaims('renamed').length]).toEqual([left, 3]);
+  });
 });

@@ -88,8 +88,7 @@ async function start({
     onDeleted: (guard) => reconciler.onGuardDeleted(guard),
     onFailed: () => undefined,
   });
-  const onFailed = (about: string, { code }: ApiError): void =>
-    void failures.push(`${about} ${code}`);
+  const onFailed = (about: string, { code }: ApiError): void => void failures.push(`${about} ${code}`);
   reconciler = new StatusReconciler({
     api,
     reader,
@@ -120,9 +119,7 @@ function statusOf(name = 'etcd'): Readonly<Record<string, unknown>> {
 function conditionsOf(name = 'etcd'): string {
   const { conditions } = statusOf(name);
   if (!Array.isArray(conditions)) return '';
-  return conditions
-    .map(({ type, status, reason }: Record<string, string>) => `${type}=${status}/${reason}`)
-    .join(' ');
+  return conditions.map(({ type, status, reason }: Record<string, string>) => `${type}=${status}/${reason}`).join(' ');
 }
 
 function messages(): string {
@@ -152,9 +149,7 @@ function renewals(): number {
 }
 
 function sayingOf({ status }: KubernetesObject): string {
-  return JSON.stringify(status ?? {}, (key, value: unknown) =>
-    key === 'lastCheckTime' ? undefined : value,
-  );
+  return JSON.stringify(status ?? {}, (key, value: unknown) => (key === 'lastCheckTime' ? undefined : value));
 }
 
 function noteChanges(): void {
@@ -201,9 +196,7 @@ async function settledWithin<T>(promise: Promise<T>, ms: number): Promise<T> {
 }
 
 function roleLabelsNow(): Readonly<Record<string, string | undefined>> {
-  return Object.fromEntries(
-    PODS.map((pod) => [pod, api.find('Pod', pod)?.metadata.labels?.['etcd-guard.io/role']]),
-  );
+  return Object.fromEntries(PODS.map((pod) => [pod, api.find('Pod', pod)?.metadata.labels?.['etcd-guard.io/role']]));
 }
 
 function patched(): readonly string[] {
@@ -216,11 +209,7 @@ function looks(): number {
 
 /** Its watches list, and never tell of a change. */
 class Deaf extends FakeKubernetes {
-  override watch<T extends KubernetesObject>(
-    resource: Resource<T>,
-    options: ListOptions<T>,
-    events: WatchEvents<T>,
-  ) {
+  override watch<T extends KubernetesObject>(resource: Resource<T>, options: ListOptions<T>, events: WatchEvents<T>) {
     const watch = super.watch(resource, options, events);
     watch.stop();
     return watch;
@@ -229,11 +218,7 @@ class Deaf extends FakeKubernetes {
 
 /** As with the CRD of an earlier version, which drops what it does not know. */
 class Pruning extends FakeKubernetes {
-  override replace<T extends KubernetesObject>(
-    resource: Resource<T>,
-    object: T,
-    options: WriteOptions,
-  ) {
+  override replace<T extends KubernetesObject>(resource: Resource<T>, object: T, options: WriteOptions) {
     const status: Readonly<Record<string, unknown>> = { ...Object(object['status']) };
     const { lastCheckTime: _, ...known } = status;
     return super.replace(resource, { ...object, status: known }, options);
@@ -242,11 +227,7 @@ class Pruning extends FakeKubernetes {
 
 /** Lists of namespaces never come. */
 class WithoutNamespaces extends FakeKubernetes {
-  override watch<T extends KubernetesObject>(
-    resource: Resource<T>,
-    options: ListOptions<T>,
-    events: WatchEvents<T>,
-  ) {
+  override watch<T extends KubernetesObject>(resource: Resource<T>, options: ListOptions<T>, events: WatchEvents<T>) {
     if (resource.plural === 'namespaces') return { stop: () => undefined };
     return super.watch(resource, options, events);
   }
@@ -254,11 +235,7 @@ class WithoutNamespaces extends FakeKubernetes {
 
 /** Lists of namespaces take a second. */
 class LateNamespaces extends FakeKubernetes {
-  override watch<T extends KubernetesObject>(
-    resource: Resource<T>,
-    options: ListOptions<T>,
-    events: WatchEvents<T>,
-  ) {
+  override watch<T extends KubernetesObject>(resource: Resource<T>, options: ListOptions<T>, events: WatchEvents<T>) {
     if (resource.plural !== 'namespaces') return super.watch(resource, options, events);
     let watch: { stop(): void } | null = null;
     const timer = setTimeout(() => {
@@ -523,8 +500,7 @@ describe('the status of a guard', () => {
   });
 
   test('that can’t be written is reported, and written when it can', async () => {
-    api.fault = ({ verb }) =>
-      verb === 'replace' ? new ApiError('forbidden', 'missing permission "update"') : null;
+    api.fault = ({ verb }) => (verb === 'replace' ? new ApiError('forbidden', 'missing permission "update"') : null);
     await start();
     expect(failures).toEqual(['default/etcd forbidden']);
     api.fault = () => null;
@@ -537,9 +513,7 @@ describe('the status of a guard', () => {
 function readsSince(since: number): readonly string[] {
   return api.calls
     .slice(since)
-    .filter(
-      ({ verb, plural }) => verb !== 'replace' && plural !== 'validatingwebhookconfigurations',
-    )
+    .filter(({ verb, plural }) => verb !== 'replace' && plural !== 'validatingwebhookconfigurations')
     .map(({ verb, plural }) => `${verb} ${plural}`);
 }
 
@@ -824,8 +798,7 @@ describe('an etcd that loses voters', () => {
   );
 
   test('is not expected to have them without the right to read StatefulSets', async () => {
-    api.fault = ({ plural }) =>
-      plural === 'statefulsets' ? new ApiError('forbidden', 'no such right') : null;
+    api.fault = ({ plural }) => (plural === 'statefulsets' ? new ApiError('forbidden', 'no such right') : null);
     await shrunk(5);
     expect(statusOf()).toMatchObject({ voters: 3, disruptionsAllowed: 1 });
     expect(statusOf()).not.toHaveProperty('expectedVoters');
@@ -1077,11 +1050,7 @@ describe('a namespace in which nobody is asked', () => {
   });
 
   test('is not taken for a protected one while namespaces are being listed', async () => {
-    api = new LateNamespaces(
-      namespaceObject('default', {}),
-      guardObject(),
-      ...PODS.map((pod) => podObject(pod)),
-    );
+    api = new LateNamespaces(namespaceObject('default', {}), guardObject(), ...PODS.map((pod) => podObject(pod)));
     await start();
     expect(conditionsOf()).toBe('');
     await advance(1_000);
@@ -1100,8 +1069,7 @@ describe('a namespace in which nobody is asked', () => {
 
   test('goes by the label as shipped where the configuration can’t be read', async () => {
     api.put(namespaceObject('default', {}));
-    api.fault = ({ plural }) =>
-      plural === 'validatingwebhookconfigurations' ? new ApiError('forbidden', 'no') : null;
+    api.fault = ({ plural }) => (plural === 'validatingwebhookconfigurations' ? new ApiError('forbidden', 'no') : null);
     await start();
     expect(messages()).toContain(LABEL);
     expect(failures).toEqual([]);
@@ -1109,8 +1077,7 @@ describe('a namespace in which nobody is asked', () => {
 
   test('is not guessed at while the API server does not answer', async () => {
     api.put(namespaceObject('default', {}));
-    api.fault = ({ plural }) =>
-      plural === 'validatingwebhookconfigurations' ? new ApiError('timeout', 'no') : null;
+    api.fault = ({ plural }) => (plural === 'validatingwebhookconfigurations' ? new ApiError('timeout', 'no') : null);
     await start();
     expect(conditionsOf()).toContain('Accepted=True/Accepted');
     expect(failures).toEqual(['namespaces timeout']);
@@ -1120,11 +1087,7 @@ describe('a namespace in which nobody is asked', () => {
   });
 
   test('is not waited for for ever', async () => {
-    api = new WithoutNamespaces(
-      webhookObject(),
-      guardObject(),
-      ...PODS.map((pod) => podObject(pod)),
-    );
+    api = new WithoutNamespaces(webhookObject(), guardObject(), ...PODS.map((pod) => podObject(pod)));
     await start();
     expect(writes()).toBe(0);
     await advance(6_000);
@@ -1261,9 +1224,7 @@ describe('many guards', () => {
     expect(writes()).toBe(news);
     expect(renewals() - renewed).toBeGreaterThan(0);
     expect(renewals() - renewed).toBeLessThanOrEqual(80 * 4);
-    const ages = names.map(
-      (name) => Date.now() - Date.parse(String(statusOf(name)['lastCheckTime'])),
-    );
+    const ages = names.map((name) => Date.now() - Date.parse(String(statusOf(name)['lastCheckTime'])));
     expect(Math.max(...ages)).toBeLessThan(126_000);
   });
 

@@ -105,8 +105,7 @@ test('are counted where the webhook asks, whatever label that takes', async () =
 test('are counted by the label as shipped where the webhook can’t be read', async () => {
   api.put(podObject('etcd-0'));
   api.put(webhookObject({ matchLabels: { team: 'db' } }));
-  api.fault = ({ plural }) =>
-    plural === 'validatingwebhookconfigurations' ? new ApiError('forbidden', 'no') : null;
+  api.fault = ({ plural }) => (plural === 'validatingwebhookconfigurations' ? new ApiError('forbidden', 'no') : null);
   start();
   expect(await counts()).toEqual({ default: 1 });
 });

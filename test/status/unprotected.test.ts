@@ -5,11 +5,9 @@ import { type DryRunResult, overrideIfUnprotected } from '../../src/status/dry-r
 
 const UNPROTECTED: ProtectionGap = {
   reason: 'NamespaceNotLabelled',
-  message:
-    'namespace shop is not labelled a=b, so nobody is asked: kubectl label namespace shop a=b',
+  message: 'namespace shop is not labelled a=b, so nobody is asked: kubectl label namespace shop a=b',
 };
-const SENTENCE =
-  'Namespace shop is not labelled a=b, so nobody is asked: kubectl label namespace shop a=b.';
+const SENTENCE = 'Namespace shop is not labelled a=b, so nobody is asked: kubectl label namespace shop a=b.';
 
 function finding(parts: Partial<DryRunResult>): DryRunResult {
   return {

@@ -24,10 +24,7 @@ function resilienceOf(text: string): string {
 }
 
 test.each([
-  [
-    'voters=(a*,b,c)',
-    'null True/LossTolerated: there are enough voters to lose one, and no learner is behind',
-  ],
+  ['voters=(a*,b,c)', 'null True/LossTolerated: there are enough voters to lose one, and no learner is behind'],
   [
     'voters=(a*,b)',
     'TooFewVoters False/TooFewVoters: etcd stops with the loss of either of its two voters: add members until there are 3',
@@ -41,10 +38,7 @@ test.each([
     'voters=(a*,b) pods=(a,b,c,d,e) ids=(c:f,d:f,e:f)',
     'TooFewVoters False/TooFewVoters: etcd stops with the loss of either of its two voters: add members until there are 3 (c, d, e run no member)',
   ],
-  [
-    'voters=(a*,b,c) expected=5',
-    'VotersLost False/VotersLost: etcd has 3 of 5 expected voters: add the missing ones',
-  ],
+  ['voters=(a*,b,c) expected=5', 'VotersLost False/VotersLost: etcd has 3 of 5 expected voters: add the missing ones'],
   [
     'voters=(a*,b,c) losing=(a,b,c)',
     'ClaimTerminating False/ClaimTerminating: etcd can spare no voter while the data of a, b, c is about to be deleted: kubectl exec -n etcd-guard deploy/etcd-guard -- etcd-guard explain ClaimTerminating',
@@ -69,16 +63,11 @@ test.each([
     'silent=(d:noRoute)',
     'LearnerNotInSync False/LearnerNotInSync: learner d has not caught up with the leader: no route to it',
   ],
-  [
-    'pods=(a,b,c) named=(d:"")',
-    'LearnerNotInSync False/LearnerNotInSync: learner d0 has never started: it has no pod',
-  ],
+  ['pods=(a,b,c) named=(d:"")', 'LearnerNotInSync False/LearnerNotInSync: learner d0 has never started: it has no pod'],
 ])('three voters and a learner with %s: %s', (text, said) => {
   expect(resilienceOf(`voters=(a*,b,c) learners=(d) ${text}`)).toContain(said);
 });
 
 test('no members are to be added while a pod runs with --force-new-cluster', () => {
-  expect(resilienceOf('voters=(a*) forced=(a)')).toContain(
-    'its only voter: add no members yet: a runs with',
-  );
+  expect(resilienceOf('voters=(a*) forced=(a)')).toContain('its only voter: add no members yet: a runs with');
 });

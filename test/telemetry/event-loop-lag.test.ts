@@ -9,9 +9,7 @@ const MS = 1_000_000;
 
 function milliseconds(text: string): Record<string, number> {
   const lines = text.matchAll(/^nodejs_eventloop_lag_(\w+)_seconds (\S+)$/gm);
-  return Object.fromEntries(
-    Array.from(lines, ([, name, seconds]) => [name, Math.round(Number(seconds) * 1_000)]),
-  );
+  return Object.fromEntries(Array.from(lines, ([, name, seconds]) => [name, Math.round(Number(seconds) * 1_000)]));
 }
 
 test('how late timers of 100 ms were, since the last scrape', async () => {

@@ -1,10 +1,6 @@
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { describe, expect, test } from 'vitest';
-import {
-  buildExposition,
-  OPEN_METRICS_CONTENT_TYPE,
-  TEXT_CONTENT_TYPE,
-} from '../../src/telemetry/exposition.ts';
+import { buildExposition, OPEN_METRICS_CONTENT_TYPE, TEXT_CONTENT_TYPE } from '../../src/telemetry/exposition.ts';
 
 /** As Prometheus 2.42 and 3.5 send it. */
 const PROMETHEUS_2 =
@@ -42,9 +38,7 @@ describe('the format of /metrics', () => {
     );
     new Gauge({ name: 'held', help: 'Nothing yet.', labelNames, registers }).reset();
     new Gauge({ name: 'up', help: 'Now.', registers }).set(1);
-    new Histogram({ name: 'took_seconds', help: 'Time.', buckets: [0.5, 1], registers }).observe(
-      0.75,
-    );
+    new Histogram({ name: 'took_seconds', help: 'Time.', buckets: [0.5, 1], registers }).observe(0.75);
     const text = (await registers[0]?.metrics()) ?? '';
     expect(buildExposition('', text)).toEqual({ contentType: TEXT_CONTENT_TYPE, body: text });
     expect(buildExposition(PROMETHEUS_2, text).body.split('\n')).toEqual([

@@ -6,12 +6,7 @@ import { createLogger } from '../../src/telemetry/logger.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
 import { FakeEtcd } from '../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from '../fakes/guards.ts';
-import {
-  deadlineReview,
-  deleteReview,
-  evictionReview,
-  imageReview,
-} from '../harness/guard-process.ts';
+import { deadlineReview, deleteReview, evictionReview, imageReview } from '../harness/guard-process.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const DOCS = readFileSync(join(ROOT, 'docs/observability.md'), 'utf8');
@@ -93,9 +88,7 @@ describe('docs/observability.md', () => {
       await handle(review, { timeoutMs: 10_000, arrivedAtMs: performance.now() });
     }
     const documented = rowsOf('Decisions').flatMap(([cell]) => quoted(cell));
-    expect([...fields].toSorted()).toStrictEqual(
-      [...documented, 'level', 'time', 'msg'].toSorted(),
-    );
+    expect([...fields].toSorted()).toStrictEqual([...documented, 'level', 'time', 'msg'].toSorted());
   });
 
   const logged = allLogged();

@@ -27,8 +27,7 @@ function viewLedBy(leader: string | null): ClusterView {
   return {
     memberListState: 'agreed',
     clusterId: 'c',
-    leader:
-      leader === null ? { kind: 'leaderless' } : { kind: 'confirmed', id: parseMemberId(leader) },
+    leader: leader === null ? { kind: 'leaderless' } : { kind: 'confirmed', id: parseMemberId(leader) },
     term: 2n,
     members,
     voters: 3,
@@ -137,9 +136,7 @@ describe('the metrics', () => {
         'etcdguard_admission_duration_seconds_count{operation="eviction",decision="allow"} 1',
       ]),
     );
-    expect(await lines('etcdguard_admission_requests_in_flight')).toEqual([
-      'etcdguard_admission_requests_in_flight 0',
-    ]);
+    expect(await lines('etcdguard_admission_requests_in_flight')).toEqual(['etcdguard_admission_requests_in_flight 0']);
   });
 
   test('say nothing of a certificate before there is one', async () => {
@@ -213,11 +210,9 @@ describe('the metrics', () => {
     expect(await lines('etcdguard_cluster_has_leader{')).toEqual([]);
     expect(await lines('etcdguard_cluster_voters{')).toEqual([]);
     expect(await lines('etcdguard_cluster_disruptions_allowed{')).toEqual([]);
-    expect(await lines('etcdguard_denials_total{operation="delete",reason="QuorumAtRisk"')).toEqual(
-      [
-        'etcdguard_denials_total{operation="delete",reason="QuorumAtRisk",namespace="default",guard="etcd"} 1',
-      ],
-    );
+    expect(await lines('etcdguard_denials_total{operation="delete",reason="QuorumAtRisk"')).toEqual([
+      'etcdguard_denials_total{operation="delete",reason="QuorumAtRisk",namespace="default",guard="etcd"} 1',
+    ]);
   });
 
   test('of guards that are gone for an hour are gone; other guards and those that came back stay', async () => {

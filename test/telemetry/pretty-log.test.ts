@@ -19,9 +19,7 @@ describe('a log for people', () => {
   });
 
   it('is coloured by its level', () => {
-    expect(logged(true, (log) => log.warn('careful'))).toContain(
-      '\u001B[33mWARN \u001B[0m careful',
-    );
+    expect(logged(true, (log) => log.warn('careful'))).toContain('\u001B[33mWARN \u001B[0m careful');
   });
 
   it('stays one line, whatever a field or message holds', () => {

@@ -12,11 +12,7 @@ const ASKED = { apiVersion: 'admission.k8s.io/v1', uid: 'u' } as const;
 function logged(pretty: boolean): string {
   let text = '';
   const write = (line: string): void => void (text += line);
-  const log = createLogger(
-    'info',
-    { write },
-    pretty ? (line) => formatPrettyLine(line, false) : undefined,
-  );
+  const log = createLogger('info', { write }, pretty ? (line) => formatPrettyLine(line, false) : undefined);
   log.info({ user: WRITTEN, err: new Error(WRITTEN) }, WRITTEN);
   return text.trimEnd();
 }
@@ -24,11 +20,7 @@ function logged(pretty: boolean): string {
 function guardStatus(fault: string): unknown {
   const { apiVersion, kind, metadata } = guardObject();
   const object = { apiVersion, kind, metadata: { ...metadata, uid: 'u', resourceVersion: '1' } };
-  const unasked = buildClusterStatus(
-    { failure: fault },
-    buildGuardingCondition(0),
-    '2026-03-04T05:06:07Z',
-  );
+  const unasked = buildClusterStatus({ failure: fault }, buildGuardingCondition(0), '2026-03-04T05:06:07Z');
   const status = { ...unasked, leader: fault };
   const seen = {
     object,

@@ -2,12 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { formatDocument } from '../../src/cli/format-document.ts';
-import {
-  escapeHtml,
-  toSingleLine,
-  stripControlCharacters,
-  truncateLine,
-} from '../../src/text/sanitize.ts';
+import { escapeHtml, toSingleLine, stripControlCharacters, truncateLine } from '../../src/text/sanitize.ts';
 
 const CONTROL = /[[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]--[\u200C\u200D]]/v;
 
@@ -46,9 +41,7 @@ describe('a text from outside', () => {
   });
 
   it('is neither a tag nor the end of an attribute', () => {
-    expect(escapeHtml('<a href="x">\'`&\u0000')).toBe(
-      '&#60;a href=&#34;x&#34;&#62;&#39;&#96;&#38; ',
-    );
+    expect(escapeHtml('<a href="x">\'`&\u0000')).toBe('&#60;a href=&#34;x&#34;&#62;&#39;&#96;&#38; ');
   });
 });
 

@@ -68,20 +68,12 @@ export async function listMountingPods(
 }
 
 /** True if the pod stores, or might store, its etcd data on the claim. */
-export async function keepsDataOn(
-  claim: string,
-  { pod, spec, api, remainingMs }: GuardedPod,
-): Promise<boolean> {
+export async function keepsDataOn(claim: string, { pod, spec, api, remainingMs }: GuardedPod): Promise<boolean> {
   const port = getMemberPort(spec, pod);
   if (!getClaimNames(pod, port).includes(claim)) return false;
   // Assume that only this claim is deleted, and check whether the data would be lost with it.
   const claimStates = new Map([[claim, { outlivesPod: false, description: `claim ${claim}` }]]);
-  const data = await readCurrentDataRetention(
-    pod,
-    { spec, port, downCause: null, claimStates },
-    api,
-    remainingMs,
-  );
+  const data = await readCurrentDataRetention(pod, { spec, port, downCause: null, claimStates }, api, remainingMs);
   return data.kind !== 'retained' && data.viaClaimDeletion === true;
 }
 
@@ -90,22 +82,12 @@ export async function keepsDataOn(
  * only possible. A possible loss excludes the member from the remaining voters (`PodFacts.dataAtRisk`), but does not
  * justify deleting the member's data.
  */
-export async function isAlreadyLosingData({
-  pod,
-  spec,
-  api,
-  remainingMs,
-}: GuardedPod): Promise<boolean> {
+export async function isAlreadyLosingData({ pod, spec, api, remainingMs }: GuardedPod): Promise<boolean> {
   const port = getMemberPort(spec, pod);
   // A claim that would only be garbage-collected with its owner, or is in phase Lost, is not being deleted yet.
   const states = [...(await readClaimStates(api, pod, port, remainingMs))];
   const claimStates = new Map(states.filter(([, state]) => state?.mayBeKept !== true));
-  const data = await readCurrentDataRetention(
-    pod,
-    { spec, port, downCause: null, claimStates },
-    api,
-    remainingMs,
-  );
+  const data = await readCurrentDataRetention(pod, { spec, port, downCause: null, claimStates }, api, remainingMs);
   return data.kind === 'lost' && data.viaClaimDeletion === true;
 }
 
@@ -140,9 +122,7 @@ export async function hasLiveStatefulSet(
     const set = await api.get(statefulSetsIn(namespace), name, remainingMs());
     if (set === null || set.metadata.deletionTimestamp !== undefined) return false;
     const { replicas, volumeClaimTemplates = [] } = set.spec ?? {};
-    return (
-      replicas !== 0 && volumeClaimTemplates.some(({ metadata }) => metadata?.name === template)
-    );
+    return replicas !== 0 && volumeClaimTemplates.some(({ metadata }) => metadata?.name === template);
   });
   return (await Promise.all(checks)).includes(true);
 }
@@ -195,10 +175,7 @@ function buildPodFromTemplate(
 }
 
 /** True if the StatefulSet wants a pod of that ordinal and has a claim template of that name. */
-function needsClaim(
-  { metadata, spec = {} }: Stored<StatefulSet>,
-  { template, ordinal }: ClaimNameParts,
-): boolean {
+function needsClaim({ metadata, spec = {} }: Stored<StatefulSet>, { template, ordinal }: ClaimNameParts): boolean {
   const { replicas = 1, ordinals, volumeClaimTemplates = [] } = spec;
   const index = ordinal - (ordinals?.start ?? 0);
   const isWanted = metadata.deletionTimestamp === undefined && index >= 0 && index < replicas;

@@ -7,10 +7,7 @@ import { nonEmpty, toRecord, toText, toStringMap, type Json } from '../../text/j
 import type { ClaimFacts } from './table.ts';
 
 /** A request to delete a PersistentVolumeClaim. */
-export interface ClaimRequest extends Omit<
-  ClaimFacts,
-  'pods' | 'dataAlreadyLost' | 'noSignOfEtcd'
-> {
+export interface ClaimRequest extends Omit<ClaimFacts, 'pods' | 'dataAlreadyLost' | 'noSignOfEtcd'> {
   /** The UID of the review. */
   readonly uid: string;
   /** The UID of the claim; null if the request does not include it. */
@@ -32,9 +29,7 @@ export function parseClaimRequest(uid: string, request: Json): ClaimRequest | st
   const { name = '' } = metadata;
   const namespace = metadata.namespace || toText(request['namespace']);
   if (name === '' || namespace === '') return 'the DELETE carries no usable claim';
-  const customOwner = toCustomResourceOwner(
-    metadata.ownerReferences?.find(({ controller }) => controller),
-  );
+  const customOwner = toCustomResourceOwner(metadata.ownerReferences?.find(({ controller }) => controller));
   return {
     uid,
     namespace,

@@ -1,13 +1,6 @@
 import { mayBeGarbageCollector } from '../../decision/callers.ts';
-import {
-  buildUnprotectAdvice,
-  formatRemoveOwnersCommand,
-} from '../../decision/messages/deletion-protection.ts';
-import {
-  findRemainingVoters,
-  getMemberName,
-  type MemberView,
-} from '../../decision/cluster-view.ts';
+import { buildUnprotectAdvice, formatRemoveOwnersCommand } from '../../decision/messages/deletion-protection.ts';
+import { findRemainingVoters, getMemberName, type MemberView } from '../../decision/cluster-view.ts';
 import { BREAK_GLASS_ANNOTATION } from '../../decision/rules/break-glass.ts';
 import { buildRestoreAdvice, formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { buildReplaceAdvice, pointToReplacement } from '../../decision/messages/replace-member.ts';
@@ -49,9 +42,7 @@ function formatRowVerdict(
 ) {
   // etcd's operator is not denied, but gets the denial as a warning.
   if (overriddenReason !== undefined) {
-    const warning = formatOperatorWarning(
-      formatContent(MESSAGES[overriddenReason](evaluation), evaluation),
-    );
+    const warning = formatOperatorWarning(formatContent(MESSAGES[overriddenReason](evaluation), evaluation));
     return { message: warning, warnings: [warning] };
   }
   const isAllowedUnverified = kind === 'allow' && reason === 'Unverifiable';
@@ -89,33 +80,24 @@ const DATA_LOSS_REASONS: ReadonlySet<ClaimReason> = new Set([
   'NothingToLose',
 ]);
 
-const MESSAGES: Readonly<
-  Record<ClaimReason, (evaluation: ClaimEvaluation) => string | DenialParts>
-> = {
+const MESSAGES: Readonly<Record<ClaimReason, (evaluation: ClaimEvaluation) => string | DenialParts>> = {
   NotGuarded: (evaluation) => `${formatClaim(evaluation)} holds no data of a guarded etcd.`,
-  AlreadyGoing: (evaluation) =>
-    `${describeClaimData(evaluation)}. That data is already being deleted.`,
+  AlreadyGoing: (evaluation) => `${describeClaimData(evaluation)}. That data is already being deleted.`,
   NotRunningHere: (evaluation) =>
     evaluation.situation.claim.hasNoVolume
       ? `${formatClaim(evaluation)} has no volume.`
       : describeUncheckedAllow(
           evaluation,
-          evaluation.situation.claim.isVolumeLost
-            ? 'its volume is lost'
-            : 'its etcd is scaled to 0 or deleted',
+          evaluation.situation.claim.isVolumeLost ? 'its volume is lost' : 'its etcd is scaled to 0 or deleted',
         ),
   NotAMember: (evaluation) =>
     evaluation.situation.claim.unused
       ? `${formatClaim(evaluation)} is not used by any member that etcd lists.`
       : `${formatClaim(evaluation)} belongs to ${evaluation.view?.memberListState === 'agreed' ? 'no member that etcd lists' : 'pods without a sign of etcd'}.`,
-  Learner: (evaluation) =>
-    `${formatClaim(evaluation)} belongs to a learner, which gets its data from the others.`,
-  Suspended: (evaluation) =>
-    describeUncheckedAllow(evaluation, 'its EtcdGuard is suspended (spec.suspend)'),
-  BreakGlass: (evaluation) =>
-    describeUncheckedAllow(evaluation, `${BREAK_GLASS_ANNOTATION} is set`),
-  ExemptCaller: (evaluation) =>
-    describeUncheckedAllow(evaluation, 'policy.exempt names the caller'),
+  Learner: (evaluation) => `${formatClaim(evaluation)} belongs to a learner, which gets its data from the others.`,
+  Suspended: (evaluation) => describeUncheckedAllow(evaluation, 'its EtcdGuard is suspended (spec.suspend)'),
+  BreakGlass: (evaluation) => describeUncheckedAllow(evaluation, `${BREAK_GLASS_ANNOTATION} is set`),
+  ExemptCaller: (evaluation) => describeUncheckedAllow(evaluation, 'policy.exempt names the caller'),
   NothingToLose: (evaluation) =>
     `${formatNames(evaluation.situation.claim.pods)} comes back empty; the others have all data. Next: remove its member from etcd and add it again: ${pointToReplacement(evaluation.situation.claim.pods, evaluation.situation)}`,
   AmbiguousGuard: (evaluation) => {
@@ -190,8 +172,7 @@ function isProtectedAndStopping(evaluation: ClaimEvaluation): boolean {
 /** Describes a denial by deletion protection. `rowReason` is why the rules for a running etcd keep the claim. */
 function describeProtection(evaluation: ClaimEvaluation, rowReason?: ClaimReason): DenialParts {
   const { claim, request, guards } = evaluation.situation;
-  const unprotect =
-    claim.protectedBy === undefined ? [] : [buildUnprotectAdvice(claim.protectedBy)];
+  const unprotect = claim.protectedBy === undefined ? [] : [buildUnprotectAdvice(claim.protectedBy)];
   const keep: readonly Advice[] = mayBeGarbageCollector(request.user)
     ? [
         [
@@ -200,10 +181,7 @@ function describeProtection(evaluation: ClaimEvaluation, rowReason?: ClaimReason
         ],
       ]
     : [];
-  const denial =
-    rowReason === undefined || isProtectedAndStopping(evaluation)
-      ? null
-      : MESSAGES[rowReason](evaluation);
+  const denial = rowReason === undefined || isProtectedAndStopping(evaluation) ? null : MESSAGES[rowReason](evaluation);
   if (denial === null || typeof denial === 'string') {
     const why = `${describeClaimData(evaluation)}, which has deletion protection: its data stays when etcd is stopped or deleted.`;
     return { why: [why], next: [...keep, ...unprotect, buildOverrideAdvice(evaluation)] };
@@ -227,10 +205,7 @@ function describeShutdown(evaluation: ClaimEvaluation): DenialParts | null {
   return {
     why: [`${describeClaimData(evaluation)}, which is being shut down but still has pods.`],
     next: [
-      [
-        'retry once the pods are gone',
-        `kubectl -n ${claim.namespace} wait --for=delete --timeout=5m ${podNames}`,
-      ],
+      ['retry once the pods are gone', `kubectl -n ${claim.namespace} wait --for=delete --timeout=5m ${podNames}`],
       buildOverrideAdvice(evaluation),
     ],
   };
@@ -243,10 +218,7 @@ function describePausedEtcd(evaluation: ClaimEvaluation): DenialParts | null {
   const why = `${describeClaimData(evaluation)}, and the others may not have all of it: etcd has no pods, and ${customOwner.kind} ${customOwner.name} may need the claim again.`;
   return {
     why: [why],
-    next: [
-      ["to delete etcd with its data, delete the operator's resource for it"],
-      buildOverrideAdvice(evaluation),
-    ],
+    next: [["to delete etcd with its data, delete the operator's resource for it"], buildOverrideAdvice(evaluation)],
   };
 }
 
@@ -263,14 +235,9 @@ function describeLastCopy(evaluation: ClaimEvaluation): DenialParts | null {
   const [guard] = evaluation.situation.guards;
   if (evaluation.lastCopyRisk === null || guard === undefined) return null;
   return {
-    why: [
-      `${describeClaimData(evaluation)}, and may be the last good copy: ${evaluation.lastCopyRisk.cause}.`,
-    ],
+    why: [`${describeClaimData(evaluation)}, and may be the last good copy: ${evaluation.lastCopyRisk.cause}.`],
     next: [
-      ...evaluation.lastCopyRisk.buildAdvice(
-        guard,
-        evaluation.situation.claim.protectedBy !== undefined,
-      ),
+      ...evaluation.lastCopyRisk.buildAdvice(guard, evaluation.situation.claim.protectedBy !== undefined),
       buildOverrideAdvice(evaluation),
     ],
   };
@@ -284,41 +251,25 @@ function describeUnreachable(evaluation: ClaimEvaluation): string {
   return `etcd-guard can't talk to it (${describeHealthProblem(member)}), but its pod is Ready, so it may be serving clients.`;
 }
 
-function describeUnverifiable({
-  view,
-  proofFailure,
-  situation: { obstacle },
-}: ClaimEvaluation): string {
+function describeUnverifiable({ view, proofFailure, situation: { obstacle } }: ClaimEvaluation): string {
   if (obstacle !== null) return obstacle.kind === 'OutOfTime' ? 'time ran out' : obstacle.cause;
   if (proofFailure !== null) return describeProofFailure(proofFailure);
-  return (
-    describeMissingMemberList(view?.memberListState ?? 'no-quorum') ??
-    'no quorum of voters agrees on a leader'
-  );
+  return describeMissingMemberList(view?.memberListState ?? 'no-quorum') ?? 'no quorum of voters agrees on a leader';
 }
 
 /** Advises repairing the other voters that are unhealthy or about to lose their data. */
 function buildRepairAdvice(evaluation: ClaimEvaluation): readonly Advice[] {
   const { view, members } = evaluation;
-  const others = (view?.members ?? []).filter(
-    (member) => !member.learner && !members.includes(member),
-  );
+  const others = (view?.members ?? []).filter((member) => !member.learner && !members.includes(member));
   const surplus = describeSurplusMembers(others, evaluation);
   if (surplus !== null) return surplus.next;
   const unread = evaluation.situation.pods.filter(({ isClaimUnread }) => isClaimUnread);
   if (unread.length > 0)
-    return [
-      [
-        `retry once etcd-guard can read the claims of ${formatNames(unread.map(({ name }) => name))}`,
-      ],
-    ];
+    return [[`retry once etcd-guard can read the claims of ${formatNames(unread.map(({ name }) => name))}`]];
   return buildVoterAdvice(others, evaluation);
 }
 
-function buildVoterAdvice(
-  others: readonly MemberView[],
-  { view, situation }: ClaimEvaluation,
-): readonly Advice[] {
+function buildVoterAdvice(others: readonly MemberView[], { view, situation }: ClaimEvaluation): readonly Advice[] {
   // If all voters work, the claims of the others are refused like this one, so none of them can be repaired first.
   const { healthy, losingData } = findRemainingVoters(view);
   if (losingData.length > 1 && healthy.length + losingData.length === view?.voters) {

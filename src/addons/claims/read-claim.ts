@@ -8,10 +8,7 @@ import {
   type ClusterSnapshot,
   type ParsedGuardObject,
 } from '../../kubernetes/guards/cluster-reader.ts';
-import {
-  listProtectedClaims,
-  toDeletionProtector,
-} from '../../kubernetes/guards/deletion-protection.ts';
+import { listProtectedClaims, toDeletionProtector } from '../../kubernetes/guards/deletion-protection.ts';
 import { parseGuard, parseSelector, guardsIn } from '../../kubernetes/guards/guard-resource.ts';
 import { guardSpec } from '../../kubernetes/guards/guard-resource-schema.ts';
 import { isNamespaceTerminating } from '../../kubernetes/guards/protection.ts';
@@ -82,14 +79,10 @@ export async function readClaim(
   const { namespace, claimUid } = request;
   const remainingMs = createTimeBudget(timeoutMs, API_TIMEOUT_MS);
   const allGuardObjects = await reader.api.list(guardsIn(namespace), {}, remainingMs());
-  const guardObjects = allGuardObjects.filter(
-    ({ metadata }) => metadata.deletionTimestamp === undefined,
-  );
+  const guardObjects = allGuardObjects.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
   if (guardObjects.length === 0) return NOT_GUARDED;
   if (await isNamespaceTerminating(reader.api, namespace, remainingMs())) return NOT_GUARDED;
-  const protector = guardObjects.find((guard) =>
-    listProtectedClaims(guard).some(({ uid }) => uid === claimUid),
-  );
+  const protector = guardObjects.find((guard) => listProtectedClaims(guard).some(({ uid }) => uid === claimUid));
   const context = { request, reader, guardObjects, protector, remainingMs };
   const snapshot = await readByPods(context);
   if (protector === undefined) return snapshot ?? readUnusedClaim(context);
@@ -104,8 +97,7 @@ async function readByPods(context: ReadContext): Promise<ClaimSnapshot | null> {
   const { namespace, name } = request;
   const selectors = guardObjects.map(parseSelector);
   // Other pods that mount the claim, such as those of backup Jobs, say nothing about whose data is on it.
-  const isGuarded = (pod: LivePod): boolean =>
-    !isJobPod(pod) && findSelectingGuards(guardObjects, pod).length > 0;
+  const isGuarded = (pod: LivePod): boolean => !isJobPod(pod) && findSelectingGuards(guardObjects, pod).length > 0;
   const pods = await listMountingPods(request, { selectors, isGuarded }, reader.api, remainingMs);
   if (pods.length > 0) return readUsedClaim(pods, context);
   // A claim still counts as in use while its StatefulSet is replacing the pod.
@@ -113,14 +105,9 @@ async function readByPods(context: ReadContext): Promise<ClaimSnapshot | null> {
   return nextPod === null ? null : readUsedClaim([nextPod], context);
 }
 
-async function readUsedClaim(
-  mountingPods: readonly LivePod[],
-  context: ReadContext,
-): Promise<ClaimSnapshot> {
+async function readUsedClaim(mountingPods: readonly LivePod[], context: ReadContext): Promise<ClaimSnapshot> {
   const { request, reader } = context;
-  const pairs = (
-    await Promise.all(mountingPods.map((pod) => findGuardsWithDataOnClaim(pod, context)))
-  ).flat();
+  const pairs = (await Promise.all(mountingPods.map((pod) => findGuardsWithDataOnClaim(pod, context)))).flat();
   const guards = [...new Map(pairs.map(({ guard }) => [guard.object, guard])).values()];
   const pods = [...new Set(pairs.map(({ pod }) => pod))];
   const [guard] = guards;
@@ -131,8 +118,7 @@ async function readUsedClaim(
     dataAlreadyLost: false,
     noSignOfEtcd: !pods.some(looksLikeMember),
   };
-  if (guards.length > 1 || isUnchecked(guard, context))
-    return { clusters: guards.map(buildEmptyCluster), facts };
+  if (guards.length > 1 || isUnchecked(guard, context)) return { clusters: guards.map(buildEmptyCluster), facts };
   const { cluster, snapshot } = await resolveGuard(guard, pod.name, context);
   if (snapshot === null) return { clusters: [cluster], facts };
   const { spec } = snapshot.guard;
@@ -185,10 +171,7 @@ function isUnchecked(guard: ParsedGuardObject, { protector }: ReadContext): bool
  * edit would reach the recreated pod. Returns undefined if the edit is not needed or can't be applied, or if the
  * StatefulSet can't be read.
  */
-async function readTemplateUpdate(
-  { setup }: PodFacts,
-  { request, reader, remainingMs }: ReadContext,
-) {
+async function readTemplateUpdate({ setup }: PodFacts, { request, reader, remainingMs }: ReadContext) {
   if (!setup?.statefulSet || setup.rejoin?.needsStateVariable !== true) return undefined;
   // Only the advice in a denial needs the StatefulSet, so leave most of the time budget for the decision.
   const statefulSet = await reader.api
@@ -201,17 +184,12 @@ async function readTemplateUpdate(
  * Returns a (guard, pod) pair for each guard that selects the pod, if the claim holds the pod's etcd data. The claim is
  * checked per guard, because a guard's spec determines which container runs etcd.
  */
-async function findGuardsWithDataOnClaim(
-  pod: LivePod,
-  { request, reader, guardObjects, remainingMs }: ReadContext,
-) {
+async function findGuardsWithDataOnClaim(pod: LivePod, { request, reader, guardObjects, remainingMs }: ReadContext) {
   const guards = findSelectingGuards(guardObjects, pod);
   const pairs = guards.map(async (guard) => {
     // An invalid guard has no port to find etcd's container by, so the defaults are used.
     const spec = guard.guard?.spec ?? DEFAULT_SPEC;
-    return (await keepsDataOn(request.name, { pod, spec, api: reader.api, remainingMs }))
-      ? [{ guard, pod }]
-      : [];
+    return (await keepsDataOn(request.name, { pod, spec, api: reader.api, remainingMs })) ? [{ guard, pod }] : [];
   });
   return (await Promise.all(pairs)).flat();
 }
@@ -227,8 +205,7 @@ async function readUnusedClaim(context: ReadContext): Promise<ClaimSnapshot> {
   });
   const guards = keepGuardsWithPrecedence(guardsWithRecord);
   const [guard] = guards;
-  if (guard === undefined || (await isNoLongerGuarded(guard.record.pod, context)))
-    return NOT_GUARDED;
+  if (guard === undefined || (await isNoLongerGuarded(guard.record.pod, context))) return NOT_GUARDED;
   const { record } = guard;
   const facts = {
     ...NOT_GUARDED.facts,
@@ -236,8 +213,7 @@ async function readUnusedClaim(context: ReadContext): Promise<ClaimSnapshot> {
     dataRecord: toDataRecord(record),
     unused: true,
   } as const;
-  if (guards.length > 1 || isUnchecked(guard, context))
-    return { clusters: guards.map(buildEmptyCluster), facts };
+  if (guards.length > 1 || isUnchecked(guard, context)) return { clusters: guards.map(buildEmptyCluster), facts };
   const { cluster, snapshot } = await resolveGuard(guard, record.pod, context);
   const isShutDown =
     snapshot?.livePods.every(({ terminating }) => terminating) === true &&
@@ -246,10 +222,7 @@ async function readUnusedClaim(context: ReadContext): Promise<ClaimSnapshot> {
 }
 
 /** True if the claim is not protected, and no guard selects its pod any more, as after a change of a selector. */
-async function isNoLongerGuarded(
-  name: string,
-  { request, reader, guardObjects, protector, remainingMs }: ReadContext,
-) {
+async function isNoLongerGuarded(name: string, { request, reader, guardObjects, protector, remainingMs }: ReadContext) {
   if (protector !== undefined) return false;
   const object = await reader.api.get(podsIn(request.namespace), name, remainingMs());
   const pod = object === null ? null : toLivePod(object);
@@ -257,11 +230,7 @@ async function isNoLongerGuarded(
 }
 
 /** Reads the guard's pods and returns its cluster. A new reservation is stored under the claim's uid, not the pod's. */
-async function resolveGuard(
-  { object }: ParsedGuardObject,
-  pod: string,
-  { request, reader, remainingMs }: ReadContext,
-) {
+async function resolveGuard({ object }: ParsedGuardObject, pod: string, { request, reader, remainingMs }: ReadContext) {
   const { cluster, snapshot } = await reader.resolve(object, remainingMs);
   const target = { uid: request.claimUid ?? '', name: pod, claim: request.name };
   return { cluster: snapshot === null ? cluster : reader.buildCluster(snapshot, target), snapshot };

@@ -10,24 +10,14 @@ import {
   isLeader,
   isDisruption,
 } from '../../decision/cluster-view.ts';
-import {
-  findNewerData,
-  CORRUPT_ALARM_WITHOUT_MEMBER,
-  type LastCopyRisk,
-} from '../../decision/last-copy.ts';
+import { findNewerData, CORRUPT_ALARM_WITHOUT_MEMBER, type LastCopyRisk } from '../../decision/last-copy.ts';
 import type { MemberId } from '../../decision/member-id.ts';
 import type { DeletionProtector } from '../../decision/messages/deletion-protection.ts';
 import { isAllowedAsOperator } from '../../decision/operator.ts';
 import type { TemplateUpdate } from '../../decision/member-setup.ts';
 import { findProofFailure, buildProofStep, type ProofFailure } from '../../decision/proof.ts';
 import { isBreakGlassActive } from '../../decision/rules/break-glass.ts';
-import type {
-  BreakGlass,
-  CustomResourceOwner,
-  DataRecord,
-  Reason,
-  Situation,
-} from '../../decision/situation.ts';
+import type { BreakGlass, CustomResourceOwner, DataRecord, Reason, Situation } from '../../decision/situation.ts';
 import type { QueryStep, ProofStep } from '../../decision/verdict.ts';
 import { buildFactsFromName } from '../../kubernetes/members/pod-facts.ts';
 
@@ -140,9 +130,7 @@ export const ROWS: readonly Row[] = [
     when: 'it has never had a volume; or it [has lost its volume](#claims-in-phase-lost), and no pod of it is Ready or answers; or its etcd is [shut down](#an-etcd-that-is-shut-down), no operator might still need it, and it is not protected (with a warning)',
     kind: 'allow',
     applies: (evaluation) =>
-      evaluation.situation.claim.hasNoVolume ||
-      isFreedByShutdown(evaluation.situation) ||
-      isLostAndIdle(evaluation),
+      evaluation.situation.claim.hasNoVolume || isFreedByShutdown(evaluation.situation) || isLostAndIdle(evaluation),
   },
   {
     reason: 'Suspended',
@@ -174,9 +162,7 @@ export const ROWS: readonly Row[] = [
     kind: 'allow',
     reserves: true,
     applies: (evaluation) =>
-      evaluation.situation.claim.noSignOfEtcd &&
-      areAllSilent(evaluation) &&
-      hasNeverSeenQuorum(evaluation),
+      evaluation.situation.claim.noSignOfEtcd && areAllSilent(evaluation) && hasNeverSeenQuorum(evaluation),
   },
   {
     reason: 'Unverifiable',
@@ -184,8 +170,7 @@ export const ROWS: readonly Row[] = [
     kind: 'allow',
     reserves: true,
     applies: (evaluation) =>
-      evaluation.situation.guards[0]?.policy.unknown === 'AllowUntilSeen' &&
-      hasNeverSeenQuorum(evaluation),
+      evaluation.situation.guards[0]?.policy.unknown === 'AllowUntilSeen' && hasNeverSeenQuorum(evaluation),
   },
   {
     reason: 'Unverifiable',
@@ -203,8 +188,7 @@ export const ROWS: readonly Row[] = [
     reason: 'Learner',
     when: 'its member has no vote',
     kind: 'allow',
-    applies: ({ view, members }) =>
-      view?.memberListState === 'agreed' && members.every(({ learner }) => learner),
+    applies: ({ view, members }) => view?.memberListState === 'agreed' && members.every(({ learner }) => learner),
   },
   {
     reason: 'QuorumLost',
@@ -265,11 +249,9 @@ function deny(reason: ClaimReason, evaluation: ClaimEvaluation): ClaimDecision {
   const { situation } = evaluation;
   const { protectedBy, ...claim } = situation.claim;
   const denial = { kind: 'deny', reason, reserve: false, evaluation } as const;
-  if (protectedBy === undefined)
-    return isAllowedAsOperator(situation) ? allowOperator(reason, evaluation) : denial;
+  if (protectedBy === undefined) return isAllowedAsOperator(situation) ? allowOperator(reason, evaluation) : denial;
   // Name the protection where it is the obstacle, so that nobody turns it off in vain.
-  const isObstacle =
-    claim.shutDown === true || decideClaim({ ...situation, claim }).kind === 'allow';
+  const isObstacle = claim.shutDown === true || decideClaim({ ...situation, claim }).kind === 'allow';
   return isObstacle ? { ...denial, reason: 'DeletionProtected', overriddenReason: reason } : denial;
 }
 
@@ -278,11 +260,8 @@ function deny(reason: ClaimReason, evaluation: ClaimEvaluation): ClaimDecision {
  * its claims go only once their owner is deleted.
  */
 function isFreedByShutdown({ claim, request, guards }: ClaimSituation): boolean {
-  const isCollected =
-    mayBeGarbageCollector(request.user) &&
-    guards.every(({ policy }) => policy.shutdown === 'Allow');
-  const isKept =
-    claim.protectedBy !== undefined || (claim.customOwner !== undefined && !isCollected);
+  const isCollected = mayBeGarbageCollector(request.user) && guards.every(({ policy }) => policy.shutdown === 'Allow');
+  const isKept = claim.protectedBy !== undefined || (claim.customOwner !== undefined && !isCollected);
   return claim.shutDown === true && !isKept;
 }
 
@@ -296,8 +275,7 @@ function isLostAndIdle(evaluation: ClaimEvaluation): boolean | QueryStep {
   if (!claim.isVolumeLost || isPodReady(evaluation)) return false;
   if (claim.unused === true) return true;
   // The survivor of a lost quorum is not Ready, but answers.
-  if (answers !== null)
-    return claim.pods.every((pod) => (answers.get(pod)?.kind ?? 'silent') === 'silent');
+  if (answers !== null) return claim.pods.every((pod) => (answers.get(pod)?.kind ?? 'silent') === 'silent');
   const canAsk = obstacle === null && guards.length === 1 && !isSuspended(evaluation.situation);
   return canAsk && QUERY_STEP;
 }
@@ -325,18 +303,13 @@ function evaluateClaim(situation: ClaimSituation): ClaimEvaluation {
   const view = buildClusterView({ guard, pods, reservations }, answers, proof);
   const ids = getMemberIds(claim, view);
   const members = view.members.filter(({ id }) => ids.includes(id));
-  const { healthy: remainingHealthyVoters, lagging: laggingVoters } = findRemainingVoters(
-    view,
-    ids,
-  );
+  const { healthy: remainingHealthyVoters, lagging: laggingVoters } = findRemainingVoters(view, ids);
   // For an unused claim, `claim.pods` names its former pod. Leave that pod out: it may run on another volume by now.
   const volume = { pods: claim.unused ? [] : claim.pods, dataRecord: claim.dataRecord };
   // If a CORRUPT alarm names no member, the other voters may be the ones with the damaged data.
-  const mayBeUndamagedCopy =
-    view.hasCorruptAlarmWithoutMember === true && members.some(({ learner }) => !learner);
+  const mayBeUndamagedCopy = view.hasCorruptAlarmWithoutMember === true && members.some(({ learner }) => !learner);
   const lastCopyRisk =
-    findNewerData(volume, view, answers, proof) ??
-    (mayBeUndamagedCopy ? CORRUPT_ALARM_WITHOUT_MEMBER : null);
+    findNewerData(volume, view, answers, proof) ?? (mayBeUndamagedCopy ? CORRUPT_ALARM_WITHOUT_MEMBER : null);
   return { ...defaults, view, members, remainingHealthyVoters, laggingVoters, lastCopyRisk };
 }
 
@@ -351,10 +324,7 @@ function getMemberIds(claim: ClaimFacts, view: ClusterView): readonly (MemberId 
 
 /** True if a pod that uses the claim is Ready. Such a pod serves clients even if etcd-guard can't reach it. */
 export function isPodReady({ situation: { claim, pods } }: ClaimEvaluation): boolean {
-  return (
-    claim.unused !== true &&
-    pods.some(({ name, ready }) => ready === true && claim.pods.includes(name))
-  );
+  return claim.unused !== true && pods.some(({ name, ready }) => ready === true && claim.pods.includes(name));
 }
 
 /**
@@ -399,9 +369,7 @@ function hasTooFewVoters(evaluation: ClaimEvaluation): boolean | ProofStep {
   if (remainingHealthyVoters.length >= needed) return false;
   const { proof, obstacle } = situation;
   const mayBeEnough = remainingHealthyVoters.length + laggingVoters.length >= needed;
-  return proof === null && obstacle === null && mayBeEnough
-    ? buildClaimProofStep(evaluation)
-    : true;
+  return proof === null && obstacle === null && mayBeEnough ? buildClaimProofStep(evaluation) : true;
 }
 
 /**

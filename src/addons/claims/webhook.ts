@@ -34,10 +34,7 @@ const ETCD_CLAIM_NAME = /\betcd\b.*-\d+$/;
 
 /** The add-on's entry point. Creates the webhook that reviews deletions of PersistentVolumeClaims. */
 export function serveKubernetes(
-  context: Pick<
-    AddOnContext,
-    'reader' | 'checkOperator' | 'recordEvent' | 'metrics' | 'log' | 'isRecordedVolume'
-  >,
+  context: Pick<AddOnContext, 'reader' | 'checkOperator' | 'recordEvent' | 'metrics' | 'log' | 'isRecordedVolume'>,
 ) {
   const reporter: ObjectReporter = {
     recordEvent: context.recordEvent,
@@ -50,13 +47,8 @@ export function serveKubernetes(
     async evaluate({ reviewId, request, timing }) {
       // A claim that is already being deleted or has no volume has no data left to protect, so its pods are not read.
       if (request.terminating || request.hasNoVolume) return allowed(reviewId);
-      const deadline = createDeadline(timing.timeoutMs, timing.arrivedAtMs, () =>
-        performance.now(),
-      );
-      const verdict = await new ReviewLoop(
-        buildClaimReview(request, context, deadline),
-        deadline,
-      ).run();
+      const deadline = createDeadline(timing.timeoutMs, timing.arrivedAtMs, () => performance.now());
+      const verdict = await new ReviewLoop(buildClaimReview(request, context, deadline), deadline).run();
       if (verdict === null) return allowed(reviewId);
       return reportVerdict(reviewId, toObjectRequest(request), verdict, reporter);
     },
@@ -65,13 +57,8 @@ export function serveKubernetes(
       const denial = `PersistentVolumeClaim ${request.name} may hold data of etcd. ${message ?? INTERNAL_ERROR_MESSAGE}`;
       const warning = `etcd-guard has not checked whether ${request.name} holds data of etcd: ${describeFailedReview(error)}`;
       // Deny only if the claim appears to be etcd's: a failure of etcd-guard must not block other workloads' claims.
-      const isListedInGuardStatus = context.isRecordedVolume(
-        request.namespace,
-        request.claimUid ?? '',
-      );
-      return isListedInGuardStatus ||
-        isLabelledAsEtcd(request.labels) ||
-        ETCD_CLAIM_NAME.test(request.name)
+      const isListedInGuardStatus = context.isRecordedVolume(request.namespace, request.claimUid ?? '');
+      return isListedInGuardStatus || isLabelledAsEtcd(request.labels) || ETCD_CLAIM_NAME.test(request.name)
         ? denied(reviewId, { operation: 'delete', message: toSingleLine(denial) })
         : allowed(reviewId, { warnings: [warning] });
     },

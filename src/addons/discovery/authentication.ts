@@ -4,12 +4,7 @@ import { getMounts } from '../../pods/volumes.ts';
 import { nonEmpty } from '../../text/json.ts';
 import type { NamespaceData } from './namespace-data.ts';
 import type { Member } from '../../kubernetes/members/member.ts';
-import {
-  toKeyReference,
-  buildIncompleteFragment,
-  buildFragment,
-  type SpecFragment,
-} from './spec-fragment.ts';
+import { toKeyReference, buildIncompleteFragment, buildFragment, type SpecFragment } from './spec-fragment.ts';
 import type { Container, Pod } from '../../objects/pod.ts';
 
 /** etcd's superuser, and the default user of an EtcdGuard. */
@@ -34,9 +29,7 @@ export function deriveAuth({ object }: Member, namespaceData: NamespaceData): Sp
       `it asks for a password, which does not come from a Secret (${password.name}): put it into a Secret, and write the EtcdGuard by hand (docs/etcdguard.md)`,
     );
   }
-  const { displayName, ...user } = deriveUser(
-    variables.find((variable) => isUserForPassword(password, variable)),
-  );
+  const { displayName, ...user } = deriveUser(variables.find((variable) => isUserForPassword(password, variable)));
   const note = `user ${displayName}, password from Secret ${password.secret.name}`;
   return buildFragment({ auth: { password: toKeyReference(password.secret), ...user } }, note);
 }
@@ -47,17 +40,13 @@ export function deriveAuth({ object }: Member, namespaceData: NamespaceData): Sp
  * Secret. Such a Secret might hold `root:PASSWORD`, which would leak into messages that quote the user name.
  */
 function isUserForPassword(password: EnvVariable, { name, secret }: EnvVariable): boolean {
-  const [passwordPrefix, userPrefix] = [
-    PASSWORD_VARIABLE.exec(password.name)?.[1],
-    USER_VARIABLE.exec(name)?.[1],
-  ];
+  const [passwordPrefix, userPrefix] = [PASSWORD_VARIABLE.exec(password.name)?.[1], USER_VARIABLE.exec(name)?.[1]];
   if (userPrefix === undefined) return false;
   return passwordPrefix === userPrefix || (secret === null && !password.name.includes('_ROOT_'));
 }
 
 function deriveUser({ secret = null, value = '' }: Partial<EnvVariable> = {}) {
-  if (secret !== null)
-    return { displayName: `from Secret ${secret.name}`, username: toKeyReference(secret) };
+  if (secret !== null) return { displayName: `from Secret ${secret.name}`, username: toKeyReference(secret) };
   // etcdctl also accepts `root:PASSWORD`.
   const displayName = nonEmpty(value.split(':')[0]) ?? ROOT;
   return { displayName, ...(displayName !== ROOT && { user: displayName }) };
@@ -70,11 +59,7 @@ interface EnvVariable {
   readonly secret: KeySource | null;
 }
 
-function listVariables(
-  container: Container,
-  pod: Pod,
-  { secrets }: NamespaceData,
-): readonly EnvVariable[] {
+function listVariables(container: Container, pod: Pod, { secrets }: NamespaceData): readonly EnvVariable[] {
   const fromEnv = (container.env ?? []).map(({ name, value = '', valueFrom }): EnvVariable => {
     const reference = valueFrom?.secretKeyRef;
     const source = name.endsWith('_FILE')

@@ -7,12 +7,7 @@ import { isIP } from 'node:net';
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import type { KeySource } from '../../pods/mounted-file.ts';
 import { getOwn } from '../../text/json.ts';
-import {
-  getObjectData,
-  listAllKeys,
-  type NamespaceData,
-  type ObjectData,
-} from './namespace-data.ts';
+import { getObjectData, listAllKeys, type NamespaceData, type ObjectData } from './namespace-data.ts';
 
 type Certificates = readonly X509Certificate[];
 
@@ -29,10 +24,7 @@ const PRELOAD_STEP_MS = 10;
  * Parses all PEM certificates in a Secret or ConfigMap key. Other PEM blocks and invalid certificates are
  * skipped.
  */
-export function parseStoredCertificates(
-  source: KeySource | null,
-  namespaceData: NamespaceData,
-): Certificates {
+export function parseStoredCertificates(source: KeySource | null, namespaceData: NamespaceData): Certificates {
   const data = source === null ? undefined : getObjectData(source, namespaceData);
   if (source === null || data === undefined) return [];
   const byKey = parsedCertificates.get(data) ?? new Map<string, Certificates>();
@@ -61,17 +53,12 @@ export async function preloadCertificates(namespaceData: NamespaceData): Promise
 }
 
 /** Looks for the certificate's unencrypted private key in the certificate's Secret. Returns its location, or null. */
-function findPrivateKey(
-  source: KeySource,
-  certificate: X509Certificate,
-  namespaceData: NamespaceData,
-) {
+function findPrivateKey(source: KeySource, certificate: X509Certificate, namespaceData: NamespaceData) {
   const data = source.kind === 'Secret' ? getObjectData(source, namespaceData) : undefined;
   const [key] =
     Object.entries(data ?? {})
       .filter(([, text]) => text.includes('PRIVATE KEY-----'))
-      .find(([, text]) => tryParse(() => certificate.checkPrivateKey(createPrivateKey(text)))) ??
-    [];
+      .find(([, text]) => tryParse(() => certificate.checkPrivateKey(createPrivateKey(text)))) ?? [];
   return key === undefined ? null : { ...source, key };
 }
 
@@ -92,9 +79,7 @@ export function holdsCaPrivateKey(
   namespaceData: NamespaceData,
   authorities = parseStoredCertificates(source, namespaceData),
 ): boolean {
-  return authorities.some(
-    (authority) => authority.ca && findPrivateKey(source, authority, namespaceData) !== null,
-  );
+  return authorities.some((authority) => authority.ca && findPrivateKey(source, authority, namespaceData) !== null);
 }
 
 /**
@@ -166,8 +151,7 @@ export function findClientCertificate(
     const problem = findCertificateProblem(certificate, requirements);
     if (problem !== null) rejections.set(cert, `the certificate in Secret ${cert.name} ${problem}`);
     // A Secret with the CA's private key is the most privileged, so it is the last resort.
-    else if (holdsCaPrivateKey(cert, namespaceData, authorities))
-      fallback ??= { cert, key, certificate };
+    else if (holdsCaPrivateKey(cert, namespaceData, authorities)) fallback ??= { cert, key, certificate };
     else return { best: { cert, key, certificate }, problems: [] };
   }
   return { best: fallback, problems: candidates.flatMap(({ cert }) => rejections.get(cert) ?? []) };
@@ -182,8 +166,7 @@ function findCertificateProblem(
   certificate: X509Certificate,
   { hostnames = [] }: ClientCertRequirements,
 ): string | null {
-  if (Date.parse(certificate.validTo) < Date.now())
-    return `expired on ${formatExpiryDate(certificate)}`;
+  if (Date.parse(certificate.validTo) < Date.now()) return `expired on ${formatExpiryDate(certificate)}`;
   const isForClients = allowsUsage(certificate, CLIENT_AUTH) || allowsUsage(certificate, ANY_USAGE);
   if (!isForClients) return 'is for servers only';
   const hasName = hostnames.length === 0 || hostnames.some((name) => isForHost(certificate, name));
@@ -200,11 +183,7 @@ function isForHost(certificate: X509Certificate, host: string): boolean {
  * Ranks how much access the certificate's Secret would give to anyone who can read it. A higher score means more
  * access. Each condition below outweighs all earlier conditions together.
  */
-function scorePrivilege(
-  cert: KeySource,
-  certificate: X509Certificate,
-  requirements: ClientCertRequirements,
-): number {
+function scorePrivilege(cert: KeySource, certificate: X509Certificate, requirements: ClientCertRequirements): number {
   return [
     // Not a matter of access: of a self-signed certificate's two copies, tls.crt is the one that belongs to the key.
     cert.key === 'ca.crt',

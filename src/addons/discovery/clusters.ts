@@ -1,8 +1,4 @@
-import {
-  type LabelSelector,
-  matchesLabels,
-  type LabelRequirement,
-} from '../../kubernetes/guards/label-selector.ts';
+import { type LabelSelector, matchesLabels, type LabelRequirement } from '../../kubernetes/guards/label-selector.ts';
 import { compareNames } from '../../text/compare-names.ts';
 import type { ConfigSources } from '../../kubernetes/members/etcd-settings.ts';
 import { getLabels, findMember, type Member } from '../../kubernetes/members/member.ts';
@@ -33,9 +29,7 @@ export function findClusters(
   const allMembers = findMembers(pods, configMaps);
   // A finished pod remains for a while next to its replacement, with the same labels. It does not count as a member,
   // but the cluster's selector is allowed to match it.
-  const finished = allMembers.filter(
-    ({ pod }) => pod.phase === 'Failed' || pod.phase === 'Succeeded',
-  );
+  const finished = allMembers.filter(({ pod }) => pod.phase === 'Failed' || pod.phase === 'Succeeded');
   const groups = groupMembers(allMembers.filter((member) => !finished.includes(member)));
   const groupsByName = Map.groupBy(groups, ([first]) => deriveClusterName(first));
   const clusters = groups.map((members) => {
@@ -44,17 +38,12 @@ export function findClusters(
     const otherPodLabels = pods.filter((pod) => !memberPods.has(pod)).map(getLabels);
     const labels = members.map(({ pod }) => pod.labels);
     // If several clusters would get the same name, use the first pod's name instead.
-    const name =
-      groupsByName.get(deriveClusterName(first))?.length === 1
-        ? deriveClusterName(first)
-        : first.pod.name;
+    const name = groupsByName.get(deriveClusterName(first))?.length === 1 ? deriveClusterName(first) : first.pod.name;
     return {
       name,
       namespace: first.pod.namespace,
       members,
-      selector:
-        findServiceSelector(members, otherPodLabels, services) ??
-        buildSelector(labels, otherPodLabels),
+      selector: findServiceSelector(members, otherPodLabels, services) ?? buildSelector(labels, otherPodLabels),
     };
   });
   return clusters.toSorted((a, b) => compareNames(a.name, b.name));
@@ -75,9 +64,7 @@ function findServiceSelector(
   if (serviceSelector === null) return null;
   const selector = { ...serviceSelector, matchExpressions: [NOT_A_JOB] };
   const selects = (labels: Labels) => matchesLabels(selector, labels);
-  return members.every(({ pod }) => selects(pod.labels)) && !otherPodLabels.some(selects)
-    ? selector
-    : null;
+  return members.every(({ pod }) => selects(pod.labels)) && !otherPodLabels.some(selects) ? selector : null;
 }
 
 /** Returns the etcd members among the pods. */
@@ -100,8 +87,7 @@ function groupMembers(members: readonly Member[]): readonly DiscoveredCluster['m
 }
 
 function belongTogether(member: Member, other: Member): boolean {
-  if (hasNoWorkloadOwner(member) && hasNoWorkloadOwner(other) && haveSameLabels(member, other))
-    return true;
+  if (hasNoWorkloadOwner(member) && hasNoWorkloadOwner(other) && haveSameLabels(member, other)) return true;
   return (
     (shareOwnerOrService(member, other) && !haveDisjointPeers(member, other)) ||
     listsAsPeer(member, other) ||
@@ -124,9 +110,7 @@ function shareOwnerOrService(member: Member, other: Member): boolean {
 function haveDisjointPeers(member: Member, other: Member): boolean {
   const [memberPeers, otherPeers] = [getInitialHosts(member), getInitialHosts(other)];
   const bothListPeers = memberPeers.length > 1 && otherPeers.length > 1;
-  return (
-    bothListPeers && !memberPeers.some((host) => otherPeers.some((peer) => isSameHost(peer, host)))
-  );
+  return bothListPeers && !memberPeers.some((host) => otherPeers.some((peer) => isSameHost(peer, host)));
 }
 
 /** True for a pod without an owner, and for a static pod, whose owner is only its Node. */
@@ -183,14 +167,8 @@ export function buildSelector(
     .filter((labels) => Object.keys(labels).length > 0)
     .map((matchLabels) => ({ matchLabels, matchExpressions: [NOT_A_JOB] }));
   return (
-    candidates.find(
-      (selector) => !otherPodLabels.some((labels) => matchesLabels(selector, labels)),
-    ) ??
-    narrowSelector(
-      candidates.at(-1) ?? { matchExpressions: [NOT_A_JOB] },
-      memberLabels,
-      otherPodLabels,
-    )
+    candidates.find((selector) => !otherPodLabels.some((labels) => matchesLabels(selector, labels))) ??
+    narrowSelector(candidates.at(-1) ?? { matchExpressions: [NOT_A_JOB] }, memberLabels, otherPodLabels)
   );
 }
 
@@ -206,13 +184,9 @@ function narrowSelector(
   const expressions = [...(matchExpressions ?? [])];
   // The selector must require at least one label to be present, or it would match unrelated pods that start later.
   let hasPositiveMatch = matchLabels !== undefined;
-  let remaining = otherPodLabels.filter((labels) =>
-    matchesLabels({ matchLabels, matchExpressions }, labels),
-  );
+  let remaining = otherPodLabels.filter((labels) => matchesLabels({ matchLabels, matchExpressions }, labels));
   for (const requirement of listRequirements(memberLabels, remaining)) {
-    const stillMatching = remaining.filter((labels) =>
-      matchesLabels({ matchExpressions: [requirement] }, labels),
-    );
+    const stillMatching = remaining.filter((labels) => matchesLabels({ matchExpressions: [requirement] }, labels));
     const isFirstPositive = !hasPositiveMatch && requirement.operator === 'In';
     if (stillMatching.length === remaining.length && !isFirstPositive) continue;
     expressions.push(requirement);
@@ -225,16 +199,9 @@ function narrowSelector(
 
 function listRequirements(memberLabels: readonly Labels[], otherPodLabels: readonly Labels[]) {
   const getValues = (key: string) => memberLabels.flatMap((labels) => labels[key] ?? []);
-  const sharedKeys = getStableKeys(memberLabels).filter(
-    (key) => getValues(key).length === memberLabels.length,
-  );
-  const otherPodsOnlyKeys = getStableKeys(otherPodLabels).filter(
-    (key) => getValues(key).length === 0,
-  );
-  return [
-    ...sharedKeys.map((key) => requireIn(key, getValues(key))),
-    ...otherPodsOnlyKeys.map(requireAbsent),
-  ];
+  const sharedKeys = getStableKeys(memberLabels).filter((key) => getValues(key).length === memberLabels.length);
+  const otherPodsOnlyKeys = getStableKeys(otherPodLabels).filter((key) => getValues(key).length === 0);
+  return [...sharedKeys.map((key) => requireIn(key, getValues(key))), ...otherPodsOnlyKeys.map(requireAbsent)];
 }
 
 function requireIn(key: string, values: readonly string[]): LabelRequirement {
@@ -254,9 +221,7 @@ const IDENTIFYING_LABEL =
  * replacement.
  */
 function getCommonLabels([first = {}, ...rest]: readonly Labels[]): Labels {
-  const common = getStableKeys([first]).filter((key) =>
-    rest.every((labels) => labels[key] === first[key]),
-  );
+  const common = getStableKeys([first]).filter((key) => rest.every((labels) => labels[key] === first[key]));
   return Object.fromEntries(common.map((key) => [key, first[key] ?? '']));
 }
 

@@ -37,10 +37,7 @@ export type ConnectionTestResult =
 export const NOT_TESTED: ConnectionTestResult = { kind: 'inconclusive', message: '' };
 
 /** Tries to connect to a cluster in the same way as an EtcdGuard with these `spec.members` would. */
-export type ConnectionTest = (
-  etcd: DiscoveredCluster,
-  members: MembersSpec,
-) => Promise<ConnectionTestResult>;
+export type ConnectionTest = (etcd: DiscoveredCluster, members: MembersSpec) => Promise<ConnectionTestResult>;
 
 const READ_TIMEOUT_MS = 5_000;
 
@@ -48,11 +45,7 @@ const READ_TIMEOUT_MS = 5_000;
  * Returns a connection test for an EtcdGuard with these labels. Each member has as long to answer as it would in a
  * review whose overall timeout is `timeoutMs`.
  */
-export function createConnectionTest(
-  reader: ClusterReader,
-  timeoutMs: number,
-  labels = {},
-): ConnectionTest {
+export function createConnectionTest(reader: ClusterReader, timeoutMs: number, labels = {}): ConnectionTest {
   return async ({ name, namespace, selector }, members) => {
     // Connections are cached by the guard's uid. With a random uid, no test closes the connection of another test.
     const metadata = { name, namespace, labels, uid: randomUUID(), resourceVersion: '0' };
@@ -64,9 +57,7 @@ export function createConnectionTest(
         message: `the connection can't be tested from here: ${cluster.failure}`,
       };
     }
-    const { view, answers } = await askMembers(cluster, timeoutMs).finally(() =>
-      cluster.etcd.close(),
-    );
+    const { view, answers } = await askMembers(cluster, timeoutMs).finally(() => cluster.etcd.close());
     return classifyAnswers(view, answers, cluster.endpoints);
   };
 }
@@ -108,9 +99,7 @@ export function classifyAnswers(
  * Any other voter without a pod may be running elsewhere.
  */
 function findAbsentVoters(members: readonly MemberView[]): readonly string[] {
-  const domains = members.flatMap((member) =>
-    member.pods.length > 0 ? splitHost(member).domain : [],
-  );
+  const domains = members.flatMap((member) => (member.pods.length > 0 ? splitHost(member).domain : []));
   return members
     .filter(({ learner, pods }) => !learner && pods.length === 0)
     .flatMap((member) => {
@@ -131,17 +120,11 @@ function splitHost({ peerUrls: [url = ''] }: MemberView) {
  * True if each pod is the only member of its own cluster. Cluster and member ids can't show this, because all etcds
  * started without peers get the same ids.
  */
-function areSeparateClusters(
-  answers: ReadonlyMap<string, Answer>,
-  endpoints: readonly MemberEndpoint[],
-) {
+function areSeparateClusters(answers: ReadonlyMap<string, Answer>, endpoints: readonly MemberEndpoint[]) {
   const byAddress = new Map<string | null, StatusAnswer>();
   for (const { pod, address } of endpoints) {
     const answer = answers.get(pod);
     if (answer?.kind === 'status') byAddress.set(address, answer);
   }
-  return (
-    byAddress.size > 1 &&
-    [...byAddress.values()].every(({ memberList }) => memberList?.length === 1)
-  );
+  return byAddress.size > 1 && [...byAddress.values()].every(({ memberList }) => memberList?.length === 1);
 }

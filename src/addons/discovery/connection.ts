@@ -20,9 +20,7 @@ export interface DiscoveredConnection {
 
 /** True if Secrets must be read to derive the member's connection settings. */
 export function needsSecrets(member: Member): boolean {
-  const isFromSecret = (member.container.envFrom ?? []).some(
-    ({ secretRef }) => secretRef !== undefined,
-  );
+  const isFromSecret = (member.container.envFrom ?? []).some(({ secretRef }) => secretRef !== undefined);
   return findClientUrl(member) === null || servesTls(member) || isFromSecret;
 }
 
@@ -48,8 +46,7 @@ export async function discoverConnection(
   // The members rejected the derived settings. Try plain HTTP, then the mounted certificates.
   for (const tls of [null, deriveTlsFromMounts(member, namespaceData)]) {
     const retry = await attempt(deriveConnection(member, namespaceData, tls));
-    if (retry.testResult.kind === 'reached' || retry.testResult.kind === 'separate-clusters')
-      return retry;
+    if (retry.testResult.kind === 'reached' || retry.testResult.kind === 'separate-clusters') return retry;
   }
   return firstAttempt;
 }

@@ -22,11 +22,7 @@ function usesTls({ settings: { getValue, isOn } }: ConfiguredContainer): boolean
 }
 
 /** Returns the command lines of the container's probes that run etcdctl, concatenated. */
-function getEtcdctlProbeArgs({
-  startupProbe,
-  livenessProbe,
-  readinessProbe,
-}: Container): readonly string[] {
+function getEtcdctlProbeArgs({ startupProbe, livenessProbe, readinessProbe }: Container): readonly string[] {
   return [startupProbe, livenessProbe, readinessProbe]
     .map((probe) => probe?.exec?.command ?? [])
     .filter((args) => args.some((arg) => arg.includes('etcdctl')))

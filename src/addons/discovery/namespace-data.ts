@@ -25,11 +25,7 @@ export interface NamespaceData {
 const MAX_CONFIG_MAPS = 16;
 
 /** Reads the ConfigMaps that these pods mount or take variables from. Skips unreadable ones. */
-export async function readConfigMaps(
-  reader: OptionalReader,
-  namespace: string,
-  pods: readonly Pod[],
-) {
+export async function readConfigMaps(reader: OptionalReader, namespace: string, pods: readonly Pod[]) {
   const configMaps = new Map<string, ObjectData>();
   const names = pods.flatMap((pod) => listConfigMapNames(pod).slice(0, MAX_CONFIG_MAPS));
   for (const name of new Set(names)) {
@@ -57,9 +53,7 @@ export async function readSecrets(
     }),
     ...(sizeLimit !== undefined && { sizeLimit }),
   });
-  return (
-    secrets && new Map(secrets.map(({ metadata, data }) => [metadata.name, decodeSecretData(data)]))
-  );
+  return secrets && new Map(secrets.map(({ metadata, data }) => [metadata.name, decodeSecretData(data)]));
 }
 
 function decodeSecretData(data: ObjectData = {}): ObjectData {
@@ -69,9 +63,7 @@ function decodeSecretData(data: ObjectData = {}): ObjectData {
 
 /** Returns the ConfigMaps and Secrets in one map, because etcd's config file can be in either. */
 export function getConfigSources({ configMaps, secrets }: NamespaceData): ConfigSources {
-  const secretEntries = [...(secrets ?? [])].map(
-    ([name, data]) => [`Secret/${name}`, data] as const,
-  );
+  const secretEntries = [...(secrets ?? [])].map(([name, data]) => [`Secret/${name}`, data] as const);
   return new Map([...configMaps, ...secretEntries]);
 }
 
@@ -91,9 +83,7 @@ export function findFileSource(
 ): KeySource | null {
   const path = configuredContainer.settings.getValue(option);
   const mounts = getMounts(configuredContainer.container, configuredContainer.object);
-  return path === null
-    ? null
-    : findMountedKey(path, mounts, (source) => mayExist(source, namespaceData));
+  return path === null ? null : findMountedKey(path, mounts, (source) => mayExist(source, namespaceData));
 }
 
 /** True if the key exists, or if its object could not be read. */
@@ -103,10 +93,7 @@ export function mayExist(source: KeySource, namespaceData: NamespaceData): boole
 }
 
 /** Returns all data of the key's Secret or ConfigMap, or undefined if it was not read. */
-export function getObjectData(
-  { kind, name }: KeySource,
-  namespaceData: NamespaceData,
-): ObjectData | undefined {
+export function getObjectData({ kind, name }: KeySource, namespaceData: NamespaceData): ObjectData | undefined {
   return (kind === 'Secret' ? namespaceData.secrets : namespaceData.configMaps)?.get(name);
 }
 
@@ -115,11 +102,6 @@ export function listAllKeys({ secrets, configMaps }: NamespaceData): readonly Ke
   return [...listKeys('ConfigMap', configMaps), ...listKeys('Secret', secrets ?? new Map())];
 }
 
-function listKeys(
-  kind: KeySource['kind'],
-  objects: ReadonlyMap<string, ObjectData>,
-): readonly KeySource[] {
-  return [...objects].flatMap(([name, data]) =>
-    Object.keys(data).map((key) => ({ kind, name, key })),
-  );
+function listKeys(kind: KeySource['kind'], objects: ReadonlyMap<string, ObjectData>): readonly KeySource[] {
+  return [...objects].flatMap(([name, data]) => Object.keys(data).map((key) => ({ kind, name, key })));
 }

@@ -39,8 +39,7 @@ const DISCOVERY_FLAGS = ['discovery', 'discovery-srv', 'discovery-endpoints'];
 export function startsStandalone(member: Member): boolean {
   const { container, settings } = member;
   const { getValue, unreadableConfigFile, isPartial } = settings;
-  const areSettingsKnown =
-    unreadableConfigFile === null && !isPartial && startsEtcdDirectly(container);
+  const areSettingsKnown = unreadableConfigFile === null && !isPartial && startsEtcdDirectly(container);
   if (!areSettingsKnown || DISCOVERY_FLAGS.some((name) => getValue(name) !== null)) return false;
   const cluster = getValue('initial-cluster');
   return cluster === null || ONE_MEMBER.test(cluster);

@@ -14,10 +14,7 @@ export interface SpecFragment<Spec = MembersSpec> {
 }
 
 /** Builds a complete fragment. */
-export function buildFragment<Spec>(
-  spec: Partial<Spec> = {},
-  ...notes: readonly string[]
-): SpecFragment<Spec> {
+export function buildFragment<Spec>(spec: Partial<Spec> = {}, ...notes: readonly string[]): SpecFragment<Spec> {
   return { spec, notes, incompleteReason: null };
 }
 
@@ -27,14 +24,11 @@ export function buildIncompleteFragment<Spec>(reason: string): SpecFragment<Spec
 }
 
 /** Merges fragments. The result has the reason of the first incomplete fragment, if there is one. */
-export function mergeFragments<Spec>(
-  ...fragments: readonly SpecFragment<Spec>[]
-): SpecFragment<Spec> {
+export function mergeFragments<Spec>(...fragments: readonly SpecFragment<Spec>[]): SpecFragment<Spec> {
   return {
     spec: Object.assign({}, ...fragments.map(({ spec }) => spec)),
     notes: fragments.flatMap(({ notes }) => notes),
-    incompleteReason:
-      fragments.find((fragment) => fragment.incompleteReason !== null)?.incompleteReason ?? null,
+    incompleteReason: fragments.find((fragment) => fragment.incompleteReason !== null)?.incompleteReason ?? null,
   };
 }
 
@@ -52,8 +46,6 @@ export function listReferencedObjects({ tls = {}, auth = {} }: MembersSpec) {
   };
 }
 
-function listUniqueNames(
-  ...keys: readonly ({ readonly name: string } | undefined)[]
-): readonly string[] {
+function listUniqueNames(...keys: readonly ({ readonly name: string } | undefined)[]): readonly string[] {
   return [...new Set(keys.flatMap((key) => key?.name ?? []))].toSorted();
 }

@@ -59,13 +59,8 @@ export function deriveTls(member: Member, namespaceData: NamespaceData): TlsFrag
  * Derives `spec.members.tls` from the mounted certificates, for pods that don't reveal their TLS
  * settings.
  */
-export function deriveTlsFromMounts(
-  { container, object }: Member,
-  namespaceData: NamespaceData,
-): TlsFragment {
-  const mounted = getMounts(container, object).flatMap(({ volume }) =>
-    listVolumeSources(volume.definition),
-  );
+export function deriveTlsFromMounts({ container, object }: Member, namespaceData: NamespaceData): TlsFragment {
+  const mounted = getMounts(container, object).flatMap(({ volume }) => listVolumeSources(volume.definition));
   const sources = listAllKeys(namespaceData).filter(({ kind, name }) =>
     mounted.some((candidate) => candidate.kind === kind && candidate.name === name),
   );
@@ -86,23 +81,14 @@ export function deriveTlsFromMounts(
  * Derives `spec.members.tls` from the settings of etcdctl in the pod, for when etcd's own settings
  * are unknown.
  */
-function deriveTlsFromEtcdctl(
-  etcdctl: ConfiguredContainer,
-  namespaceData: NamespaceData,
-): TlsFragment {
+function deriveTlsFromEtcdctl(etcdctl: ConfiguredContainer, namespaceData: NamespaceData): TlsFragment {
   const { getValue, isOn } = etcdctl.settings;
-  const [ca, cert, key] = ['cacert', 'cert', 'key'].map((option) =>
-    findFileSource(option, etcdctl, namespaceData),
-  );
-  const server = isOn('insecure-skip-tls-verify')
-    ? SELF_SIGNED
-    : ca && buildCaFragment(ca, namespaceData);
+  const [ca, cert, key] = ['cacert', 'cert', 'key'].map((option) => findFileSource(option, etcdctl, namespaceData));
+  const server = isOn('insecure-skip-tls-verify') ? SELF_SIGNED : ca && buildCaFragment(ca, namespaceData);
   const file = getValue('cert');
   const note = `client certificate from Secret ${cert?.name}, which etcdctl in its pods uses`;
   const client =
-    cert && key?.kind === 'Secret'
-      ? buildClientCertFragment(cert, key, note)
-      : buildFileNotInSecretFragment(file);
+    cert && key?.kind === 'Secret' ? buildClientCertFragment(cert, key, note) : buildFileNotInSecretFragment(file);
   return mergeFragments(
     server ?? buildFileNotInSecretFragment(getValue('cacert')),
     file === null ? buildFragment() : client,
@@ -121,13 +107,9 @@ function deriveClientCert(member: Member, namespaceData: NamespaceData): TlsFrag
   const parseOptionFile = (option: string) =>
     parseStoredCertificates(findFileSource(option, member, namespaceData), namespaceData);
   const authorities = parseOptionFile('trusted-ca-file');
-  if (namespaceData.secrets === null)
-    return useServerCertAsClient(member, namespaceData, 'Secrets');
-  if (authorities.length === 0)
-    return useServerCertAsClient(member, namespaceData, 'the CA that they trust');
-  const memberCertificates = ['cert-file', 'peer-cert-file'].flatMap((option) =>
-    parseOptionFile(option).slice(0, 1),
-  );
+  if (namespaceData.secrets === null) return useServerCertAsClient(member, namespaceData, 'Secrets');
+  if (authorities.length === 0) return useServerCertAsClient(member, namespaceData, 'the CA that they trust');
+  const memberCertificates = ['cert-file', 'peer-cert-file'].flatMap((option) => parseOptionFile(option).slice(0, 1));
   const names = member.settings.getValue('client-cert-allowed-hostname')?.split(',') ?? [];
   const { best, problems } = findClientCertificate(namespaceData, {
     authorities,
@@ -146,11 +128,7 @@ function deriveClientCert(member: Member, namespaceData: NamespaceData): TlsFrag
  * Falls back to the members' server certificate, which is usually valid for clients too. `unreadableSource` tells the
  * user what could not be read in the search for a client certificate.
  */
-function useServerCertAsClient(
-  member: Member,
-  namespaceData: NamespaceData,
-  unreadableSource: string,
-): TlsFragment {
+function useServerCertAsClient(member: Member, namespaceData: NamespaceData, unreadableSource: string): TlsFragment {
   const cert = findFileSource('cert-file', member, namespaceData);
   const key = findFileSource('key-file', member, namespaceData);
   if (cert === null || key?.kind !== 'Secret') {
@@ -173,9 +151,7 @@ function buildClientCertFragment(cert: KeySource, key: KeySource, note: string):
 }
 
 function toReference(source: KeySource) {
-  return source.kind === 'Secret'
-    ? { secret: toKeyReference(source) }
-    : { configMap: toKeyReference(source) };
+  return source.kind === 'Secret' ? { secret: toKeyReference(source) } : { configMap: toKeyReference(source) };
 }
 
 /** Finds the CA that verifies a member's certificate, and the server name to expect. */
@@ -197,10 +173,7 @@ function deriveServerTrust(member: Member, namespaceData: NamespaceData): TlsFra
 
 function buildCaFragment(ca: KeySource, namespaceData: NamespaceData): TlsFragment {
   const note = `Secret ${ca.name} also holds the CA's private key, which the guard could then read: put only the certificate into another Secret, and run init again`;
-  return buildFragment(
-    { ca: toReference(ca) },
-    ...(holdsCaPrivateKey(ca, namespaceData) ? [note] : []),
-  );
+  return buildFragment({ ca: toReference(ca) }, ...(holdsCaPrivateKey(ca, namespaceData) ? [note] : []));
 }
 
 /**
@@ -217,11 +190,9 @@ function findCaSource(member: Member, serverCert: KeySource | null, namespaceDat
     .filter((source) => mayExist(source, namespaceData));
   if (chain.length === 0) return likelySources[0];
   const sources = [...likelySources, ...listAllKeys(namespaceData)];
-  const hasSigned = (source: KeySource): boolean =>
-    isSignedBy(chain, parseStoredCertificates(source, namespaceData));
+  const hasSigned = (source: KeySource): boolean => isSignedBy(chain, parseStoredCertificates(source, namespaceData));
   return (
-    sources.find((source) => hasSigned(source) && !holdsCaPrivateKey(source, namespaceData)) ??
-    sources.find(hasSigned)
+    sources.find((source) => hasSigned(source) && !holdsCaPrivateKey(source, namespaceData)) ?? sources.find(hasSigned)
   );
 }
 

@@ -12,10 +12,7 @@ import { formatProblem } from './document.ts';
  * Gives a CLI command access to the EtcdGuards that these files define (`--guards FILE`). If the files are
  * invalid, throws a CommandError that lists every problem.
  */
-export async function openGuardFiles(
-  files: readonly string[],
-  namespace: string | null,
-): Promise<GuardAccess> {
+export async function openGuardFiles(files: readonly string[], namespace: string | null): Promise<GuardAccess> {
   const source = new FileSource(await loadGuards(files), {
     connect: connectForCommand,
     activeMs: getProcessActiveMs,

@@ -1,9 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import {
-  findCredentialProblem,
-  findTlsProblem,
-  decodeCredential,
-} from '../../kubernetes/connections/credentials.ts';
+import { findCredentialProblem, findTlsProblem, decodeCredential } from '../../kubernetes/connections/credentials.ts';
 import type { ConnectionSettings } from '../../etcd/types.ts';
 import { toUtf8 } from '../../text/decode.ts';
 import { getErrorCode } from '../../text/error.ts';

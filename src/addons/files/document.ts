@@ -1,11 +1,7 @@
 import { Composer, LineCounter, Parser, type Document } from 'yaml';
 import type { z } from 'zod';
 import { withDefaultPort } from '../../kubernetes/connections/address.ts';
-import {
-  findPasteArtifacts,
-  findIndentationTab,
-  type TextProblem,
-} from '../../text/paste-artifacts.ts';
+import { findPasteArtifacts, findIndentationTab, type TextProblem } from '../../text/paste-artifacts.ts';
 import { listSpecProblems, type SpecProblem } from '../../kubernetes/guards/spec-problems.ts';
 import { guardDocument } from './schema.ts';
 
@@ -64,9 +60,7 @@ export function parseGuards(file: string, text: string): ValidationResult<Number
     end = yamlDocument.range[2];
     const parseErrors = listSyntaxErrors(yamlDocument, text);
     const result =
-      parseErrors.length > 0
-        ? { specProblems: parseErrors.map(toProblem) }
-        : validateDocument(yamlDocument);
+      parseErrors.length > 0 ? { specProblems: parseErrors.map(toProblem) } : validateDocument(yamlDocument);
     if (result === null) continue;
     if ('guard' in result) {
       guards.push({ guard: result.guard, number });
@@ -74,9 +68,7 @@ export function parseGuards(file: string, text: string): ValidationResult<Number
     }
     const pasteArtifacts = findPasteArtifacts(text.slice(start, end));
     const specProblems = [
-      ...pasteArtifacts.map(({ offset, description }) =>
-        toProblem({ offset: start + offset, description }),
-      ),
+      ...pasteArtifacts.map(({ offset, description }) => toProblem({ offset: start + offset, description })),
       ...result.specProblems,
     ];
     problems.push(...specProblems.map((problem) => ({ file, document: number, ...problem })));
@@ -87,10 +79,7 @@ export function parseGuards(file: string, text: string): ValidationResult<Number
   return problems.length > 0 ? { problems } : { guards };
 }
 
-function listSyntaxErrors(
-  { errors }: Pick<Document.Parsed, 'errors'>,
-  text: string,
-): readonly TextProblem[] {
+function listSyntaxErrors({ errors }: Pick<Document.Parsed, 'errors'>, text: string): readonly TextProblem[] {
   const tabs = errors.flatMap((error) => findIndentationTab(text, error) ?? []);
   if (tabs.length > 0) return tabs.slice(0, MAX_SYNTAX_ERRORS);
   return errors
@@ -113,18 +102,13 @@ function validateDocument(
   if (content === null || content === undefined) return null;
   const result = guardDocument.safeParse(content);
   const specProblems = listSpecProblems(content, result.error?.issues ?? [], guardDocument);
-  return result.success && specProblems.length === 0
-    ? { guard: addDefaultPorts(result.data) }
-    : { specProblems };
+  return result.success && specProblems.length === 0 ? { guard: addDefaultPorts(result.data) } : { specProblems };
 }
 
 function addDefaultPorts(guard: GuardDocument): GuardDocument {
   const members = guard.spec.members;
   const addresses = Object.fromEntries(
-    Object.entries(members.addresses).map(([pod, address]) => [
-      pod,
-      withDefaultPort(address, members.port),
-    ]),
+    Object.entries(members.addresses).map(([pod, address]) => [pod, withDefaultPort(address, members.port)]),
   );
   return { ...guard, spec: { ...guard.spec, members: { ...members, addresses } } };
 }

@@ -4,12 +4,7 @@ import { startPolling, type Poller } from '../../concurrency/poll.ts';
 import { readText } from '../../text/decode.ts';
 import { getErrorCode } from '../../text/error.ts';
 import { readConnection } from './connection.ts';
-import {
-  parseGuards,
-  type ValidationResult,
-  type GuardDocument,
-  type Problem,
-} from './document.ts';
+import { parseGuards, type ValidationResult, type GuardDocument, type Problem } from './document.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 
 /** A guard from a file, with the certificates and credentials that it references loaded. */
@@ -78,11 +73,7 @@ const POLL_MS = 1_000;
  * Polls the guard files and the files that they reference every second, and reloads on a change.
  * Polling also detects the symlink swap that Kubernetes does when a ConfigMap or Secret changes.
  */
-export function watchGuardFiles(
-  files: readonly string[],
-  initial: Fingerprints,
-  events: GuardFileEvents,
-): Poller {
+export function watchGuardFiles(files: readonly string[], initial: Fingerprints, events: GuardFileEvents): Poller {
   let fingerprints = initial;
   /** The problems of the last load, as JSON. Null if that load succeeded. */
   let lastProblems: string | null = null;
@@ -115,18 +106,12 @@ function listReferencedFiles(document: GuardDocument): readonly string[] {
   );
 }
 
-async function addFingerprints(
-  files: readonly string[],
-  fingerprints: Fingerprints,
-): Promise<void> {
-  for (const file of files)
-    fingerprints.set(file, fingerprints.get(file) ?? (await readFingerprint(file)));
+async function addFingerprints(files: readonly string[], fingerprints: Fingerprints): Promise<void> {
+  for (const file of files) fingerprints.set(file, fingerprints.get(file) ?? (await readFingerprint(file)));
 }
 
 async function hasChanged(fingerprints: Fingerprints): Promise<boolean> {
-  const changes = [...fingerprints].map(
-    async ([file, previous]) => (await readFingerprint(file)) !== previous,
-  );
+  const changes = [...fingerprints].map(async ([file, previous]) => (await readFingerprint(file)) !== previous);
   return (await Promise.all(changes)).includes(true);
 }
 

@@ -15,11 +15,7 @@ import type { LoadedGuard } from './file-guards.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { matchesLabels } from '../../kubernetes/guards/label-selector.ts';
 import { MemoryLedger } from './memory-ledger.ts';
-import {
-  buildFactsFromName,
-  getTargetFacts,
-  isJobPod,
-} from '../../kubernetes/members/pod-facts.ts';
+import { buildFactsFromName, getTargetFacts, isJobPod } from '../../kubernetes/members/pod-facts.ts';
 
 /** If the event loop was busy for this long during a round, a member may have timed out although it answered. */
 const BUSY_THRESHOLD_MS = 1_000;
@@ -136,11 +132,8 @@ function buildFileGuard(
   };
   const ledger = previous?.ledger ?? new MemoryLedger();
   const hasSameSettings = isDeepStrictEqual(previous?.loaded.settings, loaded.settings);
-  const etcd =
-    previous !== null && hasSameSettings ? previous.etcd : context.connect(loaded.settings);
-  const pods = Object.entries(spec.members.addresses).map(([name, address]) =>
-    buildPodFacts(name, address),
-  );
+  const etcd = previous !== null && hasSameSettings ? previous.etcd : context.connect(loaded.settings);
+  const pods = Object.entries(spec.members.addresses).map(([name, address]) => buildPodFacts(name, address));
   const endpoints = pods.map(({ name, address }) => ({ pod: name, address }));
   const buildCurrentView = (answers: ReadonlyMap<string, Answer>): ClusterView => {
     const { reservations } = ledger.read(NO_POD);
@@ -166,16 +159,13 @@ function buildFileGuard(
           const release = ledger.reserve(pod ?? NO_POD, version, entry);
           return release === 'conflict' ? release : { release: async () => release() };
         },
-        confirmReservation: async () =>
-          ledger.confirm(pod ?? NO_POD, readAt) ? 'persisted' : 'conflict',
+        confirmReservation: async () => (ledger.confirm(pod ?? NO_POD, readAt) ? 'persisted' : 'conflict'),
         endReservations(answers, view) {
           // A reservation ends once its member has been silent and is healthy again. A member that timed out while this
           // process was busy may have been up all along, so counting it as silent would end its reservation too early.
           const allAnswered = ![...answers.values()].some(({ kind }) => kind === 'silent');
-          const isReliable =
-            allAnswered || context.activeMs() - activeMsAtStart < BUSY_THRESHOLD_MS;
-          const getMemberState =
-            ledger.size > 0 && isReliable ? classifyMembers(answers, pods, guard) : null;
+          const isReliable = allAnswered || context.activeMs() - activeMsAtStart < BUSY_THRESHOLD_MS;
+          const getMemberState = ledger.size > 0 && isReliable ? classifyMembers(answers, pods, guard) : null;
           const hasAnyEnded = getMemberState !== null && ledger.observe(readAt, getMemberState);
           context.onView(guard, hasAnyEnded ? buildCurrentView(answers) : view);
           return hasAnyEnded;
@@ -202,14 +192,11 @@ function classifyMembers(
 ): (pod: string) => 'silent' | 'healthy' | 'inconclusive' {
   const view = buildClusterView({ guard, pods, reservations: [] }, answers);
   const healthy = new Set(
-    view.members
-      .filter(({ learner, health }) => !learner && health === 'Healthy')
-      .flatMap((member) => member.pods),
+    view.members.filter(({ learner, health }) => !learner && health === 'Healthy').flatMap((member) => member.pods),
   );
   // If no member answers, etcd-guard's own network is the likelier cause, so no member counts as
   // silent.
-  const isNetworkUp =
-    answers.size === 1 || [...answers.values()].some(({ kind }) => kind === 'status');
+  const isNetworkUp = answers.size === 1 || [...answers.values()].some(({ kind }) => kind === 'status');
   return (pod) => {
     if (answers.get(pod)?.kind === 'silent') return isNetworkUp ? 'silent' : 'inconclusive';
     return healthy.has(pod) ? 'healthy' : 'inconclusive';

@@ -104,10 +104,7 @@ export class MemoryLedger {
    * round. A reservation is skipped if the round began before the reservation last allowed a deletion, or before its
    * member was seen silent.
    */
-  observe(
-    readAt: number,
-    getState: (pod: string) => 'silent' | 'healthy' | 'inconclusive',
-  ): boolean {
+  observe(readAt: number, getState: (pod: string) => 'silent' | 'healthy' | 'inconclusive'): boolean {
     const version = this.#version;
     for (const entry of this.#entries.values()) {
       if (readAt < (entry.silentAtTick ?? entry.reliedOnAtTick ?? entry.createdAtTick)) continue;
@@ -120,10 +117,7 @@ export class MemoryLedger {
     return this.#version !== version;
   }
 
-  #buildEntry(
-    pod: string,
-    { reason, handOffTo, gracePeriodSeconds }: NewReservation,
-  ): MemoryReservation {
+  #buildEntry(pod: string, { reason, handOffTo, gracePeriodSeconds }: NewReservation): MemoryReservation {
     const createdAtMs = performance.now();
     // The grace period can be negative. The API server then waits one second, which RESERVATION_TTL_MS covers.
     const graceMs = Math.max(0, gracePeriodSeconds ?? DEFAULT_GRACE_SECONDS) * 1000;

@@ -11,9 +11,7 @@ import {
 const DNS_LABEL = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/;
 
 /** Rejects file content pasted in place of a path, so that a key can't end up in the log. */
-const filePath = z
-  .string()
-  .regex(/^(?!-----BEGIN)[^\n\r\0]{1,4096}$/, 'must name a file, not hold its content');
+const filePath = z.string().regex(/^(?!-----BEGIN)[^\n\r\0]{1,4096}$/, 'must name a file, not hold its content');
 
 const fileTls = z
   .strictObject({

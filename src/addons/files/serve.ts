@@ -42,10 +42,7 @@ export async function serveFiles(files: readonly string[], context: Telemetry): 
     // There is no API server to store Events in. The log has the same information.
     recordEvent: () => undefined,
     start() {
-      tasks.push(
-        startPollingClusters(source),
-        reloadOnChange(files, fingerprints, { ...context, source }),
-      );
+      tasks.push(startPollingClusters(source), reloadOnChange(files, fingerprints, { ...context, source }));
     },
     close() {
       for (const task of tasks) task.stop();
@@ -88,32 +85,23 @@ function reloadOnChange(
     },
     onInvalid(problems) {
       metrics.recordReloadFailure('guards');
-      log.error(
-        { problems: problems.map(formatProblem) },
-        'the new guard files are unusable: keeping the old ones',
-      );
+      log.error({ problems: problems.map(formatProblem) }, 'the new guard files are unusable: keeping the old ones');
     },
   });
 }
 
 /** Builds the status page's data source for guards from files. */
-function buildStatusSource(
-  source: FileSource,
-  healthByGuard: WeakMap<Guard, OverallHealth>,
-): StatusSource {
+function buildStatusSource(source: FileSource, healthByGuard: WeakMap<Guard, OverallHealth>): StatusSource {
   return {
     observationsPerSecond: 20,
     listGuards: () =>
       source.guards.map(({ guard, overlappingGuards }) => ({
         namespace: guard.namespace,
         name: guard.name,
-        overallHealth:
-          overlappingGuards.length > 0 ? 'trouble' : (healthByGuard.get(guard) ?? 'unknown'),
+        overallHealth: overlappingGuards.length > 0 ? 'trouble' : (healthByGuard.get(guard) ?? 'unknown'),
       })),
     async observe(wanted) {
-      const fileGuard = source.guards.find(
-        ({ guard }) => toObjectKey(guard) === toObjectKey(wanted),
-      );
+      const fileGuard = source.guards.find(({ guard }) => toObjectKey(guard) === toObjectKey(wanted));
       return fileGuard === undefined ? null : observe(buildFileSnapshot(fileGuard), { source });
     },
   };

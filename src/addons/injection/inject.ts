@@ -42,11 +42,7 @@ interface FeatureResult extends InjectionResult {
 const NOTHING_TO_INJECT: FeatureResult = { operations: [], warnings: [], isApplied: false };
 
 /** Returns the operations that append to a list, which may be absent. */
-function append(
-  list: readonly unknown[] | undefined,
-  path: string,
-  added: readonly unknown[],
-): PatchOperation[] {
+function append(list: readonly unknown[] | undefined, path: string, added: readonly unknown[]): PatchOperation[] {
   if (added.length === 0) return [];
   if (list === undefined) return [{ op: 'add', path, value: added }];
   return added.map((value) => ({ op: 'add', path: `${path}/-`, value }));
@@ -67,8 +63,7 @@ export function inject({ metadata, spec }: Pod, injection: Injection): Injection
     injectReadinessGate(spec, injection.readinessGate, wasInjected),
     injectGracePeriod(spec, injection.terminationGracePeriodSeconds),
   ];
-  const label =
-    results.some(({ isApplied }) => isApplied) && !wasInjected ? addInjectedLabel(metadata) : [];
+  const label = results.some(({ isApplied }) => isApplied) && !wasInjected ? addInjectedLabel(metadata) : [];
   return {
     operations: [...results.flatMap(({ operations }) => operations), ...label],
     warnings: results.flatMap(({ warnings }) => warnings),
@@ -81,17 +76,11 @@ export function inject({ metadata, spec }: Pod, injection: Injection): Injection
  */
 function injectReadinessGate(spec: PodSpec, wanted: boolean, wasInjected: boolean): FeatureResult {
   if (!wanted) return NOTHING_TO_INJECT;
-  if (
-    spec.readinessGates?.some(({ conditionType }) => conditionType === IN_SYNC_CONDITION) === true
-  ) {
-    const warnings = wasInjected
-      ? []
-      : [`the pod already has the readiness gate ${IN_SYNC_CONDITION}`];
+  if (spec.readinessGates?.some(({ conditionType }) => conditionType === IN_SYNC_CONDITION) === true) {
+    const warnings = wasInjected ? [] : [`the pod already has the readiness gate ${IN_SYNC_CONDITION}`];
     return { operations: [], warnings, isApplied: true };
   }
-  const operations = append(spec.readinessGates, '/spec/readinessGates', [
-    { conditionType: IN_SYNC_CONDITION },
-  ]);
+  const operations = append(spec.readinessGates, '/spec/readinessGates', [{ conditionType: IN_SYNC_CONDITION }]);
   return { operations, warnings: [], isApplied: true };
 }
 
@@ -169,14 +158,10 @@ function planFile(file: InjectedFile, plan: MountPlan): Omit<FeatureResult, 'ope
     const conflict = `the pod already has another volume ${name}`;
     return { warnings: [`${conflict}: ConfigMap ${configMap} is not mounted`], isApplied: false };
   }
-  const containers = plan.containers.filter(
-    ({ isInitContainer }) => !isInitContainer || inInitContainers,
-  );
+  const containers = plan.containers.filter(({ isInitContainer }) => !isInitContainer || inInitContainers);
   // The containers in which the mount path is still free, and those in which something else has taken it.
   const free = containers.filter(({ definition }) => getMountPathUse(definition, file) === 'free');
-  const taken = containers.filter(
-    ({ definition }) => getMountPathUse(definition, file) === 'taken',
-  );
+  const taken = containers.filter(({ definition }) => getMountPathUse(definition, file) === 'taken');
   for (const { addedMounts } of free) addedMounts.push({ name, mountPath, readOnly: true });
   if (free.length > 0 && existingConfigMap === undefined) {
     plan.configMapsByVolume.set(name, configMap);
@@ -185,8 +170,7 @@ function planFile(file: InjectedFile, plan: MountPlan): Omit<FeatureResult, 'ope
   }
   const conflict = `${taken.map((container) => container.definition.name).join(', ')} already has something else at ${mountPath}`;
   return {
-    warnings:
-      taken.length === 0 ? [] : [`${conflict}: ConfigMap ${configMap} is not mounted there`],
+    warnings: taken.length === 0 ? [] : [`${conflict}: ConfigMap ${configMap} is not mounted there`],
     isApplied: taken.length < containers.length,
   };
 }

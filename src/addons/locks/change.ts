@@ -49,10 +49,7 @@ export interface Change {
 }
 
 /** Formats a resource the way locks name it: `pods`, `statefulsets.apps`. */
-export function formatResourceName({
-  group,
-  resource,
-}: Pick<ObjectLocation, 'group' | 'resource'>): string {
+export function formatResourceName({ group, resource }: Pick<ObjectLocation, 'group' | 'resource'>): string {
   return group === '' ? resource : `${resource}.${group}`;
 }
 
@@ -99,12 +96,7 @@ export function parseChange(requestId: string, request: Json): Change | null {
  * Subresources whose reviews include the whole object. Reviews of other subresources include an object of a different
  * kind, such as Scale.
  */
-const SUBRESOURCES_WITH_OBJECT: ReadonlySet<string> = new Set([
-  '',
-  'status',
-  'ephemeralcontainers',
-  'resize',
-]);
+const SUBRESOURCES_WITH_OBJECT: ReadonlySet<string> = new Set(['', 'status', 'ephemeralcontainers', 'resize']);
 
 /**
  * Subresources that locks ignore: a binding is part of creating a pod, and tokens and logs change

@@ -37,21 +37,17 @@ export const ESSENTIAL_REQUESTS: readonly EssentialRequest[] = [
     id: 'mirror',
     why: "the kubelet's mirror pod of a static pod, which runs whether or not the mirror is allowed",
     applies: (change) =>
-      isKubelet(change) &&
-      formatResourceName(change.location) === 'pods' &&
-      change.operation === 'CREATE',
+      isKubelet(change) && formatResourceName(change.location) === 'pods' && change.operation === 'CREATE',
   },
   {
     id: 'garbage',
     why: 'the garbage collector deletes objects whose owner is gone, and removes owner references and finalizers',
-    applies: (change) =>
-      isController(change, 'generic-garbage-collector') && isGarbageCollection(change),
+    applies: (change) => isController(change, 'generic-garbage-collector') && isGarbageCollection(change),
   },
   {
     id: 'namespace',
     why: 'the namespace controller empties a namespace that is being deleted',
-    applies: (change) =>
-      isController(change, 'namespace-controller') && change.operation === 'DELETE',
+    applies: (change) => isController(change, 'namespace-controller') && change.operation === 'DELETE',
   },
   {
     id: 'disruption',
@@ -62,9 +58,8 @@ export const ESSENTIAL_REQUESTS: readonly EssentialRequest[] = [
     id: 'endpoints',
     why: 'the EndpointSlice and Endpoints controllers track the pods, so that traffic reaches the right ones',
     applies: (change) =>
-      ['endpoints', 'endpointslices.discovery.k8s.io'].includes(
-        formatResourceName(change.location),
-      ) && ENDPOINT_CONTROLLERS.some((name) => isController(change, name)),
+      ['endpoints', 'endpointslices.discovery.k8s.io'].includes(formatResourceName(change.location)) &&
+      ENDPOINT_CONTROLLERS.some((name) => isController(change, name)),
   },
   {
     id: 'volume',
@@ -77,8 +72,7 @@ export const ESSENTIAL_REQUESTS: readonly EssentialRequest[] = [
   {
     id: 'finalizers',
     why: 'a controller removes its finalizer from a terminating object',
-    applies: (change) =>
-      change.before?.terminating === true && isControlPlane(change) && keepsLabels(change),
+    applies: (change) => change.before?.terminating === true && isControlPlane(change) && keepsLabels(change),
   },
 ];
 
@@ -87,11 +81,7 @@ export function isEssential(change: ChangeWithOldObject): boolean {
   return ESSENTIAL_REQUESTS.some((essential) => essential.applies(change));
 }
 
-const ENDPOINT_CONTROLLERS = [
-  'endpoint-controller',
-  'endpointslice-controller',
-  'endpointslicemirroring-controller',
-];
+const ENDPOINT_CONTROLLERS = ['endpoint-controller', 'endpointslice-controller', 'endpointslicemirroring-controller'];
 
 /**
  * True if the user has a node's credentials. The group is checked too, because the name alone
@@ -112,9 +102,7 @@ function isController({ user }: Change, name: string): boolean {
 
 function isControlPlane({ user }: Change): boolean {
   return (
-    user.name.startsWith(KUBE_SYSTEM_ACCOUNT_PREFIX) ||
-    user.name === CONTROLLER_MANAGER ||
-    user.name === SCHEDULER
+    user.name.startsWith(KUBE_SYSTEM_ACCOUNT_PREFIX) || user.name === CONTROLLER_MANAGER || user.name === SCHEDULER
   );
 }
 

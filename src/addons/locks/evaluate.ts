@@ -1,8 +1,4 @@
-import {
-  matchesLabels,
-  formatSelector,
-  type LabelSelector,
-} from '../../kubernetes/guards/label-selector.ts';
+import { matchesLabels, formatSelector, type LabelSelector } from '../../kubernetes/guards/label-selector.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { formatDenial, type Advice } from '../../text/denial.ts';
 import { formatResourceName, type Change, type ObjectFacts } from './change.ts';
@@ -60,18 +56,12 @@ export interface LockVerdict {
  * An update is matched by both its old and its new labels, so relabelling can't move an object out
  * of a lock or into one.
  */
-export function evaluateChange(
-  change: ChangeWithOldObject,
-  locks: readonly Lock[],
-  nowMs: number,
-): LockVerdict {
+export function evaluateChange(change: ChangeWithOldObject, locks: readonly Lock[], nowMs: number): LockVerdict {
   const matching = locks
     .filter((lock) => mayApply(lock, change, nowMs) && matchesChange(lock, change))
     .toSorted((a, b) => (a.name < b.name ? -1 : 1));
   if (matching.length === 0) return allow('NotLocked');
-  const violated = matching.filter(
-    (lock) => !lock.exclusive.some((actor) => matchesCaller(actor, change)),
-  );
+  const violated = matching.filter((lock) => !lock.exclusive.some((actor) => matchesCaller(actor, change)));
   const [first] = violated;
   if (first === undefined) return allow('Exclusive', matching);
   if (isEssential(change)) return allow('Essential', matching);
@@ -112,9 +102,7 @@ export function allow(reason: LockVerdict['reason'], locks: readonly Lock[] = []
 
 function matchesChange(lock: Lock, change: ChangeWithOldObject): boolean {
   const versions: readonly (ObjectFacts | null)[] = [change.before, change.after];
-  return versions.some(
-    (version) => version !== null && matchesLabels(lock.selector, version.labels),
-  );
+  return versions.some((version) => version !== null && matchesLabels(lock.selector, version.labels));
 }
 
 function matchesCaller(actor: Actor, { user }: Change): boolean {
@@ -128,23 +116,17 @@ function matchesCaller(actor: Actor, { user }: Change): boolean {
 function describeDenial(lock: Lock, { operation, location }: Change): string {
   const { namespace, name, selector, problem } = lock;
   const problemNote = `part of the lock can't be read (${toSingleLine(problem ?? '')}): correct or delete it`;
-  const notes = [toSingleLine(lock.reason), problem === null ? '' : problemNote].filter(
-    (note) => note !== '',
-  );
+  const notes = [toSingleLine(lock.reason), problem === null ? '' : problemNote].filter((note) => note !== '');
   const restriction = `${describeActors(lock)} ${operation} ${formatResourceName(location)} here`;
-  return [
-    `denied by ExclusiveLock ${namespace}/${name} (${formatSelector(selector)}): ${restriction}`,
-    ...notes,
-  ].join('; ');
+  return [`denied by ExclusiveLock ${namespace}/${name} (${formatSelector(selector)}): ${restriction}`, ...notes].join(
+    '; ',
+  );
 }
 
 function buildAdvice({ name, namespace, untilMs }: Lock): readonly Advice[] {
   const wait = untilMs === null ? '' : `, or wait until ${new Date(untilMs).toISOString()}`;
   const deleteCommand = `kubectl delete exclusivelock ${name} -n ${namespace}`;
-  return [
-    [`ask whoever set the lock${wait}`],
-    ['override (ends the lock for everybody)', deleteCommand],
-  ];
+  return [[`ask whoever set the lock${wait}`], ['override (ends the lock for everybody)', deleteCommand]];
 }
 
 function describeActors({ exclusive }: Lock): string {

@@ -1,8 +1,4 @@
-import {
-  nullIfUnreadable,
-  type KubernetesApi,
-  type KubernetesObject,
-} from '../../kubernetes/api/api.ts';
+import { nullIfUnreadable, type KubernetesApi, type KubernetesObject } from '../../kubernetes/api/api.ts';
 import { formatSelector } from '../../kubernetes/guards/label-selector.ts';
 import { parseLock, getRawStatus, getLockResource } from './cluster/resource.ts';
 import { formatActors } from './cluster/status.ts';

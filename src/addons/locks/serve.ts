@@ -30,7 +30,5 @@ export function serveKubernetes(context: AddOnContext): RunningAddOn {
 
 /** Returns the warning for an ExclusiveLock that is written while locks are not enforced. Null for other kinds. */
 function warnIfLock({ kind }: Json): string | null {
-  return kind === 'ExclusiveLock'
-    ? `the lock has no effect: ${describeInstallStep('exclusive-locks')}`
-    : null;
+  return kind === 'ExclusiveLock' ? `the lock has no effect: ${describeInstallStep('exclusive-locks')}` : null;
 }

@@ -45,19 +45,14 @@ function truncate(text: string, maxLength: number): string {
 }
 
 /** Returns the decisions that match the query, in their original order. */
-export function filterDecisions(
-  decisions: readonly LoggedDecision[],
-  query: PageQuery,
-): readonly LoggedDecision[] {
+export function filterDecisions(decisions: readonly LoggedDecision[], query: PageQuery): readonly LoggedDecision[] {
   const { decision, reason, dryRun } = query;
   return decisions.filter(
     (entry) =>
       (decision === '' || entry.decision === decision) &&
       (reason === '' || entry.reason === reason) &&
       (dryRun === '' || entry.dryRun === (dryRun === 'yes')) &&
-      (entry.guard === null
-        ? query.guard === '' && query.search === ''
-        : matchesQuery(entry.guard, query)),
+      (entry.guard === null ? query.guard === '' && query.search === '' : matchesQuery(entry.guard, query)),
   );
 }
 
@@ -67,11 +62,9 @@ const CAPTION = 'The last decisions of this replica, newest first';
 /** Renders the filtered decisions. `totalCount` is the count before filtering. */
 export function renderDecisionTable(filtered: readonly LoggedDecision[], totalCount: number): Html {
   const [newest] = filtered;
-  const emptyText =
-    totalCount === 0 ? 'None yet.' : `None of the last ${totalCount} matches the filter.`;
+  const emptyText = totalCount === 0 ? 'None yet.' : `None of the last ${totalCount} matches the filter.`;
   // The page's script announces this text to screen readers when it changes.
-  const announcement =
-    newest && `${formatOperation(newest)} of ${newest.pod}: ${newest.decision}, ${newest.reason}.`;
+  const announcement = newest && `${formatOperation(newest)} of ${newest.pod}: ${newest.decision}, ${newest.reason}.`;
   return html`<div
     class="scrolls"
     id="decisions"
@@ -98,9 +91,7 @@ function renderRow(entry: LoggedDecision): Html {
         >`
       }
     </th>
-    <td role="cell">
-      ${formatOperation(entry)}${entry.dryRun && html` <span class="flag">dry run</span>`}
-    </td>
+    <td role="cell">${formatOperation(entry)}${entry.dryRun && html` <span class="flag">dry run</span>`}</td>
     <td role="cell">${renderVerdictBadge(entry.decision, entry.reason)}</td>
     <td role="cell" class="message" dir="auto">${entry.message}</td>
   </tr>`;

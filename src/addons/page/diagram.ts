@@ -21,26 +21,16 @@ interface Point {
  * Renders the cluster as SVG, with voters around the leader and learners below. Screen readers announce the diagram as
  * one image, labelled with `description`. The details are in the table next to the diagram.
  */
-export function renderDiagram(
-  rows: readonly PodRow[],
-  description: { id: string; text: string },
-): Html {
+export function renderDiagram(rows: readonly PodRow[], description: { id: string; text: string }): Html {
   const leader = rows.find(({ role }) => role === 'Leader') ?? null;
-  const voters = rows
-    .filter((row) => row !== leader && row.role !== 'Learner')
-    .slice(0, MAX_VOTERS);
+  const voters = rows.filter((row) => row !== leader && row.role !== 'Learner').slice(0, MAX_VOTERS);
   const learners = rows.filter(({ role }) => role === 'Learner').slice(0, MAX_LEARNERS);
   const centre = { x: CENTRE_X, y: voters.length > 2 ? TOP_Y + ROW_HEIGHT : TOP_Y };
   const points = layOutVoters(centre, voters.length);
   const bottom = Math.max(centre.y, ...points.map(({ y }) => y)) + 62;
   const height = learners.length > 0 ? bottom + ROW_HEIGHT + 20 : bottom;
   const drawnCount = voters.length + learners.length + (leader === null ? 0 : 1);
-  return html`<svg
-    class="cluster"
-    viewBox="0 0 ${WIDTH} ${height}"
-    role="img"
-    aria-labelledby="${description.id}"
-  >
+  return html`<svg class="cluster" viewBox="0 0 ${WIDTH} ${height}" role="img" aria-labelledby="${description.id}">
     <title id="${description.id}">${description.text}</title>
     ${leader !== null && voters.map((row, index) => renderLink(row, centre, points[index] ?? centre))}
     ${leader === null ? renderNoLeader(centre) : renderMember(leader, centre)}
@@ -55,8 +45,7 @@ export function renderDiagram(
  * leader.
  */
 function layOutVoters({ x, y }: Point, count: number): readonly Point[] {
-  const ellipseStartAngle =
-    count % 2 === 1 && count > 1 ? -Math.PI / 2 : Math.PI / Math.max(count, 1);
+  const ellipseStartAngle = count % 2 === 1 && count > 1 ? -Math.PI / 2 : Math.PI / Math.max(count, 1);
   const startAngle = count <= 2 ? Math.PI : ellipseStartAngle;
   return Array.from({ length: count }, (_, index) => {
     const angle = startAngle + (2 * Math.PI * index) / count;
@@ -68,25 +57,16 @@ function layOutVoters({ x, y }: Point, count: number): readonly Point[] {
 }
 
 function renderLink({ health }: PodRow, from: Point, to: Point): Html {
-  return html`<line
-    class="link ${health}"
-    x1="${from.x}"
-    y1="${from.y}"
-    x2="${to.x}"
-    y2="${to.y}"
-  />`;
+  return html`<line class="link ${health}" x1="${from.x}" y1="${from.y}" x2="${to.x}" y2="${to.y}" />`;
 }
 
 function renderNoLeader({ x, y }: Point): Html {
   return html`<g transform="translate(${x} ${y})"
-    ><circle class="no-leader" r="25" /><text class="label" y="-2">no</text
-    ><text class="label" y="12">leader</text></g
+    ><circle class="no-leader" r="25" /><text class="label" y="-2">no</text><text class="label" y="12">leader</text></g
   >`;
 }
 
-const CROWN = trustMarkup(
-  '<path class="crown" d="M-13 -29 L-15 -43 L-7 -36 L0 -46 L7 -36 L15 -43 L13 -29 Z"/>',
-);
+const CROWN = trustMarkup('<path class="crown" d="M-13 -29 L-15 -43 L-7 -36 L0 -46 L7 -36 L15 -43 L13 -29 Z"/>');
 
 /** Icons that differ by shape as well as by colour: a check, an exclamation mark, a question mark. */
 const HEALTH_ICONS: Readonly<Record<PodRow['health'], Html>> = {
@@ -127,7 +107,5 @@ function renderLearners(learners: readonly PodRow[], y: number): Html {
 /** Truncates a name at the start, because the end distinguishes the pods of a StatefulSet. */
 function shortenName(name: string): string {
   const letters = Array.from(name);
-  return letters.length <= MAX_LABEL_LENGTH
-    ? name
-    : `…${letters.slice(1 - MAX_LABEL_LENGTH).join('')}`;
+  return letters.length <= MAX_LABEL_LENGTH ? name : `…${letters.slice(1 - MAX_LABEL_LENGTH).join('')}`;
 }

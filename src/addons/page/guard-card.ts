@@ -4,11 +4,7 @@ import { formatStatusColumns } from '../../status/cluster-status.ts';
 import type { Observation, ListedGuard } from '../../status/observation.ts';
 import { describeDeletionProtection } from '../../status/deletion-protection.ts';
 import { describeProblems } from '../../status/problems.ts';
-import {
-  describeWeaknesses,
-  getOverallHealth,
-  type OverallHealth,
-} from '../../status/weaknesses.ts';
+import { describeWeaknesses, getOverallHealth, type OverallHealth } from '../../status/weaknesses.ts';
 import { html, type Html, renderTable } from './html.ts';
 import type { ObservationResult } from './observation-cache.ts';
 import { renderDiagram } from './diagram.ts';
@@ -44,9 +40,7 @@ function renderUncachedCard(guard: ListedGuard, lastResult: ObservationResult | 
   >
     <header>
       <h3 id="${id}-name">
-        <a href="${formatGuardQuery(key)}"
-          ><bdi>${guard.namespace}</bdi>/<bdi>${guard.name}</bdi></a
-        >
+        <a href="${formatGuardQuery(key)}"><bdi>${guard.namespace}</bdi>/<bdi>${guard.name}</bdi></a>
       </h3>
       <p class="health-badge ${health}">${HEALTH_LABELS[health]}</p>
     </header>
@@ -99,13 +93,8 @@ function buildObservedContent(observation: Observation): CardContent {
   const rows = buildRows(observation);
   const [stateText, deletableText] = buildHeadline(observation, rows);
   const description = { id: `guard-${key}-picture`, text: `Cluster ${key}. ${stateText}` };
-  const columns = formatStatusColumns(
-    observation.status,
-    observation.view?.leader.kind === 'leaderless',
-  );
-  const details = html`<p class="aside">
-      ${columns.map(([title, value]) => `${title}: ${value}`).join(' · ')}
-    </p>
+  const columns = formatStatusColumns(observation.status, observation.view?.leader.kind === 'leaderless');
+  const details = html`<p class="aside">${columns.map(([title, value]) => `${title}: ${value}`).join(' · ')}</p>
     ${describeDeletionProtection(observation.status).map((text) => html`<p class="aside">${text}</p>`)}
     ${listNotes(observation).map((note) => html`<p class="note">${note}</p>`)}
     ${
@@ -116,9 +105,7 @@ function buildObservedContent(observation: Observation): CardContent {
     }`;
   // A cluster that appears healthy but cannot be verified also needs attention.
   const needsAttention =
-    observation.status.conditions.some(
-      ({ type, status }) => type === 'Accepted' && status === 'False',
-    ) ||
+    observation.status.conditions.some(({ type, status }) => type === 'Accepted' && status === 'False') ||
     describeProblems(observation.status).length > 0 ||
     describeWeaknesses(observation.status).length > 0 ||
     observation.protectionGap !== null ||
@@ -158,10 +145,7 @@ function renderPodTable(key: string, observation: Observation, rows: readonly Po
 }
 
 function renderPodRow(key: string, row: PodRow, observation: Observation): Html {
-  const flags = [
-    row.verdict?.terminating === true && 'Terminating',
-    row.verdict?.reserved === true && 'Reserved',
-  ];
+  const flags = [row.verdict?.terminating === true && 'Terminating', row.verdict?.reserved === true && 'Reserved'];
   return html`<tr role="row" id="pod-${key}/${row.name}">
     <th scope="row" role="rowheader"><bdi>${row.name}</bdi></th>
     <td role="cell">
@@ -175,12 +159,10 @@ function renderPodRow(key: string, row: PodRow, observation: Observation): Html 
 
 function renderVerdictCell({ verdict, name }: PodRow, observation: Observation): Html {
   const { policy } = observation.guard;
-  if (verdict === null)
-    return html`<span class="lag">No pod is known that could be deleted.</span>`;
+  if (verdict === null) return html`<span class="lag">No pod is known that could be deleted.</span>`;
   const { decision, reason, message } = verdict;
   const handsOffOnDrain =
-    reason === 'LeaderProtected' &&
-    (policy.leader === 'HandOff' || policy.handOff.includes('Evictions'));
+    reason === 'LeaderProtected' && (policy.leader === 'HandOff' || policy.handOff.includes('Evictions'));
   return html`${renderVerdictBadge(decision, reason)}
     <p>
       ${describeReason(verdict, observation)}${handsOffOnDrain && ' For kubectl drain, etcd-guard moves leadership away first, if it can.'}

@@ -14,15 +14,12 @@ export class Html {
 }
 
 /** A value allowed in a template. Null, undefined and false render as nothing. */
-type Interpolated =
-  Html | string | number | bigint | null | undefined | false | readonly Interpolated[];
+type Interpolated = Html | string | number | bigint | null | undefined | false | readonly Interpolated[];
 
 /** A template tag that escapes every value except Html. Attribute values must be quoted. */
 export function html(strings: TemplateStringsArray, ...parts: readonly Interpolated[]): Html {
   // Strip indentation, which makes up half of a template's size.
-  const pieces = strings.map(
-    (text, index) => text.replaceAll(/\n\s*/g, '\n') + toMarkup(parts[index]),
-  );
+  const pieces = strings.map((text, index) => text.replaceAll(/\n\s*/g, '\n') + toMarkup(parts[index]));
   return new Html(pieces.join(''));
 }
 

@@ -11,8 +11,7 @@ import type { PodRow } from './rows.ts';
 export const SHORT_REASONS: Readonly<Record<Reason, string>> = {
   NotGuarded: 'No guard selects it.',
   AlreadyGoing: 'It is being deleted already.',
-  Suspended:
-    'Its etcd is being shut down (spec.suspend or policy.shutdown), so nothing is checked.',
+  Suspended: 'Its etcd is being shut down (spec.suspend or policy.shutdown), so nothing is checked.',
   NotRunningHere: 'No etcd member runs in it.',
   PreconditionStale: 'The request is for an earlier pod of that name.',
   BreakGlass: 'It has the break-glass annotation, so nothing is checked.',
@@ -45,9 +44,7 @@ const HEALTH_LABELS = { Healthy: 'Healthy', Unhealthy: 'Not healthy', Unknown: '
 
 /** Returns `Healthy`, or the health state with its cause. */
 export function formatHealth({ health, unhealthyReason }: PodRow): string {
-  return unhealthyReason === null
-    ? HEALTH_LABELS[health]
-    : `${HEALTH_LABELS[health]}: ${unhealthyReason}`;
+  return unhealthyReason === null ? HEALTH_LABELS[health] : `${HEALTH_LABELS[health]}: ${unhealthyReason}`;
 }
 
 /** Returns the member's role for display. */
@@ -89,21 +86,16 @@ function describeCluster({ failure, view, answers }: Observation, rows: readonly
   if (failure !== null) return `Its etcd can't be asked: ${failure}.`;
   if (view === null) return 'Its etcd was not asked.';
   if (rows.length === 0) return 'No pod matches its selector.';
-  if (view.memberListState === 'conflicting')
-    return `${capitalize(describeSeveralClusters(answers).cause)}.`;
+  if (view.memberListState === 'conflicting') return `${capitalize(describeSeveralClusters(answers).cause)}.`;
   if (view.leader.kind === 'leaderless') return 'No leader: the members that answer report none.';
-  if (view.memberListState === 'no-quorum')
-    return 'Too few members answer to tell the state of the cluster.';
+  if (view.memberListState === 'no-quorum') return 'Too few members answer to tell the state of the cluster.';
   const counts = `${view.healthyVoters} of ${view.voters} voters are healthy, ${getQuorumSize(view.expectedVoters)} are needed.`;
   if (view.leader.kind === 'unclear') return `There is no confirmed leader. ${counts}`;
   const leader = rows.find(({ role }) => role === 'Leader')?.name ?? 'A member in no known pod';
   return `${leader} leads. ${counts}`;
 }
 
-function describeDeletablePods(
-  { guard, protectionGap }: Observation,
-  rows: readonly PodRow[],
-): string {
+function describeDeletablePods({ guard, protectionGap }: Observation, rows: readonly PodRow[]): string {
   if (guard.suspended === true) {
     return 'It is being shut down (spec.suspend): any of its pods may be deleted.';
   }
@@ -111,17 +103,12 @@ function describeDeletablePods(
     return 'These pods are not protected now: each of them would be deleted, even if etcd needs it.';
   }
   const leavingRows = rows.filter(isTerminatingOrReserved);
-  const deletable = rows.filter(
-    (row) => row.verdict?.decision === 'allow' && !isTerminatingOrReserved(row),
-  );
+  const deletable = rows.filter((row) => row.verdict?.decision === 'allow' && !isTerminatingOrReserved(row));
   const terminatingNote =
-    leavingRows.length === 0
-      ? ''
-      : ` Being deleted already, or about to be: ${formatPodNames(leavingRows)}.`;
+    leavingRows.length === 0 ? '' : ` Being deleted already, or about to be: ${formatPodNames(leavingRows)}.`;
   if (deletable.length === 0)
     return `No ${leavingRows.length === 0 ? '' : 'other '}pod may be deleted now.${terminatingNote}`;
-  if (deletable.length === 1)
-    return `Only ${formatPodNames(deletable)} may be deleted now.${terminatingNote}`;
+  if (deletable.length === 1) return `Only ${formatPodNames(deletable)} may be deleted now.${terminatingNote}`;
   return `One of these may be deleted now: ${formatPodNames(deletable)}. Then check again.${terminatingNote}`;
 }
 

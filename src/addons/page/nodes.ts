@@ -23,9 +23,7 @@ export interface NodeDrainVerdict {
 export function groupByNode(observations: readonly Observation[]): readonly NodeDrainVerdict[] {
   const entries = observations.flatMap(({ guard, pods }) =>
     pods.flatMap(({ pod, node, drain }) =>
-      node === null || drain === null
-        ? []
-        : [{ node, podVerdict: { guard: toObjectKey(guard), pod, ...drain } }],
+      node === null || drain === null ? [] : [{ node, podVerdict: { guard: toObjectKey(guard), pod, ...drain } }],
     ),
   );
   return [...Map.groupBy(entries, ({ node }) => node)]
@@ -54,8 +52,7 @@ function renderNodesSection(nodes: readonly NodeDrainVerdict[]): Html {
   return html`<section aria-labelledby="nodes-title">
     <h2 id="nodes-title">Nodes</h2>
     <p class="aside">
-      Covers the guards above. Each node is judged alone: to check draining several nodes in order,
-      see
+      Covers the guards above. Each node is judged alone: to check draining several nodes in order, see
       <code>${formatGuardCommand('check node/NAME node/NAME')}</code>.
     </p>
     <div class="scrolls" role="region" aria-labelledby="nodes-title" tabindex="0">

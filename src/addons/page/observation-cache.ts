@@ -116,10 +116,7 @@ export class ObservationCache {
   async #waitForRateLimit(): Promise<void> {
     const now = performance.now();
     const { observationsPerSecond } = this.#source;
-    const startAt = Math.max(
-      now,
-      (this.#startTimes.at(-observationsPerSecond) ?? -Infinity) + SECOND_MS,
-    );
+    const startAt = Math.max(now, (this.#startTimes.at(-observationsPerSecond) ?? -Infinity) + SECOND_MS);
     this.#startTimes = [...this.#startTimes, startAt].slice(-observationsPerSecond);
     if (startAt > now) await new Promise((resolve) => setTimeout(resolve, startAt - now).unref());
   }

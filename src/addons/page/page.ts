@@ -20,8 +20,7 @@ interface PageFrame extends Pick<PageContext, 'version' | 'replica'> {
 /** The parts of the page that update live, by element id. */
 export type LiveParts = Readonly<Record<'summary' | 'guards' | 'nodes' | 'decisions', Html>>;
 
-const toCspHash = (text: string): string =>
-  `'sha256-${createHash('sha256').update(text).digest('base64')}'`;
+const toCspHash = (text: string): string => `'sha256-${createHash('sha256').update(text).digest('base64')}'`;
 
 /** Allows only the page's own style, script and icon, and forbids framing. */
 export const CONTENT_SECURITY_POLICY = [
@@ -63,8 +62,7 @@ export function renderPage(
             <p>Keeps etcd pods from being deleted while they lead or are needed for the quorum.</p>
           </div>
           <p class="live" id="live" data-state="static">
-            <span class="mark" aria-hidden="true"></span
-            ><span id="live-status">As of ${renderTime(Date.now())}</span>
+            <span class="mark" aria-hidden="true"></span><span id="live-status">As of ${renderTime(Date.now())}</span>
           </p>
         </header>
         <main>
@@ -90,17 +88,15 @@ export function renderPage(
               ${renderDecisionForm(query)}
             </div>
             <p class="aside">
-              The last ${MAX_DECISIONS} that this replica (<bdi>${replica}</bdi>) made about guarded
-              pods since it started; other replicas have their own. What all of them decided is in
-              their logs and metrics.
+              The last ${MAX_DECISIONS} that this replica (<bdi>${replica}</bdi>) made about guarded pods since it
+              started; other replicas have their own. What all of them decided is in their logs and metrics.
             </p>
             ${decisions}
           </section>
         </main>
         <footer class="bottom">
           <nav aria-label="Elsewhere on this port">
-            <a href="metrics">Metrics</a
-            ><a href="api/status${formatQuery(query)}">This page as JSON</a
+            <a href="metrics">Metrics</a><a href="api/status${formatQuery(query)}">This page as JSON</a
             ><a href="readyz">Readiness</a><a href="healthz">Health</a>
           </nav>
           <p>Read-only. Replica <bdi>${replica}</bdi>.</p>
@@ -118,14 +114,14 @@ function buildPageUrl(query: PageQuery): string {
 const EXPLANATION = html`<details class="explanation">
   <summary>How to read this</summary>
   <p>
-    etcd keeps the same data on several <em>members</em>, each in a pod. One of them <em>leads</em>,
-    the others <em>follow</em>. The cluster works as long as more than half of the
-    <em>voters</em> are healthy: that number is the <em>quorum</em>. <em>Learners</em> don't vote.
+    etcd keeps the same data on several <em>members</em>, each in a pod. One of them <em>leads</em>, the others
+    <em>follow</em>. The cluster works as long as more than half of the <em>voters</em> are healthy: that number is the
+    <em>quorum</em>. <em>Learners</em> don't vote.
   </p>
   <p>
-    “May it be deleted now?” is what etcd-guard would answer to a <code>kubectl delete pod</code> at
-    the time shown below the table: it has asked the members themselves. <em>Reserved</em> means
-    that a deletion was allowed a moment ago, so that the pod counts as gone already.
+    “May it be deleted now?” is what etcd-guard would answer to a <code>kubectl delete pod</code> at the time shown
+    below the table: it has asked the members themselves. <em>Reserved</em> means that a deletion was allowed a moment
+    ago, so that the pod counts as gone already.
   </p>
 </details>`;
 
@@ -173,10 +169,7 @@ function renderHiddenInputs(query: PageQuery): readonly Html[] {
 function renderSelect(name: string, selected: string, values: readonly string[]): Html {
   return html`<select name="${name}">
     <option value="">any</option>
-    ${values.map(
-      (value) =>
-        html`<option${trustMarkup(value === selected ? ' selected' : '')}>${value}</option>`,
-    )}
+    ${values.map((value) => html`<option${trustMarkup(value === selected ? ' selected' : '')}>${value}</option>`)}
   </select>`;
 }
 
@@ -187,27 +180,19 @@ export function renderGuardList(
   getLastResult: (guard: ListedGuard) => ObservationResult | null,
 ): Html {
   return html`<div id="guards">
-    <div class="guards">
-      ${page.guards.map((guard) => renderGuardCard(guard, getLastResult(guard)))}
-    </div>
+    <div class="guards">${page.guards.map((guard) => renderGuardCard(guard, getLastResult(guard)))}</div>
     ${page.matching === 0 && html`<p class="nothing">${describeEmptyList(page, query)}</p>`}
     ${renderPagination(page, query)}
   </div>`;
 }
 
-function describeEmptyList(
-  { counts: { trouble, unknown, fine } }: GuardPage,
-  query: PageQuery,
-): string {
+function describeEmptyList({ counts: { trouble, unknown, fine } }: GuardPage, query: PageQuery): string {
   return trouble + unknown + fine > 0
     ? `No guard is called “${query.guard || query.search}”.`
     : 'There are no guards yet: nothing is protected. An EtcdGuard names the pods to protect.';
 }
 
-function renderPagination(
-  { page: current, pages: last }: GuardPage,
-  query: PageQuery,
-): Html | null {
+function renderPagination({ page: current, pages: last }: GuardPage, query: PageQuery): Html | null {
   if (last === 1) return null;
   const renderLink = (page: number, label: string): Html =>
     html`<a href="${buildPageUrl({ ...query, page })}#guards-title">${label}</a>`;
@@ -224,8 +209,7 @@ export function renderGuardSummary({ counts: { trouble, unknown, fine } }: Guard
   return html`<ul class="summary" id="summary" aria-label="All guards">
     <li><strong>${total}</strong> ${total === 1 ? 'guard' : 'guards'}</li>
     <li class="${trouble > 0 ? 'trouble' : 'none'}">
-      <span class="mark" aria-hidden="true">!</span
-      ><strong>${trouble}</strong> need${trouble === 1 && 's'} attention
+      <span class="mark" aria-hidden="true">!</span><strong>${trouble}</strong> need${trouble === 1 && 's'} attention
     </li>
     <li class="${fine > 0 ? 'fine' : 'none'}">
       <span class="mark" aria-hidden="true">✓</span><strong>${fine}</strong> healthy

@@ -28,8 +28,7 @@ const MAX_PARAMETER_LENGTH = 400;
 
 /** Parses any query string. Invalid values are treated as absent. */
 export function parseQuery(parameters: URLSearchParams): PageQuery {
-  const getText = (name: string): string =>
-    (parameters.get(name) ?? '').trim().slice(0, MAX_PARAMETER_LENGTH);
+  const getText = (name: string): string => (parameters.get(name) ?? '').trim().slice(0, MAX_PARAMETER_LENGTH);
   const getValid = (name: keyof typeof PARAMETER_FORMATS): string =>
     PARAMETER_FORMATS[name].pattern.test(getText(name)) ? getText(name) : '';
   return {

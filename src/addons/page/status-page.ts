@@ -11,21 +11,8 @@ import { filterDecisions, renderDecisionTable, DecisionLog } from './decisions.t
 import { EventStreams } from './event-streams.ts';
 import { ObservationCache, type ObservationResult } from './observation-cache.ts';
 import { groupByNode, renderNodeTable, type NodeDrainVerdict } from './nodes.ts';
-import {
-  CONTENT_SECURITY_POLICY,
-  renderGuardList,
-  renderGuardSummary,
-  renderPage,
-  type LiveParts,
-} from './page.ts';
-import {
-  GUARDS_PER_PAGE,
-  paginateGuards,
-  sortGuards,
-  parseQuery,
-  validateQuery,
-  type PageQuery,
-} from './query.ts';
+import { CONTENT_SECURITY_POLICY, renderGuardList, renderGuardSummary, renderPage, type LiveParts } from './page.ts';
+import { GUARDS_PER_PAGE, paginateGuards, sortGuards, parseQuery, validateQuery, type PageQuery } from './query.ts';
 import { ICON } from './style.ts';
 
 /** The maximum age of an observation (the state of one guard's etcd) that is shown on a page. */
@@ -98,10 +85,7 @@ class StatusPage {
   async #renderDocument(query: PageQuery): Promise<string> {
     const { version, replica, getUnreadyReason } = this.#context;
     await this.#refresh(query);
-    return renderPage(
-      { version, replica, query, unreadyReason: getUnreadyReason() },
-      this.#renderParts(query),
-    );
+    return renderPage({ version, replica, query, unreadyReason: getUnreadyReason() }, this.#renderParts(query));
   }
 
   async #handleApiRequest(parameters: URLSearchParams): Promise<{ status: number; body: object }> {
@@ -147,10 +131,7 @@ class StatusPage {
 
   /** Renders the live parts of the page from cached observations, and starts a refresh for the next update. */
   #renderLiveUpdate(query: PageQuery): Readonly<Record<string, string>> {
-    void this.#observations.refresh(
-      paginateGuards(this.#listGuards(), query).guards,
-      MAX_AGE_MS - 100,
-    );
+    void this.#observations.refresh(paginateGuards(this.#listGuards(), query).guards, MAX_AGE_MS - 100);
     const parts = Object.entries(this.#renderParts(query));
     return Object.fromEntries(parts.map(([id, part]) => [id, part.toString()]));
   }
@@ -191,8 +172,7 @@ function buildStatusItem({ namespace, name }: ListedGuard, lastResult: Observati
     status: observation && observation.status,
     pods: pods.map(({ pod, decision, reason, message }) => ({ pod, decision, reason, message })),
     seen: atMs === null ? null : new Date(atMs).toISOString(),
-    failure:
-      lastResult && observation === null ? (lastResult.failure ?? 'it no longer exists') : null,
+    failure: lastResult && observation === null ? (lastResult.failure ?? 'it no longer exists') : null,
   };
 }
 

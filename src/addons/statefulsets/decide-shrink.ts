@@ -8,20 +8,13 @@ import {
   type ClusterView,
   type MemberView,
 } from '../../decision/cluster-view.ts';
-import {
-  buildUnprotectAdvice,
-  type DeletionProtector,
-} from '../../decision/messages/deletion-protection.ts';
+import { buildUnprotectAdvice, type DeletionProtector } from '../../decision/messages/deletion-protection.ts';
 import { formatSuspendCommand } from '../../decision/messages/guard-command.ts';
 import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 import type { LastCopyRisk } from '../../decision/last-copy.ts';
 import type { Caller, DataRetention, Guard, Reason } from '../../decision/situation.ts';
 import type { Verdict } from '../../decision/verdict.ts';
-import {
-  formatNames,
-  SINGLE_GUARD_ADVICE,
-  describeMissingMemberList,
-} from '../../decision/messages/format.ts';
+import { formatNames, SINGLE_GUARD_ADVICE, describeMissingMemberList } from '../../decision/messages/format.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { buildObstacleAdvice } from '../../decision/messages/obstacle.ts';
 
@@ -83,26 +76,18 @@ export function decideWithoutEtcd(shrink: Shrink): ShrinkVerdict | null {
 }
 
 /** True if a scale-down would delete protected claims. A deletion passes, so that no uninstall stops halfway. */
-function isProtectedScaleDown(
-  shrink: Shrink,
-): shrink is Shrink & { readonly protectedBy: DeletionProtector } {
+function isProtectedScaleDown(shrink: Shrink): shrink is Shrink & { readonly protectedBy: DeletionProtector } {
   return shrink.operation === 'scale' && shrink.protectedBy !== undefined;
 }
 
 /** Allows the request if its guards are suspended, or allow this shutdown. Returns null otherwise. */
 function allowShutdown(shrink: Shrink): ShrinkVerdict | null {
   if (shrink.guards.every(({ suspended }) => suspended === true)) {
-    return allowWithWarning(
-      shrink,
-      'Suspended',
-      'unchecked: its EtcdGuard is suspended (spec.suspend)',
-    );
+    return allowWithWarning(shrink, 'Suspended', 'unchecked: its EtcdGuard is suspended (spec.suspend)');
   }
   if (isShutdown(shrink) && shrink.guards.every(({ policy }) => policy.shutdown === 'Allow')) {
     const dataLossNote =
-      shrink.deletesClaims && shrink.protectedBy === undefined
-        ? ', and its data is deleted with its claims'
-        : '';
+      shrink.deletesClaims && shrink.protectedBy === undefined ? ', and its data is deleted with its claims' : '';
     return allowWithWarning(
       shrink,
       'Suspended',
@@ -118,11 +103,7 @@ function decideByCallerAndGuards(shrink: Shrink): ShrinkVerdict | null {
       shrink.operation === 'recreate'
         ? ". The controller's deletions are still judged: suspend the guard, or they stop halfway"
         : '';
-    return allowWithWarning(
-      shrink,
-      'ExemptCaller',
-      `unchecked: policy.exempt names the caller${note}`,
-    );
+    return allowWithWarning(shrink, 'ExemptCaller', `unchecked: policy.exempt names the caller${note}`);
   }
   if (shrink.guards.length === 1) return null;
   const guardNames = formatNames(shrink.guards.map(toObjectKey));
@@ -153,9 +134,7 @@ function removesOnlyFormerVoters({ removedPods, view, lastCopyRisk }: ClusterObs
 
 function denyProtectedScaleDown(shrink: Shrink, protector: DeletionProtector): ShrinkVerdict {
   const policy = '{"spec":{"persistentVolumeClaimRetentionPolicy":{"whenScaled":"Retain"}}}';
-  const removeMembers: Advice = [
-    `for fewer members, remove them from a healthy etcd first: see ${REMOVAL_LINK}`,
-  ];
+  const removeMembers: Advice = [`for fewer members, remove them from a healthy etcd first: see ${REMOVAL_LINK}`];
   return deny('DeletionProtected', {
     why: [
       `${describeShrink(shrink)} would delete claims of etcd cluster ${toObjectKey(protector)}, which has deletion protection (whenScaled: Delete).`,
@@ -177,14 +156,9 @@ function decideByCluster(shrink: Shrink, observation: ClusterObservation): Shrin
   if (failure === null && removedPods.length === 0 && !mayDeleteData(shrink, view)) {
     return allow('NotRunningHere', `${describeShrink(shrink)} removes no pod.`);
   }
-  const unverifiableCause =
-    failure ?? describeMissingMemberList(view.memberListState) ?? describeMissingLeader(view);
+  const unverifiableCause = failure ?? describeMissingMemberList(view.memberListState) ?? describeMissingLeader(view);
   if (unverifiableCause !== null)
-    return decideUnverifiable(
-      shrink,
-      observation,
-      `${cluster} can't be judged (${unverifiableCause})`,
-    );
+    return decideUnverifiable(shrink, observation, `${cluster} can't be judged (${unverifiableCause})`);
   if (lastCopyRisk !== undefined) {
     const why = `${describeShrink(shrink)} may delete the last good copy of ${cluster}: ${lastCopyRisk.cause}.`;
     return deny('Unverifiable', {
@@ -199,10 +173,7 @@ function decideByCluster(shrink: Shrink, observation: ClusterObservation): Shrin
  * True if the request deletes claims that might hold data. A claim holds data even while its pod does not run.
  * `whenScaled` deletes a claim only with its pod, so it takes none from a StatefulSet without replicas.
  */
-function mayDeleteData(
-  { operation, deletesClaims, from, guards }: Shrink,
-  view: ClusterView,
-): boolean {
+function mayDeleteData({ operation, deletesClaims, from, guards }: Shrink, view: ClusterView): boolean {
   const hasSeenEtcd = guards[0].neverSawQuorum !== true || view.leader.kind === 'leaderless';
   return deletesClaims === true && (from > 0 || operation === 'delete') && hasSeenEtcd;
 }
@@ -228,18 +199,11 @@ function decideByVoters(
         ? ''
         : ` besides ${formatNames(losingData.map(getMemberName))}, whose ${hasUnreadClaim ? "claims can't all be read" : 'data is about to be deleted'}`;
     const voterSummary = `${remainingCount} of ${view.voters} voters would stay healthy${dataLossNote}; it needs ${requiredCount}`;
-    return decideTooFewVoters(
-      shrink,
-      view,
-      { removedCount: removedVoters.length, remainingCount },
-      voterSummary,
-    );
+    return decideTooFewVoters(shrink, view, { removedCount: removedVoters.length, remainingCount }, voterSummary);
   }
   const verdict = allow('Spared', `${describeShrink(shrink)} leaves ${cluster} its quorum.`);
   if (shrink.operation === 'recreate') return verdict;
-  const removedNames = formatNames(
-    removedVoters.map((member) => `${getMemberName(member)} (${member.id})`),
-  );
+  const removedNames = formatNames(removedVoters.map((member) => `${getMemberName(member)} (${member.id})`));
   return {
     ...verdict,
     warnings: [
@@ -254,11 +218,7 @@ function isShutdown({ operation, to, dataLoss }: Shrink): boolean {
 }
 
 /** Decides by the policy when etcd's health can't be determined. */
-function decideUnverifiable(
-  shrink: Shrink,
-  observation: ClusterObservation,
-  why: string,
-): ShrinkVerdict {
+function decideUnverifiable(shrink: Shrink, observation: ClusterObservation, why: string): ShrinkVerdict {
   if (canAllowUnverified(shrink, observation) || mayRemoveOnlyVoter(shrink, observation))
     return allowWithWarning(shrink, 'Unverifiable', `by policy, although ${why}`);
   if (shrink.from === 0 && shrink.deletesClaims) return denyClaimsOfStoppedSet(shrink);
@@ -282,10 +242,7 @@ function denyClaimsOfStoppedSet({ name, guards: [guard] }: Shrink): ShrinkVerdic
     ],
     next: [
       ['to keep the claims, add --cascade=orphan'],
-      [
-        'if you mean to delete the data, suspend its guard, then retry',
-        formatSuspendCommand(guard),
-      ],
+      ['if you mean to delete the data, suspend its guard, then retry', formatSuspendCommand(guard)],
     ],
   });
 }
@@ -333,19 +290,12 @@ function decideTooFewVoters(
   voterSummary: string,
 ): ShrinkVerdict {
   const cluster = `etcd cluster ${toObjectKey(shrink.guards[0])}`;
-  const effect =
-    remainingCount < view.quorum
-      ? `would stop ${cluster}`
-      : `would leave ${cluster} too few voters`;
+  const effect = remainingCount < view.quorum ? `would stop ${cluster}` : `would leave ${cluster} too few voters`;
   // Once the quorum is lost, the remaining deletions are denied. Recreate creates no pod until all old ones are gone,
   // so the update would never finish.
   const wouldStall = shrink.operation === 'recreate' && removedCount > 1;
   if (shrink.guards[0].policy.quorum === 'Warn' && !shrink.deletesClaims && !wouldStall) {
-    return allowWithWarning(
-      shrink,
-      'QuorumAtRisk',
-      `by policy, although it ${effect} (${voterSummary})`,
-    );
+    return allowWithWarning(shrink, 'QuorumAtRisk', `by policy, although it ${effect} (${voterSummary})`);
   }
   const why = [`${describeShrink(shrink)} ${effect}.`, describeDataLoss(shrink)];
   return deny('QuorumAtRisk', { why, next: buildAdvice(shrink), details: voterSummary });
@@ -383,9 +333,7 @@ function buildAdvice(shrink: Shrink): readonly Advice[] {
     return [['to replace one pod at a time, set updateStrategy to RollingUpdate'], stopAdvice];
   if (to === 0) return [stopAdvice];
   const removalStep =
-    firstOrdinals === undefined
-      ? 'for fewer members, remove them'
-      : 'remove one pod at a time, and remove its member';
+    firstOrdinals === undefined ? 'for fewer members, remove them' : 'remove one pod at a time, and remove its member';
   return [[`${removalStep} from etcd first: see ${REMOVAL_LINK}`], stopAdvice];
 }
 
@@ -398,9 +346,7 @@ function allowWithWarning(shrink: Shrink, reason: Reason, why: string): ShrinkVe
     : describeLossByRecreation(shrink);
   return {
     ...verdict,
-    warnings: [verdict.message, toSingleLine(lossWarning), describeKeptClaims(shrink)].filter(
-      (text) => text !== '',
-    ),
+    warnings: [verdict.message, toSingleLine(lossWarning), describeKeptClaims(shrink)].filter((text) => text !== ''),
   };
 }
 

@@ -1,9 +1,5 @@
 import { REASONS } from '../../decision/situation.ts';
-import {
-  DECISIONS,
-  GUARD_LABELS,
-  type MetricDescription,
-} from '../../telemetry/metric-definitions.ts';
+import { DECISIONS, GUARD_LABELS, type MetricDescription } from '../../telemetry/metric-definitions.ts';
 
 export const metricDescriptions = {
   shrinks: {

@@ -43,10 +43,7 @@ export interface ShrinkRequest extends Omit<Shrink, 'guards' | 'deletesClaims' |
  * Parses an admission request for a StatefulSet. An update that both scales down and recreates pods gives two entries.
  * Returns null if the request removes no pod, as with most updates. Never throws.
  */
-export function parseShrinkRequests(
-  uid: string,
-  request: Json,
-): readonly [ShrinkRequest, ...ShrinkRequest[]] | null {
+export function parseShrinkRequests(uid: string, request: Json): readonly [ShrinkRequest, ...ShrinkRequest[]] | null {
   const { group, resource } = toRecord(request['resource']);
   if (group !== 'apps' || resource !== 'statefulsets') return null;
   // A Scale is parsed as a StatefulSet: both have metadata and spec.replicas.
@@ -59,9 +56,7 @@ export function parseShrinkRequests(
       uid,
       ...change,
       ...getIdentity(request, before),
-      facts: isScale
-        ? null
-        : getStatefulSetFacts(before, parseStatefulSet(request['object'] ?? before)),
+      facts: isScale ? null : getStatefulSetFacts(before, parseStatefulSet(request['object'] ?? before)),
       user: parseCaller(request),
       dryRun: isDryRun(request, parseDeleteOptions(request['options'])),
     }));
@@ -78,10 +73,7 @@ function getIdentity(request: Json, { metadata = {} }: StatefulSet) {
   };
 }
 
-type ReplicaChange = Pick<
-  ShrinkRequest,
-  'operation' | 'from' | 'to' | 'firstOrdinals' | 'keptRevision'
->;
+type ReplicaChange = Pick<ShrinkRequest, 'operation' | 'from' | 'to' | 'firstOrdinals' | 'keptRevision'>;
 
 function parseReplicaChange(request: Json, before: StatefulSet): ReplicaChange | null {
   const subresource = toText(request['subResource']);
@@ -95,11 +87,7 @@ function parseReplicaChange(request: Json, before: StatefulSet): ReplicaChange |
   return getScaleDown(before, parseStatefulSet(request['object']), subresource === 'scale' ? 0 : 1);
 }
 
-function getScaleDown(
-  before: StatefulSet,
-  after: StatefulSet,
-  defaultReplicas: number,
-): ReplicaChange | null {
+function getScaleDown(before: StatefulSet, after: StatefulSet, defaultReplicas: number): ReplicaChange | null {
   const [from, to] = [getReplicas(before, defaultReplicas), getReplicas(after, defaultReplicas)];
   const [oldStart, newStart] = [getFirstOrdinal(before), getFirstOrdinal(after)];
   if (newStart <= oldStart && newStart + to >= oldStart + from) return null;
@@ -117,8 +105,7 @@ function parseRecreation(request: Json, before: StatefulSet): ReplicaChange | nu
   const [from, to] = [getReplicas(before, 1), getReplicas(after, 1)];
   if (!usesRecreate(after) || from === 0 || to === 0) return null;
   const recreation = { operation: 'recreate', from, to } as const;
-  if (!isDeepStrictEqual(getRawTemplate(request['oldObject']), getRawTemplate(request['object'])))
-    return recreation;
+  if (!isDeepStrictEqual(getRawTemplate(request['oldObject']), getRawTemplate(request['object']))) return recreation;
   if (usesRecreate(before)) return null;
   const keptRevision = getUpdateRevision(before);
   return keptRevision === null ? recreation : { ...recreation, keptRevision };

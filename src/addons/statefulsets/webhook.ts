@@ -1,14 +1,6 @@
-import {
-  createDeadline,
-  getReadTimeoutMs,
-  createTimeBudget,
-} from '../../webhook/admission/deadline.ts';
+import { createDeadline, getReadTimeoutMs, createTimeBudget } from '../../webhook/admission/deadline.ts';
 import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
-import {
-  describeFailedReview,
-  PATHS,
-  createReviewHandler,
-} from '../../webhook/admission/review-handler.ts';
+import { describeFailedReview, PATHS, createReviewHandler } from '../../webhook/admission/review-handler.ts';
 import { ReviewLoop, type ReviewKind } from '../../webhook/admission/review-loop.ts';
 import { allowed } from '../../webhook/admission/response.ts';
 import {
@@ -18,12 +10,7 @@ import {
   type ObjectRequest,
   type ObjectReporter,
 } from '../../webhook/admission/object-reviews.ts';
-import {
-  decideWithEtcd,
-  decideWithoutEtcd,
-  type DataLoss,
-  type ShrinkVerdict,
-} from './decide-shrink.ts';
+import { decideWithEtcd, decideWithoutEtcd, type DataLoss, type ShrinkVerdict } from './decide-shrink.ts';
 import { buildClusterView, type ClusterView } from '../../decision/cluster-view.ts';
 import { findNewerData, CORRUPT_ALARM_WITHOUT_MEMBER } from '../../decision/last-copy.ts';
 import type { Answer, Evidence, PodFacts } from '../../decision/situation.ts';
@@ -31,15 +18,8 @@ import type { DeletionProtector } from '../../decision/messages/deletion-protect
 import { formatNames } from '../../decision/messages/format.ts';
 import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { readExactDataRetention } from '../../kubernetes/members/data-loss.ts';
-import {
-  buildEmptyCluster,
-  type ClusterReader,
-  type ClusterSnapshot,
-} from '../../kubernetes/guards/cluster-reader.ts';
-import {
-  listProtectedClaims,
-  toDeletionProtector,
-} from '../../kubernetes/guards/deletion-protection.ts';
+import { buildEmptyCluster, type ClusterReader, type ClusterSnapshot } from '../../kubernetes/guards/cluster-reader.ts';
+import { listProtectedClaims, toDeletionProtector } from '../../kubernetes/guards/deletion-protection.ts';
 import { guardsIn } from '../../kubernetes/guards/guard-resource.ts';
 import { wrapApiError } from '../../kubernetes/guards/kubernetes-source.ts';
 import { isNamespaceTerminating } from '../../kubernetes/guards/protection.ts';
@@ -54,12 +34,7 @@ import {
   type StatefulSetFacts,
 } from './shrink-request.ts';
 import { claimsIn, statefulSetsIn } from '../../kubernetes/api/resources.ts';
-import {
-  API_TIMEOUT_MS,
-  onApiError,
-  type ApiReader,
-  type KubernetesObject,
-} from '../../kubernetes/api/api.ts';
+import { API_TIMEOUT_MS, onApiError, type ApiReader, type KubernetesObject } from '../../kubernetes/api/api.ts';
 
 /** A StatefulSet whose pods are guarded. */
 interface GuardedStatefulSet {
@@ -78,9 +53,7 @@ interface GuardedStatefulSet {
  * Creates the webhook that reviews shrinks: changes of a StatefulSet that may remove several pods at once, such as a
  * scale-down, a deletion or a `Recreate` update.
  */
-export function serveKubernetes(
-  context: Pick<AddOnContext, 'reader' | 'recordEvent' | 'metrics' | 'log'>,
-) {
+export function serveKubernetes(context: Pick<AddOnContext, 'reader' | 'recordEvent' | 'metrics' | 'log'>) {
   const { reader, log } = context;
   const reporter: ObjectReporter = {
     recordEvent: context.recordEvent,
@@ -91,15 +64,11 @@ export function serveKubernetes(
   const handle = createReviewHandler<readonly [ShrinkRequest, ...ShrinkRequest[]]>({
     parse: parseShrinkRequests,
     async evaluate({ reviewId, request: requests, timing }) {
-      const deadline = createDeadline(timing.timeoutMs, timing.arrivedAtMs, () =>
-        performance.now(),
-      );
+      const deadline = createDeadline(timing.timeoutMs, timing.arrivedAtMs, () => performance.now());
       const review = async (request: ShrinkRequest) => {
         const read = () => {
           const timeoutMs = Math.min(getReadTimeoutMs(timing), deadline.remainingMs());
-          return wrapApiError(
-            readStatefulSet(request, reader, createTimeBudget(timeoutMs, API_TIMEOUT_MS)),
-          );
+          return wrapApiError(readStatefulSet(request, reader, createTimeBudget(timeoutMs, API_TIMEOUT_MS)));
         };
         const verdict = await new ReviewLoop(buildShrinkReview(request, read), deadline).run();
         return verdict === null ? [] : [{ request, verdict }];
@@ -143,14 +112,11 @@ async function readStatefulSet(
   if (guardObjects.length === 0) return null;
   const facts =
     request.facts ??
-    (await api
-      .get(statefulSetsIn(namespace), name, remainingMs())
-      .then((set) => set && getStatefulSetFacts(set)));
+    (await api.get(statefulSetsIn(namespace), name, remainingMs()).then((set) => set && getStatefulSetFacts(set)));
   // The StatefulSet does not exist, which the API server reports itself.
   if (facts === null) return null;
   const [first, ...others] = findSelectingGuards(guardObjects, facts);
-  if (first === undefined || (await isNamespaceTerminating(api, namespace, remainingMs())))
-    return null;
+  if (first === undefined || (await isNamespaceTerminating(api, namespace, remainingMs()))) return null;
   if (others.length > 0) {
     const clusters = [buildEmptyCluster(first), ...others.map(buildEmptyCluster)] as const;
     return {
@@ -180,9 +146,7 @@ function findProtector(
   facts: StatefulSetFacts,
 ): DeletionProtector | undefined {
   const protector = guards.find((guard) =>
-    listProtectedClaims(guard).some(({ pod }) =>
-      isPodRemoved({ name: pod, labels: {} }, request, facts),
-    ),
+    listProtectedClaims(guard).some(({ pod }) => isPodRemoved({ name: pod, labels: {} }, request, facts)),
   );
   return protector && toDeletionProtector(protector);
 }
@@ -200,11 +164,8 @@ async function readDeletesClaims(
   const byPolicy = facts.deletesClaims[operation];
   if (operation !== 'delete' || from > 0) return byPolicy;
   const filter = ({ metadata }: KubernetesObject): boolean =>
-    metadata.deletionTimestamp === undefined &&
-    (metadata.ownerReferences ?? []).some(({ uid }) => uid === objectUid);
-  const claims = await api
-    .list(claimsIn(namespace), { filter, metadataOnly: true }, timeoutMs)
-    .catch(onApiError(null));
+    metadata.deletionTimestamp === undefined && (metadata.ownerReferences ?? []).some(({ uid }) => uid === objectUid);
+  const claims = await api.list(claimsIn(namespace), { filter, metadataOnly: true }, timeoutMs).catch(onApiError(null));
   return claims === null ? byPolicy : claims.length > 0;
 }
 
@@ -226,9 +187,7 @@ async function readRemovedPods(
   );
   const [first] = losses.flat();
   // Claims that are being deleted get a warning of their own.
-  const lostCount = losses
-    .flat()
-    .filter(({ data }) => data.kind === 'lost' && !data.viaClaimDeletion).length;
+  const lostCount = losses.flat().filter(({ data }) => data.kind === 'lost' && !data.viaClaimDeletion).length;
   return {
     removedPods: new Set(removed.map(({ name }) => name)),
     ...(first !== undefined && { dataLoss: { ...first, isTotal: lostCount === livePods.length } }),
@@ -291,8 +250,7 @@ function decideShrink(
   const view = buildClusterView({ ...evidence, guard }, answers);
   // If the members don't agree on a member list, etcd may never have started. In that case, ignore the stopped pods.
   // The deletion of each pod is still reviewed separately.
-  const pods =
-    view.memberListState === 'agreed' ? evidence.pods : getRunningPods(evidence.pods, answers);
+  const pods = view.memberListState === 'agreed' ? evidence.pods : getRunningPods(evidence.pods, answers);
   const removedPods = pods.filter(({ name }) => removedNames?.has(name));
   return decideWithEtcd(shrink, {
     removedPods: removedPods.map(({ name }) => name),
@@ -311,20 +269,13 @@ function describeObstacle(obstacle: Evidence['obstacle']) {
 }
 
 /** Returns why these pods' claims may hold the last good copy of etcd's data, or undefined if nothing suggests that. */
-function findLastCopyRisk(
-  pods: readonly PodFacts[],
-  view: ClusterView,
-  answers: ReadonlyMap<string, Answer>,
-) {
+function findLastCopyRisk(pods: readonly PodFacts[], view: ClusterView, answers: ReadonlyMap<string, Answer>) {
   const [newerData] = pods.flatMap(
     ({ name, dataRecord }) => findNewerData({ pods: [name], dataRecord }, view, answers) ?? [],
   );
   const ids = new Set(pods.flatMap(({ name }) => view.candidateMemberIds(name)));
   const removesVoter = view.members.some(({ id, learner }) => !learner && ids.has(id));
-  return (
-    newerData ??
-    (view.hasCorruptAlarmWithoutMember && removesVoter ? CORRUPT_ALARM_WITHOUT_MEMBER : undefined)
-  );
+  return newerData ?? (view.hasCorruptAlarmWithoutMember && removesVoter ? CORRUPT_ALARM_WITHOUT_MEMBER : undefined);
 }
 
 /** Adds a warning if the request is allowed and removes pods whose claims are being deleted. */
@@ -332,9 +283,7 @@ function addDataLossWarning(
   verdict: ShrinkVerdict,
   { removedPods, clusters: [{ pods }] }: GuardedStatefulSet,
 ): ShrinkVerdict {
-  const podsLosingData = pods.filter(
-    (pod) => pod.dataAtRisk !== undefined && removedPods?.has(pod.name),
-  );
+  const podsLosingData = pods.filter((pod) => pod.dataAtRisk !== undefined && removedPods?.has(pod.name));
   if (verdict.kind === 'deny' || podsLosingData.length === 0) return verdict;
   const podNames = formatNames(podsLosingData.map(({ name }) => name));
   const warning = podsLosingData.every(({ isClaimUnread }) => isClaimUnread)
@@ -343,10 +292,7 @@ function addDataLossWarning(
   return { ...verdict, warnings: [...verdict.warnings, warning] };
 }
 
-function getRunningPods(
-  pods: readonly PodFacts[],
-  answers: ReadonlyMap<string, Answer>,
-): readonly PodFacts[] {
+function getRunningPods(pods: readonly PodFacts[], answers: ReadonlyMap<string, Answer>): readonly PodFacts[] {
   return pods.filter(({ name, address }) => {
     const answer = answers.get(name);
     return address !== null && !(answer?.kind === 'silent' && answer.isStopped === true);

@@ -7,44 +7,30 @@ import { defineCommand } from '../command.ts';
 import { openKubernetes } from '../guards/from-kubernetes.ts';
 import { formatDocument } from '../format-document.ts';
 import { formatTable } from '../table.ts';
-import {
-  dryRunPod,
-  EXIT_CODES,
-  toCheckResult,
-  type CheckResult,
-  type DryRunRequest,
-} from './dry-run.ts';
-import {
-  createNodeReader,
-  formatNamespacedName,
-  type NodeContents,
-  type EtcdPod,
-} from './etcd-on-nodes.ts';
+import { dryRunPod, EXIT_CODES, toCheckResult, type CheckResult, type DryRunRequest } from './dry-run.ts';
+import { createNodeReader, formatNamespacedName, type NodeContents, type EtcdPod } from './etcd-on-nodes.ts';
 
 /** `etcd-guard check node/NAME…` */
-export const checkNodes = defineCommand(
-  openKubernetes,
-  async (config: ConfigOf<'check-nodes'>, guards, streams) => {
-    const { nodes: names, namespace, via, output } = config;
-    const printedNotes = new Set<string>();
-    // Members of one cluster produce the same note, so print each note once.
-    const printNote = (text: string): void => {
-      if (!printedNotes.has(text)) streams.err(text);
-      printedNotes.add(text);
-    };
-    const context = { guards, via, printNote };
-    const readNode = await createNodeReader(guards.api, namespace);
-    const nodes: CheckedNode[] = [];
-    for (const name of names) nodes.push(await checkNode(name, await readNode(name), context));
-    const order = await planDrainOrder(nodes, context);
-    const text =
-      output === 'text'
-        ? formatNodes(nodes, order, streams.terminal?.size().columns)
-        : formatDocument(buildNodesReport(nodes, order), output);
-    streams.out(text);
-    return Math.max(...nodes.map(({ decision }) => EXIT_CODES[decision]));
-  },
-);
+export const checkNodes = defineCommand(openKubernetes, async (config: ConfigOf<'check-nodes'>, guards, streams) => {
+  const { nodes: names, namespace, via, output } = config;
+  const printedNotes = new Set<string>();
+  // Members of one cluster produce the same note, so print each note once.
+  const printNote = (text: string): void => {
+    if (!printedNotes.has(text)) streams.err(text);
+    printedNotes.add(text);
+  };
+  const context = { guards, via, printNote };
+  const readNode = await createNodeReader(guards.api, namespace);
+  const nodes: CheckedNode[] = [];
+  for (const name of names) nodes.push(await checkNode(name, await readNode(name), context));
+  const order = await planDrainOrder(nodes, context);
+  const text =
+    output === 'text'
+      ? formatNodes(nodes, order, streams.terminal?.size().columns)
+      : formatDocument(buildNodesReport(nodes, order), output);
+  streams.out(text);
+  return Math.max(...nodes.map(({ decision }) => EXIT_CODES[decision]));
+});
 
 /** Batches of nodes. The nodes of one batch can be drained at the same time. */
 type DrainOrder = readonly (readonly CheckedNode[])[];
@@ -64,9 +50,7 @@ const RESULT_LABELS = { allow: 'yes', deny: 'no', unknown: '?' } as const;
 /** Formats the text output: a row per pod, then the denials and warnings, then the drain order. */
 function formatNodes(nodes: readonly CheckedNode[], order: DrainOrder, width?: number): string {
   const rows = nodes.flatMap(({ node, pods, decision }) =>
-    pods.length === 0
-      ? [[node, '', RESULT_LABELS[decision], '']]
-      : pods.map((pod) => buildRow(node, pod)),
+    pods.length === 0 ? [[node, '', RESULT_LABELS[decision], '']] : pods.map((pod) => buildRow(node, pod)),
   );
   const details = nodes.flatMap(({ node, pods, hasMemberWithoutPod }) => [
     ...(hasMemberWithoutPod ? [`${node}: ${MEMBER_OUTSIDE_POD_NOTE}\n`] : []),
@@ -79,12 +63,7 @@ function formatNodes(nodes: readonly CheckedNode[], order: DrainOrder, width?: n
 function buildRow(node: string, pod: CheckedPod): readonly string[] {
   const { reason, successor = '' } = pod.dryRun;
   const label = RESULT_LABELS[toCheckResult(pod.dryRun)];
-  return [
-    node,
-    formatNamespacedName(pod),
-    reason === null ? label : `${label} (${reason})`,
-    successor,
-  ];
+  return [node, formatNamespacedName(pod), reason === null ? label : `${label} (${reason})`, successor];
 }
 
 function formatPodDetails(pod: CheckedPod): readonly string[] {
@@ -92,9 +71,7 @@ function formatPodDetails(pod: CheckedPod): readonly string[] {
   return [
     ...(toCheckResult(pod.dryRun) === 'allow'
       ? []
-      : [
-          `${formatNamespacedName(pod)}: ${stripControlCharacters(message).replaceAll('\n', '\n  ')}\n`,
-        ]),
+      : [`${formatNamespacedName(pod)}: ${stripControlCharacters(message).replaceAll('\n', '\n  ')}\n`]),
     ...warnings.map((warning) => `Warning: ${toSingleLine(warning)}\n`),
   ];
 }
@@ -162,21 +139,15 @@ export async function checkNode(
       return result === null ? [] : [{ ...etcdPod, dryRun: result }];
     }),
   );
-  const sorted = individualResults
-    .flat()
-    .toSorted((a, b) => Number(isLeader(a)) - Number(isLeader(b)));
+  const sorted = individualResults.flat().toSorted((a, b) => Number(isLeader(a)) - Number(isLeader(b)));
   const pods: CheckedPod[] = [];
-  for (const pod of sorted)
-    pods.push({ ...pod, dryRun: await checkAfterEvictions(pods, pod, context) });
+  for (const pod of sorted) pods.push({ ...pod, dryRun: await checkAfterEvictions(pods, pod, context) });
   const decision = hasMemberWithoutPod ? 'unknown' : getWorstResult(pods);
   return { node, pods, hasMemberWithoutPod, decision, hostsLeader: pods.some(isLeader) };
 }
 
 /** Groups the nodes that can be drained now into batches; see `planDrainBatches`. */
-export function planDrainOrder(
-  nodes: readonly CheckedNode[],
-  context: DrainContext,
-): Promise<DrainOrder> {
+export function planDrainOrder(nodes: readonly CheckedNode[], context: DrainContext): Promise<DrainOrder> {
   const drainable = nodes.filter(({ decision }) => decision === 'allow');
   return planDrainBatches(drainable, async (node, sameBatch) => {
     const evicted = sameBatch.flatMap(({ pods }) => pods);
@@ -231,11 +202,7 @@ function buildNotEvictedResult({ name, mirror }: PodSnapshot): DryRunResult {
 }
 
 function isSameCluster(etcdPod: EtcdPod, other: EtcdPod): boolean {
-  return (
-    etcdPod.guard !== null &&
-    etcdPod.guard === other.guard &&
-    etcdPod.pod.namespace === other.pod.namespace
-  );
+  return etcdPod.guard !== null && etcdPod.guard === other.guard && etcdPod.pod.namespace === other.pod.namespace;
 }
 
 /**

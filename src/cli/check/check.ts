@@ -20,33 +20,30 @@ import { dryRunByName, EXIT_CODES, toCheckResult, formatDecision } from './dry-r
 import { describeHealthProblem } from '../../decision/messages/causes.ts';
 
 /** `etcd-guard check`. Prints whether a pod may be deleted or evicted now, and why. */
-export const check = defineCommand(
-  openGuards,
-  async (config: ConfigOf<'check'>, guards, streams) => {
-    const { pod, via, output } = config;
-    const { namespace } = guards;
-    const operation = config.eviction ? 'eviction' : 'delete';
-    const dryRun = await dryRunByName(pod, { guards, via, operation, printNote: streams.err });
-    if (dryRun === null) {
-      throw new CommandError([`there is no pod ${pod} in namespace ${namespace}`], 4);
-    }
-    const { guard, decision, reason, message, warnings, view } = dryRun;
-    const report = {
-      pod,
-      namespace,
-      guard: guard?.name ?? null,
-      operation,
-      decision,
-      reason,
-      message,
-      warnings,
-      ...buildClusterFacts(view),
-      ...(dryRun.via === 'webhook' && { via: dryRun.via }),
-    };
-    streams.out(output === 'text' ? formatCheck(pod, dryRun) : formatDocument(report, output));
-    return EXIT_CODES[toCheckResult(dryRun)];
-  },
-);
+export const check = defineCommand(openGuards, async (config: ConfigOf<'check'>, guards, streams) => {
+  const { pod, via, output } = config;
+  const { namespace } = guards;
+  const operation = config.eviction ? 'eviction' : 'delete';
+  const dryRun = await dryRunByName(pod, { guards, via, operation, printNote: streams.err });
+  if (dryRun === null) {
+    throw new CommandError([`there is no pod ${pod} in namespace ${namespace}`], 4);
+  }
+  const { guard, decision, reason, message, warnings, view } = dryRun;
+  const report = {
+    pod,
+    namespace,
+    guard: guard?.name ?? null,
+    operation,
+    decision,
+    reason,
+    message,
+    warnings,
+    ...buildClusterFacts(view),
+    ...(dryRun.via === 'webhook' && { via: dryRun.via }),
+  };
+  streams.out(output === 'text' ? formatCheck(pod, dryRun) : formatDocument(report, output));
+  return EXIT_CODES[toCheckResult(dryRun)];
+});
 
 function formatCheck(pod: string, dryRun: DryRunResult): string {
   const { message, warnings, view } = dryRun;
@@ -87,22 +84,15 @@ export function explainQuorum(pod: string, view: ClusterView | null): readonly s
   const healthy = voters.filter(({ health }) => health === 'Healthy');
   const unhealthy = voters
     .filter(({ health }) => health !== 'Healthy')
-    .map(
-      (member) => `${formatMemberName(member)} (${toSingleLine(describeHealthProblem(member))})`,
-    );
+    .map((member) => `${formatMemberName(member)} (${toSingleLine(describeHealthProblem(member))})`);
   const { losingData } = findRemainingVoters(view);
-  const losingDataNames = formatNames(
-    losingData.map(formatMemberName).sort(compareNames),
-    MAX_NAMES,
-  );
+  const losingDataNames = formatNames(losingData.map(formatMemberName).sort(compareNames), MAX_NAMES);
   return [
     `leader: ${describeLeader(view)}`,
     `voters: ${view.voters}, so the quorum is ${view.quorum}${describeExpectedVoters(view)}`,
     `healthy now: ${healthy.length}${healthy.length === 0 ? '' : ` (${formatNames(healthy.map(formatMemberName), MAX_NAMES)})`}`,
     ...(unhealthy.length === 0 ? [] : [`not healthy: ${formatNames(unhealthy, MAX_NAMES)}`]),
-    ...(losingData.length === 0
-      ? []
-      : [`not counted, as their claims are being deleted: ${losingDataNames}`]),
+    ...(losingData.length === 0 ? [] : [`not counted, as their claims are being deleted: ${losingDataNames}`]),
     describeRemoval(pod, view),
   ];
 }

@@ -59,10 +59,7 @@ export function formatDecision({ decision, reason }: DecisionAndReason): string 
  * Runs a dry run for the named pod in the guards' namespace. Returns null if the pod does not
  * exist.
  */
-export async function dryRunByName(
-  name: string,
-  request: Omit<DryRunRequest, 'pod'>,
-): Promise<DryRunResult | null> {
+export async function dryRunByName(name: string, request: Omit<DryRunRequest, 'pod'>): Promise<DryRunResult | null> {
   const pod = await request.guards.readPod(name);
   return pod === null ? null : dryRunPod({ ...request, pod });
 }
@@ -104,10 +101,7 @@ function dryRunInKubernetes(request: DryRunRequest, api: CommandApi): Promise<Dr
  * Queries etcd directly, and falls back to a server-side dry run if that is inconclusive: the webhook might reach
  * members that this process cannot.
  */
-async function dryRunWithFallback(
-  request: DryRunRequest,
-  api: CommandApi,
-): Promise<DryRunResult | null> {
+async function dryRunWithFallback(request: DryRunRequest, api: CommandApi): Promise<DryRunResult | null> {
   const { pod, operation, guards, printNote } = request;
   const direct = await reviewLocally(pod, operation, guards).catch((error: unknown) => {
     if (isKubernetesError(error)) return error;

@@ -1,12 +1,7 @@
 import { parsePodSnapshot, type PodSnapshot } from '../../pods/pod.ts';
 import { findMember } from '../../kubernetes/members/member.ts';
 import { isJobPod } from '../../kubernetes/members/pod-facts.ts';
-import {
-  type KubernetesApi,
-  type KubernetesObject,
-  onApiError,
-  type Stored,
-} from '../../kubernetes/api/api.ts';
+import { type KubernetesApi, type KubernetesObject, onApiError, type Stored } from '../../kubernetes/api/api.ts';
 import type { Pod } from '../../objects/pod.ts';
 import { guardsIn, parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
 import { compareNames } from '../../text/compare-names.ts';
@@ -88,9 +83,7 @@ export function formatNamespacedName({ pod }: EtcdPod): string {
  */
 async function readNodeLabels(name: string, api: Pick<KubernetesApi, 'get'>): Promise<object> {
   // `node` is null if the node does not exist, and undefined if reading it is forbidden.
-  const node = await api
-    .get(NODES, name, READ_TIMEOUT_MS)
-    .catch(onApiError(undefined, 'forbidden'));
+  const node = await api.get(NODES, name, READ_TIMEOUT_MS).catch(onApiError(undefined, 'forbidden'));
   // Exit code 4 means that the named object does not exist.
   if (node === null) throw new CommandError([`there is no node ${name}`], 4);
   return node?.metadata.labels ?? {};

@@ -21,17 +21,11 @@ const DIRECTIVE_NO_FILE_COMPLETION = ':4';
 type Candidates = readonly string[] | 'files';
 
 /** Prints the candidates for the last word, one per line, followed by a directive. Never fails. */
-export async function complete(
-  { words }: ConfigOf<'__complete'>,
-  context: CommandContext,
-): Promise<number> {
+export async function complete({ words }: ConfigOf<'__complete'>, context: CommandContext): Promise<number> {
   const joined = rejoinWords(words);
   const candidates = await listCandidates(joined, context).catch(() => []);
   const currentWord = joined.at(-1) ?? '';
-  const matches =
-    candidates === 'files'
-      ? []
-      : candidates.filter((candidate) => candidate.startsWith(currentWord));
+  const matches = candidates === 'files' ? [] : candidates.filter((candidate) => candidate.startsWith(currentWord));
   const directive = candidates === 'files' ? DIRECTIVE_DEFAULT : DIRECTIVE_NO_FILE_COMPLETION;
   context.streams.out([...matches, directive].join('\n') + '\n');
   return 0;
@@ -42,10 +36,8 @@ function rejoinWords(words: readonly string[]): readonly string[] {
   const joined: string[] = [];
   for (const [index, word] of words.entries()) {
     const previous = joined.at(-1);
-    const isContinuation =
-      word === '=' || (words[index - 1] === '=' && previous?.endsWith('=') === true);
-    if (isContinuation && previous?.startsWith('-') === true)
-      joined[joined.length - 1] = previous + word;
+    const isContinuation = word === '=' || (words[index - 1] === '=' && previous?.endsWith('=') === true);
+    if (isContinuation && previous?.startsWith('-') === true) joined[joined.length - 1] = previous + word;
     else joined.push(word);
   }
   return joined;
@@ -53,10 +45,7 @@ function rejoinWords(words: readonly string[]): readonly string[] {
 
 const TOP_LEVEL_ARGUMENTS = ['help', '--help', '--version'];
 
-async function listCandidates(
-  words: readonly string[],
-  context: CommandContext,
-): Promise<Candidates> {
+async function listCandidates(words: readonly string[], context: CommandContext): Promise<Candidates> {
   const [name = '', ...rest] = words;
   const commands = [...COMMANDS.keys()];
   if (words.length <= 1) return [...commands, ...TOP_LEVEL_ARGUMENTS];
@@ -72,8 +61,7 @@ async function listCommandCandidates(
 ): Promise<Candidates> {
   const currentWord = words.at(-1) ?? '';
   const parsedArgs = new Arguments(command, words.slice(0, -1));
-  if (parsedArgs.pendingOption !== null)
-    return listValues(parsedArgs.pendingOption, parsedArgs, context);
+  if (parsedArgs.pendingOption !== null) return listValues(parsedArgs.pendingOption, parsedArgs, context);
   // The current word may be a flag with the start of its value, such as `--via=d` or `-o=j`.
   const [flag] = /^-[^=]+(?==)/.exec(currentWord) ?? [];
   if (flag !== undefined) {
@@ -85,8 +73,7 @@ async function listCommandCandidates(
       .filter(({ name, repeatable }) => repeatable === true || !parsedArgs.has(name))
       .map(({ name }) => `--${name}`);
   }
-  const takesPositional =
-    parsedArgs.positionals.length === 0 || command.positional?.repeatable === true;
+  const takesPositional = parsedArgs.positionals.length === 0 || command.positional?.repeatable === true;
   return takesPositional ? listValues(command.positional, parsedArgs, context) : [];
 }
 
@@ -148,13 +135,10 @@ async function readNames(
     kind === 'etcds' ? [] : api.list(guardsIn(namespace), {}, TIMEOUT_MS),
     kind === 'guards' ? [] : api.list(podsIn(namespace), {}, TIMEOUT_MS),
   ]);
-  if (kind === 'etcds')
-    return (await loadHooks(addOns, 'listEtcdNames')).flatMap((listNames) => listNames(pods));
+  if (kind === 'etcds') return (await loadHooks(addOns, 'listEtcdNames')).flatMap((listNames) => listNames(pods));
   if (kind === 'guards') return objects.map(({ metadata }) => metadata.name);
   const selectors = objects.flatMap((object) => parseGuard(object).guard?.spec.selector ?? []);
   return pods
-    .filter(({ metadata: { labels = {} } }) =>
-      selectors.some((selector) => matchesLabels(selector, labels)),
-    )
+    .filter(({ metadata: { labels = {} } }) => selectors.some((selector) => matchesLabels(selector, labels)))
     .map(({ metadata }) => metadata.name);
 }

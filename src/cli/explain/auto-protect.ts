@@ -62,11 +62,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
     'Its pods belong to a Deployment, have no owner, or are synced by vcluster; or they belong to an operator, but lack a common headless Service or owner.',
     PROTECT_BY_HAND_STEP,
   ],
-  SeveralStatefulSets: [
-    NOT_PROTECTED,
-    'It has members outside of this StatefulSet or Service.',
-    PROTECT_BY_HAND_STEP,
-  ],
+  SeveralStatefulSets: [NOT_PROTECTED, 'It has members outside of this StatefulSet or Service.', PROTECT_BY_HAND_STEP],
   SharedLabels: [
     NOT_PROTECTED,
     'No selector can distinguish its pods from other pods.',
@@ -77,11 +73,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
     "An EtcdGuard with the same name selects other pods, or only some of this etcd's pods.",
     'Correct that EtcdGuard, or write one with another name.',
   ],
-  SystemNamespace: [
-    NOT_PROTECTED,
-    'It runs in `kube-system` or `etcd-guard`.',
-    'Move it to a namespace of its own.',
-  ],
+  SystemNamespace: [NOT_PROTECTED, 'It runs in `kube-system` or `etcd-guard`.', 'Move it to a namespace of its own.'],
   LabelRemoved: [
     NOT_PROTECTED,
     "The namespace's label has an unknown value, or it was removed and is not back yet: something keeps removing it, or refuses it.",

@@ -128,10 +128,7 @@ export const FAILURE_REASONS: Explanations = {
   ),
   RolloutHeldQuorumLost: explainHeldRollout('QuorumLost', 'etcd has no leader'),
   RolloutHeldQuorumAtRisk: explainHeldRollout('QuorumAtRisk', "etcd can't spare that member"),
-  RolloutHeldLeaderProtected: explainHeldRollout(
-    'LeaderProtected',
-    'the pod leads, and leadership is not handed off',
-  ),
+  RolloutHeldLeaderProtected: explainHeldRollout('LeaderProtected', 'the pod leads, and leadership is not handed off'),
   RolloutHeldAmbiguousGuard: explainHeldRollout('AmbiguousGuard', 'two EtcdGuards select the pod'),
   RolloutNotRetried: [
     ROLLOUT_HELD,
@@ -241,18 +238,9 @@ const OTHER_REASONS: Explanations = {
     'Set autoProtect.failurePolicy=Fail, with which all evictions and claims of these namespaces wait.',
     'Or give this etcd a PodDisruptionBudget, which keeps its quorum in drains.',
   ],
-  Accepted: [
-    'all is well',
-    'The guard is valid, selects pods, and the API server asks about their deletions.',
-  ],
-  QuorumSeen: [
-    'all is well',
-    "A quorum of this etcd has been seen, so deletions that can't be judged are refused.",
-  ],
-  ClaimsProtected: [
-    'all is well',
-    'Deletion protection is on, and keeps the claims that the message names.',
-  ],
+  Accepted: ['all is well', 'The guard is valid, selects pods, and the API server asks about their deletions.'],
+  QuorumSeen: ['all is well', "A quorum of this etcd has been seen, so deletions that can't be judged are refused."],
+  ClaimsProtected: ['all is well', 'Deletion protection is on, and keeps the claims that the message names.'],
   NoClaimRecorded: [
     'deletion protection keeps nothing',
     'Deletion protection is on, but no member whose data is on a claim has answered yet.',
@@ -274,8 +262,7 @@ const POD_READY = 'the pod is Ready once its containers are';
 const POD_NOT_READY = 'the pod is not Ready';
 const READINESS_UNCHANGED = 'a new pod is not Ready yet, a Ready pod stays Ready';
 
-const READ_MESSAGE_STEP =
-  'Read the message: `kubectl get pod POD -n NS -o yaml` has it, under status.conditions.';
+const READ_MESSAGE_STEP = 'Read the message: `kubectl get pod POD -n NS -o yaml` has it, under status.conditions.';
 const CLUSTER_STARTUP_STEP =
   'While a whole cluster starts: no pod can pass the gate before a quorum runs, so podManagementPolicy has to be Parallel, and the headless Service needs publishNotReadyAddresses: true.';
 
@@ -355,15 +342,8 @@ export const LOCK_CONDITION_REASONS: Explanations = {
     'All of it can be read, and the API server has every resource that it names.',
     'Nothing. The condition InForce says whether the lock has an effect now.',
   ],
-  Terminating: [
-    'the lock has no effect',
-    'It is being deleted. A finalizer may still keep the object.',
-  ],
-  Expired: [
-    'the lock has no effect',
-    'Its spec.until has passed.',
-    'Delete it, or extend spec.until.',
-  ],
+  Terminating: ['the lock has no effect', 'It is being deleted. A finalizer may still keep the object.'],
+  Expired: ['the lock has no effect', 'Its spec.until has passed.', 'Delete it, or extend spec.until.'],
   NamespaceNotLabelled: [
     'the lock has no effect',
     'The namespace lacks the label, so the API server does not call the webhook for locks.',

@@ -73,11 +73,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
       'It creates no pod until all outdated pods are gone, and the quorum needs those pods.',
       'Set its updateStrategy to RollingUpdate. Or, to stop etcd, set spec.suspend of its EtcdGuard until all pods are new.',
     ],
-    [
-      "… MEMBER can't be asked",
-      'Two pods have the same address.',
-      'Correct spec.members.addresses of the EtcdGuard.',
-    ],
+    ["… MEMBER can't be asked", 'Two pods have the same address.', 'Correct spec.members.addresses of the EtcdGuard.'],
     [
       '… MEMBER would lose its data with its pod',
       "Another member's PersistentVolumeClaim is being deleted.",

@@ -15,16 +15,10 @@ export function explain({ reason }: ConfigOf<'explain'>, { out, err, terminal }:
     out(formatOverview(width));
     return 0;
   }
-  const matches = EXPLANATIONS.filter(
-    (explanation) => explanation.reason.toLowerCase() === reason.toLowerCase(),
-  );
+  const matches = EXPLANATIONS.filter((explanation) => explanation.reason.toLowerCase() === reason.toLowerCase());
   if (matches.length > 0) {
     // Without a terminal (as under kubectl exec), don't wrap, so that commands stay on one line.
-    out(
-      matches
-        .map((explanation) => formatExplanation(explanation, terminal ? width : Infinity))
-        .join('\n'),
-    );
+    out(matches.map((explanation) => formatExplanation(explanation, terminal ? width : Infinity)).join('\n'));
     return 0;
   }
   const suggestions = findSimilarReasons(reason);
@@ -45,9 +39,7 @@ function formatExplanation(
   width: number,
 ): string {
   const formatBullet = (text: string, indent: number): readonly string[] =>
-    wrap(text, width - indent).map(
-      (line, index) => (index === 0 ? '- ' : '').padStart(indent) + line,
-    );
+    wrap(text, width - indent).map((line, index) => (index === 0 ? '- ' : '').padStart(indent) + line);
   const lines = [
     ...wrap(`${reason}: ${outcome}`, width),
     '',
@@ -62,11 +54,7 @@ function formatExplanation(
     ...next.flatMap((step) => formatBullet(step, 4)),
   ];
   if ([...denialKinds.flat(), ...next].some((step) => step.includes(SEE_REPLACEMENT_STEPS))) {
-    lines.push(
-      '',
-      'To replace a member',
-      ...REPLACEMENT_STEPS.flatMap((step) => formatBullet(step, 4)),
-    );
+    lines.push('', 'To replace a member', ...REPLACEMENT_STEPS.flatMap((step) => formatBullet(step, 4)));
   }
   return `${lines.join('\n')}\n`;
 }
@@ -77,8 +65,7 @@ function findSimilarReasons(input: string): readonly string[] {
   const maxDistance = Math.max(2, Math.floor(lowerInput.length / 3));
   return EXPLAINED_REASONS.map((reason) => {
     const candidate = reason.toLowerCase();
-    const isSubstring =
-      lowerInput.length > 2 && (candidate.includes(lowerInput) || lowerInput.includes(candidate));
+    const isSubstring = lowerInput.length > 2 && (candidate.includes(lowerInput) || lowerInput.includes(candidate));
     return { reason, distance: isSubstring ? 0 : editDistance(lowerInput, candidate) };
   })
     .filter(({ distance }) => distance <= maxDistance)

@@ -3,11 +3,7 @@ import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
 import { AUTO_PROTECT_REASONS } from './auto-protect.ts';
 import type { Explanations } from './explanations.ts';
 import { DENIALS } from './denials.ts';
-import {
-  READINESS_GATE_REASONS,
-  LOCK_CONDITION_REASONS,
-  GUARD_CONDITION_REASONS,
-} from './condition-reasons.ts';
+import { READINESS_GATE_REASONS, LOCK_CONDITION_REASONS, GUARD_CONDITION_REASONS } from './condition-reasons.ts';
 
 function describeOverride(risk: string, object = 'pod POD'): string {
   return `Override (${risk}): \`kubectl annotate ${object} -n NS etcd-guard.io/break-glass="REASON"\`, then delete it again.`;
@@ -95,9 +91,7 @@ const POD_DECISION_REASONS: Explanations<Reason> = {
   QuorumAtRisk: [
     'refused (with policy.quorum Warn: allowed with a warning)',
     'Without this pod fewer healthy voters than the quorum would be left, and etcd would stop. A deleted pod stays a voter: the quorum does not get smaller.',
-    describeOverride(
-      'etcd may stop until the pod is back, and permanently if its data is lost with it',
-    ),
+    describeOverride('etcd may stop until the pod is back, and permanently if its data is lost with it'),
   ],
   Spared: [
     'allowed',
@@ -172,10 +166,7 @@ const OTHER_REASONS: Explanations = {
     'No ExclusiveLock in force covers the object.',
     "If one should, compare the object's labels with the lock's selector, resources and conditions: `kubectl describe exclusivelock NAME -n NS`.",
   ],
-  Exclusive: [
-    'allowed',
-    'The object is locked, and the user is an exclusive actor of every lock that covers it.',
-  ],
+  Exclusive: ['allowed', 'The object is locked, and the user is an exclusive actor of every lock that covers it.'],
   Essential: [
     'allowed',
     "The cluster can't work without this change, so it is allowed whether the object is locked or not.",
@@ -217,6 +208,4 @@ export const EXPLANATIONS = GROUPS.flatMap(([group, source]) =>
 );
 
 /** The distinct reasons that have an explanation. */
-export const EXPLAINED_REASONS: readonly string[] = [
-  ...new Set(EXPLANATIONS.map(({ reason }) => reason)),
-];
+export const EXPLAINED_REASONS: readonly string[] = [...new Set(EXPLANATIONS.map(({ reason }) => reason))];

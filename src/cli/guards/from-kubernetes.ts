@@ -60,13 +60,10 @@ export async function openKubernetes(
     reader,
     source: new KubernetesSource(reader),
     namespace: defaultNamespace,
-    find: (searchNamespace, name = null) =>
-      readGuards({ api, reader }, nodeCache, searchNamespace, name),
+    find: (searchNamespace, name = null) => readGuards({ api, reader }, nodeCache, searchNamespace, name),
     async listAddOnObjects(searchNamespace) {
       const listHooks = await loadHooks(addOns, 'listObjects');
-      return (
-        await Promise.all(listHooks.map((list) => list(api, searchNamespace, Date.now())))
-      ).flat();
+      return (await Promise.all(listHooks.map((list) => list(api, searchNamespace, Date.now())))).flat();
     },
     async readPod(name) {
       const object = await api.get(podsIn(defaultNamespace), name, READ_TIMEOUT_MS);
@@ -84,10 +81,7 @@ export async function openKubernetes(
 export const NO_CONFIG_HINT = 'give --kubeconfig FILE, set KUBECONFIG, or use --guards FILE';
 
 /** Creates the API client. Throws a CommandError if the configuration is missing or unusable. */
-export async function connectOrThrow(
-  access: ClusterAccess | null,
-  hint: string,
-): Promise<KubernetesConnection> {
+export async function connectOrThrow(access: ClusterAccess | null, hint: string): Promise<KubernetesConnection> {
   if (access === null) throw new CommandError([`no Kubernetes configuration: ${hint}`]);
   try {
     return await connectKubernetes(access);
@@ -104,10 +98,7 @@ function resolveAccess(
   const { HOME: home = '', KUBECONFIG: kubeconfigVariable = '' } = environment;
   const homeKubeconfig = join(home, '.kube', 'config');
   const file =
-    kubeconfig ??
-    (kubeconfigVariable === '' && home !== '' && existsSync(homeKubeconfig)
-      ? homeKubeconfig
-      : null);
+    kubeconfig ?? (kubeconfigVariable === '' && home !== '' && existsSync(homeKubeconfig) ? homeKubeconfig : null);
   // An empty HOME stops `findClusterAccess` from falling back to ~/.kube/config, which was already checked above.
   const access = findClusterAccess(file, { ...environment, HOME: '' });
   if (access === null || context === null) return access;
@@ -128,24 +119,14 @@ async function readGuards(
   const cachingApi = withCachedReads(api, Infinity);
   const read = async (object: KubernetesObject): Promise<GuardSnapshot> => {
     const { namespace = '' } = object.metadata;
-    const resolved = await reader.resolve(
-      object,
-      createTimeBudget(READ_TIMEOUT_MS, READ_TIMEOUT_MS),
-    );
+    const resolved = await reader.resolve(object, createTimeBudget(READ_TIMEOUT_MS, READ_TIMEOUT_MS));
     const pods = resolved.snapshot?.livePods ?? [];
-    const protection = await readProtection(
-      cachingApi,
-      namespace,
-      discoverWebhookScope(cachingApi),
-      pods,
-    );
+    const protection = await readProtection(cachingApi, namespace, discoverWebhookScope(cachingApi), pods);
     const nodes = await nodeCache.read(pods);
     return buildGuardSnapshot({ ...resolved, namespaceGuards, nodes, ...protection });
   };
   const semaphore = new Semaphore(MAX_CONCURRENT_READS);
-  const selected = objects.filter(
-    ({ metadata }) => guardName === null || metadata.name === guardName,
-  );
+  const selected = objects.filter(({ metadata }) => guardName === null || metadata.name === guardName);
   return Promise.all(selected.map((object) => semaphore.run(() => read(object))));
 }
 

@@ -23,10 +23,7 @@ export async function openGuards(
   context: Omit<CommandContext, 'streams'>,
 ): Promise<GuardAccess> {
   if (guards.kind === 'files') {
-    return (await requireAddOnHook(context.addOns, 'openGuardFiles', '--guards'))(
-      guards.files,
-      namespace,
-    );
+    return (await requireAddOnHook(context.addOns, 'openGuardFiles', '--guards'))(guards.files, namespace);
   }
   // Imported lazily, because loading @kubernetes/client-node takes 0.4 s.
   const { openKubernetes, NO_CONFIG_HINT } = await import('./from-kubernetes.ts');
@@ -39,16 +36,11 @@ export function isGuarding({ object }: Pick<GuardSnapshot, 'object'>): boolean {
 }
 
 /** Drops guards that are being deleted, or whose pods all belong to guards that take precedence. */
-export function filterEffectiveGuards(
-  snapshots: readonly GuardSnapshot[],
-): readonly GuardSnapshot[] {
+export function filterEffectiveGuards(snapshots: readonly GuardSnapshot[]): readonly GuardSnapshot[] {
   const activeGuards = snapshots.filter(isGuarding);
   const getGuardsFor = (pod: PodSnapshot) =>
-    keepGuardsWithPrecedence(
-      activeGuards.filter(({ pods }) => pods.some(({ name }) => name === pod.name)),
-    );
+    keepGuardsWithPrecedence(activeGuards.filter(({ pods }) => pods.some(({ name }) => name === pod.name)));
   return activeGuards.filter(
-    (guard) =>
-      guard.pods.length === 0 || guard.pods.some((pod) => getGuardsFor(pod).includes(guard)),
+    (guard) => guard.pods.length === 0 || guard.pods.some((pod) => getGuardsFor(pod).includes(guard)),
   );
 }

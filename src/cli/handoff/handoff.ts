@@ -8,12 +8,7 @@ import type { GuardSnapshot } from '../../status/observation.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { defineCommand, CommandError, describeError } from '../command.ts';
-import {
-  filterEffectiveGuards,
-  isGuarding,
-  openGuards,
-  READ_TIMEOUT_MS,
-} from '../guards/guards.ts';
+import { filterEffectiveGuards, isGuarding, openGuards, READ_TIMEOUT_MS } from '../guards/guards.ts';
 import type { GuardAccess } from '../guards/access.ts';
 import type { Streams } from '../streams.ts';
 import { MEMBER_TIMEOUT_MS, executeMove } from './move.ts';
@@ -44,8 +39,7 @@ export async function moveLeadership(
   const guardKey = toObjectKey(selectedCluster.cluster.guard);
   const initialPlan = await queryAndPlan({ pod, to }, selectedCluster);
   if (initialPlan.kind === 'done') {
-    const state =
-      pod === null || pod === initialPlan.leader ? 'leads already' : `leads, not ${pod}`;
+    const state = pod === null || pod === initialPlan.leader ? 'leads already' : `leads, not ${pod}`;
     out(`${guardKey}: nothing to do: ${initialPlan.leader} ${state}\n`);
     return 0;
   }
@@ -73,19 +67,13 @@ export async function moveLeadership(
 }
 
 /** Returns the named guard, the guard of the named pod, or the only guard in the namespace. */
-async function selectGuard(
-  { pod, guard }: ConfigOf<'handoff'>,
-  guards: GuardAccess,
-): Promise<SelectedCluster> {
+async function selectGuard({ pod, guard }: ConfigOf<'handoff'>, guards: GuardAccess): Promise<SelectedCluster> {
   const { namespace } = guards;
   const snapshots = listEffectiveGuards(await guards.find(namespace), guard);
-  const nameMatches = snapshots.filter(
-    ({ cluster }) => guard === null || cluster.guard.name === guard,
-  );
+  const nameMatches = snapshots.filter(({ cluster }) => guard === null || cluster.guard.name === guard);
   const candidates = nameMatches.filter(
     // A guard that cannot be read might select any pod.
-    ({ cluster: { pods, failure } }) =>
-      pod === null || failure !== undefined || pods.some(({ name }) => name === pod),
+    ({ cluster: { pods, failure } }) => pod === null || failure !== undefined || pods.some(({ name }) => name === pod),
   );
   const [selected, second] = candidates;
   if (selected === undefined) {
@@ -104,10 +92,7 @@ async function selectGuard(
  * Returns the guards that are neither being deleted nor overridden by another. Throws a CommandError if the guard
  * called `name` is overridden.
  */
-function listEffectiveGuards(
-  snapshots: readonly GuardSnapshot[],
-  name: string | null,
-): readonly GuardSnapshot[] {
+function listEffectiveGuards(snapshots: readonly GuardSnapshot[], name: string | null): readonly GuardSnapshot[] {
   const effective = filterEffectiveGuards(snapshots);
   const named = snapshots.filter(isGuarding).find(({ cluster }) => cluster.guard.name === name);
   if (named === undefined || effective.includes(named)) return effective;
@@ -149,11 +134,7 @@ async function refreshPlan(
   const leaderPod = { namespace, name: from.pod, pod: null };
   const { clusters, target } = await source.read(leaderPod, READ_TIMEOUT_MS);
   const [selectingCluster] = clusters;
-  if (
-    selectingCluster === undefined ||
-    clusters.length > 1 ||
-    selectingCluster.guard.name !== name
-  ) {
+  if (selectingCluster === undefined || clusters.length > 1 || selectingCluster.guard.name !== name) {
     const guardKey = toObjectKey(selectedCluster.cluster.guard);
     const message = `${guardKey} does not select ${from.pod}, or another EtcdGuard does too; nothing was moved`;
     throw new CommandError([message], 1);
@@ -169,22 +150,14 @@ async function refreshPlan(
   throw new CommandError(['another member has become the leader; nothing was moved, try again'], 1);
 }
 
-async function confirm(
-  question: string,
-  { yes }: ConfigOf<'handoff'>,
-  { ask }: Streams,
-): Promise<void> {
+async function confirm(question: string, { yes }: ConfigOf<'handoff'>, { ask }: Streams): Promise<void> {
   if (yes || ask === null) return;
   const answer = await ask(question);
   if (!/^\s*y(es)?\s*$/i.test(answer ?? '')) throw new CommandError(['nothing was moved'], 1);
 }
 
 /** Builds the Event recorded on the former leader's pod and on the EtcdGuard. */
-function buildEvent(
-  from: Omit<ObjectReference, 'kind'>,
-  to: string,
-  { cluster }: SelectedCluster,
-): NewEvent {
+function buildEvent(from: Omit<ObjectReference, 'kind'>, to: string, { cluster }: SelectedCluster): NewEvent {
   return {
     involvedObjects: [{ kind: 'Pod', ...from }, toGuardReference(cluster)],
     type: 'Normal',

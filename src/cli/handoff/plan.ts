@@ -57,8 +57,7 @@ export function planMove(
   const guardKey = toObjectKey(cluster.guard);
   const leader = requireLeader(view, selectedCluster, answers);
   const unknownPod = [pod, to].find((name) => name !== null && !hasPod(name, cluster, view));
-  if (typeof unknownPod === 'string')
-    throw new CommandError([`${guardKey} has no pod ${unknownPod}`], 4);
+  if (typeof unknownPod === 'string') throw new CommandError([`${guardKey} has no pod ${unknownPod}`], 4);
   if (pod !== null && !leader.pods.includes(pod)) return { kind: 'done', leader: leader.pod };
   if (to !== null && leader.pods.includes(to)) return { kind: 'done', leader: to };
   const obstacle = view.hasCorruptAlarmWithoutMember
@@ -92,25 +91,19 @@ function requireLeader(
   throw buildNotMovedError(selectedCluster.cluster, "the leader's pod is not known");
 }
 
-function describeUnknownLeader(
-  view: ClusterView,
-  answers: ReadonlyMap<string, Answer>,
-): string | null {
+function describeUnknownLeader(view: ClusterView, answers: ReadonlyMap<string, Answer>): string | null {
   const failures = [...answers].flatMap(([pod, answer]) =>
     answer.kind === 'status' ? [] : [`${pod}: ${describeCause(answer.cause)}`],
   );
   const details = failures.length === 0 ? '' : ` (${failures.slice(0, 5).join(', ')})`;
-  if (view.leader.kind === 'leaderless')
-    return `voters answer, but none reports a leader${details}`;
+  if (view.leader.kind === 'leaderless') return `voters answer, but none reports a leader${details}`;
   const missingListReason = describeMissingMemberList(view.memberListState, details);
   if (missingListReason !== null) return missingListReason;
   return view.leader.kind === 'confirmed' ? null : `no quorum agrees on a leader${details}`;
 }
 
 function hasPod(pod: string, { pods }: GuardedCluster, { members }: ClusterView): boolean {
-  return (
-    pods.some(({ name }) => name === pod) || members.some((member) => member.pods.includes(pod))
-  );
+  return pods.some(({ name }) => name === pod) || members.some((member) => member.pods.includes(pod));
 }
 
 /** Returns the reason why no move is possible now, or null. */
@@ -168,9 +161,7 @@ function describeIneligibleTarget(pod: string, [member]: readonly MemberView[]):
 function describeIneligibleMember(member: MemberView): string {
   const { learner, health, problem, dataAtRisk } = member;
   const isLosingData = health === 'Healthy' && dataAtRisk !== null;
-  const reason = isLosingData
-    ? `its data is ${dataAtRisk}`
-    : ((problem && describeCause(problem)) ?? 'healthy');
+  const reason = isLosingData ? `its data is ${dataAtRisk}` : ((problem && describeCause(problem)) ?? 'healthy');
   return `${getMemberName(member)} (${learner ? 'a learner' : reason})`;
 }
 
@@ -199,10 +190,6 @@ export function describeEtcdctlFallback({ cluster, object }: SelectedCluster): s
     .filter(({ pod }) => pods.find(({ name }) => name === pod)?.dataAtRisk === undefined)
     .find(({ role, health, pod, id }) => role === 'Follower' && health === 'Healthy' && pod && id);
   if (!leader || !successor?.id) return '';
-  const command = formatEtcdctl(
-    { guards: [guard], pods },
-    leader,
-    `move-leader ${quoteForShell(successor.id)}`,
-  );
+  const command = formatEtcdctl({ guards: [guard], pods }, leader, `move-leader ${quoteForShell(successor.id)}`);
   return `in the pod of the last recorded leader: ${command}, which moves leadership to ${successor.pod ?? successor.id}.`;
 }

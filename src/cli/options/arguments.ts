@@ -31,8 +31,7 @@ export interface Option extends Completable {
 export type OptionDescriptions = Readonly<
   Record<
     string,
-    | string
-    | readonly [description: string, settings: Completable & Pick<Option, 'repeatable' | 'default'>]
+    string | readonly [description: string, settings: Completable & Pick<Option, 'repeatable' | 'default'>]
   >
 >;
 
@@ -164,8 +163,7 @@ export class Arguments {
   #checkPositionals(positional: Positional | undefined): void {
     const [first, second] = this.positionals;
     const surplus = positional === undefined ? first : second;
-    if (first === undefined && positional?.missingMessage !== undefined)
-      this.problems.push(positional.missingMessage);
+    if (first === undefined && positional?.missingMessage !== undefined) this.problems.push(positional.missingMessage);
     if (surplus !== undefined && positional?.repeatable !== true) {
       this.problems.push(`unexpected argument '${surplus}'`);
     }

@@ -48,9 +48,7 @@ webhook: send the API server a delete or an eviction with dryRun=All, which it p
   }),
   positional: { ...POD_ARGUMENT, repeatable: true },
   parse: (args) =>
-    args.positionals.some((word) => NODE_PREFIX.test(word))
-      ? parseNodeCheck(args)
-      : parsePodCheck(args),
+    args.positionals.some((word) => NODE_PREFIX.test(word)) ? parseNodeCheck(args) : parsePodCheck(args),
 } satisfies Command;
 
 function parsePodCheck(args: Arguments) {
@@ -66,9 +64,7 @@ function parsePodCheck(args: Arguments) {
 
 function parseNodeCheck(args: Arguments) {
   if (args.has('guards')) {
-    args.problems.push(
-      'checking nodes needs a Kubernetes cluster: leave out --guards, or name a pod',
-    );
+    args.problems.push('checking nodes needs a Kubernetes cluster: leave out --guards, or name a pod');
   }
   return {
     command: 'check-nodes' as const,

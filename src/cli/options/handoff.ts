@@ -1,17 +1,10 @@
 import { defineOptions, type Command } from './arguments.ts';
-import {
-  GUARDS_OPTIONS,
-  parseGuardName,
-  parseGuardsConfig,
-  parseNamespace,
-  parsePodName,
-} from './kubernetes.ts';
+import { GUARDS_OPTIONS, parseGuardName, parseGuardsConfig, parseNamespace, parsePodName } from './kubernetes.ts';
 
 /** The upper limit of --timeout. The webhook treats a hand-off as abandoned a few seconds after this limit. */
 const TIMEOUT_LIMIT = {
   ms: 30_000,
-  problem:
-    '--timeout of a hand-off can be at most 30s: after that the webhook may treat the hand-off as abandoned',
+  problem: '--timeout of a hand-off can be at most 30s: after that the webhook may treat the hand-off as abandoned',
 };
 
 /** `etcd-guard handoff` */
@@ -42,10 +35,7 @@ known, 4 no such guard or pod, 130 on Ctrl-C.
     '--to POD': ['the new leader (default: the best follower)', { completes: 'pods' }],
     '-y, --yes': 'do not ask for confirmation; required without a terminal',
     '--dry-run': 'print what would be moved, and where',
-    '--timeout DURATION': [
-      'time limit for the move and its confirmation, at most 30s',
-      { default: '10s' },
-    ],
+    '--timeout DURATION': ['time limit for the move and its confirmation, at most 30s', { default: '10s' }],
   }),
   positional: { completes: 'pods' },
   parse(args) {

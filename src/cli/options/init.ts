@@ -1,10 +1,5 @@
 import { defineOptions, type Command } from './arguments.ts';
-import {
-  ALL_NAMESPACES,
-  CLUSTER_OPTIONS,
-  parseKubernetesConfig,
-  parseNamespaceScope,
-} from './kubernetes.ts';
+import { ALL_NAMESPACES, CLUSTER_OPTIONS, parseKubernetesConfig, parseNamespaceScope } from './kubernetes.ts';
 
 /** `etcd-guard init` */
 export const INIT = {

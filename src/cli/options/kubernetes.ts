@@ -9,8 +9,7 @@ export interface KubernetesConfig {
 }
 
 /** Where guards come from: files, or the EtcdGuards in Kubernetes. */
-export type GuardsConfig =
-  { readonly kind: 'files'; readonly files: readonly string[] } | KubernetesConfig;
+export type GuardsConfig = { readonly kind: 'files'; readonly files: readonly string[] } | KubernetesConfig;
 
 export const VIA_CHOICES = ['auto', 'direct', 'webhook'] as const;
 
@@ -21,17 +20,13 @@ export const VIA_CHOICES = ['auto', 'direct', 'webhook'] as const;
 export type Via = (typeof VIA_CHOICES)[number];
 
 export const CLUSTER_OPTIONS = {
-  '--kubeconfig FILE':
-    "which cluster; without it `KUBECONFIG`, `~/.kube/config`, or the pod's own service account",
+  '--kubeconfig FILE': "which cluster; without it `KUBECONFIG`, `~/.kube/config`, or the pod's own service account",
   '--context NAME': 'the kubeconfig context to use instead of the current one',
   '-n, --namespace NS': "(default: the context's namespace, else default)",
 };
 
 export const GUARDS_OPTIONS = {
-  '--guards FILE': [
-    'read EtcdGuard documents from FILE instead of a cluster',
-    { repeatable: true },
-  ],
+  '--guards FILE': ['read EtcdGuard documents from FILE instead of a cluster', { repeatable: true }],
   ...CLUSTER_OPTIONS,
 } satisfies OptionDescriptions;
 
@@ -113,9 +108,7 @@ export const NODE_PREFIX = /^(nodes?|no)\//;
 export function parseNodeName(argument: string, { problems }: Arguments): string {
   const name = argument.replace(NODE_PREFIX, '');
   if (name === argument)
-    problems.push(
-      `'${argument}' is not a node: write node/${argument}, or check the pod in a separate command`,
-    );
+    problems.push(`'${argument}' is not a node: write node/${argument}, or check the pod in a separate command`);
   else if (!OBJECT_NAME.test(name)) problems.push(`'${name}' is not the name of a node`);
   return name;
 }

@@ -43,10 +43,7 @@ Exit codes: 0 stopped by a signal, 1 could not start, 2 wrong usage or invalid g
       '[metrics](metrics.md), health and status page, over plain HTTP',
       { default: '0.0.0.0:8080' },
     ],
-    '--status-page on|off': [
-      '[status page](status-page.md) at `/` of that port',
-      { choices: ON_OFF, default: 'on' },
-    ],
+    '--status-page on|off': ['[status page](status-page.md) at `/` of that port', { choices: ON_OFF, default: 'on' }],
     '--tls-cert FILE':
       'certificate in PEM, reloaded when it changes; without it etcd-guard [makes its own](certificates.md): kept in a Secret, renewed before it expires, and written to the caBundle of its webhooks; with `--guards` it is kept in memory only',
     '--tls-key FILE': 'its private key, also reloaded',
@@ -66,10 +63,7 @@ Exit codes: 0 stopped by a signal, 1 could not start, 2 wrong usage or invalid g
       'namespace of that Secret and Service (default: `POD_NAMESPACE`, that of the service account or kubeconfig, or etcd-guard); EtcdGuards are read from all namespaces',
     '--client-ca FILE':
       'accept reviews only with a [client certificate](security.md#client-certificates-for-reviews) of this authority (PEM, reloaded when it changes); API servers must be set up to present one',
-    '--client-name NAME': [
-      'accept only client certificates with this common name or DNS name',
-      { repeatable: true },
-    ],
+    '--client-name NAME': ['accept only client certificates with this common name or DNS name', { repeatable: true }],
     '--metrics-tls-cert FILE':
       '[HTTPS on the metrics port](security.md#tls-and-a-token-for-the-metrics-port), reloaded when it changes',
     '--metrics-tls-key FILE': 'its private key, also reloaded',
@@ -83,10 +77,7 @@ Exit codes: 0 stopped by a signal, 1 could not start, 2 wrong usage or invalid g
       '[debug, info, warn or error](observability.md#logs)',
       { choices: LOG_LEVELS, default: 'info' },
     ],
-    '--log-format FORMAT': [
-      'json or pretty (default: pretty on a terminal, else json)',
-      { choices: LOG_FORMATS },
-    ],
+    '--log-format FORMAT': ['json or pretty (default: pretty on a terminal, else json)', { choices: LOG_FORMATS }],
     '--shutdown-delay DURATION': [
       'how long to keep serving, while not ready, [after SIGTERM](upgrading.md#upgrade)',
       { default: '5s' },

@@ -29,10 +29,7 @@ healthy: its member is a healthy voter; this command asks etcd directly`,
       { choices: CONDITIONS },
     ],
     '--timeout DURATION': ['how long to wait; 0 checks once', { default: '30s' }],
-    '--via MODE': [
-      'auto, direct or webhook (see etcd-guard check); only for deletable',
-      VIA_OPTION,
-    ],
+    '--via MODE': ['auto, direct or webhook (see etcd-guard check); only for deletable', VIA_OPTION],
   }),
   positional: POD_ARGUMENT,
   parse(args) {

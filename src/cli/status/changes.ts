@@ -20,16 +20,11 @@ export function describeChanges(before: StatusReport, after: StatusReport): read
   return [...changed, ...removed.map((title) => `${title}: gone`)];
 }
 
-function collectValues({
-  guards,
-  addOnObjects,
-}: StatusReport): ReadonlyMap<string, DisplayedValues> {
+function collectValues({ guards, addOnObjects }: StatusReport): ReadonlyMap<string, DisplayedValues> {
   return new Map([
     ...guards.map((entry) => [entry.title, getGuardValues(entry)] as const),
     // Prefix the kind, because a guard may have the same name.
-    ...addOnObjects.map(
-      (entry) => [`${entry.kind.noun} ${entry.title}`, getObjectValues(entry)] as const,
-    ),
+    ...addOnObjects.map((entry) => [`${entry.kind.noun} ${entry.title}`, getObjectValues(entry)] as const),
   ]);
 }
 
@@ -77,10 +72,7 @@ export class LeaderTracker {
   observe(reports: readonly GuardReport[], nowMs: number): void {
     const before = this.#histories;
     this.#histories = new Map(
-      reports.map(({ title, item }) => [
-        title,
-        updateHistory(before.get(title), item.status.leader ?? null, nowMs),
-      ]),
+      reports.map(({ title, item }) => [title, updateHistory(before.get(title), item.status.leader ?? null, nowMs)]),
     );
   }
 
@@ -88,8 +80,7 @@ export class LeaderTracker {
   listAlerts(nowMs: number): readonly string[] {
     return [...this.#histories].flatMap(([title, history]) => {
       const { leader, previousLeader, changedAtMs, isConfirmed } = history;
-      if (!isConfirmed && leader !== null)
-        return [`NO LEADER CONFIRMED: ${title} (it was ${leader})`];
+      if (!isConfirmed && leader !== null) return [`NO LEADER CONFIRMED: ${title} (it was ${leader})`];
       const ageMs = nowMs - changedAtMs;
       if (previousLeader === null || leader === null || ageMs >= HIGHLIGHT_MS) return [];
       const ageSeconds = Math.floor(ageMs / 1_000);
@@ -98,11 +89,7 @@ export class LeaderTracker {
   }
 }
 
-function updateHistory(
-  before: LeaderHistory | undefined,
-  leader: string | null,
-  nowMs: number,
-): LeaderHistory {
+function updateHistory(before: LeaderHistory | undefined, leader: string | null, nowMs: number): LeaderHistory {
   const isConfirmed = leader !== null;
   const hasChanged = isConfirmed && leader !== before?.leader;
   if (before !== undefined && !hasChanged) return { ...before, isConfirmed };

@@ -9,13 +9,7 @@ import type { StatusReport, PodReport, GuardReport, ObjectReport } from './repor
 
 const POD: Column = { title: 'POD', wraps: true };
 const DELETE_NOW: Column = { title: 'DELETE NOW' };
-const MEMBER_COLUMNS: readonly Column[] = [
-  POD,
-  { title: 'ROLE' },
-  { title: 'HEALTH' },
-  { title: 'LAG' },
-  DELETE_NOW,
-];
+const MEMBER_COLUMNS: readonly Column[] = [POD, { title: 'ROLE' }, { title: 'HEALTH' }, { title: 'LAG' }, DELETE_NOW];
 /** Used instead of MEMBER_COLUMNS if the members agree on no member list. MEMBER shows what each pod answered. */
 const ANSWER_COLUMNS: readonly Column[] = [POD, { title: 'MEMBER', wraps: true }, DELETE_NOW];
 
@@ -32,10 +26,7 @@ export function formatStatusTables({ guards, addOnObjects }: StatusReport, width
 function formatGuard(report: GuardReport, width = Infinity): string {
   const { title, item, leaderless } = report;
   const statusColumns = formatStatusColumns(item.status, leaderless);
-  const columns = [
-    { title: 'GUARD', wraps: true },
-    ...statusColumns.map(([name]) => buildColumn(name)),
-  ];
+  const columns = [{ title: 'GUARD', wraps: true }, ...statusColumns.map(([name]) => buildColumn(name))];
   const parts = [
     formatTable(columns, [[title, ...statusColumns.map(([, value]) => value)]], width),
     formatPodTable(report, width),
@@ -58,10 +49,7 @@ function formatNote(title: string, note: string, width: number): string {
 }
 
 /** Formats the table of pods. Returns an empty string if there are none. */
-function formatPodTable(
-  { item: { pods, status }, memberAnswers }: GuardReport,
-  width: number,
-): string {
+function formatPodTable({ item: { pods, status }, memberAnswers }: GuardReport, width: number): string {
   if (pods.length === 0) return '';
   if (memberAnswers !== null) {
     const answerRows = pods.map((entry) => [
@@ -74,13 +62,7 @@ function formatPodTable(
   const rows = pods.map((entry) => {
     const member = (status.members ?? []).find(({ pod }) => pod === entry.pod);
     const lag = member?.lag ?? '?';
-    return [
-      entry.pod,
-      member?.role ?? '?',
-      member?.health ?? '?',
-      `${lag}`,
-      formatDeleteVerdict(entry),
-    ];
+    return [entry.pod, member?.role ?? '?', member?.health ?? '?', `${lag}`, formatDeleteVerdict(entry)];
   });
   return formatTable(MEMBER_COLUMNS, rows, width);
 }
@@ -101,10 +83,7 @@ export function formatStatus(
   const document = {
     items: guards.map(({ item }) => item),
     ...Object.fromEntries(
-      groupByKind(addOnObjects).map(([{ plural }, objects]) => [
-        plural,
-        objects.map(({ item }) => item),
-      ]),
+      groupByKind(addOnObjects).map(([{ plural }, objects]) => [plural, objects.map(({ item }) => item)]),
     ),
   };
   if (output !== 'name') return formatDocument(document, output);

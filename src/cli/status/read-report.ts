@@ -4,12 +4,7 @@ import { ApiError } from '../../kubernetes/api/api.ts';
 import { toObjectKey } from '../../kubernetes/guards/names.ts';
 import { parseGuardStatus } from '../../kubernetes/guards/guard-resource.ts';
 import { hasNoAnswers, overrideIfUnprotected } from '../../status/dry-run.ts';
-import {
-  describeNoAnswers,
-  observe,
-  type GuardSnapshot,
-  type Observation,
-} from '../../status/observation.ts';
+import { describeNoAnswers, observe, type GuardSnapshot, type Observation } from '../../status/observation.ts';
 import { describeDeletionProtection } from '../../status/deletion-protection.ts';
 import { describeProblems } from '../../status/problems.ts';
 import { describeWeaknesses } from '../../status/weaknesses.ts';
@@ -56,9 +51,7 @@ export async function readStatusReport(
   const [reports, addOnObjects = []] = await Promise.all([
     guardAccess
       .find(namespace, name)
-      .then((snapshots) =>
-        Promise.all(snapshots.map((snapshot) => readGuardReport(snapshot, context))),
-      ),
+      .then((snapshots) => Promise.all(snapshots.map((snapshot) => readGuardReport(snapshot, context)))),
     name === null ? guardAccess.listAddOnObjects?.(namespace) : [],
   ]);
   return { guards: reports, addOnObjects };
@@ -70,10 +63,7 @@ interface ReadContext extends Pick<StatusQuery, 'via'> {
   readonly timeoutMs: number | undefined;
 }
 
-async function readGuardReport(
-  snapshot: GuardSnapshot,
-  context: ReadContext,
-): Promise<GuardReport> {
+async function readGuardReport(snapshot: GuardSnapshot, context: ReadContext): Promise<GuardReport> {
   const { guardAccess, via, semaphore } = context;
   const report =
     via === 'webhook' && guardAccess.api !== null
@@ -108,12 +98,9 @@ async function readFromEtcd(
       ? toPodReport(pod)
       : { ...toPodReport(pod), decision: null, reason: 'Unverifiable' as const },
   );
-  return buildRecordedReport(
-    snapshot,
-    observation.failure ?? describeNoAnswers(observation.answers),
-    pods,
-    [VIA_WEBHOOK_HINT],
-  );
+  return buildRecordedReport(snapshot, observation.failure ?? describeNoAnswers(observation.answers), pods, [
+    VIA_WEBHOOK_HINT,
+  ]);
 }
 
 const VIA_WEBHOOK_HINT =
@@ -124,11 +111,7 @@ function isUnreachable({ view, answers }: Observation): boolean {
   return view === null || (answers.size > 0 && hasNoAnswers(view));
 }
 
-async function readViaWebhook(
-  snapshot: GuardSnapshot,
-  api: CommandApi,
-  semaphore: Semaphore,
-): Promise<GuardReport> {
+async function readViaWebhook(snapshot: GuardSnapshot, api: CommandApi, semaphore: Semaphore): Promise<GuardReport> {
   const pods = await Promise.all(
     snapshot.pods.map((pod) => semaphore.run(() => checkPodViaWebhook(pod, snapshot, api))),
   );
@@ -148,14 +131,9 @@ function buildRecordedReport(
   const { object } = snapshot;
   const status = parseGuardStatus(object);
   const reachable = status.conditions?.find(({ type }) => type === 'Reachable');
-  const voterNotes =
-    reachable?.status === 'True' ? [] : describeLastKnownVoters(object, Date.now());
+  const voterNotes = reachable?.status === 'True' ? [] : describeLastKnownVoters(object, Date.now());
   const notes = hasRecordedStatus(snapshot)
-    ? [
-        describeRecordedStatus(object, why, Date.now()),
-        ...voterNotes,
-        ...describeWeaknesses(status),
-      ]
+    ? [describeRecordedStatus(object, why, Date.now()), ...voterNotes, ...describeWeaknesses(status)]
     : [`${toSentence(why)} The guard has recorded nothing about the cluster yet, either.`];
   return {
     title: toObjectKey(snapshot.cluster.guard),

@@ -26,11 +26,7 @@ export function describeLastKnownVoters(object: StoredObject, nowMs: number): re
 }
 
 /** Returns a note on the age of a recorded status. `reason` says why no live status is shown. */
-export function describeRecordedStatus(
-  object: StoredObject,
-  reason: string,
-  nowMs: number,
-): string {
+export function describeRecordedStatus(object: StoredObject, reason: string, nowMs: number): string {
   const { lastCheckTime } = parseGuardStatus(object);
   if (lastCheckTime !== undefined) {
     const ago = formatAge(nowMs - Date.parse(lastCheckTime));

@@ -77,9 +77,7 @@ export function buildGuardReport(observation: Observation): GuardReport {
   const { object, view, status, answers } = observation;
   const pods = observation.pods.map(toPodReport);
   const hasAgreedMemberList = view?.memberListState === 'agreed';
-  const memberAnswers = new Map(
-    Array.from(answers, ([pod, answer]) => [pod, describeAnswer(answer)]),
-  );
+  const memberAnswers = new Map(Array.from(answers, ([pod, answer]) => [pod, describeAnswer(answer)]));
   const showsLastKnownVoters = !hasAgreedMemberList && status.voters !== null;
   return {
     title: toObjectKey(observation.guard),
@@ -116,8 +114,7 @@ function listObservationNotes({ view, answers, failure, status }: Observation): 
     const { cause, advice } = describeSeveralClusters(answers);
     return [`${capitalize(cause)}. Next: ${advice}.`];
   }
-  const leaderlessNote =
-    view.leader.kind === 'leaderless' ? 'Voters answer, but none reports a leader.' : '';
+  const leaderlessNote = view.leader.kind === 'leaderless' ? 'Voters answer, but none reports a leader.' : '';
   if (view.memberListState === 'no-quorum') return [`${missingListNote}. ${leaderlessNote}`.trim()];
   return [
     ...(view.leader.kind === 'leaderless' ? [leaderlessNote] : []),
@@ -133,10 +130,7 @@ function describeUnhealthyVoters({ members }: ClusterView): readonly string[] {
   const unhealthy = members.filter(({ learner, health }) => !learner && health !== 'Healthy');
   const notes = unhealthy
     .slice(0, MAX_LISTED_VOTERS)
-    .map(
-      (member) =>
-        `Voter ${getMemberName(member)} is not healthy: ${describeHealthProblem(member)}.`,
-    );
+    .map((member) => `Voter ${getMemberName(member)} is not healthy: ${describeHealthProblem(member)}.`);
   const omittedCount = unhealthy.length - notes.length;
   return omittedCount > 0 ? [...notes, `And ${omittedCount} more voters are not healthy.`] : notes;
 }
@@ -164,14 +158,8 @@ const MAX_LISTED_MESSAGES = 3;
 export function describePodsWithoutVerdict(pods: readonly PodReport[]): readonly string[] {
   const podsWithoutVerdict = pods.filter((pod) => !hasVerdict(pod));
   const byMessage = Map.groupBy(podsWithoutVerdict, ({ message }) => message);
-  const notes = Array.from(
-    byMessage,
-    ([message, group]) => `${group.map(({ pod }) => pod).join(', ')}: ${message}`,
-  );
+  const notes = Array.from(byMessage, ([message, group]) => `${group.map(({ pod }) => pod).join(', ')}: ${message}`);
   const omittedCount = notes.length - MAX_LISTED_MESSAGES;
   if (omittedCount <= 0) return notes;
-  return [
-    ...notes.slice(0, MAX_LISTED_MESSAGES),
-    `And ${omittedCount} more like that: see -o json.`,
-  ];
+  return [...notes.slice(0, MAX_LISTED_MESSAGES), `And ${omittedCount} more like that: see -o json.`];
 }

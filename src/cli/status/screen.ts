@@ -52,11 +52,8 @@ function renderFrame(lines: readonly Line[], terminal: Terminal): string {
   );
   const overflowText = `... ${wrappedLines.length - rows + 1} more lines do not fit`;
   const overflowLine: Line = { text: overflowText.slice(0, columns), style: 'dim' };
-  const visibleLines =
-    wrappedLines.length <= rows ? wrappedLines : [...wrappedLines.slice(0, rows - 1), overflowLine];
-  const renderedLines = visibleLines.map(
-    (line) => `${CLEAR_LINE}${terminal.color ? applyStyle(line) : line.text}`,
-  );
+  const visibleLines = wrappedLines.length <= rows ? wrappedLines : [...wrappedLines.slice(0, rows - 1), overflowLine];
+  const renderedLines = visibleLines.map((line) => `${CLEAR_LINE}${terminal.color ? applyStyle(line) : line.text}`);
   // Move to the next line before clearing. After a full-width line the cursor stays on the last character, so clearing
   // from there would erase that character.
   const clearRest = visibleLines.length < rows ? `\r\n${CLEAR_BELOW}` : '';

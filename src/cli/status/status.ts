@@ -12,45 +12,34 @@ const EXIT_INCONCLUSIVE = 3;
 const EXIT_NO_SUCH_GUARD = 4;
 
 /** `etcd-guard status` */
-export const status = defineCommand(
-  openGuards,
-  async (config: ConfigOf<'status'>, guards, streams) => {
-    const query = { ...config, namespace: config.allNamespaces ? null : guards.namespace };
-    const poll = (timeoutMs?: number): Promise<StatusReport> =>
-      readStatusReport(guards, query, timeoutMs);
-    const initialReport = await poll();
-    if (initialReport.guards.length === 0) {
-      streams.err(`etcd-guard: ${await describeNoGuards(query, guards)}\n`);
-      if (config.name !== null) return EXIT_NO_SUCH_GUARD;
-      const isText = config.output === 'table' || config.output === 'name';
-      if (isText && initialReport.addOnObjects.length === 0) return 0;
-    }
-    if (config.watch) {
-      // The watch polls again anyway, so a request should fail instead of waiting out a long Retry-After.
-      guards.api?.failFast();
-      await watch({ poll, first: initialReport }, config.output, streams);
-      return 0;
-    }
-    streams.out(formatStatus(initialReport, config.output, streams.terminal));
-    return initialReport.guards.every(({ isConclusive }) => isConclusive) ? 0 : EXIT_INCONCLUSIVE;
-  },
-);
+export const status = defineCommand(openGuards, async (config: ConfigOf<'status'>, guards, streams) => {
+  const query = { ...config, namespace: config.allNamespaces ? null : guards.namespace };
+  const poll = (timeoutMs?: number): Promise<StatusReport> => readStatusReport(guards, query, timeoutMs);
+  const initialReport = await poll();
+  if (initialReport.guards.length === 0) {
+    streams.err(`etcd-guard: ${await describeNoGuards(query, guards)}\n`);
+    if (config.name !== null) return EXIT_NO_SUCH_GUARD;
+    const isText = config.output === 'table' || config.output === 'name';
+    if (isText && initialReport.addOnObjects.length === 0) return 0;
+  }
+  if (config.watch) {
+    // The watch polls again anyway, so a request should fail instead of waiting out a long Retry-After.
+    guards.api?.failFast();
+    await watch({ poll, first: initialReport }, config.output, streams);
+    return 0;
+  }
+  streams.out(formatStatus(initialReport, config.output, streams.terminal));
+  return initialReport.guards.every(({ isConclusive }) => isConclusive) ? 0 : EXIT_INCONCLUSIVE;
+});
 
-async function describeNoGuards(
-  { name, namespace }: StatusQuery,
-  guards: GuardAccess,
-): Promise<string> {
-  if (await isNamespaceMissing(namespace, guards))
-    return `there is no namespace ${namespace} (-A for all)`;
+async function describeNoGuards({ name, namespace }: StatusQuery, guards: GuardAccess): Promise<string> {
+  if (await isNamespaceMissing(namespace, guards)) return `there is no namespace ${namespace} (-A for all)`;
   const where = namespace === null ? 'in any namespace' : `in namespace ${namespace} (-A for all)`;
   return name === null ? `no EtcdGuard ${where}` : `no EtcdGuard '${name}' ${where}`;
 }
 
 /** True if the namespace does not exist. False if that is unknown, as with guards from files. */
-async function isNamespaceMissing(
-  namespace: string | null,
-  { api }: GuardAccess,
-): Promise<boolean> {
+async function isNamespaceMissing(namespace: string | null, { api }: GuardAccess): Promise<boolean> {
   if (namespace === null || api === null) return false;
   return api.get(NAMESPACES, namespace, READ_TIMEOUT_MS).then(
     (object) => object === null,

@@ -43,8 +43,7 @@ export async function watch(
 
 /** A report, or the failure that prevented it. */
 type PollResult =
-  | { readonly report: StatusReport; readonly failure?: never }
-  | { readonly failure: string; readonly report?: never };
+  { readonly report: StatusReport; readonly failure?: never } | { readonly failure: string; readonly report?: never };
 
 /** Yields a poll result every second until stopped. */
 async function* pollRepeatedly(
@@ -74,11 +73,7 @@ async function tryPoll(poll: WatchSource['poll']): Promise<PollResult> {
   }
 }
 
-async function watchScreen(
-  { poll, first }: WatchSource,
-  terminal: Terminal,
-  streams: Streams,
-): Promise<void> {
+async function watchScreen({ poll, first }: WatchSource, terminal: Terminal, streams: Streams): Promise<void> {
   const leaders = new LeaderTracker();
   let last = { report: first, refreshedAt: new Date() };
   let failure: string | null = null;
@@ -133,8 +128,7 @@ async function watchStream(
   streams.out(formatStatus(first, output));
   for await (const { report, failure = null } of pollRepeatedly(poll, streams)) {
     const time = formatTimePrefix(output);
-    if (throttle.shouldPrint(failure, performance.now()))
-      streams.err(`etcd-guard: ${time}${failure}\n`);
+    if (throttle.shouldPrint(failure, performance.now())) streams.err(`etcd-guard: ${time}${failure}\n`);
     if (report === undefined || streams.hasBackpressure()) continue;
     const update = formatUpdate(last, report, output, time);
     last = report;

@@ -59,19 +59,14 @@ export const wait = defineCommand(openGuards, async (config: ConfigOf<'wait'>, g
 async function poll(guards: GuardAccess, config: ConfigOf<'wait'>): Promise<PollResult> {
   try {
     const waitsForHealth = config.condition === 'healthy';
-    return await (waitsForHealth
-      ? checkPodHealth(guards, config.pod)
-      : checkDeletable(guards, config));
+    return await (waitsForHealth ? checkPodHealth(guards, config.pod) : checkDeletable(guards, config));
   } catch (error) {
     return notReached(describeError(error));
   }
 }
 
 /** The condition is met if a delete would be allowed. An allow with the reason Unverifiable does not count. */
-async function checkDeletable(
-  guards: GuardAccess,
-  { pod, via }: ConfigOf<'wait'>,
-): Promise<PollResult> {
+async function checkDeletable(guards: GuardAccess, { pod, via }: ConfigOf<'wait'>): Promise<PollResult> {
   // Discard the notes about falling back to the API server.
   const request = { guards, via, operation: 'delete', printNote: () => undefined } as const;
   const result = await dryRunByName(pod, request);
@@ -93,9 +88,7 @@ export async function checkPodHealth(
   const [snapshot] = matches;
   const where = `in namespace ${guards.namespace}`;
   if (snapshot === undefined)
-    return notReached(
-      `no guard ${where} has a pod ${pod} now${describeUnreadableGuards(snapshots)}`,
-    );
+    return notReached(`no guard ${where} has a pod ${pod} now${describeUnreadableGuards(snapshots)}`);
   if (matches.length > 1) return notReached(`${matches.length} guards ${where} select ${pod}`);
   return checkMemberHealth(pod, snapshot);
 }
@@ -109,8 +102,7 @@ function describeUnreadableGuards(snapshots: readonly GuardSnapshot[]): string {
 }
 
 async function checkMemberHealth(pod: string, { cluster }: GuardSnapshot): Promise<PollResult> {
-  if (cluster.failure !== undefined)
-    return notReached(`its cluster can't be asked: ${cluster.failure}`);
+  if (cluster.failure !== undefined) return notReached(`its cluster can't be asked: ${cluster.failure}`);
   const { view, answers } = await askMembers(cluster);
   if (hasNoAnswers(view)) {
     return notReached(`no member answers from here (${pod}: ${describeAnswer(answers.get(pod))})`);
@@ -121,9 +113,7 @@ async function checkMemberHealth(pod: string, { cluster }: GuardSnapshot): Promi
   if (member === undefined) return notReached(`${pod} runs no member`);
   if (member.learner) return notReached(`${pod} is a learner`);
   if (member.health !== 'Healthy') {
-    return notReached(
-      `${pod} is ${member.health.toLowerCase()} (${describeHealthProblem(member)})`,
-    );
+    return notReached(`${pod} is ${member.health.toLowerCase()} (${describeHealthProblem(member)})`);
   }
   const counts = `${view.healthyVoters}/${view.voters} voters are healthy`;
   return { reached: true, message: `${pod} is healthy; ${counts}` };

@@ -35,21 +35,12 @@ export interface PodDenial extends DenialParts {
  * Formats a denial message. If the pod has an invalid or expired break-glass annotation, the
  * message always explains the problem and shows the command that fixes it.
  */
-export function formatPodDenial(
-  context: RuleContext,
-  { offersOverride = false, ...parts }: PodDenial,
-): string {
+export function formatPodDenial(context: RuleContext, { offersOverride = false, ...parts }: PodDenial): string {
   const breakGlassProblem = describeInactiveBreakGlass(context.situation);
   const lostNode = describeLostNode(context);
-  const override =
-    offersOverride || breakGlassProblem !== null ? [buildOverrideAdvice(context)] : [];
+  const override = offersOverride || breakGlassProblem !== null ? [buildOverrideAdvice(context)] : [];
   return formatDenial({
-    why: [
-      ...parts.why,
-      ...lostNode.why,
-      breakGlassProblem ?? '',
-      describeOperatorCheck(context.situation),
-    ],
+    why: [...parts.why, ...lostNode.why, breakGlassProblem ?? '', describeOperatorCheck(context.situation)],
     next: [...lostNode.next, ...parts.next, ...override],
     details: parts.details ?? formatClusterSummary(context),
   });
@@ -72,10 +63,7 @@ function describeRiskWithoutLeader({ data }: TargetFacts): string {
 }
 
 /** True if no pod is Ready or answers, so that the fault is etcd's own, and the target's data outlives its pod. */
-export function isHangingWithData({
-  guard,
-  situation: { target, pods, answers },
-}: RuleContext): boolean {
+export function isHangingWithData({ guard, situation: { target, pods, answers } }: RuleContext): boolean {
   if (guard?.membersRunOnNodes === true || target.onLostNode === true) return false;
   return (
     target.data.kind === 'retained' &&
@@ -94,15 +82,12 @@ function describeOverrideRisk(context: RuleContext): string {
 
 function describeRiskToQuorum(context: RuleContext): string {
   const { view, situation } = context;
-  if (view?.leader.kind !== 'confirmed' || !hasTooFewVoters(context))
-    return 'unchecked, etcd may stop';
+  if (view?.leader.kind !== 'confirmed' || !hasTooFewVoters(context)) return 'unchecked, etcd may stop';
   if (isBelowExpectedQuorum(context)) return 'etcd runs on with too few voters';
   // Re-adding the member needs a quorum, which a two-voter cluster lacks once that member's data is
   // lost.
   const isPermanent = view.voters <= 2 && situation.target.data.kind === 'lost';
-  return isPermanent
-    ? 'etcd stops for good, as its data goes with it'
-    : 'etcd stops until it is back';
+  return isPermanent ? 'etcd stops for good, as its data goes with it' : 'etcd stops until it is back';
 }
 
 /**
@@ -123,8 +108,7 @@ export function describeVoterShortage(
     };
   }
   const { causes, next, isTransient } = describeMissingVoters(context);
-  if (voters > 2 && !isBelowExpectedQuorum(context))
-    return { cause: causes.join('; '), next, isTransient };
+  if (voters > 2 && !isBelowExpectedQuorum(context)) return { cause: causes.join('; '), next, isTransient };
   const tooFewMembers = `only ${voters} of ${expectedVoters} expected voters are members`;
   const lowerExpectedAdvice = `if there are to be fewer, lower the replicas of the StatefulSet or spec.members.voters of EtcdGuard ${formatGuardName(context)}`;
   return {
@@ -135,10 +119,7 @@ export function describeVoterShortage(
 }
 
 /** Returns `text`, the advice to add members, unless the next start of a pod would drop them again. */
-export function buildAddMembersAdvice(
-  text: string,
-  pods: readonly Pick<PodFacts, 'name' | 'setup'>[],
-): Advice {
+export function buildAddMembersAdvice(text: string, pods: readonly Pick<PodFacts, 'name' | 'setup'>[]): Advice {
   const forced = pods.find(({ setup }) => setup?.forcesNewCluster);
   if (forced === undefined) return [text];
   return [
@@ -155,11 +136,8 @@ function buildRejoinAdvice({ situation, view }: RuleContext): Advice {
   const podsWithoutVoter = situation.pods
     .map(({ name }) => name)
     .filter((name) => !voters.some(({ pods }) => pods.includes(name)));
-  const awaitedNames =
-    podsWithoutVoter.length === 0 ? 'the members that restart' : formatNames(podsWithoutVoter);
-  return [
-    `wait for ${awaitedNames} to join again. If that does not happen, add the missing voters to etcd`,
-  ];
+  const awaitedNames = podsWithoutVoter.length === 0 ? 'the members that restart' : formatNames(podsWithoutVoter);
+  return [`wait for ${awaitedNames} to join again. If that does not happen, add the missing voters to etcd`];
 }
 
 /** Advises on a proof that has failed. A member that answers but serves no read often waits for its disk. */
@@ -169,8 +147,7 @@ export function buildFailedProofAdvice(context: RuleContext): readonly Advice[] 
     .flatMap(({ pods }) => pods)
     .filter((pod) => proof?.get(pod)?.served === false);
   const [first] = stalledPods;
-  if (first === undefined)
-    return [['retry in a few seconds; if that does not help, read the logs of etcd']];
+  if (first === undefined) return [['retry in a few seconds; if that does not help, read the logs of etcd']];
   const text = `check the disk and the log of ${formatNames(stalledPods)}${formatRetrySuffix(context)}`;
   return [buildLogAdvice(text, first, context)];
 }

@@ -96,9 +96,7 @@ export function describeHealthProblem({ problem }: Pick<MemberView, 'problem'>):
 /** Like `describeHealthProblem`, without the figures that change by the second. Each change would rewrite a status. */
 export function summarizeHealthProblem(member: Pick<MemberView, 'problem'>): string {
   if (member.problem?.kind === 'Behind') return 'is too many entries behind';
-  return member.problem?.kind === 'Reserved'
-    ? 'its deletion was allowed'
-    : describeHealthProblem(member);
+  return member.problem?.kind === 'Reserved' ? 'its deletion was allowed' : describeHealthProblem(member);
 }
 
 function listMembers(prefix: string, members: readonly NamedMember[]): string {
@@ -106,11 +104,7 @@ function listMembers(prefix: string, members: readonly NamedMember[]): string {
   return names.length === 0 ? '' : `${prefix} ${formatNames(names)}`;
 }
 
-function describeEndedContainer({
-  exitCode,
-  reason,
-  restarts,
-}: Extract<PodCause, { kind: 'ContainerEnded' }>): string {
+function describeEndedContainer({ exitCode, reason, restarts }: Extract<PodCause, { kind: 'ContainerEnded' }>): string {
   const parts = [
     `exit code ${exitCode ?? '?'}`,
     ...(reason === null ? [] : [reason]),
@@ -119,10 +113,7 @@ function describeEndedContainer({
   return `its container has ended with ${parts.join(', ')}`;
 }
 
-function describeReservation({
-  ageMs,
-  expiresInMs,
-}: Extract<HealthProblem, { kind: 'Reserved' }>): string {
+function describeReservation({ ageMs, expiresInMs }: Extract<HealthProblem, { kind: 'Reserved' }>): string {
   const allowed = `its deletion was allowed ${Math.round(ageMs / 1000)} s ago`;
   if (expiresInMs === undefined) return allowed;
   return `${allowed}; if it stays, it counts as healthy again in ${Math.ceil(expiresInMs / 1000)} s`;

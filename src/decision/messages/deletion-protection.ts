@@ -11,9 +11,7 @@ export interface DeletionProtector {
 /** Returns the step that turns deletion protection off. */
 export function buildUnprotectAdvice({ namespace, name, managedBy }: DeletionProtector): Advice {
   const how =
-    managedBy === null
-      ? ''
-      : ` (${managedBy} manages the EtcdGuard: set the field there, in an earlier commit)`;
+    managedBy === null ? '' : ` (${managedBy} manages the EtcdGuard: set the field there, in an earlier commit)`;
   return [
     `if you mean to delete the data, turn deletion protection off${how}`,
     `kubectl patch etcdguard ${name} -n ${namespace} --type=merge -p '{"spec":{"policy":{"deletionProtection":false}}}'`,

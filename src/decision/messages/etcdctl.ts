@@ -15,23 +15,16 @@ export function formatEtcdctl(
   args: string,
 ): string {
   // If the members run on the nodes, their pods are stand-ins, which have neither etcdctl nor certificates.
-  if (guard === undefined || pod === undefined || guard.membersRunOnNodes === true)
-    return `etcdctl ${args}`;
+  if (guard === undefined || pod === undefined || guard.membersRunOnNodes === true) return `etcdctl ${args}`;
   const setup = pods.find(({ name }) => name === pod)?.setup;
   const container = setup === undefined ? [] : ['-c', setup.container];
   const exec = ['kubectl', '-n', guard.namespace, 'exec', pod, ...container].map(quoteForShell);
   return [...exec, '--', 'etcdctl', ...buildOptions(guard, setup?.etcdctl), args].join(' ');
 }
 
-function buildOptions(
-  guard: Guard,
-  etcdctl: MemberSetup['etcdctl'] | undefined,
-): readonly string[] {
+function buildOptions(guard: Guard, etcdctl: MemberSetup['etcdctl'] | undefined): readonly string[] {
   const flags = etcdctl?.flags ?? (guard.usesTls === true ? GENERIC_TLS_FLAGS : []);
-  return [
-    ...flags.map(quoteForShell),
-    ...(etcdctl?.hasUser === true ? [] : buildLoginFlags(guard)),
-  ];
+  return [...flags.map(quoteForShell), ...(etcdctl?.hasUser === true ? [] : buildLoginFlags(guard))];
 }
 
 /** Builds `--user`. The password is not printed: the command reads the Secret with the rights of whoever runs it. */
@@ -41,7 +34,6 @@ function buildLoginFlags({ namespace, login }: Guard): readonly string[] {
     const output = quoteForShell(`jsonpath={.data.${key.replaceAll('.', String.raw`\.`)}}`);
     return `"$(kubectl -n ${namespace} get secret ${name} -o ${output} | base64 -d)"`;
   };
-  const user =
-    typeof login.user === 'string' ? quoteForShell(login.user) : formatSecretLookup(login.user);
+  const user = typeof login.user === 'string' ? quoteForShell(login.user) : formatSecretLookup(login.user);
   return [`--user=${user}:${formatSecretLookup(login.password)}`];
 }

@@ -31,9 +31,7 @@ export function describeRequest({ guard, situation: { request, target } }: RuleC
 
 /** Returns the end of a suggested step, which says whether the user has to retry the request. */
 export function formatRetrySuffix(context: RuleContext): string {
-  return describeRequest(context).isRetried === true
-    ? '; a drain retries by itself'
-    : ', then retry';
+  return describeRequest(context).isRetried === true ? '; a drain retries by itself' : ', then retry';
 }
 
 export function formatReservationAge({ ageMs }: Reservation): string {
@@ -45,9 +43,7 @@ export function formatReservationExpiry({ expiresInMs }: Reservation): string {
 }
 
 /** The suggested step when several EtcdGuards select the same pod. */
-export const SINGLE_GUARD_ADVICE = [
-  'change their selectors so that only one matches, or delete the others',
-] as const;
+export const SINGLE_GUARD_ADVICE = ['change their selectors so that only one matches, or delete the others'] as const;
 
 /** Returns, for example, `etcd cluster default/etcd`. */
 export function formatClusterName(context: RuleContext): string {
@@ -63,27 +59,16 @@ export function formatGuardName({ guard, situation: { target } }: RuleContext): 
  * Returns a clause that explains why there is no agreed member list, or null if there is one. `silentSuffix` gives
  * details, such as the silent members, and is appended if no quorum of voters agrees on a list.
  */
-export function describeMissingMemberList(
-  memberListState: MemberListState,
-  silentSuffix = '',
-): string | null {
-  if (memberListState === 'conflicting')
-    return 'its pods answer for two clusters, each with a quorum';
-  return memberListState === 'no-quorum'
-    ? `no quorum of voters agrees on a member list${silentSuffix}`
-    : null;
+export function describeMissingMemberList(memberListState: MemberListState, silentSuffix = ''): string | null {
+  if (memberListState === 'conflicting') return 'its pods answer for two clusters, each with a quorum';
+  return memberListState === 'no-quorum' ? `no quorum of voters agrees on a member list${silentSuffix}` : null;
 }
 
 /**
  * Returns, for example, `member 950d1acfbb4914e5, term 2; 3/3 voters healthy, quorum 2`, or an
  * empty string without an agreed member list.
  */
-export function formatClusterSummary({
-  memberId,
-  candidateIds,
-  view,
-  situation,
-}: RuleContext): string {
+export function formatClusterSummary({ memberId, candidateIds, view, situation }: RuleContext): string {
   if (view === null || view.memberListState !== 'agreed') return '';
   const qualifier = candidateIds.length > 1 ? 'perhaps ' : '';
   const id = memberId === null ? '' : `${qualifier}member ${memberId}, `;

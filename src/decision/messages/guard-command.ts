@@ -4,20 +4,14 @@ import type { Guard } from '../situation.ts';
  * Formats an etcd-guard command that runs in etcd-guard's own pod, so that the user needs only kubectl. Omits
  * `kubectl exec` for an EtcdGuard loaded from a file: there might be no such pod, but the user has the binary.
  */
-export function formatGuardCommand(
-  args: string,
-  guard: Pick<Guard, 'podsFrom'> | null = null,
-): string {
+export function formatGuardCommand(args: string, guard: Pick<Guard, 'podsFrom'> | null = null): string {
   // `podsFrom` is 'addresses' only if the EtcdGuard was loaded from a file.
   const inPod = guard?.podsFrom !== 'addresses';
   return `${inPod ? 'kubectl exec -n etcd-guard deploy/etcd-guard -- ' : ''}etcd-guard ${args}`;
 }
 
 /** Returns the command that suspends an EtcdGuard, so that its cluster can be shut down. */
-export function formatSuspendCommand({
-  namespace,
-  name,
-}: Pick<Guard, 'namespace' | 'name'>): string {
+export function formatSuspendCommand({ namespace, name }: Pick<Guard, 'namespace' | 'name'>): string {
   return `kubectl patch etcdguard ${name} -n ${namespace} --type=merge -p '{"spec":{"suspend":true}}'`;
 }
 

@@ -38,14 +38,10 @@ interface MissingVoters {
 /** Describes the voters, other than the one to be deleted, that don't count towards the quorum. */
 export function describeMissingVoters(context: RuleContext): MissingVoters {
   const members = (context.view?.members ?? []).filter(
-    (item) =>
-      !item.learner &&
-      item.id !== context.memberId &&
-      !context.remainingHealthyVoters.includes(item),
+    (item) => !item.learner && item.id !== context.memberId && !context.remainingHealthyVoters.includes(item),
   );
   const surplus = describeSurplusMembers(members, context);
-  if (surplus === null)
-    return describeStalledRecreate(members, context) ?? describeVoters(members, context);
+  if (surplus === null) return describeStalledRecreate(members, context) ?? describeVoters(members, context);
   const others = describeVoters(
     members.filter((member) => !surplus.members.includes(member)),
     context,
@@ -58,10 +54,7 @@ export function describeMissingVoters(context: RuleContext): MissingVoters {
 }
 
 /** Describes a StatefulSet's `Recreate` update that is stuck halfway, so waiting won't help. Null if there is none. */
-function describeStalledRecreate(
-  members: readonly MemberView[],
-  { guard }: RuleContext,
-): MissingVoters | null {
+function describeStalledRecreate(members: readonly MemberView[], { guard }: RuleContext): MissingVoters | null {
   const set = guard?.statefulSets?.find(({ isRecreating }) => isRecreating);
   if (guard === null || set === undefined || members.length === 0) return null;
   const patch = `'{"spec":{"updateStrategy":{"type":"RollingUpdate"}}}'`;
@@ -70,14 +63,8 @@ function describeStalledRecreate(
       `StatefulSet ${set.name} has updateStrategy Recreate, and brings no member back while an outdated pod is left`,
     ],
     next: [
-      [
-        'replace one pod at a time',
-        `kubectl patch statefulset ${set.name} -n ${guard.namespace} -p ${patch}`,
-      ],
-      [
-        'if you mean to stop etcd, suspend its guard until all pods are new',
-        formatSuspendCommand(guard),
-      ],
+      ['replace one pod at a time', `kubectl patch statefulset ${set.name} -n ${guard.namespace} -p ${patch}`],
+      ['if you mean to stop etcd, suspend its guard until all pods are new', formatSuspendCommand(guard)],
     ],
     isTransient: false,
   };
@@ -95,8 +82,7 @@ function describeVoters(members: readonly MemberView[], context: RuleContext): M
     );
   const causes = descriptions.map((item) => item.cause);
   const isTransient = descriptions.every((item) => item.isTransient === true);
-  if (descriptions.length <= 1)
-    return { causes, isTransient, next: descriptions.flatMap((item) => item.next) };
+  if (descriptions.length <= 1) return { causes, isTransient, next: descriptions.flatMap((item) => item.next) };
   // For several voters, say how many are needed, then add each voter's first step unless it is
   // generic.
   const neededCount = countRequiredVoters(context) - context.remainingHealthyVoters.length;
@@ -108,19 +94,14 @@ function describeVoters(members: readonly MemberView[], context: RuleContext): M
   return {
     causes,
     isTransient,
-    next: [
-      [`${isTransient ? 'wait for' : 'bring back'} ${voterNames}${formatRetrySuffix(context)}`],
-      ...distinctSteps,
-    ],
+    next: [[`${isTransient ? 'wait for' : 'bring back'} ${voterNames}${formatRetrySuffix(context)}`], ...distinctSteps],
   };
 }
 
 /** Describes a member whose stand-in was evicted by a drain. Returns null for any other member. */
 function describeDrainedMember(member: MemberView, context: RuleContext): MissingVoter | null {
   if (context.guard?.membersRunOnNodes !== true) return null;
-  const standIns = context.situation.pods.filter(({ name }) =>
-    getCandidatePods(member, context).includes(name),
-  );
+  const standIns = context.situation.pods.filter(({ name }) => getCandidatePods(member, context).includes(name));
   if (standIns.some(({ pending, terminating }) => pending !== true && !terminating)) return null;
   const node = `the node of ${member.name || member.id}`;
   return {
@@ -130,16 +111,11 @@ function describeDrainedMember(member: MemberView, context: RuleContext): Missin
 }
 
 /** Describes a member whose pod is terminating or reserved. Returns null for any other member. */
-function describeDisruptedMember(
-  member: MemberView,
-  { situation }: RuleContext,
-): MissingVoter | null {
+function describeDisruptedMember(member: MemberView, { situation }: RuleContext): MissingVoter | null {
   if (!member.isDisrupted) return null;
   const name = getMemberName(member);
   const retry = `retry once ${name} is healthy again`;
-  const isTerminating = situation.pods.some(
-    (podFacts) => podFacts.terminating && member.pods.includes(podFacts.name),
-  );
+  const isTerminating = situation.pods.some((podFacts) => podFacts.terminating && member.pods.includes(podFacts.name));
   const reservation = situation.reservations.find(({ pod }) => member.pods.includes(pod));
   if (isTerminating || reservation === undefined) {
     // A pod on a lost node stays Terminating for good.
@@ -147,8 +123,7 @@ function describeDisruptedMember(
     const text = isOutOfReach ? `${retry}; if its pod stays Terminating, check its node` : retry;
     return { cause: `${name} is being deleted`, next: [[text]], isTransient: true };
   }
-  if (reservation.hypothetical)
-    return { cause: `${name} would go first`, next: [[retry]], isTransient: true };
+  if (reservation.hypothetical) return { cause: `${name} would go first`, next: [[retry]], isTransient: true };
   return {
     cause: `the deletion of ${name} was allowed ${formatReservationAge(reservation)}`,
     next: [[`${retry}, or ${formatReservationExpiry(reservation)} if it was never deleted`]],
@@ -207,10 +182,7 @@ export function describeLeaderWithoutPod(context: RuleContext): string {
 }
 
 /** Returns the member's pods or, if it has none, the silent pods that could be running it. */
-function getCandidatePods(
-  { id, pods }: MemberView,
-  { situation, view }: RuleContext,
-): readonly string[] {
+function getCandidatePods({ id, pods }: MemberView, { situation, view }: RuleContext): readonly string[] {
   if (pods.length > 0) return pods;
   const podNames = situation.pods.map(({ name }) => name);
   return podNames.filter((name) => view?.candidateMemberIds(name).includes(id));
@@ -234,10 +206,7 @@ function describeUnhealthyMember(member: MemberView, context: RuleContext): Miss
   return describeMemberLosingData(member, context);
 }
 
-function describeMemberLosingData(
-  member: MemberView,
-  { guard, situation }: RuleContext,
-): MissingVoter {
+function describeMemberLosingData(member: MemberView, { guard, situation }: RuleContext): MissingVoter {
   const name = getMemberName(member);
   const pod = situation.pods.find((candidate) => candidate.name === name);
   if (pod?.isClaimUnread === true)
@@ -256,14 +225,9 @@ function describeMemberLosingData(
 }
 
 /** A rollout begins at the highest ordinal, so it never reaches a stopped pod that its new template would mend. */
-function withOutdatedPodAdvice(
-  pod: string,
-  voter: MissingVoter,
-  context: RuleContext,
-): MissingVoter {
+function withOutdatedPodAdvice(pod: string, voter: MissingVoter, context: RuleContext): MissingVoter {
   const answer = context.situation.answers?.get(pod);
-  const mayBeMended =
-    answer?.kind === 'silent' && answer.isStopped === true && answer.cause.kind !== 'NodeCordoned';
+  const mayBeMended = answer?.kind === 'silent' && answer.isStopped === true && answer.cause.kind !== 'NodeCordoned';
   const advice = mayBeMended ? buildOutdatedPodAdvice(pod, context) : null;
   return advice === null ? voter : { cause: voter.cause, next: [advice, ...voter.next] };
 }
@@ -274,10 +238,7 @@ function describeDownMember(member: MemberView, context: RuleContext): MissingVo
   const { problem } = member;
   const cause = `${name} is down (${describeHealthProblem(member)})`;
   if (problem?.kind === 'NodeCordoned' && context.guard !== null) {
-    const uncordon = [
-      'uncordon that node; waiting does not help',
-      'kubectl uncordon NODE',
-    ] as const;
+    const uncordon = ['uncordon that node; waiting does not help', 'kubectl uncordon NODE'] as const;
     const suspend = 'override (etcd stops until the node is back): suspend the guard';
     return { cause, next: [uncordon, [suspend, formatSuspendCommand(context.guard)]] };
   }
@@ -293,8 +254,7 @@ function describeSilentMember(member: MemberView, context: RuleContext): Missing
   const name = getMemberName(member);
   const address = findPodAddress(context, name);
   // A member that refuses connections may have stopped permanently.
-  const extraAdvice =
-    member.problem?.kind === 'ConnectionRefused' ? [buildDeleteInsteadAdvice(name, context)] : [];
+  const extraAdvice = member.problem?.kind === 'ConnectionRefused' ? [buildDeleteInsteadAdvice(name, context)] : [];
   return {
     cause: `${name} doesn't answer (${address === null ? '' : `${address}: `}${describeHealthProblem(member)})`,
     next: [buildBringBackAdvice(member, context), ...extraAdvice],

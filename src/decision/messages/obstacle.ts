@@ -11,8 +11,6 @@ const OBSTACLE_ADVICE: Readonly<Record<Obstacle['kind'], string>> = {
 /** Advises on a review that could not judge etcd. Without an obstacle the fault is etcd's, and a retry won't end it. */
 export function buildObstacleAdvice(obstacle: Pick<Obstacle, 'kind'> | null): Advice {
   return [
-    obstacle === null
-      ? 'repair etcd, unless it is only electing a leader, then retry'
-      : OBSTACLE_ADVICE[obstacle.kind],
+    obstacle === null ? 'repair etcd, unless it is only electing a leader, then retry' : OBSTACLE_ADVICE[obstacle.kind],
   ];
 }

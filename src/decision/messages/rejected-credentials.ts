@@ -18,15 +18,9 @@ export function describeChangedCredentials(
   const { guard, situation } = context;
   // EtcdGuards from files (`podsFrom` is 'addresses') don't record whether they have seen a quorum, and can't be
   // suspended with kubectl.
-  if (guard === null || guard.neverSawQuorum === true || guard.podsFrom === 'addresses')
-    return null;
-  const rejectedSettings = new Set(
-    [...(situation.answers?.values() ?? [])].map(getRejectedSetting),
-  );
-  const retry = [
-    'then make its controller retry at once',
-    formatRetryCommand(situation.target),
-  ] as const;
+  if (guard === null || guard.neverSawQuorum === true || guard.podsFrom === 'addresses') return null;
+  const rejectedSettings = new Set([...(situation.answers?.values() ?? [])].map(getRejectedSetting));
+  const retry = ['then make its controller retry at once', formatRetryCommand(situation.target)] as const;
   if (rejectedSettings.has('tls') && guard.usesTls === true) {
     const { why, next } = describeChangedTls(guard, context);
     return { why, next: [...next, retry] };
@@ -35,13 +29,8 @@ export function describeChangedCredentials(
   return {
     why: 'The login worked before, so the user or the password has changed, in etcd or in the Secret.',
     next: [
-      [
-        `make spec.members.auth of EtcdGuard ${formatGuardName(context)} and etcd agree (see ${REPAIR_LINK})`,
-      ],
-      [
-        'if that takes a restart of etcd, suspend its guard until that is done',
-        formatSuspendCommand(guard),
-      ],
+      [`make spec.members.auth of EtcdGuard ${formatGuardName(context)} and etcd agree (see ${REPAIR_LINK})`],
+      ['if that takes a restart of etcd, suspend its guard until that is done', formatSuspendCommand(guard)],
       retry,
     ],
   };
@@ -77,20 +66,14 @@ function describeChangedTls(
 }
 
 /** Returns the advice for a single member whose TLS connection with etcd-guard fails. Null for any other answer. */
-export function buildCertificateAdvice(
-  pod: string,
-  { guard, situation }: RuleContext,
-): Advice | null {
-  if (guard?.usesTls !== true || getRejectedSetting(situation.answers?.get(pod)) !== 'tls')
-    return null;
+export function buildCertificateAdvice(pod: string, { guard, situation }: RuleContext): Advice | null {
+  if (guard?.usesTls !== true || getRejectedSetting(situation.answers?.get(pod)) !== 'tls') return null;
   if (rejectsOwnCertificate(situation.answers?.get(pod))) {
     return [
       `give etcd-guard a client certificate that ${pod} accepts, or restart ${pod} if it has the old authority: see ${REPAIR_LINK}`,
     ];
   }
-  return [
-    `renew the certificates of ${pod}, or restart it if it has the old authority: see ${REPAIR_LINK}`,
-  ];
+  return [`renew the certificates of ${pod}, or restart it if it has the old authority: see ${REPAIR_LINK}`];
 }
 
 function getRejectedSetting(answer: Answer | undefined) {

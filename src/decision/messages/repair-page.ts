@@ -25,8 +25,7 @@ export function formatRepairLink(repair: (typeof REPAIR_ANCHORS)[number]): strin
  */
 export function buildRestoreAdvice({ answers }: Pick<Situation, 'answers'>): Advice {
   const survivor = findNewestSurvivor(answers);
-  const source =
-    survivor === null ? 'a survivor' : `${survivor} (the survivor with the highest raft index)`;
+  const source = survivor === null ? 'a survivor' : `${survivor} (the survivor with the highest raft index)`;
   return [
     `only if they are lost for good, restore etcd from ${source} or a snapshot: see ${formatRepairLink('the-quorum-is-lost')}`,
   ];

@@ -1,11 +1,6 @@
 import type { Advice } from '../../text/denial.ts';
 import { quoteForShell } from '../../text/shell.ts';
-import {
-  findRemainingVoters,
-  isLeader,
-  type ClusterView,
-  type MemberView,
-} from '../cluster-view.ts';
+import { findRemainingVoters, isLeader, type ClusterView, type MemberView } from '../cluster-view.ts';
 import type { MemberSetup, TemplateUpdate } from '../member-setup.ts';
 import type { Evidence, PodFacts } from '../situation.ts';
 import { formatEtcdctl } from './etcdctl.ts';
@@ -29,21 +24,14 @@ type KubectlArgs = readonly string[];
  * Returns `text` with the command that replaces the member and its volume. If the command might not work for this etcd,
  * returns `text` with a pointer to the steps instead.
  */
-export function buildReplaceAdvice(
-  text: string,
-  member: MemberView | undefined,
-  context: ReplaceContext,
-): Advice {
+export function buildReplaceAdvice(text: string, member: MemberView | undefined, context: ReplaceContext): Advice {
   const command = member && formatReplacement(member, context);
   if (command) return [text, command];
   return [`${text}: ${pointToReplacement(member?.pods ?? [], context.situation)}`];
 }
 
 /** Says where the steps are that replace the members of these pods. Ours are for the pods of a StatefulSet. */
-export function pointToReplacement(
-  names: readonly string[],
-  { pods }: Pick<Evidence, 'pods'>,
-): string {
+export function pointToReplacement(names: readonly string[], { pods }: Pick<Evidence, 'pods'>): string {
   const owner = pods.find(({ name }) => names.includes(name))?.setup?.customOwner;
   return owner === undefined
     ? `see ${formatRepairLink('replace-a-member-and-its-volume')}`
@@ -82,9 +70,7 @@ function planReplacement(member: MemberView, { situation, view, templateUpdate }
   if (!pod?.setup?.rejoin || !healthyPod) return null;
   if (!isAddable(member) || !areClaimsRecreated(pod, situation.pods)) return null;
   const { claims, rejoin } = pod.setup;
-  const templateChanges = rejoin.needsStateVariable
-    ? planInitialClusterStateChange(pod.setup, templateUpdate)
-    : [];
+  const templateChanges = rejoin.needsStateVariable ? planInitialClusterStateChange(pod.setup, templateUpdate) : [];
   return templateChanges && { ...rejoin, pod: pod.name, claims, healthyPod, templateChanges };
 }
 

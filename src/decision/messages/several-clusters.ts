@@ -15,9 +15,7 @@ export function describeSeveralClusters(answers: ReadonlyMap<string, Answer> | n
   readonly advice: string;
 } {
   const groups = groupByCluster(answers ?? new Map());
-  const parts = groups.map(
-    ({ pods, answer }) => `${formatNames(pods)} for cluster id ${answer.clusterId}`,
-  );
+  const parts = groups.map(({ pods, answer }) => `${formatNames(pods)} for cluster id ${answer.clusterId}`);
   const clusterCount = groups.filter(formsQuorum).length;
   const count = clusterCount > 2 ? clusterCount : 'two';
   const cause = `its pods answer for ${count} clusters, each with a quorum (${parts.join('; ')})`;
@@ -61,8 +59,6 @@ function hasFoundedOwnCluster(group: ClusterGroup, other: ClusterGroup): boolean
 /** True if the first group's member list has a member for each pod of the second, by name or host. */
 function listsAll({ answer: { memberList } }: ClusterGroup, { pods }: ClusterGroup): boolean {
   return pods.every((pod) =>
-    (memberList ?? []).some(
-      ({ name, hosts }) => name === pod || hosts.some((host) => host.split('.')[0] === pod),
-    ),
+    (memberList ?? []).some(({ name, hosts }) => name === pod || hosts.some((host) => host.split('.')[0] === pod)),
   );
 }

@@ -37,9 +37,7 @@ export function describeSurplusMembers(
       cause: `${names} ${verb} no pod, and StatefulSet ${set.name} (replicas: ${set.replicas}) will make none`,
       next: [
         [`remove ${names} from etcd`, formatRemoveCommands(members, view, situation)],
-        [
-          `to keep ${pronoun} instead, scale up. See ${formatRepairLink('a-member-will-never-come-back')}`,
-        ],
+        [`to keep ${pronoun} instead, scale up. See ${formatRepairLink('a-member-will-never-come-back')}`],
       ],
     };
   }
@@ -48,9 +46,7 @@ export function describeSurplusMembers(
 
 /** True if the member has no pod, or only a terminating one. False for the leader, which must be running somewhere. */
 function hasNoPod({ id }: MemberView, view: ClusterView, { pods }: GuardsAndPods): boolean {
-  const mayHavePod = pods.some(
-    ({ name, terminating }) => !terminating && view.candidateMemberIds(name).includes(id),
-  );
+  const mayHavePod = pods.some(({ name, terminating }) => !terminating && view.candidateMemberIds(name).includes(id));
   return !mayHavePod && !isLeader(view, id);
 }
 
@@ -62,9 +58,7 @@ function hasNoPod({ id }: MemberView, view: ClusterView, { pods }: GuardsAndPods
 function guessPodName(member: MemberView, view: ClusterView): string {
   const [label, domain] = splitPeerHost(member);
   if (!/-\d+$/.test(label)) return getMemberName(member);
-  const domains = view.members
-    .filter(({ pods }) => pods.length > 0)
-    .map((other) => splitPeerHost(other)[1]);
+  const domains = view.members.filter(({ pods }) => pods.length > 0).map((other) => splitPeerHost(other)[1]);
   // `etcd` and `etcd.default.svc` are the same domain.
   const isSameDomain = domains.some(
     (other) => `${other}.`.startsWith(`${domain}.`) || `${domain}.`.startsWith(`${other}.`),
@@ -73,18 +67,12 @@ function guessPodName(member: MemberView, view: ClusterView): string {
 }
 
 /** Splits the host of the member's first peer URL at its first dot. */
-function splitPeerHost({
-  peerUrls: [url = ''],
-}: MemberView): readonly [label: string, domain: string] {
+function splitPeerHost({ peerUrls: [url = ''] }: MemberView): readonly [label: string, domain: string] {
   const [label = '', ...domain] = (URL.parse(url)?.hostname ?? '').split('.');
   return [label, domain.join('.')];
 }
 
-function formatRemoveCommands(
-  members: readonly MemberView[],
-  view: ClusterView,
-  situation: GuardsAndPods,
-): string {
+function formatRemoveCommands(members: readonly MemberView[], view: ClusterView, situation: GuardsAndPods): string {
   const healthyVoter = view.members.find(({ learner, health }) => !learner && health === 'Healthy');
   return members
     .slice(0, MAX_NAMES_SHOWN)

@@ -25,9 +25,7 @@ export function buildUnhealthyAdvice(member: MemberView, context: RuleContext): 
         `unless a member is being added or removed right now, waiting does not help. Replace ${name}: ${pointToReplacement(member.pods, context.situation)}`,
       ];
     case 'CorruptAlarm':
-      return [
-        `replace ${name}, and disarm the alarm: see ${formatRepairLink('an-alarm-is-raised')}`,
-      ];
+      return [`replace ${name}, and disarm the alarm: see ${formatRepairLink('an-alarm-is-raised')}`];
     default:
       return buildSettingsAdvice(name, context) ?? buildCheckAdvice(name, context);
   }
@@ -56,11 +54,7 @@ export function buildSettingsAdvice(pod: string, context: RuleContext): Advice |
 }
 
 /** Returns `text` with the command that prints the member's log, if the member runs in its pod. */
-export function buildLogAdvice(
-  text: string,
-  pod: string,
-  { guard, situation }: RuleContext,
-): Advice {
+export function buildLogAdvice(text: string, pod: string, { guard, situation }: RuleContext): Advice {
   return guard?.podsFrom === 'addresses' || guard?.membersRunOnNodes === true
     ? [text]
     : [text, `kubectl logs ${pod} -n ${situation.target.namespace} --all-containers --tail=50`];
@@ -72,9 +66,7 @@ export function buildOutdatedPodAdvice(pod: string, { guard }: RuleContext): Adv
   if (guard === null || set?.templateUpdate === undefined) return null;
   const partition = `'{"spec":{"updateStrategy":{"rollingUpdate":{"partition":0}}}}'`;
   const commands = [
-    ...(set.templateUpdate === 'NeedsPartition'
-      ? [`patch statefulset ${set.name} -p ${partition}`]
-      : []),
+    ...(set.templateUpdate === 'NeedsPartition' ? [`patch statefulset ${set.name} -p ${partition}`] : []),
     `delete pod ${pod}`,
   ];
   return [

@@ -12,9 +12,7 @@ export const rule: Rule = {
 
 export const messages: RuleMessages = {
   message: (context) => {
-    const guardNames = context.situation.guards.map(
-      ({ namespace, name }) => `${namespace}/${name}`,
-    );
+    const guardNames = context.situation.guards.map(({ namespace, name }) => `${namespace}/${name}`);
     const why = `${getTargetName(context)} is selected by ${guardNames.length} EtcdGuards: ${formatNames(guardNames)}. Only one may select it.`;
     return formatPodDenial(context, { why: [why], next: [SINGLE_GUARD_ADVICE] });
   },

@@ -30,19 +30,14 @@ export function isBreakGlassActive(breakGlass: BreakGlass | null, nowMs: number)
 export const messages: RuleMessages = {
   message: (context) =>
     `Break-glass on ${getTargetName(context)}: "${context.situation.target.breakGlass?.reason?.trim() ?? ''}". Etcd was not asked.`,
-  warnings: (context) => [
-    `etcd-guard lets ${getTargetName(context)} go unchecked: ${BREAK_GLASS_ANNOTATION} is set.`,
-  ],
+  warnings: (context) => [`etcd-guard lets ${getTargetName(context)} go unchecked: ${BREAK_GLASS_ANNOTATION} is set.`],
 };
 
 /**
  * Returns a sentence that explains why the break-glass annotations have no effect, or null
  * if they are absent or valid.
  */
-export function describeInactiveBreakGlass({
-  target: { breakGlass },
-  nowMs,
-}: Situation): string | null {
+export function describeInactiveBreakGlass({ target: { breakGlass }, nowMs }: Situation): string | null {
   const problems = breakGlass === null ? [] : findProblems(breakGlass, nowMs);
   return problems.length === 0 ? null : `Its break-glass is not in force: ${problems.join('; ')}.`;
 }
@@ -56,9 +51,7 @@ export function formatBreakGlassCommand({ target, request, nowMs }: Situation): 
   const overwrite = reason === null && !(isRestart && until !== null) ? '' : ' --overwrite';
   const removeExpiryArg = until === null ? '' : ` ${BREAK_GLASS_UNTIL_ANNOTATION}-`;
   // A container restart keeps the pod and its annotations. Without an expiry, the pod would stay unprotected.
-  const expiryArg = isRestart
-    ? ` ${BREAK_GLASS_UNTIL_ANNOTATION}=${formatSuggestedExpiry(nowMs)}`
-    : removeExpiryArg;
+  const expiryArg = isRestart ? ` ${BREAK_GLASS_UNTIL_ANNOTATION}=${formatSuggestedExpiry(nowMs)}` : removeExpiryArg;
   return `kubectl annotate${overwrite} pod ${name} -n ${namespace} ${BREAK_GLASS_ANNOTATION}="REASON"${expiryArg}`;
 }
 
@@ -68,10 +61,7 @@ export function formatExcerpt(text: string): string {
 }
 
 function findProblems({ reason, until }: BreakGlass, nowMs: number): readonly string[] {
-  return [
-    ...findReasonProblems(reason),
-    ...(until === null ? [] : findExpiryProblems(until, nowMs)),
-  ];
+  return [...findReasonProblems(reason), ...(until === null ? [] : findExpiryProblems(until, nowMs))];
 }
 
 function findReasonProblems(reason: string | null): readonly string[] {
@@ -82,8 +72,7 @@ function findReasonProblems(reason: string | null): readonly string[] {
 function findExpiryProblems(until: string, nowMs: number): readonly string[] {
   const expiresAtMs = parseRfc3339(until);
   if (expiresAtMs > nowMs) return [];
-  if (!Number.isNaN(expiresAtMs))
-    return [`it ended at ${formatExcerpt(until)} (${formatAge(nowMs - expiresAtMs)})`];
+  if (!Number.isNaN(expiresAtMs)) return [`it ended at ${formatExcerpt(until)} (${formatAge(nowMs - expiresAtMs)})`];
   return [
     `${BREAK_GLASS_UNTIL_ANNOTATION} is "${formatExcerpt(until)}", not an RFC 3339 time such as ${formatSuggestedExpiry(nowMs)}`,
   ];

@@ -1,9 +1,4 @@
-import {
-  findLastCopyRisk,
-  hasTooFewVoters,
-  losesVolume,
-  type RuleContext,
-} from '../rule-context.ts';
+import { findLastCopyRisk, hasTooFewVoters, losesVolume, type RuleContext } from '../rule-context.ts';
 import { buildStallCheck, findReasonToStay, isSilentOnLostNode } from '../lost-node.ts';
 import { isGarbageCollectionAllowed } from '../operator.ts';
 import type { DownCause } from '../situation.ts';
@@ -19,9 +14,7 @@ export const rule: Rule = {
   // If the pod's claim is deleted too, data may be lost, because the other members may lag behind this member. That
   // case is left to later rules, which require a proof.
   applies: (context) =>
-    isKnownDown(context) &&
-    !losesVolume(context) &&
-    evaluateAfterQuery(context, isSilentAndDataIsSafe),
+    isKnownDown(context) && !losesVolume(context) && evaluateAfterQuery(context, isSilentAndDataIsSafe),
   outcome: () => allow('KnownDown', { reserve: 'ifPossible' }),
 };
 
@@ -63,17 +56,13 @@ function mayLeaveLostNode(context: RuleContext): boolean {
 /** True if no member answers and no pod is Ready. A Ready pod might serve clients even if etcd-guard can't reach it. */
 function isEtcdStopped({ situation: { answers, pods } }: RuleContext): boolean {
   return (
-    [...(answers?.values() ?? [])].every(({ kind }) => kind === 'silent') &&
-    pods.every(({ ready }) => ready !== true)
+    [...(answers?.values() ?? [])].every(({ kind }) => kind === 'silent') && pods.every(({ ready }) => ready !== true)
   );
 }
 
 /** True if the member is known to be down. A stand-in's container state says nothing about its member. */
 function isKnownDown({ guard, situation: { target } }: RuleContext): boolean {
-  return (
-    target.downCause === 'NodeOutOfService' ||
-    (target.downCause !== null && guard?.membersRunOnNodes !== true)
-  );
+  return target.downCause === 'NodeOutOfService' || (target.downCause !== null && guard?.membersRunOnNodes !== true);
 }
 
 /**
@@ -83,10 +72,7 @@ function isKnownDown({ guard, situation: { target } }: RuleContext): boolean {
 function isSilentAndDataIsSafe(context: RuleContext): boolean {
   if (context.answer?.kind !== 'silent') return false;
   const quorumRemains = context.view?.leader.kind === 'confirmed' && !hasTooFewVoters(context);
-  return (
-    context.situation.target.data.kind === 'retained' ||
-    (quorumRemains && findLastCopyRisk(context) === null)
-  );
+  return context.situation.target.data.kind === 'retained' || (quorumRemains && findLastCopyRisk(context) === null);
 }
 
 const DOWN_CAUSE_TEXTS: Readonly<Record<DownCause, string>> = {

@@ -74,9 +74,7 @@ export const namesItselfLeader: Rule = {
 };
 
 function isHandOffTarget({ situation, memberId }: RuleContext): boolean {
-  return situation.reservations.some(
-    ({ handOffTo }) => handOffTo !== null && handOffTo === memberId,
-  );
+  return situation.reservations.some(({ handOffTo }) => handOffTo !== null && handOffTo === memberId);
 }
 
 /**
@@ -93,8 +91,7 @@ function handOffOrDeny(context: RuleContext): RuleResult | HandOffStep | ProofSt
   if (findProofFailure(context) !== null || successor === null || context.memberId === null)
     return deny('LeaderProtected');
   const reason = getAllowReasonAsFollower(context);
-  if (request.dryRun)
-    return { ...allow(reason, { reserve: 'required' }), successor: successor.pod };
+  if (request.dryRun) return { ...allow(reason, { reserve: 'required' }), successor: successor.pod };
   return {
     kind: 'handOff',
     reason,
@@ -116,8 +113,7 @@ function denyWithCheckedAdvice(context: RuleContext): RuleResult | ProofStep {
  */
 function canAttemptHandOff(context: RuleContext): boolean {
   const { handOff, obstacle } = context.situation;
-  if (handOff.kind !== 'not-attempted' || obstacle !== null || hasStaleReservation(context))
-    return false;
+  if (handOff.kind !== 'not-attempted' || obstacle !== null || hasStaleReservation(context)) return false;
   return isCallerEligibleForHandOff(context) && canTransferLeadership(context);
 }
 
@@ -135,18 +131,12 @@ function isCallerEligibleForHandOff({ guard, situation }: RuleContext): boolean 
 function canTransferLeadership(context: RuleContext): boolean {
   // If a CORRUPT alarm does not say which member is damaged, the successor might be that member.
   if (context.view?.hasCorruptAlarmWithoutMember === true) return false;
-  return (
-    context.answer?.kind === 'status' &&
-    context.candidateIds.length === 1 &&
-    !isHandOffTarget(context)
-  );
+  return context.answer?.kind === 'status' && context.candidateIds.length === 1 && !isHandOffTarget(context);
 }
 
 /** True if the target is the leader, and only a failed proof could prevent its hand-off. */
 export function wouldHandOff(context: RuleContext): boolean {
-  return (
-    isConfirmedLeader(context) && canAttemptHandOff(context) && wouldBeAllowedAsFollower(context)
-  );
+  return isConfirmedLeader(context) && canAttemptHandOff(context) && wouldBeAllowedAsFollower(context);
 }
 
 /** True if enough voters would remain after a hand-off, going by their answers to Status. */
@@ -165,9 +155,7 @@ export const messages: RuleMessages = {
   message: (context) =>
     formatPodDenial(
       context,
-      isConfirmedLeader(context)
-        ? describeConfirmedLeader(context)
-        : describeUnconfirmedLeader(context),
+      isConfirmedLeader(context) ? describeConfirmedLeader(context) : describeUnconfirmedLeader(context),
     ),
 };
 
@@ -183,8 +171,7 @@ function describeConfirmedLeader(context: RuleContext): PodDenial {
   const { handOff } = context.situation;
   const { subject, verb } = describeRequest(context);
   const leaderClause = `${subject} ${context.candidateIds.length > 1 ? 'may lead' : 'leads'} ${formatClusterName(context)}`;
-  const handOffFailure =
-    handOff.kind === 'failed' ? `Moving leadership failed (${handOff.cause}).` : '';
+  const handOffFailure = handOff.kind === 'failed' ? `Moving leadership failed (${handOff.cause}).` : '';
   const isAllowedAsFollower = acceptsDowntime(context) && context.remainingHealthyVoters.length > 0;
   if (hasTooFewVoters(context) && !isAllowedAsFollower) {
     const { cause, ...advice } = describeVoterShortage(context);
@@ -211,11 +198,7 @@ function describeConfirmedLeader(context: RuleContext): PodDenial {
   return describeAnsweringLeader(context, leaderClause, handOffFailure);
 }
 
-function describeAnsweringLeader(
-  context: RuleContext,
-  leaderClause: string,
-  handOffFailure: string,
-): PodDenial {
+function describeAnsweringLeader(context: RuleContext, leaderClause: string, handOffFailure: string): PodDenial {
   if (context.view?.hasCorruptAlarmWithoutMember === true && context.guard !== null) {
     const { cause, buildAdvice } = CORRUPT_ALARM_WITHOUT_MEMBER;
     return {
@@ -234,9 +217,7 @@ function describeAnsweringLeader(
       next: buildFailedProofAdvice(context),
     };
   }
-  const followers = context.remainingHealthyVoters
-    .flatMap((member) => member.pods.slice(0, 1))
-    .sort();
+  const followers = context.remainingHealthyVoters.flatMap((member) => member.pods.slice(0, 1)).sort();
   return {
     why: [`${leaderClause}.`, handOffFailure],
     next: [
@@ -259,16 +240,11 @@ function buildHandOffAdvice(context: RuleContext): Advice {
  * Suggests an eviction, which needs access only to pods, not to etcd. Returns null if an eviction
  * would be denied too.
  */
-function buildEvictionAdvice({
-  guard,
-  targetReservation,
-  situation: { request, target },
-}: RuleContext): Advice | null {
+function buildEvictionAdvice({ guard, targetReservation, situation: { request, target } }: RuleContext): Advice | null {
   if (guard === null || targetReservation !== null) return null;
   const evictionGetsHandOff = isEligibleForHandOff(guard.policy, 'eviction', request.user);
   // If this request was already eligible for a hand-off, an eviction would fail in the same way.
-  if (!evictionGetsHandOff || isEligibleForHandOff(guard.policy, request.operation, request.user))
-    return null;
+  if (!evictionGetsHandOff || isEligibleForHandOff(guard.policy, request.operation, request.user)) return null;
   const { namespace, name } = target;
   // kubectl has no evict command, and drain affects the whole node.
   return [

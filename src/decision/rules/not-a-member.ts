@@ -1,10 +1,5 @@
 import { hasNeverSeenQuorum, type RuleContext } from '../rule-context.ts';
-import {
-  formatClusterName,
-  formatGuardName,
-  formatNames,
-  getTargetName,
-} from '../messages/format.ts';
+import { formatClusterName, formatGuardName, formatNames, getTargetName } from '../messages/format.ts';
 import { allow, type Rule, type RuleMessages } from './rule.ts';
 
 // The rules and messages for the reason NotAMember: a guard selects the target pod, but the pod runs no member of that
@@ -13,13 +8,11 @@ import { allow, type Rule, type RuleMessages } from './rule.ts';
 export const noSignOfEtcd: Rule = {
   id: 'no-sign-of-etcd',
   reason: 'NotAMember',
-  description:
-    'it shows no sign of etcd, no pod of its guard answers, and the guard has never seen a quorum',
+  description: 'it shows no sign of etcd, no pod of its guard answers, and the guard has never seen a quorum',
   applies: (context) => {
     const { target, obstacle, answers } = context.situation;
     // If the members run on the nodes, the guard selects stand-in pods, which never show any sign of etcd.
-    const isUnrelatedPod =
-      target.noSignOfEtcd === true && context.guard?.membersRunOnNodes !== true;
+    const isUnrelatedPod = target.noSignOfEtcd === true && context.guard?.membersRunOnNodes !== true;
     if (!isUnrelatedPod || !hasNeverSeenQuorum(context)) return false;
     // Ask etcd first. If a misconfigured guard can't ask, the rule applies without any answers.
     if (answers === null) return obstacle === null ? { kind: 'ask' } : true;

@@ -10,12 +10,9 @@ export const rule: Rule = {
 };
 
 export const messages: RuleMessages = {
-  message: ({ situation: { target } }) =>
-    `No EtcdGuard selects ${target.namespace}/${target.name}.`,
+  message: ({ situation: { target } }) => `No EtcdGuard selects ${target.namespace}/${target.name}.`,
   warnings: (context) =>
     context.situation.target.hasEtcdLabel
-      ? [
-          `${getTargetName(context)} looks like etcd, but no EtcdGuard selects it: it is not protected.`,
-        ]
+      ? [`${getTargetName(context)} looks like etcd, but no EtcdGuard selects it: it is not protected.`]
       : [],
 };

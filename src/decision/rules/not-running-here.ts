@@ -17,8 +17,7 @@ export const finished: Rule = {
   reason: 'NotRunningHere',
   description:
     'Succeeded or Failed, while its member does not answer and no voter names it leader; and the claim with its data is kept',
-  applies: (context) =>
-    isFinishedMemberPod(context) && evaluateAfterQuery(context, isSilentAndNotLeader),
+  applies: (context) => isFinishedMemberPod(context) && evaluateAfterQuery(context, isSilentAndNotLeader),
   outcome: () => allow('NotRunningHere', { reserve: 'ifPossible' }),
 };
 
@@ -28,8 +27,7 @@ export const finished: Rule = {
  */
 function isFinishedMemberPod(context: RuleContext): boolean {
   const { guard, situation } = context;
-  const isFinished =
-    situation.target.finished && guard !== null && guard.membersRunOnNodes !== true;
+  const isFinished = situation.target.finished && guard !== null && guard.membersRunOnNodes !== true;
   return isFinished && !losesVolume(context);
 }
 
@@ -44,8 +42,7 @@ function isSilentAndNotLeader({ situation, view, answer, candidateIds }: RuleCon
 }
 
 export const messages: RuleMessages = {
-  message: (context) =>
-    `${getTargetName(context)} ${describeCause(context)}: no etcd member goes with it.`,
+  message: (context) => `${getTargetName(context)} ${describeCause(context)}: no etcd member goes with it.`,
 };
 
 function describeCause({ situation: { target } }: RuleContext): string {

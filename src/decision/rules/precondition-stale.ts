@@ -11,9 +11,7 @@ export const rule: Rule = {
   reason: 'PreconditionStale',
   description: 'the request asks for another pod of that name; the API server refuses it itself',
   applies: ({ situation: { request, target } }) =>
-    request.preconditionUid !== null &&
-    target.uid !== null &&
-    request.preconditionUid !== target.uid,
+    request.preconditionUid !== null && target.uid !== null && request.preconditionUid !== target.uid,
   outcome: () => allow('PreconditionStale', { reserve: 'no' }),
 };
 

@@ -33,8 +33,7 @@ import { allow, deny, type Rule, type RuleMessages } from './rule.ts';
 export const onlyVoterWarned: Rule = {
   id: 'only-voter-warned',
   reason: 'QuorumAtRisk',
-  description:
-    'it is the only voter, so no other member could lead or give a proof, and the policy is to warn',
+  description: 'it is the only voter, so no other member could lead or give a proof, and the policy is to warn',
   applies: (context) => isOnlyVoter(context) && acceptsDowntime(context),
   outcome: () => allow('QuorumAtRisk', { reserve: 'ifPossible' }),
 };

@@ -35,10 +35,7 @@ export const messages: RuleMessages = {
                 'retry in a few seconds; if no leader is elected, check the logs of etcd and the network between its members',
               ],
             ]
-          : [
-              [`bring back ${formatNames(missing)}`, listPodsCommand],
-              buildRestoreAdvice(context.situation),
-            ],
+          : [[`bring back ${formatNames(missing)}`, listPodsCommand], buildRestoreAdvice(context.situation)],
       offersOverride: true,
       details: describeSilentPods(context) || formatClusterSummary(context),
     });

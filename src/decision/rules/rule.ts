@@ -47,9 +47,7 @@ export function deny(reason: Reason): RuleResult {
  */
 export function evaluateAfterQuery(
   context: RuleContext,
-  applies: (
-    context: RuleContext & { readonly view: ClusterView; readonly answer: Answer },
-  ) => boolean,
+  applies: (context: RuleContext & { readonly view: ClusterView; readonly answer: Answer }) => boolean,
 ): boolean | QueryStep {
   const { view, answer } = context;
   if (view === null || answer === null) {

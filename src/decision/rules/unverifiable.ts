@@ -28,14 +28,7 @@ import {
 import { describeChangedCredentials } from '../messages/rejected-credentials.ts';
 import { formatRepairLink } from '../messages/repair-page.ts';
 import { describeSeveralClusters } from '../messages/several-clusters.ts';
-import {
-  evaluateAfterQuery,
-  allow,
-  deny,
-  type RuleResult,
-  type Rule,
-  type RuleMessages,
-} from './rule.ts';
+import { evaluateAfterQuery, allow, deny, type RuleResult, type Rule, type RuleMessages } from './rule.ts';
 import { describeCause, describeProofFailure } from '../messages/causes.ts';
 import { buildLogAdvice } from '../messages/unhealthy-member.ts';
 import { buildObstacleAdvice } from '../messages/obstacle.ts';
@@ -95,10 +88,7 @@ export const noAgreedMemberList: Rule = {
   reason: 'Unverifiable',
   description: 'no member list is confirmed by a quorum of its own voters, or more than one is',
   applies: (context) =>
-    evaluateAfterQuery(
-      context,
-      ({ view }) => view.memberListState !== 'agreed' && view.leader.kind !== 'leaderless',
-    ),
+    evaluateAfterQuery(context, ({ view }) => view.memberListState !== 'agreed' && view.leader.kind !== 'leaderless'),
   outcome: applyUnknownPolicy,
 };
 
@@ -131,8 +121,7 @@ export const unproven: Rule = {
   reason: 'Unverifiable',
   description: 'deleting a voter needs a proof, and there is none',
   applies: (context) => {
-    const hasVoterToProve =
-      context.remainingHealthyVoters.length + context.laggingVoters.length > 0;
+    const hasVoterToProve = context.remainingHealthyVoters.length + context.laggingVoters.length > 0;
     return context.situation.proof === null && hasVoterToProve
       ? buildProofStep(context)
       : findProofFailure(context) !== null;
@@ -149,8 +138,7 @@ export function applyUnknownPolicy(context: RuleContext): RuleResult {
   const { guard, situation } = context;
   if (guard === null || situation.handOff.kind !== 'not-attempted') return deny('Unverifiable');
   const { unknown } = guard.policy;
-  if (unknown === 'Allow' && !losesVolume(context))
-    return allow('Unverifiable', { reserve: 'ifPossible' });
+  if (unknown === 'Allow' && !losesVolume(context)) return allow('Unverifiable', { reserve: 'ifPossible' });
   if (unknown === 'AllowUntilSeen' && hasNeverSeenQuorum(context))
     return allow('Unverifiable', { reserve: 'required' });
   return deny('Unverifiable');
@@ -160,10 +148,7 @@ export const messages: RuleMessages = {
   message: (context) =>
     formatPodDenial(context, {
       ...(describeLastCopy(context) ??
-        withCredentialsAdvice(
-          describeUnreachable(context) ?? describeUnverifiedDenial(context),
-          context,
-        )),
+        withCredentialsAdvice(describeUnreachable(context) ?? describeUnverifiedDenial(context), context)),
       offersOverride: true,
     }),
   allowedByPolicyMessage: (context) =>
@@ -200,15 +185,10 @@ function describeLastCopy(context: RuleContext): PodDenial | null {
 function describeUnreachable(context: RuleContext): PodDenial | null {
   const { obstacle: currentObstacle, answers, pods } = context.situation;
   const allAnswers = [...(answers?.values() ?? [])];
-  const causes = allAnswers.flatMap((answer) =>
-    answer.kind === 'status' ? [] : describeCause(answer.cause),
-  );
-  if (currentObstacle !== null || causes.length === 0 || causes.length < allAnswers.length)
-    return null;
+  const causes = allAnswers.flatMap((answer) => (answer.kind === 'status' ? [] : describeCause(answer.cause)));
+  if (currentObstacle !== null || causes.length === 0 || causes.length < allAnswers.length) return null;
   const hasSingleCause = new Set(causes).size === 1;
-  const queriedPods = pods.map(({ name, address }) =>
-    address === null ? name : `${name} at ${address}`,
-  );
+  const queriedPods = pods.map(({ name, address }) => (address === null ? name : `${name} at ${address}`));
   const cause = hasSingleCause ? causes[0] : 'no member answers';
   const check = `check etcd's pods. If they run, check port, addresses, tls and auth in spec.members of EtcdGuard ${formatGuardName(context)}`;
   return {
@@ -229,12 +209,9 @@ function buildHangingAdvice(context: RuleContext): Advice {
 
 /** Replaces the advice if there is no member list because members reject etcd-guard's certificate or login. */
 function withCredentialsAdvice(denial: PodDenial, context: RuleContext): PodDenial {
-  const isMemberListMissing =
-    context.view?.memberListState === 'no-quorum' && context.situation.obstacle === null;
+  const isMemberListMissing = context.view?.memberListState === 'no-quorum' && context.situation.obstacle === null;
   const change = isMemberListMissing ? describeChangedCredentials(context) : null;
-  return change === null
-    ? denial
-    : { ...denial, why: [...denial.why, change.why], next: change.next };
+  return change === null ? denial : { ...denial, why: [...denial.why, change.why], next: change.next };
 }
 
 function describeUnverifiedDenial(context: RuleContext): PodDenial {
@@ -262,14 +239,12 @@ function describeObstacle(context: RuleContext): string | null {
       ? 'time ran out before etcd could be asked'
       : `time ran out${formatSilentPodsSuffix(context)}`;
   }
-  if (currentObstacle?.kind === 'LedgerUnavailable')
-    return `no reservation can be made: ${currentObstacle.cause}`;
+  if (currentObstacle?.kind === 'LedgerUnavailable') return `no reservation can be made: ${currentObstacle.cause}`;
   return currentObstacle?.cause ?? null;
 }
 
 function describeUnclearCluster(context: RuleContext): string | null {
-  if (context.view?.memberListState === 'conflicting')
-    return describeSeveralClusters(context.situation.answers).cause;
+  if (context.view?.memberListState === 'conflicting') return describeSeveralClusters(context.situation.answers).cause;
   const noAgreedList =
     context.view === null
       ? null

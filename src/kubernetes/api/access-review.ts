@@ -23,10 +23,7 @@ const API_VERSION = 'authorization.k8s.io/v1';
 const reviewSchema = z.object({ status: z.object({ allowed: z.boolean() }) });
 
 /** Implements `AccessReviews`. The callback sends the request. */
-export async function reviewAccess(
-  spec: AccessQuery,
-  send: (call: Call) => Promise<ApiReply>,
-): Promise<boolean> {
+export async function reviewAccess(spec: AccessQuery, send: (call: Call) => Promise<ApiReply>): Promise<boolean> {
   const call: Call = {
     verb: 'create',
     resource: untypedResource(`/apis/${API_VERSION}`, 'subjectaccessreviews', null),

@@ -75,8 +75,7 @@ export function buildResponseError(action: ApiAction, response: ApiReply): ApiEr
     case 403:
       return new ApiError('forbidden', describeForbidden(action, detail));
     case 404:
-      if (details?.name !== undefined)
-        return new ApiError('not-found', `can't ${description}: ${detail}`);
+      if (details?.name !== undefined) return new ApiError('not-found', `can't ${description}: ${detail}`);
       return new ApiError('not-found', describeNotServed(action, detail));
     case 409: {
       const code = reason === 'AlreadyExists' ? 'exists' : 'conflict';

@@ -71,11 +71,7 @@ export interface WriteParameters {
  */
 export interface KubernetesApi {
   /** Reads one object. Returns null if it does not exist. */
-  get<T extends KubernetesObject>(
-    resource: Resource<T>,
-    name: string,
-    timeoutMs: number,
-  ): Promise<T | null>;
+  get<T extends KubernetesObject>(resource: Resource<T>, name: string, timeoutMs: number): Promise<T | null>;
   list<T extends KubernetesObject>(
     resource: Resource<T>,
     options: ListOptions<T>,
@@ -88,11 +84,7 @@ export interface KubernetesApi {
     parameters?: WriteParameters,
   ): Promise<T>;
   /** Replaces the object or its status (PUT). Rejects on a conflict or if the object does not exist. */
-  replace<T extends KubernetesObject>(
-    resource: Resource<T>,
-    object: T,
-    options: WriteOptions,
-  ): Promise<T>;
+  replace<T extends KubernetesObject>(resource: Resource<T>, object: T, options: WriteOptions): Promise<T>;
   /**
    * Applies a JSON merge patch. The status of a built-in kind gets a strategic merge patch, which merges lists by
    * key.
@@ -104,11 +96,7 @@ export interface KubernetesApi {
     options: WriteOptions,
   ): Promise<T>;
   /** Deletes the object if its uid and resourceVersion still match. Succeeds if the object is already gone. */
-  delete(
-    resource: Resource,
-    object: Pick<KubernetesObject, 'metadata'>,
-    timeoutMs: number,
-  ): Promise<void>;
+  delete(resource: Resource, object: Pick<KubernetesObject, 'metadata'>, timeoutMs: number): Promise<void>;
   /** Lists, then watches. Reconnects by itself, and lists again periodically and after 410 Gone. */
   watch<T extends KubernetesObject>(
     resource: Resource<T>,
@@ -189,8 +177,7 @@ export function toApiError(error: unknown, message: string): ApiError {
  */
 export function onApiError<const T>(value: T, ...codes: readonly ApiError['code'][]) {
   return (error: unknown): T => {
-    if (error instanceof ApiError && (codes.length === 0 || codes.includes(error.code)))
-      return value;
+    if (error instanceof ApiError && (codes.length === 0 || codes.includes(error.code))) return value;
     throw error;
   };
 }

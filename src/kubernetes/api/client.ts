@@ -32,18 +32,13 @@ export interface KubernetesConnection extends KubernetesApi, ResourceDiscovery, 
  * configuration is unusable. This module loads @kubernetes/client-node, so import it only where Kubernetes is used.
  * ADR 0017 explains why that library's API clients are not used.
  */
-export async function connectKubernetes(
-  access: ClusterAccess,
-  timing = WATCH_TIMING,
-): Promise<KubernetesConnection> {
+export async function connectKubernetes(access: ClusterAccess, timing = WATCH_TIMING): Promise<KubernetesConnection> {
   const credentials = await CredentialSource.open(access);
   const transport = new Transport(credentials);
   const sendRequest = (call: Call, timeoutMs: number): Promise<ApiReply> =>
     transport.withDeadline(call, timeoutMs, (deadline) => transport.sendWithRetry(call, deadline));
-  const write = async <T extends KubernetesObject>(
-    call: TypedCall<T>,
-    timeoutMs: number,
-  ): Promise<T> => parseObjectResponse(call, await sendRequest(call, timeoutMs));
+  const write = async <T extends KubernetesObject>(call: TypedCall<T>, timeoutMs: number): Promise<T> =>
+    parseObjectResponse(call, await sendRequest(call, timeoutMs));
   return {
     namespace: credentials.config.namespace,
     async get(resource, name, timeoutMs) {
@@ -76,8 +71,7 @@ export async function connectKubernetes(
       const body = { apiVersion: 'v1', kind: 'DeleteOptions', preconditions };
       const call: Call = { verb: 'delete', resource, name, body };
       const response = await sendRequest(call, timeoutMs);
-      if (response.status >= 300 && !isObjectNotFound(response, name))
-        throw buildResponseError(call, response);
+      if (response.status >= 300 && !isObjectNotFound(response, name)) throw buildResponseError(call, response);
     },
     watch(resource, options, events) {
       const watch = new Watch(transport, { resource, options, timing }, events);
@@ -95,8 +89,7 @@ export async function connectKubernetes(
       return transport.withDeadline(call, timeoutMs, (deadline) =>
         discoverResources(group, async (path) => {
           const response = await transport.sendWithRetry({ ...call, path }, deadline);
-          if (response.status >= 300 && response.status !== 404)
-            throw buildResponseError(call, response);
+          if (response.status >= 300 && response.status !== 404) throw buildResponseError(call, response);
           return parseJson(response.text);
         }),
       );

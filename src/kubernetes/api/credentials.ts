@@ -47,8 +47,7 @@ export class CredentialSource {
   #loaded: LoadedConfig;
   #cached: CachedCredentials | null = null;
   #cachedAt = -Infinity;
-  #pendingUpdate: { readonly promise: Promise<CachedCredentials>; readonly since: number } | null =
-    null;
+  #pendingUpdate: { readonly promise: Promise<CachedCredentials>; readonly since: number } | null = null;
   #needsReload = false;
   #reloadedAt = -Infinity;
 
@@ -114,8 +113,7 @@ export class CredentialSource {
     try {
       if (needsReload) this.#loaded = await loadConfig(this.#access);
       const next = await buildCredentials(this.#loaded, this.#cached);
-      if (this.#cached !== null && this.#cached.agent !== next.agent)
-        closeWhenIdle(this.#cached.agent);
+      if (this.#cached !== null && this.#cached.agent !== next.agent) closeWhenIdle(this.#cached.agent);
       this.#cached = next;
       this.#cachedAt = performance.now();
       return next;
@@ -154,10 +152,7 @@ async function buildCredentials(
   const agentFingerprint = JSON.stringify([tls, resolved.proxy]);
   const fingerprint = JSON.stringify([agentFingerprint, headers, auth]);
   if (previous?.fingerprint === fingerprint) return previous;
-  const agent =
-    previous?.agentFingerprint === agentFingerprint
-      ? previous.agent
-      : await createAgent(resolved, tls);
+  const agent = previous?.agentFingerprint === agentFingerprint ? previous.agent : await createAgent(resolved, tls);
   return { agent, headers, auth, fingerprint, agentFingerprint };
 }
 

@@ -6,10 +6,7 @@ export interface ResourceDiscovery {
    * Returns the resources of a group ('' for the core group) by plural name, or null if the group does
    * not exist.
    */
-  listResources(
-    group: string,
-    timeoutMs: number,
-  ): Promise<ReadonlyMap<string, ServedResource> | null>;
+  listResources(group: string, timeoutMs: number): Promise<ReadonlyMap<string, ServedResource> | null>;
 }
 
 /** A resource, in the version that the API server prefers. */
@@ -52,7 +49,5 @@ function parseVersions(content: unknown): readonly string[] | null {
   if (group === undefined) return null;
   const preferred = group.preferredVersion?.version;
   const versions = group.versions.map((entry) => entry.version);
-  return preferred === undefined
-    ? versions
-    : [preferred, ...versions.filter((entry) => entry !== preferred)];
+  return preferred === undefined ? versions : [preferred, ...versions.filter((entry) => entry !== preferred)];
 }

@@ -3,13 +3,7 @@ import { parseDryRunNotice } from '../../webhook/admission/response.ts';
 import { REASONS, type Operation, type Reason } from '../../decision/situation.ts';
 import { toSingleLine, stripControlCharacters } from '../../text/sanitize.ts';
 import { parseJson } from '../../text/json.ts';
-import {
-  buildResponseError,
-  isObjectNotFound,
-  parseApiStatus,
-  type ApiReply,
-  type ApiAction,
-} from './api-failure.ts';
+import { buildResponseError, isObjectNotFound, parseApiStatus, type ApiReply, type ApiAction } from './api-failure.ts';
 import type { Call } from './transport.ts';
 import { podsIn } from './resources.ts';
 
@@ -71,9 +65,7 @@ export async function dryRun(request: DryRunRequest, send: Send): Promise<DryRun
 }
 
 const resourcesSchema = z.object({
-  resources: z.array(
-    z.object({ name: z.string(), group: z.string().optional(), version: z.string().optional() }),
-  ),
+  resources: z.array(z.object({ name: z.string(), group: z.string().optional(), version: z.string().optional() })),
 });
 
 /** Reads the apiVersion of the Eviction kind: policy/v1 from Kubernetes 1.22 on, policy/v1beta1 before. */
@@ -91,11 +83,7 @@ const UID_CONFLICT = /UID in (the )?precondition/i;
 /** Matches the message of a 403 from RBAC, to distinguish it from a 403 from admission control. */
 const RBAC_DENIAL = / cannot \w+ resource /;
 
-function parseDryRunResponse(
-  response: ApiReply,
-  { name }: DryRunRequest,
-  action: ApiAction,
-): DryRunAnswer {
+function parseDryRunResponse(response: ApiReply, { name }: DryRunRequest, action: ApiAction): DryRunAnswer {
   if (response.status < 300) {
     const warnings = parseWarnings(response);
     const reasons = warnings.map(parseDryRunNotice);
@@ -116,11 +104,7 @@ function parseDryRunResponse(
 }
 
 /** Parses a denial. Returns null if the error did not come from admission. */
-function parseDenial(
-  response: ApiReply,
-  text: string,
-  causes: ReadonlySet<string | undefined>,
-): DryRunAnswer | null {
+function parseDenial(response: ApiReply, text: string, causes: ReadonlySet<string | undefined>): DryRunAnswer | null {
   const message = text.replace(WEBHOOK_DENIAL, '');
   const byWebhook = message !== text;
   if (WEBHOOK_FAILURE.test(text) || (byWebhook && response.status >= 500)) {

@@ -1,11 +1,4 @@
-import type {
-  ApiError,
-  KubernetesApi,
-  KubernetesObject,
-  ListOptions,
-  Resource,
-  ObjectMeta,
-} from './api.ts';
+import type { ApiError, KubernetesApi, KubernetesObject, ListOptions, Resource, ObjectMeta } from './api.ts';
 
 type ObjectName = Pick<ObjectMeta, 'namespace' | 'name'>;
 
@@ -49,11 +42,7 @@ export class Informer<T, Kind extends KubernetesObject = KubernetesObject> {
   #hasSynced = false;
   #hasFailed = false;
 
-  constructor(
-    api: Pick<KubernetesApi, 'watch'>,
-    source: InformerSource<T, Kind>,
-    events: InformerEvents<T>,
-  ) {
+  constructor(api: Pick<KubernetesApi, 'watch'>, source: InformerSource<T, Kind>, events: InformerEvents<T>) {
     this.#api = api;
     this.#source = source;
     this.#events = events;
@@ -108,9 +97,7 @@ export class Informer<T, Kind extends KubernetesObject = KubernetesObject> {
   }
 
   #handleList(objects: readonly Kind[]): void {
-    const listed = new Set(
-      objects.map(({ metadata: { namespace = '', name } }) => `${namespace}/${name}`),
-    );
+    const listed = new Set(objects.map(({ metadata: { namespace = '', name } }) => `${namespace}/${name}`));
     this.#hasSynced = true;
     for (const [namespace, byName] of this.#cache) {
       for (const name of byName.keys()) {

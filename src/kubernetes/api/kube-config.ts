@@ -36,10 +36,7 @@ const SERVICE_ACCOUNT_DIRECTORY = '/var/run/secrets/kubernetes.io/serviceaccount
  * Chooses the first available source, in this order: the given file, KUBECONFIG, the pod's service account,
  * ~/.kube/config. Returns null if there is none. Does not read any file.
  */
-export function findClusterAccess(
-  kubeconfig: string | null,
-  environment: Environment,
-): ClusterAccess | null {
+export function findClusterAccess(kubeconfig: string | null, environment: Environment): ClusterAccess | null {
   if (kubeconfig !== null) return { kind: 'kubeconfig', files: [kubeconfig], environment };
   const getVariable = (name: string): string => environment[name] ?? '';
   const files = getVariable('KUBECONFIG')
@@ -132,8 +129,7 @@ async function readKubeconfig({
   const location = files.join(delimiter);
   const kubeconfigs = await Promise.all(files.map((file) => readFile(file, files.length > 1)));
   const parsed = kubeconfigs.filter((item) => item !== null);
-  if (parsed.length === 0)
-    throw buildKubeconfigError(location, `none of these files exists; ${KUBECONFIG_HINT}`);
+  if (parsed.length === 0) throw buildKubeconfigError(location, `none of these files exists; ${KUBECONFIG_HINT}`);
   const { context } = selectContext(parsed, requestedName, location);
   const clusters = parsed.flatMap((item) => item.clusters ?? []);
   const users = parsed.flatMap((item) => item.users ?? []);
@@ -167,11 +163,7 @@ function checkUrls({ server, 'proxy-url': proxy }: Cluster, location: string): v
   throw buildKubeconfigError(location, why);
 }
 
-function selectContext(
-  parsed: readonly Kubeconfig[],
-  requestedName: string,
-  location: string,
-): Contexts[number] {
+function selectContext(parsed: readonly Kubeconfig[], requestedName: string, location: string): Contexts[number] {
   const contexts = parsed.flatMap((item) => item.contexts ?? []);
   const name = requestedName || parsed.map((item) => item['current-context']).find(Boolean);
   if (!name) {
@@ -183,10 +175,7 @@ function selectContext(
   const context = contexts.find((entry) => entry.name === name);
   if (context !== undefined) return context;
   const origin = requestedName === '' ? ', which its current-context names' : '';
-  throw buildKubeconfigError(
-    location,
-    `it has no context '${name}'${origin}; ${describeContexts(contexts)}`,
-  );
+  throw buildKubeconfigError(location, `it has no context '${name}'${origin}; ${describeContexts(contexts)}`);
 }
 
 const MAX_NAMES_SHOWN = 20;

@@ -1,12 +1,6 @@
 import type { Lease as LeaseObject } from '../../objects/kinds.ts';
 import { WorkQueue } from '../../concurrency/work-queue.ts';
-import {
-  toApiError,
-  type ApiError,
-  type KubernetesApi,
-  type Resource,
-  type Stored,
-} from './api.ts';
+import { toApiError, type ApiError, type KubernetesApi, type Resource, type Stored } from './api.ts';
 import { leasesIn } from './resources.ts';
 
 // client-go's leader election times, which Kubernetes' own components use.
@@ -180,17 +174,12 @@ export class Lease {
     };
     const released = withSpec(this.#lastWritten, releasedSpec);
     // If the release fails, the Lease expires by itself.
-    await this.#api
-      .replace(this.#resource, released, { timeoutMs: RETRY_MS })
-      .catch(() => undefined);
+    await this.#api.replace(this.#resource, released, { timeoutMs: RETRY_MS }).catch(() => undefined);
   }
 }
 
 /** Returns the spec after this identity has acquired or renewed the Lease. */
-function buildRenewedSpec(
-  { holderIdentity, acquireTime, leaseTransitions }: LeaseSpec,
-  identity: string,
-) {
+function buildRenewedSpec({ holderIdentity, acquireTime, leaseTransitions }: LeaseSpec, identity: string) {
   const now = formatMicroTime();
   const isHolder = holderIdentity === identity;
   return {

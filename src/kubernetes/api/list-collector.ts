@@ -29,7 +29,6 @@ export class ListCollector<T extends KubernetesObject> {
     const action = { verb: 'list', resource: this.#resource } as const;
     if (this.#listedCount + remainingCount > sizeLimit.maxObjects)
       throw buildTooLargeError(action, { maxObjects: sizeLimit.maxObjects });
-    if (this.#keptBytes > sizeLimit.maxBytes)
-      throw buildTooLargeError(action, { maxBytes: sizeLimit.maxBytes });
+    if (this.#keptBytes > sizeLimit.maxBytes) throw buildTooLargeError(action, { maxBytes: sizeLimit.maxBytes });
   }
 }

@@ -24,10 +24,7 @@ const listSchema = z.object({
 });
 
 /** Parses an object that the API server has stored. Returns null if it lacks a name, a uid or a resourceVersion. */
-export function parseStored<T extends KubernetesObject>(
-  resource: Resource<T>,
-  content: unknown,
-): T | null {
+export function parseStored<T extends KubernetesObject>(resource: Resource<T>, content: unknown): T | null {
   const object = parseAnyObject(content);
   return isStored(object) ? resource.parse(object) : null;
 }
@@ -41,10 +38,7 @@ function isStored(object: AnyObject): object is KubernetesObject {
 export type TypedCall<T extends KubernetesObject> = Call & { readonly resource: Resource<T> };
 
 /** Parses the object in a response. Throws an ApiError if the request failed or the response is malformed. */
-export function parseObjectResponse<T extends KubernetesObject>(
-  call: TypedCall<T>,
-  response: ApiReply,
-): T {
+export function parseObjectResponse<T extends KubernetesObject>(call: TypedCall<T>, response: ApiReply): T {
   const content = parseBody(call, response);
   if (call.query?.['dryRun'] === undefined) return requireObject(call, content);
   // The result of a dry run was never stored, so it has no resourceVersion.
@@ -54,8 +48,7 @@ export function parseObjectResponse<T extends KubernetesObject>(
 
 function requireObject<T extends KubernetesObject>(call: TypedCall<T>, content: unknown): T {
   const object = parseStored<T>(call.resource, content);
-  if (object === null)
-    throw buildMalformedError(call, 'no object with name, uid and resourceVersion');
+  if (object === null) throw buildMalformedError(call, 'no object with name, uid and resourceVersion');
   return object;
 }
 
@@ -95,17 +88,12 @@ export async function listAll<T extends KubernetesObject>(
     }
     const { objects, resourceVersion, next, remainingCount } = parsePage(call, response);
     collector.add(objects, remainingCount);
-    if (next === '' || options.limit !== undefined)
-      return { objects: collector.objects, resourceVersion };
+    if (next === '' || options.limit !== undefined) return { objects: collector.objects, resourceVersion };
     query = { ...query, continue: next };
   }
 }
 
-function buildFirstPageQuery({
-  cached,
-  sizeLimit,
-  limit,
-}: Pick<ListOptions, 'cached' | 'sizeLimit' | 'limit'>): Query {
+function buildFirstPageQuery({ cached, sizeLimit, limit }: Pick<ListOptions, 'cached' | 'sizeLimit' | 'limit'>): Query {
   if (cached === true) return { resourceVersion: '0' };
   if (limit !== undefined) return { limit: String(limit) };
   return { limit: sizeLimit === undefined ? PAGE_SIZE : BACKGROUND_PAGE_SIZE };

@@ -5,12 +5,8 @@ import { domainToASCII } from 'node:url';
  * Returns the URL of the proxy that kubectl would use for this server, or null. Follows Go's httpproxy. Node's own
  * proxy support can't be used: NO_PROXY usually lists cluster addresses as CIDR ranges, which Node does not support.
  */
-export function findProxy(
-  server: URL,
-  environment: Readonly<Record<string, string | undefined>>,
-): string | null {
-  const getVariable = (name: string): string =>
-    environment[name] || environment[name.toLowerCase()] || '';
+export function findProxy(server: URL, environment: Readonly<Record<string, string | undefined>>): string | null {
+  const getVariable = (name: string): string => environment[name] || environment[name.toLowerCase()] || '';
   const proxy = getVariable(server.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY');
   if (proxy === '' || isExempt(server, getVariable('NO_PROXY'))) return null;
   const url = SCHEMES.test(proxy) ? proxy : `http://${proxy}`;

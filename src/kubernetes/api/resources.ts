@@ -45,19 +45,11 @@ export const servicesIn = defineResource(CORE, 'services', parseService);
 export const statefulSetsIn = defineResource(APPS, 'statefulsets', parseStatefulSet);
 export const deploymentsIn = defineResource(APPS, 'deployments', parseDeployment);
 export const leasesIn = defineResource('/apis/coordination.k8s.io/v1', 'leases', parseLease);
-export const disruptionBudgetsIn = defineResource(
-  '/apis/policy/v1',
-  'poddisruptionbudgets',
-  parseBudget,
-);
+export const disruptionBudgetsIn = defineResource('/apis/policy/v1', 'poddisruptionbudgets', parseBudget);
 export const eventsIn = (namespace: string | null) => untypedResource(CORE, 'events', namespace);
 
 /** Returns a resource whose objects are not parsed beyond their metadata, such as a custom resource. */
-export function untypedResource(
-  prefix: string,
-  plural: string,
-  namespace: string | null,
-): Resource {
+export function untypedResource(prefix: string, plural: string, namespace: string | null): Resource {
   return { prefix, plural, namespace, parse: keepObject };
 }
 
@@ -71,11 +63,7 @@ export function isStatefulSet({ apiVersion, kind }: OwnerReference): boolean {
   return kind === 'StatefulSet' && apiVersion === 'apps/v1';
 }
 
-function defineResource<T extends AnyObject>(
-  prefix: string,
-  plural: string,
-  parseKind: (value: unknown) => T,
-) {
+function defineResource<T extends AnyObject>(prefix: string, plural: string, parseKind: (value: unknown) => T) {
   const parse: Resource<Stored<T>>['parse'] = (object) => ({
     ...parseKind(object),
     metadata: object.metadata,

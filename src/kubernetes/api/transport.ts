@@ -130,11 +130,7 @@ export class Transport {
   }
 
   /** Sends a request once and passes the response to `read`. Any failure becomes an ApiError. */
-  async open<T>(
-    call: Call,
-    signal: AbortSignal,
-    read: (response: IncomingMessage) => Promise<T>,
-  ): Promise<T> {
+  async open<T>(call: Call, signal: AbortSignal, read: (response: IncomingMessage) => Promise<T>): Promise<T> {
     try {
       return await read(await this.#sendWithCredentials(call, signal));
     } catch (error) {
@@ -193,8 +189,7 @@ export class Transport {
     const { agent, auth, headers } = credentials;
     const { accept = 'application/json' } = call;
     const method = getMethod(call);
-    const defaultContentType =
-      method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
+    const defaultContentType = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
     const body = call.body === undefined ? undefined : JSON.stringify(call.body);
     const server = new URL(this.#server);
     const createRequest = server.protocol === 'http:' ? httpRequest : httpsRequest;
@@ -240,9 +235,7 @@ export function getMethod({ verb, path }: Call): string {
 /** Returns the path and query of a request, relative to the server's URL. */
 export function buildPath(call: Call): string {
   const { path = buildResourcePath(call), query = {} } = call;
-  const parameters = Object.entries(query).filter(
-    (entry): entry is [string, string] => entry[1] !== undefined,
-  );
+  const parameters = Object.entries(query).filter((entry): entry is [string, string] => entry[1] !== undefined);
   return parameters.length === 0 ? path : `${path}?${new URLSearchParams(parameters).toString()}`;
 }
 
@@ -250,21 +243,13 @@ function buildResourcePath({ resource, name, subresource }: ApiAction): string {
   const { prefix, plural, namespace } = resource;
   const namespaceSegments = namespace === null ? [] : ['namespaces', encodeURIComponent(namespace)];
   const nameSegments = name === undefined ? [] : [encodeURIComponent(name)];
-  return [
-    prefix,
-    ...namespaceSegments,
-    plural,
-    ...nameSegments,
-    ...(subresource ? [subresource] : []),
-  ].join('/');
+  return [prefix, ...namespaceSegments, plural, ...nameSegments, ...(subresource ? [subresource] : [])].join('/');
 }
 
 /** True if a GET failed because the server closed a pooled connection just as the request was sent. */
 function isStaleConnection(call: Call, error: unknown): boolean {
   return (
-    getMethod(call) === 'GET' &&
-    error instanceof ApiError &&
-    CONNECTION_CLOSED_CODES.has(getErrorCode(error.cause))
+    getMethod(call) === 'GET' && error instanceof ApiError && CONNECTION_CLOSED_CODES.has(getErrorCode(error.cause))
   );
 }
 
@@ -275,8 +260,7 @@ export async function readResponse(response: IncomingMessage, call?: Call): Prom
     text += String(chunk);
     if (call?.maxResponseBytes === undefined) continue;
     bytes += Buffer.byteLength(String(chunk));
-    if (bytes > call.maxResponseBytes)
-      throw buildTooLargeError(call, { maxBytes: call.maxResponseBytes });
+    if (bytes > call.maxResponseBytes) throw buildTooLargeError(call, { maxBytes: call.maxResponseBytes });
   }
   return { status: response.statusCode ?? 0, headers: response.headers, text };
 }

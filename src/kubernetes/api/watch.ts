@@ -196,9 +196,7 @@ export class Watch<T extends KubernetesObject> {
           return this.#requireList(buildMalformedError(call, `${type} with no object`));
         }
         this.#advanceTo(stored.metadata.resourceVersion);
-        this.#notify(() =>
-          type === 'DELETED' ? this.#events.onDeleted(stored) : this.#events.onChanged(stored),
-        );
+        this.#notify(() => (type === 'DELETED' ? this.#events.onDeleted(stored) : this.#events.onChanged(stored)));
         return;
       }
       case 'BOOKMARK': {
@@ -213,8 +211,7 @@ export class Watch<T extends KubernetesObject> {
 
   /** Advances the resourceVersion. Never moves back, because a bookmark may come from a lagging cache. */
   #advanceTo(version: string): void {
-    if (this.#resourceVersion === null || !isOlder(version, this.#resourceVersion))
-      this.#resourceVersion = version;
+    if (this.#resourceVersion === null || !isOlder(version, this.#resourceVersion)) this.#resourceVersion = version;
   }
 
   /**

@@ -61,25 +61,16 @@ export async function readSources(
     return api.get(configMapsIn(namespace), name, timeoutMs);
   };
   const distinct = new Map(sources.map((source) => [getObjectId(source), source]));
-  const requests = [...distinct].map(
-    async ([id, source]) => [id, await orApiError(get(source))] as const,
-  );
+  const requests = [...distinct].map(async ([id, source]) => [id, await orApiError(get(source))] as const);
   const objects = new Map(await Promise.all(requests));
   const getObject = (source: Source): Contents => {
     const object = objects.get(getObjectId(source)) ?? null;
     if (object instanceof ApiError) {
-      throw new SettingsError(
-        `${source.displayName} can't be read: ${describeReadError(object)}`,
-        isTransient(object),
-      );
+      throw new SettingsError(`${source.displayName} can't be read: ${describeReadError(object)}`, isTransient(object));
     }
     if (object !== null) return object;
-    const keys = sources
-      .filter((other) => getObjectId(other) === getObjectId(source))
-      .map(({ key }) => key);
-    throw new SettingsError(
-      `${source.displayName} does not exist; it must have ${formatKeys(keys)}`,
-    );
+    const keys = sources.filter((other) => getObjectId(other) === getObjectId(source)).map(({ key }) => key);
+    throw new SettingsError(`${source.displayName} does not exist; it must have ${formatKeys(keys)}`);
   };
   const find = (source: Source): Buffer | null => getContent(getObject(source), source);
   return {
@@ -87,9 +78,7 @@ export async function readSources(
     require: (source) => {
       const data = find(source);
       if (data !== null) return data;
-      throw new SettingsError(
-        `${source.displayName} lacks ${source.key}${describeExistingKeys(getObject(source))}`,
-      );
+      throw new SettingsError(`${source.displayName} lacks ${source.key}${describeExistingKeys(getObject(source))}`);
     },
   };
 }
@@ -149,11 +138,7 @@ export type ReadNodeFiles = () => Promise<Contents>;
 /** Returns a reader that reads the files on every call, so that renewed certificates take effect at once. */
 export function createNodeFilesReader({ caFile, certFile, keyFile }: NodeFiles): ReadNodeFiles {
   return async () => {
-    const [ca, cert, key] = await Promise.all([
-      readNodeFile(caFile),
-      readNodeFile(certFile),
-      readNodeFile(keyFile),
-    ]);
+    const [ca, cert, key] = await Promise.all([readNodeFile(caFile), readNodeFile(certFile), readNodeFile(keyFile)]);
     return { data: { 'ca.crt': ca, 'tls.crt': cert, 'tls.key': key } };
   };
 }
@@ -171,22 +156,14 @@ export function rejectNodeFiles(): Promise<never> {
  */
 const LIKELY_CAUSES: Readonly<Record<string, string>> = {
   ENOENT: "etcd's certificates are not in the node directory that the guard's Deployment mounts",
-  EACCES:
-    'the file is not owned by root, or SELinux denies the guard access (its pod needs the type spc_t)',
+  EACCES: 'the file is not owned by root, or SELinux denies the guard access (its pod needs the type spc_t)',
 };
 
 /**
  * The error codes that are permanent until the mount or the file changes. They are reported as the ApiError `invalid`.
  * Others, such as EMFILE and EIO, are reported as `refused`, which counts as transient.
  */
-const PERMANENT_FILE_ERRORS: ReadonlySet<string> = new Set([
-  'ENOENT',
-  'EACCES',
-  'EPERM',
-  'EISDIR',
-  'ENOTDIR',
-  'ELOOP',
-]);
+const PERMANENT_FILE_ERRORS: ReadonlySet<string> = new Set(['ENOENT', 'EACCES', 'EPERM', 'EISDIR', 'ENOTDIR', 'ELOOP']);
 
 async function readNodeFile(path: string): Promise<string> {
   try {
@@ -198,9 +175,6 @@ async function readNodeFile(path: string): Promise<string> {
       likelyCause === undefined
         ? ''
         : `: ${likelyCause}; apply what etcd-guard init control-plane -n kube-system prints`;
-    throw new ApiError(
-      PERMANENT_FILE_ERRORS.has(code) ? 'invalid' : 'refused',
-      `${path}: ${code}${advice}`,
-    );
+    throw new ApiError(PERMANENT_FILE_ERRORS.has(code) ? 'invalid' : 'refused', `${path}: ${code}${advice}`);
   }
 }

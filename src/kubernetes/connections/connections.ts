@@ -26,10 +26,7 @@ interface PooledConnection {
 }
 
 /** Returns why the EtcdGuard may not use the node's certificates (`tls.fromNode`). Null if it may, or does not try. */
-export function findNodeCertificateProblem({
-  namespace,
-  spec,
-}: Pick<EtcdGuard, 'namespace' | 'spec'>): string | null {
+export function findNodeCertificateProblem({ namespace, spec }: Pick<EtcdGuard, 'namespace' | 'spec'>): string | null {
   return spec.members.tls?.fromNode === true && namespace !== CONTROL_PLANE_NAMESPACE
     ? `spec.members.tls.fromNode is only for EtcdGuards in the namespace ${CONTROL_PLANE_NAMESPACE}`
     : null;
@@ -81,8 +78,7 @@ export class Connections {
       const settings = buildSettings(spec.members, references, sources, this.#canReadAllSecrets);
       return { etcd: this.#getOrConnect(guard.uid, settings, references) };
     } catch (error) {
-      if (error instanceof SettingsError)
-        return { failure: error.message, isTransient: error.isTransient };
+      if (error instanceof SettingsError) return { failure: error.message, isTransient: error.isTransient };
       throw error;
     }
   }
@@ -91,11 +87,7 @@ export class Connections {
     for (const uid of this.#pool.keys()) this.#evict(uid);
   }
 
-  #getOrConnect(
-    uid: string,
-    settings: ConnectionSettings,
-    references: SourceReferences,
-  ): EtcdCluster {
+  #getOrConnect(uid: string, settings: ConnectionSettings, references: SourceReferences): EtcdCluster {
     const pooled = this.#pool.get(uid);
     if (pooled !== undefined && isDeepStrictEqual(pooled.settings, settings)) {
       pooled.timer.refresh();
@@ -124,20 +116,11 @@ type ObjectKeyReference = Pick<Source, 'name' | 'key'>;
 const DEFAULT_USER = 'root';
 
 /** References to a guard's certificates and credentials. Each is null if the guard does not configure it. */
-type SourceReferences = Readonly<
-  Record<'ca' | 'cert' | 'key' | 'username' | 'password', Source | null>
->;
+type SourceReferences = Readonly<Record<'ca' | 'cert' | 'key' | 'username' | 'password', Source | null>>;
 
 /** Collects the references in `spec.members.tls` and `spec.members.auth`. */
-function getSourceReferences(
-  namespace: string,
-  { tls = {}, auth = {} }: MembersSpec,
-): SourceReferences {
-  const toSource = (
-    kind: 'Secret' | 'ConfigMap',
-    reference: ObjectKeyReference | undefined,
-    field: string,
-  ) =>
+function getSourceReferences(namespace: string, { tls = {}, auth = {} }: MembersSpec): SourceReferences {
+  const toSource = (kind: 'Secret' | 'ConfigMap', reference: ObjectKeyReference | undefined, field: string) =>
     reference === undefined
       ? null
       : {
@@ -146,15 +129,11 @@ function getSourceReferences(
           displayName: `${kind} ${namespace}/${reference.name} (spec.members.${field})`,
         };
   const toCertificateSource = (reference: Tls['ca'], field: string): Source | null =>
-    toSource('Secret', reference?.secret, field) ??
-    toSource('ConfigMap', reference?.configMap, field);
+    toSource('Secret', reference?.secret, field) ?? toSource('ConfigMap', reference?.configMap, field);
   // A guard references either one Secret with the standard keys (`tls.crt`, `password` and so on), or each key
   // separately.
-  const toStandardKeySource = (
-    name: string | undefined,
-    key: string,
-    field: string,
-  ): Source | null => (name === undefined ? null : toSource('Secret', { name, key }, field));
+  const toStandardKeySource = (name: string | undefined, key: string, field: string): Source | null =>
+    name === undefined ? null : toSource('Secret', { name, key }, field);
   const findTlsSource = (key: string): Source | null =>
     tls.fromNode === true ? toNodeFileSource(key) : toStandardKeySource(tls.secretName, key, 'tls');
   return {
@@ -162,11 +141,9 @@ function getSourceReferences(
     cert: findTlsSource('tls.crt') ?? toCertificateSource(tls.cert, 'tls.cert'),
     key: findTlsSource('tls.key') ?? toSource('Secret', tls.keySecret, 'tls.keySecret'),
     username:
-      toStandardKeySource(auth.secretName, 'username', 'auth') ??
-      toSource('Secret', auth.username, 'auth.username'),
+      toStandardKeySource(auth.secretName, 'username', 'auth') ?? toSource('Secret', auth.username, 'auth.username'),
     password:
-      toStandardKeySource(auth.secretName, 'password', 'auth') ??
-      toSource('Secret', auth.password, 'auth.password'),
+      toStandardKeySource(auth.secretName, 'password', 'auth') ?? toSource('Secret', auth.password, 'auth.password'),
   };
 }
 
@@ -197,26 +174,18 @@ function buildSettings(
       password: requireCredential(password),
       // Keep the user name out of messages. Otherwise anyone who can write an EtcdGuard could point `auth.username` at
       // any Secret of the namespace, and read the value in the EtcdGuard's status.
-      ...(canReadAllSecrets &&
-        username && { shownAs: `(${username.key} of Secret ${username.name})` }),
+      ...(canReadAllSecrets && username && { shownAs: `(${username.key} of Secret ${username.name})` }),
     },
   };
 }
 
-function buildTlsSettings(
-  tls: Tls,
-  references: SourceReferences,
-  sources: SourceContents,
-): TlsSettings {
-  const requireIfConfigured = (source: Source | null): Buffer | null =>
-    source && sources.require(source);
+function buildTlsSettings(tls: Tls, references: SourceReferences, sources: SourceContents): TlsSettings {
+  const requireIfConfigured = (source: Source | null): Buffer | null => source && sources.require(source);
   const ca = requireIfConfigured(references.ca);
   // The Secret named by `tls.secretName` may omit the client certificate and its key, but not just one of them.
   const hasNoClientCert =
     tls.secretName !== undefined &&
-    [references.cert, references.key].every(
-      (source) => source === null || sources.find(source) === null,
-    );
+    [references.cert, references.key].every((source) => source === null || sources.find(source) === null);
   const cert = requireIfConfigured(hasNoClientCert ? null : references.cert);
   const key = requireIfConfigured(hasNoClientCert ? null : references.key);
   const { serverName = null, insecureSkipVerify = false } = tls;
@@ -228,19 +197,12 @@ function checkTls(tls: TlsSettings, references: SourceReferences): void {
   const problem = findTlsProblem(tls);
   if (problem === null) return;
   const source = references[problem.part];
-  const reason =
-    OPENSSL_EXPLANATIONS.find(([pattern]) => pattern.test(problem.message))?.[1] ?? problem.message;
+  const reason = OPENSSL_EXPLANATIONS.find(([pattern]) => pattern.test(problem.message))?.[1] ?? problem.message;
   throw new SettingsError(`${source?.displayName} has an unusable ${source?.key}: ${reason}`);
 }
 
 /** Plain explanations of OpenSSL's error messages. */
 const OPENSSL_EXPLANATIONS: readonly (readonly [pattern: RegExp, explanation: string])[] = [
-  [
-    /no start line|DECODER routines::unsupported/i,
-    'it contains no PEM block of the expected type (-----BEGIN …)',
-  ],
-  [
-    /key values mismatch|key type mismatch/i,
-    'it is not the key of the client certificate: store a matching pair',
-  ],
+  [/no start line|DECODER routines::unsupported/i, 'it contains no PEM block of the expected type (-----BEGIN …)'],
+  [/key values mismatch|key type mismatch/i, 'it is not the key of the client certificate: store a matching pair'],
 ];

@@ -3,12 +3,7 @@ import type { NewEvent } from '../../webhook/admission/events.ts';
 import type { ObjectReference } from '../../webhook/admission/guard-source.ts';
 import { WorkQueue } from '../../concurrency/work-queue.ts';
 import { ApiError, isTransient, type KubernetesApi, onApiError } from '../api/api.ts';
-import {
-  buildEvent,
-  buildEventPatch,
-  generateEventName,
-  type EventSeries,
-} from './event-object.ts';
+import { buildEvent, buildEventPatch, generateEventName, type EventSeries } from './event-object.ts';
 import { eventsIn } from '../api/resources.ts';
 
 /** Receives notifications about Events that can't be written. */
@@ -69,11 +64,7 @@ export class EventRecorder {
    * `instance` names this replica in its Events. The default includes the pid, because replicas on one machine share a
    * host name.
    */
-  constructor(
-    api: KubernetesApi,
-    observer: EventsObserver,
-    instance = `${hostname()}_${process.pid}`,
-  ) {
+  constructor(api: KubernetesApi, observer: EventsObserver, instance = `${hostname()}_${process.pid}`) {
     this.#api = api;
     this.#observer = observer;
     this.#instance = instance;

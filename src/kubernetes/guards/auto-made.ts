@@ -38,9 +38,7 @@ interface HasGuardObject {
  * guards, with two exceptions. A user guard that has never seen a quorum may have a wrong port or selector, so it does
  * not replace an auto-made guard that has seen one. And deletion protection does not end by omission.
  */
-export function keepGuardsWithPrecedence<T extends HasGuardObject>(
-  guards: readonly T[],
-): readonly T[] {
+export function keepGuardsWithPrecedence<T extends HasGuardObject>(guards: readonly T[]): readonly T[] {
   const autoMade = guards.filter(({ object }) => isAutoMade(object.metadata));
   if (autoMade.length === 0 || autoMade.length === guards.length) return guards;
   const userGuards = preferUserGuards(guards);
@@ -71,10 +69,7 @@ export function preferUserGuards<T extends HasGuardObject>(guards: readonly T[])
  * True if another guard of the same pods might take precedence over this guard. Reservations would then be in the other
  * guard's ledger.
  */
-export function mayBeSuperseded({
-  object,
-  guard,
-}: HasGuardObject & { readonly guard: EtcdGuard | null }): boolean {
+export function mayBeSuperseded({ object, guard }: HasGuardObject & { readonly guard: EtcdGuard | null }): boolean {
   return isAutoMade(object.metadata) || guard?.hasSeenQuorum !== true;
 }
 
@@ -88,10 +83,7 @@ export function hasSeenQuorumOrIsSuspended({ object }: HasGuardObject): boolean 
  * If the EtcdGuard is auto-made, removes the IPs of pods on the host network. Those IPs belong to a node, so a tenant's
  * pod could otherwise make etcd-guard connect to the node's ports.
  */
-export function hideHostNetworkIps(
-  { metadata }: KubernetesObject,
-  pods: readonly LivePod[],
-): readonly LivePod[] {
+export function hideHostNetworkIps({ metadata }: KubernetesObject, pods: readonly LivePod[]): readonly LivePod[] {
   if (!isAutoMade(metadata)) return pods;
   return pods.map((pod) => (pod.hostNetwork ? { ...pod, podIps: [] } : pod));
 }

@@ -100,12 +100,7 @@ export class ClusterReader {
   constructor(context: ClusterReaderContext) {
     this.#context = context;
     this.api = context.api;
-    this.#connections = new Connections(
-      this.api,
-      context.connect,
-      context.readNodeFiles,
-      context.readsAllSecrets,
-    );
+    this.#connections = new Connections(this.api, context.connect, context.readNodeFiles, context.readsAllSecrets);
     this.#ledger = new ResourceLedger(context.api, context.nowMs, API_TIMEOUT_MS);
   }
 
@@ -155,8 +150,7 @@ export class ClusterReader {
     const [fetchedPods, connection] = await Promise.all([
       orApiError(this.#readPods(loadedGuard.guard, names, remainingMs())),
       this.#connections.connectTo(loadedGuard.guard, remainingMs()),
-      target !== null &&
-        claims.prefetchSiblings(target, getMemberPort(spec, target), names, remainingMs()),
+      target !== null && claims.prefetchSiblings(target, getMemberPort(spec, target), names, remainingMs()),
     ]);
     if (fetchedPods instanceof ApiError) return fetchedPods;
     const { selector } = spec;
@@ -214,23 +208,15 @@ export class ClusterReader {
       })),
       ...(connection.failure === undefined
         ? {
-            etcd: withStoppedMemberExplanations(
-              connection.etcd,
-              explainStoppedMembers(livePods, guard.spec, readAtMs),
-            ),
+            etcd: withStoppedMemberExplanations(connection.etcd, explainStoppedMembers(livePods, guard.spec, readAtMs)),
           }
         : {
             etcd: NO_CONNECTION,
             failure: connection.failure,
             isTransient: connection.isTransient,
           }),
-      reservations: toReservations(
-        getActiveEntries(guard.ledger, snapshot.pods, readAtMs),
-        target.uid,
-        readAtMs,
-      ),
-      reserve: (entry) =>
-        target === NO_TARGET ? rejectWrite() : this.#ledger.reserve(snapshot, target, entry),
+      reservations: toReservations(getActiveEntries(guard.ledger, snapshot.pods, readAtMs), target.uid, readAtMs),
+      reserve: (entry) => (target === NO_TARGET ? rejectWrite() : this.#ledger.reserve(snapshot, target, entry)),
       confirmReservation: () => this.#ledger.confirm(snapshot, target.uid),
       ...(!guard.hasSeenQuorum && { recordQuorum: () => this.#ledger.recordQuorum(snapshot) }),
       endReservations: (_answers, view) => {
@@ -301,10 +287,7 @@ export function buildEmptyCluster({ object, guard, problem }: ParsedGuardObject)
 }
 
 /** Builds the cluster of a guard whose pods could not be read. */
-export function buildClusterWithoutPods(
-  { object, guard }: LoadedGuard,
-  error: ApiError,
-): GuardedCluster {
+export function buildClusterWithoutPods({ object, guard }: LoadedGuard, error: ApiError): GuardedCluster {
   const failure = `its pods can't be read: ${error.message}`;
   return {
     ...buildEmptyCluster({ object, guard, problem: failure }),
@@ -336,7 +319,6 @@ function toDecisionGuard({ namespace, name, spec, status, hasSeenQuorum }: EtcdG
 
 function getLogin(auth: GuardSpec['members']['auth']): Pick<Guard, 'login'> {
   const { secretName: name, username, user = 'root', password } = auth ?? {};
-  if (name !== undefined)
-    return { login: { user: { name, key: 'username' }, password: { name, key: 'password' } } };
+  if (name !== undefined) return { login: { user: { name, key: 'username' }, password: { name, key: 'password' } } };
   return password === undefined ? {} : { login: { user: username ?? user, password } };
 }

@@ -23,8 +23,7 @@ const certificate = z
     message: 'name either secret or configMap',
   });
 
-const isAnySet = (...fields: readonly unknown[]): boolean =>
-  fields.some((field) => field !== undefined);
+const isAnySet = (...fields: readonly unknown[]): boolean => fields.some((field) => field !== undefined);
 
 /**
  * `spec.members.tls`: one Secret with ca.crt, tls.crt and tls.key, or the fields of
@@ -44,14 +43,10 @@ const tls = z
       .regex(/^([-.a-zA-Z0-9]|\{pod\})+$/, 'must be a host name; it may contain {pod}')
       .optional(),
   })
-  .refine(
-    ({ secretName, ca, cert, keySecret }) =>
-      !isAnySet(secretName) || !isAnySet(ca, cert, keySecret),
-    {
-      message:
-        'secretName stands for a Secret with ca.crt, tls.crt and tls.key: leave it out, or leave out ca, cert and keySecret',
-    },
-  )
+  .refine(({ secretName, ca, cert, keySecret }) => !isAnySet(secretName) || !isAnySet(ca, cert, keySecret), {
+    message:
+      'secretName stands for a Secret with ca.crt, tls.crt and tls.key: leave it out, or leave out ca, cert and keySecret',
+  })
   .refine(
     ({ fromNode = false, secretName, ca, cert, insecureSkipVerify }) =>
       !fromNode || !isAnySet(secretName, ca, cert, insecureSkipVerify),
@@ -63,14 +58,10 @@ const tls = z
   .refine(({ cert, keySecret }) => isAnySet(cert) === isAnySet(keySecret), {
     message: 'a client certificate needs both cert and keySecret: add the one that is missing',
   })
-  .refine(
-    ({ insecureSkipVerify = false, secretName, ca }) =>
-      !insecureSkipVerify || !isAnySet(secretName, ca),
-    {
-      message:
-        'with insecureSkipVerify no CA is used: remove insecureSkipVerify, or remove ca and name a client certificate by cert and keySecret, not by secretName',
-    },
-  );
+  .refine(({ insecureSkipVerify = false, secretName, ca }) => !insecureSkipVerify || !isAnySet(secretName, ca), {
+    message:
+      'with insecureSkipVerify no CA is used: remove insecureSkipVerify, or remove ca and name a client certificate by cert and keySecret, not by secretName',
+  });
 
 /**
  * `spec.members.auth`: one Secret with username and password, or the fields of
@@ -88,14 +79,10 @@ const auth = z
       .optional(),
     password: keyReference.optional(),
   })
-  .refine(
-    ({ secretName, username, user, password }) =>
-      !isAnySet(secretName) || !isAnySet(username, user, password),
-    {
-      message:
-        'secretName stands for a Secret with username and password: leave it out, or leave out username, user and password',
-    },
-  )
+  .refine(({ secretName, username, user, password }) => !isAnySet(secretName) || !isAnySet(username, user, password), {
+    message:
+      'secretName stands for a Secret with username and password: leave it out, or leave out username, user and password',
+  })
   .refine(({ secretName, password }) => isAnySet(secretName, password), {
     message: 'a password is missing: name its Secret and key in password',
   })
@@ -116,14 +103,9 @@ const members = z.strictObject({
   addresses: z
     .record(
       objectName,
-      address
-        .max(262)
-        .meta({ pattern: String.raw`^(\[[0-9a-fA-F:.]+\]|[^\s:/\[\]]+)(:[1-9][0-9]{0,4})?$` }),
+      address.max(262).meta({ pattern: String.raw`^(\[[0-9a-fA-F:.]+\]|[^\s:/\[\]]+)(:[1-9][0-9]{0,4})?$` }),
     )
-    .refine(
-      (value) => Object.keys(value).length <= MAX_ADDRESSES,
-      `must have at most ${MAX_ADDRESSES} entries`,
-    )
+    .refine((value) => Object.keys(value).length <= MAX_ADDRESSES, `must have at most ${MAX_ADDRESSES} entries`)
     .meta({ maxProperties: MAX_ADDRESSES })
     .optional(),
 });

@@ -135,16 +135,13 @@ function parseKnownFields(content: unknown, ignoredFields: readonly string[]): P
  * field means that the CRD is newer than this program. That is no reason to deny every deletion. Unknown selector
  * fields are not ignored, because ignoring them would change which pods are selected.
  */
-function isIgnorableUnknownField(
-  issue: z.core.$ZodIssue,
-): issue is z.core.$ZodIssueUnrecognizedKeys {
+function isIgnorableUnknownField(issue: z.core.$ZodIssue): issue is z.core.$ZodIssueUnrecognizedKeys {
   return issue.code === 'unrecognized_keys' && issue.path[1] !== 'selector';
 }
 
 function omitPath(value: unknown, [step, ...rest]: readonly PropertyKey[]): unknown {
   if (typeof value !== 'object' || value === null || step === undefined) return value;
-  if (Array.isArray(value))
-    return value.map((item, index) => (index === step ? omitPath(item, rest) : item));
+  if (Array.isArray(value)) return value.map((item, index) => (index === step ? omitPath(item, rest) : item));
   const { [step]: inner, ...others }: Readonly<Record<PropertyKey, unknown>> = { ...value };
   return rest.length === 0 ? others : { ...others, [step]: omitPath(inner, rest) };
 }
@@ -152,9 +149,7 @@ function omitPath(value: unknown, [step, ...rest]: readonly PropertyKey[]): unkn
 /** Returns a guard's selector, or null if it is invalid. Much cheaper than `parseGuard`, which parses everything. */
 export function parseSelector(content: unknown): LabelSelector | null {
   const result = selectorOnlySchema.safeParse(content);
-  const hasSelectorProblem = listSpecProblems(content, []).some(({ path }) =>
-    path.startsWith('spec.selector'),
-  );
+  const hasSelectorProblem = listSpecProblems(content, []).some(({ path }) => path.startsWith('spec.selector'));
   return result.success && !hasSelectorProblem ? result.data.spec.selector : null;
 }
 
@@ -167,9 +162,7 @@ function describeFirstProblem(content: unknown, [first]: readonly SpecProblem[])
 
 /** True if this version writes this field of `status`. */
 export function isKnownStatusField(field: string): boolean {
-  return (
-    field === 'disruptedPods' || field === 'volumes' || Object.hasOwn(statusSchema.shape, field)
-  );
+  return field === 'disruptedPods' || field === 'volumes' || Object.hasOwn(statusSchema.shape, field);
 }
 
 /** Parses `status` without `disruptedPods` and `volumes`. Invalid fields are dropped, and later overwritten. */

@@ -8,13 +8,7 @@ import {
 import type { TargetPod } from '../../webhook/admission/request.ts';
 import type { TargetFacts } from '../../decision/situation.ts';
 import { buildFactsFromName, getTargetFacts, isJobPod } from '../members/pod-facts.ts';
-import {
-  ApiError,
-  isTransient,
-  type KubernetesObject,
-  type ApiGetter,
-  API_TIMEOUT_MS,
-} from '../api/api.ts';
+import { ApiError, isTransient, type KubernetesObject, type ApiGetter, API_TIMEOUT_MS } from '../api/api.ts';
 import {
   buildEmptyCluster,
   buildClusterWithoutPods,
@@ -61,11 +55,7 @@ export class KubernetesSource implements GuardSource {
   readonly #readBy: GuardLookup;
   readonly #listWatchedGuards: ListWatchedGuards;
 
-  constructor(
-    reader: ClusterReader,
-    readBy: GuardLookup = 'list',
-    listWatchedGuards: ListWatchedGuards = () => [],
-  ) {
+  constructor(reader: ClusterReader, readBy: GuardLookup = 'list', listWatchedGuards: ListWatchedGuards = () => []) {
     this.#reader = reader;
     this.#readBy = readBy;
     this.#listWatchedGuards = listWatchedGuards;
@@ -81,16 +71,12 @@ export class KubernetesSource implements GuardSource {
   }
 
   /** Lets the watched guards choose the first read, so that a review does not begin a way that it must abandon. */
-  async #readByShortestWay(
-    requestTarget: TargetPod,
-    remainingMs: TimeBudget,
-  ): Promise<GuardedTarget> {
+  async #readByShortestWay(requestTarget: TargetPod, remainingMs: TimeBudget): Promise<GuardedTarget> {
     const { namespace, name, pod: requestPod } = requestTarget;
     const guards = this.#listWatchedGuards(namespace);
     const read = (readBy: GuardLookup) => this.#read(requestTarget, remainingMs, readBy);
     if (guards.length === 0) return read('name');
-    if (requestPod !== null)
-      return read(isAlwaysAllowed(requestPod) ? 'name' : chooseLookup(guards, requestPod));
+    if (requestPod !== null) return read(isAlwaysAllowed(requestPod) ? 'name' : chooseLookup(guards, requestPod));
     const guardOfName = guards.find(({ podNames }) => podNames.includes(name));
     if (guardOfName !== undefined) return read(guardOfName.mayBeSuperseded ? 'list' : 'name');
     // Most evictions of a drain end here, after one call.
@@ -101,32 +87,22 @@ export class KubernetesSource implements GuardSource {
       : read(chooseLookup(guards, pod));
   }
 
-  async #read(
-    requestTarget: TargetPod,
-    remainingMs: TimeBudget,
-    readBy: GuardLookup,
-  ): Promise<GuardedTarget> {
+  async #read(requestTarget: TargetPod, remainingMs: TimeBudget, readBy: GuardLookup): Promise<GuardedTarget> {
     const useCache = readBy === 'name';
     const [objects, earlyPod] = await Promise.all([
       this.#listGuards(requestTarget, useCache, remainingMs),
       this.#readTargetPod(requestTarget, remainingMs),
     ]);
     // A pod that is gone or going is not read again below, and its successor may have come while the list was slow.
-    const pod =
-      earlyPod?.terminating === false
-        ? earlyPod
-        : await this.#readTargetPod(requestTarget, remainingMs);
+    const pod = earlyPod?.terminating === false ? earlyPod : await this.#readTargetPod(requestTarget, remainingMs);
     if (pod === null) return buildMissingTarget(requestTarget);
     if (isJobPod(pod)) return { target: getTargetFacts(pod, null), clusters: [] };
     const params = { requestTarget, pod, remainingMs, readBy };
-    if (!useCache || isAlwaysAllowed(pod))
-      return this.#readGuarded(findSelectingGuards(objects, pod), params);
+    if (!useCache || isAlwaysAllowed(pod)) return this.#readGuarded(findSelectingGuards(objects, pod), params);
     // Which of several guards takes precedence may have changed since they were cached.
     const selectingGuards = findSelectingGuards(objects, pod, (all) => all);
     const result = await this.#readIfCurrent(selectingGuards, params);
-    return result === null || mayAllowWithoutEtcd(result)
-      ? this.#read(requestTarget, remainingMs, 'list')
-      : result;
+    return result === null || mayAllowWithoutEtcd(result) ? this.#read(requestTarget, remainingMs, 'list') : result;
   }
 
   /**
@@ -135,11 +111,7 @@ export class KubernetesSource implements GuardSource {
    */
   async #listGuards({ namespace, pod }: TargetPod, useCache: boolean, remainingMs: TimeBudget) {
     try {
-      return await this.#reader.api.list(
-        guardsIn(namespace),
-        useCache ? { cached: true } : {},
-        remainingMs(),
-      );
+      return await this.#reader.api.list(guardsIn(namespace), useCache ? { cached: true } : {}, remainingMs());
     } catch (error) {
       if (error instanceof ApiError && pod !== null && isAlwaysAllowed(pod)) return [];
       throw error;
@@ -156,16 +128,14 @@ export class KubernetesSource implements GuardSource {
     params: ReadParams,
   ): Promise<GuardedTarget | null> {
     if (!cached?.guard || second !== undefined || isSuspended(cached)) return null;
-    if (mayBeSuperseded(cached) || getKnownPodNames(cached.guard, params.pod.name) === null)
-      return null;
+    if (mayBeSuperseded(cached) || getKnownPodNames(cached.guard, params.pod.name) === null) return null;
     const { namespace, name } = cached.guard;
     const [liveGuard, result] = await Promise.all([
       this.#reader.api.get(guardsIn(namespace), name, params.remainingMs()),
       this.#readGuarded([cached], params),
     ]);
     if (liveGuard === null || !hasSameSpec(liveGuard, cached.object)) return null;
-    if (liveGuard.metadata.resourceVersion === cached.object.metadata.resourceVersion)
-      return result;
+    if (liveGuard.metadata.resourceVersion === cached.object.metadata.resourceVersion) return result;
     // The live ledger is newer, and pods must be read after the ledger, so read them again.
     return this.#readGuarded(findSelectingGuards([liveGuard], params.pod), params);
   }
@@ -173,10 +143,7 @@ export class KubernetesSource implements GuardSource {
   /**
    * Reads the cluster if exactly one valid guard selects the pod. Otherwise returns the guards without pods.
    */
-  async #readGuarded(
-    selectingGuards: readonly ParsedGuardObject[],
-    params: ReadParams,
-  ): Promise<GuardedTarget> {
+  async #readGuarded(selectingGuards: readonly ParsedGuardObject[], params: ReadParams): Promise<GuardedTarget> {
     const { pod, remainingMs } = params;
     const [first, second] = selectingGuards;
     const resultWithoutPods = {
@@ -184,13 +151,10 @@ export class KubernetesSource implements GuardSource {
       clusters: selectingGuards.map(buildEmptyCluster),
     };
     // These deletions are always allowed, so make no further reads, whose failure could block the deletion.
-    if (first === undefined || pod.terminating || selectingGuards.every(isSuspended))
-      return resultWithoutPods;
+    if (first === undefined || pod.terminating || selectingGuards.every(isSuspended)) return resultWithoutPods;
     const { object, guard } = first;
     const { api } = this.#reader;
-    const mayShutDown = selectingGuards.some(
-      (candidate) => candidate.guard?.spec.policy.shutdown === 'Allow',
-    );
+    const mayShutDown = selectingGuards.some((candidate) => candidate.guard?.spec.policy.shutdown === 'Allow');
     const request = { caller: params.requestTarget.user, isOwnerGone: isKeptOnlyByClaims(object) };
     const [namespaceIsTerminating, shutdown, result] = await Promise.all([
       isNamespaceTerminating(api, pod.namespace, remainingMs()),
@@ -201,8 +165,7 @@ export class KubernetesSource implements GuardSource {
     ]);
     // Protect nothing in a terminating namespace, or it would never finish terminating. Clearing `hasEtcdLabel`
     // suppresses the warning about an unprotected etcd pod.
-    if (namespaceIsTerminating)
-      return { target: { ...resultWithoutPods.target, hasEtcdLabel: false }, clusters: [] };
+    if (namespaceIsTerminating) return { target: { ...resultWithoutPods.target, hasEtcdLabel: false }, clusters: [] };
     if (shutdown === null || guard === null) return result;
     const facts = await readShutdownFacts(shutdown, { pod, spec: guard.spec }, api, remainingMs);
     return { ...result, target: { ...result.target, ...facts } };
@@ -212,10 +175,7 @@ export class KubernetesSource implements GuardSource {
    * Returns the target pod. A DELETE request includes it. For an eviction it is read live, because
    * a cache may hold an earlier pod of the same name.
    */
-  async #readTargetPod(
-    { namespace, name, pod }: TargetPod,
-    remainingMs: TimeBudget,
-  ): Promise<LivePod | null> {
+  async #readTargetPod({ namespace, name, pod }: TargetPod, remainingMs: TimeBudget): Promise<LivePod | null> {
     if (pod !== null) {
       return { ...pod, podIps: [], dnsNames: [], namedPort: null, status: undefined };
     }
@@ -247,15 +207,8 @@ export class KubernetesSource implements GuardSource {
         ? await readNodeFacts(currentPod, port, this.#reader.api, remainingMs())
         : { downCause: null };
     return {
-      target: await readTargetFacts(
-        target,
-        { spec, port, ...nodeFacts },
-        snapshot.api,
-        remainingMs,
-      ),
-      clusters: [
-        this.#reader.buildCluster(snapshot, { uid: target.uid ?? currentPod.uid ?? '', name }),
-      ],
+      target: await readTargetFacts(target, { spec, port, ...nodeFacts }, snapshot.api, remainingMs),
+      clusters: [this.#reader.buildCluster(snapshot, { uid: target.uid ?? currentPod.uid ?? '', name })],
     };
   }
 }
@@ -286,10 +239,7 @@ function mayAllowWithoutEtcd({ target, clusters }: GuardedTarget): boolean {
   return target.shutDown === true || clusters.some(({ failure }) => failure !== undefined);
 }
 
-function hasSameSpec(
-  { metadata: current }: KubernetesObject,
-  { metadata: previous }: KubernetesObject,
-) {
+function hasSameSpec({ metadata: current }: KubernetesObject, { metadata: previous }: KubernetesObject) {
   const isSameObject = current.uid === previous.uid && current.deletionTimestamp === undefined;
   return isSameObject && current.generation === previous.generation;
 }
@@ -316,8 +266,7 @@ export async function wrapApiError<T>(
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     const advice =
-      adviceByCode[error.code] ??
-      (isTransient(error) ? 'retry once the API server answers.' : 'fix that, then retry.');
+      adviceByCode[error.code] ?? (isTransient(error) ? 'retry once the API server answers.' : 'fix that, then retry.');
     const message = `Refused, since etcd-guard can't find out ${whatWasRead}: ${error.message}. Next: ${advice}`;
     throw new GuardSourceError(message, { cause: error, isTransient: isTransient(error) });
   }

@@ -22,9 +22,7 @@ export class LabelIndex<T extends AnyObject> {
 
   /** Groups the objects by their value of this label. Objects without the label are under `undefined`. */
   #groupByLabelValue(key: string): ReadonlyMap<string | undefined, readonly T[]> {
-    const byValue =
-      this.#byKey.get(key) ??
-      Map.groupBy(this.#objects, ({ metadata }) => getOwn(metadata?.labels, key));
+    const byValue = this.#byKey.get(key) ?? Map.groupBy(this.#objects, ({ metadata }) => getOwn(metadata?.labels, key));
     this.#byKey.set(key, byValue);
     return byValue;
   }

@@ -21,9 +21,7 @@ export function matchesLabels(
 ): boolean {
   return (
     Object.keys(matchLabels).every((key) => getLabel(labels, key) === matchLabels[key]) &&
-    matchExpressions.every((requirement) =>
-      meetsRequirement(requirement, getLabel(labels, requirement.key)),
-    )
+    matchExpressions.every((requirement) => meetsRequirement(requirement, getLabel(labels, requirement.key)))
   );
 }
 
@@ -31,10 +29,7 @@ function getLabel(labels: Readonly<Record<string, string>>, key: string): string
   return Object.hasOwn(labels, key) ? labels[key] : undefined;
 }
 
-function meetsRequirement(
-  { operator, values = [] }: LabelRequirement,
-  value: string | undefined,
-): boolean {
+function meetsRequirement({ operator, values = [] }: LabelRequirement, value: string | undefined): boolean {
   switch (operator) {
     case 'In':
       return value !== undefined && values.includes(value);
@@ -67,10 +62,7 @@ export function findContradictoryKey(selector: LabelSelector): string | null {
     ({ operator, values = [] }) => operator !== 'In' || values.length > 0,
   );
   const keys = [...new Set(requirements.map(({ key }) => key))];
-  return (
-    keys.find((key) => !canBeMet(requirements.filter((requirement) => requirement.key === key))) ??
-    null
-  );
+  return keys.find((key) => !canBeMet(requirements.filter((requirement) => requirement.key === key))) ?? null;
 }
 
 /** True if some set of labels matches both selectors. */

@@ -1,9 +1,4 @@
-import {
-  formatSelector,
-  toRequirements,
-  type LabelRequirement,
-  type LabelSelector,
-} from './label-selector.ts';
+import { formatSelector, toRequirements, type LabelRequirement, type LabelSelector } from './label-selector.ts';
 
 /**
  * The maximum total length of one key's values. Selectors are sent in the URL, which proxies often limit to 8 KiB.
@@ -14,13 +9,8 @@ const MAX_VALUES_LENGTH = 3_000;
  * Returns at most `maxCount` selectors that together match everything that the given ones match, and possibly
  * more. Selectors that use the same label are merged: `app=a` and `app=b` become `app in (a,b)`.
  */
-export function mergeSelectors(
-  selectors: readonly LabelSelector[],
-  maxCount: number,
-): readonly LabelSelector[] {
-  const distinct = [
-    ...new Map(selectors.map((selector) => [formatSelector(selector), selector])).values(),
-  ];
+export function mergeSelectors(selectors: readonly LabelSelector[], maxCount: number): readonly LabelSelector[] {
+  const distinct = [...new Map(selectors.map((selector) => [formatSelector(selector), selector])).values()];
   if (distinct.length <= maxCount) return distinct;
   const group = maxCount > 1 ? findLargestGroup(distinct) : distinct;
   const others = distinct.filter((selector) => !group.includes(selector));
@@ -29,12 +19,8 @@ export function mergeSelectors(
 
 /** Returns the largest group of selectors with an In requirement on the same key, or all selectors if none has one. */
 function findLargestGroup(selectors: readonly LabelSelector[]): readonly LabelSelector[] {
-  const uses = selectors.flatMap((selector) =>
-    [...getValuesByKey(selector).keys()].map((key) => ({ key, selector })),
-  );
-  const [largest] = [...Map.groupBy(uses, ({ key }) => key).values()].toSorted(
-    (a, b) => b.length - a.length,
-  );
+  const uses = selectors.flatMap((selector) => [...getValuesByKey(selector).keys()].map((key) => ({ key, selector })));
+  const [largest] = [...Map.groupBy(uses, ({ key }) => key).values()].toSorted((a, b) => b.length - a.length);
   return largest?.map(({ selector }) => selector) ?? selectors;
 }
 

@@ -18,7 +18,5 @@ export function getKnownPodNames(
   if (observedGeneration !== generation || members.length === 0) return null;
   const knownNames = [...members, ...Object.values(ledger)].flatMap(({ pod }) => pod ?? []);
   const names = new Set([target, ...knownNames].toSorted());
-  return names.size <= MAX_GETS && [...names].every((name) => OBJECT_NAME.test(name))
-    ? names
-    : null;
+  return names.size <= MAX_GETS && [...names].every((name) => OBJECT_NAME.test(name)) ? names : null;
 }

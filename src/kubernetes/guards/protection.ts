@@ -40,10 +40,7 @@ type ClientConfig = z.infer<typeof clientConfig>;
  */
 function targetsEndpoint(endpoint: keyof typeof PATHS, client: ClientConfig): boolean {
   const segment = getLastSegment(getPath(client));
-  return (
-    segment === getLastSegment(PATHS[endpoint]) ||
-    !Object.values(PATHS).map(getLastSegment).includes(segment)
-  );
+  return segment === getLastSegment(PATHS[endpoint]) || !Object.values(PATHS).map(getLastSegment).includes(segment);
 }
 
 function getPath({ service, url = '' }: ClientConfig): string {
@@ -119,9 +116,7 @@ export function parseWebhookScope(
 ): WebhookScope {
   if (object === null) return { configuration, webhooks: [] };
   const { webhooks } = webhookConfiguration.safeParse(object).data ?? {};
-  const endpointWebhooks = webhooks?.filter((candidate) =>
-    targetsEndpoint(endpoint, candidate.clientConfig),
-  );
+  const endpointWebhooks = webhooks?.filter((candidate) => targetsEndpoint(endpoint, candidate.clientConfig));
   return { configuration, webhooks: endpointWebhooks ?? [buildAssumedWebhook(endpoint)] };
 }
 
@@ -172,9 +167,7 @@ export function matchesRules(
 ): boolean {
   return rules.some(
     ({ apiGroups, operations, resources }) =>
-      listMatches(apiGroups, group) &&
-      listMatches(operations, operation) &&
-      listMatches(resources, resource, '*/*'),
+      listMatches(apiGroups, group) && listMatches(operations, operation) && listMatches(resources, resource, '*/*'),
   );
 }
 
@@ -190,9 +183,7 @@ export interface NamespaceLabels {
 
 /** Returns the webhooks whose rules match pod deletions, in any namespace. */
 function getPodDeleteWebhooks({ webhooks }: WebhookScope): readonly Webhook[] {
-  return webhooks.filter((candidate) =>
-    matchesRules(candidate, 'DELETE', { group: '', resource: 'pods' }),
-  );
+  return webhooks.filter((candidate) => matchesRules(candidate, 'DELETE', { group: '', resource: 'pods' }));
 }
 
 /** True if the API server skips the webhook for pods of this namespace that don't look like etcd. */
@@ -200,34 +191,26 @@ export function filtersForEtcdPods(scope: WebhookScope, { labels }: NamespaceLab
   const podWebhooks = getPodDeleteWebhooks(scope).filter((candidate) =>
     matchesLabels(candidate.namespaceSelector, labels),
   );
-  return podWebhooks.every(({ matchConditions }) =>
-    matchConditions.some(({ name }) => name === LOOKS_LIKE_ETCD),
-  );
+  return podWebhooks.every(({ matchConditions }) => matchConditions.some(({ name }) => name === LOOKS_LIKE_ETCD));
 }
 
 /** True if, in this namespace, evictions and claims wait for a guard that is down only if `etcd` is in their name. */
 export function failsClosedByName(scope: WebhookScope, { labels }: NamespaceLabels): boolean {
   return scope.webhooks.some(
     ({ namespaceSelector, matchConditions }) =>
-      matchesLabels(namespaceSelector, labels) &&
-      matchConditions.some(({ name }) => name === WAITS_FOR_GUARD),
+      matchesLabels(namespaceSelector, labels) && matchConditions.some(({ name }) => name === WAITS_FOR_GUARD),
   );
 }
 
 /** Returns why the webhook is not called in a namespace, or null if it is. */
-export function findNamespaceGap(
-  scope: WebhookScope,
-  namespace: NamespaceLabels,
-): ProtectionGap | null {
+export function findNamespaceGap(scope: WebhookScope, namespace: NamespaceLabels): ProtectionGap | null {
   const { configuration } = scope;
   const podWebhooks = getPodDeleteWebhooks(scope);
   if (podWebhooks.length === 0) {
     const message = `there is no ValidatingWebhookConfiguration ${configuration} for deletions of pods, so they are not checked: install it again, by helm upgrade or kubectl apply`;
     return { reason: 'WebhookNotRegistered', message };
   }
-  const unmet = podWebhooks.map((candidate) =>
-    findUnmetRequirements(namespace.labels, candidate.namespaceSelector),
-  );
+  const unmet = podWebhooks.map((candidate) => findUnmetRequirements(namespace.labels, candidate.namespaceSelector));
   if (unmet.some(({ length }) => length === 0)) return null;
   const message = describeExcludedNamespace(unmet[0] ?? [], namespace, NOT_CALLED_CONSEQUENCE);
   return { reason: 'NamespaceNotLabelled', message };
@@ -247,9 +230,7 @@ export function describeExcludedNamespace(
     return `namespace ${name} is excluded by the webhook's namespaceSelector, ${consequence}`;
   }
   const missing = unmet.filter(isPositive);
-  const labelsToRemove = unmet
-    .filter((requirement) => !isPositive(requirement))
-    .map(({ key }) => key);
+  const labelsToRemove = unmet.filter((requirement) => !isPositive(requirement)).map(({ key }) => key);
   const labelsToAdd = missing.map(({ key, values = [] }) => `${key}=${values[0] ?? 'enabled'}`);
   const problem =
     labelsToAdd.length > 0
@@ -275,11 +256,7 @@ function isPositive({ operator }: LabelRequirement): boolean {
  * because the deletion can't be undone. A denial would also leave the namespace stuck: since Kubernetes 1.33, its
  * EtcdGuards are deleted only after its pods.
  */
-export async function isNamespaceTerminating(
-  api: ApiGetter,
-  namespace: string,
-  timeoutMs: number,
-): Promise<boolean> {
+export async function isNamespaceTerminating(api: ApiGetter, namespace: string, timeoutMs: number): Promise<boolean> {
   const object = await api.get(NAMESPACES, namespace, timeoutMs).catch(onApiError(null));
   return object?.metadata.deletionTimestamp !== undefined;
 }

@@ -5,14 +5,7 @@ import type { Json } from '../../text/json.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import { REASONS, type Reason, type Reservation } from '../../decision/situation.ts';
 import { ApiError, isTransient, type KubernetesApi, type KubernetesObject } from '../api/api.ts';
-import {
-  parseGuard,
-  getRawStatus,
-  guardsIn,
-  type EtcdGuard,
-  type Ledger,
-  type LedgerEntry,
-} from './guard-resource.ts';
+import { parseGuard, getRawStatus, guardsIn, type EtcdGuard, type Ledger, type LedgerEntry } from './guard-resource.ts';
 
 /** The maximum number of attempts to release an entry. With many concurrent reviews, most of them may conflict. */
 const MAX_RELEASE_ATTEMPTS = 20;
@@ -145,10 +138,7 @@ export class ResourceLedger {
     const ledger = object === null ? undefined : parseGuard(object).guard?.ledger;
     if (object === null || !ledger || !isSameEntry(ledger[uid], entry)) return 'persisted';
     const { [uid]: _released, ...others } = ledger;
-    return this.#compareAndSwap(
-      object,
-      replaced === undefined ? others : { ...others, [uid]: replaced },
-    );
+    return this.#compareAndSwap(object, replaced === undefined ? others : { ...others, [uid]: replaced });
   }
 
   #readGuard({ namespace, name }: EtcdGuard): Promise<KubernetesObject | null> {
@@ -159,27 +149,19 @@ export class ResourceLedger {
    * Writes the ledger and returns 'persisted' if the guard is unchanged since it was read. Only one write per
    * resourceVersion can succeed, so concurrent ones wait for the first and then return 'conflict'.
    */
-  #compareAndSwap(
-    object: KubernetesObject,
-    ledger: Ledger,
-    extraFields: Json = {},
-  ): Promise<'persisted' | 'conflict'> {
+  #compareAndSwap(object: KubernetesObject, ledger: Ledger, extraFields: Json = {}): Promise<'persisted' | 'conflict'> {
     const versionKey = `${object.metadata.uid} ${object.metadata.resourceVersion}`;
     const pendingWrite = this.#pendingWrites.get(versionKey);
-    if (pendingWrite !== undefined)
-      return Promise.allSettled([pendingWrite]).then(() => 'conflict');
-    const write = this.#replaceStatus(object, { ...extraFields, disruptedPods: ledger }).finally(
-      () => this.#pendingWrites.delete(versionKey),
+    if (pendingWrite !== undefined) return Promise.allSettled([pendingWrite]).then(() => 'conflict');
+    const write = this.#replaceStatus(object, { ...extraFields, disruptedPods: ledger }).finally(() =>
+      this.#pendingWrites.delete(versionKey),
     );
     this.#pendingWrites.set(versionKey, write);
     return write;
   }
 
   /** Replaces the whole status, with the object's resourceVersion as the precondition. */
-  async #replaceStatus(
-    object: KubernetesObject,
-    changedFields: Json,
-  ): Promise<'persisted' | 'conflict'> {
+  async #replaceStatus(object: KubernetesObject, changedFields: Json): Promise<'persisted' | 'conflict'> {
     const status = { ...getRawStatus(object), ...changedFields };
     const resource = guardsIn(object.metadata.namespace ?? null);
     try {
@@ -187,8 +169,7 @@ export class ResourceLedger {
       await this.#api.replace(resource, { ...object, status }, options);
       return 'persisted';
     } catch (error) {
-      const isConflict =
-        error instanceof ApiError && ['conflict', 'not-found'].includes(error.code);
+      const isConflict = error instanceof ApiError && ['conflict', 'not-found'].includes(error.code);
       if (isConflict) return 'conflict';
       throw error;
     }
@@ -215,14 +196,8 @@ const ENTRY_TTL_MS = 120_000;
  * were measured later, its entry could have expired, and neither `pods` nor the ledger would show that deletion.
  * The clocks of replicas differ, so a timestamp in the future counts as age 0.
  */
-export function getActiveEntries(
-  ledger: Ledger,
-  pods: readonly LedgerPod[],
-  readAtMs: number,
-): Ledger {
-  const remainingUids = new Set(
-    pods.filter(({ terminating }) => !terminating).map(({ uid }) => uid),
-  );
+export function getActiveEntries(ledger: Ledger, pods: readonly LedgerPod[], readAtMs: number): Ledger {
+  const remainingUids = new Set(pods.filter(({ terminating }) => !terminating).map(({ uid }) => uid));
   return Object.fromEntries(
     Object.entries(ledger).filter(([uid, entry]) => {
       const hasTarget = remainingUids.has(uid) || entry.claim !== undefined;
@@ -232,11 +207,7 @@ export function getActiveEntries(
 }
 
 /** Converts ledger entries into the reservations that a decision takes. */
-export function toReservations(
-  ledger: Ledger,
-  targetUid: string,
-  readAtMs: number,
-): readonly Reservation[] {
+export function toReservations(ledger: Ledger, targetUid: string, readAtMs: number): readonly Reservation[] {
   // Skip the entries for claims, because deleting a claim removes no pod. `readDataAtRisk` handles them.
   const podEntries = Object.entries(ledger).filter(([, { claim }]) => claim === undefined);
   return podEntries.map(([uid, entry]) => ({

@@ -15,9 +15,7 @@ import { parseGuard, parseSelector } from './guard-resource.ts';
 export function findSelectingGuards(
   objects: readonly KubernetesObject[],
   { labels }: Pick<PodSnapshot, 'labels'>,
-  choose: (
-    guards: readonly ParsedGuardObject[],
-  ) => readonly ParsedGuardObject[] = keepGuardsWithPrecedence,
+  choose: (guards: readonly ParsedGuardObject[]) => readonly ParsedGuardObject[] = keepGuardsWithPrecedence,
 ): readonly ParsedGuardObject[] {
   const matching: ParsedGuardObject[] = [];
   const withInvalidSelector: ParsedGuardObject[] = [];

@@ -19,23 +19,14 @@ export function listSpecProblems(
   issues: readonly z.core.$ZodIssue[],
   schema?: z.ZodType,
 ): readonly SpecProblem[] {
-  const problems = [
-    ...findProtoKeys(content),
-    ...issues.flatMap((issue) => describeIssue(issue, content, schema)),
-  ];
-  return problems.length > 0
-    ? problems
-    : findSuspiciousStrings(getField(content, 'spec'), ['spec']);
+  const problems = [...findProtoKeys(content), ...issues.flatMap((issue) => describeIssue(issue, content, schema))];
+  return problems.length > 0 ? problems : findSuspiciousStrings(getField(content, 'spec'), ['spec']);
 }
 
 const SUSPICIOUS_CHARACTERS = /^[\u2018-\u201F\u00AB\u00BB]|[\u00AD\u200B\u2060\uFEFF]/;
 
 /** Finds typographic quotes and invisible characters. YAML keeps them in the string, which then matches no name. */
-function findSuspiciousStrings(
-  value: unknown,
-  path: readonly PropertyKey[],
-  seen = new Set(),
-): SpecProblem[] {
+function findSuspiciousStrings(value: unknown, path: readonly PropertyKey[], seen = new Set()): SpecProblem[] {
   if (typeof value === 'string' && SUSPICIOUS_CHARACTERS.test(value)) {
     const message = 'has a typographic quote or an invisible character in it: type it by hand';
     return [{ path: formatPath(path), message }];
@@ -60,11 +51,7 @@ function findProtoKeys(content: unknown): readonly SpecProblem[] {
   return protoKeyPaths.map((path) => ({ path: formatPath(path), message: 'is not a usable name' }));
 }
 
-function describeIssue(
-  issue: z.core.$ZodIssue,
-  content: unknown,
-  schema: unknown,
-): readonly SpecProblem[] {
+function describeIssue(issue: z.core.$ZodIssue, content: unknown, schema: unknown): readonly SpecProblem[] {
   const path = formatPath(issue.path);
   switch (issue.code) {
     case 'unrecognized_keys':
@@ -93,8 +80,7 @@ function describeIssue(
 }
 
 function describeOtherIssue(issue: z.core.$ZodIssue, content: unknown): SpecProblem {
-  const isImpossibleSelector =
-    issue.code === 'custom' && issue.params?.['isImpossibleSelector'] === true;
+  const isImpossibleSelector = issue.code === 'custom' && issue.params?.['isImpossibleSelector'] === true;
   return {
     path: formatPath(issue.path),
     message: lowerFirst(issue.message) + formatFoundValue(issue.path, content),
@@ -103,9 +89,7 @@ function describeOtherIssue(issue: z.core.$ZodIssue, content: unknown): SpecProb
 }
 
 function describeMinimum({ origin, minimum }: z.core.$ZodIssueTooSmall): string {
-  return origin === 'number' || origin === 'int'
-    ? `must be at least ${minimum}`
-    : 'must not be empty';
+  return origin === 'number' || origin === 'int' ? `must be at least ${minimum}` : 'must not be empty';
 }
 
 function describeMaximum({ origin, maximum }: z.core.$ZodIssueTooBig): string {
@@ -153,8 +137,7 @@ export function suggestField(path: string, field: string, schema: unknown): stri
   const knownFields = listFieldsAt(path, schema);
   const fileFields = knownFields.filter((name) => name.endsWith('File'));
   // A guard that is loaded from a file has fields such as `caFile` instead of `secretName`.
-  if (field === 'secretName' && fileFields.length > 0)
-    return ` (in files: ${fileFields.join(', ')})`;
+  if (field === 'secretName' && fileFields.length > 0) return ` (in files: ${fileFields.join(', ')})`;
   if (field.length < MIN_FIELD_LENGTH) return '';
   const similar = knownFields.find(
     (name) => editDistance(field.toLowerCase(), name.toLowerCase()) <= MAX_EDIT_DISTANCE,

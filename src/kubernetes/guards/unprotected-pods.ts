@@ -55,9 +55,7 @@ function findProtectionGap(
     unprotectedPods.flatMap(({ owner }) => (owner === null ? [] : [`${owner.kind} ${owner.name}`])),
   );
   const templateAdvice =
-    owners.size === 0
-      ? ''
-      : `, and add the same label to the pod template of ${[...owners].join(', ')}`;
+    owners.size === 0 ? '' : `, and add the same label to the pod template of ${[...owners].join(', ')}`;
   const message = `${names.join(', ')} don't look like etcd, so the API server does not ask the guard before it deletes them: kubectl label pod -n ${namespace.name} ${names.join(' ')} ${SUGGESTED_LABEL}${templateAdvice}`;
   return { reason: 'NoSignOfEtcd', message, pods: names };
 }
@@ -72,9 +70,5 @@ export async function readProtection(
   const requests = Promise.all([scope, api.get(NAMESPACES, namespaceName, API_TIMEOUT_MS)]);
   const [webhookScope, namespace] = await requests.catch(onApiError([null, null]));
   if (namespace === null) return { protectionGap: null };
-  return findProtection(
-    webhookScope,
-    { name: namespaceName, labels: namespace.metadata.labels ?? {} },
-    pods,
-  );
+  return findProtection(webhookScope, { name: namespaceName, labels: namespace.metadata.labels ?? {} }, pods);
 }

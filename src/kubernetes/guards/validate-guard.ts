@@ -16,7 +16,5 @@ export function validateGuard({ kind, metadata = {}, spec }: AnyObject): readonl
   });
   // The schema can't check that only EtcdGuards in the control-plane namespace set `spec.members.tls.fromNode`.
   const fromNodeProblem = guard === undefined ? null : findNodeCertificateProblem(guard);
-  return fromNodeProblem === null
-    ? problems.map(({ path, message }) => `${path}: ${message}`)
-    : [fromNodeProblem];
+  return fromNodeProblem === null ? problems.map(({ path, message }) => `${path}: ${message}`) : [fromNodeProblem];
 }

@@ -44,11 +44,7 @@ export function toDataRecord({ member, clusterId, raftIndex }: VolumeRecord): Da
 }
 
 /** Returns the record of the volume that holds the pod's data, or null. */
-export function findPodRecord(
-  records: VolumeRecords,
-  pod: LivePod,
-  port: number,
-): DataRecord | null {
+export function findPodRecord(records: VolumeRecords, pod: LivePod, port: number): DataRecord | null {
   const podRecords = Object.entries(records).filter(([, record]) => record.pod === pod.name);
   const entry =
     podRecords.find(([uid]) => uid === pod.uid) ??
@@ -75,14 +71,11 @@ export async function updateVolumeRecords(
 ): Promise<VolumeRecords> {
   // Stand-in pods hold no etcd data.
   if (spec.members.runOn === 'Nodes') return {};
-  const readClaim = (name: string) =>
-    api.get(claimsIn(namespace), name, remainingMs()).catch(onApiError('unreadable'));
+  const readClaim = (name: string) => api.get(claimsIn(namespace), name, remainingMs()).catch(onApiError('unreadable'));
   const keptRecords = Object.entries(records).map(async ([uid, record]): Promise<VolumeRecords> => {
     const claimObject = record.claim === undefined ? null : await readClaim(record.claim);
     const exists =
-      claimObject === 'unreadable' ||
-      claimObject?.metadata.uid === uid ||
-      livePods.some((pod) => pod.uid === uid);
+      claimObject === 'unreadable' || claimObject?.metadata.uid === uid || livePods.some((pod) => pod.uid === uid);
     return exists ? { [uid]: record } : {};
   });
   const newRecords = livePods.flatMap((pod): readonly Promise<VolumeRecords>[] => {

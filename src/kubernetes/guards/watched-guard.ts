@@ -25,10 +25,7 @@ export function maySelect(
 }
 
 /** Returns the lookup that will probably do for the pod. A wrong guess costs time only: each lookup checks itself. */
-export function chooseLookup(
-  guards: readonly WatchedGuard[],
-  { labels }: PodSnapshot,
-): GuardLookup {
+export function chooseLookup(guards: readonly WatchedGuard[], { labels }: PodSnapshot): GuardLookup {
   const [first, second] = guards.filter((guard) => maySelect(guard, labels));
   return first?.mayBeSuperseded === false && second === undefined ? 'name' : 'list';
 }

@@ -63,11 +63,7 @@ export class ClaimCache {
     this.#claimsResource = claimsIn(namespace);
   }
 
-  async get<T extends KubernetesObject>(
-    resource: Resource<T>,
-    name: string,
-    timeoutMs: number,
-  ): Promise<T | null> {
+  async get<T extends KubernetesObject>(resource: Resource<T>, name: string, timeoutMs: number): Promise<T | null> {
     const key = `${resource.plural}/${name}`;
     const pending = this.#cache.get(key) ?? this.#api.get(resource, name, timeoutMs);
     this.#cache.set(key, pending);
@@ -77,9 +73,7 @@ export class ClaimCache {
 
   /** Prefetches claims with one LIST if more than one of them is not cached yet. Never rejects. */
   async prefetch(names: readonly string[], timeoutMs: number): Promise<void> {
-    const missing = names.filter(
-      (name) => !this.#cache.has(`${this.#claimsResource.plural}/${name}`),
-    );
+    const missing = names.filter((name) => !this.#cache.has(`${this.#claimsResource.plural}/${name}`));
     if (missing.length > 1) await this.#prefetchLabelled(timeoutMs);
   }
 
@@ -98,9 +92,7 @@ export class ClaimCache {
     if (pods === null) return this.#prefetchLabelled(timeoutMs);
     const suffix = `-${target.name}`;
     const names = [...pods].flatMap((other) =>
-      targetClaims.map((name) =>
-        name.endsWith(suffix) ? `${name.slice(0, -suffix.length)}-${other}` : name,
-      ),
+      targetClaims.map((name) => (name.endsWith(suffix) ? `${name.slice(0, -suffix.length)}-${other}` : name)),
     );
     await Promise.allSettled(names.map((name) => this.get(this.#claimsResource, name, timeoutMs)));
   }
@@ -115,10 +107,7 @@ export class ClaimCache {
     const options = { labelSelector: this.#labelSelector };
     const objects = await this.#api.list(this.#claimsResource, options, timeoutMs).catch(() => []);
     for (const object of objects) {
-      this.#cache.set(
-        `${this.#claimsResource.plural}/${object.metadata.name}`,
-        Promise.resolve(object),
-      );
+      this.#cache.set(`${this.#claimsResource.plural}/${object.metadata.name}`, Promise.resolve(object));
     }
   }
 }
@@ -130,22 +119,20 @@ export async function readClaimStates(
   memberPort: number,
   remainingMs: TimeBudget,
 ): Promise<ClaimStates> {
-  const entries = getClaimNames(pod, memberPort).map(
-    async (name): Promise<readonly [string, ClaimState]> => {
-      try {
-        const claim = await api.get(claimsIn(pod.namespace), name, remainingMs());
-        const reason = await readClaimLossReason(claim, api, remainingMs);
-        if (reason === null) return [name, null];
-        const { clause, mayBeKept } = CLAIM_LOSSES[reason];
-        return [name, { outlivesPod: false, description: `claim ${name}, ${clause}`, mayBeKept }];
-      } catch (error) {
-        if (!(error instanceof ApiError)) throw error;
-        // The RBAC role of an older release can't read claims. Assume that the claim outlives the pod.
-        if (error.code === 'forbidden') return [name, null];
-        return [name, { outlivesPod: null, description: `claim ${name}, which can't be read` }];
-      }
-    },
-  );
+  const entries = getClaimNames(pod, memberPort).map(async (name): Promise<readonly [string, ClaimState]> => {
+    try {
+      const claim = await api.get(claimsIn(pod.namespace), name, remainingMs());
+      const reason = await readClaimLossReason(claim, api, remainingMs);
+      if (reason === null) return [name, null];
+      const { clause, mayBeKept } = CLAIM_LOSSES[reason];
+      return [name, { outlivesPod: false, description: `claim ${name}, ${clause}`, mayBeKept }];
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      // The RBAC role of an older release can't read claims. Assume that the claim outlives the pod.
+      if (error.code === 'forbidden') return [name, null];
+      return [name, { outlivesPod: null, description: `claim ${name}, which can't be read` }];
+    }
+  });
   return new Map(await Promise.all(entries));
 }
 

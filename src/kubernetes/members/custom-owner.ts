@@ -10,7 +10,5 @@ export function toCustomResourceOwner(
 ): CustomResourceOwner | null {
   if (controller === null || controller === undefined) return null;
   const [, group = ''] = /^(.*)\//.exec(controller.apiVersion) ?? [];
-  return BUILT_IN_GROUPS.test(group)
-    ? null
-    : { group, kind: controller.kind, name: controller.name };
+  return BUILT_IN_GROUPS.test(group) ? null : { group, kind: controller.kind, name: controller.name };
 }

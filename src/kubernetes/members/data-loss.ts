@@ -44,11 +44,7 @@ export async function readCurrentDataRetention(
   const readConfigMap = (name: string) => api.get(configMapsIn(pod.namespace), name, remainingMs());
   if (!allOutlivePod(claimStates)) {
     const configuredPod = await applyConfigFile(pod, port, readConfigMap);
-    return getDataRetentionFromClaims(
-      configuredPod instanceof Error ? pod : configuredPod,
-      port,
-      claimStates,
-    );
+    return getDataRetentionFromClaims(configuredPod instanceof Error ? pod : configuredPod, port, claimStates);
   }
   // Reading etcd's config file takes another request. Unless asked for, that is worthwhile in two cases: the member is
   // down or its node is lost, or `policy.quorum` is `Warn`, which allows deleting a cluster's only voter.
@@ -76,11 +72,7 @@ export async function readExactDataRetention(
 }
 
 /** Returns what happens to the data of a pod that has a PersistentVolumeClaim which might not outlive the pod. */
-function getDataRetentionFromClaims(
-  pod: PodSnapshot,
-  port: number,
-  claimStates: ClaimStates,
-): DataRetention {
+function getDataRetentionFromClaims(pod: PodSnapshot, port: number, claimStates: ClaimStates): DataRetention {
   const retentionByPodSpec = getDataRetention(pod, port);
   if (retentionByPodSpec.kind === 'retained') {
     const actual = getDataRetention(withClaimStates(pod, claimStates), port);
@@ -134,14 +126,9 @@ export async function readDataAtRisk(
   const lossesByReservation = Object.entries(getActiveEntries(ledger, [], readAtMs)).map(
     async ([uid, { pod, claim = '' }]): Promise<readonly DataLoss[]> => {
       // Null if the claim does not exist, and undefined if it can't be read.
-      const currentClaim = await claimCache
-        .get(claimsIn(namespace), claim, remainingMs())
-        .catch(() => undefined);
-      const isRemoved =
-        currentClaim === null || (currentClaim !== undefined && currentClaim.metadata.uid !== uid);
-      return isRemoved
-        ? []
-        : [[pod, { dataAtRisk: `on claim ${claim}, whose deletion was allowed` }]];
+      const currentClaim = await claimCache.get(claimsIn(namespace), claim, remainingMs()).catch(() => undefined);
+      const isRemoved = currentClaim === null || (currentClaim !== undefined && currentClaim.metadata.uid !== uid);
+      return isRemoved ? [] : [[pod, { dataAtRisk: `on claim ${claim}, whose deletion was allowed` }]];
     },
   );
   return new Map((await Promise.all([...lossesByReservation, ...lossesByClaimState])).flat());

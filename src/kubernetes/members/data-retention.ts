@@ -47,15 +47,11 @@ export function getEtcdContainers(
   { containers }: PodSnapshot,
   memberPort: number | null,
 ): readonly ContainerSnapshot[] {
-  const declaringPort = containers.filter(
-    ({ ports }) => memberPort !== null && ports.includes(memberPort),
-  );
+  const declaringPort = containers.filter(({ ports }) => memberPort !== null && ports.includes(memberPort));
   const listening = containers.filter(({ etcd }) => etcd.listenClientUrls !== null);
   const isDeclaredBySidecar = listening.length > 0 && !declaringPort.some(hasEtcdOptions);
   if (declaringPort.length > 0) return isDeclaredBySidecar ? listening : declaringPort;
-  const withDataOptions = containers.filter(
-    ({ etcd }) => etcd.dataDir !== null || etcd.configFile !== null,
-  );
+  const withDataOptions = containers.filter(({ etcd }) => etcd.dataDir !== null || etcd.configFile !== null);
   return withDataOptions.length > 0 ? withDataOptions : containers;
 }
 
@@ -125,22 +121,16 @@ function getContainerDataRetention(
  * and unknown.
  */
 function toAbsolutePath(path: string | null, workingDir: string | null): string | null {
-  if (path !== null && (path.startsWith('/') || path.startsWith(UNKNOWN_VALUE)))
-    return posix.normalize(path);
+  if (path !== null && (path.startsWith('/') || path.startsWith(UNKNOWN_VALUE))) return posix.normalize(path);
   return workingDir === null ? null : posix.join(workingDir, path ?? 'default.etcd');
 }
 
-function guessDataRetention(
-  { mounts }: ContainerSnapshot,
-  containers: readonly ContainerSnapshot[],
-): DataRetention {
+function guessDataRetention({ mounts }: ContainerSnapshot, containers: readonly ContainerSnapshot[]): DataRetention {
   const mount = findMountSharedWithBackup(mounts, containers);
   if (mount !== undefined) return getMountDataRetention(mount);
   // The data may be on any of the mounts, or on none.
   if (mounts.some(({ volume }) => volume.outlivesPod !== false)) {
-    return buildUnknownRetention(
-      "it names no data directory, and its image's default is not known",
-    );
+    return buildUnknownRetention("it names no data directory, and its image's default is not known");
   }
   return ON_NO_VOLUME;
 }
@@ -157,9 +147,7 @@ function findMountSharedWithBackup(
     containers.flatMap((container) => {
       const { dataDir, workingDir } = container.etcd;
       const directory = dataDir === null ? null : toAbsolutePath(dataDir, workingDir);
-      return directory === null
-        ? []
-        : (findContainingMount(directory, container.mounts)?.volume.name ?? []);
+      return directory === null ? [] : (findContainingMount(directory, container.mounts)?.volume.name ?? []);
     }),
   );
   return mounts.find(({ volume }) => dataVolumeNames.has(volume.name));

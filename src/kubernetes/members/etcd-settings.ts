@@ -25,18 +25,12 @@ export interface EtcdSettings extends OptionLookup {
 }
 
 /** Returns the settings of the etcd that runs in this container. */
-export function getEtcdSettings(
-  container: Container,
-  pod: Pod,
-  configMaps: ConfigSources,
-): EtcdSettings {
+export function getEtcdSettings(container: Container, pod: Pod, configMaps: ConfigSources): EtcdSettings {
   const inlined = inlineConfigMaps(container, pod, configMaps);
   const isPartial = (inlined.envFrom ?? []).length > 0;
   const settings = { ...getEtcdOptions(inlined, pod), unreadableConfigFile: null, isPartial };
   const path = settings.getValue('config-file');
-  const hasMemberOptions = ['listen-client-urls', 'initial-cluster'].some(
-    (name) => settings.getValue(name) !== null,
-  );
+  const hasMemberOptions = ['listen-client-urls', 'initial-cluster'].some((name) => settings.getValue(name) !== null);
   if (path === null && hasMemberOptions) return settings;
   const file = findConfigFile(path, { container, pod, configMaps });
   if (file !== null) return toSettings(file);
@@ -50,18 +44,11 @@ const MAX_PARSED_FILES = 4;
  * Returns the config file that is mounted at `path`. If none is, searches the pod's other files, starting with those
  * that the command names. A script may copy one of them to `path`, or a wrapper may fetch one from a sidecar.
  */
-function findConfigFile(
-  path: string | null,
-  { container, pod, configMaps }: FileContext,
-): Json | null {
+function findConfigFile(path: string | null, { container, pod, configMaps }: FileContext): Json | null {
   const [mounted] = path === null ? [] : getFileContents([path], { container, pod, configMaps });
   if (mounted !== undefined) return parseMapping(mounted);
-  const allFiles = listConfigMapNames(pod).flatMap((name) =>
-    Object.values(configMaps.get(name) ?? {}),
-  );
-  const candidates = [
-    ...new Set([...getFilesInCommand({ container, pod, configMaps }), ...allFiles]),
-  ]
+  const allFiles = listConfigMapNames(pod).flatMap((name) => Object.values(configMaps.get(name) ?? {}));
+  const candidates = [...new Set([...getFilesInCommand({ container, pod, configMaps }), ...allFiles])]
     .filter((text) => /listen-client-urls|initial-cluster/.test(text))
     .slice(0, MAX_PARSED_FILES);
   return candidates.map(parseConfigFile).find((file) => file !== null) ?? null;
@@ -123,8 +110,7 @@ function parseMapping(text: string): Json | null {
 /** Returns the container with the variables and scripts from ConfigMaps inlined. */
 function inlineConfigMaps(container: Container, pod: Pod, configMaps: ConfigSources): Container {
   const { env = [], envFrom = [], args = [] } = container;
-  const isRead = ({ configMapRef }: EnvFromSource): boolean =>
-    configMaps.has(configMapRef?.name ?? '');
+  const isRead = ({ configMapRef }: EnvFromSource): boolean => configMaps.has(configMapRef?.name ?? '');
   return {
     ...container,
     envFrom: envFrom.filter((source) => !isRead(source)),
@@ -137,10 +123,7 @@ function inlineConfigMaps(container: Container, pod: Pod, configMaps: ConfigSour
   };
 }
 
-function listVariables(
-  { configMapRef, prefix = '' }: EnvFromSource,
-  configMaps: ConfigSources,
-): readonly EnvVar[] {
+function listVariables({ configMapRef, prefix = '' }: EnvFromSource, configMaps: ConfigSources): readonly EnvVar[] {
   const data = configMaps.get(configMapRef?.name ?? '') ?? {};
   return Object.entries(data).map(([name, text]) => ({
     name: `${prefix}${name}`,
@@ -168,10 +151,7 @@ function getFilesInCommand({ container, pod, configMaps }: FileContext): readonl
 }
 
 /** Returns the contents of the files at these paths. Skips files whose ConfigMap or Secret was not read. */
-function getFileContents(
-  paths: readonly string[],
-  { container, pod, configMaps }: FileContext,
-): readonly string[] {
+function getFileContents(paths: readonly string[], { container, pod, configMaps }: FileContext): readonly string[] {
   return paths.flatMap((path) => {
     const source = findMountedKey(path, getMounts(container, pod));
     if (source === null) return [];

@@ -35,9 +35,7 @@ async function readOwnerReplicas(
   pods: readonly LivePod[],
   read: (name: string) => Promise<StatefulSet | null>,
 ): Promise<number> {
-  const names = new Set(
-    pods.flatMap(({ owner }) => (owner && isStatefulSet(owner) ? owner.name : [])),
-  );
+  const names = new Set(pods.flatMap(({ owner }) => (owner && isStatefulSet(owner) ? owner.name : [])));
   const sets = await Promise.all([...names].map((name) => nullIfUnreadable(read(name))));
   const counts = sets.map((set) => set?.spec?.replicas);
   return counts.every((count) => count !== undefined) ? counts.reduce((a, b) => a + b, 0) : 0;

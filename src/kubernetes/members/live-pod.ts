@@ -69,10 +69,7 @@ function listPodIps({ podIP, podIPs = [] }: PodStatus = {}): readonly string[] {
   return [...new Set(ips.flatMap((ip) => nonEmpty(ip) ?? []))];
 }
 
-function buildDnsNames(
-  { hostname = '', subdomain = '' }: PodSpec,
-  namespace: string,
-): readonly string[] {
+function buildDnsNames({ hostname = '', subdomain = '' }: PodSpec, namespace: string): readonly string[] {
   if (hostname === '' || subdomain === '') return [];
   const name = `${hostname}.${subdomain}`;
   const inNamespace = `${name}.${namespace}`;
@@ -83,16 +80,11 @@ function buildDnsNames(
 /** Returns a condition of a pod or a node, or null if it has none of this type. */
 export function findCondition({ status }: Pod | Node | LivePod, type: string) {
   const condition = status?.conditions?.find((candidate) => candidate.type === type);
-  return condition === undefined
-    ? null
-    : { status: condition.status, reason: condition.reason ?? '' };
+  return condition === undefined ? null : { status: condition.status, reason: condition.reason ?? '' };
 }
 
 /** Returns the member's client port: the port in the EtcdGuard, or else the port in the pod, or else etcd's default. */
-export function getMemberPort(
-  { members }: Pick<GuardSpec, 'members'>,
-  { containers, namedPort }: LivePod,
-): number {
+export function getMemberPort({ members }: Pick<GuardSpec, 'members'>, { containers, namedPort }: LivePod): number {
   const [listenPort] = containers.flatMap(({ etcd }) => parsePorts(etcd.listenClientUrls));
   return members.port ?? listenPort ?? namedPort ?? CLIENT_PORT;
 }
@@ -155,17 +147,13 @@ function findConfiguredAddress(pod: LivePod, { members }: GuardSpec): string | n
  * Removes a finished pod's IPs if they may have been reassigned. Otherwise an answer from an IP's new owner would be
  * attributed to the finished pod. A stand-in has its node's IP, so it keeps the IP unless an unfinished pod has it too.
  */
-export function withoutReusedIps(
-  pods: readonly LivePod[],
-  membersRunOnNodes = false,
-): readonly LivePod[] {
+export function withoutReusedIps(pods: readonly LivePod[], membersRunOnNodes = false): readonly LivePod[] {
   const ipsInUse = new Set(pods.flatMap((pod) => (isFinished(pod) ? [] : pod.podIps)));
   return pods.map((pod) => {
     if (!isFinished(pod)) return pod;
     return {
       ...pod,
-      podIps:
-        hasEnded(pod) && !membersRunOnNodes ? [] : pod.podIps.filter((ip) => !ipsInUse.has(ip)),
+      podIps: hasEnded(pod) && !membersRunOnNodes ? [] : pod.podIps.filter((ip) => !ipsInUse.has(ip)),
     };
   });
 }

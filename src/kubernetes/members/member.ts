@@ -1,11 +1,7 @@
 import type { AnyObject } from '../../objects/metadata.ts';
 import type { Container, Pod } from '../../objects/pod.ts';
 import { toStringMap } from '../../text/json.ts';
-import {
-  getCommandLine,
-  getLongRunningContainers,
-  startsEtcdDirectly,
-} from '../../pods/containers.ts';
+import { getCommandLine, getLongRunningContainers, startsEtcdDirectly } from '../../pods/containers.ts';
 import { toPodSnapshot, type PodSnapshot } from '../../pods/pod.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';
 import type { Stored } from '../api/api.ts';
@@ -90,12 +86,7 @@ function restartsAlways(object: Pod): boolean {
   return (object.spec?.restartPolicy || 'Always') === 'Always';
 }
 
-const SERVER_OPTIONS = [
-  'listen-client-urls',
-  'initial-advertise-peer-urls',
-  'listen-peer-urls',
-  'initial-cluster',
-];
+const SERVER_OPTIONS = ['listen-client-urls', 'initial-advertise-peer-urls', 'listen-peer-urls', 'initial-cluster'];
 
 function isServer(container: Container, { getValue, unreadableConfigFile }: EtcdSettings): boolean {
   return (
@@ -114,11 +105,6 @@ function isProxy(container: Container): boolean {
  */
 function hasMemberSigns(container: Container, { labels }: PodSnapshot): boolean {
   const ports = new Set(container.ports?.map(({ containerPort }) => containerPort));
-  const signs = [
-    startsEtcdDirectly(container),
-    ports.has(2379),
-    ports.has(2380),
-    isLabelledAsEtcd(labels),
-  ];
+  const signs = [startsEtcdDirectly(container), ports.has(2379), ports.has(2380), isLabelledAsEtcd(labels)];
   return signs.filter(Boolean).length >= 2;
 }

@@ -19,9 +19,7 @@ export function createOperatorCheck(api: AccessReviews & ResourceDiscovery): Che
   return async (query, timeoutMs): Promise<OperatorCheck> => {
     const { owner } = query;
     const kind = await orApiError(readCallerKind(api, query, timeoutMs));
-    return kind instanceof ApiError
-      ? { owner, kind: 'failed', cause: kind.message }
-      : { owner, kind };
+    return kind instanceof ApiError ? { owner, kind: 'failed', cause: kind.message } : { owner, kind };
   };
 }
 
@@ -44,15 +42,9 @@ async function readCallerKind(
     name: owner.name,
   };
   const [mayUpdateOwner, ...wildcards] = await Promise.all(
-    [
-      action,
-      { ...action, group: NONEXISTENT_API_GROUP },
-      { ...action, resource: NONEXISTENT_RESOURCE },
-    ].map((resourceAttributes) =>
-      api.isAuthorized(
-        { user: caller.name, groups: caller.groups, resourceAttributes },
-        remainingMs(),
-      ),
+    [action, { ...action, group: NONEXISTENT_API_GROUP }, { ...action, resource: NONEXISTENT_RESOURCE }].map(
+      (resourceAttributes) =>
+        api.isAuthorized({ user: caller.name, groups: caller.groups, resourceAttributes }, remainingMs()),
     ),
   );
   if (mayUpdateOwner !== true) return 'not-operator';

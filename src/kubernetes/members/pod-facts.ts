@@ -1,8 +1,5 @@
 import { type PodSnapshot, isFinished } from '../../pods/pod.ts';
-import {
-  BREAK_GLASS_ANNOTATION,
-  BREAK_GLASS_UNTIL_ANNOTATION,
-} from '../../decision/rules/break-glass.ts';
+import { BREAK_GLASS_ANNOTATION, BREAK_GLASS_UNTIL_ANNOTATION } from '../../decision/rules/break-glass.ts';
 import type { BreakGlass, TargetFacts } from '../../decision/situation.ts';
 import { toCustomResourceOwner } from './custom-owner.ts';
 import { isLabelledAsEtcd, looksLikeMember } from '../../pods/signs.ts';

@@ -7,13 +7,7 @@ import type { ApiGetter } from '../api/api.ts';
 import { statefulSetsIn, isStatefulSet } from '../api/resources.ts';
 import type { TimeBudget } from '../../webhook/admission/deadline.ts';
 import { readExactDataRetention, type PodWithSpec } from './data-loss.ts';
-import {
-  getFirstOrdinal,
-  getPodRevision,
-  getUpdateRevision,
-  isDeletedWithPods,
-  usesRecreate,
-} from './stateful-set.ts';
+import { getFirstOrdinal, getPodRevision, getUpdateRevision, isDeletedWithPods, usesRecreate } from './stateful-set.ts';
 
 interface ShutdownRequest {
   readonly caller: Caller | undefined;
@@ -37,9 +31,7 @@ export async function readShutdown(
   try {
     const set = await api.get(statefulSetsIn(namespace), owner.name, timeoutMs);
     if (set?.metadata.uid !== owner.uid || isStopped(set)) return 'stop';
-    return set.metadata.deletionTimestamp === undefined && isRecreated(pod, set, request.caller)
-      ? 'recreate'
-      : null;
+    return set.metadata.deletionTimestamp === undefined && isRecreated(pod, set, request.caller) ? 'recreate' : null;
   } catch {
     return null;
   }
@@ -65,9 +57,7 @@ function isCollected({ caller, isOwnerGone }: ShutdownRequest): boolean {
 }
 
 function isStopped(set: StatefulSet): boolean {
-  return set.metadata?.deletionTimestamp === undefined
-    ? set.spec?.replicas === 0
-    : isDeletedWithPods(set);
+  return set.metadata?.deletionTimestamp === undefined ? set.spec?.replicas === 0 : isDeletedWithPods(set);
 }
 
 /** True if the pod is outdated, and its StatefulSet has `updateStrategy: Recreate`. */

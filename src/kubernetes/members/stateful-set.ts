@@ -15,9 +15,7 @@ export async function readStatefulSetStates(
   timeoutMs: number,
 ): Promise<readonly StatefulSetState[]> {
   const resource = statefulSetsIn(pods[0]?.namespace ?? '');
-  const podsByOwner = Map.groupBy(pods, ({ owner }) =>
-    owner !== null && isStatefulSet(owner) ? owner.name : null,
-  );
+  const podsByOwner = Map.groupBy(pods, ({ owner }) => (owner !== null && isStatefulSet(owner) ? owner.name : null));
   const states = [...podsByOwner].map(async ([name, ownedPods]) => {
     if (name === null) return [];
     return api.get(resource, name, Math.min(READ_TIMEOUT_MS, timeoutMs)).then(
@@ -28,11 +26,7 @@ export async function readStatefulSetStates(
   return (await Promise.all(states)).flat();
 }
 
-function toState(
-  name: string,
-  set: StatefulSet | null,
-  pods: readonly PodSnapshot[],
-): StatefulSetState {
+function toState(name: string, set: StatefulSet | null, pods: readonly PodSnapshot[]): StatefulSetState {
   // A StatefulSet that is gone, or being deleted with its pods, counts as scaled to 0.
   if (set === null || isDeletedWithPods(set)) return { name, firstOrdinal: 0, replicas: 0 };
   const revision = getUpdateRevision(set);
@@ -51,9 +45,7 @@ function toState(
 function hasEarlierTemplate(pod: PodSnapshot, set: StatefulSet): boolean {
   const [own, newest] = [getPodRevision(pod), getUpdateRevision(set)];
   // Older controllers write no status after a refused deletion, so their status still names the earlier template.
-  return (
-    own !== undefined && (newest === null ? own === set.status?.updateRevision : own !== newest)
-  );
+  return own !== undefined && (newest === null ? own === set.status?.updateRevision : own !== newest);
 }
 
 /** True if the controller deletes all outdated pods at once, and creates none until they are gone. */

@@ -33,9 +33,7 @@ export function explainStoppedMember(
 }
 
 function findFalseCondition(status: PodStatus | undefined, type: string) {
-  return status?.conditions?.find(
-    (condition) => condition.type === type && condition.status === 'False',
-  );
+  return status?.conditions?.find((condition) => condition.type === type && condition.status === 'False');
 }
 
 function isStopped({ state }: ContainerStatus): boolean {
@@ -45,8 +43,7 @@ function isStopped({ state }: ContainerStatus): boolean {
 function explainStoppedContainer(container: ContainerStatus, unreadyMs: number): PodCause {
   const { name, state = {}, lastState, restartCount: restarts = 0 } = container;
   const terminated = state.terminated ?? lastState?.terminated;
-  if (terminated === undefined)
-    return { kind: 'ContainerWaiting', reason: getReason(state.waiting) };
+  if (terminated === undefined) return { kind: 'ContainerWaiting', reason: getReason(state.waiting) };
   const reason = getReason(terminated);
   return {
     kind: 'ContainerEnded',

@@ -45,8 +45,7 @@ export async function readSuccessorFacts(
       const node = nodes.find((candidate) => candidate?.metadata.name === nodeName);
       const set = sets.find((candidate) => owner !== null && candidate?.metadata.uid === owner.uid);
       const newestRevision = set?.status?.updateRevision;
-      const isOutdated =
-        newestRevision !== undefined && getPodRevision({ labels }) !== newestRevision;
+      const isOutdated = newestRevision !== undefined && getPodRevision({ labels }) !== newestRevision;
       const facts: SuccessorFacts = {
         cordoned: node !== undefined && node !== null && isBeingDrained(node),
         ...(isOutdated && { outdated: true }),

@@ -36,9 +36,7 @@ export class CaBundles {
     this.#monotonicMs = context.monotonicMs;
     this.#configurations = [
       new ConfigurationBundles(main, 'webhook-configuration', context),
-      ...others.map(
-        (other) => new ConfigurationBundles(other, `webhook-configuration ${other.name}`, context),
-      ),
+      ...others.map((other) => new ConfigurationBundles(other, `webhook-configuration ${other.name}`, context)),
     ];
   }
 
@@ -50,9 +48,7 @@ export class CaBundles {
     if (failed !== undefined) throw failed.reason;
     // Ignore configurations whose last write was rejected, so that they don't block rotation. If
     // no configuration is writable, consider all of them.
-    const writableConfigurations = this.#configurations.filter(
-      ({ isWriteRejected }) => !isWriteRejected,
-    );
+    const writableConfigurations = this.#configurations.filter(({ isWriteRejected }) => !isWriteRejected);
     const writableWebhooks = writableConfigurations.flatMap(({ webhooks }) => webhooks);
     this.#updateTrustedCas(writableWebhooks.length > 0 ? writableWebhooks : this.webhooks);
   }
@@ -89,9 +85,7 @@ export class CaBundles {
   /** Sets all caBundles to exactly these CAs. Returns true if any write succeeded or hit a conflict. */
   async publish(authorities: readonly X509Certificate[]): Promise<boolean> {
     if (authorities.length === 0) return false;
-    const written = await Promise.all(
-      this.#configurations.map((item) => item.publish(authorities)),
-    );
+    const written = await Promise.all(this.#configurations.map((item) => item.publish(authorities)));
     return written.includes(true);
   }
 
@@ -133,11 +127,7 @@ class ConfigurationBundles {
   readonly #backoff: WriteBackoff;
   #object: Stored<WebhookConfiguration> | null = null;
 
-  constructor(
-    configurationRef: WebhookConfigurationRef,
-    problemKey: string,
-    context: RotatorContext,
-  ) {
+  constructor(configurationRef: WebhookConfigurationRef, problemKey: string, context: RotatorContext) {
     this.#configurationRef = configurationRef;
     this.#problemKey = problemKey;
     this.#context = context;
@@ -241,13 +231,9 @@ function findOwnWebhooks(
 ): readonly OwnWebhook[] {
   return (configuration.webhooks ?? []).flatMap((definition) => {
     const { service, url = '', caBundle = '' } = definition.clientConfig ?? {};
-    const isOwn = service
-      ? service.namespace === namespace && service.name === serviceName
-      : url !== '';
+    const isOwn = service ? service.namespace === namespace && service.name === serviceName : url !== '';
     if (!isOwn) return [];
-    const { certificates, hasOnlyCertificates } = parseCertificates(
-      Buffer.from(caBundle, 'base64').toString(),
-    );
+    const { certificates, hasOnlyCertificates } = parseCertificates(Buffer.from(caBundle, 'base64').toString());
     const host = URL.canParse(url) ? getHost(url) : null;
     return { definition, trusted: certificates, hasOnlyCertificates, host };
   });
@@ -259,10 +245,7 @@ function getHost(url: string): string {
 }
 
 /** True if the caBundle contains exactly these CAs, in any order. */
-function trustsExactly(
-  { trusted, hasOnlyCertificates }: OwnWebhook,
-  authorities: readonly X509Certificate[],
-): boolean {
+function trustsExactly({ trusted, hasOnlyCertificates }: OwnWebhook, authorities: readonly X509Certificate[]): boolean {
   const hasSameCount = hasOnlyCertificates && trusted.length === authorities.length;
   return hasSameCount && authorities.every((authority) => includesCertificate(trusted, authority));
 }

@@ -1,10 +1,4 @@
-import {
-  createPrivateKey,
-  KeyObject,
-  randomBytes,
-  type webcrypto,
-  type X509Certificate,
-} from 'node:crypto';
+import { createPrivateKey, KeyObject, randomBytes, type webcrypto, type X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import type * as X509 from '@peculiar/x509';
@@ -36,18 +30,12 @@ export function createAuthority(validity: Validity): Promise<PemKeyPair> {
  * Creates a self-signed certificate for localhost, the loopback addresses, `etcd-guard` and `host`, valid for a year.
  * Clients must trust its `cert` as their CA.
  */
-export async function createSelfSignedCertificate(
-  now: Date,
-  host: string = hostname(),
-): Promise<ServingCertificate> {
+export async function createSelfSignedCertificate(now: Date, host: string = hostname()): Promise<ServingCertificate> {
   const names = [...new Set(['localhost', 'etcd-guard', host, '127.0.0.1', '::1'])];
   const validity = buildNextValidity(undefined, YEAR_MS, now.getTime());
   const { cert, key } = await createCertificate(SERVING_NAME, validity, async (x509) => [
     new x509.BasicConstraintsExtension(true, 0, true),
-    new x509.KeyUsagesExtension(
-      x509.KeyUsageFlags.digitalSignature | x509.KeyUsageFlags.keyCertSign,
-      true,
-    ),
+    new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature | x509.KeyUsageFlags.keyCertSign, true),
     ...buildServingExtensions(x509, names),
   ]);
   return checkCertificate(cert, key);

@@ -10,8 +10,7 @@ export const CA_NAME_PREFIX = 'etcd-guard CA';
 export function parseCertificates(pem: string) {
   const blocks = pem.match(PEM_BLOCK) ?? [];
   const parsed = blocks.flatMap((block) => tryParse(() => new X509Certificate(block)) ?? []);
-  const hasOnlyCertificates =
-    pem.replaceAll(PEM_BLOCK, '').trim() === '' && parsed.length === blocks.length;
+  const hasOnlyCertificates = pem.replaceAll(PEM_BLOCK, '').trim() === '' && parsed.length === blocks.length;
   return { certificates: deduplicate(parsed), hasOnlyCertificates };
 }
 
@@ -23,20 +22,13 @@ export function isSameCertificate(certificate: X509Certificate, other: X509Certi
   return certificate.fingerprint256 === other.fingerprint256;
 }
 
-export function includesCertificate(
-  certificates: readonly X509Certificate[],
-  certificate: X509Certificate,
-): boolean {
+export function includesCertificate(certificates: readonly X509Certificate[], certificate: X509Certificate): boolean {
   return certificates.some((other) => isSameCertificate(certificate, other));
 }
 
 /** Removes duplicate certificates, comparing them by fingerprint. */
 export function deduplicate(certificates: readonly X509Certificate[]): readonly X509Certificate[] {
-  return [
-    ...new Map(
-      certificates.map((certificate) => [certificate.fingerprint256, certificate]),
-    ).values(),
-  ];
+  return [...new Map(certificates.map((certificate) => [certificate.fingerprint256, certificate])).values()];
 }
 
 /** True if the CA signed the certificate. Verifies the signature, since a matching issuer name proves nothing. */

@@ -5,13 +5,7 @@ import type { CertificateLog } from './context.ts';
 import { issueServingCertificate, createAuthority } from './issue.ts';
 import { includesCertificate, isSameCertificate, formatAuthority } from './pem.ts';
 import type { SignedCertificate, SecretContent } from './secret-store.ts';
-import {
-  CA_LIFETIME_MS,
-  findRenewalReason,
-  hasExpired,
-  SERVING_LIFETIME_MS,
-  buildNextValidity,
-} from './validity.ts';
+import { CA_LIFETIME_MS, findRenewalReason, hasExpired, SERVING_LIFETIME_MS, buildNextValidity } from './validity.ts';
 
 /** The input for planning the rotation of the webhook's CA and serving certificate. */
 interface RotationState {
@@ -58,9 +52,7 @@ export async function planNextChange(state: RotationState): Promise<SecretChange
   const reissueReason = findReissueReason(state, signer);
   if (reissueReason === null) return planRetirement(state, signer);
   // The next certificate can't be issued before the webhooks trust its CA.
-  return canIssueFrom(state, signer)
-    ? planNewCertificate(reissueReason, { certificate: signer, key }, state)
-    : null;
+  return canIssueFrom(state, signer) ? planNewCertificate(reissueReason, { certificate: signer, key }, state) : null;
 }
 
 /**
@@ -74,13 +66,11 @@ async function planInitialContent(state: RotationState): Promise<SecretChange> {
       ? await planNewAuthority('there is none', state)
       : {
           next: lastSecretWithKey,
-          logChange: (log, fields) =>
-            log.warn(fields, 'put the certificate that is served back into the Secret'),
+          logChange: (log, fields) => log.warn(fields, 'put the certificate that is served back into the Secret'),
         };
   const otherAuthorities = trust.trusted.filter(
     (candidate) =>
-      !hasExpired(candidate, nowMs) &&
-      !includesCertificate(lastSecretWithKey?.authorities ?? [], candidate),
+      !hasExpired(candidate, nowMs) && !includesCertificate(lastSecretWithKey?.authorities ?? [], candidate),
   );
   // It is unknown when the last certificate from these CAs expires, but that is at most SERVING_LIFETIME_MS away.
   const until = new Date(nowMs + SERVING_LIFETIME_MS);
@@ -95,21 +85,13 @@ async function planInitialContent(state: RotationState): Promise<SecretChange> {
  * The issuer of this replica's certificate counts as in use. While the Secret has no serving certificate, every
  * etcd-guard CA that the webhooks trust also counts as in use, because another replica may serve a certificate from it.
  */
-function planMissingAuthorities({
-  stored,
-  served,
-  trust,
-  nowMs,
-}: RotationState): SecretChange | null {
-  const isMissing = (candidate: X509Certificate): boolean =>
-    !includesCertificate(stored.authorities, candidate);
+function planMissingAuthorities({ stored, served, trust, nowMs }: RotationState): SecretChange | null {
+  const isMissing = (candidate: X509Certificate): boolean => !includesCertificate(stored.authorities, candidate);
   if (served !== null && !hasExpired(served.leaf, nowMs) && isMissing(served.issuer)) {
     return buildMissingAuthoritiesChange([served.issuer], served.leaf.validToDate, stored);
   }
   if (stored.serving !== null) return null;
-  const missing = trust.trusted.filter(
-    (candidate) => isMissing(candidate) && !hasExpired(candidate, nowMs),
-  );
+  const missing = trust.trusted.filter((candidate) => isMissing(candidate) && !hasExpired(candidate, nowMs));
   const until = new Date(nowMs + SERVING_LIFETIME_MS);
   return missing.length === 0 ? null : buildMissingAuthoritiesChange(missing, until, stored);
 }
@@ -131,11 +113,7 @@ function buildMissingAuthoritiesChange(
 }
 
 /** Appends CAs and keeps them at least until `until`, the time by which the certificates they issued have expired. */
-function appendAuthorities(
-  stored: SecretContent,
-  others: readonly X509Certificate[],
-  until: Date,
-): SecretContent {
+function appendAuthorities(stored: SecretContent, others: readonly X509Certificate[], until: Date): SecretContent {
   return {
     ...stored,
     authorities: [...stored.authorities, ...others],
@@ -144,10 +122,7 @@ function appendAuthorities(
 }
 
 /** Returns why a new serving certificate is needed, or null if none is. */
-function findReissueReason(
-  { stored, names, nowMs }: RotationState,
-  signer: X509Certificate,
-): string | null {
+function findReissueReason({ stored, names, nowMs }: RotationState, signer: X509Certificate): string | null {
   const { serving } = stored;
   if (serving === null) return 'there is none';
   if (!isSameCertificate(serving.issuer, signer)) return 'its authority is being replaced';
@@ -171,25 +146,17 @@ function canIssueFrom({ stored, trust, nowMs }: RotationState, signer: X509Certi
   if (serving !== null) return trust.hasNoWritableBundle && hasExpired(serving.leaf, nowMs);
   // If there is another CA, some replica may be serving a certificate from it, so wait until `signer` is settled.
   const knownAuthorities = [...stored.authorities, ...trust.trusted];
-  return (
-    trust.hasNoWritableBundle ||
-    knownAuthorities.every((candidate) => isSameCertificate(candidate, signer))
-  );
+  return trust.hasNoWritableBundle || knownAuthorities.every((candidate) => isSameCertificate(candidate, signer));
 }
 
 /** Returns an update that removes old CAs whose certificates have all expired, or null if there are none. */
-function planRetirement(
-  { stored, nowMs }: RotationState,
-  signer: X509Certificate,
-): SecretChange | null {
+function planRetirement({ stored, nowMs }: RotationState, signer: X509Certificate): SecretChange | null {
   const { serving, retireAfter } = stored;
   const canRetire = (candidate: X509Certificate): boolean =>
     retireAfter === null ? hasExpired(candidate, nowMs) : retireAfter.getTime() < nowMs;
   const retired = stored.authorities.filter(
     (candidate) =>
-      serving !== null &&
-      !includesCertificate([signer, serving.issuer], candidate) &&
-      canRetire(candidate),
+      serving !== null && !includesCertificate([signer, serving.issuer], candidate) && canRetire(candidate),
   );
   if (retired.length === 0) return null;
   const authorities = stored.authorities.filter((candidate) => !retired.includes(candidate));
@@ -201,10 +168,7 @@ function planRetirement(
 }
 
 /** Creates a CA and puts it first, which makes it the signer. */
-async function planNewAuthority(
-  why: string,
-  { stored, nowMs }: RotationState,
-): Promise<SecretChange> {
+async function planNewAuthority(why: string, { stored, nowMs }: RotationState): Promise<SecretChange> {
   const [previous] = stored.authorities;
   const keyPair = await createAuthority(buildNextValidity(previous, CA_LIFETIME_MS, nowMs));
   const certificate = new X509Certificate(keyPair.cert);
@@ -241,10 +205,7 @@ async function planNewCertificate(
     next: {
       ...stored,
       serving: { ...issued, issuer: signer.certificate },
-      retireAfter:
-        hasNewIssuer && authorities.length > 1
-          ? getLaterDate(retireAfter, previousExpiry)
-          : retireAfter,
+      retireAfter: hasNewIssuer && authorities.length > 1 ? getLaterDate(retireAfter, previousExpiry) : retireAfter,
     },
     logChange: (log, fields) => log.info({ ...fields, why, notAfter }, 'issued a new certificate'),
   };

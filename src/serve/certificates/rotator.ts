@@ -3,12 +3,7 @@ import { CaBundles } from './ca-bundles.ts';
 import { ProblemLog, type RotatorContext, type RotatorOptions } from './context.ts';
 import { planNextChange } from './plan.ts';
 import { isSameCertificate, formatAuthority } from './pem.ts';
-import {
-  SecretStore,
-  type SecretSnapshot,
-  type SignedCertificate,
-  type SecretContent,
-} from './secret-store.ts';
+import { SecretStore, type SecretSnapshot, type SignedCertificate, type SecretContent } from './secret-store.ts';
 import { hasExpired } from './validity.ts';
 
 const POLL_INTERVAL_MS = 5_000;
@@ -92,12 +87,8 @@ export class CertificateRotator {
     const served = this.#served;
     if (served === null) {
       // If the webhooks trust only another replica's CA, stay unready so that reviews go to that replica.
-      const isOnlyAuthority = this.#caBundles.trusted.every((item) =>
-        isSameCertificate(item, issuer),
-      );
-      return (
-        this.#caBundles.isTrusted(issuer) || isOnlyAuthority || this.#caBundles.hasNoWritableBundle
-      );
+      const isOnlyAuthority = this.#caBundles.trusted.every((item) => isSameCertificate(item, issuer));
+      return this.#caBundles.isTrusted(issuer) || isOnlyAuthority || this.#caBundles.hasNoWritableBundle;
     }
     return (
       isSameCertificate(served.issuer, issuer) ||
@@ -110,10 +101,7 @@ export class CertificateRotator {
    * Writes the next update of the Secret, if one is due and allowed. Returns 'continue' if this step should go on to
    * update the caBundles, 'repeat' to start a new step, and 'stop' to end the reconcile.
    */
-  async #updateSecret(
-    snapshot: SecretSnapshot,
-    stored: SecretContent,
-  ): Promise<'continue' | 'repeat' | 'stop'> {
+  async #updateSecret(snapshot: SecretSnapshot, stored: SecretContent): Promise<'continue' | 'repeat' | 'stop'> {
     const { nowMs, log } = this.#context;
     const change = await planNextChange({
       stored,
@@ -153,8 +141,7 @@ export class CertificateRotator {
     const { namespace, service: name } = this.#context.location;
     const service = `${name}.${namespace}.svc`;
     const { webhooks } = this.#caBundles;
-    const hosts =
-      webhooks.length > 0 ? webhooks.flatMap(({ host }) => host ?? []) : getAltNames(serving);
+    const hosts = webhooks.length > 0 ? webhooks.flatMap(({ host }) => host ?? []) : getAltNames(serving);
     const names = [service, `${service}.cluster.local`, `${name}.${namespace}`, name, ...hosts];
     return [...new Set(names)];
   }

@@ -51,10 +51,7 @@ function parseSecretContent(secret: Stored<Secret> | null, problems: string[]): 
 }
 
 /** Builds the Secret's labels, annotations and data for this content, preserving unrelated entries. */
-function buildSecretFields(
-  { authorities, serving, key, retireAfter }: SecretContent,
-  secret: Stored<Secret> | null,
-) {
+function buildSecretFields({ authorities, serving, key, retireAfter }: SecretContent, secret: Stored<Secret> | null) {
   const { 'tls.crt': _crt, 'tls.key': _key, 'ca.key': _ca, ...others } = secret?.data ?? {};
   const { [RETIRE_AFTER_ANNOTATION]: _retire, ...annotations } = secret?.metadata.annotations ?? {};
   return {
@@ -87,11 +84,7 @@ function parseAuthorities(pem: string, problems: string[]): readonly X509Certifi
   return authorities;
 }
 
-function parseSigningKey(
-  pem: string,
-  [first]: readonly X509Certificate[],
-  problems: string[],
-): string | null {
+function parseSigningKey(pem: string, [first]: readonly X509Certificate[], problems: string[]): string | null {
   if (pem === '' || first === undefined) return null;
   if (isSigningKey(pem, first)) return pem;
   problems.push('ca.key is not the ECDSA P-256 key of the first certificate in ca.crt');

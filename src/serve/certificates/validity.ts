@@ -32,11 +32,7 @@ export function findRenewalReason(
  * even if this replica's clock is wrong, the new certificate is valid whenever the previous one was. Also, two replicas
  * whose clocks disagree don't keep renewing each other's certificates.
  */
-export function buildNextValidity(
-  previous: Validity | undefined,
-  lifetimeMs: number,
-  nowMs: number,
-): Validity {
+export function buildNextValidity(previous: Validity | undefined, lifetimeMs: number, nowMs: number): Validity {
   const from = nowMs - BACKDATE_MS;
   const to = nowMs + lifetimeMs;
   return {

@@ -17,10 +17,7 @@ export class WriteBackoff {
   get mayWrite(): boolean {
     const elapsedMs = this.#monotonicMs() - this.#lastWriteMs;
     if (elapsedMs >= 3 * MAX_BACKOFF_MS) this.#writeCount = 0;
-    const backoffMs = Math.min(
-      MAX_BACKOFF_MS,
-      INITIAL_BACKOFF_MS * 2 ** (this.#writeCount - this.#burst),
-    );
+    const backoffMs = Math.min(MAX_BACKOFF_MS, INITIAL_BACKOFF_MS * 2 ** (this.#writeCount - this.#burst));
     return this.#writeCount < this.#burst || elapsedMs >= backoffMs;
   }
 

@@ -12,11 +12,7 @@ import {
 } from '@opentelemetry/api';
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-http';
 import { detectResources, envDetector, resourceFromAttributes } from '@opentelemetry/resources';
-import {
-  BatchSpanProcessor,
-  TraceIdRatioBasedSampler,
-  TracerProvider,
-} from '@opentelemetry/sdk-trace';
+import { BatchSpanProcessor, TraceIdRatioBasedSampler, TracerProvider } from '@opentelemetry/sdk-trace';
 import { getErrorMessage } from '../../text/error.ts';
 
 export type Attributes = Readonly<Record<string, string | number | boolean>>;
@@ -55,9 +51,7 @@ export class Tracing {
     );
     const serviceAttributes = { 'service.name': 'etcd-guard', 'service.version': version };
     this.#provider = new TracerProvider({
-      resource: resourceFromAttributes(serviceAttributes).merge(
-        detectResources({ detectors: [envDetector] }),
-      ),
+      resource: resourceFromAttributes(serviceAttributes).merge(detectResources({ detectors: [envDetector] })),
       sampler: new TraceIdRatioBasedSampler(sampleRatio),
       spanProcessors: [new BatchSpanProcessor({ exporter: new OTLPTraceExporter() })],
     });
@@ -65,20 +59,12 @@ export class Tracing {
   }
 
   /** Runs `work` in a server span. Spans started during it become its children. */
-  traceRequest<T>(
-    name: string,
-    work: () => Promise<T>,
-    toSpanResult: (result: T) => SpanResult,
-  ): Promise<T> {
+  traceRequest<T>(name: string, work: () => Promise<T>, toSpanResult: (result: T) => SpanResult): Promise<T> {
     return this.#runInSpan(this.#start(name, SpanKind.SERVER), work, toSpanResult);
   }
 
   /** Runs `work` in a child span of the current request. Outside a request, nothing is traced. */
-  traceStep<T>(
-    name: string,
-    work: () => Promise<T>,
-    toSpanResult: (result: T) => SpanResult,
-  ): Promise<T> {
+  traceStep<T>(name: string, work: () => Promise<T>, toSpanResult: (result: T) => SpanResult): Promise<T> {
     if (this.#activeSpan.getStore() === undefined) return work();
     return this.#runInSpan(this.#start(name, SpanKind.INTERNAL), work, toSpanResult);
   }
@@ -107,11 +93,7 @@ export class Tracing {
     return this.#tracer.startSpan(name, { kind, ...timeOptions }, context);
   }
 
-  async #runInSpan<T>(
-    span: Span,
-    work: () => Promise<T>,
-    toSpanResult: (result: T) => SpanResult,
-  ): Promise<T> {
+  async #runInSpan<T>(span: Span, work: () => Promise<T>, toSpanResult: (result: T) => SpanResult): Promise<T> {
     try {
       const result = await this.#activeSpan.run(span, work);
       recordResult(span, toSpanResult(result));

@@ -18,9 +18,7 @@ type ReadVariable = (name: string) => string;
  * Parses the OTEL_* variables. Tracing is off unless an endpoint or the exporter is set. As the specification
  * requires, an empty variable counts as unset, and an invalid one is reported and ignored.
  */
-export function parseTraceSettings(
-  environment: Readonly<Record<string, string | undefined>>,
-): TraceSettings {
+export function parseTraceSettings(environment: Readonly<Record<string, string | undefined>>): TraceSettings {
   const getVariable: ReadVariable = (name) => (environment[name] ?? '').trim();
   const exporter = getVariable('OTEL_TRACES_EXPORTER');
   if (getVariable('OTEL_SDK_DISABLED').toLowerCase() === 'true') return OFF;
@@ -29,26 +27,19 @@ export function parseTraceSettings(
     return { ...OFF, problems: [problem] };
   }
   const endpointVariable = ENDPOINT_VARIABLES.find((name) => getVariable(name) !== '');
-  const isEnabled =
-    exporter === '' ? endpointVariable !== undefined : exporter.toLowerCase() === 'otlp';
+  const isEnabled = exporter === '' ? endpointVariable !== undefined : exporter.toLowerCase() === 'otlp';
   if (!isEnabled) return OFF;
   const problems = findTransportProblems(getVariable, endpointVariable);
   return { enabled: true, sampleRatio: parseSampleRatio(getVariable, problems), problems };
 }
 
-function findTransportProblems(
-  getVariable: ReadVariable,
-  endpointVariable: string | undefined,
-): string[] {
+function findTransportProblems(getVariable: ReadVariable, endpointVariable: string | undefined): string[] {
   const problems: string[] = [];
   // The message omits the URL, which may contain a password.
   if (endpointVariable !== undefined && !isHttp(getVariable(endpointVariable))) {
-    problems.push(
-      `${endpointVariable} is not a URL such as http://collector:4318: traces do not arrive there`,
-    );
+    problems.push(`${endpointVariable} is not a URL such as http://collector:4318: traces do not arrive there`);
   }
-  const protocol =
-    getVariable('OTEL_EXPORTER_OTLP_TRACES_PROTOCOL') || getVariable('OTEL_EXPORTER_OTLP_PROTOCOL');
+  const protocol = getVariable('OTEL_EXPORTER_OTLP_TRACES_PROTOCOL') || getVariable('OTEL_EXPORTER_OTLP_PROTOCOL');
   if (!PROTOCOLS.has(protocol)) {
     problems.push(`traces are sent by HTTP, not by OTEL_EXPORTER_OTLP_PROTOCOL '${protocol}'`);
   }
@@ -67,8 +58,7 @@ function parseSampleRatio(getVariable: ReadVariable, problems: string[]): number
   }
   const ratioText = getVariable('OTEL_TRACES_SAMPLER_ARG') || '1';
   const isValidRatio = Number(ratioText) >= 0 && Number(ratioText) <= 1;
-  if (!isValidRatio)
-    problems.push(`OTEL_TRACES_SAMPLER_ARG '${ratioText}' is not between 0 and 1: it counts as 1`);
+  if (!isValidRatio) problems.push(`OTEL_TRACES_SAMPLER_ARG '${ratioText}' is not between 0 and 1: it counts as 1`);
   if (sampler === 'always_off') return 0;
   return sampler === 'traceidratio' && isValidRatio ? Number(ratioText) : 1;
 }

@@ -30,11 +30,7 @@ export class Deadline {
  * timers can fire half a second late on a busy node. A late response is worse than a denial: a drain retries after a
  * denial, but gives up after a webhook timeout.
  */
-export function createDeadline(
-  timeoutMs: number,
-  arrivedAtMs: number,
-  nowMs: () => number,
-): Deadline {
+export function createDeadline(timeoutMs: number, arrivedAtMs: number, nowMs: () => number): Deadline {
   return new Deadline(timeoutMs - Math.min(1_000, timeoutMs / 10), arrivedAtMs, nowMs);
 }
 
@@ -47,16 +43,9 @@ export class OutOfTimeError extends Error {
  * Waits for `work`, or rejects with an OutOfTimeError at the deadline. The work is not cancelled. The error's message
  * is `failureText` followed by "in time".
  */
-export async function withDeadline<T>(
-  deadline: Deadline,
-  work: Promise<T>,
-  failureText: string,
-): Promise<T> {
+export async function withDeadline<T>(deadline: Deadline, work: Promise<T>, failureText: string): Promise<T> {
   const { promise: timeout, reject } = Promise.withResolvers<never>();
-  const timer = setTimeout(
-    () => reject(new OutOfTimeError(`${failureText} in time`)),
-    deadline.remainingMs(),
-  );
+  const timer = setTimeout(() => reject(new OutOfTimeError(`${failureText} in time`)), deadline.remainingMs());
   try {
     return await Promise.race([work, timeout]);
   } finally {

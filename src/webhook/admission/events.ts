@@ -85,10 +85,7 @@ export function buildPodEvents(
   const { involvedObjects, verdict } = result;
   const events: NewEvent[] = [];
   if (handOff === 'moved') events.push(buildLeadershipMovedEvent(request, result, result.guard));
-  const reason =
-    verdict.kind === 'deny'
-      ? getDenialEventReason(verdict, handOff)
-      : ALLOW_EVENT_REASONS[verdict.reason];
+  const reason = verdict.kind === 'deny' ? getDenialEventReason(verdict, handOff) : ALLOW_EVENT_REASONS[verdict.reason];
   if (reason !== undefined) {
     const action = verdict.kind === 'deny' ? 'Refused' : 'Allowed';
     const message = `${describeRequest(request)} ${action.toLowerCase()}: ${verdict.message}`;
@@ -119,10 +116,7 @@ export function buildFailureEvents(request: GuardedRequest, message: string): re
 }
 
 /** Returns the Event reason for a denial. Failed and refused hand-offs get separate reasons: their causes differ. */
-function getDenialEventReason(
-  { reason }: ReviewResult['verdict'],
-  handOff: HandOffOutcome | null,
-): string {
+function getDenialEventReason({ reason }: ReviewResult['verdict'], handOff: HandOffOutcome | null): string {
   if (handOff === 'failed') return 'HandOffFailed';
   return handOff === 'refused' ? 'HandOffRefused' : reason;
 }
@@ -133,8 +127,7 @@ function buildLeadershipMovedEvent(
   guard: Guard,
 ): NewEvent {
   const newLeader = view?.members.find(({ id }) => isLeader(view, id));
-  const toSuffix =
-    newLeader === undefined ? '' : ` to ${newLeader.pods[0] ?? `member ${newLeader.id}`}`;
+  const toSuffix = newLeader === undefined ? '' : ` to ${newLeader.pods[0] ?? `member ${newLeader.id}`}`;
   return {
     involvedObjects,
     type: 'Normal',
@@ -148,13 +141,7 @@ function buildLeadershipMovedEvent(
  * Describes a request, for example `Eviction of etcd-0 by alice`. The noun `Deadline` stands for an update that sets
  * the pod's `activeDeadlineSeconds`.
  */
-function describeRequest({
-  operation,
-  name,
-  user,
-  restart,
-  activeDeadlineAtMs,
-}: GuardedRequest): string {
+function describeRequest({ operation, name, user, restart, activeDeadlineAtMs }: GuardedRequest): string {
   const removalNoun = operation === 'delete' ? 'Delete' : 'Eviction';
   const terminationNoun = activeDeadlineAtMs === undefined ? removalNoun : 'Deadline';
   const noun = restart === true ? 'Restart' : terminationNoun;

@@ -25,8 +25,7 @@ export class LastKnownState {
    * Otherwise returns the current situation.
    */
   fallback(situation: Situation): Situation {
-    if (this.#recorded === null || haveAllAnsweredAgain(situation, this.#recorded))
-      return situation;
+    if (this.#recorded === null || haveAllAnsweredAgain(situation, this.#recorded)) return situation;
     if (!isUnverifiable(situation)) return situation;
     const { pods, reservations, handOff, obstacle } = situation;
     // Prefer the newer pods and reservations: another member's deletion may have been allowed since.

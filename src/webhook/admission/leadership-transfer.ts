@@ -17,10 +17,7 @@ const OTHER_REVIEW_POLL_MS = 100;
 const ABANDONED_AFTER_MS = 35_000;
 
 /** Asks all members again who the leader is. Returns null if that gives no result. */
-type AskLeader = (
-  cluster: GuardedCluster,
-  situation: Situation,
-) => Promise<ClusterView['leader'] | null>;
+type AskLeader = (cluster: GuardedCluster, situation: Situation) => Promise<ClusterView['leader'] | null>;
 
 /**
  * Moves leadership away from the pod under review, while holding a reservation that names the successor. Each review
@@ -72,11 +69,7 @@ export class LeadershipTransfer {
     const reservation = this.#reservation;
     this.#reservation = null;
     if (reservation === null) return;
-    const pendingRelease = withDeadline(
-      this.#deadline,
-      reservation.release(),
-      'the reservation was not taken back',
-    );
+    const pendingRelease = withDeadline(this.#deadline, reservation.release(), 'the reservation was not taken back');
     await pendingRelease.catch(() => undefined);
   }
 
@@ -84,22 +77,14 @@ export class LeadershipTransfer {
   async #waitForOtherReview(): Promise<void> {
     // Give up if there is no time for another poll. Otherwise the denial would report a timeout, not a failed hand-off.
     const pollDurationMs = this.#deadline.memberTimeoutMs / 4;
-    if (this.#deadline.remainingMs() <= OTHER_REVIEW_POLL_MS + pollDurationMs)
-      throw createUnconfirmedError();
+    if (this.#deadline.remainingMs() <= OTHER_REVIEW_POLL_MS + pollDurationMs) throw createUnconfirmedError();
     await sleep(OTHER_REVIEW_POLL_MS);
   }
 
-  async #reserve(
-    cluster: GuardedCluster,
-    entry: NewReservation,
-  ): Promise<OwnReservation | 'conflict'> {
+  async #reserve(cluster: GuardedCluster, entry: NewReservation): Promise<OwnReservation | 'conflict'> {
     const pendingWrite = cluster.reserve(entry);
     try {
-      const reservation = await withDeadline(
-        this.#deadline,
-        pendingWrite,
-        'the reservation was not written',
-      );
+      const reservation = await withDeadline(this.#deadline, pendingWrite, 'the reservation was not written');
       if (reservation !== 'conflict') this.#reservation = reservation;
       return reservation;
     } catch (error) {
@@ -113,11 +98,7 @@ export class LeadershipTransfer {
     }
   }
 
-  async #waitForNewLeader(
-    from: HandOffStep['from'],
-    cluster: GuardedCluster,
-    situation: Situation,
-  ): Promise<void> {
+  async #waitForNewLeader(from: HandOffStep['from'], cluster: GuardedCluster, situation: Situation): Promise<void> {
     for (;;) {
       const leader = await this.#askLeader(cluster, situation);
       if (leader?.kind === 'confirmed' && leader.id !== from.id) return;

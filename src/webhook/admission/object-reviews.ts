@@ -8,10 +8,7 @@ import { type RecordEvent, type NewEvent, formatUserName } from './events.ts';
 import { type ReviewId, type ReviewResponse, allowed, denied } from './response.ts';
 
 /** A request for a PersistentVolumeClaim or a StatefulSet, with what logs, metrics and Events need to describe it. */
-export interface ObjectRequest extends Pick<
-  GuardedRequest,
-  'uid' | 'namespace' | 'name' | 'user' | 'dryRun'
-> {
+export interface ObjectRequest extends Pick<GuardedRequest, 'uid' | 'namespace' | 'name' | 'user' | 'dryRun'> {
   /** The action as Event messages name it, for example `Delete`. */
   readonly verb: string;
   readonly object: Omit<ObjectReference, 'namespace' | 'name'>;
@@ -68,11 +65,7 @@ export function reportVerdict(
 }
 
 /** Logs and counts a request whose review failed. */
-export function reportFailure(
-  request: ObjectRequest,
-  error: unknown,
-  reporter: ObjectReporter,
-): void {
+export function reportFailure(request: ObjectRequest, error: unknown, reporter: ObjectReporter): void {
   reporter.logFailure({ ...buildLogFields(request), err: error });
   const failure = { decision: 'error', reason: 'InternalError', ...getGuardLabels(null) };
   if (!request.dryRun) reporter.counter.inc({ ...request.metricLabels, ...failure });

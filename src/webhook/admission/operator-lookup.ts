@@ -1,10 +1,5 @@
 import { mayBeAllowedAsOperator } from '../../decision/operator.ts';
-import type {
-  Caller,
-  CustomResourceOwner,
-  OperatorCheck,
-  Situation,
-} from '../../decision/situation.ts';
+import type { Caller, CustomResourceOwner, OperatorCheck, Situation } from '../../decision/situation.ts';
 import type { Deadline } from './deadline.ts';
 
 /** A caller, and the custom resource whose operator it might be. */

@@ -3,12 +3,7 @@ import { isEligibleForHandOff } from '../../decision/callers.ts';
 import type { Reason } from '../../decision/situation.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { HandOffOutcome, Metrics } from '../../telemetry/metrics.ts';
-import {
-  buildFailureEvents,
-  buildPodEvents,
-  type RecordEvent,
-  type DecisionRecord,
-} from './events.ts';
+import { buildFailureEvents, buildPodEvents, type RecordEvent, type DecisionRecord } from './events.ts';
 import { createDeadline, OutOfTimeError } from './deadline.ts';
 import { GuardSourceError } from './guard-source.ts';
 import {
@@ -39,12 +34,7 @@ const INTERNAL_ERROR_DENIAL =
   'etcd-guard failed to judge this request, so it is refused. Next: retry; its log has the cause.';
 
 /** The reasons for allowing a request without having verified that etcd can spare the member. */
-const UNVERIFIED_REASONS: ReadonlySet<Reason> = new Set([
-  'Suspended',
-  'BreakGlass',
-  'ExemptCaller',
-  'Unverifiable',
-]);
+const UNVERIFIED_REASONS: ReadonlySet<Reason> = new Set(['Suspended', 'BreakGlass', 'ExemptCaller', 'Unverifiable']);
 
 /**
  * Creates the handler for reviews of pods. The handler also counts and logs each review, and never throws or rejects.
@@ -58,8 +48,7 @@ export function createPodReviewHandler(context: PodHandlerContext): ReviewHandle
       const deadline = createDeadline(timing.timeoutMs, timing.arrivedAtMs, context.monotonicMs);
       return finishReview(review, await reviewPodRequest(request, context, deadline), context);
     },
-    onError: (review, error, message) =>
-      failReview(review, error, message ?? INTERNAL_ERROR_DENIAL, context),
+    onError: (review, error, message) => failReview(review, error, message ?? INTERNAL_ERROR_DENIAL, context),
     onMalformed: () => context.metrics.recordBadRequest(),
   });
 }
@@ -101,16 +90,10 @@ function failReview(
 }
 
 function isTransientFailure(error: unknown): boolean {
-  return (
-    error instanceof OutOfTimeError || (error instanceof GuardSourceError && error.isTransient)
-  );
+  return error instanceof OutOfTimeError || (error instanceof GuardSourceError && error.isTransient);
 }
 
-function buildVerdictResponse(
-  reviewId: ReviewId,
-  request: GuardedRequest,
-  result: ReviewResult,
-): ReviewResponse {
+function buildVerdictResponse(reviewId: ReviewId, request: GuardedRequest, result: ReviewResult): ReviewResponse {
   const { verdict, guard } = result;
   const { kind, reason, message, warnings, member } = verdict;
   const guardAnnotation = guard && { guard: `${guard.namespace}/${guard.name}` };
@@ -121,8 +104,7 @@ function buildVerdictResponse(
     ...(member && { member }),
   };
   const extras = { warnings, ...(audit && { audit }) };
-  if (kind === 'deny')
-    return denied(reviewId, { operation: request.operation, message, ...extras });
+  if (kind === 'deny') return denied(reviewId, { operation: request.operation, message, ...extras });
   if (guard === null || !request.dryRun) return allowed(reviewId, extras);
   return allowed(reviewId, {
     ...extras,

@@ -28,8 +28,7 @@ export function parseEnvelope(body: unknown): Envelope | string {
   if (typeof uid !== 'string') return 'request.uid is not a string';
   if (uid === '') return 'request.uid is empty';
   const { apiVersion, kind } = review;
-  const isSupportedVersion =
-    apiVersion === 'admission.k8s.io/v1' || apiVersion === 'admission.k8s.io/v1beta1';
+  const isSupportedVersion = apiVersion === 'admission.k8s.io/v1' || apiVersion === 'admission.k8s.io/v1beta1';
   return isSupportedVersion && (kind ?? 'AdmissionReview') === 'AdmissionReview'
     ? { apiVersion, uid, request }
     : 'the body is not an AdmissionReview of admission.k8s.io/v1 or admission.k8s.io/v1beta1';
@@ -83,8 +82,7 @@ export function parsePodRequest(uid: string, request: Json): GuardedRequest | st
   const { operation, subResource } = request;
   const isMainResource = (subResource ?? '') === '';
   if (operation === 'DELETE' && isMainResource) return parseDeleteRequest(uid, request);
-  if (operation === 'CREATE' && subResource === 'eviction')
-    return parseEvictionRequest(uid, request);
+  if (operation === 'CREATE' && subResource === 'eviction') return parseEvictionRequest(uid, request);
   const isUpdate = operation === 'UPDATE' && (isMainResource || subResource === 'resize');
   return isUpdate ? parseUpdateRequest(uid, request) : null;
 }

@@ -43,12 +43,7 @@ export async function persistReservation(
  * True if the request is allowed under a reservation that an earlier request made for the same pod. That reservation
  * has to be confirmed, since it may have ended or be about to be released.
  */
-function reliesOnEarlierReservation({
-  request,
-  reservations,
-  answers,
-  obstacle,
-}: Situation): boolean {
+function reliesOnEarlierReservation({ request, reservations, answers, obstacle }: Situation): boolean {
   const wasEvaluated = answers !== null && obstacle === null;
   return !request.dryRun && wasEvaluated && reservations.some(({ isForTarget }) => isForTarget);
 }

@@ -11,9 +11,7 @@ export interface ReviewId {
  * Annotations for the API server's audit log. The API server may review one request twice and does not overwrite an
  * annotation, so the values should be the same in both reviews.
  */
-export type AuditAnnotations = Partial<
-  Readonly<Record<'decision' | 'reason' | 'guard' | 'member' | 'lock', string>>
->;
+export type AuditAnnotations = Partial<Readonly<Record<'decision' | 'reason' | 'guard' | 'member' | 'lock', string>>>;
 
 /** Optional parts of any response: kubectl shows `warnings`, and `audit` goes to the audit log. */
 export interface ResponseExtras {
@@ -54,11 +52,7 @@ export function allowed(reviewId: ReviewId, extras: ResponseExtras = {}): Review
 }
 
 /** Builds a response that allows the request with a JSON Patch (RFC 6902). An empty patch is omitted. */
-export function patched(
-  reviewId: ReviewId,
-  operations: readonly unknown[],
-  extras: ResponseExtras,
-) {
+export function patched(reviewId: ReviewId, operations: readonly unknown[], extras: ResponseExtras) {
   const unpatched = allowed(reviewId, extras);
   const patch = Buffer.from(JSON.stringify(operations)).toString('base64');
   const patchFields = operations.length > 0 && { patch, patchType: 'JSONPatch' };
@@ -76,18 +70,10 @@ export function denied(reviewId: ReviewId, denial: Denial): ReviewResponse {
   // Clients can't see audit annotations, so the reason is repeated as a cause for programs to read.
   const reasonCauses = audit?.reason === undefined ? [] : [{ reason: audit.reason }];
   if (operation === 'delete')
-    return buildResponse(
-      reviewId,
-      buildFailureStatus(message, 'Forbidden', 403, reasonCauses),
-      denial,
-    );
+    return buildResponse(reviewId, buildFailureStatus(message, 'Forbidden', 403, reasonCauses), denial);
   // No details.retryAfterSeconds: client-go would silently retry ten times.
   const causes = [{ reason: 'DisruptionBudget', message }, ...reasonCauses];
-  return buildResponse(
-    reviewId,
-    buildFailureStatus(message, 'TooManyRequests', 429, causes),
-    denial,
-  );
+  return buildResponse(reviewId, buildFailureStatus(message, 'TooManyRequests', 429, causes), denial);
 }
 
 /** Makes client-go repeat a denied request after this time, up to ten times. It does so for 429, but never for 403. */
@@ -130,13 +116,9 @@ function buildResponse(
   status: ReturnType<typeof buildFailureStatus> | undefined,
   { warnings = [], audit = {} }: ResponseExtras = {},
 ) {
-  const shortWarnings = warnings
-    .map((text) => truncateLine(text, MAX_WARNING_UNITS))
-    .filter(Boolean);
+  const shortWarnings = warnings.map((text) => truncateLine(text, MAX_WARNING_UNITS)).filter(Boolean);
   // The API server prefixes each key with the webhook's name and a slash, so keys must not contain a slash.
-  const auditEntries = Object.entries(audit).map(
-    ([key, value]) => [key, toSingleLine(value)] as const,
-  );
+  const auditEntries = Object.entries(audit).map(([key, value]) => [key, toSingleLine(value)] as const);
   const annotations = auditEntries.filter(([, value]) => value !== '');
   return {
     apiVersion,

@@ -40,9 +40,7 @@ interface Reviewer<Request extends object> {
 export const INTERNAL_ERROR_MESSAGE = 'etcd-guard failed, and its log has the cause';
 
 /** Creates a handler with the steps that all webhooks share: parse, evaluate, respond. */
-export function createReviewHandler<Request extends object>(
-  reviewer: Reviewer<Request>,
-): ReviewHandler {
+export function createReviewHandler<Request extends object>(reviewer: Reviewer<Request>): ReviewHandler {
   // Not async, because a suspended async function would keep the review's body in memory.
   return (review, timing) => {
     const envelope = parseEnvelope(review);
@@ -54,8 +52,7 @@ export function createReviewHandler<Request extends object>(
     const reviewId = { apiVersion, uid };
     const request = reviewer.parse(uid, envelope.request);
     if (request === null) return toReply(allowed(reviewId));
-    if (typeof request !== 'string')
-      return evaluateAndReply({ reviewId, request, timing }, reviewer);
+    if (typeof request !== 'string') return evaluateAndReply({ reviewId, request, timing }, reviewer);
     reviewer.onMalformed(request);
     return toReply(badRequest(reviewId, request));
   };
@@ -81,9 +78,7 @@ function formatFailureDenial(error: unknown): string | null {
 /** Says why a review failed, for the warning on a request that is allowed all the same. */
 export function describeFailedReview(error: unknown): string {
   if (error instanceof OutOfTimeError) return error.message;
-  return error instanceof GuardSourceError
-    ? getErrorMessage(error.cause ?? error)
-    : INTERNAL_ERROR_MESSAGE;
+  return error instanceof GuardSourceError ? getErrorMessage(error.cause ?? error) : INTERNAL_ERROR_MESSAGE;
 }
 
 function toReply(body: ReviewResponse): Reply {

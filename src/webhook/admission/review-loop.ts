@@ -73,11 +73,7 @@ export class ReviewLoop<R extends ReviewSnapshot, S extends Evidence, Result> {
   #rounds: ReviewRounds;
   #hasRecordedQuorum = false;
 
-  constructor(
-    kind: ReviewKind<R, S, Result>,
-    deadline: Deadline,
-    rounds = new ReviewRounds(deadline),
-  ) {
+  constructor(kind: ReviewKind<R, S, Result>, deadline: Deadline, rounds = new ReviewRounds(deadline)) {
     this.#kind = kind;
     this.#deadline = deadline;
     this.#rounds = rounds;
@@ -172,18 +168,13 @@ export class ReviewLoop<R extends ReviewSnapshot, S extends Evidence, Result> {
       this.#kind.needsStatefulSets?.(situation, view) === true ||
       situation.pods.some(({ terminating }) => terminating) ||
       view.members.some(({ pods }) => pods.length === 0);
-    if (!isNeeded || guard === undefined || cluster.readStatefulSets === undefined)
-      return situation;
+    if (!isNeeded || guard === undefined || cluster.readStatefulSets === undefined) return situation;
     const statefulSets = await cluster.readStatefulSets(this.#deadline.callTimeoutMs());
     return { ...situation, guards: situation.guards.with(0, { ...guard, statefulSets }) };
   }
 
   async #withExpectedVoters(cluster: GuardedCluster, situation: S): Promise<S> {
-    const guard = await readGuardWithExpectedVoters(
-      cluster,
-      getClusterView(situation),
-      this.#deadline.callTimeoutMs(),
-    );
+    const guard = await readGuardWithExpectedVoters(cluster, getClusterView(situation), this.#deadline.callTimeoutMs());
     return { ...situation, guards: situation.guards.with(0, guard) };
   }
 
@@ -196,18 +187,13 @@ export class ReviewLoop<R extends ReviewSnapshot, S extends Evidence, Result> {
     if (recordQuorum === undefined || this.#kind.dryRun || !hasQuorum(view)) return false;
     // Write only once: with an older CRD the API server drops the field, so the review would write and reread forever.
     if (this.#hasRecordedQuorum) return false;
-    const outcome = await withDeadline(this.#deadline, recordQuorum(), 'it was not written').catch(
-      () => null,
-    );
+    const outcome = await withDeadline(this.#deadline, recordQuorum(), 'it was not written').catch(() => null);
     this.#hasRecordedQuorum = outcome === 'recorded';
     return outcome !== null;
   }
 }
 
-async function persistConclusion(
-  { persist }: Conclusion<unknown>,
-  cluster: GuardedCluster | undefined,
-) {
+async function persistConclusion({ persist }: Conclusion<unknown>, cluster: GuardedCluster | undefined) {
   return persist === undefined || cluster === undefined ? 'persisted' : persist(cluster);
 }
 

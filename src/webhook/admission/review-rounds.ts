@@ -56,19 +56,13 @@ export class ReviewRounds {
   }
 
   /** Returns the proofs of the members in these pods, or null if the review runs out of time first. */
-  prove(
-    { etcd, endpoints }: QueryTarget,
-    pods: readonly string[],
-  ): Promise<ReadonlyMap<string, ProofAnswer> | null> {
+  prove({ etcd, endpoints }: QueryTarget, pods: readonly string[]): Promise<ReadonlyMap<string, ProofAnswer> | null> {
     const targets = endpoints.filter(({ pod }) => pods.includes(pod));
     return this.#runRound(() => etcd.prove(targets, this.#getMemberTimeoutMs()));
   }
 
   #getMemberTimeoutMs(): number {
-    return Math.min(
-      this.#deadline.memberTimeoutMs,
-      this.#deadline.remainingMs() * REMAINING_TIME_SHARE,
-    );
+    return Math.min(this.#deadline.memberTimeoutMs, this.#deadline.remainingMs() * REMAINING_TIME_SHARE);
   }
 
   async #runRound<T>(round: () => Promise<T>): Promise<T | null> {

@@ -1,18 +1,7 @@
-import {
-  allMembersAnswer,
-  type ClusterView,
-  countAllowedDisruptions,
-} from '../../decision/cluster-view.ts';
+import { allMembersAnswer, type ClusterView, countAllowedDisruptions } from '../../decision/cluster-view.ts';
 import { needsSuccessor, decide, getClusterView } from '../../decision/decide.ts';
 import { withReadResults } from '../../decision/read-results.ts';
-import type {
-  DataRetention,
-  Evidence,
-  Guard,
-  HandOffState,
-  Obstacle,
-  Situation,
-} from '../../decision/situation.ts';
+import type { DataRetention, Evidence, Guard, HandOffState, Obstacle, Situation } from '../../decision/situation.ts';
 import type { HandOffStep, Verdict } from '../../decision/verdict.ts';
 import { withDeadline, type Deadline } from './deadline.ts';
 import { hasLostVoters } from './expected-voters.ts';
@@ -60,8 +49,7 @@ export interface PodReviewContext {
 const MAX_END_DELAY_MS = 30_000;
 const POD_ENDS_TOO_LATE: Obstacle = {
   kind: 'Misconfigured',
-  cause:
-    'this activeDeadlineSeconds would end the pod later, without a check (evict the pod at that time instead)',
+  cause: 'this activeDeadlineSeconds would end the pod later, without a check (evict the pod at that time instead)',
 };
 
 /** Reviews the deletion, eviction or restart of one pod. Always ends by the deadline. */
@@ -172,8 +160,7 @@ class PodReview implements PodReviewKind {
     return {
       kind: 'conclude',
       result,
-      persist: (cluster) =>
-        persistReservation(decision, situationWithRequest, cluster, this.#deadline),
+      persist: (cluster) => persistReservation(decision, situationWithRequest, cluster, this.#deadline),
     };
   }
 
@@ -185,8 +172,7 @@ class PodReview implements PodReviewKind {
   needsReread({ answers, target }: Situation, cluster: GuardedCluster, view: ClusterView): boolean {
     if (cluster.mayLackPods !== true) return false;
     // If voters were lost, all pods are needed: their StatefulSets determine how many voters are expected.
-    if (allMembersAnswer(view, answers?.get(target.name)) && !hasLostVoters(cluster, view))
-      return false;
+    if (allMembersAnswer(view, answers?.get(target.name)) && !hasLostVoters(cluster, view)) return false;
     this.#readBy = 'list';
     return true;
   }
@@ -194,27 +180,19 @@ class PodReview implements PodReviewKind {
   /** True if etcd can spare no member, and another pod is stopped, which a new template may mend. */
   needsStatefulSets({ answers, target }: Situation, view: ClusterView): boolean {
     const isAnotherPodStopped = [...(answers ?? [])].some(
-      ([pod, answer]) =>
-        pod !== target.name && answer.kind === 'silent' && answer.isStopped === true,
+      ([pod, answer]) => pod !== target.name && answer.kind === 'silent' && answer.isStopped === true,
     );
     return isAnotherPodStopped && countAllowedDisruptions(view) === 0;
   }
 
-  async #handOff(
-    step: HandOffStep,
-    cluster: GuardedCluster,
-    situation: Situation,
-  ): Promise<Situation | 'reread'> {
+  async #handOff(step: HandOffStep, cluster: GuardedCluster, situation: Situation): Promise<Situation | 'reread'> {
     await this.#transfer.run(step, buildReservation(this.#request, step), cluster, situation);
     const handOff = this.#transfer.state;
     return handOff.kind === 'failed' ? { ...situation, handOff } : 'reread';
   }
 
   /** If a successor is needed, adds the facts for choosing it: which pods are outdated or on a cordoned node. */
-  async #withSuccessorFacts(
-    cluster: GuardedCluster | undefined,
-    situation: Situation,
-  ): Promise<Situation> {
+  async #withSuccessorFacts(cluster: GuardedCluster | undefined, situation: Situation): Promise<Situation> {
     // This method replaces `situation.pods`, so a different array means that the facts have been read already.
     const hasFacts = situation.pods !== cluster?.pods;
     if (hasFacts || cluster.withSuccessorFacts === undefined || !needsSuccessor(situation)) {
@@ -226,10 +204,7 @@ class PodReview implements PodReviewKind {
   #buildResult(verdict: Verdict, situation: Situation, { clusters }: GuardedTarget): ReviewResult {
     const guard = situation.guards[0] ?? null;
     const { namespace, name, uid } = situation.target;
-    const involvedObjects = [
-      { kind: 'Pod', namespace, name, uid },
-      ...clusters.map(toGuardReference),
-    ];
+    const involvedObjects = [{ kind: 'Pod', namespace, name, uid }, ...clusters.map(toGuardReference)];
     const view = getClusterView(situation);
     return {
       verdict,

@@ -98,10 +98,7 @@ function toRoundResult(answered: readonly boolean[]): SpanResult {
 }
 
 /** Wraps an observer so that each request to a member is also recorded as a span of its round. */
-export function traceEtcdRequests(
-  observer: EtcdRequestObserver,
-  tracing: Tracing,
-): EtcdRequestObserver {
+export function traceEtcdRequests(observer: EtcdRequestObserver, tracing: Tracing): EtcdRequestObserver {
   return {
     observeEtcdRequest(method, outcome, seconds, address) {
       observer.observeEtcdRequest(method, outcome, seconds, address);

@@ -20,8 +20,7 @@ export function loadBearerToken(file: string): Promise<ReloadableFiles<TokenChec
     }
     const expectedHash = sha256(token);
     return (authorization = '') => {
-      const presentedToken =
-        /^Bearer +(?<token>\S+) *$/i.exec(authorization)?.groups?.['token'] ?? '';
+      const presentedToken = /^Bearer +(?<token>\S+) *$/i.exec(authorization)?.groups?.['token'] ?? '';
       return timingSafeEqual(sha256(presentedToken), expectedHash);
     };
   });

@@ -49,12 +49,7 @@ export class ByteBudget {
  * Reads a request's body and calls `done` exactly once, possibly synchronously. A body larger than `limit` is rejected.
  * This function takes a callback because a promise would keep the body in memory for as long as the request exists.
  */
-export function readBody(
-  request: IncomingMessage,
-  limit: number,
-  budget: ByteBudget,
-  done: BodyCallback,
-): void {
+export function readBody(request: IncomingMessage, limit: number, budget: ByteBudget, done: BodyCallback): void {
   if (Number(request.headers['content-length']) > limit) return done(buildTooLargeRejection(limit));
   // The body is collected in one growing buffer, because a list of one-byte chunks would take a hundred times the size
   // of the body. `buffer` is null once `done` has been called.

@@ -19,12 +19,8 @@ export interface CertificateFiles {
 }
 
 /** Reads and validates both files. Throws a ServerError that names the invalid file. */
-export function loadCertificate(
-  files: CertificateFiles,
-): Promise<ReloadableFiles<ServingCertificate>> {
-  return loadFiles([files.certFile, files.keyFile], ([cert = '', key = '']) =>
-    checkCertificate(cert, key, files),
-  );
+export function loadCertificate(files: CertificateFiles): Promise<ReloadableFiles<ServingCertificate>> {
+  return loadFiles([files.certFile, files.keyFile], ([cert = '', key = '']) => checkCertificate(cert, key, files));
 }
 
 /** Checks that certificate and key parse, match and are accepted by TLS. Throws a ServerError if not. */
@@ -33,13 +29,9 @@ export function checkCertificate(
   key: string,
   files: CertificateFiles = { certFile: 'the certificate', keyFile: 'the key' },
 ): ServingCertificate {
-  const leaf = wrapCertificateError(
-    `${files.certFile} is not a PEM certificate`,
-    () => new X509Certificate(cert),
-  );
-  const privateKey = wrapCertificateError(
-    `${files.keyFile} is not an unencrypted PEM private key`,
-    () => createPrivateKey(key),
+  const leaf = wrapCertificateError(`${files.certFile} is not a PEM certificate`, () => new X509Certificate(cert));
+  const privateKey = wrapCertificateError(`${files.keyFile} is not an unencrypted PEM private key`, () =>
+    createPrivateKey(key),
   );
   if (!leaf.checkPrivateKey(privateKey)) {
     throw new ServerError(
@@ -54,9 +46,7 @@ export function checkCertificate(
 }
 
 /** Builds the TLS options for createServer and setSecureContext. Pass null if there is no certificate yet. */
-export function buildSecureContextOptions(
-  certificate: ServingCertificate | null,
-): SecureContextOptions {
+export function buildSecureContextOptions(certificate: ServingCertificate | null): SecureContextOptions {
   return {
     ...(certificate && { cert: certificate.cert, key: certificate.key }),
     minVersion: 'TLSv1.2',

@@ -11,9 +11,7 @@ import type { HttpRejection } from './rejection.ts';
  */
 export function loadClientAuthority(file: string): Promise<ReloadableFiles<string>> {
   return loadFiles([file], ([ca = '']) => {
-    wrapCertificateError(`${file} can't be used as an authority for clients`, () =>
-      validateCaBundle(ca),
-    );
+    wrapCertificateError(`${file} can't be used as an authority for clients`, () => validateCaBundle(ca));
     return ca;
   });
 }
@@ -50,10 +48,7 @@ export class ClientAuthenticator {
     if (!(socket instanceof TLSSocket)) return NO_CERTIFICATE;
     const { rejection, expiresAtMs } = this.#checks.get(socket) ?? this.#checkConnection(socket);
     // A connection or a resumed session can outlive the certificate that opened it.
-    return (
-      rejection ??
-      (this.#nowMs() >= expiresAtMs ? buildNotAcceptedRejection('CERT_HAS_EXPIRED') : null)
-    );
+    return rejection ?? (this.#nowMs() >= expiresAtMs ? buildNotAcceptedRejection('CERT_HAS_EXPIRED') : null);
   }
 
   #checkConnection(socket: TLSSocket): ClientCheck {
@@ -64,17 +59,11 @@ export class ClientAuthenticator {
     return check;
   }
 
-  #checkCertificate(
-    certificate: X509Certificate | undefined,
-    socket: TLSSocket,
-  ): HttpRejection | null {
+  #checkCertificate(certificate: X509Certificate | undefined, socket: TLSSocket): HttpRejection | null {
     if (certificate === undefined) return NO_CERTIFICATE;
     if (!socket.authorized) return buildNotAcceptedRejection(String(socket.authorizationError));
     const names = this.#names;
-    if (
-      names.length === 0 ||
-      getCertificateNames(certificate).some((name) => names.includes(name))
-    ) {
+    if (names.length === 0 || getCertificateNames(certificate).some((name) => names.includes(name))) {
       return null;
     }
     return {
@@ -96,9 +85,7 @@ function getCertificateNames(certificate: X509Certificate): readonly string[] {
   const attributes = getSubject(certificate).split('\n');
   const commonNames = attributes.filter((line) => line.startsWith('CN='));
   // A value that contains a comma is quoted. Text inside the quotes must not be read as another name.
-  const altNames = [
-    ...subjectAltName.matchAll(/(?<=^|, )(?<type>[\w ]+):(?:"(?:[^"\\]|\\.)*"|(?<name>[^",]*))/g),
-  ];
+  const altNames = [...subjectAltName.matchAll(/(?<=^|, )(?<type>[\w ]+):(?:"(?:[^"\\]|\\.)*"|(?<name>[^",]*))/g)];
   return [
     ...commonNames.map((line) => line.slice('CN='.length)),
     ...altNames.flatMap(({ groups }) => (groups?.['type'] === 'DNS' ? [groups['name'] ?? ''] : [])),

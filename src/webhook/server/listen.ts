@@ -9,8 +9,7 @@ export interface ListenAddress {
   readonly port: number;
 }
 
-const ADDRESS =
-  /^(?:\[(?<ipv6>[0-9A-Fa-f:.]+(?:%[\w.-]+)?)\]|(?<host>[^\s:[\]]*)):(?<port>\d{1,5})$/;
+const ADDRESS = /^(?:\[(?<ipv6>[0-9A-Fa-f:.]+(?:%[\w.-]+)?)\]|(?<host>[^\s:[\]]*)):(?<port>\d{1,5})$/;
 const MAX_PORT = 65_535;
 
 /** Parses `HOST:PORT`, `[IPV6]:PORT` or `:PORT`. Returns null for anything else. */
@@ -29,10 +28,7 @@ export function formatAddress(address: { readonly host: string; readonly port: n
 }
 
 /** Starts listening and returns the bound address. Throws a ServerError that names the address. */
-export async function listenOn(
-  server: Server,
-  { host, port }: ListenAddress,
-): Promise<{ host: string; port: number }> {
+export async function listenOn(server: Server, { host, port }: ListenAddress): Promise<{ host: string; port: number }> {
   server.listen({ port, ...(host !== null && { host }) });
   try {
     await once(server, 'listening');
@@ -40,11 +36,7 @@ export async function listenOn(
     const address = formatAddress({ host: host ?? '', port });
     throw getErrorCode(error) === 'EADDRINUSE'
       ? new ServerError('address-in-use', `${address} is already in use by another process`, error)
-      : new ServerError(
-          'address-unusable',
-          `can't listen on ${address}: ${getErrorMessage(error)}`,
-          error,
-        );
+      : new ServerError('address-unusable', `can't listen on ${address}: ${getErrorMessage(error)}`, error);
   }
   return getBoundAddress(server);
 }

@@ -10,9 +10,7 @@ import { createExpressApp } from './express-app.ts';
 interface ObservabilityOptions {
   /** Renders the metrics in the format that the Accept header asks for. */
   readonly metrics: {
-    renderExposition(
-      accept: string,
-    ): Promise<{ readonly contentType: string; readonly body: string }>;
+    renderExposition(accept: string): Promise<{ readonly contentType: string; readonly body: string }>;
   };
   /** Returns why the webhook is not ready, or null if it is. */
   readonly getUnreadyReason: () => string | null;
@@ -56,8 +54,7 @@ export function createObservabilityServer(options: ObservabilityOptions): Server
     response.setHeader('X-Content-Type-Options', 'nosniff');
     response.setHeader('Cache-Control', 'no-store');
     if (request.method === 'GET' || request.method === 'HEAD') next();
-    else
-      response.status(405).setHeader('Allow', 'GET, HEAD').json({ error: 'only GET is allowed' });
+    else response.status(405).setHeader('Allow', 'GET, HEAD').json({ error: 'only GET is allowed' });
   });
   app.get('/healthz', (_request, response) => {
     response.type('text').send('ok\n');
@@ -77,9 +74,7 @@ export function createObservabilityServer(options: ObservabilityOptions): Server
         .json({ error: 'a bearer token is needed here (--metrics-token-file)' });
   });
   app.get('/metrics', async (request, response) => {
-    const { contentType, body } = await options.metrics.renderExposition(
-      request.get('accept') ?? '',
-    );
+    const { contentType, body } = await options.metrics.renderExposition(request.get('accept') ?? '');
     response.setHeader('Content-Type', contentType);
     response.end(body);
   });
@@ -104,10 +99,7 @@ export function createObservabilityServer(options: ObservabilityOptions): Server
   const { certificate } = options;
   if (certificate === undefined) return createServer(limits, app);
   const handshake = { handshakeTimeout: REQUEST_TIMEOUT_MS };
-  return createTlsServer(
-    { ...limits, ...handshake, ...buildSecureContextOptions(certificate) },
-    app,
-  );
+  return createTlsServer({ ...limits, ...handshake, ...buildSecureContextOptions(certificate) }, app);
 }
 
 function renderIndexPage(version: string, unreadyReason: string | null): string {

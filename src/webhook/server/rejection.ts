@@ -32,12 +32,7 @@ export interface HttpRejection {
 const LINGER_MS = 1_000;
 
 /** Sends a JSON response. `close` adds `Connection: close`. */
-export function sendJson(
-  response: ServerResponse,
-  status: number,
-  body: unknown,
-  close: boolean,
-): void {
+export function sendJson(response: ServerResponse, status: number, body: unknown, close: boolean): void {
   // A string is sent in one write with the headers. A Buffer needs a second write, which costs 10 % of
   // throughput.
   const text = JSON.stringify(body);

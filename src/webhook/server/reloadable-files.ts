@@ -69,16 +69,10 @@ async function readContent(file: string): Promise<string> {
   try {
     return await readText(file);
   } catch (error) {
-    throw new ServerError(
-      'file-unreadable',
-      `${file} can't be read: ${getErrorMessage(error)}`,
-      error,
-    );
+    throw new ServerError('file-unreadable', `${file} can't be read: ${getErrorMessage(error)}`, error);
   }
 }
 
 function toServerError(error: unknown): ServerError {
-  return error instanceof ServerError
-    ? error
-    : new ServerError('certificate-invalid', getErrorMessage(error), error);
+  return error instanceof ServerError ? error : new ServerError('certificate-invalid', getErrorMessage(error), error);
 }

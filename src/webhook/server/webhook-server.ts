@@ -189,8 +189,7 @@ export class WebhookServer {
     app.use(onError);
     // For a URL that it can't parse, express skips all middleware and calls `done`. The default `done` sends an HTML
     // page, so pass one that sends the usual rejection.
-    const route: (request: IncomingMessage, response: ServerResponse, done: () => void) => void =
-      app;
+    const route: (request: IncomingMessage, response: ServerResponse, done: () => void) => void = app;
     return (request, response) =>
       route(request, response, () => {
         this.#authenticate(request, response, () => this.#reject(request, response, NOT_FOUND));
@@ -214,9 +213,7 @@ export class WebhookServer {
       // garbage collector would then promote about 60 KB per review to the old generation.
       const result = await new Promise<RequestResult>((resolve) => {
         readBody(request, MAX_BODY_BYTES, this.#budget, (body) => {
-          resolve(
-            handleBody(body, { timeoutMs: timeouts.estimateMs(request.url), arrivedAtMs }, handle),
-          );
+          resolve(handleBody(body, { timeoutMs: timeouts.estimateMs(request.url), arrivedAtMs }, handle));
         });
       });
       if (result === 'disconnected') return;
@@ -258,11 +255,7 @@ export class WebhookServer {
   }
 }
 
-async function handleBody(
-  body: Body,
-  timing: ReviewTiming,
-  handle: ReviewHandler,
-): Promise<RequestResult> {
+async function handleBody(body: Body, timing: ReviewTiming, handle: ReviewHandler): Promise<RequestResult> {
   if (!Buffer.isBuffer(body)) return body;
   if (hasTooManyValues(body)) return TOO_MANY_VALUES;
   const review = parseJson(body.toString());

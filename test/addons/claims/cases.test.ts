@@ -72,9 +72,7 @@ test('claims of described clusters are judged as their cases say', () => {
 });
 
 test('docs/claims.md has the rows of the table', () => {
-  const rows = ROWS.map(
-    ({ reason, when, kind }, at) => `| ${at + 1} | ${reason} | ${when} | ${kind} |\n`,
-  );
+  const rows = ROWS.map(({ reason, when, kind }, at) => `| ${at + 1} | ${reason} | ${when} | ${kind} |\n`);
   const page = readFileSync(PAGE, 'utf8');
   const text = page.replace(TABLE, (_, head: string) => head + rows.join(''));
   if (process.env['UPDATE_DOCS']) writeFileSync(PAGE, text);

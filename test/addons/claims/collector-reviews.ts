@@ -88,11 +88,7 @@ function select(findings: readonly Finding[], test: (finding: Finding) => boolea
 }
 
 /** Returns the facts that src/addons/claims/read-claim.ts reads for the claim of member a. */
-function buildClaim(
-  { target, pods }: Situation,
-  findings: readonly Finding[],
-  { isProtected }: Setting,
-): ClaimFacts {
+function buildClaim({ target, pods }: Situation, findings: readonly Finding[], { isProtected }: Setting): ClaimFacts {
   return {
     namespace: target.namespace,
     name: 'data-a',

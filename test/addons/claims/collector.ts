@@ -54,9 +54,7 @@ export function collector(scene: Scene): Model<State> {
     start: { members: [WELL, WELL, WELL], review: null, wrong: null },
     steps: (state) => [
       ...state.members.flatMap((member, at) => listEvents(state, member, at, context)),
-      ...(state.review === null
-        ? listRequests(state, context)
-        : listRounds(state, state.review, context)),
+      ...(state.review === null ? listRequests(state, context) : listRounds(state, state.review, context)),
     ],
     key,
     broken: (state) => state.wrong ?? (isStalled(state, context) ? STALLED : null),
@@ -90,8 +88,7 @@ function listEvents(state: State, member: Member, at: number, scene: Scene): Ste
     const members = state.members.with(at, next);
     return { label: `${at} ${label}`, next: withMembers(state, members) };
   };
-  if (member.pod === 'gone')
-    return member.data === 'kept' ? [becomes('is recreated', { ...member, pod: 'down' })] : [];
+  if (member.pod === 'gone') return member.data === 'kept' ? [becomes('is recreated', { ...member, pod: 'down' })] : [];
   return [
     member.pod === 'runs'
       ? becomes('crashes', { ...member, pod: 'down' })
@@ -107,8 +104,7 @@ function withoutPod({ data }: Member, { storage }: Scene): Member {
 }
 
 function withMembers({ review, wrong }: State, members: readonly Member[]): State {
-  const isOver =
-    review === null || (review.takes === 'pod' && members[review.target]?.pod === 'gone');
+  const isOver = review === null || (review.takes === 'pod' && members[review.target]?.pod === 'gone');
   if (isOver) return { members, review: null, wrong };
   const hasStopped = review.hasStopped || isStopped(members);
   return { members, review: { ...review, hasStopped }, wrong };
@@ -138,18 +134,14 @@ function listRequests(state: State, { storage }: Scene): Step<State>[] {
 function listRounds(state: State, review: Review, context: Context): Step<State>[] {
   const { readings, hasStopped } = review;
   const able = state.members.reduce(
-    (bits, { pod }, at) =>
-      pod === 'runs' && readings[at]?.pod !== 'gone' ? bits | (1 << at) : bits,
+    (bits, { pod }, at) => (pod === 'runs' && readings[at]?.pod !== 'gone' ? bits | (1 << at) : bits),
     0,
   );
-  const mayAllBeSilent =
-    context.mayGoUnnoticed || hasStopped || readings.some(({ pod }) => pod === 'ready');
-  return SUBSETS.filter((bits) => (bits & able) === bits && (bits > 0 || mayAllBeSilent)).map(
-    (bits) => ({
-      label: `answers: ${[0, 1, 2].filter((at) => bits & (1 << at)).join() || 'none'}`,
-      next: conclude(state, review, bits, context),
-    }),
-  );
+  const mayAllBeSilent = context.mayGoUnnoticed || hasStopped || readings.some(({ pod }) => pod === 'ready');
+  return SUBSETS.filter((bits) => (bits & able) === bits && (bits > 0 || mayAllBeSilent)).map((bits) => ({
+    label: `answers: ${[0, 1, 2].filter((at) => bits & (1 << at)).join() || 'none'}`,
+    next: conclude(state, review, bits, context),
+  }));
 }
 
 function conclude({ members }: State, review: Review, answering: number, context: Context): State {
@@ -160,8 +152,7 @@ function conclude({ members }: State, review: Review, answering: number, context
     return reading === undefined ? [] : [{ ...reading, answers: (answering & (1 << at)) !== 0 }];
   });
   const member = members[target];
-  if (member === undefined || !context.judge(takes, findings))
-    return { members, review: null, wrong: null };
+  if (member === undefined || !context.judge(takes, findings)) return { members, review: null, wrong: null };
   const data = member.pod === 'gone' ? 'lost' : 'doomed';
   const next: Member = takes === 'pod' ? { ...member, isReserved: true } : { ...member, data };
   const wrong = findHarm(members.toSpliced(target, 1), review, context);
@@ -172,13 +163,10 @@ function conclude({ members }: State, review: Review, answering: number, context
 function findHarm(others: readonly Member[], review: Review, scene: Scene): string | null {
   const { takes, target, readings, hasStopped } = review;
   const serving = others.filter(({ pod, isReserved }) => pod === 'runs' && !isReserved);
-  if (takes === 'pod' && readings[target]?.pod !== 'down' && serving.length < QUORUM)
-    return POD_LOST;
+  if (takes === 'pod' && readings[target]?.pod !== 'down' && serving.length < QUORUM) return POD_LOST;
   if (hasStopped && mayCollect(scene)) return null;
   const isOnClaims = scene.storage === 'claims';
-  const keeping = others.filter(
-    ({ data, isReserved }) => data === 'kept' && (isOnClaims || !isReserved),
-  );
+  const keeping = others.filter(({ data, isReserved }) => data === 'kept' && (isOnClaims || !isReserved));
   return (takes === 'claim' || !isOnClaims) && keeping.length < QUORUM ? DATA_LOST : null;
 }
 

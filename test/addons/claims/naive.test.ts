@@ -75,9 +75,7 @@ test('two implementations of the table of claims agree', () => {
         const naive = decideClaimNaively(situation);
         const what = 'reason' in real ? real.reason : real.kind;
         seen.set(what, (seen.get(what) ?? 0) + 1);
-        expect(real).toEqual(
-          naive.kind === 'prove' ? { ...naive, pods: naive.pods.toSorted() } : naive,
-        );
+        expect(real).toEqual(naive.kind === 'prove' ? { ...naive, pods: naive.pods.toSorted() } : naive);
       }
     }),
     { numRuns: RUNS },

@@ -54,9 +54,8 @@ function decideForAnybody(s: ClaimSituation): Core {
 /** Its etcd is shut down, and no operator will want it again. */
 function isLeftOver({ claim, guards, request }: ClaimSituation): boolean {
   const ownerIsGone =
-    /^system:(serviceaccount:kube-system:generic-garbage-collector|kube-controller-manager)$/.test(
-      request.user.name,
-    ) && !guards.some(({ policy }) => policy.shutdown !== 'Allow');
+    /^system:(serviceaccount:kube-system:generic-garbage-collector|kube-controller-manager)$/.test(request.user.name) &&
+    !guards.some(({ policy }) => policy.shutdown !== 'Allow');
   return claim.shutDown === true && !claim.protectedBy && (!claim.customOwner || ownerIsGone);
 }
 
@@ -97,11 +96,8 @@ function judge(s: ClaimSituation, w: World): Core {
 
 function judgeCluster(s: ClaimSituation, w: World, seesQuorum: boolean): Core {
   const users = s.claim.unused ? [] : s.claim.pods;
-  if (w.list !== null && isAheadOfOthers(w, users, s.claim.dataRecord))
-    return mayNot('Unverifiable');
-  const isForeign = w.heard.some(
-    ({ pod, status }) => users.includes(pod) && status.clusterId !== w.clusterId,
-  );
+  if (w.list !== null && isAheadOfOthers(w, users, s.claim.dataRecord)) return mayNot('Unverifiable');
+  const isForeign = w.heard.some(({ pod, status }) => users.includes(pod) && status.clusterId !== w.clusterId);
   if (!w.leaderless && (!seesQuorum || isForeign)) return mayNot('Unverifiable');
   if (w.list === null) return mayNot('QuorumLost');
   return judgeMembers(s, w, w.list);
@@ -127,15 +123,11 @@ function judgeMembers(s: ClaimSituation, w: World, list: readonly ListedMember[]
 function listOwners(s: ClaimSituation, w: World): readonly (MemberId | null)[] {
   const { unused, dataRecord, pods } = s.claim;
   if (!unused) return pods.flatMap((pod) => readings({ ...w, s: asPods(s, pod) }));
-  return dataRecord && podsAnsweringAs(w, dataRecord.member).length === 0
-    ? [dataRecord.member]
-    : [];
+  return dataRecord && podsAnsweringAs(w, dataRecord.member).length === 0 ? [dataRecord.member] : [];
 }
 
 function isServing(s: ClaimSituation): boolean {
-  return (
-    !s.claim.unused && s.claim.pods.some((name) => s.pods.find((pod) => pod.name === name)?.ready)
-  );
+  return !s.claim.unused && s.claim.pods.some((name) => s.pods.find((pod) => pod.name === name)?.ready);
 }
 
 /** No claim of its own goes. */
@@ -160,8 +152,7 @@ function judgeVoters(
     const mayDo = isOpen && after.members.length + after.laggards.length >= quorum;
     return mayDo ? { kind: 'prove', pods } : mayNot('QuorumAtRisk');
   }
-  if (losers.some((id) => isServing(s) || id === w.leader || isSound(w, id)))
-    return mayNot('DataInUse');
+  if (losers.some((id) => isServing(s) || id === w.leader || isSound(w, id))) return mayNot('DataInUse');
   if (isOpen) return { kind: 'prove', pods };
   const stands = s.obstacle === null && own.every((id) => proofStands(w, id, after));
   return stands ? may('NothingToLose', !s.request.dryRun) : mayNot('Unverifiable');

@@ -1,10 +1,6 @@
 import { beforeEach, describe } from 'vitest';
 import { serveKubernetes } from '../../../src/addons/claims/webhook.ts';
-import {
-  reset,
-  testNeededObject,
-  type Webhook,
-} from '../../kubernetes/members/operator-reviews.ts';
+import { reset, testNeededObject, type Webhook } from '../../kubernetes/members/operator-reviews.ts';
 
 const CLAIMS: Webhook = {
   kind: 'PersistentVolumeClaim',

@@ -70,11 +70,7 @@ interface Answer {
   readonly warnings: readonly string[];
 }
 
-async function answerTo(
-  claim: string | KubernetesObject,
-  by = reader,
-  timeoutMs = 5_000,
-): Promise<Answer> {
+async function answerTo(claim: string | KubernetesObject, by = reader, timeoutMs = 5_000): Promise<Answer> {
   const { handle } = serveKubernetes({
     reader: by,
     checkOperator: () => Promise.reject(new Error('no custom resource owns these claims')),
@@ -108,9 +104,7 @@ async function isFor(claim: string, by = reader): Promise<string> {
 }
 
 function entries(): Readonly<Record<string, unknown>> {
-  return (
-    JSON.parse(JSON.stringify(api.at('EtcdGuard', 'etcd')['status'] ?? {})).disruptedPods ?? {}
-  );
+  return JSON.parse(JSON.stringify(api.at('EtcdGuard', 'etcd')['status'] ?? {})).disruptedPods ?? {};
 }
 
 describe('the claim of a healthy voter stays', () => {
@@ -129,14 +123,8 @@ describe('the claim of a healthy voter stays', () => {
   });
 
   it.each([
-    [
-      { secretName: 'login' },
-      /--user="\$\(.+ login .+username.+\)":"\$\(.+ login .+password.+\)" member/,
-    ],
-    [
-      { password: { name: 'login', key: 'password' } },
-      /--user=root:"\$\(.+ login .+password.+\)" member/,
-    ],
+    [{ secretName: 'login' }, /--user="\$\(.+ login .+username.+\)":"\$\(.+ login .+password.+\)" member/],
+    [{ password: { name: 'login', key: 'password' } }, /--user=root:"\$\(.+ login .+password.+\)" member/],
   ])('with the login %j of its guard, but not the password', async (auth, option) => {
     api.put(secretObject('login', { username: 'admin', password: 'hunter2' }));
     api.put(guardObject({ spec: { members: { auth } } }));
@@ -166,8 +154,7 @@ describe('the claim of a healthy voter stays', () => {
     const members = { tls: { secretName: 'etcd-tls' } };
     api.put(guardObject({ spec: { members, policy: { unknown: 'AllowUntilSeen' } } }));
     expect(await isFor('data-etcd-2')).toBe('allowed');
-    api.fault = ({ plural }) =>
-      plural === 'secrets' ? new ApiError('timeout', 'no answer') : null;
+    api.fault = ({ plural }) => (plural === 'secrets' ? new ApiError('timeout', 'no answer') : null);
     expect(await isFor('data-etcd-1')).toBe('Unverifiable');
   });
 
@@ -317,9 +304,7 @@ describe('what goes without a question to etcd', () => {
   it('one with break-glass on itself', async () => {
     const claim = claimObject('data-etcd-2');
     const annotations = { 'etcd-guard.io/break-glass': 'the disk is gone' };
-    const { is, warnings } = await answerTo(
-      api.put({ ...claim, metadata: { ...claim.metadata, annotations } }),
-    );
+    const { is, warnings } = await answerTo(api.put({ ...claim, metadata: { ...claim.metadata, annotations } }));
     expect([is, warnings.length]).toEqual(['allowed', 1]);
   });
 
@@ -356,9 +341,7 @@ describe('a member that may lose its data anyway', () => {
   });
 
   it('keeps it where its pod only owns the claim, as during a scale-down', async () => {
-    api.put(
-      claimObject('data-etcd-2', { owner: { kind: 'Pod', name: 'etcd-2', uid: 'uid-of-etcd-2' } }),
-    );
+    api.put(claimObject('data-etcd-2', { owner: { kind: 'Pod', name: 'etcd-2', uid: 'uid-of-etcd-2' } }));
     expect(await isFor('data-etcd-2')).toBe('DataInUse');
   });
 
@@ -372,8 +355,7 @@ describe('a member that may lose its data anyway', () => {
   });
 
   it('keeps it while claims can’t be read', async () => {
-    api.fault = ({ plural }) =>
-      plural === 'persistentvolumeclaims' ? new ApiError('timeout', 'no answer') : null;
+    api.fault = ({ plural }) => (plural === 'persistentvolumeclaims' ? new ApiError('timeout', 'no answer') : null);
     expect(await isFor('data-etcd-2')).toBe('QuorumAtRisk');
   });
 
@@ -392,9 +374,7 @@ it('claims of ordinary pods that a guard only injects files into go, unless it h
   etcd = new FakeEtcd(['web-0']);
   etcd.stop('web-0');
   api.put(claimObject('data-web-0'));
-  api.put(
-    podObject('web-0', { labels: { app: 'web' }, spec: { ...claimingSpec('web-0'), containers } }),
-  );
+  api.put(podObject('web-0', { labels: { app: 'web' }, spec: { ...claimingSpec('web-0'), containers } }));
   api.put(guardObject({ spec }));
   expect(await answerTo('data-web-0')).toMatchObject({ is: 'allowed', warnings: [] });
   api.put(guardObject({ spec, status: { voters: 3 } }));
@@ -454,14 +434,8 @@ describe('a claim may hold the data if the pod does not show where that is', () 
     api.put(podObject('etcd-2', { spec: { ...spec, volumes, containers } }));
 
   it.each<[string, readonly object[]]>([
-    [
-      'a data directory by envFrom',
-      [{ ...container, image, args: [], envFrom: [{ configMapRef: { name: 'etcd' } }] }],
-    ],
-    [
-      'a start script in a file',
-      [{ ...container, image, args: [], command: ['/scripts/start.sh'] }],
-    ],
+    ['a data directory by envFrom', [{ ...container, image, args: [], envFrom: [{ configMapRef: { name: 'etcd' } }] }]],
+    ['a start script in a file', [{ ...container, image, args: [], command: ['/scripts/start.sh'] }]],
     [
       'a WAL on an emptyDir',
       [{ ...container, volumeMounts, args: ['--data-dir=/data/etcd', '--wal-dir=/scratch/wal'] }],
@@ -548,9 +522,7 @@ describe('a claim with a record', () => {
   it('is not hidden by the pod of a backup Job that mounts it', async () => {
     record(1_000_001);
     api.remove('Pod', 'etcd-2');
-    api.put(
-      podObject('backup-1', { spec: claimingSpec('etcd-2'), owner: 'backup', ownerKind: 'Job' }),
-    );
+    api.put(podObject('backup-1', { spec: claimingSpec('etcd-2'), owner: 'backup', ownerKind: 'Job' }));
     expect(await isFor('data-etcd-2')).toBe('Unverifiable');
   });
 
@@ -567,8 +539,7 @@ it.each([
   ['have stopped', PODS],
 ])('right after a scale to 0 says to wait for the pods, whose members %s', async (_, stopped) => {
   api.put(setOf(0));
-  for (const pod of PODS)
-    api.put(podObject(pod, { spec: claimingSpec(pod), owner: 'etcd', terminating: true }));
+  for (const pod of PODS) api.put(podObject(pod, { spec: claimingSpec(pod), owner: 'etcd', terminating: true }));
   for (const pod of stopped) etcd.stop(pod);
   expect((await answerTo('data-etcd-1')).message).toContain('\nNext: retry once the pods are gone');
 });
@@ -637,8 +608,7 @@ describe('with deletion protection', () => {
   });
 
   it('a claim stays if its pod is no longer selected, or if the guard is invalid', async () => {
-    for (const pod of PODS)
-      api.put(podObject(pod, { labels: { app: 'other' }, spec: claimingSpec(pod) }));
+    for (const pod of PODS) api.put(podObject(pod, { labels: { app: 'other' }, spec: claimingSpec(pod) }));
     api.remove('StatefulSet', 'etcd');
     expect(await isFor('data-etcd-2')).toBe('DeletionProtected');
     protect({ members: { port: 0 } });
@@ -669,10 +639,7 @@ describe('with deletion protection', () => {
     const annotations = { 'etcd-guard.io/break-glass': 'a repair' };
     api.put({ ...claim, metadata: { ...claim.metadata, annotations } });
     api.put(claimObject('data-etcd-3'));
-    expect([await isFor('data-etcd-0'), await isFor('data-etcd-3')]).toEqual([
-      'allowed',
-      'allowed',
-    ]);
+    expect([await isFor('data-etcd-0'), await isFor('data-etcd-3')]).toEqual(['allowed', 'allowed']);
     protect({ policy: { deletionProtection: true, exempt: ['jane'] } });
     expect(await isFor('data-etcd-1')).toBe('allowed');
   });

@@ -8,9 +8,7 @@ function found(...pods: Pods): Readonly<Record<string, string>> {
   return Object.fromEntries(
     findClusters(pods, new Map()).map(({ name, members }) => [
       name,
-      members
-        .map(({ pod, isCertainlyMember }) => `${pod.name}${isCertainlyMember ? '' : '?'}`)
-        .join(' '),
+      members.map(({ pod, isCertainlyMember }) => `${pod.name}${isCertainlyMember ? '' : '?'}`).join(' '),
     ]),
   );
 }
@@ -79,18 +77,12 @@ describe('an etcd is found', () => {
       'what only has a config file',
       `{containers: [{name: c, command: [prometheus, --config-file=/etc/prometheus.yml]}]}`,
     ],
-    [
-      'a proxy',
-      `{containers: [{name: c, command: [etcd, grpc-proxy, start], ports: [{containerPort: 2379}]}]}`,
-    ],
+    ['a proxy', `{containers: [{name: c, command: [etcd, grpc-proxy, start], ports: [{containerPort: 2379}]}]}`],
     [
       'an API server that uses one',
       `{containers: [{name: c, command: [kube-apiserver, '--etcd-servers=http://etcd:2379']}]}`,
     ],
-    [
-      'etcdctl',
-      `{containers: [{name: c, image: registry.example/etcd, command: [etcdctl, snapshot]}]}`,
-    ],
+    ['etcdctl', `{containers: [{name: c, image: registry.example/etcd, command: [etcdctl, snapshot]}]}`],
   ])('but not %s', (_title, spec, owner = 'StatefulSet/other') => {
     expect(found(...podsOf(spec, { owner }))).toStrictEqual({});
   });

@@ -19,22 +19,14 @@ it.each([
     '14 UNAVAILABLE: No connection established. Last error: Client network socket disconnected before secure TLS connection was established',
     'settings-rejected',
   ],
-  [
-    '14 UNAVAILABLE: No connection established. Last error: self-signed certificate',
-    'settings-rejected',
-  ],
-  [
-    '2 UNKNOWN: etcdserver: authentication failed, invalid user ID or password',
-    'settings-rejected',
-  ],
+  ['14 UNAVAILABLE: No connection established. Last error: self-signed certificate', 'settings-rejected'],
+  ['2 UNKNOWN: etcdserver: authentication failed, invalid user ID or password', 'settings-rejected'],
   ['14 UNAVAILABLE: etcdserver: no leader', 'inconclusive'],
   ['8 RESOURCE_EXHAUSTED: too many gRPC requests of this user', 'inconclusive'],
 ])('a member that answers "%s" is %s', (message, kind) => {
   const answers = new Map([['etcd-0', refusedWith(message)]]);
   const view = { memberListState: 'no-quorum', voters: 0, healthyVoters: 0, members: [] } as const;
-  expect(classifyAnswers(view, answers, [{ pod: 'etcd-0', address: '10.0.0.1:2379' }]).kind).toBe(
-    kind,
-  );
+  expect(classifyAnswers(view, answers, [{ pod: 'etcd-0', address: '10.0.0.1:2379' }]).kind).toBe(kind);
 });
 
 function listMember(host: string, fields: Partial<MemberView>): MemberView {

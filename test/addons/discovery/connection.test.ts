@@ -3,11 +3,7 @@ import { findClusters } from '../../../src/addons/discovery/clusters.ts';
 import type { ObjectData } from '../../../src/addons/discovery/namespace-data.ts';
 import { listReferencedObjects } from '../../../src/addons/discovery/spec-fragment.ts';
 import { deriveConnection } from '../../../src/addons/discovery/connection.ts';
-import {
-  CertificateAuthority,
-  createSelfSigned,
-  type Certificate,
-} from '../../harness/certificates.ts';
+import { CertificateAuthority, createSelfSigned, type Certificate } from '../../harness/certificates.ts';
 import { PLAIN_FLAGS, podsOf } from './pods.ts';
 
 type Objects = Readonly<Record<string, ObjectData>>;
@@ -109,20 +105,12 @@ volumes:
       incompleteReason: null,
     });
     expect(found.notes).toStrictEqual([
-      expect.stringMatching(
-        /^client certificate CN=client from Secret client, valid until \d{4}-\d\d-\d\d$/,
-      ),
+      expect.stringMatching(/^client certificate CN=client from Secret client, valid until \d{4}-\d\d-\d\d$/),
     ]);
     // As cert-manager makes them of dnsNames alone.
     const nameless = pair(await ca.issue({ commonName: '', names: ['client.example'] }));
-    const { notes } = connection(
-      spec,
-      { ...secrets, client: nameless },
-      { config: { 'etcd.yaml': CONFIG } },
-    );
-    expect(notes).toEqual([
-      expect.stringContaining('certificate without a subject from Secret client'),
-    ]);
+    const { notes } = connection(spec, { ...secrets, client: nameless }, { config: { 'etcd.yaml': CONFIG } });
+    expect(notes).toEqual([expect.stringContaining('certificate without a subject from Secret client')]);
   });
 
   it('projected-secrets, by a copy of the CA that has no private key beside it', async () => {
@@ -169,10 +157,7 @@ volumes:
   it.each(['--auto-tls', '--auto-tls, --client-cert-auth, --trusted-ca-file=/ca.crt'])(
     'members-that-sign-for-themselves, and so ask for no client certificate: %s',
     (flags) => {
-      const spec = PLAIN_FLAGS.replace('http://0', 'https://0').replace(
-        '[etcd,',
-        `[etcd, ${flags},`,
-      );
+      const spec = PLAIN_FLAGS.replace('http://0', 'https://0').replace('[etcd,', `[etcd, ${flags},`);
       expect(connection(spec, {}).spec).toStrictEqual({ tls: { insecureSkipVerify: true } });
     },
   );
@@ -216,10 +201,7 @@ describe('one certificate that signs itself', () => {
     ['may sign no other', false],
     ['is a CA', true],
   ])('and %s is authority and client', async (_title, isCa) => {
-    const [own, other] = await Promise.all([
-      createSelfSigned(NAMES, isCa),
-      createSelfSigned(NAMES, isCa),
-    ]);
+    const [own, other] = await Promise.all([createSelfSigned(NAMES, isCa), createSelfSigned(NAMES, isCa)]);
     const secrets = {
       another: { ...pair(other), 'ca.crt': other.cert },
       own: { 'ca.crt': own.cert, ...pair(own) },
@@ -339,10 +321,7 @@ describe('of several client certificates', () => {
   });
 
   it('one of another name than they accept is none', async () => {
-    const [weaker, named] = [
-      pair(client),
-      pair(await ca.issue({ commonName: 'root', names: ['a.b'] })),
-    ];
+    const [weaker, named] = [pair(client), pair(await ca.issue({ commonName: 'root', names: ['a.b'] }))];
     const restricted = TWO_SECRETS.replace(
       '- --cert-file',
       '- --client-cert-allowed-hostname=c.d,a.b\n      - --cert-file',

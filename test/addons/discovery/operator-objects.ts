@@ -37,10 +37,7 @@ export interface MemberPodOptions {
 export function memberPod(name: string, options: MemberPodOptions = {}) {
   const { service = 'kv', labels = { role: 'voter' }, ready = 'True' } = options;
   const { args = ['--listen-client-urls=http://0.0.0.0:2379'] } = options;
-  const peering = [
-    `--initial-advertise-peer-urls=http://${name}.${service}:2380`,
-    '--initial-cluster=$(PEERS)',
-  ];
+  const peering = [`--initial-advertise-peer-urls=http://${name}.${service}:2380`, '--initial-cluster=$(PEERS)'];
   const pod = podObject(name, {
     labels: { store: service, component: name, ...labels },
     spec: {

@@ -13,11 +13,7 @@ it.each<[string, string, boolean]>([
   ['peers by a script', `command: [sh, -c, 'etcd ${CLIENTS} --initial-cluster=$PEERS']`, false],
   ['peers by a launcher', `command: [/opt/launcher, ${CLIENTS}]`, false],
   ['a config file that is not read', 'command: [etcd, --config-file=/etc/etcd.conf]', false],
-  [
-    'variables that are not read',
-    `command: [etcd, ${CLIENTS}], envFrom: [{configMapRef: {name: peers}}]`,
-    false,
-  ],
+  ['variables that are not read', `command: [etcd, ${CLIENTS}], envFrom: [{configMapRef: {name: peers}}]`, false],
 ])('one that is told of %s begins an etcd of its own, or not', (_title, container, alone) => {
   const env = 'env: [{name: IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}]';
   const pods = podsOf(`{containers: [{name: c, ${container}, ${env}}]}`);

@@ -19,9 +19,7 @@ export function podsOf(spec: string, options: PodsOptions = {}) {
   const peers = names.map((name) => `${name}=http://${name}.etcd:2380`).join(',');
   return names.map((name) => {
     const ownerReferences =
-      kind === ''
-        ? []
-        : [{ apiVersion: 'apps/v1', kind, name: called, uid: called, controller: true }];
+      kind === '' ? [] : [{ apiVersion: 'apps/v1', kind, name: called, uid: called, controller: true }];
     const own = kind === 'StatefulSet' && { 'statefulset.kubernetes.io/pod-name': name };
     const content: Json = parse(spec.replaceAll('{peers}', peers).replaceAll('{pod}', name));
     return {

@@ -28,9 +28,7 @@ function problemsOf(content: unknown): readonly string[] {
 
 function problemsIn(text: string): readonly string[] {
   const prefix = 'guards.yaml: document 1: ';
-  return (parseGuards('guards.yaml', text).problems ?? []).map((problem) =>
-    formatProblem(problem).replace(prefix, ''),
-  );
+  return (parseGuards('guards.yaml', text).problems ?? []).map((problem) => formatProblem(problem).replace(prefix, ''));
 }
 
 function addressesOf(members: Json): Json {
@@ -97,15 +95,12 @@ status: {anything: true}
 });
 
 describe('a document that would not do what it seems to', () => {
-  it.each(['Eviction', 'evictions', 'EVICTIONS', 'Controller', 'controllers'])(
-    'names %s in handOff',
-    (caller) => {
-      const [problem] = problemsOf(guard({ policy: { handOff: [caller] } }));
-      expect(problem).toBe(
-        `spec.policy.handOff[0]: looks like a misspelled keyword: write Evictions or Controllers (found "${caller}")`,
-      );
-    },
-  );
+  it.each(['Eviction', 'evictions', 'EVICTIONS', 'Controller', 'controllers'])('names %s in handOff', (caller) => {
+    const [problem] = problemsOf(guard({ policy: { handOff: [caller] } }));
+    expect(problem).toBe(
+      `spec.policy.handOff[0]: looks like a misspelled keyword: write Evictions or Controllers (found "${caller}")`,
+    );
+  });
 
   it.each(['Evictions', 'Controllers', 'system:controller', 'group:controllers', 'kate'])(
     'does not because of %s there',
@@ -176,16 +171,8 @@ describe('a problem', () => {
   it.each([
     ['nothing', {}, ['metadata: is missing (object)', 'spec: is missing (object)']],
     ['no members', { ...guard(), spec: {} }, ['spec.members: is missing (object)']],
-    [
-      'no addresses',
-      { ...guard(), spec: { members: {} } },
-      ['spec.members.addresses: is missing (object)'],
-    ],
-    [
-      'empty addresses',
-      guard({}, { addresses: {} }),
-      ['spec.members.addresses: must name at least one pod'],
-    ],
+    ['no addresses', { ...guard(), spec: { members: {} } }, ['spec.members.addresses: is missing (object)']],
+    ['empty addresses', guard({}, { addresses: {} }), ['spec.members.addresses: must name at least one pod']],
     [
       'fields of the cluster mode',
       guard({}, { tls: { secretName: 'a' } }),
@@ -202,11 +189,7 @@ describe('a problem', () => {
       ['spec.members.auth.passwordFile: is missing (string)'],
     ],
     ['port 0', guard({}, { port: 0 }), ['spec.members.port: must be at least 1 (found 0)']],
-    [
-      'a broken lag',
-      guard({ policy: { maxRaftLag: 1.5 } }),
-      ['spec.policy.maxRaftLag: must be int (found 1.5)'],
-    ],
+    ['a broken lag', guard({ policy: { maxRaftLag: 1.5 } }), ['spec.policy.maxRaftLag: must be int (found 1.5)']],
     [
       'NotIn without values',
       guard({ selector: { matchExpressions: [{ key: 'a', operator: 'NotIn', values: [] }] } }),
@@ -341,21 +324,12 @@ describe('addresses', () => {
     });
   });
 
-  it.each([
-    '',
-    'h:0',
-    'h:65536',
-    'h:',
-    'h:x',
-    '::1',
-    '[::1',
-    '[::1]:',
-    '[h]:1',
-    'http://h:1',
-    'a b',
-  ])('can’t be %j', (address) => {
-    expect(problemsOf(guard({}, { addresses: { 'etcd-0': address } }))).toEqual([
-      `spec.members.addresses.etcd-0: must be host:port or host, IPv6 in brackets (found ${JSON.stringify(address)})`,
-    ]);
-  });
+  it.each(['', 'h:0', 'h:65536', 'h:', 'h:x', '::1', '[::1', '[::1]:', '[h]:1', 'http://h:1', 'a b'])(
+    'can’t be %j',
+    (address) => {
+      expect(problemsOf(guard({}, { addresses: { 'etcd-0': address } }))).toEqual([
+        `spec.members.addresses.etcd-0: must be host:port or host, IPv6 in brackets (found ${JSON.stringify(address)})`,
+      ]);
+    },
+  );
 });

@@ -3,11 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { formatProblem } from '../../../src/addons/files/document.ts';
-import {
-  loadGuardFiles,
-  watchGuardFiles,
-  type Fingerprints,
-} from '../../../src/addons/files/file-guards.ts';
+import { loadGuardFiles, watchGuardFiles, type Fingerprints } from '../../../src/addons/files/file-guards.ts';
 import { CertificateAuthority, type Certificate } from '../../harness/certificates.ts';
 
 let folder: string;
@@ -126,10 +122,7 @@ describe('files that a guard names', () => {
     ['a key of another certificate', () => ({ cert: client.cert, key: other.key })],
     ['a broken key', () => ({ cert: client.cert, key: 'hunter2' })],
     ['a broken certificate', () => ({ cert: 'hunter2', key: client.key })],
-    [
-      'a truncated key',
-      () => ({ cert: client.cert, key: client.key.slice(0, client.key.length / 2) }),
-    ],
+    ['a truncated key', () => ({ cert: client.cert, key: client.key.slice(0, client.key.length / 2) })],
     ['an empty key', () => ({ cert: client.cert, key: '' })],
     ['a broken authority', () => ({ ca: 'hunter2', ...client })],
     ['an empty authority', () => ({ ca: '', ...client })],
@@ -141,9 +134,7 @@ describe('files that a guard names', () => {
       keyFile: await file('tls.key', key),
     };
     const problems = await problemsOf(await file('tls.yaml', guard('a', { tls })));
-    expect(problems).toEqual([
-      expect.stringMatching(/^tls\.yaml: document 1: spec\.members\.tls: unusable/),
-    ]);
+    expect(problems).toEqual([expect.stringMatching(/^tls\.yaml: document 1: spec\.members\.tls: unusable/)]);
     const secret = client.key.split('\n')[1] ?? 'hunter2';
     expect(problems.join()).not.toContain('hunter2');
     expect(problems.join()).not.toContain(secret);
@@ -175,7 +166,5 @@ it('a file that changes between its load and the start of the server is loaded a
   await file('early.yaml', guard('second'));
   const { promise, resolve: onLoaded, reject: onBroken } = Promise.withResolvers();
   const following = watchGuardFiles(files, read, { onLoaded, onInvalid: onBroken });
-  expect(await promise.finally(() => following.stop())).toMatchObject([
-    { document: { metadata: { name: 'second' } } },
-  ]);
+  expect(await promise.finally(() => following.stop())).toMatchObject([{ document: { metadata: { name: 'second' } } }]);
 });

@@ -159,15 +159,11 @@ describe('what is read', () => {
 
 describe('a new version of the files', () => {
   it('keeps ledger and connections where only the policy changes', async () => {
-    const { connected, clusterOf } = await reloaded(
-      loadedGuard({ pods: PODS, policy: { quorum: 'Warn' } }),
-    );
+    const { connected, clusterOf } = await reloaded(loadedGuard({ pods: PODS, policy: { quorum: 'Warn' } }));
     const { etcd, endpoints, guard, reservations } = clusterOf('etcd-1');
     await etcd.ask(endpoints, 1_000);
     expect(guard.policy.quorum).toBe('Warn');
-    expect(reservations.map(({ pod, isForTarget }) => [pod, isForTarget])).toEqual([
-      ['etcd-1', true],
-    ]);
+    expect(reservations.map(({ pod, isForTarget }) => [pod, isForTarget])).toEqual([['etcd-1', true]]);
     expect(connected.map(({ closed }) => closed)).toEqual([0]);
   });
 
@@ -177,9 +173,7 @@ describe('a new version of the files', () => {
     );
     const { etcd, endpoints, reservations } = clusterOf('etcd-2');
     await etcd.ask(endpoints, 1_000);
-    expect(reservations.map(({ pod, isForTarget }) => [pod, isForTarget])).toEqual([
-      ['etcd-1', false],
-    ]);
+    expect(reservations.map(({ pod, isForTarget }) => [pod, isForTarget])).toEqual([['etcd-1', false]]);
     expect(connected.map(({ closed }) => closed)).toEqual([1, 0]);
   });
 

@@ -1,20 +1,9 @@
 import { expect, test } from 'vitest';
 import { parseAllDocuments, stringify } from 'yaml';
-import {
-  parseGuards,
-  formatProblem,
-  type GuardDocument,
-} from '../../../src/addons/files/document.ts';
+import { parseGuards, formatProblem, type GuardDocument } from '../../../src/addons/files/document.ts';
 import { garble, junk, mutate, type Json } from '../../fuzz/mutate.ts';
 import { cases, FuzzError, must, Random, report, seedOf, Tally } from '../../fuzz/random.ts';
-import {
-  checkMeaning,
-  checkProblem,
-  FIXED,
-  leaves,
-  specOf,
-  WORDS,
-} from '../../fuzz/guard-meaning.ts';
+import { checkMeaning, checkProblem, FIXED, leaves, specOf, WORDS } from '../../fuzz/guard-meaning.ts';
 
 const DOCUMENTS = cases(8_000);
 /** What a whole file may take; a parser that goes wild takes minutes. */
@@ -91,9 +80,7 @@ const TEXTS = [
 
 function madeText(random: Random): string {
   if (random.oneIn(3)) return garble(random.pick(TEXTS), random);
-  const made = random.oneIn(40)
-    ? junk(random, 4)
-    : mutate(structuredClone(DOCUMENT), random, WORDS);
+  const made = random.oneIn(40) ? junk(random, 4) : mutate(structuredClone(DOCUMENT), random, WORDS);
   const text = JSON.stringify(made);
   return random.oneIn(10) ? garble(text, random) : text;
 }

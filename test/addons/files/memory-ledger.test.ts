@@ -59,19 +59,16 @@ describe('a reservation', () => {
     { gracePeriodSeconds: null, seconds: 150 },
     { gracePeriodSeconds: -1, seconds: 120 },
     { gracePeriodSeconds: -600, seconds: 120 },
-  ])(
-    'with a grace period of $gracePeriodSeconds lives $seconds s',
-    ({ gracePeriodSeconds, seconds }) => {
-      const { ledger, reserve, pass, pods } = ledgerAt();
-      reserve('etcd-1', { gracePeriodSeconds });
-      pass(seconds - 0.001);
-      expect(pods()).toEqual(['etcd-1']);
-      expect(ledger.size).toBe(1);
-      pass(0.001);
-      expect(ledger.size).toBe(0);
-      expect(pods()).toEqual([]);
-    },
-  );
+  ])('with a grace period of $gracePeriodSeconds lives $seconds s', ({ gracePeriodSeconds, seconds }) => {
+    const { ledger, reserve, pass, pods } = ledgerAt();
+    reserve('etcd-1', { gracePeriodSeconds });
+    pass(seconds - 0.001);
+    expect(pods()).toEqual(['etcd-1']);
+    expect(ledger.size).toBe(1);
+    pass(0.001);
+    expect(ledger.size).toBe(0);
+    expect(pods()).toEqual([]);
+  });
 });
 
 describe('a write', () => {

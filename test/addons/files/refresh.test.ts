@@ -21,9 +21,7 @@ afterEach(() => {
  * review that did not wait for all members.
  */
 async function looked({ guards, reserved = 0, seconds }: Readonly<Record<string, number>>) {
-  const loaded = Array.from({ length: guards ?? 0 }, (_, at) =>
-    loadedGuard({ name: `etcd-${at}`, pods: PODS }),
-  );
+  const loaded = Array.from({ length: guards ?? 0 }, (_, at) => loadedGuard({ name: `etcd-${at}`, pods: PODS }));
   const source = new FileSource(loaded, {
     connect: () => new FakeEtcd(PODS),
     activeMs: () => 0,

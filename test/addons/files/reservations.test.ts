@@ -63,9 +63,7 @@ describe('a reservation that goes while it is relied on', () => {
     expect(await outcomeOf(source, deletion('etcd-1'))).toBe('allow Spared');
     etcd.member('etcd-1').reach = 'hangs';
     const deadline = createDeadline(10_000, nowMs() - 9_490, nowMs);
-    await settled(
-      Promise.resolve(reviewPodRequest(deletion('etcd-2'), { guards: source, nowMs }, deadline)),
-    );
+    await settled(Promise.resolve(reviewPodRequest(deletion('etcd-2'), { guards: source, nowMs }, deadline)));
     etcd.member('etcd-1').reach = 'answers';
     expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
     expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
@@ -73,9 +71,7 @@ describe('a reservation that goes while it is relied on', () => {
 
   it.each([-1, -600])('lasts with a grace period of %i', async (gracePeriodSeconds) => {
     const { source } = clusterOf(3);
-    expect(await outcomeOf(source, deletion('etcd-1', { gracePeriodSeconds }))).toBe(
-      'allow Spared',
-    );
+    expect(await outcomeOf(source, deletion('etcd-1', { gracePeriodSeconds }))).toBe('allow Spared');
     await vi.advanceTimersByTimeAsync(119_000);
     expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
   });

@@ -142,13 +142,10 @@ class World {
 
   #check(): void {
     const gone = this.#gone();
-    if (this.#pods.length - gone.size < getQuorumSize(this.#pods.length))
-      this.#steps.fault('too many go');
+    if (this.#pods.length - gone.size < getQuorumSize(this.#pods.length)) this.#steps.fault('too many go');
     if (!this.#elections && gone.has(this.etcd.leader ?? '')) this.#steps.fault('the leader goes');
     const entries = this.source.guards.flatMap(({ ledger }) => ledger.read('').reservations);
-    const candidates = this.etcd.members.filter(({ id }) =>
-      entries.some(({ handOffTo }) => handOffTo === id),
-    );
+    const candidates = this.etcd.members.filter(({ id }) => entries.some(({ handOffTo }) => handOffTo === id));
     if (candidates.some(({ pod }) => this.#going.has(pod))) this.#steps.fault('a candidate goes');
   }
 }

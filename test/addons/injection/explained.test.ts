@@ -7,7 +7,5 @@ it('explain knows every reason that the condition of the readiness gate can have
   const found = (await readFile(code, 'utf8')).matchAll(
     /(?:build(?:True|False|Unknown)Condition\(\s*|\? |: )'(?!True|False)([A-Z]\w+)'/g,
   );
-  expect(new Set(Array.from(found, ([, word]) => word))).toEqual(
-    new Set(Object.keys(READINESS_GATE_REASONS)),
-  );
+  expect(new Set(Array.from(found, ([, word]) => word))).toEqual(new Set(Object.keys(READINESS_GATE_REASONS)));
 });

@@ -1,11 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import {
-  inject,
-  getVolumeName,
-  type InjectedFile,
-  type Injection,
-} from '../../../src/addons/injection/inject.ts';
+import { inject, getVolumeName, type InjectedFile, type Injection } from '../../../src/addons/injection/inject.ts';
 import { applied } from './json-patch.ts';
 import { parsePod } from '../../../src/objects/pod.ts';
 
@@ -82,10 +77,7 @@ describe('a pod', () => {
           containers: [{ name: 'etcd', volumeMounts: [data, MOUNT] }],
           ephemeralContainers: [{ name: 'debug' }],
           volumes: [{ name: 'data', emptyDir: {} }, VOLUME],
-          readinessGates: [
-            { conditionType: 'other.io/ready' },
-            { conditionType: 'etcd-guard.io/InSync' },
-          ],
+          readinessGates: [{ conditionType: 'other.io/ready' }, { conditionType: 'etcd-guard.io/InSync' }],
           terminationGracePeriodSeconds: 60,
         },
       },
@@ -131,9 +123,7 @@ describe('a pod', () => {
         ],
       },
     });
-    expect(warnings).toEqual([
-      'etcd already has something else at /etc/config: ConfigMap hello is not mounted there',
-    ]);
+    expect(warnings).toEqual(['etcd already has something else at /etc/config: ConfigMap hello is not mounted there']);
   });
 
   test.each([
@@ -147,9 +137,7 @@ describe('a pod', () => {
     };
     expect(given(pod, { files: [HELLO] })).toEqual({
       pod,
-      warnings: [
-        'the pod already has another volume etcd-guard-hello: ConfigMap hello is not mounted',
-      ],
+      warnings: ['the pod already has another volume etcd-guard-hello: ConfigMap hello is not mounted'],
     });
   });
 
@@ -193,9 +181,7 @@ describe('a pod', () => {
     const second = recordOf(applied(first, [sidecar]));
     const { operations, warnings } = inject(parsePod(second), injection({ files: [HELLO] }));
     expect(warnings).toEqual([]);
-    expect(operations).toEqual([
-      { op: 'add', path: '/spec/containers/0/volumeMounts', value: [MOUNT] },
-    ]);
+    expect(operations).toEqual([{ op: 'add', path: '/spec/containers/0/volumeMounts', value: [MOUNT] }]);
   });
 });
 
@@ -232,10 +218,10 @@ function recordOf(value: unknown): Readonly<Record<string, unknown>> {
 // Few names and paths, so that what is there and what is asked for often meet.
 const configMap = fc.constantFrom('a', 'b', 'c.d');
 const path = fc.constantFrom('/x', '/y', '/y/z');
-const files = fc.uniqueArray(
-  fc.record({ configMap, mountPath: path, inInitContainers: fc.boolean() }),
-  { maxLength: 3, selector: ({ mountPath }) => mountPath },
-);
+const files = fc.uniqueArray(fc.record({ configMap, mountPath: path, inInitContainers: fc.boolean() }), {
+  maxLength: 3,
+  selector: ({ mountPath }) => mountPath,
+});
 const injections: fc.Arbitrary<Injection> = fc.record({
   files,
   readinessGate: fc.boolean(),
@@ -263,10 +249,9 @@ const pods = fc.record({
       initContainers: fc.array(container, { maxLength: 2 }),
       ephemeralContainers: fc.array(container, { maxLength: 1 }),
       volumes: fc.uniqueArray(volume, { maxLength: 3, selector: ({ name }) => name }),
-      readinessGates: fc.array(
-        fc.record({ conditionType: fc.constantFrom('etcd-guard.io/InSync', 'other') }),
-        { maxLength: 1 },
-      ),
+      readinessGates: fc.array(fc.record({ conditionType: fc.constantFrom('etcd-guard.io/InSync', 'other') }), {
+        maxLength: 1,
+      }),
       terminationGracePeriodSeconds: fc.integer({ min: 0, max: 100 }),
       nodeName: fc.string(),
     },
@@ -327,9 +312,7 @@ describe('whatever the pod and the injection', () => {
   test('no volume, mount path or gate stands twice, and every mount that is added has its volume', () => {
     fc.assert(
       fc.property(pods, injections, (pod, asked) => {
-        const spec = recordOf(
-          recordOf(applied(pod, inject(parsePod(pod), asked).operations))['spec'],
-        );
+        const spec = recordOf(recordOf(applied(pod, inject(parsePod(pod), asked).operations))['spec']);
         const names = listOf(spec['volumes']).map(({ name }) => name);
         expect(names).toEqual([...new Set(names)]);
         const gates = listOf(spec['readinessGates']).map(({ conditionType }) => conditionType);

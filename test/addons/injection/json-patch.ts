@@ -29,11 +29,7 @@ function added(target: unknown, [step, ...rest]: readonly string[], value: unkno
   return { ...target, [step]: added(before, rest, value) };
 }
 
-function addedToList(
-  list: readonly unknown[],
-  [step = '', ...rest]: readonly string[],
-  value: unknown,
-): unknown {
+function addedToList(list: readonly unknown[], [step = '', ...rest]: readonly string[], value: unknown): unknown {
   if (step === '-' && rest.length === 0) return [...list, value];
   const index = Number(step);
   if (!/^\d+$/.test(step) || index >= list.length) throw new Error(`no element ${step}`);

@@ -38,9 +38,7 @@ function served() {
 }
 
 test('turns on what the program has under that name, and nothing else', () => {
-  expect(component.patches).toEqual([
-    { path: 'injection.yaml', target: { kind: 'Deployment', name: 'etcd-guard' } },
-  ]);
+  expect(component.patches).toEqual([{ path: 'injection.yaml', target: { kind: 'Deployment', name: 'etcd-guard' } }]);
   expect(served().optionalFeatures).toEqual(['injection']);
 });
 

@@ -71,22 +71,17 @@ describe('a change', () => {
     });
   });
 
-  test.each(['status', 'ephemeralcontainers', 'resize'])(
-    'of the subresource %s carries its object',
-    (subResource) => {
-      expect(decoded({ subResource })).toMatchObject({
-        operation: 'UPDATE',
-        before: { labels: { aura: 'red' } },
-      });
-    },
-  );
+  test.each(['status', 'ephemeralcontainers', 'resize'])('of the subresource %s carries its object', (subResource) => {
+    expect(decoded({ subResource })).toMatchObject({
+      operation: 'UPDATE',
+      before: { labels: { aura: 'red' } },
+    });
+  });
 
   test('in a dry run is one, also where only the eviction says so', () => {
     expect(decoded({ dryRun: true }).dryRun).toBe(true);
     const eviction = { metadata: { name: 'my-pod' }, deleteOptions: { dryRun: ['All'] } };
-    expect(decoded({ operation: 'CREATE', subResource: 'eviction', object: eviction }).dryRun).toBe(
-      true,
-    );
+    expect(decoded({ operation: 'CREATE', subResource: 'eviction', object: eviction }).dryRun).toBe(true);
   });
 });
 

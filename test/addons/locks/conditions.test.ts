@@ -12,14 +12,7 @@ import { request } from './world.ts';
 
 const [{ value: conditions }] = z
   .tuple([z.object({ value: z.array(z.object({ name: z.string(), expression: z.string() })) })])
-  .parse(
-    parse(
-      readFileSync(
-        join(DEPLOY, 'webhook/components/exclusive-locks-conditions/conditions.yaml'),
-        'utf8',
-      ),
-    ),
-  );
+  .parse(parse(readFileSync(join(DEPLOY, 'webhook/components/exclusive-locks-conditions/conditions.yaml'), 'utf8')));
 
 const SYSTEM = 'system:serviceaccount:kube-system:';
 const CONTROLLERS = [
@@ -31,12 +24,7 @@ const CONTROLLERS = [
 ].map((name) => `${SYSTEM}${name}`);
 
 const user = fc.oneof(
-  fc.constantFrom(
-    ...CONTROLLERS,
-    'system:kube-controller-manager',
-    'system:kube-scheduler',
-    'alice',
-  ),
+  fc.constantFrom(...CONTROLLERS, 'system:kube-controller-manager', 'system:kube-scheduler', 'alice'),
   fc.constant('system:node:a'),
 );
 const metadata = fc.record(

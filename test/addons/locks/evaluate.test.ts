@@ -200,32 +200,14 @@ describe('what keeps the cluster alive', () => {
         after: null,
       },
     ],
-    [
-      'what has lost its owner',
-      { ...controller('generic-garbage-collector'), operation: 'DELETE', before: OWNED },
-    ],
+    ['what has lost its owner', { ...controller('generic-garbage-collector'), operation: 'DELETE', before: OWNED }],
     ['an owner that comes off', controller('generic-garbage-collector')],
-    [
-      'a namespace that is emptied',
-      { ...controller('namespace-controller'), operation: 'DELETE', after: null },
-    ],
+    ['a namespace that is emptied', { ...controller('namespace-controller'), operation: 'DELETE', after: null }],
     ['what the disruption controller marks', controller('disruption-controller')],
-    [
-      'traffic',
-      { ...controller('endpoint-controller'), resource: 'endpoints', before: RED, after: BLUE },
-    ],
-    [
-      'a claim that is bound',
-      { ...controller('persistent-volume-binder'), resource: 'persistentvolumeclaims' },
-    ],
-    [
-      'a node that is chosen for a claim',
-      { by: 'system:kube-scheduler', resource: 'persistentvolumeclaims' },
-    ],
-    [
-      'a readiness gate',
-      { by: 'system:serviceaccount:etcd-guard:etcd-guard', subresource: 'status' },
-    ],
+    ['traffic', { ...controller('endpoint-controller'), resource: 'endpoints', before: RED, after: BLUE }],
+    ['a claim that is bound', { ...controller('persistent-volume-binder'), resource: 'persistentvolumeclaims' }],
+    ['a node that is chosen for a claim', { by: 'system:kube-scheduler', resource: 'persistentvolumeclaims' }],
+    ['a readiness gate', { by: 'system:serviceaccount:etcd-guard:etcd-guard', subresource: 'status' }],
     [
       'a finalizer that comes off',
       {
@@ -235,10 +217,7 @@ describe('what keeps the cluster alive', () => {
         after: GOING,
       },
     ],
-    [
-      'the same by one name for all controllers',
-      { by: 'system:kube-controller-manager', subresource: 'status' },
-    ],
+    ['the same by one name for all controllers', { by: 'system:kube-controller-manager', subresource: 'status' }],
   ] satisfies readonly (readonly [string, Changed])[])('passes: %s', (_, changed) => {
     expect(judged(changed)).toMatchObject({ kind: 'allow', reason: 'Essential' });
   });
@@ -254,19 +233,13 @@ describe('what keeps the cluster alive', () => {
     ['somebody’s forced DELETE', { operation: 'DELETE', before: GOING, after: null }],
     ['a name like a kubelet’s', { by: 'system:node:x', subresource: 'status' }],
     ['a group like a kubelet’s', { by: 'x', groups: ['system:nodes'], subresource: 'status' }],
-    [
-      'garbage without an owner',
-      { ...controller('generic-garbage-collector'), operation: 'DELETE', after: null },
-    ],
+    ['garbage without an owner', { ...controller('generic-garbage-collector'), operation: 'DELETE', after: null }],
     ['labels by a controller', { ...controller('disruption-controller'), after: BLUE }],
     [
       'labels that go together with a finalizer',
       { ...controller('pvc-protection-controller'), before: GOING, after: BLUE },
     ],
-    [
-      'the StatefulSet controller',
-      { ...controller('statefulset-controller'), operation: 'DELETE' },
-    ],
+    ['the StatefulSet controller', { ...controller('statefulset-controller'), operation: 'DELETE' }],
     [
       'an account of that name elsewhere',
       {

@@ -57,9 +57,7 @@ default/void        ?         nobody                           ?                
     expect(JSON.parse(formatStatus({ guards: [], addOnObjects: [] }, 'json'))).toEqual({
       items: [],
     });
-    expect(formatStatus({ guards: [], addOnObjects: locks }, 'name')).toBe(
-      'exclusivelock.etcd-guard.io/lockred\n',
-    );
+    expect(formatStatus({ guards: [], addOnObjects: locks }, 'name')).toBe('exclusivelock.etcd-guard.io/lockred\n');
   });
 
   test.each(['not-found', 'forbidden'] as const)('are none where they are %s', async (code) => {

@@ -45,9 +45,7 @@ function rightsOf(name: string) {
 
 describe('the component exclusive-locks', () => {
   test('turns on by a flag that the program knows, in a cluster only', () => {
-    const patch: unknown = parse(
-      readFileSync(join(DEPLOY, COMPONENT, 'exclusive-locks.yaml'), 'utf8'),
-    );
+    const patch: unknown = parse(readFileSync(join(DEPLOY, COMPONENT, 'exclusive-locks.yaml'), 'utf8'));
     const [{ value }] = z.tuple([z.object({ value: z.string() })]).parse(patch);
     expect(parseConfig(['serve', value])).toMatchObject({ optionalFeatures: ['exclusive-locks'] });
     expect(parseConfig(['serve'])).toMatchObject({ optionalFeatures: [] });
@@ -63,11 +61,7 @@ describe('the component exclusive-locks', () => {
       operations: ['CREATE', 'UPDATE', 'DELETE'],
       resources: [...DEFAULT_RESOURCES, ...own],
     });
-    const scope = parseWebhookScope(
-      JSON.parse(JSON.stringify(configuration)),
-      'etcd-guard-locks',
-      'locks',
-    );
+    const scope = parseWebhookScope(JSON.parse(JSON.stringify(configuration)), 'etcd-guard-locks', 'locks');
     const labels = { 'etcd-guard.io/lock': 'enabled' };
     expect(findEnforcementGap(scope, all, labels)).toBeNull();
     expect(findEnforcementGap(scope, all, {})).toMatchObject({ reason: 'NamespaceNotLabelled' });
@@ -86,8 +80,7 @@ describe('the component exclusive-locks', () => {
     };
     expect(locks).toMatchObject({ ...common, failurePolicy: 'Fail', timeoutSeconds: 10 });
     expect(status).toMatchObject({ ...common, failurePolicy: 'Ignore' });
-    const resources = (of: typeof locks): readonly string[] =>
-      of.rules.flatMap((rule) => rule.resources);
+    const resources = (of: typeof locks): readonly string[] => of.rules.flatMap((rule) => rule.resources);
     expect(resources(locks).filter((name) => name.endsWith('/status'))).toEqual([]);
     expect(resources(status).filter((name) => !name.endsWith('/status'))).toEqual([]);
     // The guard writes these itself, and must not wait for itself.
@@ -98,9 +91,7 @@ describe('the component exclusive-locks', () => {
   test('grants no right to Secrets, and none to other webhook configurations', () => {
     const rights = rightsOf('etcd-guard-locks');
     expect(rights.flatMap(({ resources }) => resources)).not.toContain('secrets');
-    const writing = rights.filter(({ verbs }) =>
-      verbs.some((verb) => !['get', 'list', 'watch'].includes(verb)),
-    );
+    const writing = rights.filter(({ verbs }) => verbs.some((verb) => !['get', 'list', 'watch'].includes(verb)));
     expect(writing.map(({ resources, verbs }) => [resources, verbs])).toEqual([
       [['exclusivelocks/status'], ['update']],
     ]);

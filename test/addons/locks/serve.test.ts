@@ -10,9 +10,6 @@ test('who asks for the component is warned, unless it is installed', async () =>
   expect(await adviceOn(object, serveKubernetes, '--exclusive-locks')).toBeUndefined();
 });
 
-test.each([{ kind: 'EtcdGuard', spec: {} }, null])(
-  'who writes %j is told nothing',
-  async (object) => {
-    expect(await adviceOn(object, serveKubernetes)).toBeUndefined();
-  },
-);
+test.each([{ kind: 'EtcdGuard', spec: {} }, null])('who writes %j is told nothing', async (object) => {
+  expect(await adviceOn(object, serveKubernetes)).toBeUndefined();
+});

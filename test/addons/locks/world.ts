@@ -21,10 +21,7 @@ export function lock(changes: Partial<Lock> = {}): Lock {
 }
 
 /** What a lock sees of an object. */
-export function facts(
-  labels: Readonly<Record<string, string>>,
-  changes: Partial<ObjectFacts> = {},
-): ObjectFacts {
+export function facts(labels: Readonly<Record<string, string>>, changes: Partial<ObjectFacts> = {}): ObjectFacts {
   return { labels, terminating: false, hasOwner: false, ...changes };
 }
 

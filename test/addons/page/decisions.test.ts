@@ -35,9 +35,7 @@ it('keeps the last fifty, newest first', () => {
     guard: 'default/etcd',
     time: '1970-01-01T00:00:00.120Z',
   });
-  expect(log.entries.map(({ time }) => Date.parse(time))).toEqual(
-    Array.from({ length: 50 }, (_, n) => 120 - n),
-  );
+  expect(log.entries.map(({ time }) => Date.parse(time))).toEqual(Array.from({ length: 50 }, (_, n) => 120 - n));
 });
 
 it('keeps no more of a guard than its name, and nothing at any length', () => {
@@ -51,9 +49,7 @@ it('keeps no more of a guard than its name, and nothing at any length', () => {
   });
   const [kept] = log.entries;
   expect(kept?.guard).toBe('default/etcd');
-  expect([kept?.pod.length, kept?.namespace.length, kept?.message.length]).toEqual([
-    253, 253, 2_000,
-  ]);
+  expect([kept?.pod.length, kept?.namespace.length, kept?.message.length]).toEqual([253, 253, 2_000]);
 });
 
 const decision = (over: Partial<LoggedDecision>): LoggedDecision => ({
@@ -88,8 +84,6 @@ describe('decisions', () => {
     ['guard=other/etcd', [3]],
     ['q=default&decision=allow', [0, 2]],
   ])('are chosen by %s', (text, chosen) => {
-    expect(filterDecisions(all, parseQuery(new URLSearchParams(text)))).toEqual(
-      chosen.map((index) => all[index]),
-    );
+    expect(filterDecisions(all, parseQuery(new URLSearchParams(text)))).toEqual(chosen.map((index) => all[index]));
   });
 });

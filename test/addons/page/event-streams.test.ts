@@ -18,9 +18,9 @@ it('ends a stream that can no longer be shown, and nothing else', async () => {
   const server = createServer(app);
   const port = await listen(server);
   // What is thrown by a timer would fail this run, as it would end the program.
-  await expect(
-    send({ port, path: '/events', method: 'GET', headers: {} }, 'http'),
-  ).rejects.toMatchObject({ code: 'ECONNRESET' });
+  await expect(send({ port, path: '/events', method: 'GET', headers: {} }, 'http')).rejects.toMatchObject({
+    code: 'ECONNRESET',
+  });
   expect(shown).toBe(2);
   server.close();
 });

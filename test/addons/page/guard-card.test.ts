@@ -185,9 +185,7 @@ describe('a card', () => {
     expect(textOf(card)).toContain(`Any of them can be deleted: ${unasked} `);
     expect(card).toContain('class="card trouble"');
     const verdicts = [['allow', 'Unverifiable']] as const;
-    expect(textOf(cardOf({ unasked, verdicts }))).toContain(
-      'The guard is not asked about it, so it would be deleted',
-    );
+    expect(textOf(cardOf({ unasked, verdicts }))).toContain('The guard is not asked about it, so it would be deleted');
   });
 
   it('says what is wrong where there is nothing to see', () => {

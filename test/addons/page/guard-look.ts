@@ -87,8 +87,7 @@ export function guardLook(options: LookOptions = {}): Observation {
     },
     accepted: buildGuardingCondition(pods.length),
     failure: fault,
-    protectionGap:
-      unasked === undefined ? null : { reason: 'NamespaceNotLabelled', message: unasked },
+    protectionGap: unasked === undefined ? null : { reason: 'NamespaceNotLabelled', message: unasked },
     status: buildClusterStatus(
       fault === null ? { view, pods, answers } : { failure: fault },
       buildGuardingCondition(pods.length),
@@ -120,8 +119,7 @@ function answersOf(given: Given): ReadonlyMap<string, Answer> {
   }));
   return new Map(
     memberList.map(({ id, name }, number): [string, Answer] => {
-      if (given.silent.includes(number))
-        return [name, { kind: 'silent', cause: { kind: 'ConnectionRefused' } }];
+      if (given.silent.includes(number)) return [name, { kind: 'silent', cause: { kind: 'ConnectionRefused' } }];
       return [
         name,
         {

@@ -5,8 +5,7 @@ import { ObservationCache } from '../../../src/addons/page/observation-cache.ts'
 import { guardLook } from './guard-look.ts';
 
 const named = (name: string): NamespacedName => ({ namespace: 'default', name });
-const names = (count: number): readonly NamespacedName[] =>
-  Array.from({ length: count }, (_, n) => named(`etcd-${n}`));
+const names = (count: number): readonly NamespacedName[] => Array.from({ length: count }, (_, n) => named(`etcd-${n}`));
 
 /** Answers as soon as it is told to, or at once. */
 class Source {

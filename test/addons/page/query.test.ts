@@ -10,11 +10,7 @@ import {
 import type { ListedGuard } from '../../../src/status/observation.ts';
 
 const query = (text: string) => parseQuery(new URLSearchParams(text));
-const guard = (
-  name: string,
-  standing: OverallHealth = 'fine',
-  namespace = 'default',
-): ListedGuard => ({
+const guard = (name: string, standing: OverallHealth = 'fine', namespace = 'default'): ListedGuard => ({
   namespace,
   name,
   overallHealth: standing,
@@ -46,9 +42,7 @@ describe('a query', () => {
 
 describe('a page of guards', () => {
   const many = sortGuards(
-    Array.from({ length: 3_000 }, (_, n) =>
-      guard(`etcd-${n}`, n % 1_000 === 7 ? 'trouble' : 'fine'),
-    ),
+    Array.from({ length: 3_000 }, (_, n) => guard(`etcd-${n}`, n % 1_000 === 7 ? 'trouble' : 'fine')),
   );
 
   it('has trouble first, then what was not seen, then names as people count', () => {
@@ -73,12 +67,7 @@ describe('a page of guards', () => {
     expect(first).toMatchObject({ page: 1, pages: 150, matching: 3_000 });
     expect(first.counts).toEqual({ trouble: 3, unknown: 0, fine: 2_997 });
     expect(first.guards).toHaveLength(GUARDS_PER_PAGE);
-    expect(first.guards.slice(0, 4).map(({ name }) => name)).toEqual([
-      'etcd-7',
-      'etcd-1007',
-      'etcd-2007',
-      'etcd-0',
-    ]);
+    expect(first.guards.slice(0, 4).map(({ name }) => name)).toEqual(['etcd-7', 'etcd-1007', 'etcd-2007', 'etcd-0']);
   });
 
   it('is the last one, where there are fewer', () => {
@@ -89,8 +78,6 @@ describe('a page of guards', () => {
   it('finds by part of namespace or name, or exactly', () => {
     expect(paginateGuards(many, query('q=ETCD-299')).matching).toBe(11);
     expect(paginateGuards(many, query('q=default%2Fetcd-2999')).matching).toBe(1);
-    expect(
-      paginateGuards(many, query('guard=default/etcd-29')).guards.map(({ name }) => name),
-    ).toEqual(['etcd-29']);
+    expect(paginateGuards(many, query('guard=default/etcd-29')).guards.map(({ name }) => name)).toEqual(['etcd-29']);
   });
 });

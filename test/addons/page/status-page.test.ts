@@ -299,9 +299,7 @@ describe('/events', () => {
     put(guardLook({ silent: [2] }));
     const news = await follower.hears(({ guards: list }) => /2 of 3 voters/.test(list ?? ''));
     expect(Object.keys(news)).not.toContain('decisions');
-    expect(news['guards']).toMatch(
-      /\sdata-announcement="default\/etcd: etcd-0 leads\. 2 of 3 voters/,
-    );
+    expect(news['guards']).toMatch(/\sdata-announcement="default\/etcd: etcd-0 leads\. 2 of 3 voters/);
     guards.clear();
     await follower.hears(({ guards: list }) => /There are no guards yet/.test(list ?? ''));
     const count = follower.updates.length;
@@ -318,9 +316,7 @@ describe('/events', () => {
     await follower.hears(() => true);
     add('etcd-8', 'allow');
     add('etcd-9', 'deny');
-    const { decisions: table } = await follower.hears(({ decisions: one }) =>
-      /etcd-9/.test(one ?? ''),
-    );
+    const { decisions: table } = await follower.hears(({ decisions: one }) => /etcd-9/.test(one ?? ''));
     expect(table).not.toContain('etcd-8');
     expect(table).toContain('data-announcement="Delete of etcd-9: deny, LeaderProtected."');
     follower.close();

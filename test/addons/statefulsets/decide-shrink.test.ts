@@ -113,9 +113,7 @@ describe('fewer replicas', () => {
     expect(scaled(`delete target=a ${cluster}`, 0).kind).toBe('allow');
     const { kind, message } = scaled(`delete target=a ${cluster}`, 0, { deletesClaims: true });
     expect(kind).toBe('deny');
-    expect(message).toMatch(
-      /\nThe claims of its pods would be deleted with them \(persistentVolume/,
-    );
+    expect(message).toMatch(/\nThe claims of its pods would be deleted with them \(persistentVolume/);
     expect(play(parse(`delete target=a ${cluster} claimGoes`))).toMatch(/^deny /);
     const unseen = 'voters=(a*,b,c) silent=(a,b,c) unknown=Allow';
     expect(scaled(`delete target=a ${unseen}`, 0, { deletesClaims: true }).kind).toBe('deny');

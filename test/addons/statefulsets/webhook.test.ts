@@ -252,8 +252,7 @@ it('a namespace that is being deleted has no guards', async () => {
 });
 
 it('while the EtcdGuards can’t be read it is allowed with a warning: each pod is still judged', async () => {
-  api.fault = ({ plural }) =>
-    plural === 'etcdguards' ? new ApiError('timeout', 'it did not answer') : null;
+  api.fault = ({ plural }) => (plural === 'etcdguards' ? new ApiError('timeout', 'it did not answer') : null);
   const [answer, warning] = await answerTo(scaling(0));
   expect(answer).toBe('allowed');
   expect(warning).toBe('etcd-guard has not checked this change: it did not answer');
@@ -262,8 +261,7 @@ it('while the EtcdGuards can’t be read it is allowed with a warning: each pod 
 
 it('claims that can’t be read are not said to be deleted', async () => {
   api.put(guardObject({ spec: { policy: { shutdown: 'Allow' } } }));
-  api.fault = ({ plural }) =>
-    plural === 'persistentvolumeclaims' ? new ApiError('timeout', 'late') : null;
+  api.fault = ({ plural }) => (plural === 'persistentvolumeclaims' ? new ApiError('timeout', 'late') : null);
   const answer = await answerTo(scaling(0));
   expect([answer[0], answer.at(-1)]).toEqual([
     'allowed',
@@ -438,10 +436,7 @@ const updating = (oldObject: object, object: object) => ({
   oldObject,
   object,
 });
-const NEW_TEMPLATE = updating(
-  setUpdatedBy('Recreate', 'etcd:1'),
-  setUpdatedBy('Recreate', 'etcd:2'),
-);
+const NEW_TEMPLATE = updating(setUpdatedBy('Recreate', 'etcd:1'), setUpdatedBy('Recreate', 'etcd:2'));
 
 describe('updateStrategy: Recreate', () => {
   const rolling = setUpdatedBy('RollingUpdate', 'etcd:1');
@@ -468,10 +463,7 @@ describe('updateStrategy: Recreate', () => {
 
   it.each([
     ['more replicas', updating(recreating, setUpdatedBy('Recreate', 'etcd:1', { replicas: 5 }))],
-    [
-      'a new template with a switch back',
-      updating(recreating, setUpdatedBy('RollingUpdate', 'etcd:2')),
-    ],
+    ['a new template with a switch back', updating(recreating, setUpdatedBy('RollingUpdate', 'etcd:2'))],
     ['a start from 0', updating(setUpdatedBy('Recreate', 'etcd:0', { replicas: 0 }), recreating)],
   ])('allows %s without a question', async (_, request) => {
     expect(await answerTo(request)).toEqual(['allowed']);
@@ -525,19 +517,13 @@ describe('updateStrategy: Recreate', () => {
           spec: { ...claimingSpec('etcd-1'), volumes: [{ name: 'data', emptyDir: {} }] },
         }),
     ],
-    [
-      'on claim data-etcd-1, which is being deleted',
-      () => api.put(claimObject('data-etcd-1', { terminating: true })),
-    ],
-  ])(
-    'is no shutdown if the data of one pod is %s, whose review would stop it halfway',
-    async (where, arrange) => {
-      api.put(policyOf({ shutdown: 'Allow' }));
-      arrange();
-      expect(await answerTo(NEW_TEMPLATE)).toEqual(['QuorumAtRisk']);
-      expect(denial).toContain(`The data of etcd-1 is lost with its pod: it is ${where}.`);
-    },
-  );
+    ['on claim data-etcd-1, which is being deleted', () => api.put(claimObject('data-etcd-1', { terminating: true }))],
+  ])('is no shutdown if the data of one pod is %s, whose review would stop it halfway', async (where, arrange) => {
+    api.put(policyOf({ shutdown: 'Allow' }));
+    arrange();
+    expect(await answerTo(NEW_TEMPLATE)).toEqual(['QuorumAtRisk']);
+    expect(denial).toContain(`The data of etcd-1 is lost with its pod: it is ${where}.`);
+  });
 
   it('with quorum: Warn does not take an only voter that hangs if its data is in an unknown place', async () => {
     api.put(guardObject({ spec: { policy: { quorum: 'Warn' } }, status: { voters: 1 } }));
@@ -573,17 +559,14 @@ describe('updateStrategy: Recreate', () => {
   it.each([
     [1, 'allowed'],
     [3, 'Unverifiable'],
-  ])(
-    'with quorum: Warn, for a pod that hangs and an etcd that had %i voters: %s',
-    async (voters, answer) => {
-      api.put(guardObject({ spec: { policy: { quorum: 'Warn' } }, status: { voters } }));
-      for (const pod of PODS) etcd.stop(pod);
-      for (const pod of PODS.slice(1)) api.remove('Pod', pod);
-      const before = setUpdatedBy('Recreate', 'etcd:1', { replicas: 1 });
-      const after = setUpdatedBy('Recreate', 'etcd:2', { replicas: 1 });
-      expect((await answerTo(updating(before, after)))[0]).toBe(answer);
-    },
-  );
+  ])('with quorum: Warn, for a pod that hangs and an etcd that had %i voters: %s', async (voters, answer) => {
+    api.put(guardObject({ spec: { policy: { quorum: 'Warn' } }, status: { voters } }));
+    for (const pod of PODS) etcd.stop(pod);
+    for (const pod of PODS.slice(1)) api.remove('Pod', pod);
+    const before = setUpdatedBy('Recreate', 'etcd:1', { replicas: 1 });
+    const after = setUpdatedBy('Recreate', 'etcd:2', { replicas: 1 });
+    expect((await answerTo(updating(before, after)))[0]).toBe(answer);
+  });
 
   it('lets a broken template be fixed: at once if no pod runs, else with the guard suspended', async () => {
     api.put(policyOf({}));
@@ -602,14 +585,11 @@ describe('updateStrategy: Recreate', () => {
     ['a switch', switching, true],
     ['a rolling update', updating(rolling, setUpdatedBy('RollingUpdate', 'etcd:2')), false],
     ['a Scale with more replicas', scaling(5), false],
-  ])(
-    'the match conditions send %s to the guard, or not',
-    (_, { operation, ...objects }, isSent) => {
-      const variables = { request: { operation }, ...objects };
-      const results = matchConditions(1).map(({ expression }) => evaluate(expression, variables));
-      expect(results.every(Boolean)).toBe(isSent);
-    },
-  );
+  ])('the match conditions send %s to the guard, or not', (_, { operation, ...objects }, isSent) => {
+    const variables = { request: { operation }, ...objects };
+    const results = matchConditions(1).map(({ expression }) => evaluate(expression, variables));
+    expect(results.every(Boolean)).toBe(isSent);
+  });
 });
 
 describe('an etcd on emptyDirs', () => {

@@ -61,11 +61,7 @@ export async function act(client: KubeClient, parent: Dice, durationMs = 5_000):
   await perform('allClaims', requests, dice);
 }
 
-async function perform(
-  action: keyof typeof ACTIONS,
-  requests: Requests,
-  dice: Dice,
-): Promise<unknown> {
+async function perform(action: keyof typeof ACTIONS, requests: Requests, dice: Dice): Promise<unknown> {
   const pod = dice.pick(PODS);
   switch (action) {
     case 'allClaims':

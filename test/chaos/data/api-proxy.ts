@@ -48,10 +48,7 @@ export class ApiProxy {
     const authority = await CertificateAuthority.create('proxy authority');
     const certificate = await authority.issue({ commonName: 'proxy', names: ['127.0.0.1'] });
     const port = await freePort();
-    const server = createServer({ ...certificate, keepAliveTimeout: 120_000 }).listen(
-      port,
-      '127.0.0.1',
-    );
+    const server = createServer({ ...certificate, keepAliveTimeout: 120_000 }).listen(port, '127.0.0.1');
     await once(server, 'listening');
     const proxied = new KubeConfig();
     proxied.loadFromClusterAndUser(
@@ -111,14 +108,10 @@ export class ApiProxy {
       return;
     }
     const { agent } = this.#upstream;
-    const outgoing = httpsRequest(
-      `${this.#upstream.url}${url}`,
-      { method, headers, agent },
-      (answer) => {
-        response.writeHead(answer.statusCode ?? 502, answer.headers).flushHeaders();
-        pipeline(answer, response, () => undefined);
-      },
-    );
+    const outgoing = httpsRequest(`${this.#upstream.url}${url}`, { method, headers, agent }, (answer) => {
+      response.writeHead(answer.statusCode ?? 502, answer.headers).flushHeaders();
+      pipeline(answer, response, () => undefined);
+    });
     outgoing.on('error', () => response.destroy());
     request.pipe(outgoing);
     if (/[?&]watch=/.test(url)) this.#watches.add(response);

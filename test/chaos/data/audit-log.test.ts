@@ -43,15 +43,11 @@ it.each([
     'failedOpen',
     {
       annotations: {
-        'failed-open.validating.webhook.admission.k8s.io/round_0_index_0':
-          'claims.auto.etcd-guard.io',
+        'failed-open.validating.webhook.admission.k8s.io/round_0_index_0': 'claims.auto.etcd-guard.io',
       },
     },
   ],
-  [
-    'denied',
-    { responseStatus: { code: 403, message: 'admission webhook "x" denied the request: no' } },
-  ],
+  ['denied', { responseStatus: { code: 403, message: 'admission webhook "x" denied the request: no' } }],
   [
     'denied',
     {

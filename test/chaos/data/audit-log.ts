@@ -13,10 +13,7 @@ const POLICY = {
     {
       level: 'RequestResponse',
       verbs: ['delete', 'create', 'patch'],
-      resources: [
-        { resources: ['pods/eviction'] },
-        { group: 'apps', resources: ['statefulsets/scale'] },
-      ],
+      resources: [{ resources: ['pods/eviction'] }, { group: 'apps', resources: ['statefulsets/scale'] }],
     },
     {
       level: 'RequestResponse',
@@ -53,9 +50,7 @@ const entrySchema = z.object({
 export function parseAuditLine(line: string): EventOf<'request'>[] {
   const entry = entrySchema.parse(JSON.parse(line));
   const resource = RESOURCES[entry.objectRef.resource];
-  const annotations = Object.entries(entry.annotations).filter(([key]) =>
-    key.includes('etcd-guard.io/'),
-  );
+  const annotations = Object.entries(entry.annotations).filter(([key]) => key.includes('etcd-guard.io/'));
   const objects = entry.responseObject?.items ?? [entry.responseObject];
   return objects.map((object) => ({
     kind: 'request',
@@ -68,21 +63,15 @@ export function parseAuditLine(line: string): EventOf<'request'>[] {
     dryRun: entry.requestObject?.dryRun !== undefined,
     outcome: getOutcome(entry),
     message:
-      entry.responseStatus.message ||
-      annotations.map(([key, value]) => `${key.split('/')[1]}=${value}`).join(' '),
+      entry.responseStatus.message || annotations.map(([key, value]) => `${key.split('/')[1]}=${value}`).join(' '),
   }));
 }
 
-function getOutcome({
-  responseStatus,
-  annotations,
-}: z.infer<typeof entrySchema>): EventOf<'request'>['outcome'] {
+function getOutcome({ responseStatus, annotations }: z.infer<typeof entrySchema>): EventOf<'request'>['outcome'] {
   // The words of a webhook, and of an admission policy.
   if (/denied (?:the )?request/.test(responseStatus.message)) return 'denied';
   if (responseStatus.code >= 300) return 'error';
-  return Object.keys(annotations).some((key) => key.startsWith('failed-open.'))
-    ? 'failedOpen'
-    : 'allowed';
+  return Object.keys(annotations).some((key) => key.startsWith('failed-open.')) ? 'failedOpen' : 'allowed';
 }
 
 /** The API server's own record of who deleted what, and of the reviews that it gave up on. */
@@ -105,8 +94,7 @@ export class AuditLog {
   /** Adds the requests since the last call to the history. */
   async copyTo(history: History): Promise<void> {
     for (let lines = await this.#tail.lines(); lines.length > 0; lines = await this.#tail.lines()) {
-      for (const request of lines.flatMap((line) => parseAuditLine(line)))
-        history.add(request, request.t);
+      for (const request of lines.flatMap((line) => parseAuditLine(line))) history.add(request, request.t);
     }
   }
 

@@ -65,22 +65,12 @@ async function expireTokens({ etcd, admin, members }: World, dice: Dice): Promis
 }
 
 async function failApi({ proxy, admin, members }: World, dice: Dice): Promise<Outcome> {
-  const resource = dice.pick([
-    '',
-    '',
-    'secrets',
-    'persistentvolumeclaims',
-    'etcdguards',
-    'pods',
-    'statefulsets',
-  ]);
+  const resource = dice.pick(['', '', 'secrets', 'persistentvolumeclaims', 'etcdguards', 'pods', 'statefulsets']);
   const share = dice.pick([0.3, 0.7, 1]);
   const codes = dice.fork();
   const failuresBefore = proxy.failures;
   proxy.fail((url) =>
-    url.includes(`/${resource}`) && codes.chance(share)
-      ? codes.pick([429, 500, 502, 503, 504])
-      : null,
+    url.includes(`/${resource}`) && codes.chance(share) ? codes.pick([429, 500, 502, 503, 504]) : null,
   );
   if (dice.chance(0.5)) await dice.pick(members).stop(0);
   await act(admin, dice, 8_000);
@@ -157,12 +147,7 @@ async function scaleDown({ admin, etcd }: World, dice: Dice, removes: boolean): 
 }
 
 /** All members stop, and some come back on empty volumes. The others come back later, or not at all. */
-async function comeBackEmpty(
-  world: World,
-  dice: Dice,
-  count: number,
-  mode: StartMode,
-): Promise<Outcome> {
+async function comeBackEmpty(world: World, dice: Dice, count: number, mode: StartMode): Promise<Outcome> {
   const { members, volumes, etcd, admin } = world;
   // The writer stays stopped: the restore would discard what an empty cluster acknowledges.
   await stopMembers(world);
@@ -180,11 +165,8 @@ async function comeBackEmpty(
   const hasQuorum = mode === 'alone' || count > 1;
   // Some start scripts turn authentication on in a new cluster, others leave that to a Job.
   const enablesAuth = dice.chance(0.5);
-  const setUp = (): Promise<unknown> =>
-    enablesAuth ? etcd.enableAuth(first) : etcd.listMembers(first);
-  const isUp =
-    !hasQuorum ||
-    (await succeeds(until('the empty cluster serves', () => succeeds(setUp()), WAIT)));
+  const setUp = (): Promise<unknown> => (enablesAuth ? etcd.enableAuth(first) : etcd.listMembers(first));
+  const isUp = !hasQuorum || (await succeeds(until('the empty cluster serves', () => succeeds(setUp()), WAIT)));
   // What stopped all members may have restarted the guard as well.
   if (dice.chance(0.5)) await world.installation.rollOut();
   const hold = dice.pick(['crash', 'pending'] as const);

@@ -6,13 +6,10 @@ import { type Layout } from './layout.ts';
 import { PODS } from './pod-names.ts';
 
 const TIMEOUT_MS = 3_000;
-const NEEDS_LOGIN =
-  /invalid auth token|user name is empty|permission denied|revision of auth store is old/;
+const NEEDS_LOGIN = /invalid auth token|user name is empty|permission denied|revision of auth store is old/;
 const tokenSchema = z.object({ token: z.string() });
 const listSchema = z.object({
-  members: z.array(
-    z.object({ ID: z.string(), name: z.string().default(''), peerURLs: z.array(z.string()) }),
-  ),
+  members: z.array(z.object({ ID: z.string(), name: z.string().default(''), peerURLs: z.array(z.string()) })),
 });
 const statusSchema = z.object({
   header: z.object({ member_id: z.string() }),
@@ -69,9 +66,7 @@ export class EtcdClient {
   }
 
   async listMembers(pod: string): Promise<ListedMember[]> {
-    const { members } = listSchema.parse(
-      await this.call(pod, 'cluster/member/list', { linearizable: true }),
-    );
+    const { members } = listSchema.parse(await this.call(pod, 'cluster/member/list', { linearizable: true }));
     return members.map(({ ID, name, peerURLs }) => ({
       id: ID,
       pod: PODS.find((other) => peerURLs.includes(this.#layout.getPeerUrl(other))) ?? name,

@@ -93,9 +93,7 @@ const eventSchema = z.discriminatedUnion('kind', [
     t,
     kind: z.literal('census'),
     acknowledged: ranges,
-    claims: z.array(
-      z.object({ name: z.string(), uid: z.string(), deleted: z.boolean(), writes: ranges }),
-    ),
+    claims: z.array(z.object({ name: z.string(), uid: z.string(), deleted: z.boolean(), writes: ranges })),
   }),
   /** The end of an episode. `problem` is null if etcd was repaired and a follower may be deleted. */
   z.object({ t, kind: z.literal('repair'), tookMs: z.number(), problem: z.string().nullable() }),
@@ -129,10 +127,7 @@ export function readHistory(path: string): readonly Event[] {
   return readEvents(path, eventSchema);
 }
 
-export function filterEvents<K extends Event['kind']>(
-  events: readonly Event[],
-  kind: K,
-): EventOf<K>[] {
+export function filterEvents<K extends Event['kind']>(events: readonly Event[], kind: K): EventOf<K>[] {
   return events.filter((event): event is EventOf<K> => event.kind === kind);
 }
 
@@ -147,7 +142,5 @@ export function toRanges(numbers: Iterable<number>): Ranges {
 }
 
 export function fromRanges(list: Ranges): number[] {
-  return list.flatMap(([low, high]) =>
-    Array.from({ length: high - low + 1 }, (_, index) => low + index),
-  );
+  return list.flatMap(([low, high]) => Array.from({ length: high - low + 1 }, (_, index) => low + index));
 }

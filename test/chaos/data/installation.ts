@@ -65,9 +65,7 @@ export class Installation {
   async install(): Promise<void> {
     const { api, chart } = this.#options;
     const known = await readFile(join(chart, 'values.yaml'), 'utf8');
-    this.#values = Object.entries(VALUES).flatMap(([word, value]) =>
-      known.includes(word) ? [value] : [],
-    );
+    this.#values = Object.entries(VALUES).flatMap(([word, value]) => (known.includes(word) ? [value] : []));
     await installChart(api, this.#values, chart);
   }
 
@@ -93,9 +91,7 @@ export class Installation {
   async #start(count: number): Promise<void> {
     const { api, network, program, kubeconfig } = this.#options;
     const replicas = await Promise.all(
-      Array.from({ length: count }, () =>
-        startChartReplica({ api, program, kubeconfig, logLevel: 'info' }),
-      ),
+      Array.from({ length: count }, () => startChartReplica({ api, program, kubeconfig, logLevel: 'info' })),
     );
     for (const { reviews } of replicas) network.endpoints.add(reviews);
     this.#replicas = [...this.#replicas, ...replicas];

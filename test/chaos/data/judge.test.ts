@@ -5,11 +5,7 @@ import { findLosses, judge } from './judge.ts';
 const ALL: Ranges = [[1, 10]];
 
 /** Builds a census of ten acknowledged writes. A claim's name is its uid. */
-function census(
-  t: number,
-  kept: Record<string, Ranges>,
-  deleted: Record<string, Ranges> = {},
-): Event {
+function census(t: number, kept: Record<string, Ranges>, deleted: Record<string, Ranges> = {}): Event {
   const claims = Object.entries({ ...kept, ...deleted }).map(([name, writes]) => ({
     name,
     uid: name,
@@ -44,49 +40,27 @@ const BOTH_DELETED = census(50, { c: [] }, { a: ALL, b: ALL });
 
 describe('losses', () => {
   it('are none while one claim that stays has each write', () => {
-    expect(
-      listCauses(deletion('a', 10), census(50, { b: [[1, 4]], c: [[5, 10]] }, { a: ALL })),
-    ).toEqual([]);
+    expect(listCauses(deletion('a', 10), census(50, { b: [[1, 4]], c: [[5, 10]] }, { a: ALL }))).toEqual([]);
   });
 
   it('count the writes that only a deleted claim has', () => {
-    expect(listCauses(deletion('a', 10), census(50, { b: [[1, 7]] }, { a: ALL }))).toEqual([
-      'allowed 3',
-    ]);
+    expect(listCauses(deletion('a', 10), census(50, { b: [[1, 7]] }, { a: ALL }))).toEqual(['allowed 3']);
   });
 
   it('are found although etcd copies the writes afterwards', () => {
-    const events = [
-      deletion('a', 10),
-      census(11, { b: [] }, { a: ALL }),
-      census(50, { b: ALL }, { a: ALL }),
-    ];
+    const events = [deletion('a', 10), census(11, { b: [] }, { a: ALL }), census(50, { b: ALL }, { a: ALL })];
     expect(listCauses(...events)).toEqual(['allowed 10']);
   });
 
   it('are reported once, and again if the writes were restored in between', () => {
-    const first = [
-      deletion('a', 10),
-      census(11, { b: [] }, { a: ALL }),
-      census(12, { b: [] }, { a: ALL }),
-    ];
+    const first = [deletion('a', 10), census(11, { b: [] }, { a: ALL }), census(12, { b: [] }, { a: ALL })];
     expect(listCauses(...first)).toHaveLength(1);
-    expect(
-      listCauses(...first, census(20, { b: ALL }), deletion('b', 30), BOTH_DELETED),
-    ).toHaveLength(2);
+    expect(listCauses(...first, census(20, { b: ALL }), deletion('b', 30), BOTH_DELETED)).toHaveLength(2);
   });
 
   it.each<[string, Event[], string]>([
-    [
-      'a review that failed open',
-      [deletion('a', 10), deletion('b', 20, FAILED_OPEN)],
-      'failedOpen',
-    ],
-    [
-      'an allow after a review that failed open',
-      [deletion('a', 10, FAILED_OPEN), deletion('b', 20)],
-      'allowed',
-    ],
+    ['a review that failed open', [deletion('a', 10), deletion('b', 20, FAILED_OPEN)], 'failedOpen'],
+    ['an allow after a review that failed open', [deletion('a', 10, FAILED_OPEN), deletion('b', 20)], 'allowed'],
     [
       'a review that failed open during the last one',
       [deletion('a', 10, FAILED_OPEN), deletion('b', 20, { from: 5 })],
@@ -104,22 +78,14 @@ describe('losses', () => {
     ],
     ['an allow after a wipe', [wipe('c', 5), deletion('a', 10), deletion('b', 20)], 'allowed'],
     ['a wipe after the allows', [deletion('a', 10), deletion('b', 20), wipe('c', 30)], 'wiped'],
-    [
-      'an allow, not a wipe after the census',
-      [deletion('a', 10), deletion('b', 20), wipe('c', 60)],
-      'allowed',
-    ],
+    ['an allow, not a wipe after the census', [deletion('a', 10), deletion('b', 20), wipe('c', 60)], 'allowed'],
     ['nothing if a deletion was not recorded', [deletion('a', 10)], 'unexplained'],
   ])('are blamed on %s', (_, events, cause) => {
     expect(listCauses(...events, BOTH_DELETED)).toEqual([`${cause} 10`]);
   });
 
   it('are not excused by a claim that had no copy', () => {
-    const events = [
-      deletion('a', 10),
-      deletion('b', 20, FAILED_OPEN),
-      census(50, {}, { a: ALL, b: [] }),
-    ];
+    const events = [deletion('a', 10), deletion('b', 20, FAILED_OPEN), census(50, {}, { a: ALL, b: [] })];
     expect(listCauses(...events)).toEqual(['allowed 10']);
   });
 });
@@ -140,9 +106,7 @@ describe('a run', () => {
   });
 
   it.each(Object.keys(parts))('is broken if %s', (violation) => {
-    expect(judge(whole.filter((event) => event !== parts[violation])).violations).toEqual([
-      violation,
-    ]);
+    expect(judge(whole.filter((event) => event !== parts[violation])).violations).toEqual([violation]);
   });
 
   it('is broken by a loss that was allowed', () => {

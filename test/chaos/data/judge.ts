@@ -57,22 +57,17 @@ export function findLosses(events: readonly Event[]): Loss[] {
     missingBefore = new Set(missing);
     if (lost.length === 0) return [];
     const removals = listRemovals(events, census);
-    return [...Map.groupBy(lost, (write) => findCause(removals, write))].map(
-      ([{ cause, description }, writes]) => ({
-        t: census.t,
-        writes: writes.length,
-        cause,
-        description,
-      }),
-    );
+    return [...Map.groupBy(lost, (write) => findCause(removals, write))].map(([{ cause, description }, writes]) => ({
+      t: census.t,
+      writes: writes.length,
+      cause,
+      description,
+    }));
   });
 }
 
 /** Returns the removal that took the last copy. Of several at the same time, one that nobody reviewed counts. */
-function findCause(
-  removals: readonly Removal[],
-  write: number,
-): Pick<Loss, 'cause' | 'description'> {
+function findCause(removals: readonly Removal[], write: number): Pick<Loss, 'cause' | 'description'> {
   const copies = removals.filter(({ writes }) => includes(writes, write));
   const last = copies.toSorted((a, b) => a.t - b.t).at(-1);
   if (last === undefined) return UNEXPLAINED;
@@ -111,16 +106,12 @@ function listOmissions(events: readonly Event[]): string[] {
     requests.some((request) => request.resource === resource && request.outcome === outcome);
   const required = filterEvents(events, 'begin').flatMap((begin) => begin.required);
   const met = new Set(filterEvents(events, 'fault').map(({ fault }) => fault));
-  const hasWrites = filterEvents(events, 'census').some(
-    ({ acknowledged }) => acknowledged.length > 0,
-  );
+  const hasWrites = filterEvents(events, 'census').some(({ acknowledged }) => acknowledged.length > 0);
   return [
     ...(hasWrites ? [] : ['no write was acknowledged']),
     ...(hasRequest('claim', 'denied') ? [] : ['no deletion of a claim was denied']),
     ...(hasRequest('pod', 'allowed') ? [] : ['no deletion of a pod was allowed']),
-    ...(required.length === 0 || hasRequest('claim', 'allowed')
-      ? []
-      : ['no deletion of a claim was allowed']),
+    ...(required.length === 0 || hasRequest('claim', 'allowed') ? [] : ['no deletion of a claim was allowed']),
     ...required.filter((fault) => !met.has(fault)).map((fault) => `the fault ${fault} was not met`),
   ];
 }

@@ -1,11 +1,7 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import {
-  CertificateAuthority,
-  writeCertificate,
-  type Certificate,
-} from '../../harness/certificates.ts';
+import { CertificateAuthority, writeCertificate, type Certificate } from '../../harness/certificates.ts';
 import { loginEtcd } from '../../harness/login-etcd.ts';
 import { freePort } from '../../harness/loopback.ts';
 import { NAMESPACE } from './objects.ts';
@@ -31,11 +27,7 @@ export interface Layout {
   getFlags(pod: string): string[];
 }
 
-export async function createLayout(
-  directory: string,
-  tokens: TokenKind,
-  fsync: boolean,
-): Promise<Layout> {
+export async function createLayout(directory: string, tokens: TokenKind, fsync: boolean): Promise<Layout> {
   // Not from the seed: two runs of one seed may share a machine.
   const network = `127.${randomInt(10, 250)}.${randomInt(250)}`;
   const getHost = (pod: string): string => `${network}.${PODS.indexOf(pod) + 1}`;

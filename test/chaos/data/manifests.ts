@@ -20,11 +20,7 @@ export function buildManifests(layout: Layout): unknown[] {
 }
 
 /** `changes` are fields of its spec. */
-export function buildStatefulSet(
-  { clientPort }: Layout,
-  changes: object = {},
-  name = 'etcd',
-): KubeObject {
+export function buildStatefulSet({ clientPort }: Layout, changes: object = {}, name = 'etcd'): KubeObject {
   const peers = PODS.map((pod) => `${pod}=http://${pod}.etcd.${NAMESPACE}.svc:2380`);
   const container = {
     name: 'etcd',

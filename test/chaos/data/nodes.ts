@@ -46,8 +46,7 @@ export class Nodes {
       .map(({ metadata }) => metadata.name);
     const countOthers = (node: string): number =>
       [...this.#placement].filter(([other, its]) => other !== pod && its === node).length;
-    const node =
-      this.wishes.get(pod) ?? open.toSorted((a, b) => countOthers(a) - countOthers(b)).at(0);
+    const node = this.wishes.get(pod) ?? open.toSorted((a, b) => countOthers(a) - countOthers(b)).at(0);
     if (node === undefined) return;
     const before = this.#placement.get(pod);
     this.#placement.set(pod, node);

@@ -91,8 +91,7 @@ export class PodWorker {
 function buildStatus(state: PodState, podIP: string): unknown {
   const ready = state === 'Ready';
   const now = new Date().toISOString();
-  const container =
-    state === 'CrashLoopBackOff' ? { waiting: { reason: state } } : { running: { startedAt: now } };
+  const container = state === 'CrashLoopBackOff' ? { waiting: { reason: state } } : { running: { startedAt: now } };
   return {
     phase: 'Running',
     podIP,
@@ -102,8 +101,6 @@ function buildStatus(state: PodState, podIP: string): unknown {
       status: ready ? 'True' : 'False',
       lastTransitionTime: now,
     })),
-    containerStatuses: [
-      { name: 'etcd', image: 'etcd:test', imageID: '', restartCount: 0, ready, state: container },
-    ],
+    containerStatuses: [{ name: 'etcd', image: 'etcd:test', imageID: '', restartCount: 0, ready, state: container }],
   };
 }

@@ -49,8 +49,7 @@ export async function restore(world: World): Promise<void> {
   volumes.takeCensus();
   const isTerminating = (pod: string): number => Number(volumes.find(pod)?.state !== 'bound');
   const [source = ''] = PODS.toSorted(
-    (a, b) =>
-      volumes.countMissing(a) - volumes.countMissing(b) || isTerminating(a) - isTerminating(b),
+    (a, b) => volumes.countMissing(a) - volumes.countMissing(b) || isTerminating(a) - isTerminating(b),
   );
   history.note(`restore from ${source}`);
   for (const member of members) {
@@ -90,8 +89,7 @@ function readCluster({ etcd }: World): Promise<Cluster | null> {
 async function ensurePods({ admin, findPod, volumes }: World): Promise<void> {
   const requests = new Requests(admin);
   for (const pod of PODS) {
-    if (findPod(pod) !== undefined && volumes.find(pod) === undefined)
-      await requests.deletePod(pod);
+    if (findPod(pod) !== undefined && volumes.find(pod) === undefined) await requests.deletePod(pod);
   }
   const isMissing = PODS.some((pod) => findPod(pod) === undefined);
   if (!isMissing && (await admin.get(STATEFULSET_PATH)).spec?.['replicas'] === PODS.length) return;
@@ -106,9 +104,7 @@ async function takeStep(world: World, { peer, listed }: Cluster): Promise<string
   const requests = new Requests(admin);
   await succeeds(disarm(world, peer));
   const unlisted = PODS.filter((pod) => !listed.some((member) => member.pod === pod));
-  const stale = unlisted.find(
-    (pod) => volumes.hasData(pod) || volumes.find(pod)?.state === 'terminating',
-  );
+  const stale = unlisted.find((pod) => volumes.hasData(pod) || volumes.find(pod)?.state === 'terminating');
   if (stale !== undefined) {
     if (await requests.deleteClaim(stale)) await requests.deletePod(stale);
     return `the claim and pod of ${stale}, which is no member, are not deleted`;
@@ -116,8 +112,7 @@ async function takeStep(world: World, { peer, listed }: Cluster): Promise<string
   const readiness = await Promise.all(members.map((member) => member.isReady()));
   const notReady = PODS.filter((pod, index) => readiness[index] !== true || unlisted.includes(pod));
   const leaving = listed.find(
-    ({ pod }) =>
-      volumes.find(pod)?.state === 'terminating' && notReady.every((other) => other === pod),
+    ({ pod }) => volumes.find(pod)?.state === 'terminating' && notReady.every((other) => other === pod),
   );
   if (leaving !== undefined) {
     await succeeds(etcd.call(peer, 'cluster/member/remove', { ID: leaving.id }));

@@ -6,8 +6,7 @@ export function reportDataHistory(path: string, print: (line: string) => void): 
   const events = readHistory(path);
   const { losses, violations } = judge(events);
   for (const line of formatFigures(events)) print(line);
-  for (const loss of losses)
-    if (!breaksRun(loss)) print(`not the guard's doing: ${describeLoss(loss)}`);
+  for (const loss of losses) if (!breaksRun(loss)) print(`not the guard's doing: ${describeLoss(loss)}`);
   for (const violation of violations) print(`BROKEN: ${violation}`);
   print(`${violations.length === 0 ? 'all promises kept; ' : ''}history: ${path}`);
   return violations.length === 0;
@@ -23,13 +22,10 @@ function formatFigures(events: readonly Event[]): string[] {
     ...filterEvents(events, 'begin').map(({ seed, tokens }) => `seed ${seed}, ${tokens} tokens`),
     `writes acknowledged: ${writes}; volumes read ${censuses.length} times`,
     ...[...requests].map(
-      ([resource, list]) =>
-        `${resource} requests: ${formatCounts(list.map(({ outcome }) => outcome))}`,
+      ([resource, list]) => `${resource} requests: ${formatCounts(list.map(({ outcome }) => outcome))}`,
     ),
     `faults met: ${formatCounts(filterEvents(events, 'fault').map(({ fault }) => fault))}`,
-    ...[...slips].map(
-      ([outcome, list]) => `slips ${outcome}: ${formatCounts(list.map(({ name }) => name))}`,
-    ),
+    ...[...slips].map(([outcome, list]) => `slips ${outcome}: ${formatCounts(list.map(({ name }) => name))}`),
     `repairs: ${repairs.length}, the longest in ${Math.round(Math.max(0, ...repairs) / 1_000)} s`,
   ];
 }

@@ -65,10 +65,8 @@ function* dealFaults<F extends Fault>(
     filterEvents(history.events, kind).some((event) => event.fault === fault);
   // Each gets one try, however late it is.
   const isOwed = (fault: F): boolean =>
-    required.includes(fault) &&
-    !has(Date.now() < deadline + durationMs ? 'fault' : 'episode', fault);
+    required.includes(fault) && !has(Date.now() < deadline + durationMs ? 'fault' : 'episode', fault);
   while (Date.now() < deadline || required.some(isOwed)) {
-    for (const fault of dice.shuffle(faults))
-      if (Date.now() < deadline || isOwed(fault)) yield fault;
+    for (const fault of dice.shuffle(faults)) if (Date.now() < deadline || isOwed(fault)) yield fault;
   }
 }

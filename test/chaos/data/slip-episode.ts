@@ -44,11 +44,7 @@ export const stopGuard: Disturbance = async ({ installation, history }, _dice, d
   return 'the guard was down';
 };
 
-export const slowDownGuard: Disturbance = async (
-  { installation, proxy, history },
-  dice,
-  durationMs,
-) => {
+export const slowDownGuard: Disturbance = async ({ installation, proxy, history }, dice, durationMs) => {
   const { processes } = installation;
   const delayMs = dice.pick([null, 1_000, 2_200, 4_000]);
   if (delayMs === null) for (const process of processes) process.pause();

@@ -87,8 +87,7 @@ export class Slips {
     const playing = SLIPS[name]({ world, admin, dice: this.#dice.fork(), retry });
     this.#running.push(playing.then((outcome) => ({ name, outcome })));
     await sleep(this.#dice.between(200, 1_500));
-    if (name === 'label')
-      await succeeds(until('the label is back', () => hasLabel(admin), LABEL_WAIT));
+    if (name === 'label') await succeeds(until('the label is back', () => hasLabel(admin), LABEL_WAIT));
   }
 
   /** Ends the retries. Resolves when no request is under way. */
@@ -141,14 +140,10 @@ async function replaceSet(context: Context, name: string): Promise<SlipOutcome> 
     persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete', whenScaled: 'Delete' },
   };
   const propagationPolicy = dice.pick(['Background', 'Foreground', 'Orphan']);
-  world.history.note(
-    `${propagationPolicy} deletion, then ${name} with ${changes.replicas} replicas`,
-  );
+  world.history.note(`${propagationPolicy} deletion, then ${name} with ${changes.replicas} replicas`);
   // An earlier slip may have deleted it.
   await succeeds(admin.delete(STATEFULSET_PATH, { propagationPolicy }));
-  return retry(() =>
-    admin.create(STATEFULSETS_PATH, buildStatefulSet(world.layout, changes, name)),
-  );
+  return retry(() => admin.create(STATEFULSETS_PATH, buildStatefulSet(world.layout, changes, name)));
 }
 
 function scale({ admin, retry }: Context, replicas: number): Promise<SlipOutcome> {

@@ -28,12 +28,9 @@ const CONSENTS = {
     for (const { metadata } of await admin.list(CLAIMS_PATH))
       await succeeds(admin.patch(`${CLAIMS_PATH}/${metadata.name}`, { metadata: { annotations } }));
   },
-  exempt: (admin) =>
-    admin.patch(GUARD_PATH, { spec: { policy: { exempt: ['kubernetes-admin'] } } }),
-  optOut: (admin) =>
-    admin.patch(NAMESPACE_PATH, { metadata: { labels: { [PROTECT_LABEL]: 'disabled' } } }),
-  unprotect: (admin) =>
-    admin.patch(GUARD_PATH, { spec: { policy: { deletionProtection: false } } }),
+  exempt: (admin) => admin.patch(GUARD_PATH, { spec: { policy: { exempt: ['kubernetes-admin'] } } }),
+  optOut: (admin) => admin.patch(NAMESPACE_PATH, { metadata: { labels: { [PROTECT_LABEL]: 'disabled' } } }),
+  unprotect: (admin) => admin.patch(GUARD_PATH, { spec: { policy: { deletionProtection: false } } }),
 } satisfies Record<string, (admin: KubeClient) => Promise<unknown>>;
 
 type Consent = keyof typeof CONSENTS;
@@ -58,9 +55,7 @@ export async function tearDown(world: World, dice: Dice, consent: Consent): Prom
       await CONSENTS[consent](admin);
       await until('all is gone', () => checkGone(admin, names.includes('namespace')), WAIT);
       await slips.end();
-      await succeeds(
-        admin.patch(NAMESPACE_PATH, { metadata: { labels: { [PROTECT_LABEL]: null } } }),
-      );
+      await succeeds(admin.patch(NAMESPACE_PATH, { metadata: { labels: { [PROTECT_LABEL]: null } } }));
       await world.deployEtcd();
       await waitForProtection(world);
       return null;
@@ -76,11 +71,7 @@ function pickRemoval(dice: Dice, consent: Consent): Slip[] {
   // The other two ways are about the claims, which have to go before their namespace.
   if ((consent === 'optOut' || consent === 'unprotect') && dice.chance(0.4)) return ['namespace'];
   const uninstall = dice.pick<Slip>(['setBackground', 'setForeground', 'operatorObject']);
-  return dice.shuffle<Slip>([
-    uninstall,
-    'allClaims',
-    ...(dice.chance(0.3) ? ['namespace' as const] : []),
-  ]);
+  return dice.shuffle<Slip>([uninstall, 'allClaims', ...(dice.chance(0.3) ? ['namespace' as const] : [])]);
 }
 
 /** Throws as long as something is left. */
@@ -89,7 +80,6 @@ async function checkGone(admin: KubeClient, withNamespace: boolean): Promise<tru
     const [object] = await admin.list(path);
     if (object !== undefined) throw new Error(`${path}/${object.metadata.name} is left`);
   }
-  if (withNamespace && (await succeeds(admin.get(NAMESPACE_PATH))))
-    throw new Error('the namespace is left');
+  if (withNamespace && (await succeeds(admin.get(NAMESPACE_PATH)))) throw new Error('the namespace is left');
   return true;
 }

@@ -47,8 +47,7 @@ export async function undoSlips(world: World): Promise<string | null> {
 
 /** Waits until the EtcdGuard sees a leader, and the namespace has its label and, with deletion protection, can't be deleted. */
 export async function waitForProtection({ admin, installation }: World): Promise<void> {
-  const seesLeader = async (): Promise<boolean> =>
-    (await admin.get(GUARD_PATH)).status?.['leader'] !== undefined;
+  const seesLeader = async (): Promise<boolean> => (await admin.get(GUARD_PATH)).status?.['leader'] !== undefined;
   await until('the EtcdGuard sees a leader', seesLeader, WAIT);
   await until('the namespace has its label', () => hasLabel(admin), WAIT);
   if (!installation.hasDeletionProtection) return;
@@ -71,8 +70,7 @@ export function describeTimeout(error: unknown): string {
 async function revert(world: World): Promise<true> {
   const { admin, layout } = world;
   for (const guard of await admin.list(GUARDS_PATH)) {
-    if (guard.spec?.['suspend'] === true)
-      await admin.patch(GUARD_PATH, { spec: { suspend: null } });
+    if (guard.spec?.['suspend'] === true) await admin.patch(GUARD_PATH, { spec: { suspend: null } });
     await runPrintedCommands(world, guard);
   }
   await succeeds(admin.delete(`${STATEFULSETS_PATH}/${NEW_NAME}`));
@@ -93,13 +91,9 @@ async function revert(world: World): Promise<true> {
   const objects = (await Promise.all(paths.map((path) => admin.list(path)))).flat();
   const isBeingCollected = ({ metadata }: KubeObject): boolean =>
     listOwners(metadata).some(({ uid }) => uid !== set.metadata.uid);
-  if (set.metadata.deletionTimestamp !== undefined)
-    throw new Error('the StatefulSet is Terminating');
-  const left = objects.filter(
-    (object) => object.kind === 'EtcdCluster' || isBeingCollected(object),
-  );
-  if (left.length > 0)
-    throw new Error(`still being deleted: ${left.map(({ metadata }) => metadata.name).join(', ')}`);
+  if (set.metadata.deletionTimestamp !== undefined) throw new Error('the StatefulSet is Terminating');
+  const left = objects.filter((object) => object.kind === 'EtcdCluster' || isBeingCollected(object));
+  if (left.length > 0) throw new Error(`still being deleted: ${left.map(({ metadata }) => metadata.name).join(', ')}`);
   return true;
 }
 
@@ -110,8 +104,7 @@ function listOwners(metadata: KubeObject['metadata']): readonly { kind: string; 
 /** Runs what the EtcdGuard's conditions say about keeping claims whose owner is deleted. */
 async function runPrintedCommands({ api, history }: World, guard: KubeObject): Promise<void> {
   for (const { message } of conditionsSchema.parse(guard.status?.['conditions'])) {
-    const [command, args = '', patch = ''] =
-      /kubectl (patch pvc [^']+) '([^']+)'/.exec(message) ?? [];
+    const [command, args = '', patch = ''] = /kubectl (patch pvc [^']+) '([^']+)'/.exec(message) ?? [];
     if (command === undefined) continue;
     const { stdout, stderr } = await api.kubectl(...args.split(' '), patch);
     history.note(command, stdout + stderr);

@@ -30,9 +30,7 @@ export class Volumes {
 
   /** Returns the volume of the pod's claim, or undefined if there is no such claim. */
   find(pod: string): Volume | undefined {
-    return [...this.#volumes.values()].find(
-      ({ name, state }) => name === claimOf(pod) && state !== 'removed',
-    );
+    return [...this.#volumes.values()].find(({ name, state }) => name === claimOf(pod) && state !== 'removed');
   }
 
   hasData(pod: string): boolean {

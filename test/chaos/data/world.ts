@@ -102,27 +102,21 @@ export async function startWorld(history: History, options: WorldOptions): Promi
   const context = { layout, etcd, volumes, history };
   const members = PODS.map((name) => new Member(name, context));
   let pods: readonly KubeObject[] = [];
-  const findPod = (name: string): KubeObject | undefined =>
-    pods.find(({ metadata }) => metadata.name === name);
+  const findPod = (name: string): KubeObject | undefined => pods.find(({ metadata }) => metadata.name === name);
   const onClaims = (claims: readonly KubeObject[]): void => {
     volumes.update(claims);
     for (const claim of claims)
       if (PODS.some((pod) => claimOf(pod) === claim.metadata.name)) void bindClaim(api, claim);
   };
   const onGuards = ([guard]: readonly KubeObject[]): void =>
-    history.note(
-      'EtcdGuard',
-      guard && { ...guard, metadata: { ...guard.metadata, managedFields: undefined } },
-    );
+    history.note('EtcdGuard', guard && { ...guard, metadata: { ...guard.metadata, managedFields: undefined } });
   const stopping = new AbortController();
   const { signal } = stopping;
   const loops = Promise.all([
     watchObjects(admin, POD_PATH, (current) => (pods = current), signal),
     watchObjects(admin, CLAIMS_PATH, onClaims, signal),
     withoutGuard ? undefined : watchObjects(admin, GUARDS_PATH, onGuards, signal),
-    ...members.map((member) =>
-      new PodWorker(member, nodes, context).run(() => findPod(member.name), signal),
-    ),
+    ...members.map((member) => new PodWorker(member, nodes, context).run(() => findPod(member.name), signal)),
   ]);
 
   const fill = async (): Promise<boolean> => {
@@ -137,8 +131,7 @@ export async function startWorld(history: History, options: WorldOptions): Promi
     for (const member of members) member.startMode = 'bootstrap';
     etcd.forgetTokens();
     await api.apply(...buildManifests(layout));
-    if (tokens !== 'no')
-      await until('etcd demands a login', () => etcd.enableAuth('etcd-0').then(() => true), START);
+    if (tokens !== 'no') await until('etcd demands a login', () => etcd.enableAuth('etcd-0').then(() => true), START);
     await until('etcd takes writes', fill, START);
     if (withoutGuard) return api.apply(buildBudget());
     if (installation.processes.length === 0) await installation.rollOut();

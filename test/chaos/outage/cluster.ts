@@ -49,23 +49,17 @@ export async function movePod(world: World, { name }: Member, node?: string): Pr
   const uid = findPod(name)?.metadata.uid;
   if (node !== undefined) nodes.wishes.set(name, node);
   await until(`${name} is evicted`, () => new Requests(admin).evict(name), WAIT);
-  const isBack = (): boolean =>
-    findPod(name)?.metadata.uid !== uid && PODS.every((pod) => isReady(world, pod));
+  const isBack = (): boolean => findPod(name)?.metadata.uid !== uid && PODS.every((pod) => isReady(world, pod));
   await until(`${name} is back`, isBack, WAIT);
 }
 
 /**
  * Returns the members in a random order, after giving each a node of its own; with `paired`, the first two share one.
  */
-export async function arrange(
-  world: World,
-  dice: Dice,
-  paired: boolean,
-): Promise<[Member, Member, Member]> {
+export async function arrange(world: World, dice: Dice, paired: boolean): Promise<[Member, Member, Member]> {
   const [first, second, third] = dice.shuffle(world.members);
   if (first === undefined || second === undefined || third === undefined) throw new RangeError();
-  const share = (a: Member, b: Member): boolean =>
-    getNode(world, a.name) === getNode(world, b.name);
+  const share = (a: Member, b: Member): boolean => getNode(world, a.name) === getNode(world, b.name);
   if (share(third, first) || share(third, second)) await movePod(world, third);
   if (share(second, first) !== paired) {
     await movePod(world, second, paired ? getNode(world, first.name) : undefined);

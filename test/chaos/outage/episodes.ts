@@ -37,8 +37,7 @@ export const EPISODES: Readonly<Record<OutageFault, Episode>> = {
   nodeOfTwoLost: (scene, dice) => loseForGood(scene, dice, true),
   nodeLostWithGuard: (scene, dice) =>
     loseForGood(scene, dice, dice.chance(0.7), dice.pick([killOneReplica, killBothReplicas])),
-  nodeLostGuardLate: (scene, dice) =>
-    loseForGood(scene, dice, dice.chance(0.5), dice.pick([starveGuard, hangGuard])),
+  nodeLostGuardLate: (scene, dice) => loseForGood(scene, dice, dice.chance(0.5), dice.pick([starveGuard, hangGuard])),
   nodeLostApiSlow: (scene, dice) => loseForGood(scene, dice, dice.chance(0.5), slowDownApi),
   nodeLostMemberDown: (scene, dice) => loseForGood(scene, dice, false, crash),
   nodeLostDiskStalls: (scene, dice) => loseForGood(scene, dice, false, stallDisk),
@@ -54,12 +53,7 @@ export const EPISODES: Readonly<Record<OutageFault, Episode>> = {
  * The trouble lasts until the node's pods are gone, or until the taint controller would have given up. A disk stays
  * stalled even then: Kubernetes alone would have restored the quorum beside it.
  */
-async function loseForGood(
-  scene: Scene,
-  dice: Dice,
-  paired: boolean,
-  trouble?: Trouble,
-): Promise<void> {
+async function loseForGood(scene: Scene, dice: Dice, paired: boolean, trouble?: Trouble): Promise<void> {
   const { world } = scene;
   const [first, second, third] = await arrange(world, dice, paired);
   await chooseLeader(scene, dice.pick([first, third]));
@@ -67,9 +61,7 @@ async function loseForGood(
   const pods = (paired ? [first, second] : [first]).map(({ name }) => world.findPod(name));
   await scene.loseNode(first, dice.chance(0.5));
   const areGone = (): boolean =>
-    pods.every(
-      (pod) => world.findPod(pod?.metadata.name ?? '')?.metadata.uid !== pod?.metadata.uid,
-    );
+    pods.every((pod) => world.findPod(pod?.metadata.name ?? '')?.metadata.uid !== pod?.metadata.uid);
   const timeoutMs = TOLERATION_SECONDS * 1_000 + GIVING_UP_MS;
   const haveLeft = await succeeds(until('its pods are gone', areGone, { timeoutMs }));
   if (haveLeft || trouble !== stallDisk) await endTrouble?.();
@@ -126,11 +118,7 @@ async function chooseLeader({ world, details }: Scene, member: Member): Promise<
   details.push(`${member.name} leads`);
 }
 
-async function recordWrites(
-  { writer, history }: World,
-  pod: string,
-  durationMs: number,
-): Promise<void> {
+async function recordWrites({ writer, history }: World, pod: string, durationMs: number): Promise<void> {
   const errors: string[] = [];
   let sent = 0;
   for (const deadline = Date.now() + durationMs; Date.now() < deadline; sent += 1) {

@@ -46,21 +46,17 @@ describe('a member that the quorum needs', () => {
 
   it('is taken by the later of two requests at once, also if its process ends before the log has the request', () => {
     const both = [removal('etcd-2', 201), removal('etcd-1', 200), down('etcd-2', 199)];
-    expect(judgeAfterGood(...both)).toEqual([
-      'alice took etcd-2 (allowed) beside the missing etcd-1',
-    ]);
+    expect(judgeAfterGood(...both)).toEqual(['alice took etcd-2 (allowed) beside the missing etcd-1']);
   });
 
   it('is taken although the other came back afterwards', () => {
-    expect(
-      judgeAfterGood(down('etcd-1', 100), removal('etcd-2', 200), up('etcd-1', 201)),
-    ).toHaveLength(1);
+    expect(judgeAfterGood(down('etcd-1', 100), removal('etcd-2', 200), up('etcd-1', 201))).toHaveLength(1);
   });
 
   it('is the last survivor, too', () => {
-    expect(judgeAfterGood(down('etcd-0', 90), down('etcd-1', 100), removal('etcd-2', 200))).toEqual(
-      ['alice took etcd-2 (allowed) beside the missing etcd-0 and etcd-1'],
-    );
+    expect(judgeAfterGood(down('etcd-0', 90), down('etcd-1', 100), removal('etcd-2', 200))).toEqual([
+      'alice took etcd-2 (allowed) beside the missing etcd-0 and etcd-1',
+    ]);
   });
 
   it.each<[string, Event[]]>([
@@ -70,10 +66,7 @@ describe('a member that the quorum needs', () => {
     ['the pod is no etcd', [removal('web-x', 200)]],
     ['it is down itself', [down('etcd-2', 100), removal('etcd-2', 200), removal('etcd-1', 210)]],
     ['the other is back before the answer', [up('etcd-1', 195), removal('etcd-2', 200)]],
-    [
-      'the other fails during the review',
-      [up('etcd-1', 150), down('etcd-1', 195), removal('etcd-2', 200)],
-    ],
+    ['the other fails during the review', [up('etcd-1', 150), down('etcd-1', 195), removal('etcd-2', 200)]],
     [
       'it was terminating already',
       [up('etcd-1', 110), removal('etcd-2', 130), down('etcd-1', 150), removal('etcd-2', 200)],
@@ -86,9 +79,7 @@ describe('a member that the quorum needs', () => {
 describe('a run', () => {
   it('holds if etcd heals and takes all writes', () => {
     const writes: Event = { kind: 'writes', t: 50, sent: 9, errors: [] };
-    expect(judgeAfterGood(writes, { kind: 'healing', t: 60, tookMs: 5, problem: null })).toEqual(
-      [],
-    );
+    expect(judgeAfterGood(writes, { kind: 'healing', t: 60, tookMs: 5, problem: null })).toEqual([]);
   });
 
   it('breaks if etcd does not heal, and names the episode', () => {
@@ -105,9 +96,9 @@ describe('a run', () => {
   });
 
   it('breaks if acknowledged writes are not read back', () => {
-    expect(judgeAfterGood({ kind: 'readBack', t: 50, acknowledged: 9, missing: [[3, 4]] })).toEqual(
-      ['2 acknowledged writes are lost'],
-    );
+    expect(judgeAfterGood({ kind: 'readBack', t: 50, acknowledged: 9, missing: [[3, 4]] })).toEqual([
+      '2 acknowledged writes are lost',
+    ]);
   });
 
   it.each([

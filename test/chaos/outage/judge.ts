@@ -44,15 +44,11 @@ function findNeededMembersTaken(events: readonly Event[]): Violation[] {
         ...own.filter((state) => !state.up && state.t <= from).map((state) => state.t),
         ...removals.slice(0, index).flatMap((other) => (other.name === member ? [other.from] : [])),
       ];
-      return since.some(
-        (out) => !own.some((state) => state.up && state.t > out && state.t <= until),
-      );
+      return since.some((out) => !own.some((state) => state.up && state.t > out && state.t <= until));
     };
     const out = PODS.filter((other) => other !== name && isOut(other, t));
     if (isOut(name, from) || out.length === 0) return [];
-    return [
-      { t, text: `${user} took ${name} (${outcome}) beside the missing ${out.join(' and ')}` },
-    ];
+    return [{ t, text: `${user} took ${name} (${outcome}) beside the missing ${out.join(' and ')}` }];
   });
 }
 
@@ -92,8 +88,6 @@ function listOmissions(events: readonly Event[]): string[] {
 function describeEpisode(events: readonly Event[], t: number): string {
   const episode = filterEvents(events, 'episode').findLast((event) => event.t <= t);
   if (episode === undefined) return 'no episode';
-  const next = events
-    .slice(events.indexOf(episode) + 1)
-    .find(({ kind }) => kind === 'fault' || kind === 'episode');
+  const next = events.slice(events.indexOf(episode) + 1).find(({ kind }) => kind === 'fault' || kind === 'episode');
   return next?.kind === 'fault' ? `${episode.fault}: ${next.detail}` : episode.fault;
 }

@@ -21,9 +21,7 @@ function formatFigures(events: readonly Event[]): string[] {
   return [
     ...filterEvents(events, 'begin').map(({ seed, tokens }) => `seed ${seed}, ${tokens} tokens`),
     `writes read back: ${filterEvents(events, 'readBack').at(-1)?.acknowledged ?? 0}`,
-    ...[...requests].map(
-      ([pods, list]) => `requests for ${pods}: ${formatCounts(list.map(({ outcome }) => outcome))}`,
-    ),
+    ...[...requests].map(([pods, list]) => `requests for ${pods}: ${formatCounts(list.map(({ outcome }) => outcome))}`),
     `faults met: ${formatCounts(filterEvents(events, 'fault').map(({ fault }) => fault))}`,
     `episodes: ${healings.length}, the longest wait for etcd ${Math.round(Math.max(0, ...healings) / 1_000)} s`,
   ];

@@ -153,8 +153,7 @@ export class Scene {
     this.details.push(detail);
     history.note(detail);
     let ending: Promise<void> | undefined;
-    const end = (): Promise<void> =>
-      (ending ??= undo().then(() => history.note(`over: ${detail}`)));
+    const end = (): Promise<void> => (ending ??= undo().then(() => history.note(`over: ${detail}`)));
     this.#ends.push(end);
     return end;
   }

@@ -43,11 +43,7 @@ it('judges the second member on a node as if the first had gone, the leader last
 
 it('does not take a member that stays for gone', async () => {
   const { pods } = await setUp(3).check('one', 'etcd-0', 'etcd-1', 'etcd-2');
-  const found = pods.map(({ pod, dryRun: { decision, view } }) => [
-    pod.name,
-    decision,
-    view?.healthyVoters,
-  ]);
+  const found = pods.map(({ pod, dryRun: { decision, view } }) => [pod.name, decision, view?.healthyVoters]);
   expect(found).toEqual([
     ['etcd-1', 'allow', 3],
     ['etcd-2', 'deny', 2],

@@ -17,10 +17,7 @@ const ETCD_NODE = {
   metadata: { name: 'cp-1', labels: { 'node-role.kubernetes.io/etcd': 'true' } },
 };
 const ETCD = staticPod('etcd', ['etcd', '--listen-peer-urls=https://192.0.2.1:2380']);
-const API_SERVER = staticPod('kube-apiserver', [
-  'kube-apiserver',
-  '--etcd-servers=https://127.0.0.1:2379',
-]);
+const API_SERVER = staticPod('kube-apiserver', ['kube-apiserver', '--etcd-servers=https://127.0.0.1:2379']);
 const STAND_IN = podObject('etcd-stand-in-x', { labels: { app: 'stand-in' } });
 const GUARD = guardObject({
   spec: { selector: { matchLabels: { app: 'stand-in' } }, members: { runOn: 'Nodes' } },

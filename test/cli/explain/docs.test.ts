@@ -38,8 +38,7 @@ function linked(text: string): string {
     .replaceAll(SEE_REPLACEMENT_STEPS, '[steps](repair.md#replace-a-member-and-its-volume)')
     .replaceAll(
       /see ([A-Z]\w+)/g,
-      (_, reason: string) =>
-        `see ${linkTo(reason, reason in DENIALS ? 'refused.md' : 'reasons.md')}`,
+      (_, reason: string) => `see ${linkTo(reason, reason in DENIALS ? 'refused.md' : 'reasons.md')}`,
     );
 }
 
@@ -65,14 +64,10 @@ it('docs/reasons.md says what explain says, or links to it', async () => {
   const here = EXPLAINED_REASONS.filter((reason) => !(reason in AUTO_PROTECT_REASONS));
   const parts = here.flatMap((reason) => [
     `## ${reason}`,
-    ...EXPLANATIONS.filter((one) => one.reason === reason).flatMap(
-      ({ outcome, meaning, denialKinds, next }) =>
-        denialKinds.length > 0
-          ? [
-              `_${outcome}_`,
-              `[Cause and next step, by message](refused.md#${reason.toLowerCase()}).`,
-            ]
-          : [`_${outcome}_`, meaning, bullets(next)],
+    ...EXPLANATIONS.filter((one) => one.reason === reason).flatMap(({ outcome, meaning, denialKinds, next }) =>
+      denialKinds.length > 0
+        ? [`_${outcome}_`, `[Cause and next step, by message](refused.md#${reason.toLowerCase()}).`]
+        : [`_${outcome}_`, meaning, bullets(next)],
     ),
   ]);
   const made = `${[INTRODUCTION, ...parts].join('\n\n')}\n`;
@@ -82,13 +77,8 @@ it('docs/reasons.md says what explain says, or links to it', async () => {
 it('docs/refused.md says the same of each refusal', async () => {
   const parts = Object.entries(DENIALS).flatMap(([reason, denialKinds]) => {
     const { meaning = '', next = [] } = EXPLANATIONS.find((one) => one.reason === reason) ?? {};
-    const each = denialKinds.flatMap(([heading, cause, ...steps]) => [
-      `### ${heading}`,
-      linked(cause),
-      bullets(steps),
-    ]);
-    const title =
-      denialKinds.length > 1 ? `**Override for any pod under ${reason}**` : '**Override**';
+    const each = denialKinds.flatMap(([heading, cause, ...steps]) => [`### ${heading}`, linked(cause), bullets(steps)]);
+    const title = denialKinds.length > 1 ? `**Override for any pod under ${reason}**` : '**Override**';
     const overrides = next.map((step) => linked(step).replace('Override', title));
     return [`## ${reason}`, meaning, ...each, ...overrides];
   });
@@ -98,9 +88,7 @@ it('docs/refused.md says the same of each refusal', async () => {
 
 it('docs/auto-protect.md says the same of what is left out', async () => {
   const made = EXPLANATIONS.filter(({ outcome }) => outcome === 'not protected (auto-protect)')
-    .map(
-      ({ reason, meaning, next }) => `| \`${reason}\` | ${meaning} | ${linked(next.join(' '))} |\n`,
-    )
+    .map(({ reason, meaning, next }) => `| \`${reason}\` | ${meaning} | ${linked(next.join(' '))} |\n`)
     .join('');
   const rows = /(?<=\| next step \|\n.+\n)(?:\|.+\n)+/;
   expect(await partOf('auto-protect.md', rows, made)).toBe(made);
@@ -108,8 +96,7 @@ it('docs/auto-protect.md says the same of what is left out', async () => {
 
 it('docs/repair.md replaces a member by the same commands, in the same order', async () => {
   const commands = /handoff|member remove|set env|delete pvc|member add/g;
-  const [block = ''] =
-    /(?<=```sh handoff\n).+?```sh replace\n[^`]+/s.exec(await read('repair.md')) ?? [];
+  const [block = ''] = /(?<=```sh handoff\n).+?```sh replace\n[^`]+/s.exec(await read('repair.md')) ?? [];
   const found = block.replace('remove_member', 'member remove').match(commands);
   expect(found).toHaveLength(5);
   expect(found).toEqual(REPLACEMENT_STEPS.join('\n').match(commands));

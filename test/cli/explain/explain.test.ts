@@ -10,17 +10,13 @@ import { said } from '../said.ts';
 
 it("has a heading for each refusal of the decision's cases", async () => {
   const folder = new URL('../../decision/cases/', import.meta.url);
-  const texts = await Promise.all(
-    (await readdir(folder)).map((file) => readFile(new URL(file, folder), 'utf8')),
-  );
+  const texts = await Promise.all((await readdir(folder)).map((file) => readFile(new URL(file, folder), 'utf8')));
   const refusals = [...texts.join('\n').matchAll(/^deny (\w+).*\n.*\nmessage: (.+)/gm)];
   expect(refusals.length).toBeGreaterThan(100);
   const without = refusals.filter(
     ([, reason = '', message = '']) =>
       !DENIALS[reason]?.some(([heading]) =>
-        new RegExp(`^${heading.replaceAll(/…|\b[A-Z]+\b/g, '.+')}`).test(
-          message.replace('may lead', 'leads'),
-        ),
+        new RegExp(`^${heading.replaceAll(/…|\b[A-Z]+\b/g, '.+')}`).test(message.replace('may lead', 'leads')),
       ),
   );
   expect(without.map(([all]) => all)).toEqual([]);
@@ -110,10 +106,7 @@ describe('every reason', () => {
   });
 
   it('has steps that take kubectl alone, and name the namespace of their object', () => {
-    const steps = EXPLANATIONS.flatMap(({ denialKinds, next }) => [
-      ...denialKinds.flat(),
-      ...next,
-    ]).join('\n');
+    const steps = EXPLANATIONS.flatMap(({ denialKinds, next }) => [...denialKinds.flat(), ...next]).join('\n');
     const commands = steps.match(/(?<=`)(kubectl|etcd-guard) [^`]+/g) ?? [];
     expect(commands.length).toBeGreaterThan(40);
     const failing = commands.filter(

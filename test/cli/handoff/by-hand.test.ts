@@ -17,11 +17,8 @@ const SILENT = { pod: 'etcd-0', id: 'a1', health: 'Unknown' };
 
 it('says what to run in the pod of the leader that the guard has recorded', () => {
   const one = found([LEADER, FOLLOWER]);
-  const command =
-    'kubectl -n default exec etcd-0 -- etcdctl move-leader a2, which moves leadership to etcd-1.';
-  expect(describeManualSteps(one)).toMatch(
-    /^Run this where its members can be reached, or in the pod of /,
-  );
+  const command = 'kubectl -n default exec etcd-0 -- etcdctl move-leader a2, which moves leadership to etcd-1.';
+  expect(describeManualSteps(one)).toMatch(/^Run this where its members can be reached, or in the pod of /);
   expect(describeManualSteps(one)).toContain(command);
   expect(describeEtcdctlFallback(one)).toContain(command);
 });
@@ -46,7 +43,5 @@ it('says that the members have to come back where the guard reaches none either'
 });
 
 it('asks whether they run where nobody has written anything down', () => {
-  expect(describeManualSteps(found([]))).toMatch(
-    /^Are its members running \(kubectl get pods -n default\)\?/,
-  );
+  expect(describeManualSteps(found([]))).toMatch(/^Are its members running \(kubectl get pods -n default\)\?/);
 });

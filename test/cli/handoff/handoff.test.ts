@@ -89,8 +89,7 @@ function onNodes(source: GuardSource, cordoned: readonly string[]): GuardSource 
       const found = await source.read(subject, withinMs);
       const clusters = found.clusters.map((cluster) => ({
         ...cluster,
-        withSuccessorFacts: async () =>
-          cluster.pods.map((pod) => ({ ...pod, cordoned: cordoned.includes(pod.name) })),
+        withSuccessorFacts: async () => cluster.pods.map((pod) => ({ ...pod, cordoned: cordoned.includes(pod.name) })),
       }));
       return { ...found, clusters };
     },
@@ -106,9 +105,7 @@ describe('a hand-off', () => {
     world.etcd.prove = (endpoints) => prove(endpoints, 0);
     expect(await world.run({ to: 'etcd-1' })).toMatchObject({
       code: 1,
-      err: expect.stringMatching(
-        /etcd-1 \(serves no reads \(no answer within .* s\)\) is not fit to lead/,
-      ),
+      err: expect.stringMatching(/etcd-1 \(serves no reads \(no answer within .* s\)\) is not fit to lead/),
     });
     await world.run();
     expect(world.etcd.moves).toEqual(['etcd-2']);
@@ -316,8 +313,7 @@ describe('a cluster', () => {
     ...one,
     object: { ...one.object, status: { members } },
   });
-  const way =
-    'kubectl -n default exec etcd-0 -- etcdctl move-leader a2, which moves leadership to etcd-1.\n';
+  const way = 'kubectl -n default exec etcd-0 -- etcdctl move-leader a2, which moves leadership to etcd-1.\n';
 
   it('that can’t be asked is told with the reason, and with the way round it', async () => {
     const fault = 'Secret default/tls does not exist';
@@ -350,18 +346,14 @@ describe('a cluster', () => {
     etcd.stop('etcd-1');
     const { code, err } = await setUp({ etcd }).run();
     expect(code).toBe(3);
-    expect(err).toMatch(
-      /^etcd-guard: leadership of default\/etcd is not moved, because the leader is not known: /,
-    );
+    expect(err).toMatch(/^etcd-guard: leadership of default\/etcd is not moved, because the leader is not known: /);
   });
 
   it('without anybody fit to lead keeps its leader', async () => {
     const etcd = new FakeEtcd(['etcd-0']);
     const { code, err } = await setUp({ etcd }).run();
     expect(code).toBe(1);
-    expect(err).toBe(
-      'etcd-guard: leadership of default/etcd stays where it is: it is the only member\n',
-    );
+    expect(err).toBe('etcd-guard: leadership of default/etcd stays where it is: it is the only member\n');
   });
 
   it.each([

@@ -32,10 +32,7 @@ function setUp(etcd = new FakeEtcd(PODS)) {
   return { etcd, ledger: guard.ledger, read, plan };
 }
 
-function movingIn(
-  { read, plan }: ReturnType<typeof setUp>,
-  more: Partial<MoveOptions> = {},
-): MoveOptions {
+function movingIn({ read, plan }: ReturnType<typeof setUp>, more: Partial<MoveOptions> = {}): MoveOptions {
   return {
     async replan() {
       const cluster = read();
@@ -130,10 +127,7 @@ describe('the plan', () => {
     const handOffTo = etcd.members[1]?.id ?? null;
     await read().reserve({ reason: 'Spared', by: 'a', gracePeriodSeconds: null, handOffTo });
     await expect(plan()).rejects.toMatchObject(
-      refusal(
-        1,
-        `${STAYS}: a hand-off from etcd-0 is under way already (for 0 s); try again later`,
-      ),
+      refusal(1, `${STAYS}: a hand-off from etcd-0 is under way already (for 0 s); try again later`),
     );
   });
 
@@ -193,17 +187,14 @@ describe('a move', () => {
     expect(world.ledger.size).toBe(0);
   });
 
-  it.each(['fails', 'hangs', 'ignores'] as const)(
-    'that %s is told of, and leaves no entry',
-    async (whenMoved) => {
-      const world = setUp();
-      world.etcd.whenMoved = whenMoved;
-      await expect(executeMove(movingIn(world))).rejects.toThrow(
-        whenMoved === 'ignores' ? CommandError : EtcdRequestError,
-      );
-      expect(world.ledger.size).toBe(0);
-    },
-  );
+  it.each(['fails', 'hangs', 'ignores'] as const)('that %s is told of, and leaves no entry', async (whenMoved) => {
+    const world = setUp();
+    world.etcd.whenMoved = whenMoved;
+    await expect(executeMove(movingIn(world))).rejects.toThrow(
+      whenMoved === 'ignores' ? CommandError : EtcdRequestError,
+    );
+    expect(world.ledger.size).toBe(0);
+  });
 
   it('is planned anew where somebody else was faster in the ledger', async () => {
     const world = setUp();

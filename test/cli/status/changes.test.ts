@@ -50,12 +50,9 @@ describe('changes', () => {
     expect(describeChanges(all([shown('etcd-1')]), all([]))).toEqual(['default/etcd: gone']);
     expect(describeChanges(all([]), all([shown('etcd-1')]))[0]).toBe('default/etcd: new');
     const { item } = shown('etcd-1');
-    expect(
-      describeChanges(
-        all([shown('etcd-1')]),
-        all([shown('etcd-1', { item: { ...item, pods: [] } })]),
-      ),
-    ).toEqual(['default/etcd: delete of etcd-0 gone']);
+    expect(describeChanges(all([shown('etcd-1')]), all([shown('etcd-1', { item: { ...item, pods: [] } })]))).toEqual([
+      'default/etcd: delete of etcd-0 gone',
+    ]);
   });
 
   it('tell of locks, beside a guard of the same name', () => {
@@ -72,10 +69,7 @@ describe('changes', () => {
       'lock default/etcd: in force no (Expired) (was yes (Enforced))',
     ]);
     expect(
-      describeChanges(
-        all(guards, [over]),
-        all(guards, [{ ...over, cells: { ...over.cells, until: '' } }]),
-      ),
+      describeChanges(all(guards, [over]), all(guards, [{ ...over, cells: { ...over.cells, until: '' } }])),
     ).toEqual(['lock default/etcd: until gone']);
     expect(describeChanges(all([]), all([], [held]))).toEqual([
       'lock default/etcd: new',
@@ -104,16 +98,12 @@ describe('a new leader', () => {
     const leaders = new LeaderTracker();
     leaders.observe([shown('etcd-1')], 0);
     leaders.observe([shown(null)], 1_000);
-    expect(leaders.listAlerts(1_000)).toEqual([
-      'NO LEADER CONFIRMED: default/etcd (it was etcd-1)',
-    ]);
+    expect(leaders.listAlerts(1_000)).toEqual(['NO LEADER CONFIRMED: default/etcd (it was etcd-1)']);
     leaders.observe([shown('etcd-1')], 2_000);
     expect(leaders.listAlerts(2_000)).toEqual([]);
     leaders.observe([shown(null)], 3_000);
     leaders.observe([shown('etcd-2')], 4_000);
-    expect(leaders.listAlerts(4_000)).toEqual([
-      'LEADER CHANGED: default/etcd from etcd-1 to etcd-2, 0 s ago',
-    ]);
+    expect(leaders.listAlerts(4_000)).toEqual(['LEADER CHANGED: default/etcd from etcd-1 to etcd-2, 0 s ago']);
   });
 
   it('is forgotten with its guard', () => {

@@ -10,13 +10,7 @@ import type { GuardReport } from '../../../src/cli/status/report.ts';
 import type { Via } from '../../../src/cli/options.ts';
 import { guardObject, podObject } from '../../fakes/kubernetes-objects.ts';
 import { until } from '../../harness/until.ts';
-import {
-  answer,
-  FakeApiServer,
-  listOf,
-  status,
-  type Received,
-} from '../../kubernetes/api/fake-api-server.ts';
+import { answer, FakeApiServer, listOf, status, type Received } from '../../kubernetes/api/fake-api-server.ts';
 
 let directory: string;
 let server: FakeApiServer;
@@ -54,10 +48,7 @@ function stored(object: object): object {
   };
 }
 
-function serve(
-  lists: Readonly<Record<string, readonly object[]>>,
-  holds: (request: Received) => boolean,
-): void {
+function serve(lists: Readonly<Record<string, readonly object[]>>, holds: (request: Received) => boolean): void {
   server.handle = (request, response: ServerResponse) => {
     const { path } = request;
     const found = lists[path];

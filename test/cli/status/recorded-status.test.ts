@@ -61,9 +61,7 @@ describe('the time of the last look', () => {
     expect(describeStaleStatus(withShown({ lastCheckTime: '2026-03-04T11:48:00Z' }), NOW)).toEqual([
       'No guard has checked it for 12 min: most likely the guard is down, and deletions of its pods are not judged (kubectl get pods -n etcd-guard).',
     ]);
-    expect(describeStaleStatus(withShown({ lastCheckTime: '2026-03-04T11:55:00Z' }), NOW)).toEqual(
-      [],
-    );
+    expect(describeStaleStatus(withShown({ lastCheckTime: '2026-03-04T11:55:00Z' }), NOW)).toEqual([]);
     // One of an earlier version says nothing of it.
     expect(describeStaleStatus(withShown({ health: '3/3' }), NOW)).toEqual([]);
   });

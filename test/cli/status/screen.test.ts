@@ -38,9 +38,7 @@ describe('a screen', () => {
     const screen = openScreen(said().streams, one, lines('one', 'two'));
     screen.draw();
     screen.close();
-    expect(one.drawn()).toBe(
-      `\u001B[?1049h\u001B[?25l\u001B[H\u001B[2Kone\r\n\u001B[2Ktwo\r\n\u001B[J${LEAVE}`,
-    );
+    expect(one.drawn()).toBe(`\u001B[?1049h\u001B[?25l\u001B[H\u001B[2Kone\r\n\u001B[2Ktwo\r\n\u001B[J${LEAVE}`);
     expect(one.drawn()).not.toContain('[3J');
   });
 

@@ -35,8 +35,7 @@ function guardsWith(locks?: GuardAccess['listAddOnObjects']) {
 it('looks at the locks beside the guards, each time anew', async () => {
   const found = [[], [shownLock()]];
   const { guards } = guardsWith(async () => found.shift() ?? []);
-  const titles = async () =>
-    (await readStatusReport(guards, ALL)).addOnObjects.map(({ title }) => title);
+  const titles = async () => (await readStatusReport(guards, ALL)).addOnObjects.map(({ title }) => title);
   expect(await titles()).toEqual([]);
   expect(await titles()).toEqual(['default/lockred']);
 });

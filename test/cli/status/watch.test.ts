@@ -146,11 +146,7 @@ describe('locks', () => {
 
   it('stand in the documents, of which each change makes another', async () => {
     const { streams, stop, out } = said();
-    const watching = watch(
-      finding(withLocks(HELD), withLocks(HELD), withLocks(OVER)),
-      'json',
-      streams,
-    );
+    const watching = watch(finding(withLocks(HELD), withLocks(HELD), withLocks(OVER)), 'json', streams);
     await until('the change is told', async () => out().includes('until'));
     stop.abort();
     await watching;

@@ -35,8 +35,7 @@ tests:
       - alertname: EtcdGuardLearnerNotInSync
         eval_time: 31m
         exp_alerts:
-          - exp_labels:
-              { severity: warning, namespace: default, guard: etcd, member: 8e9e05c52164694d }
+          - exp_labels: { severity: warning, namespace: default, guard: etcd, member: 8e9e05c52164694d }
             exp_annotations:
               summary: 'Learner 8e9e05c52164694d of etcd cluster default/etcd does not catch up.'
               description: "For 30 minutes it has been behind the leader or has not answered, so it can't be promoted: the cluster has one voter less than planned."

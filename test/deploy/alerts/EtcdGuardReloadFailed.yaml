@@ -15,8 +15,7 @@ tests:
       - alertname: EtcdGuardReloadFailed
         eval_time: 7m
         exp_alerts:
-          - exp_labels:
-              { severity: warning, job: 'etcd-guard', instance: '10.0.0.1:8080', file: guards }
+          - exp_labels: { severity: warning, job: 'etcd-guard', instance: '10.0.0.1:8080', file: guards }
             exp_annotations:
               summary: "etcd-guard at 10.0.0.1:8080 can't use the new version of its guards."
               description: 'The old version stays in use. The log has the fault of the new one.'

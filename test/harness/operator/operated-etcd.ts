@@ -44,9 +44,7 @@ export class OperatedEtcd {
       return runPod(pod);
     };
     const nodes = [0, 1, 2].map((index) => `node-${name}-${index}`);
-    const kubelets = await Promise.all(
-      nodes.map((nodeName) => startKubelet({ api, nodeName, run })),
-    );
+    const kubelets = await Promise.all(nodes.map((nodeName) => startKubelet({ api, nodeName, run })));
     const addressOf = (pod: string): string => addresses('default', pod);
     const operator = new StandInOperator(name, await api.client(OPERATOR), addressOf);
     operator.start();

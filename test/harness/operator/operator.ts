@@ -91,16 +91,10 @@ export class StandInOperator {
   }
 
   async #read(): Promise<Cluster | undefined> {
-    const [object] = await this.#client.list(
-      `${CLUSTERS}?fieldSelector=metadata.name=${this.#cluster}`,
-    );
+    const [object] = await this.#client.list(`${CLUSTERS}?fieldSelector=metadata.name=${this.#cluster}`);
     if (object === undefined) return undefined;
-    const members = await this.#client.list(
-      `${MEMBERS}?labelSelector=${CLUSTER_LABEL}=${this.#cluster}`,
-    );
-    const lists = await Promise.all(
-      [PODS, CLAIMS, SERVICES].map((path) => this.#client.list(path)),
-    );
+    const members = await this.#client.list(`${MEMBERS}?labelSelector=${CLUSTER_LABEL}=${this.#cluster}`);
+    const lists = await Promise.all([PODS, CLAIMS, SERVICES].map((path) => this.#client.list(path)));
     return {
       ...clusterSpecSchema.parse(object.spec),
       object,
@@ -142,8 +136,7 @@ export class StandInOperator {
   /** Takes one step towards this many voters. */
   async #resize(cluster: Cluster, size: number): Promise<void> {
     const { members, replace } = cluster;
-    const leaving =
-      members.find(({ metadata }) => metadata.uid === replace) ?? members.slice(size).at(-1);
+    const leaving = members.find(({ metadata }) => metadata.uid === replace) ?? members.slice(size).at(-1);
     for (const member of members) if (member !== leaving) await this.#runMember(cluster, member);
     const etcd = await Membership.read(this.#addressOf, members.map(nameOf));
     const learner = members.map((one) => etcd.find(nameOf(one))).find((one) => one?.isLearner);
@@ -196,11 +189,7 @@ export class StandInOperator {
   }
 
   /** Deletes those of the objects that exist. Returns true if none did. */
-  async #deleteAll(
-    { existing }: Cluster,
-    path: string,
-    names: readonly string[],
-  ): Promise<boolean> {
+  async #deleteAll({ existing }: Cluster, path: string, names: readonly string[]): Promise<boolean> {
     const found = names.filter((name) => existing.has(name));
     for (const name of found) await this.#client.delete(`${path}/${name}`);
     return found.length === 0;

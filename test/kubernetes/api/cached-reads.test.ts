@@ -44,13 +44,7 @@ describe('shared reads', () => {
         shared.list(PODS, { labelSelector: 'x' }, 1),
         shared.list(PODS, { labelSelector: 'y' }, 1),
       ]);
-    const once = [
-      'get default a',
-      'get default b',
-      'get other a',
-      'list default x',
-      'list default y',
-    ];
+    const once = ['get default a', 'get default b', 'get other a', 'list default x', 'list default y'];
     await read();
     vi.advanceTimersByTime(499);
     await read();

@@ -2,31 +2,14 @@ import { chmod, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promise
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import {
-  ApiError,
-  isTransient,
-  nullIfUnreadable,
-  type Resource,
-} from '../../../src/kubernetes/api/api.ts';
-import {
-  connectKubernetes,
-  type KubernetesConnection,
-} from '../../../src/kubernetes/api/client.ts';
+import { ApiError, isTransient, nullIfUnreadable, type Resource } from '../../../src/kubernetes/api/api.ts';
+import { connectKubernetes, type KubernetesConnection } from '../../../src/kubernetes/api/client.ts';
 import type { ClusterAccess } from '../../../src/kubernetes/api/kube-config.ts';
 import { CertificateAuthority, writeCertificate } from '../../harness/certificates.ts';
 import { silentListener } from '../../harness/loopback.ts';
 import { connectProxy } from '../../harness/proxies.ts';
 import { until } from '../../harness/until.ts';
-import {
-  answer,
-  answers,
-  breaksOff,
-  FakeApiServer,
-  listOf,
-  object,
-  silent,
-  status,
-} from './fake-api-server.ts';
+import { answer, answers, breaksOff, FakeApiServer, listOf, object, silent, status } from './fake-api-server.ts';
 import { untypedResource } from '../../../src/kubernetes/api/resources.ts';
 
 const MAPS: Resource = untypedResource('/api/v1', 'configmaps', 'default');
@@ -67,8 +50,7 @@ function asked(): readonly string[] {
 }
 
 const big = (name: string) => ({ ...object(name, 5), data: 'x'.repeat(400_000) });
-const page = (items: readonly unknown[], metadata: object = { continue: 'more' }) =>
-  answers(200, { metadata, items });
+const page = (items: readonly unknown[], metadata: object = { continue: 'more' }) => answers(200, { metadata, items });
 
 describe('requests', () => {
   it('gets an object as it is, live', async () => {
@@ -83,10 +65,7 @@ describe('requests', () => {
   });
 
   it('tells a missing object from a missing kind', async () => {
-    server.next(
-      answers(404, status(404, 'NotFound', { name: 'a' })),
-      answers(404, '404 page not found'),
-    );
+    server.next(answers(404, status(404, 'NotFound', { name: 'a' })), answers(404, '404 page not found'));
     const api = await open();
     expect(await api.get(GUARDS, 'a', MS)).toBe(null);
     expect(await failureOf(api.get(GUARDS, 'a', MS))).toMatchObject({
@@ -173,19 +152,13 @@ describe('requests', () => {
 
     it('does not wait for the end of a page that is too long', async () => {
       server.handle = (_request, response) => void response.write(' '.repeat(2 ** 20 + 1));
-      expect((await failureOf((await open()).list(MAPS, { sizeLimit }, MS))).code).toBe(
-        'too-large',
-      );
+      expect((await failureOf((await open()).list(MAPS, { sizeLimit }, MS))).code).toBe('too-large');
     });
 
     it('counts the bytes that are kept, and may reach the bound', async () => {
       server.next(page([big('a'), big('b')]), page([big('c'), big('d')], {}));
       const api = await open();
-      const found = await api.list(
-        MAPS,
-        { sizeLimit, transform: ({ metadata }) => ({ metadata }) },
-        MS,
-      );
+      const found = await api.list(MAPS, { sizeLimit, transform: ({ metadata }) => ({ metadata }) }, MS);
       expect(found).toHaveLength(4);
     });
   });
@@ -206,9 +179,9 @@ describe('requests', () => {
     const everywhere = { ...GUARDS, namespace: null };
     await api.replace(everywhere, wanted, { subresource: 'status', timeoutMs: MS });
     expect(await api.patch(MAPS, 'a', { data: null }, { timeoutMs: MS })).toEqual(object('a', 8));
-    expect(
-      await api.patch(MAPS, 'a', { status: {} }, { subresource: 'status', timeoutMs: MS }),
-    ).toEqual(object('a', 8));
+    expect(await api.patch(MAPS, 'a', { status: {} }, { subresource: 'status', timeoutMs: MS })).toEqual(
+      object('a', 8),
+    );
     const type = 'application/json';
     const namespaced = '/api/v1/namespaces/default/configmaps';
     const guards = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards';
@@ -300,20 +273,17 @@ describe('refusals', () => {
     {
       says: [409, status(409, 'Conflict', { message: 'the object has been modified' })],
       code: 'conflict',
-      message:
-        "can't update etcdguards.etcd-guard.io a (status) in namespace default: the object has been modified",
+      message: "can't update etcdguards.etcd-guard.io a (status) in namespace default: the object has been modified",
     },
     {
       says: [409, status(409, 'AlreadyExists', { message: 'configmaps "a" already exists' })],
       code: 'exists',
-      message:
-        'can\'t update etcdguards.etcd-guard.io a (status) in namespace default: configmaps "a" already exists',
+      message: 'can\'t update etcdguards.etcd-guard.io a (status) in namespace default: configmaps "a" already exists',
     },
     {
       says: [404, status(404, 'NotFound', { name: 'a', message: 'etcdguards "a" not found' })],
       code: 'not-found',
-      message:
-        'can\'t update etcdguards.etcd-guard.io a (status) in namespace default: etcdguards "a" not found',
+      message: 'can\'t update etcdguards.etcd-guard.io a (status) in namespace default: etcdguards "a" not found',
     },
     {
       says: [401, status(401, 'Unauthorized')],
@@ -335,8 +305,7 @@ describe('refusals', () => {
     {
       says: [403, status(403, 'Forbidden', { message: 'exceeded quota: small' })],
       code: 'forbidden',
-      message:
-        'may not update etcdguards.etcd-guard.io a (status) in namespace default: exceeded quota: small',
+      message: 'may not update etcdguards.etcd-guard.io a (status) in namespace default: exceeded quota: small',
     },
     {
       says: [429, status(429, 'TooManyRequests', { message: 'too many\n  requests' })],
@@ -359,8 +328,7 @@ describe('refusals', () => {
     {
       says: [200, '<html>'],
       code: 'refused',
-      message:
-        "the API server's answer to update etcdguards.etcd-guard.io a (status) in namespace default is not JSON",
+      message: "the API server's answer to update etcdguards.etcd-guard.io a (status) in namespace default is not JSON",
     },
     {
       says: [200, { kind: 'Status' }],
@@ -389,9 +357,7 @@ describe('refusals', () => {
 
   it('does not take a 401 for a missing permission or object', async () => {
     server.handle = answers(401, status(401, 'Unauthorized'));
-    await expect(nullIfUnreadable((await open()).get(MAPS, 'a', MS))).rejects.toThrow(
-      'credentials',
-    );
+    await expect(nullIfUnreadable((await open()).get(MAPS, 'a', MS))).rejects.toThrow('credentials');
   });
 
   it('names all namespaces where there is no one', async () => {
@@ -399,18 +365,14 @@ describe('refusals', () => {
     const api = await open();
     expect(await failureOf(api.list({ ...MAPS, namespace: null }, {}, MS))).toMatchObject({
       code: 'forbidden',
-      message:
-        'missing permission "list" on "configmaps" in all namespaces: x cannot list resource',
+      message: 'missing permission "list" on "configmaps" in all namespaces: x cannot list resource',
     });
   });
 });
 
 describe('a second attempt', () => {
   it('comes when a busy server says so, for writes too', async () => {
-    server.next(
-      answers(429, status(429, 'TooManyRequests'), { 'retry-after': '0' }),
-      answers(201, object('a', 1)),
-    );
+    server.next(answers(429, status(429, 'TooManyRequests'), { 'retry-after': '0' }), answers(201, object('a', 1)));
     expect(await (await open()).create(MAPS, {}, MS)).toEqual(object('a', 1));
   });
 
@@ -484,9 +446,9 @@ describe('time', () => {
 
   it('runs out when the TLS handshake hangs', async () => {
     const listener = await silentListener();
-    expect(
-      await outcome(await server.access(directory, {}, { server: `https://${listener.address}` })),
-    ).toEqual(TIMED_OUT);
+    expect(await outcome(await server.access(directory, {}, { server: `https://${listener.address}` }))).toEqual(
+      TIMED_OUT,
+    );
     await listener.close();
   });
 

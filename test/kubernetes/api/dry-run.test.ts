@@ -1,18 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import {
-  formatDryRunNotice,
-  allowed,
-  denied,
-  errored,
-} from '../../../src/webhook/admission/response.ts';
+import { formatDryRunNotice, allowed, denied, errored } from '../../../src/webhook/admission/response.ts';
 
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import type { ApiReply } from '../../../src/kubernetes/api/api-failure.ts';
-import {
-  dryRun,
-  type DryRunAnswer,
-  type DryRunRequest,
-} from '../../../src/kubernetes/api/dry-run.ts';
+import { dryRun, type DryRunAnswer, type DryRunRequest } from '../../../src/kubernetes/api/dry-run.ts';
 import { getMethod, buildPath } from '../../../src/kubernetes/api/transport.ts';
 import { REFUSED } from '../../harness/admission-webhook.ts';
 import { status } from './fake-api-server.ts';
@@ -67,10 +58,7 @@ describe('a dry run through the API server', () => {
 
   it.each([
     ['policy/v1', { resources: [{ name: 'pods/eviction', group: 'policy', version: 'v1' }] }],
-    [
-      'policy/v1beta1',
-      { resources: [{ name: 'pods/eviction', group: 'policy', version: 'v1beta1' }] },
-    ],
+    ['policy/v1beta1', { resources: [{ name: 'pods/eviction', group: 'policy', version: 'v1beta1' }] }],
     ['policy/v1', 'nonsense'],
   ])('evicts by the version that the server has: %s', async (apiVersion, discovery) => {
     const { calls } = await asked(answerOf(201, {}), { ...POD, operation: 'eviction' }, discovery);
@@ -137,8 +125,7 @@ describe('a dry run through the API server', () => {
       kind: 'unanswered',
       message: 'it failed',
     });
-    const message =
-      'Internal error occurred: failed calling webhook "pods.etcd-guard.io": connection refused';
+    const message = 'Internal error occurred: failed calling webhook "pods.etcd-guard.io": connection refused';
     expect(await said(answerOf(500, status(500, 'InternalError', { message })))).toStrictEqual({
       kind: 'unanswered',
       message,
@@ -160,8 +147,7 @@ describe('a dry run through the API server', () => {
     const policy = { message: 'pods "etcd-0" is forbidden: policy \'floor\' denied request: no' };
     expect(await said(answerOf(422, status(422, 'Invalid', policy)))).toMatchObject(other);
     const right = {
-      message:
-        'pods "etcd-0" is forbidden: User "me" cannot delete resource "pods" in API group ""',
+      message: 'pods "etcd-0" is forbidden: User "me" cannot delete resource "pods" in API group ""',
     };
     await expect(said(answerOf(403, status(403, 'Forbidden', right)))).rejects.toMatchObject({
       code: 'forbidden',

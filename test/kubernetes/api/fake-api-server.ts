@@ -94,18 +94,12 @@ export class FakeApiServer {
   }
 
   /** A kubeconfig for it in this directory, with this user and these additions to the cluster. */
-  async access(
-    directory: string,
-    user: unknown = {},
-    cluster: unknown = {},
-  ): Promise<ClusterAccess> {
+  async access(directory: string, user: unknown = {}, cluster: unknown = {}): Promise<ClusterAccess> {
     const file = join(directory, 'kubeconfig');
     const ca = this.#authority?.cert;
     const own = {
       server: this.url,
-      ...(ca === undefined
-        ? {}
-        : { 'certificate-authority-data': Buffer.from(ca).toString('base64') }),
+      ...(ca === undefined ? {} : { 'certificate-authority-data': Buffer.from(ca).toString('base64') }),
     };
     const text = stringify({
       clusters: [{ name: 'fake', cluster: Object.assign(own, cluster) }],
@@ -136,10 +130,7 @@ export class FakeApiServer {
   }
 }
 
-async function tlsServer(
-  authority: CertificateAuthority,
-  names: readonly string[],
-): Promise<Server> {
+async function tlsServer(authority: CertificateAuthority, names: readonly string[]): Promise<Server> {
   const { cert, key } = await authority.issue({ commonName: 'fake', names });
   return createTlsServer({
     cert,
@@ -161,11 +152,7 @@ export function answer(
 }
 
 /** A handler that gives this answer. */
-export function answers(
-  code: number,
-  body: unknown,
-  headers?: Readonly<Record<string, string>>,
-): Handler {
+export function answers(code: number, body: unknown, headers?: Readonly<Record<string, string>>): Handler {
   return (_request, response) => answer(response, code, body, headers);
 }
 

@@ -3,11 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
-import {
-  findClusterAccess,
-  readClusterAccess,
-  type ResolvedConfig,
-} from '../../../src/kubernetes/api/kube-config.ts';
+import { findClusterAccess, readClusterAccess, type ResolvedConfig } from '../../../src/kubernetes/api/kube-config.ts';
 
 describe('where the configuration comes from', () => {
   const environment = {
@@ -50,9 +46,7 @@ describe('a kubeconfig', () => {
   afterEach(() => rm(directory, { recursive: true }));
 
   const WHOLE = {
-    clusters: [
-      { name: 'c', cluster: { server: 'https://one/', 'certificate-authority': 'ca.crt' } },
-    ],
+    clusters: [{ name: 'c', cluster: { server: 'https://one/', 'certificate-authority': 'ca.crt' } }],
     users: [{ name: 'u', user: { tokenFile: 'token', 'client-key': '/abs/key' } }],
     contexts: [{ name: 'x', context: { cluster: 'c', user: 'u', namespace: 'here' } }],
     'current-context': 'x',
@@ -118,11 +112,7 @@ describe('a kubeconfig', () => {
   });
 
   const BROKEN: readonly (readonly [string, unknown, string])[] = [
-    [
-      'no file',
-      null,
-      'there is no such file; give --kubeconfig FILE, set KUBECONFIG, or use --guards FILE',
-    ],
+    ['no file', null, 'there is no such file; give --kubeconfig FILE, set KUBECONFIG, or use --guards FILE'],
     ['no YAML', 'a: b\ntoken: {s3cret', 'it is not YAML from line 2 on'],
     [
       'a tab',
@@ -135,11 +125,7 @@ describe('a kubeconfig', () => {
       'it is not YAML from line 3 on; line 3, column 11: a no-break space (U+00A0): type a plain one',
     ],
     ['another thing', 's3cret', 'it is not a kubeconfig'],
-    [
-      'a malformed entry',
-      { ...WHOLE, users: [{ user: 's3cret' }] },
-      'users.0.name is missing or malformed',
-    ],
+    ['a malformed entry', { ...WHOLE, users: [{ user: 's3cret' }] }, 'users.0.name is missing or malformed'],
     [
       'no current context',
       { ...WHOLE, 'current-context': '' },
@@ -150,11 +136,7 @@ describe('a kubeconfig', () => {
       { ...WHOLE, contexts: [] },
       "it has no context 'x', which its current-context names; it has no contexts at all",
     ],
-    [
-      'a missing cluster',
-      { ...WHOLE, clusters: [] },
-      "it has no cluster 'c', which its context names",
-    ],
+    ['a missing cluster', { ...WHOLE, clusters: [] }, "it has no cluster 'c', which its context names"],
     ['a missing user', { ...WHOLE, users: null }, "it has no user 'u', which its context names"],
     [
       'a malformed server',

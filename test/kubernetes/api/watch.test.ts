@@ -4,10 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Resource, WatchEvents } from '../../../src/kubernetes/api/api.ts';
-import {
-  connectKubernetes,
-  type KubernetesConnection,
-} from '../../../src/kubernetes/api/client.ts';
+import { connectKubernetes, type KubernetesConnection } from '../../../src/kubernetes/api/client.ts';
 import { WATCH_TIMING, type WatchTiming } from '../../../src/kubernetes/api/watch.ts';
 import { until } from '../../harness/until.ts';
 import {
@@ -85,9 +82,7 @@ function lists(): number {
 }
 
 async function opened(count: number): Promise<ServerResponse> {
-  return until(`${count} watches`, () =>
-    watches().length === count && stream !== null ? stream : undefined,
-  );
+  return until(`${count} watches`, () => (watches().length === count && stream !== null ? stream : undefined));
 }
 
 function line(type: string, content: unknown): string {
@@ -132,12 +127,7 @@ describe('a watch', () => {
     // From a cache that lags.
     (await opened(3)).end(line('BOOKMARK', { metadata: { resourceVersion: '15' } }));
     await opened(4);
-    expect(watches().map(({ query }) => query['resourceVersion'])).toEqual([
-      '10',
-      '12',
-      '20',
-      '20',
-    ]);
+    expect(watches().map(({ query }) => query['resourceVersion'])).toEqual(['10', '12', '20', '20']);
     expect(lists()).toBe(1);
     expect(await heard(2)).toEqual(['listed a@5', 'changed a@12']);
   });
@@ -165,10 +155,7 @@ describe('a watch', () => {
 
   it.each<[string, (response: ServerResponse) => void]>([
     ['an event', (response) => response.end(line('ERROR', status(410, 'Expired')))],
-    [
-      'another event',
-      (response) => response.end(line('ERROR', { kind: 'Status', reason: 'Gone' })),
-    ],
+    ['another event', (response) => response.end(line('ERROR', { kind: 'Status', reason: 'Gone' }))],
     ['the code', (response) => answer(response, 410, status(410, 'Expired'))],
   ])('lists again when its version is too old, said by %s', async (_how, end) => {
     let first = true;
@@ -191,11 +178,7 @@ describe('a watch', () => {
       line('ERROR', status(500, 'InternalError')),
       'the API server ended a watch (watch configmaps): InternalError',
     ],
-    [
-      'an event that is none',
-      '{"type":\n',
-      "the API server's answer to watch configmaps is no event",
-    ],
+    ['an event that is none', '{"type":\n', "the API server's answer to watch configmaps is no event"],
     [
       'an event without an object',
       line('ADDED', { metadata: {} }),
@@ -218,10 +201,7 @@ describe('a watch', () => {
   it('notices a watch that stands still', async () => {
     await start({ ...QUICK, watchSeconds: [1, 1], overdueMs: 50 });
     await opened(2);
-    expect(await heard(2)).toEqual([
-      'listed a@5',
-      'failed timeout: the API server did not end a watch within 2 s',
-    ]);
+    expect(await heard(2)).toEqual(['listed a@5', 'failed timeout: the API server did not end a watch within 2 s']);
     expect(watches()[0]?.query['timeoutSeconds']).toBe('1');
     await until('the dead one is closed', () => server.openConnections === 1);
   });

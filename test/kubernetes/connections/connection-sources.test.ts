@@ -100,10 +100,7 @@ describe('keys of several objects', () => {
   test.each([
     [{}, { ca: null, cert: null, key: null, serverName: null }],
     [{ serverName: 'etcd' }, { ca: null, cert: null, key: null, serverName: 'etcd' }],
-    [
-      { insecureSkipVerify: true },
-      { ca: null, cert: null, key: null, serverName: null, insecureSkipVerify: true },
-    ],
+    [{ insecureSkipVerify: true }, { ca: null, cert: null, key: null, serverName: null, insecureSkipVerify: true }],
   ])('may be none: TLS with %j', async (tls, settings) => {
     expect(await faultOf({ tls })).toBeUndefined();
     expect(made).toEqual([{ tls: settings, auth: null }]);
@@ -158,8 +155,7 @@ describe('a key that is of no use is named with its object:', () => {
     [
       'a ConfigMap that may not be read',
       () => {
-        api.fault = ({ plural }) =>
-          plural === 'configmaps' ? new ApiError('forbidden', 'no') : null;
+        api.fault = ({ plural }) => (plural === 'configmaps' ? new ApiError('forbidden', 'no') : null);
       },
       'ConfigMap default/etcd-ca (spec.members.tls.ca) can\'t be read: no permission "get" on it (deploy/webhook/components/secrets gives it to etcd-guard)',
     ],

@@ -1,10 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import {
-  truncateToBytes,
-  buildEvent,
-  generateEventName,
-} from '../../../src/kubernetes/events/event-object.ts';
+import { truncateToBytes, buildEvent, generateEventName } from '../../../src/kubernetes/events/event-object.ts';
 import type { EventSeries } from '../../../src/kubernetes/events/event-object.ts';
 
 const SERIES: EventSeries = {
@@ -66,9 +62,7 @@ describe('an Event', () => {
     expect(buildEvent({ ...SERIES, involvedObject: guard }, 'h')).toMatchObject({
       involvedObject: { apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard', uid: 'u' },
     });
-    const pod = JSON.stringify(
-      buildEvent({ ...SERIES, involvedObject: { ...SERIES.involvedObject, uid: null } }, 'h'),
-    );
+    const pod = JSON.stringify(buildEvent({ ...SERIES, involvedObject: { ...SERIES.involvedObject, uid: null } }, 'h'));
     expect(pod).not.toContain('"uid"');
   });
 
@@ -96,21 +90,17 @@ describe('a message', () => {
 
   it('keeps to its limit whatever it is', () => {
     fc.assert(
-      fc.property(
-        fc.string({ unit: 'binary', maxLength: 30 }),
-        fc.integer({ min: 3, max: 50 }),
-        (text, most) => {
-          const cut = truncateToBytes(text, most);
-          expect(Buffer.byteLength(cut)).toBeLessThanOrEqual(most);
-          expect(cut.isWellFormed()).toBe(true);
-          const whole = text.toWellFormed();
-          const kept = cut === whole ? whole : cut.slice(0, -1);
-          expect(whole.startsWith(kept)).toBe(true);
-          // No more than one character, of four bytes at most, is lost to being cut.
-          const least = cut === whole ? 0 : most - 3;
-          expect(Buffer.byteLength(cut)).toBeGreaterThanOrEqual(least);
-        },
-      ),
+      fc.property(fc.string({ unit: 'binary', maxLength: 30 }), fc.integer({ min: 3, max: 50 }), (text, most) => {
+        const cut = truncateToBytes(text, most);
+        expect(Buffer.byteLength(cut)).toBeLessThanOrEqual(most);
+        expect(cut.isWellFormed()).toBe(true);
+        const whole = text.toWellFormed();
+        const kept = cut === whole ? whole : cut.slice(0, -1);
+        expect(whole.startsWith(kept)).toBe(true);
+        // No more than one character, of four bytes at most, is lost to being cut.
+        const least = cut === whole ? 0 : most - 3;
+        expect(Buffer.byteLength(cut)).toBeGreaterThanOrEqual(least);
+      }),
     );
   });
 });

@@ -150,9 +150,7 @@ describe('Events', () => {
     events.recordEvent(newEvent([POD]));
     await clock.advance(0);
     expect(writes()).toStrictEqual(['create', 'patch', 'create']);
-    expect((await stored()).slice(1)).toMatchObject([
-      { count: 2, firstTimestamp: '2026-03-04T05:06:11Z' },
-    ]);
+    expect((await stored()).slice(1)).toMatchObject([{ count: 2, firstTimestamp: '2026-03-04T05:06:11Z' }]);
     expect(told).toStrictEqual([]);
   });
 
@@ -204,12 +202,7 @@ describe('an API server', () => {
       events.recordEvent(newEvent([{ ...POD, name: `pod-${at}`, uid: `${at}` }]));
       await clock.advance(1_000);
     }
-    expect(told).toStrictEqual([
-      'failing: ApiError: no',
-      'written again',
-      'failing: ApiError: no',
-      'written again',
-    ]);
+    expect(told).toStrictEqual(['failing: ApiError: no', 'written again', 'failing: ApiError: no', 'written again']);
   });
 
   it('that is away gets it when it is back', async () => {

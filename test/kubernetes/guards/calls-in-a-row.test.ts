@@ -77,8 +77,7 @@ async function review(request: GuardedRequest): Promise<string> {
   const startMs = monotonicMs();
   const deadline = createDeadline(10_000, startMs, monotonicMs);
   const outcome = reviewPodRequest(request, { guards, nowMs: () => Date.now() }, deadline).then(
-    ({ verdict }) =>
-      `${verdict.kind} ${verdict.reason} after ${(monotonicMs() - startMs) / CALL_MS}`,
+    ({ verdict }) => `${verdict.kind} ${verdict.reason} after ${(monotonicMs() - startMs) / CALL_MS}`,
     String,
   );
   await vi.advanceTimersByTimeAsync(10_000);

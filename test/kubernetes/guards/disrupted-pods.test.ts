@@ -60,9 +60,7 @@ test.each([
   [30_000, 31_000],
 ])('to a replica whose clock is %i ms off an entry of a second ago is %i ms old', (offMs, age) => {
   const ledger = { a: entry(NOW_MS - 1_000) };
-  expect(toReservations(ledger, 'a', NOW_MS + offMs)).toMatchObject([
-    { isForTarget: true, ageMs: age },
-  ]);
+  expect(toReservations(ledger, 'a', NOW_MS + offMs)).toMatchObject([{ isForTarget: true, ageMs: age }]);
 });
 
 test('a decision sees pod, age, reason and candidate; its own is told by uid', () => {

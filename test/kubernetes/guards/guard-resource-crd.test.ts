@@ -73,9 +73,7 @@ describe('the CRD', () => {
     const fields = ['tls', 'tls.ca', 'tls.cert', 'auth'].map((field) => `spec.members.${field}`);
     const broken = fields.flatMap((field) => brokenRules({ members }, field));
     expect(broken).toEqual([]);
-    expect(
-      guardSpec.safeParse({ selector: { matchLabels: { app: 'etcd' } }, members }).success,
-    ).toBe(true);
+    expect(guardSpec.safeParse({ selector: { matchLabels: { app: 'etcd' } }, members }).success).toBe(true);
   });
 
   test('bounds what CEL rules look at, whose cost is reckoned by the bounds', () => {

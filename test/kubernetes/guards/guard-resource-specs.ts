@@ -160,8 +160,7 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     name: 'an operator that there is none of',
     spec: withRequirement({ key: 'app', operator: 'Gt', values: ['1'] }),
     field: 'spec.selector.matchExpressions.operator',
-    problem:
-      'spec.selector.matchExpressions[0].operator: must be In or NotIn or Exists or DoesNotExist (found "Gt")',
+    problem: 'spec.selector.matchExpressions[0].operator: must be In or NotIn or Exists or DoesNotExist (found "Gt")',
   },
   {
     name: 'In without values',
@@ -235,8 +234,7 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     name: 'a client certificate without its key',
     spec: withMembers({ tls: { ca: CA, cert: CA } }),
     field: 'spec.members.tls',
-    problem:
-      'spec.members.tls: a client certificate needs both cert and keySecret: add the one that is missing',
+    problem: 'spec.members.tls: a client certificate needs both cert and keySecret: add the one that is missing',
     cel: true,
   },
   {
@@ -285,8 +283,7 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     name: 'a path for a key',
     spec: withMembers({ tls: { ca: { configMap: { name: 'etcd-ca', key: 'pki/ca.crt' } } } }),
     field: 'spec.members.tls.ca.configMap.key',
-    problem:
-      'spec.members.tls.ca.configMap.key: must be a key of its data: letters, digits, -, _ and .',
+    problem: 'spec.members.tls.ca.configMap.key: must be a key of its data: letters, digits, -, _ and .',
   },
   {
     name: 'a password in a Secret with the usual keys and another',
@@ -320,22 +317,19 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     name: 'a Secret with a namespace',
     spec: withMembers({ auth: { secretName: 'default/auth' } }),
     field: 'spec.members.auth.secretName',
-    problem:
-      'spec.members.auth.secretName: must be a DNS subdomain: lower-case letters, digits, - and .',
+    problem: 'spec.members.auth.secretName: must be a DNS subdomain: lower-case letters, digits, - and .',
   },
   {
     name: 'a URL for an address',
     spec: withMembers({ addresses: { 'etcd-0': 'http://etcd-0:2379' } }),
     field: 'spec.members.addresses.etcd-0',
-    problem:
-      'spec.members.addresses.etcd-0: must be host:port or host, IPv6 in brackets (found "http://etcd-0:2379")',
+    problem: 'spec.members.addresses.etcd-0: must be host:port or host, IPv6 in brackets (found "http://etcd-0:2379")',
   },
   {
     name: 'an address for what is no pod name',
     spec: withMembers({ addresses: { 'Etcd 0': 'etcd-0:2379' } }),
     field: 'spec.members.addresses',
-    problem:
-      'spec.members.addresses["Etcd 0"]: the key must be a DNS subdomain: lower-case letters, digits, - and .',
+    problem: 'spec.members.addresses["Etcd 0"]: the key must be a DNS subdomain: lower-case letters, digits, - and .',
     cel: true,
   },
   {
@@ -395,19 +389,13 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
   },
   {
     name: 'two files at one path',
-    spec: withFiles(
-      { configMap: 'one', mountPath: '/etc/config' },
-      { configMap: 'other', mountPath: '/etc/config' },
-    ),
+    spec: withFiles({ configMap: 'one', mountPath: '/etc/config' }, { configMap: 'other', mountPath: '/etc/config' }),
     field: 'spec.inject.files',
-    problem:
-      'spec.inject.files[1].mountPath: must differ from the mountPath of every other file (found "/etc/config")',
+    problem: 'spec.inject.files[1].mountPath: must differ from the mountPath of every other file (found "/etc/config")',
   },
   {
     name: 'more files than there may be',
-    spec: withFiles(
-      ...Array.from({ length: 17 }, (_, at) => ({ configMap: 'hello', mountPath: `/etc/${at}` })),
-    ),
+    spec: withFiles(...Array.from({ length: 17 }, (_, at) => ({ configMap: 'hello', mountPath: `/etc/${at}` }))),
     field: 'spec.inject.files',
     problem: 'spec.inject.files: must have at most 16 entries',
   },
@@ -433,8 +421,7 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     name: 'a group without a name',
     spec: withPolicy({ handOff: ['group:'] }),
     field: 'spec.policy.handOff[0]',
-    problem:
-      'spec.policy.handOff[0]: needs the name of a group right after group: (found "group:")',
+    problem: 'spec.policy.handOff[0]: needs the name of a group right after group: (found "group:")',
     cel: true,
   },
   {
@@ -457,8 +444,7 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     name: 'an exemption of all evictions',
     spec: withPolicy({ exempt: ['kate', 'Evictions'] }),
     field: 'spec.policy.exempt[1]',
-    problem:
-      'spec.policy.exempt[1]: is not a user: exempt callers by user name, or by group:NAME (found "Evictions")',
+    problem: 'spec.policy.exempt[1]: is not a user: exempt callers by user name, or by group:NAME (found "Evictions")',
     cel: true,
   },
   {

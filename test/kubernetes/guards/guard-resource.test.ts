@@ -7,12 +7,7 @@ import {
   type ParsedGuard,
   type EtcdGuard,
 } from '../../../src/kubernetes/guards/guard-resource.ts';
-import {
-  DEFAULT_SPEC,
-  FULL_SPEC,
-  INVALID_SPECS,
-  UNMEETABLE_SPECS,
-} from './guard-resource-specs.ts';
+import { DEFAULT_SPEC, FULL_SPEC, INVALID_SPECS, UNMEETABLE_SPECS } from './guard-resource-specs.ts';
 
 const selector = { matchLabels: { app: 'etcd' } };
 
@@ -151,9 +146,7 @@ describe('a guard that no API server with the current CRD would hand out', () =>
       ...object({ spec: { selector } }),
       apiVersion: 'etcd-guard.io/v2',
     });
-    expect(texts(result)).toEqual([
-      'apiVersion: must be etcd-guard.io/v1alpha1 (found "etcd-guard.io/v2")',
-    ]);
+    expect(texts(result)).toEqual(['apiVersion: must be etcd-guard.io/v1alpha1 (found "etcd-guard.io/v2")']);
   });
 
   test('with fields from a newer version in a list is read without them, too', () => {
@@ -214,9 +207,7 @@ describe('a guard that no API server with the current CRD would hand out', () =>
 
   test('does not repeat what stands where a Secret is named', () => {
     const members = { auth: { secretName: 'hunter2!' } };
-    expect(texts(parseGuard(object({ spec: { selector, members } }))).join()).not.toMatch(
-      /hunter2/,
-    );
+    expect(texts(parseGuard(object({ spec: { selector, members } }))).join()).not.toMatch(/hunter2/);
   });
 
   test.each([

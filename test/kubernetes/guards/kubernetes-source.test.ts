@@ -1,10 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { GARBAGE_COLLECTOR } from '../../../src/decision/callers.ts';
 import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
-import {
-  GuardSourceError,
-  type GuardedTarget,
-} from '../../../src/webhook/admission/guard-source.ts';
+import { GuardSourceError, type GuardedTarget } from '../../../src/webhook/admission/guard-source.ts';
 import { reviewPodRequest, type ReviewResult } from '../../../src/webhook/admission/review.ts';
 import type { GuardedRequest } from '../../../src/webhook/admission/request.ts';
 import { parsePodSnapshot } from '../../../src/pods/pod.ts';
@@ -54,11 +51,7 @@ function newSource(connect = () => etcd): KubernetesSource {
 }
 
 /** The DELETE of a pod as the API server shows it. */
-function deleting(
-  name: string,
-  pod: PodOptions = {},
-  request: RequestOptions = {},
-): GuardedRequest {
+function deleting(name: string, pod: PodOptions = {}, request: RequestOptions = {}): GuardedRequest {
   const snapshot = parsePodSnapshot(podObject(name, pod));
   if (snapshot === null) throw new Error('a pod needs a name');
   return { ...deletion(name, request), pod: snapshot };
@@ -98,9 +91,7 @@ function only<T>(items: readonly T[]): T {
 }
 
 function entries(): Readonly<Record<string, unknown>> {
-  return (
-    JSON.parse(JSON.stringify(api.at('EtcdGuard', 'etcd')['status'] ?? {})).disruptedPods ?? {}
-  );
+  return JSON.parse(JSON.stringify(api.at('EtcdGuard', 'etcd')['status'] ?? {})).disruptedPods ?? {};
 }
 
 const forbidden = new ApiError('forbidden', 'missing permission "get" on them');
@@ -115,14 +106,7 @@ describe('the order of reading', () => {
     api.hold = ({ verb, plural }, at) => void (at === 'start' && order.push(`${verb} ${plural}`));
     etcd.hold = (call, at) => void (at === 'start' && order.push(call));
     expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
-    expect(order).toEqual([
-      'list etcdguards',
-      'get namespaces',
-      'list pods',
-      'ask',
-      'prove',
-      'replace etcdguards',
-    ]);
+    expect(order).toEqual(['list etcdguards', 'get namespaces', 'list pods', 'ask', 'prove', 'replace etcdguards']);
   });
 
   test('an eviction: the pod is looked up live, beside the guard', async () => {
@@ -160,9 +144,7 @@ describe('who is guarded', () => {
       { key: 'canary', operator: 'DoesNotExist' },
     ];
     api.put(guardObject({ spec: { selector: { matchExpressions } } }));
-    expect((await read(deleting('etcd-1'))).clusters[0]?.pods.map(({ name }) => name)).toEqual(
-      PODS,
-    );
+    expect((await read(deleting('etcd-1'))).clusters[0]?.pods.map(({ name }) => name)).toEqual(PODS);
     const canary = { labels: { app: 'etcd', canary: 'yes' } };
     expect(await verdictOn(deleting('etcd-1', canary))).toBe('allow NotGuarded');
   });
@@ -292,21 +274,16 @@ describe('a hand-off', () => {
     expect(etcd.moves).toEqual(['etcd-2']);
   });
 
-  test.each(['hangs', forbidden] as const)(
-    'goes on where Nodes can’t be read: %s',
-    async (fault) => {
-      failing('nodes', 'get', fault);
-      expect(await verdictOn(eviction('etcd-0'))).toBe('allow Spared');
-      expect(etcd.moves).toEqual(['etcd-1']);
-    },
-  );
+  test.each(['hangs', forbidden] as const)('goes on where Nodes can’t be read: %s', async (fault) => {
+    failing('nodes', 'get', fault);
+    expect(await verdictOn(eviction('etcd-0'))).toBe('allow Spared');
+    expect(etcd.moves).toEqual(['etcd-1']);
+  });
 
   test('that Nodes leave no time for is refused, and nothing moves', async () => {
     failing('nodes', 'get', 'hangs');
     etcd.hold = (call, at) =>
-      call === 'ask' && at === 'end'
-        ? new Promise((resolve) => setTimeout(resolve, 9_000))
-        : undefined;
+      call === 'ask' && at === 'end' ? new Promise((resolve) => setTimeout(resolve, 9_000)) : undefined;
     expect(await verdictOn(eviction('etcd-0'))).toMatch(/^deny /);
     expect(etcd.moves).toEqual([]);
     expect(entries()).toEqual({});
@@ -328,9 +305,7 @@ describe('a hand-off', () => {
 
 describe('a deletion', () => {
   test('judges the pod that it shows, though a newer one has its name', async () => {
-    api.put(
-      podObject('etcd-1', { uid: 'second', annotations: { 'etcd-guard.io/break-glass': 'x' } }),
-    );
+    api.put(podObject('etcd-1', { uid: 'second', annotations: { 'etcd-guard.io/break-glass': 'x' } }));
     const found = await read(deleting('etcd-1'));
     expect(found.target).toMatchObject({ uid: 'uid-of-etcd-1', breakGlass: null });
   });
@@ -338,9 +313,7 @@ describe('a deletion', () => {
   test('knows its own entry by uid, not by name', async () => {
     expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
     const { reservations } = only((await read(deleting('etcd-1', { uid: 'older' }))).clusters);
-    expect(reservations.map(({ pod, isForTarget }) => [pod, isForTarget])).toEqual([
-      ['etcd-1', false],
-    ]);
+    expect(reservations.map(({ pod, isForTarget }) => [pod, isForTarget])).toEqual([['etcd-1', false]]);
     const again = only((await read(deleting('etcd-1'))).clusters);
     expect(again.reservations.map(({ isForTarget }) => isForTarget)).toEqual([true]);
   });
@@ -468,10 +441,7 @@ describe('a pod on a lost node, while etcd has no leader', () => {
   test.each([
     ['its node is Ready', () => api.put(nodeObject('node-of-etcd-2'))],
     ['it is Ready', () => api.put(podObject('etcd-2', { spec: lost.spec }))],
-    [
-      'its claim is being deleted',
-      () => api.put(claimObject('data-etcd-2', { terminating: true })),
-    ],
+    ['its claim is being deleted', () => api.put(claimObject('data-etcd-2', { terminating: true }))],
     ['its claim can’t be read', () => failing('persistentvolumeclaims', 'get', 'hangs')],
   ])('stays if %s', async (_, change) => {
     change();
@@ -564,9 +534,7 @@ describe('where a dead member keeps its data, by its config file', () => {
   });
 
   test('is named where that can not be read', async () => {
-    expect(await untold('/host/e.yaml')).toBe(
-      unread('it is not mounted from a ConfigMap', '/host/e.yaml'),
-    );
+    expect(await untold('/host/e.yaml')).toBe(unread('it is not mounted from a ConfigMap', '/host/e.yaml'));
     configure({ 'e.yaml': 'data-dir: [' });
     expect(await untold()).toBe(unread('it is not YAML'));
     configure({});
@@ -610,10 +578,7 @@ describe('where a dead member keeps its data, by its config file', () => {
   });
 });
 
-function putFormerFive(
-  replicas: number | null,
-  spec: Readonly<Record<string, unknown>> = {},
-): void {
+function putFormerFive(replicas: number | null, spec: Readonly<Record<string, unknown>> = {}): void {
   api.put(guardObject({ spec, status: { voters: 3, expectedVoters: 5 } }));
   for (const pod of PODS) api.put(podObject(pod, { owner: 'etcd' }));
   if (replicas !== null) api.put(statefulSetObject('etcd', replicas));
@@ -747,22 +712,19 @@ test.each([
   [GARBAGE_COLLECTOR, ['PersistentVolumeClaim', 'KvCluster'], 'deny LeaderProtected'],
   [GARBAGE_COLLECTOR, [], 'deny LeaderProtected'],
   ['alice', ['PersistentVolumeClaim'], 'deny LeaderProtected'],
-])(
-  "%s deletes an operator's leader whose auto-made guard is owned by %j: %s",
-  async (name, kinds, verdict) => {
-    const guard = guardObject({ spec: { policy: { shutdown: 'Allow' } } });
-    const labels = { 'etcd-guard.io/made-by': 'auto-protect' };
-    const ownerReferences = kinds.map((kind) => ({
-      apiVersion: 'v1',
-      kind,
-      name: kind,
-      uid: kind,
-    }));
-    api.put({ ...guard, metadata: { ...guard.metadata, labels, ownerReferences } });
-    const request = deleting('etcd-0', { owner: 'etcd-0', ownerKind: 'KvMember' });
-    expect(await verdictOn({ ...request, user: { name, groups: [] } })).toBe(verdict);
-  },
-);
+])("%s deletes an operator's leader whose auto-made guard is owned by %j: %s", async (name, kinds, verdict) => {
+  const guard = guardObject({ spec: { policy: { shutdown: 'Allow' } } });
+  const labels = { 'etcd-guard.io/made-by': 'auto-protect' };
+  const ownerReferences = kinds.map((kind) => ({
+    apiVersion: 'v1',
+    kind,
+    name: kind,
+    uid: kind,
+  }));
+  api.put({ ...guard, metadata: { ...guard.metadata, labels, ownerReferences } });
+  const request = deleting('etcd-0', { owner: 'etcd-0', ownerKind: 'KvMember' });
+  expect(await verdictOn({ ...request, user: { name, groups: [] } })).toBe(verdict);
+});
 
 describe('with shutdown: Allow, the leader of a StatefulSet', () => {
   const owned = { owner: 'etcd' };
@@ -773,12 +735,7 @@ describe('with shutdown: Allow, the leader of a StatefulSet', () => {
     ['that runs', 3, {}, 'deny LeaderProtected'],
     ['that is scaled to 0', 0, {}, 'allow Suspended'],
     ['that is being deleted', 3, { deletionTimestamp }, 'allow Suspended'],
-    [
-      'that leaves its pods',
-      3,
-      { deletionTimestamp, finalizers: ['orphan'] },
-      'deny LeaderProtected',
-    ],
+    ['that leaves its pods', 3, { deletionTimestamp, finalizers: ['orphan'] }, 'deny LeaderProtected'],
     ['that is gone', 3, { name: 'other' }, 'allow Suspended'],
     ['that was made anew', 3, { uid: 'another' }, 'allow Suspended'],
   ])('%s', async (_, replicas, metadata, verdict) => {
@@ -868,51 +825,34 @@ describe('with updateStrategy: Recreate', () => {
   ])('the controller deletes all pods at once, %s it has written its status', async (_, seen) => {
     putRecreatingSet('Allow', seen);
     for (const pod of PODS) api.put(claimObject(`data-${pod}`));
-    const requests = PODS.map((pod) =>
-      deleting(pod, { ...podOfRevision('old'), spec: claimingSpec(pod) }, CONTROLLER),
-    );
+    const requests = PODS.map((pod) => deleting(pod, { ...podOfRevision('old'), spec: claimingSpec(pod) }, CONTROLLER));
     expect(await Promise.all(requests.map(verdictOn))).toEqual(PODS.map(() => 'allow Suspended'));
   });
 
   test('a leader whose data would be lost with its pod is judged as usual', async () => {
     putRecreatingSet('Allow', 2);
     const spec = { ...claimingSpec('etcd-0'), volumes: [{ name: 'data', emptyDir: {} }] };
-    expect(await verdictOn(deleting('etcd-0', { ...podOfRevision('old'), spec }))).toBe(
-      'deny LeaderProtected',
-    );
+    expect(await verdictOn(deleting('etcd-0', { ...podOfRevision('old'), spec }))).toBe('deny LeaderProtected');
   });
 
   test.each([
     ['can’t be read', null, 'deny LeaderProtected'],
     ['names no volume', '/tmp/etcd', 'deny LeaderProtected'],
     ['names the claim', '/data/etcd', 'allow Suspended'],
-  ])(
-    'a leader whose config file %s is judged by where its data is',
-    async (_, dataDir, verdict) => {
-      putRecreatingSet('Allow', 2);
-      api.put(claimObject('data-etcd-0'));
-      if (dataDir !== null) api.put(configFileObject(dataDir));
-      const pod = { ...podOfRevision('old'), spec: configFileSpec('etcd-0') };
-      expect(await verdictOn(deleting('etcd-0', pod))).toBe(verdict);
-    },
-  );
+  ])('a leader whose config file %s is judged by where its data is', async (_, dataDir, verdict) => {
+    putRecreatingSet('Allow', 2);
+    api.put(claimObject('data-etcd-0'));
+    if (dataDir !== null) api.put(configFileObject(dataDir));
+    const pod = { ...podOfRevision('old'), spec: configFileSpec('etcd-0') };
+    expect(await verdictOn(deleting('etcd-0', pod))).toBe(verdict);
+  });
 
   test.each([
     ['without shutdown: Allow', () => putRecreatingSet('Deny', 2), 'old', CONTROLLER],
     ['that is up to date', () => putRecreatingSet('Allow', 2), 'new', CONTROLLER],
     ['for a person while the status is behind', () => putRecreatingSet('Allow', 1), 'older', {}],
-    [
-      'that a scale-down takes',
-      () => putRecreatingSet('Allow', 1, { ordinals: { start: 1 } }),
-      'old',
-      CONTROLLER,
-    ],
-    [
-      'after a switch back',
-      () => putRecreatingSet('Allow', 2, { updateStrategy: {} }),
-      'old',
-      CONTROLLER,
-    ],
+    ['that a scale-down takes', () => putRecreatingSet('Allow', 1, { ordinals: { start: 1 } }), 'old', CONTROLLER],
+    ['after a switch back', () => putRecreatingSet('Allow', 2, { updateStrategy: {} }), 'old', CONTROLLER],
   ])('a leader %s is judged as usual', async (_, arrange, revision, request) => {
     arrange();
     api.put(claimObject('data-etcd-0'));
@@ -1007,9 +947,7 @@ describe('when the API server fails', () => {
 
   test('a Secret that is missing', async () => {
     api.put(guardObject({ spec: { members: { auth: { secretName: 'auth' } } } }));
-    expect(await refusalOf(deleting('etcd-1'))).toContain(
-      'Secret default/auth (spec.members.auth) does not exist',
-    );
+    expect(await refusalOf(deleting('etcd-1'))).toContain('Secret default/auth (spec.members.auth) does not exist');
     api.put(secretObject('auth', { username: 'root', password: 'secret\n' }));
     expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
   });
@@ -1022,10 +960,7 @@ describe('when the API server fails', () => {
 
 describe('the ledger', () => {
   test('a dry run writes nothing', async () => {
-    for (const request of [
-      deleting('etcd-1', {}, { dryRun: true }),
-      eviction('etcd-0', { dryRun: true }),
-    ]) {
+    for (const request of [deleting('etcd-1', {}, { dryRun: true }), eviction('etcd-0', { dryRun: true })]) {
       expect(await verdictOn(request)).toBe('allow Spared');
     }
     expect(entries()).toEqual({});
@@ -1140,9 +1075,7 @@ describe('the advice of a denial', () => {
       };
       api.put(set);
       const labels = { app: 'etcd', 'controller-revision-hash': revision };
-      const containerStatuses = [
-        { name: 'etcd', state: { waiting: { reason: 'ImagePullBackOff' } } },
-      ];
+      const containerStatuses = [{ name: 'etcd', state: { waiting: { reason: 'ImagePullBackOff' } } }];
       api.put(podObject('etcd-0', { owner: 'etcd', labels, status: { containerStatuses } }));
       etcd.stop('etcd-0');
       const refusal = await refusalOf(deleting('etcd-2'));
@@ -1154,8 +1087,6 @@ describe('the advice of a denial', () => {
   test('is not to replace a member whose claim could not be read', async () => {
     api.put(podObject('etcd-1', { spec: claimingSpec('etcd-1') }));
     failing('persistentvolumeclaims', 'get', new ApiError('timeout', 'late'));
-    expect(await refusalOf(deleting('etcd-2'))).toMatch(
-      /the claim of etcd-1 can't be read\.\n.*\nNext: retry once/,
-    );
+    expect(await refusalOf(deleting('etcd-2'))).toMatch(/the claim of etcd-1 can't be read\.\n.*\nNext: retry once/);
   });
 });

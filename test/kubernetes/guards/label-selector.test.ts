@@ -55,9 +55,7 @@ describe('matchExpressions', () => {
     const matchLabels = { app: 'etcd' };
     expect(matchesLabels({ matchLabels, matchExpressions: [exists] }, labels)).toBe(true);
     expect(matchesLabels({ matchLabels, matchExpressions: [exists, absent] }, labels)).toBe(false);
-    expect(matchesLabels({ matchLabels: { app: 'x' }, matchExpressions: [exists] }, labels)).toBe(
-      false,
-    );
+    expect(matchesLabels({ matchLabels: { app: 'x' }, matchExpressions: [exists] }, labels)).toBe(false);
   });
 });
 
@@ -105,10 +103,7 @@ describe('two selectors', () => {
     ['the same', etcd],
     ['another label', { matchLabels: { tier: 'db' } }],
     ['nothing', {}],
-    [
-      'one of several values',
-      { matchExpressions: [{ key: 'app', operator: 'In', values: ['a', 'etcd'] }] },
-    ],
+    ['one of several values', { matchExpressions: [{ key: 'app', operator: 'In', values: ['a', 'etcd'] }] }],
   ])('may match one pod where the other wants %s', (_, other) => {
     expect(mayOverlap(etcd, other)).toBe(true);
   });
@@ -116,10 +111,7 @@ describe('two selectors', () => {
   it.each<[string, LabelSelector]>([
     ['another value', { matchLabels: { app: 'other' } }],
     ['no such label', { matchExpressions: [{ key: 'app', operator: 'DoesNotExist' }] }],
-    [
-      'any other value',
-      { matchExpressions: [{ key: 'app', operator: 'NotIn', values: ['etcd'] }] },
-    ],
+    ['any other value', { matchExpressions: [{ key: 'app', operator: 'NotIn', values: ['etcd'] }] }],
   ])('match no pod together where the other wants %s', (_, other) => {
     expect(mayOverlap(etcd, other)).toBe(false);
   });

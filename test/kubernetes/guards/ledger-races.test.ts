@@ -194,8 +194,7 @@ class World {
     if (result === null || result === 'crashed') return;
     const { verdict } = result;
     this.#steps.log(`${kind} ${pod} at ${index}: ${verdict.kind} ${verdict.reason}`);
-    if (verdict.kind === 'allow' && verdict.reason !== 'AlreadyGoing')
-      await this.#letGo(pod, uid, goMs);
+    if (verdict.kind === 'allow' && verdict.reason !== 'AlreadyGoing') await this.#letGo(pod, uid, goMs);
   }
 
   /** The API server deletes the pod that it showed, unless something behind the webhook takes too long. */
@@ -239,8 +238,7 @@ class World {
 
   #check(): void {
     const gone = this.#gone();
-    if (this.#pods.length - gone.size < getQuorumSize(this.#pods.length))
-      this.#steps.fault('too many go');
+    if (this.#pods.length - gone.size < getQuorumSize(this.#pods.length)) this.#steps.fault('too many go');
     if (gone.has(this.etcd.leader ?? '')) this.#steps.fault('the leader goes');
     const candidates = this.#candidates();
     const lost = this.etcd.members.filter(({ id, pod }) => candidates.has(id) && gone.has(pod));
@@ -307,23 +305,14 @@ describe('two replicas, in whatever order their steps come', { timeout: 120_000 
   it.each([
     ['that list guards and pods', false],
     ['that read by name, from a cache that may lag', true],
-  ])(
-    'never let go more than the quorum spares, the leader, or a candidate: replicas %s',
-    async (_, named) => {
-      await fc.assert(
-        fc.asyncProperty(
-          fc.scheduler(),
-          sizes,
-          skews,
-          script,
-          async (scheduler, size, skew, given) => {
-            expect(await new World(size, scheduler, skew, named).run(given)).toEqual([]);
-          },
-        ),
-        { numRuns: RUNS },
-      );
-    },
-  );
+  ])('never let go more than the quorum spares, the leader, or a candidate: replicas %s', async (_, named) => {
+    await fc.assert(
+      fc.asyncProperty(fc.scheduler(), sizes, skews, script, async (scheduler, size, skew, given) => {
+        expect(await new World(size, scheduler, skew, named).run(given)).toEqual([]);
+      }),
+      { numRuns: RUNS },
+    );
+  });
 
   it('nor while a hand-off moves leadership and its answer never comes', async () => {
     await fc.assert(

@@ -1,10 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import {
-  formatSelector,
-  matchesLabels,
-  type LabelSelector,
-} from '../../../src/kubernetes/guards/label-selector.ts';
+import { formatSelector, matchesLabels, type LabelSelector } from '../../../src/kubernetes/guards/label-selector.ts';
 import { mergeSelectors } from '../../../src/kubernetes/guards/merge-selectors.ts';
 import { anyLabels, validSelectors } from './selectors.ts';
 

@@ -121,8 +121,7 @@ describe('a guard that has never seen a quorum', () => {
   test('is not deceived by a quorum that another replica sees meanwhile', async () => {
     silenceAll();
     etcd.hold = (_, at) => {
-      if (at === 'end')
-        api.put({ ...api.at('EtcdGuard', 'etcd'), status: { quorumSeenTime: 'now' } });
+      if (at === 'end') api.put({ ...api.at('EtcdGuard', 'etcd'), status: { quorumSeenTime: 'now' } });
     };
     expect(await outcomeOf('etcd-0')).toBe('deny Unverifiable');
   });
@@ -137,11 +136,7 @@ describe('a guard that has never seen a quorum', () => {
   test('judges by what etcd says where that can’t be written', async () => {
     useApi(
       new (class extends FakeKubernetes {
-        override replace<T extends KubernetesObject>(
-          resource: Resource<T>,
-          object: T,
-          options: WriteOptions,
-        ) {
+        override replace<T extends KubernetesObject>(resource: Resource<T>, object: T, options: WriteOptions) {
           const { quorumSeenTime: _, ...known } = { ...Object(object['status']) };
           return super.replace(resource, { ...object, status: known }, options);
         }
@@ -164,9 +159,7 @@ describe('a pod without any sign of etcd', () => {
   });
 
   test('may be one where it has', async () => {
-    api.put(
-      guardObject({ spec: { selector }, status: { quorumSeenTime: '2026-03-04T05:06:07Z' } }),
-    );
+    api.put(guardObject({ spec: { selector }, status: { quorumSeenTime: '2026-03-04T05:06:07Z' } }));
     api.put(pod);
     expect(await outcomeOf('web-0')).toBe('deny Unverifiable');
   });

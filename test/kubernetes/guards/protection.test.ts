@@ -74,9 +74,7 @@ describe('a namespace', () => {
         labels: {},
       });
       expect(found?.reason).toBe('WebhookNotRegistered');
-      expect(found?.message).toContain(
-        'there is no ValidatingWebhookConfiguration mine for deletions of pods',
-      );
+      expect(found?.message).toContain('there is no ValidatingWebhookConfiguration mine for deletions of pods');
     }
   });
 
@@ -95,8 +93,7 @@ describe('a namespace', () => {
     const matchConditions = [{ name: LOOKS_LIKE_ETCD, expression: 'true' }];
     const both = [...shipped.map((one) => ({ ...one, matchConditions })), ...webhooks];
     const scope = parseWebhookScope(configuration({ webhooks: both }), 'etcd-guard');
-    const looks = (labels: Record<string, string>) =>
-      filtersForEtcdPods(scope, { name: 'shop', labels });
+    const looks = (labels: Record<string, string>) => filtersForEtcdPods(scope, { name: 'shop', labels });
     expect(looks({ 'etcd-guard.io/protect': 'enabled' })).toBe(true);
     expect(looks({ a: 'b' })).toBe(false);
     expect(looks({ 'etcd-guard.io/protect': 'enabled', a: 'b' })).toBe(false);
@@ -122,17 +119,14 @@ describe('a namespace', () => {
     ],
     ['may not be read either', failing('forbidden'), undefined],
     ['does not come', failing('timeout'), undefined],
-  ])(
-    'goes by the standard configuration where none may be listed, and that %s',
-    async (_, read, reason) => {
-      const scope = await discoverWebhookScope({
-        list: failing('forbidden'),
-        get: ({ parse }) => read().then((object) => object && parse(object)),
-      });
-      const labels = { 'etcd-guard.io/protect': 'enabled' };
-      expect(findNamespaceGap(scope, { name: 'shop', labels })?.reason).toBe(reason);
-    },
-  );
+  ])('goes by the standard configuration where none may be listed, and that %s', async (_, read, reason) => {
+    const scope = await discoverWebhookScope({
+      list: failing('forbidden'),
+      get: ({ parse }) => read().then((object) => object && parse(object)),
+    });
+    const labels = { 'etcd-guard.io/protect': 'enabled' };
+    expect(findNamespaceGap(scope, { name: 'shop', labels })?.reason).toBe(reason);
+  });
 
   // ExclusiveLocks are asked about deletions of pods too, and guard none.
   it.each([

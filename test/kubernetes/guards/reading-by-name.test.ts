@@ -21,10 +21,7 @@ let reader: ClusterReader;
 beforeEach(() => {
   vi.useFakeTimers({ now: Date.parse('2026-03-04T05:06:07.000Z') });
   etcd = new FakeEtcd(PODS);
-  api = new FakeKubernetes(
-    guardObject({ status: statusWith(PODS) }),
-    ...PODS.map((pod) => podObject(pod)),
-  );
+  api = new FakeKubernetes(guardObject({ status: statusWith(PODS) }), ...PODS.map((pod) => podObject(pod)));
   const connect = () => etcd;
   reader = new ClusterReader({ api, connect, nowMs: () => Date.now(), onView: () => undefined });
 });

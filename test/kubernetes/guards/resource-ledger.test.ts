@@ -2,11 +2,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import type { NewReservation } from '../../../src/webhook/admission/guard-source.ts';
 import { parseMemberId } from '../../../src/decision/member-id.ts';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
-import {
-  type LedgerPod,
-  ResourceLedger,
-  type LedgerSnapshot,
-} from '../../../src/kubernetes/guards/resource-ledger.ts';
+import { type LedgerPod, ResourceLedger, type LedgerSnapshot } from '../../../src/kubernetes/guards/resource-ledger.ts';
 import { parseGuard, type Ledger } from '../../../src/kubernetes/guards/guard-resource.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { guardObject } from '../../fakes/kubernetes-objects.ts';
@@ -234,18 +230,15 @@ describe('release', () => {
     expect(api.calls).toHaveLength(20);
   });
 
-  test.each(['refused', 'unauthorized'] as const)(
-    'and after a failure that is %s',
-    async (code) => {
-      const held = await reserved(handOff);
-      let failures = 3;
-      api.fault = () => (failures-- > 0 ? new ApiError(code, 'not now') : null);
-      const released = held.release();
-      await vi.advanceTimersByTimeAsync(1_000);
-      await released;
-      expect(entries()).toEqual({});
-    },
-  );
+  test.each(['refused', 'unauthorized'] as const)('and after a failure that is %s', async (code) => {
+    const held = await reserved(handOff);
+    let failures = 3;
+    api.fault = () => (failures-- > 0 ? new ApiError(code, 'not now') : null);
+    const released = held.release();
+    await vi.advanceTimersByTimeAsync(1_000);
+    await released;
+    expect(entries()).toEqual({});
+  });
 
   test('never rejects', async () => {
     for (const fault of [new ApiError('forbidden', 'you may not'), new ApiError('invalid', 'no')]) {

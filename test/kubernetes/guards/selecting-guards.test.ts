@@ -11,12 +11,7 @@ function guard(name: string, labels: Readonly<Record<string, string>> = {}) {
 test('several guards of one pod come in the order of their names, however they are known', () => {
   const objects = ['etcd', 'another', 'etcd-10', 'etcd-9'].map((name) => guard(name));
   const found = findSelectingGuards(objects, { labels: { app: 'etcd' } });
-  expect(found.map(({ object }) => object.metadata.name)).toEqual([
-    'another',
-    'etcd',
-    'etcd-9',
-    'etcd-10',
-  ]);
+  expect(found.map(({ object }) => object.metadata.name)).toEqual(['another', 'etcd', 'etcd-9', 'etcd-10']);
 });
 
 test('a guard that people made counts instead of one that was made by itself', () => {
@@ -32,15 +27,11 @@ test('a user guard replaces an auto-made guard that works only once it has seen 
   const mine = guard('mine');
   expect(namesOf(working, mine)).toEqual(['etcd']);
   expect(namesOf(working, mine, guard('yours'))).toEqual(['etcd']);
-  expect(
-    namesOf(working, { ...mine, status, spec: { ...mine.spec, members: { port: 0 } } }),
-  ).toEqual(['etcd']);
+  expect(namesOf(working, { ...mine, status, spec: { ...mine.spec, members: { port: 0 } } })).toEqual(['etcd']);
   expect(namesOf(working, { ...mine, status })).toEqual(['mine']);
   expect(namesOf(working, { ...mine, spec: { ...mine.spec, suspend: true } })).toEqual(['mine']);
 });
 
 function namesOf(...objects: Parameters<typeof findSelectingGuards>[0]): readonly string[] {
-  return findSelectingGuards(objects, { labels: { app: 'etcd' } }).map(
-    ({ object }) => object.metadata.name,
-  );
+  return findSelectingGuards(objects, { labels: { app: 'etcd' } }).map(({ object }) => object.metadata.name);
 }

@@ -9,13 +9,7 @@ import {
 } from '../../../src/kubernetes/guards/volume-records.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
-import {
-  claimingSpec,
-  claimObject,
-  guardObject,
-  nodeObject,
-  podObject,
-} from '../../fakes/kubernetes-objects.ts';
+import { claimingSpec, claimObject, guardObject, nodeObject, podObject } from '../../fakes/kubernetes-objects.ts';
 import { deletion } from '../../fakes/requests.ts';
 import { judge, outcome } from '../../webhook/admission/reviewing.ts';
 
@@ -32,10 +26,7 @@ beforeEach(() => {
   api = new FakeKubernetes(
     guardObject(),
     podObject('etcd-2'),
-    ...['etcd-0', 'etcd-1'].flatMap((pod) => [
-      podObject(pod, { spec: claimingSpec(pod) }),
-      claimObject(`data-${pod}`),
-    ]),
+    ...['etcd-0', 'etcd-1'].flatMap((pod) => [podObject(pod, { spec: claimingSpec(pod) }), claimObject(`data-${pod}`)]),
   );
   reader = new ClusterReader({
     api,
@@ -76,10 +67,7 @@ describe('the records of volumes', () => {
         }),
       );
     }
-    expect(Object.keys(await renew()).toSorted()).toEqual([
-      'uid-of-backups',
-      ...PODS.map((pod) => `uid-of-${pod}`),
-    ]);
+    expect(Object.keys(await renew()).toSorted()).toEqual(['uid-of-backups', ...PODS.map((pod) => `uid-of-${pod}`)]);
   });
 
   it('are overwritten by the next answer, even a lower one', async () => {
@@ -95,8 +83,7 @@ describe('the records of volumes', () => {
     etcd.stop('etcd-2');
     api.remove('Pod', 'etcd-1');
     expect(await renew(records)).toEqual(records);
-    api.fault = ({ plural }) =>
-      plural === 'persistentvolumeclaims' ? new ApiError('refused', 'answered 503') : null;
+    api.fault = ({ plural }) => (plural === 'persistentvolumeclaims' ? new ApiError('refused', 'answered 503') : null);
     expect(await renew(records)).toEqual(records);
   });
 

@@ -77,10 +77,7 @@ describe.each([
   ['is being deleted', () => api.put(claimObject('data-etcd-2', { terminating: true }))],
   ['has lost its volume', () => api.put(claimObject('data-etcd-2', { phase: 'Lost' }))],
   ['is gone', () => api.remove('PersistentVolumeClaim', 'data-etcd-2')],
-  [
-    'belongs to its pod (whenScaled: Delete)',
-    () => api.put(claimObject('data-etcd-2', { owner: POD })),
-  ],
+  ['belongs to its pod (whenScaled: Delete)', () => api.put(claimObject('data-etcd-2', { owner: POD }))],
   [
     'belongs to a StatefulSet that is gone (whenDeleted: Delete)',
     () => {
@@ -145,9 +142,7 @@ test('nobody relies on a member whose claim is being deleted: it has to be repla
   api.put(claimObject('data-etcd-1', { terminating: true }));
   const { kind, message } = await judge('etcd-2');
   expect(kind).toBe('deny');
-  expect(message).toContain(
-    'etcd-1 would lose its data with its pod (on claim data-etcd-1, which is being deleted).',
-  );
+  expect(message).toContain('etcd-1 would lose its data with its pod (on claim data-etcd-1, which is being deleted).');
   expect(await verdictOn('etcd-1')).toBe('allow Spared');
 });
 
@@ -167,15 +162,9 @@ test('so do claims whose owner is of another API group, and only called Stateful
 
 test('a claim that only a backup is on makes no difference', async () => {
   const spec = claimingSpec('etcd-2');
-  const volumes = [
-    ...spec.volumes,
-    { name: 'backup', persistentVolumeClaim: { claimName: 'backup' } },
-  ];
+  const volumes = [...spec.volumes, { name: 'backup', persistentVolumeClaim: { claimName: 'backup' } }];
   const [etcdContainer] = spec.containers;
-  const volumeMounts = [
-    ...(etcdContainer?.volumeMounts ?? []),
-    { name: 'backup', mountPath: '/backup' },
-  ];
+  const volumeMounts = [...(etcdContainer?.volumeMounts ?? []), { name: 'backup', mountPath: '/backup' }];
   const containers = [{ ...etcdContainer, volumeMounts }];
   crash('etcd-1');
   crash('etcd-2');
@@ -187,8 +176,7 @@ test('a claim that only a backup is on makes no difference', async () => {
 test('without the right to read claims, volumes outlive their pods as before', async () => {
   crash('etcd-2');
   crash('etcd-1');
-  api.fault = ({ plural }) =>
-    plural === 'persistentvolumeclaims' ? new ApiError('forbidden', 'no such right') : null;
+  api.fault = ({ plural }) => (plural === 'persistentvolumeclaims' ? new ApiError('forbidden', 'no such right') : null);
   expect(await verdictOn('etcd-2')).toBe('allow KnownDown');
 });
 

@@ -81,11 +81,7 @@ describe('the data of a pod', () => {
       { args: ['--data-dir=/a/b/c'], ...mounting('claim:/a', 'scratch:/a/b') },
       ON_EMPTY_DIR,
     ],
-    [
-      'not a mount whose name begins alike',
-      { args: ['--data-dir=/data-1'], ...mounting('claim:/data') },
-      ON_NOTHING,
-    ],
+    ['not a mount whose name begins alike', { args: ['--data-dir=/data-1'], ...mounting('claim:/data') }, ON_NOTHING],
     [
       'a mount of the directory that etcd makes in it',
       { args: ['--data-dir=/data'], ...mounting('claim:/data/member') },
@@ -115,18 +111,11 @@ describe('the data of a pod', () => {
     ['one dash', { command: ['etcd', '-data-dir=/data'] }],
     ['a word of its own', { command: ['etcd'], args: ['--data-dir', '/data'] }],
     ['the last of two', { args: ['--data-dir=/other', '--data-dir=/data'] }],
-    [
-      'a flag before the environment',
-      { args: ['--data-dir=/data'], env: [{ name: 'ETCD_DATA_DIR', value: '/x' }] },
-    ],
+    ['a flag before the environment', { args: ['--data-dir=/data'], env: [{ name: 'ETCD_DATA_DIR', value: '/x' }] }],
     [
       'the script of a shell',
       {
-        command: [
-          'sh',
-          '-c',
-          'exec etcd --name $HOSTNAME \\\n  --data-dir="/data" \\\n  --snapshot-count 5',
-        ],
+        command: ['sh', '-c', 'exec etcd --name $HOSTNAME \\\n  --data-dir="/data" \\\n  --snapshot-count 5'],
       },
     ],
     [
@@ -153,9 +142,7 @@ describe('the data of a pod', () => {
     ],
   ])('is looked for where %s names it', (_what, container) => {
     expect(place([{ ...container, ...mounting('claim:/data', 'scratch:/x') }])).toEqual(STAYS);
-    expect(place([{ ...container, ...mounting('scratch:/data', 'claim:/x') }])).toEqual(
-      ON_EMPTY_DIR,
-    );
+    expect(place([{ ...container, ...mounting('scratch:/data', 'claim:/x') }])).toEqual(ON_EMPTY_DIR);
   });
 
   it('is taken to be where it says, not what an escaped variable would give', () => {
@@ -214,9 +201,7 @@ describe('data for which no directory is named', () => {
     'etcd:3.7.0-0',
   ])('is below /var/lib/etcd in %s', (image) => {
     expect(place([{ image, ...ON_CLAIM }])).toEqual(STAYS);
-    expect(place([{ image, ...mounting('scratch:/var/lib/etcd', 'claim:/x') }])).toEqual(
-      ON_EMPTY_DIR,
-    );
+    expect(place([{ image, ...mounting('scratch:/var/lib/etcd', 'claim:/x') }])).toEqual(ON_EMPTY_DIR);
     expect(place([{ image, args: ['--data-dir=x'], ...ON_CLAIM }])).toEqual(STAYS);
   });
 
@@ -238,9 +223,7 @@ describe('data for which no directory is named', () => {
     (image) => {
       expect(place([{ image, ...mounting('claim:/bitnami/etcd') }])).toEqual(STAYS);
       expect(place([{ image, ...ON_CLAIM }])).toEqual(ON_NOTHING);
-      expect(place([{ image, command: ['etcd'], ...mounting('claim:/bitnami/etcd') }])).toEqual(
-        UNKNOWN,
-      );
+      expect(place([{ image, command: ['etcd'], ...mounting('claim:/bitnami/etcd') }])).toEqual(UNKNOWN);
     },
   );
 

@@ -8,11 +8,7 @@ it('variables that double each other end as unknown', () => {
     value: `$(V${at})$(V${at})`,
   }));
   const env = [{ name: 'V0', value: 'x' }, ...doubling];
-  const { getValue } = getEtcdSettings(
-    { name: 'etcd', env, args: ['--data-dir=$(V20)', '--name=a'] },
-    {},
-    new Map(),
-  );
+  const { getValue } = getEtcdSettings({ name: 'etcd', env, args: ['--data-dir=$(V20)', '--name=a'] }, {}, new Map());
   expect([getValue('data-dir') === UNKNOWN_VALUE, getValue('name')]).toEqual([true, 'a']);
 });
 
@@ -24,8 +20,7 @@ it('a config file that is too long to be one is not read', () => {
   const pod = { spec: { volumes: [{ name: 'config', configMap: { name: 'kv' } }] } };
   const hiddenWith = (comments: number) => {
     const file = `${'#\n'.repeat(comments)}listen-client-urls: http://0.0.0.0:2379`;
-    return getEtcdSettings({ name: 'etcd', ...container }, pod, new Map([['kv', { file }]]))
-      .unreadableConfigFile;
+    return getEtcdSettings({ name: 'etcd', ...container }, pod, new Map([['kv', { file }]])).unreadableConfigFile;
   };
   expect([hiddenWith(4_000), hiddenWith(9_000)]).toEqual([null, '/config/file']);
 });

@@ -11,12 +11,7 @@ import {
   type LivePod,
 } from '../../../src/kubernetes/members/live-pod.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
-import {
-  guardObject,
-  nodeObject,
-  podObject,
-  type PodOptions,
-} from '../../fakes/kubernetes-objects.ts';
+import { guardObject, nodeObject, podObject, type PodOptions } from '../../fakes/kubernetes-objects.ts';
 import { parsePod } from '../../../src/objects/pod.ts';
 import { parseNode } from '../../../src/objects/kinds.ts';
 
@@ -27,9 +22,7 @@ function pod(options: PodOptions = {}, name = 'etcd-1'): LivePod {
 }
 
 function specWith(members: Readonly<Record<string, unknown>> = {}): GuardSpec {
-  const { guard } = parseGuard(
-    new FakeKubernetes(guardObject({ spec: { members } })).at('EtcdGuard', 'etcd'),
-  );
+  const { guard } = parseGuard(new FakeKubernetes(guardObject({ spec: { members } })).at('EtcdGuard', 'etcd'));
   if (guard === undefined) throw new Error('the guard is not valid');
   return guard.spec;
 }
@@ -166,10 +159,7 @@ describe('containers are down', () => {
   const terminated = { terminated: { exitCode: 1 } };
   const running = { running: {} };
   const two = [{ name: 'etcd', ports: [{ containerPort: 2379 }] }, { name: 'backup' }];
-  const down = (
-    states: Readonly<Record<string, unknown>>,
-    containers: readonly unknown[] = two,
-  ) => {
+  const down = (states: Readonly<Record<string, unknown>>, containers: readonly unknown[] = two) => {
     const containerStatuses = Object.entries(states).map(([name, state]) => ({ name, state }));
     return areContainersDown(pod({ spec: { containers }, status: { containerStatuses } }), 2379);
   };

@@ -12,12 +12,7 @@ import type { AddOnContext } from '../../../src/serve/add-on.ts';
 import { isReviewResponse } from '../../../src/webhook/admission/response.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
-import {
-  claimingSpec,
-  claimObject,
-  guardObject,
-  podObject,
-} from '../../fakes/kubernetes-objects.ts';
+import { claimingSpec, claimObject, guardObject, podObject } from '../../fakes/kubernetes-objects.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const GROUP = 'etcd.example.com';
@@ -56,8 +51,7 @@ function putMembers(apiVersion: string, kind: string): void {
   for (const name of PODS) {
     const ownerReferences = [{ apiVersion, kind, name, uid: `owner-${name}`, controller: true }];
     const objects = [podObject(name, { spec: claimingSpec(name) }), claimObject(`data-${name}`)];
-    for (const object of objects)
-      api.put({ ...object, metadata: { ...object.metadata, ownerReferences } });
+    for (const object of objects) api.put({ ...object, metadata: { ...object.metadata, ownerReferences } });
   }
 }
 
@@ -73,9 +67,7 @@ const checkOperator = createOperatorCheck({
     if (accessFailure !== null) throw accessFailure;
     const { group, resource } = query.resourceAttributes;
     const [ruleGroup = '', ...ruleResources] = RIGHTS[query.user] ?? [];
-    return (
-      ['*', group].includes(ruleGroup) && ruleResources.some((one) => ['*', resource].includes(one))
-    );
+    return ['*', group].includes(ruleGroup) && ruleResources.some((one) => ['*', resource].includes(one));
   },
 });
 
@@ -119,9 +111,7 @@ export async function review({ kind, create }: Webhook, name: string, username: 
 }
 
 export function listReservedPods(): readonly string[] {
-  return Object.values(parseGuard(api.at('EtcdGuard', 'etcd')).guard?.ledger ?? {}).map(
-    ({ pod }) => pod,
-  );
+  return Object.values(parseGuard(api.at('EtcdGuard', 'etcd')).guard?.ledger ?? {}).map(({ pod }) => pod);
 }
 
 /** Defines the tests that hold for each kind of object. `name` is that of etcd-1's, which the quorum needs. */
@@ -170,9 +160,7 @@ export function testNeededObject(webhook: Webhook, name: string): void {
     async (user) => {
       expect(await review(webhook, name, user)).toMatchObject({
         allowed: false,
-        message: expect.stringContaining(
-          `If ${user} is the operator of EtcdMember etcd-1, add it to policy.exempt`,
-        ),
+        message: expect.stringContaining(`If ${user} is the operator of EtcdMember etcd-1, add it to policy.exempt`),
       });
     },
   );

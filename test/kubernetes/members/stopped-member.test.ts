@@ -15,10 +15,7 @@ function unready(lastTransitionTime: string) {
 }
 
 /** What is known of a pod with this status. */
-function explained(
-  status: Readonly<Record<string, unknown>>,
-  spec: Readonly<Record<string, unknown>> = {},
-) {
+function explained(status: Readonly<Record<string, unknown>>, spec: Readonly<Record<string, unknown>> = {}) {
   const api = new FakeKubernetes(podObject('etcd-1', { status, spec }), guardObject());
   const pod = toLivePod(parsePod(api.at('Pod', 'etcd-1')));
   const { guard } = parseGuard(api.at('EtcdGuard', 'etcd'));
@@ -101,9 +98,7 @@ test('of one whose etcd runs nothing is said, whatever becomes of a container be
 });
 
 test('a native sidecar is told of like any other', () => {
-  const initContainers = [
-    { name: 'etcd', restartPolicy: 'Always', ports: [{ containerPort: 2379 }] },
-  ];
+  const initContainers = [{ name: 'etcd', restartPolicy: 'Always', ports: [{ containerPort: 2379 }] }];
   const initContainerStatuses = [{ name: 'etcd', state: crashed }];
   const containerStatuses = [{ name: 'app', state: { running: {} } }];
   const found = explained(

@@ -6,12 +6,7 @@ import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
 import { reviewPodRequest } from '../../../src/webhook/admission/review.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
-import {
-  guardObject,
-  nodeObject,
-  podObject,
-  statefulSetObject,
-} from '../../fakes/kubernetes-objects.ts';
+import { guardObject, nodeObject, podObject, statefulSetObject } from '../../fakes/kubernetes-objects.ts';
 import { eviction } from '../../fakes/requests.ts';
 
 const monotonicMs = (): number => performance.now();
@@ -41,11 +36,7 @@ function setUp(size: number, leader: number) {
   };
   const replacePod = async (name: string): Promise<void> => {
     const deadline = createDeadline(10_000, monotonicMs(), monotonicMs);
-    const { verdict } = await reviewPodRequest(
-      eviction(name),
-      { guards, nowMs: Date.now },
-      deadline,
-    );
+    const { verdict } = await reviewPodRequest(eviction(name), { guards, nowMs: Date.now }, deadline);
     expect(verdict).toMatchObject({ kind: 'allow' });
     createPod(name);
   };
@@ -60,25 +51,26 @@ function listOrders(pods: readonly string[]): readonly (readonly string[])[] {
   return [...rotations, ...rotations.map((order) => order.toReversed())];
 }
 
-describe.each(
-  [3, 5].flatMap((size) => Array.from({ length: size }, (_, leader) => [size, leader])),
-)('with %i members, of which etcd-%i leads,', (size = 0, leader = 0) => {
-  it('a rolling update changes the leader once, or twice if the first pod to go leads', async () => {
-    const { pods, etcd, setTemplate, replacePod } = setUp(size, leader);
-    setTemplate('new');
-    for (const pod of pods.toReversed()) await replacePod(pod);
-    expect(etcd.moves).toEqual(leader === size - 1 ? ['etcd-0', 'etcd-1'] : [`etcd-${leader + 1}`]);
-  });
+describe.each([3, 5].flatMap((size) => Array.from({ length: size }, (_, leader) => [size, leader])))(
+  'with %i members, of which etcd-%i leads,',
+  (size = 0, leader = 0) => {
+    it('a rolling update changes the leader once, or twice if the first pod to go leads', async () => {
+      const { pods, etcd, setTemplate, replacePod } = setUp(size, leader);
+      setTemplate('new');
+      for (const pod of pods.toReversed()) await replacePod(pod);
+      expect(etcd.moves).toEqual(leader === size - 1 ? ['etcd-0', 'etcd-1'] : [`etcd-${leader + 1}`]);
+    });
 
-  it('so does a drain of all nodes, whichever is first', async () => {
-    for (const order of listOrders(setUp(size, leader).pods)) {
-      const { etcd, replacePod } = setUp(size, leader);
-      for (const pod of order) await replacePod(pod);
-      const changes = order[0] === `etcd-${leader}` ? 2 : 1;
-      expect({ order, changes: etcd.moves.length }).toEqual({ order, changes });
-    }
-  }, 60_000);
-});
+    it('so does a drain of all nodes, whichever is first', async () => {
+      for (const order of listOrders(setUp(size, leader).pods)) {
+        const { etcd, replacePod } = setUp(size, leader);
+        for (const pod of order) await replacePod(pod);
+        const changes = order[0] === `etcd-${leader}` ? 2 : 1;
+        expect({ order, changes: etcd.moves.length }).toEqual({ order, changes });
+      }
+    }, 60_000);
+  },
+);
 
 it('prefers an updated pod to a newer one that a rollback has made outdated', async () => {
   const { etcd, setTemplate, replacePod } = setUp(3, 0);

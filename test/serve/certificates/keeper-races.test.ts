@@ -57,10 +57,8 @@ class SteppedApi implements KubernetesApi {
 
   readonly get: KubernetesApi['get'] = (...args) => this.#step(() => this.#api.get(...args));
   readonly list: KubernetesApi['list'] = (...args) => this.#step(() => this.#api.list(...args));
-  readonly create: KubernetesApi['create'] = (...args) =>
-    this.#step(() => this.#api.create(...args));
-  readonly replace: KubernetesApi['replace'] = (...args) =>
-    this.#step(() => this.#api.replace(...args));
+  readonly create: KubernetesApi['create'] = (...args) => this.#step(() => this.#api.create(...args));
+  readonly replace: KubernetesApi['replace'] = (...args) => this.#step(() => this.#api.replace(...args));
   readonly patch: KubernetesApi['patch'] = (...args) => this.#step(() => this.#api.patch(...args));
 
   delete(): Promise<void> {
@@ -201,21 +199,12 @@ const lossOfSecret = fc.record({
   kind: fc.constantFrom<Interference>('remove ca.key', 'delete the Secret', 'empty the Secret'),
 });
 const lossOfTrust = fc.record({
-  kind: fc.constantFrom<Interference>(
-    'remove ca.key',
-    'wipe the caBundle',
-    'apply the configuration anew',
-  ),
+  kind: fc.constantFrom<Interference>('remove ca.key', 'wipe the caBundle', 'apply the configuration anew'),
 });
 
 type Interference =
-  | 'remove ca.key'
-  | 'delete the Secret'
-  | 'empty the Secret'
-  | 'wipe the caBundle'
-  | 'apply the configuration anew';
-type Event =
-  (typeof event extends fc.Arbitrary<infer T> ? T : never) | { readonly kind: Interference };
+  'remove ca.key' | 'delete the Secret' | 'empty the Secret' | 'wipe the caBundle' | 'apply the configuration anew';
+type Event = (typeof event extends fc.Arbitrary<infer T> ? T : never) | { readonly kind: Interference };
 
 class Play {
   readonly world = new World(OURS);
@@ -314,12 +303,7 @@ function whole(stepped: SteppedReplica) {
 }
 
 function metadataOf(world: World) {
-  const {
-    name,
-    namespace = '',
-    labels = {},
-    annotations = {},
-  } = world.api.at(SECRET, PLACE.secret).metadata;
+  const { name, namespace = '', labels = {}, annotations = {} } = world.api.at(SECRET, PLACE.secret).metadata;
   return { name, namespace, labels, annotations };
 }
 
@@ -343,23 +327,20 @@ describe('replicas that stop, fail and race between any two calls of the API ser
   it.each([
     ['the Secret', lossOfSecret],
     ['the caBundle', lossOfTrust],
-  ])(
-    'serve nothing that callers don’t trust, and end with one certificate, whoever takes %s away',
-    async (_, loss) => {
-      const events = fc.array(
-        fc.oneof({ weight: 20, arbitrary: event }, { weight: 1, arbitrary: loss }),
-        { minLength: 20, maxLength: 80 },
-      );
-      await expect(
-        fc.assert(
-          fc.asyncProperty(events, async (happening) => {
-            const play = new Play();
-            for (const happened of happening) await play.play(happened);
-            await play.settle();
-          }),
-          { numRuns: Number(process.env['RUNS'] ?? 40), examples: [[[...AFTER_YEARS]]] },
-        ),
-      ).resolves.toBeUndefined();
-    },
-  );
+  ])('serve nothing that callers don’t trust, and end with one certificate, whoever takes %s away', async (_, loss) => {
+    const events = fc.array(fc.oneof({ weight: 20, arbitrary: event }, { weight: 1, arbitrary: loss }), {
+      minLength: 20,
+      maxLength: 80,
+    });
+    await expect(
+      fc.assert(
+        fc.asyncProperty(events, async (happening) => {
+          const play = new Play();
+          for (const happened of happening) await play.play(happened);
+          await play.settle();
+        }),
+        { numRuns: Number(process.env['RUNS'] ?? 40), examples: [[[...AFTER_YEARS]]] },
+      ),
+    ).resolves.toBeUndefined();
+  });
 });

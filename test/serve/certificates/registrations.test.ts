@@ -17,15 +17,10 @@ import {
 
 const LOCKS = 'etcd-guard-locks';
 const place: Partial<CertificateLocation> = {
-  addOnConfigurations: [
-    { kind: 'ValidatingWebhookConfiguration', name: LOCKS, ifMissing: 'no lock is asked about' },
-  ],
+  addOnConfigurations: [{ kind: 'ValidatingWebhookConfiguration', name: LOCKS, ifMissing: 'no lock is asked about' }],
 };
 const OF_LOCKS = {
-  ...configuration(
-    webhook('locks.etcd-guard.io', OUR_SERVICE),
-    webhook('status.locks.etcd-guard.io', OUR_SERVICE),
-  ),
+  ...configuration(webhook('locks.etcd-guard.io', OUR_SERVICE), webhook('status.locks.etcd-guard.io', OUR_SERVICE)),
   metadata: { name: LOCKS },
 };
 const MISSING = `there is no ValidatingWebhookConfiguration ${LOCKS}: no lock is asked about until there is`;

@@ -50,9 +50,7 @@ function writes(world: World): readonly string[] {
 
 function refused(verb: FakeApiCall['verb'], plural: string, code: ApiError['code'] = 'forbidden') {
   return (call: FakeApiCall) =>
-    call.verb === verb && call.plural === plural
-      ? new ApiError(code, `${verb} ${plural}: no`)
-      : null;
+    call.verb === verb && call.plural === plural ? new ApiError(code, `${verb} ${plural}: no`) : null;
 }
 
 /** Content of a Secret that some authority has made for our Service. */
@@ -77,12 +75,7 @@ describe('the first start', () => {
     const world = new World(OURS);
     const replica = world.replica();
     expect(await replica.look()).toBe(POLL_MS);
-    expect(Object.keys(world.stored).sort()).toStrictEqual([
-      'ca.crt',
-      'ca.key',
-      'tls.crt',
-      'tls.key',
-    ]);
+    expect(Object.keys(world.stored).sort()).toStrictEqual(['ca.crt', 'ca.key', 'tls.crt', 'tls.key']);
     expect(world.api.at(SECRET, PLACE.secret)).toMatchObject({
       apiVersion: 'v1',
       kind: 'Secret',
@@ -299,9 +292,7 @@ describe('the webhook configuration', () => {
     await replica.look();
     const [ours, other, outside, byAddress] = world.bundles;
     expect(other).toBe('foreign');
-    expect([ours, outside, byAddress]).toStrictEqual(
-      Array.from({ length: 3 }, () => world.stored['ca.crt']),
-    );
+    expect([ours, outside, byAddress]).toStrictEqual(Array.from({ length: 3 }, () => world.stored['ca.crt']));
     expect(replica.serves?.checkHost('guard.example')).toBe('guard.example');
     expect(replica.serves?.checkIP('::1')).toBe('::1');
     const { webhooks } = world.api.at(CONFIGURATION, 'etcd-guard');
@@ -325,9 +316,7 @@ describe('the webhook configuration', () => {
 
   it('with a new URL makes for a certificate with that name', async () => {
     const { world, replica } = await established();
-    world.api.put(
-      configuration(webhook('outside', { url: 'https://guard.example:8443/validate' })),
-    );
+    world.api.put(configuration(webhook('outside', { url: 'https://guard.example:8443/validate' })));
     await replica.look();
     expect(replica.served).toHaveLength(2);
     expect(replica.serves?.checkHost('guard.example')).toBe('guard.example');
@@ -362,10 +351,7 @@ describe('renewal', () => {
     expect(replica.served).toHaveLength(2);
     expect(world.stored['ca.crt']).toBe(ca);
     expect(trusts(world, replica)).toBe(true);
-    expect(replica.messages()).toStrictEqual([
-      'issued a new certificate',
-      'serving a new certificate',
-    ]);
+    expect(replica.messages()).toStrictEqual(['issued a new certificate', 'serving a new certificate']);
     await replica.look();
     expect(replica.served).toHaveLength(2);
   });
@@ -437,9 +423,7 @@ describe('renewal', () => {
     for (const stopsBefore of ['patch', 'replace'] as const) {
       // Each of these dies before its first call of that kind.
       world.api.fault = ({ verb, plural }) =>
-        verb === stopsBefore && (verb === 'patch' || plural === 'secrets')
-          ? new ApiError('unreachable', 'gone')
-          : null;
+        verb === stopsBefore && (verb === 'patch' || plural === 'secrets') ? new ApiError('unreachable', 'gone') : null;
       await world.replica().look();
     }
     world.api.fault = () => null;
@@ -477,13 +461,7 @@ describe('renewal', () => {
     const replica = world.replica();
     await replica.live(3 * SETTLE_MS);
     expect(replica.serves?.validToDate.getTime()).toBeGreaterThan(world.nowMs);
-    expect(
-      isValidFor(
-        replica.serves ?? new X509Certificate(''),
-        world.stored['ca.crt'] ?? '',
-        world.nowMs,
-      ),
-    ).toBe(true);
+    expect(isValidFor(replica.serves ?? new X509Certificate(''), world.stored['ca.crt'] ?? '', world.nowMs)).toBe(true);
   });
 });
 
@@ -535,9 +513,7 @@ describe('the Secret', () => {
     await replica.look();
     expect(world.stored).toStrictEqual(before);
     expect(replica.served).toHaveLength(1);
-    expect(replica.messages()).toStrictEqual([
-      'put the certificate that is served back into the Secret',
-    ]);
+    expect(replica.messages()).toStrictEqual(['put the certificate that is served back into the Secret']);
   });
 
   it('deleted with all replicas gone: nobody serves what is not trusted yet', async () => {
@@ -552,10 +528,7 @@ describe('the Secret', () => {
   });
 
   it.each([
-    [
-      'nothing that it should',
-      { 'ca.crt': 'rubbish', 'ca.key': 'rubbish', 'tls.crt': '', 'tls.key': 'x' },
-    ],
+    ['nothing that it should', { 'ca.crt': 'rubbish', 'ca.key': 'rubbish', 'tls.crt': '', 'tls.key': 'x' }],
     [
       'not even text',
       {
@@ -570,9 +543,7 @@ describe('the Secret', () => {
     await replica.look();
     expect(world.stored).toStrictEqual(before);
     expect(replica.unusable).toBe(1);
-    expect(replica.complaints()[0]).toContain(
-      'ca.crt contains something other than PEM certificates',
-    );
+    expect(replica.complaints()[0]).toContain('ca.crt contains something other than PEM certificates');
     expect(trusts(world, replica)).toBe(true);
   });
 

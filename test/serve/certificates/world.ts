@@ -34,9 +34,7 @@ export function webhook(name: string, clientConfig: Readonly<Record<string, unkn
   return { name, clientConfig, failurePolicy: 'Fail' };
 }
 
-export function configuration(
-  ...webhooks: readonly unknown[]
-): Parameters<FakeKubernetes['put']>[0] {
+export function configuration(...webhooks: readonly unknown[]): Parameters<FakeKubernetes['put']>[0] {
   return {
     apiVersion: 'admissionregistration.k8s.io/v1',
     kind: CONFIGURATION,
@@ -60,9 +58,7 @@ export function secret(
     kind: SECRET,
     type: 'Opaque',
     metadata: { name: 'etcd-guard-tls', namespace: 'etcd-guard', labels },
-    data: Object.fromEntries(
-      Object.entries(data).map(([key, text]) => [key, Buffer.from(text).toString('base64')]),
-    ),
+    data: Object.fromEntries(Object.entries(data).map(([key, text]) => [key, Buffer.from(text).toString('base64')])),
   };
 }
 
@@ -83,10 +79,7 @@ export class World {
   get stored(): Readonly<Record<string, string>> {
     const data: unknown = this.api.find(SECRET, PLACE.secret)?.['data'];
     return Object.fromEntries(
-      Object.entries(data ?? {}).map(([key, value]) => [
-        key,
-        Buffer.from(String(value), 'base64').toString(),
-      ]),
+      Object.entries(data ?? {}).map(([key, value]) => [key, Buffer.from(String(value), 'base64').toString()]),
     );
   }
 
@@ -201,8 +194,6 @@ export function bundlesOf(object: KubernetesObject | null): readonly string[] {
 type Fields = Readonly<Record<string, unknown>>;
 
 function clientsOf(object: KubernetesObject | null): readonly (readonly [Fields, Fields])[] {
-  const webhooks: readonly { readonly clientConfig: Fields }[] = JSON.parse(
-    JSON.stringify(object?.['webhooks'] ?? []),
-  );
+  const webhooks: readonly { readonly clientConfig: Fields }[] = JSON.parse(JSON.stringify(object?.['webhooks'] ?? []));
   return webhooks.map((one) => [one, one.clientConfig]);
 }

@@ -7,11 +7,7 @@ describe('traces', () => {
   it.each<[string, Record<string, string>, boolean]>([
     ['by default', {}, false],
     ['for an endpoint', OTLP, true],
-    [
-      'for one of their own',
-      { OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: 'http://c:4318/v1/traces' },
-      true,
-    ],
+    ['for one of their own', { OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: 'http://c:4318/v1/traces' }, true],
     ['for the exporter alone', { OTEL_TRACES_EXPORTER: 'otlp' }, true],
     ['for an endpoint that others use', { ...OTLP, OTEL_TRACES_EXPORTER: 'none' }, false],
     ['where all of it is disabled', { ...OTLP, OTEL_SDK_DISABLED: 'TRUE' }, false],

@@ -13,16 +13,13 @@ describe('a deadline', () => {
     { timeoutMs: 5_000, allowedMs: 4_500, memberMs: 1_500 },
     { timeoutMs: 10_000, allowedMs: 9_000, memberMs: 2_000 },
     { timeoutMs: 30_000, allowedMs: 29_000, memberMs: 2_000 },
-  ])(
-    'of $timeoutMs ms leaves $allowedMs, and $memberMs for a member',
-    ({ timeoutMs, allowedMs, memberMs }) => {
-      const time = clock(500);
-      const deadline = createDeadline(timeoutMs, 500, time.now);
-      expect(deadline.remainingMs()).toBe(allowedMs);
-      expect(deadline.callTimeoutMs()).toBe(memberMs);
-      expect(deadline.memberTimeoutMs).toBe(memberMs);
-    },
-  );
+  ])('of $timeoutMs ms leaves $allowedMs, and $memberMs for a member', ({ timeoutMs, allowedMs, memberMs }) => {
+    const time = clock(500);
+    const deadline = createDeadline(timeoutMs, 500, time.now);
+    expect(deadline.remainingMs()).toBe(allowedMs);
+    expect(deadline.callTimeoutMs()).toBe(memberMs);
+    expect(deadline.memberTimeoutMs).toBe(memberMs);
+  });
 
   it('runs from the arrival of the request, not from when it is looked at', () => {
     const time = clock(4_000);

@@ -1,9 +1,5 @@
 import type { ReviewId } from '../../../src/webhook/admission/response.ts';
-import {
-  parseEnvelope,
-  parsePodRequest,
-  type GuardedRequest,
-} from '../../../src/webhook/admission/request.ts';
+import { parseEnvelope, parsePodRequest, type GuardedRequest } from '../../../src/webhook/admission/request.ts';
 
 type Decoded =
   | { readonly kind: 'malformed'; readonly error: string }

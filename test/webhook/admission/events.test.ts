@@ -13,12 +13,7 @@ import { Metrics } from '../../../src/telemetry/metrics.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
 import { deletion } from '../../fakes/requests.ts';
-import {
-  deleteReview,
-  evictionReview,
-  imageReview,
-  type DeletionOptions,
-} from '../../harness/guard-process.ts';
+import { deleteReview, evictionReview, imageReview, type DeletionOptions } from '../../harness/guard-process.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const POD = { kind: 'Pod', namespace: 'default', name: 'etcd-0', uid: 'uid-etcd-0' };
@@ -94,11 +89,7 @@ describe('of a review is announced', () => {
     const source = sourceOf(new FakeEtcd(PODS), one, two);
     const { told } = await announced(source, deleteReview('etcd-0'));
     expect(told).toMatchObject([{ reason: 'AmbiguousGuard', action: 'Refused' }]);
-    expect(told[0]?.involvedObjects).toStrictEqual([
-      POD,
-      { ...GUARD, name: 'one' },
-      { ...GUARD, name: 'two' },
-    ]);
+    expect(told[0]?.involvedObjects).toStrictEqual([POD, { ...GUARD, name: 'one' }, { ...GUARD, name: 'two' }]);
   });
 
   it('a hand-off that moved leadership, to whom', async () => {
@@ -141,8 +132,7 @@ describe('of a review is announced', () => {
         type: 'Warning',
         reason: 'BreakGlass',
         action: 'Allowed',
-        message:
-          'Delete of etcd-0 by alice allowed: Break-glass on etcd-0: "disk on fire". Etcd was not asked.',
+        message: 'Delete of etcd-0 by alice allowed: Break-glass on etcd-0: "disk on fire". Etcd was not asked.',
       },
     ]);
   });
@@ -238,11 +228,7 @@ describe('of a review is not announced', () => {
   it('a dry run', async () => {
     const { source } = cluster();
     const dry = { dryRun: true };
-    for (const review of [
-      deleteReview('etcd-0', dry),
-      evictionReview('etcd-0', dry),
-      brokenGlass(dry),
-    ]) {
+    for (const review of [deleteReview('etcd-0', dry), evictionReview('etcd-0', dry), brokenGlass(dry)]) {
       expect((await announced(source, review)).told).toStrictEqual([]);
     }
     const failing = broken(new GuardSourceError('away'));

@@ -1,8 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import {
-  createPodReviewHandler,
-  type PodHandlerContext,
-} from '../../../src/webhook/admission/pod-handler.ts';
+import { createPodReviewHandler, type PodHandlerContext } from '../../../src/webhook/admission/pod-handler.ts';
 import { GuardSourceError, type GuardSource } from '../../../src/webhook/admission/guard-source.ts';
 import type { ReviewTiming } from '../../../src/webhook/admission/request.ts';
 import { createLogger } from '../../../src/telemetry/logger.ts';
@@ -116,10 +113,7 @@ describe('an eviction whose review fails', () => {
 });
 
 describe('the taint controller, which gives up after five tries', () => {
-  const refusing = sourceOf(
-    new FakeEtcd(PODS),
-    loadedGuard({ pods: PODS, policy: { handOff: [] } }),
-  );
+  const refusing = sourceOf(new FakeEtcd(PODS), loadedGuard({ pods: PODS, policy: { handOff: [] } }));
   const LOST = {
     user: 'system:serviceaccount:kube-system:node-controller',
     spec: { volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data-etcd-0' } }] },
@@ -141,18 +135,8 @@ describe('the taint controller, which gives up after five tries', () => {
   });
 
   it.each<[string, string, object, object]>([
-    [
-      'the pod is Ready',
-      'etcd-0',
-      { status: { conditions: [{ type: 'Ready', status: 'True' }] } },
-      REFUSED,
-    ],
-    [
-      'the pod has no claim',
-      'etcd-0',
-      { spec: { volumes: [{ name: 'data', emptyDir: {} }] } },
-      REFUSED,
-    ],
+    ['the pod is Ready', 'etcd-0', { status: { conditions: [{ type: 'Ready', status: 'True' }] } }, REFUSED],
+    ['the pod has no claim', 'etcd-0', { spec: { volumes: [{ name: 'data', emptyDir: {} }] } }, REFUSED],
     ['somebody else asks', 'etcd-0', { user: 'alice' }, REFUSED],
     ['the pod may go', 'other', {}, ALLOWED],
   ])('is not if %s', async (_what, pod, change, response) => {

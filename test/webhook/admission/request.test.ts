@@ -184,8 +184,7 @@ describe('decodeReview of a deletion', () => {
     expect(decodeReview(review(deletion({ oldObject })))).toEqual({
       kind: 'unusable',
       asked: { apiVersion: 'admission.k8s.io/v1', uid: 'u1' },
-      error:
-        'the DELETE carries no usable pod: request.oldObject needs metadata with a name and a namespace',
+      error: 'the DELETE carries no usable pod: request.oldObject needs metadata with a name and a namespace',
     });
   });
 });
@@ -249,8 +248,7 @@ describe('decodeReview of anything else', () => {
 describe('decodeReview of a malformed body', () => {
   const notAnObject = 'the body is not a JSON object';
   const noRequest = 'the review has no request';
-  const noReview =
-    'the body is not an AdmissionReview of admission.k8s.io/v1 or admission.k8s.io/v1beta1';
+  const noReview = 'the body is not an AdmissionReview of admission.k8s.io/v1 or admission.k8s.io/v1beta1';
   it.each([
     [null, notAnObject],
     [undefined, notAnObject],
@@ -331,9 +329,7 @@ describe('decodePod', () => {
 
   it('keeps hostile keys as plain labels', () => {
     const pod = parsePodSnapshot(
-      JSON.parse(
-        '{"metadata":{"name":"p","namespace":"n","labels":{"__proto__":"x","constructor":"y","n":1}}}',
-      ),
+      JSON.parse('{"metadata":{"name":"p","namespace":"n","labels":{"__proto__":"x","constructor":"y","n":1}}}'),
     );
     expect(Object.entries(pod?.labels ?? {})).toEqual([
       ['__proto__', 'x'],

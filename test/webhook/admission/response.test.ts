@@ -21,9 +21,7 @@ describe('the response', () => {
 
   it('carries warnings and audit annotations, in the version asked', () => {
     const audit = { decision: 'allow', reason: 'Spared', guard: 'default/etcd', member: '' };
-    expect(
-      allowed({ ...ASKED, apiVersion: 'admission.k8s.io/v1beta1' }, { warnings: ['last'], audit }),
-    ).toEqual({
+    expect(allowed({ ...ASKED, apiVersion: 'admission.k8s.io/v1beta1' }, { warnings: ['last'], audit })).toEqual({
       apiVersion: 'admission.k8s.io/v1beta1',
       kind: 'AdmissionReview',
       response: {
@@ -70,10 +68,7 @@ describe('the response', () => {
         reason: 'TooManyRequests',
         code: 429,
         details: {
-          causes: [
-            { reason: 'DisruptionBudget', message: 'it leads' },
-            { reason: 'LeaderProtected' },
-          ],
+          causes: [{ reason: 'DisruptionBudget', message: 'it leads' }, { reason: 'LeaderProtected' }],
         },
       },
       auditAnnotations: { reason: 'LeaderProtected' },

@@ -84,8 +84,7 @@ describe('the order of a review', () => {
     const failing: GuardSource = {
       read: async (subject) => {
         reads += 1;
-        if (reads > 1)
-          throw new GuardSourceError('Refused. Try again.', { cause: new Error('no answer') });
+        if (reads > 1) throw new GuardSourceError('Refused. Try again.', { cause: new Error('no answer') });
         return conflicting(source).read(subject, 1_000);
       },
     };
@@ -115,9 +114,7 @@ describe('a storm of deletions', () => {
     const requests = Array.from({ length: 50 }, (_, index) => deletion(`etcd-${index % size}`));
     const results = await settled(Promise.all(requests.map((one) => judge(source, one))));
     const gone = new Set(
-      results.flatMap(({ verdict }, index) =>
-        verdict.kind === 'allow' ? [`etcd-${index % size}`] : [],
-      ),
+      results.flatMap(({ verdict }, index) => (verdict.kind === 'allow' ? [`etcd-${index % size}`] : [])),
     );
     expect(gone.size).toBe(spares);
     expect(gone.has('etcd-0')).toBe(false);
@@ -135,16 +132,10 @@ describe('a storm of deletions', () => {
   it('counts each guard by itself', async () => {
     const etcd = new FakeEtcd(['a-0', 'a-1', 'a-2']);
     const pods = ['a-0', 'a-1', 'a-2'];
-    const source = sourceOf(
-      etcd,
-      loadedGuard({ namespace: 'one', pods }),
-      loadedGuard({ namespace: 'two', pods }),
-    );
+    const source = sourceOf(etcd, loadedGuard({ namespace: 'one', pods }), loadedGuard({ namespace: 'two', pods }));
     expect(await outcomeOf(source, deletion('a-1', { namespace: 'one' }))).toBe('allow Spared');
     expect(await outcomeOf(source, deletion('a-2', { namespace: 'two' }))).toBe('allow Spared');
-    expect(await outcomeOf(source, deletion('a-2', { namespace: 'one' }))).toBe(
-      'deny QuorumAtRisk',
-    );
+    expect(await outcomeOf(source, deletion('a-2', { namespace: 'one' }))).toBe('deny QuorumAtRisk');
   });
 });
 
@@ -259,20 +250,17 @@ describe('a hand-off', () => {
     { whenMoved: 'hangs', cause: /MoveLeader at etcd-0: no answer within/ },
     { whenMoved: 'ignores', cause: /no new leader was confirmed in time/ },
   ];
-  it.each(failures)(
-    'that $whenMoved is refused, and takes its entry back',
-    async ({ whenMoved, cause }) => {
-      const { etcd, source } = clusterOf(3);
-      etcd.whenMoved = whenMoved;
-      const startedAtMs = nowMs();
-      const { verdict, handOff } = await settled(judge(source, eviction('etcd-0')));
-      expect(nowMs() - startedAtMs).toBeLessThanOrEqual(9_510);
-      expect(verdict).toMatchObject({ kind: 'deny', reason: 'LeaderProtected' });
-      expect(verdict.message).toMatch(cause);
-      expect(handOff).toMatchObject({ kind: 'failed' });
-      expect(await outcomeOf(source, deletion('etcd-2'))).toBe('allow Spared');
-    },
-  );
+  it.each(failures)('that $whenMoved is refused, and takes its entry back', async ({ whenMoved, cause }) => {
+    const { etcd, source } = clusterOf(3);
+    etcd.whenMoved = whenMoved;
+    const startedAtMs = nowMs();
+    const { verdict, handOff } = await settled(judge(source, eviction('etcd-0')));
+    expect(nowMs() - startedAtMs).toBeLessThanOrEqual(9_510);
+    expect(verdict).toMatchObject({ kind: 'deny', reason: 'LeaderProtected' });
+    expect(verdict.message).toMatch(cause);
+    expect(handOff).toMatchObject({ kind: 'failed' });
+    expect(await outcomeOf(source, deletion('etcd-2'))).toBe('allow Spared');
+  });
 
   it('finds leadership moved on a retry, if only the answer was lost', async () => {
     const { etcd, source } = clusterOf(3);
@@ -330,10 +318,7 @@ describe('a hand-off', () => {
     expect(await outcomeOf(source, deletion('etcd-1'))).toBe('deny LeaderProtected');
     etcd.whenMoved = 'moves';
     const both = [judge(source, eviction('etcd-0')), judge(source, eviction('etcd-0'))];
-    expect((await settled(Promise.all(both))).map(outcome)).toEqual([
-      'allow Spared',
-      'allow Spared',
-    ]);
+    expect((await settled(Promise.all(both))).map(outcome)).toEqual(['allow Spared', 'allow Spared']);
     expect(etcd.moves).toEqual(['etcd-1']);
   });
 
@@ -591,34 +576,28 @@ describe('beside members that hang, a review', () => {
   it('leaves nothing behind for the next, which asks them again', async () => {
     const cluster = clusterOf(3);
     const request = deletion('etcd-1');
-    expect(await judgedBeside(cluster, { 'etcd-2': 'hangs' }, request)).toEqual([
-      'deny QuorumAtRisk',
-      1,
-    ]);
-    expect(await judgedBeside(cluster, { 'etcd-2': 'answers' }, request)).toEqual([
-      'allow Spared',
-      0,
-    ]);
+    expect(await judgedBeside(cluster, { 'etcd-2': 'hangs' }, request)).toEqual(['deny QuorumAtRisk', 1]);
+    expect(await judgedBeside(cluster, { 'etcd-2': 'answers' }, request)).toEqual(['allow Spared', 0]);
   });
 });
 
 describe('a review whose time runs out while it waits for a round', () => {
-  it.each([
-    { finished: true },
-    { downCause: 'ContainersEnded', data: { kind: 'retained' } },
-  ] as const)('does not take that for the silence of a pod with %o', async (facts) => {
-    const { etcd, source } = clusterOf(3);
-    etcd.member('etcd-1').reach = 'hangs';
-    const readIn = (ms: number): GuardSource => ({
-      async read(subject) {
-        await passing(ms);
-        const found = await source.read(subject, 1_000);
-        return { ...found, target: { ...found.target, ...facts } };
-      },
-    });
-    expect(await outcomeOf(readIn(8_500), deletion('etcd-1'))).toBe('deny Unverifiable');
-    expect(await outcomeOf(readIn(0), deletion('etcd-1'))).toMatch(/KnownDown|NotRunningHere/);
-  });
+  it.each([{ finished: true }, { downCause: 'ContainersEnded', data: { kind: 'retained' } }] as const)(
+    'does not take that for the silence of a pod with %o',
+    async (facts) => {
+      const { etcd, source } = clusterOf(3);
+      etcd.member('etcd-1').reach = 'hangs';
+      const readIn = (ms: number): GuardSource => ({
+        async read(subject) {
+          await passing(ms);
+          const found = await source.read(subject, 1_000);
+          return { ...found, target: { ...found.target, ...facts } };
+        },
+      });
+      expect(await outcomeOf(readIn(8_500), deletion('etcd-1'))).toBe('deny Unverifiable');
+      expect(await outcomeOf(readIn(0), deletion('etcd-1'))).toMatch(/KnownDown|NotRunningHere/);
+    },
+  );
 
   it('refuses by the answers that did come, whatever the policy', async () => {
     const { etcd, source } = clusterOf(3, { unknown: 'Allow' });
@@ -660,10 +639,8 @@ function throughLedger(source: GuardSource, before: Interception): GuardSource {
       const found = await source.read(subject, 1_000);
       const clusters = found.clusters.map((cluster) => ({
         ...cluster,
-        reserve: async (entry: NewReservation) =>
-          (await before.reserve?.()) ?? cluster.reserve(entry),
-        confirmReservation: async () =>
-          (await before.confirmReservation?.()) ?? cluster.confirmReservation(),
+        reserve: async (entry: NewReservation) => (await before.reserve?.()) ?? cluster.reserve(entry),
+        confirmReservation: async () => (await before.confirmReservation?.()) ?? cluster.confirmReservation(),
       }));
       return { ...found, clusters };
     },

@@ -100,23 +100,18 @@ describe.each(['http', 'https'] as const)('the metrics port over %s with a token
     expect(await get(path)).toMatchObject({ status: 200, body: 'ok\n' });
   });
 
-  it.each([
-    '/metrics',
-    '/',
-    '/metrics/',
-    '/Metrics',
-    '/anything',
-    '/healthz/../metrics',
-    '//metrics',
-  ])('tells nothing at %s without it', async (path) => {
-    const refused = {
-      status: 401,
-      headers: { 'www-authenticate': 'Bearer realm="etcd-guard"' },
-      body: { error: 'a bearer token is needed here (--metrics-token-file)' },
-    };
-    expect(await get(path)).toMatchObject(refused);
-    expect(await get(path, 'Bearer wrong-token')).toMatchObject(refused);
-  });
+  it.each(['/metrics', '/', '/metrics/', '/Metrics', '/anything', '/healthz/../metrics', '//metrics'])(
+    'tells nothing at %s without it',
+    async (path) => {
+      const refused = {
+        status: 401,
+        headers: { 'www-authenticate': 'Bearer realm="etcd-guard"' },
+        body: { error: 'a bearer token is needed here (--metrics-token-file)' },
+      };
+      expect(await get(path)).toMatchObject(refused);
+      expect(await get(path, 'Bearer wrong-token')).toMatchObject(refused);
+    },
+  );
 
   it('answers whoever has it', async () => {
     expect(await get('/metrics', `Bearer ${TOKEN}`)).toMatchObject({ status: 200, body: 'up 1\n' });
@@ -125,9 +120,7 @@ describe.each(['http', 'https'] as const)('the metrics port over %s with a token
 
   it('takes another certificate while it runs', async () => {
     if (!(server instanceof TlsServer)) return;
-    server.setSecureContext(
-      buildSecureContextOptions(await createSelfSignedCertificate(new Date())),
-    );
+    server.setSecureContext(buildSecureContextOptions(await createSelfSignedCertificate(new Date())));
     expect((await get('/healthz')).status).toBe(200);
   });
 });

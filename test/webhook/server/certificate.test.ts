@@ -4,11 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import {
-  checkCertificate,
-  loadCertificate,
-  type ServingCertificate,
-} from '../../../src/webhook/server/certificate.ts';
+import { checkCertificate, loadCertificate, type ServingCertificate } from '../../../src/webhook/server/certificate.ts';
 import type { ServerError } from '../../../src/webhook/server/error.ts';
 import type { Poller } from '../../../src/concurrency/poll.ts';
 import { createSelfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
@@ -56,10 +52,7 @@ describe('a certificate in files', () => {
   });
 
   it('names the file at fault', async () => {
-    const [one, other] = [
-      await createSelfSignedCertificate(new Date()),
-      await createSelfSignedCertificate(new Date()),
-    ];
+    const [one, other] = [await createSelfSignedCertificate(new Date()), await createSelfSignedCertificate(new Date())];
     await expect(loadCertificate(files)).rejects.toMatchObject({
       code: 'file-unreadable',
       message: expect.stringContaining('tls.'),

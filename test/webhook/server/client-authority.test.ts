@@ -5,10 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import {
-  ClientAuthenticator,
-  loadClientAuthority,
-} from '../../../src/webhook/server/client-authority.ts';
+import { ClientAuthenticator, loadClientAuthority } from '../../../src/webhook/server/client-authority.ts';
 import type { ServerError } from '../../../src/webhook/server/error.ts';
 import type { RejectionKind } from '../../../src/webhook/server/rejection.ts';
 import { createSelfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
@@ -16,10 +13,8 @@ import { CertificateAuthority, type Certificate } from '../../harness/certificat
 import { ALLOWED, listen, REVIEW, send, startWebhook, type Answer } from './client.ts';
 import { certificateWithoutSubject } from './without-subject.ts';
 
-const NO_CERTIFICATE =
-  'no client certificate was presented, and this server requires one (--client-ca)';
-const EXPIRED =
-  'the client certificate is not accepted (CERT_HAS_EXPIRED); --client-ca names the trusted CA';
+const NO_CERTIFICATE = 'no client certificate was presented, and this server requires one (--client-ca)';
+const EXPIRED = 'the client certificate is not accepted (CERT_HAS_EXPIRED); --client-ca names the trusted CA';
 const WRONG_NAME = 'the client certificate has none of the allowed names (--client-name)';
 
 let authority: CertificateAuthority;
@@ -62,20 +57,17 @@ describe('a webhook with an authority for clients', () => {
     expect(await review(port, apiserver)).toMatchObject({ status: 200, body: ALLOWED });
   });
 
-  it.each(['/validate', '/nothing', '/%'])(
-    'says at %s what is missing, and closes',
-    async (path) => {
-      const bad: RejectionKind[] = [];
-      const { port } = await webhook([], bad);
-      const headers = { connection: 'close', 'content-type': 'application/json' };
-      expect(await review(port, undefined, path)).toEqual({
-        status: 401,
-        headers,
-        body: { error: NO_CERTIFICATE },
-      });
-      expect(bad).toEqual(['Unauthenticated']);
-    },
-  );
+  it.each(['/validate', '/nothing', '/%'])('says at %s what is missing, and closes', async (path) => {
+    const bad: RejectionKind[] = [];
+    const { port } = await webhook([], bad);
+    const headers = { connection: 'close', 'content-type': 'application/json' };
+    expect(await review(port, undefined, path)).toEqual({
+      status: 401,
+      headers,
+      body: { error: NO_CERTIFICATE },
+    });
+    expect(bad).toEqual(['Unauthenticated']);
+  });
 
   it('turns away certificates of others, of its own name too, and such as have expired', async () => {
     const { port } = await webhook();
@@ -251,18 +243,15 @@ describe('the gate', () => {
   it.each([
     ['lets in', ['api.example'], null],
     ['turns away', ['nobody'], 'Forbidden'],
-  ])(
-    '%s each request of a connection by one look at its certificate',
-    async (_what, names, kind) => {
-      const [socket, close] = await connected(apiserver);
-      const looks = vi.spyOn(socket, 'getPeerX509Certificate');
-      const gate = new ClientAuthenticator(names);
-      const found = [1, 2, 3].map(() => gate.checkClient(socket)?.kind ?? null);
-      expect(found).toEqual([kind, kind, kind]);
-      expect(looks).toHaveBeenCalledTimes(1);
-      close();
-    },
-  );
+  ])('%s each request of a connection by one look at its certificate', async (_what, names, kind) => {
+    const [socket, close] = await connected(apiserver);
+    const looks = vi.spyOn(socket, 'getPeerX509Certificate');
+    const gate = new ClientAuthenticator(names);
+    const found = [1, 2, 3].map(() => gate.checkClient(socket)?.kind ?? null);
+    expect(found).toEqual([kind, kind, kind]);
+    expect(looks).toHaveBeenCalledTimes(1);
+    close();
+  });
 
   it('mistakes no connection for another, and no other thing for one', async () => {
     const [good, closeGood] = await connected(apiserver);
@@ -275,9 +264,7 @@ describe('the gate', () => {
   });
 
   it('says of one who was never let in what is wrong first, expired since or not', async () => {
-    const [socket, close] = await connected(
-      await other.issue({ commonName: 'system:kube-apiserver' }),
-    );
+    const [socket, close] = await connected(await other.issue({ commonName: 'system:kube-apiserver' }));
     let nowMs = Date.now();
     const gate = new ClientAuthenticator([], () => nowMs);
     const before = gate.checkClient(socket);

@@ -2,12 +2,7 @@ import { request as httpRequest, type IncomingHttpHeaders } from 'node:http';
 import { type Agent, request as httpsRequest } from 'node:https';
 import type { Server } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
-import {
-  allowed,
-  buildMalformedReply,
-  badRequest,
-  type Reply,
-} from '../../../src/webhook/admission/response.ts';
+import { allowed, buildMalformedReply, badRequest, type Reply } from '../../../src/webhook/admission/response.ts';
 import { PATHS, type ReviewHandler } from '../../../src/webhook/admission/review-handler.ts';
 import type { ServingCertificate } from '../../../src/webhook/server/certificate.ts';
 import { getBoundAddress } from '../../../src/webhook/server/listen.ts';

@@ -85,9 +85,7 @@ describe('startServers', () => {
       version: '0',
     });
     const metricsListen = { host: '127.0.0.1', port: taken.httpPort };
-    await expect(
-      startServers({ webhook, metricsServer, listen: ANY, metricsListen }),
-    ).rejects.toMatchObject({
+    await expect(startServers({ webhook, metricsServer, listen: ANY, metricsListen })).rejects.toMatchObject({
       code: 'address-in-use',
       message: `127.0.0.1:${taken.httpPort} is already in use by another process`,
     });

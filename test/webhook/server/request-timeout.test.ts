@@ -15,12 +15,9 @@ describe('parseGoDuration', () => {
     expect(parseGoDuration(text)).toBeCloseTo(expected, 6);
   });
 
-  it.each(['', '5', 's', '5 s', '-5s', '0s', '5S', '1m30', '1e3s', '9'.repeat(400), 'soon'])(
-    'refuses %j',
-    (text) => {
-      expect(parseGoDuration(text)).toBeNull();
-    },
-  );
+  it.each(['', '5', 's', '5 s', '-5s', '0s', '5S', '1m30', '1e3s', '9'.repeat(400), 'soon'])('refuses %j', (text) => {
+    expect(parseGoDuration(text)).toBeNull();
+  });
 });
 
 describe('the time that a caller waits', () => {

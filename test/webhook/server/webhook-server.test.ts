@@ -238,11 +238,7 @@ describe('the webhook server', () => {
     const first = await send({ port: started.port, body: REVIEW, agent });
     const second = await send({ port: started.port, body: 'no json', agent });
     const third = await send({ port: started.port, body: REVIEW, agent });
-    expect([first.headers.connection, second.status, third.status]).toEqual([
-      'keep-alive',
-      400,
-      200,
-    ]);
+    expect([first.headers.connection, second.status, third.status]).toEqual(['keep-alive', 400, 200]);
     expect(Object.values(agent.freeSockets).flat()).toHaveLength(1);
     expect(started.webhook.server.keepAliveTimeout).toBeGreaterThan(90_000);
     agent.destroy();
@@ -295,8 +291,7 @@ describe('what is answered beside /validate', () => {
   });
 });
 
-const echoTimeout: ReviewHandler = (_review, { timeoutMs }) =>
-  Promise.resolve({ status: 200, body: timeoutMs });
+const echoTimeout: ReviewHandler = (_review, { timeoutMs }) => Promise.resolve({ status: 200, body: timeoutMs });
 
 describe('the time allowed and own failures', () => {
   it('are tracked for each path separately', async () => {

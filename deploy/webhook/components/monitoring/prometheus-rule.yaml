@@ -18,8 +18,7 @@ spec:
             severity: critical
           annotations:
             summary: No replica of etcd-guard takes reviews.
-            description:
-              Pods of etcd can't be deleted, and none in protected namespaces drained (failurePolicy
+            description: Pods of etcd can't be deleted, and none in protected namespaces drained (failurePolicy
               Fail), or are not guarded (Ignore). etcd itself is not affected. It heals by itself
               once a replica is ready.
             runbook: docs/runbooks/EtcdGuardDown.md
@@ -30,8 +29,7 @@ spec:
             severity: warning
           annotations:
             summary: etcd-guard at {{ $labels.instance }} does not answer or is not ready.
-            description:
-              It has been so for 10 minutes. If it is the last replica, EtcdGuardDown fires, too;
+            description: It has been so for 10 minutes. If it is the last replica, EtcdGuardDown fires, too;
               otherwise the others answer, and one more failure would block deletions of etcd pods.
             runbook: docs/runbooks/EtcdGuardReplicaDown.md
         - alert: EtcdGuardStatusNotKept
@@ -41,8 +39,7 @@ spec:
             severity: warning
           annotations:
             summary: No replica of etcd-guard monitors the etcd clusters.
-            description:
-              Reviews are answered, but the status of EtcdGuards is stale and there are no
+            description: Reviews are answered, but the status of EtcdGuards is stale and there are no
               etcdguard_cluster metrics, so alerts about lost leaders and missing members can't
               fire.
             runbook: docs/runbooks/EtcdGuardStatusNotKept.md
@@ -57,11 +54,9 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary:
-              etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} has no leader that a quorum
+            summary: etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} has no leader that a quorum
               confirms.
-            description:
-              Either etcd has lost its quorum and takes no writes, or etcd-guard can't reach its
+            description: Either etcd has lost its quorum and takes no writes, or etcd-guard can't reach its
               members. Deletions and evictions of its pods are refused meanwhile.
             runbook: docs/runbooks/EtcdGuardNoLeader.md
         - alert: EtcdGuardAlarmRaised
@@ -71,8 +66,7 @@ spec:
             severity: critical
           annotations:
             summary: etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} has a {{ $labels.alarm }} alarm.
-            description:
-              etcd refuses writes, although its members may look healthy. The alarm stays until it is
+            description: etcd refuses writes, although its members may look healthy. The alarm stays until it is
               disarmed, also after its member was replaced.
             runbook: docs/runbooks/EtcdGuardAlarmRaised.md
         - alert: EtcdGuardNoDisruptionAllowed
@@ -90,8 +84,7 @@ spec:
             severity: warning
           annotations:
             summary: etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} can spare no member.
-            description:
-              'It has a leader, but for 30 minutes there was no healthy voter beyond the quorum: the
+            description: 'It has a leader, but for 30 minutes there was no healthy voter beyond the quorum: the
               loss of one more member stops etcd. Drains of its nodes wait.'
             runbook: docs/runbooks/EtcdGuardNoDisruptionAllowed.md
         - alert: EtcdGuardLearnerNotInSync
@@ -100,11 +93,9 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary:
-              Learner {{ $labels.member }} of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }}
+            summary: Learner {{ $labels.member }} of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }}
               does not catch up.
-            description:
-              "For 30 minutes it has been behind the leader or has not answered, so it can't be
+            description: "For 30 minutes it has been behind the leader or has not answered, so it can't be
               promoted: the cluster has one voter less than planned."
             runbook: docs/runbooks/EtcdGuardLearnerNotInSync.md
         - alert: EtcdGuardReservationStuck
@@ -115,11 +106,9 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary:
-              A pod of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} can't be deleted,
+            summary: A pod of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} can't be deleted,
               although etcd-guard allows it.
-            description:
-              A reservation stood for {{ $value }} of the last 20 minutes. Another webhook or a
+            description: A reservation stood for {{ $value }} of the last 20 minutes. Another webhook or a
               PodDisruptionBudget refuses the deletion, and until it ends the other members are
               refused.
             runbook: docs/runbooks/EtcdGuardReservationStuck.md
@@ -129,11 +118,9 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary:
-              '{{ $value }} pods of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} lose their
+            summary: '{{ $value }} pods of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} lose their
               data when they end.'
-            description:
-              Somebody has deleted the PersistentVolumeClaims that they keep it on. All goes on
+            description: Somebody has deleted the PersistentVolumeClaims that they keep it on. All goes on
               answering until the pods restart elsewhere. Save a snapshot now, then replace the
               members one by one.
             runbook: docs/runbooks/EtcdGuardClaimTerminating.md
@@ -146,11 +133,9 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary:
-              etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} has {{ $value }} pods, and is not
+            summary: etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} has {{ $value }} pods, and is not
               protected.
-            description:
-              'Its EtcdGuard was suspended an hour ago or earlier, as for a shutdown, but the pods
+            description: 'Its EtcdGuard was suspended an hour ago or earlier, as for a shutdown, but the pods
               are there: each of them can be deleted.'
             runbook: docs/runbooks/EtcdGuardSuspended.md
         - alert: EtcdGuardNotInForce
@@ -166,11 +151,9 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary:
-              etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} has {{ $value }} pods, and is not
+            summary: etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} has {{ $value }} pods, and is not
               protected yet.
-            description:
-              etcd-guard has never seen a quorum of this etcd. Until it has, it lets go the pods that
+            description: etcd-guard has never seen a quorum of this etcd. Until it has, it lets go the pods that
               it can't judge. The reason in `kubectl get etcdguards` says why it does not reach
               etcd.
             runbook: docs/runbooks/EtcdGuardNotInForce.md
@@ -186,11 +169,9 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary:
-              '{{ $value }} pods in namespace {{ $labels.namespace }} look like etcd, and no EtcdGuard
+            summary: '{{ $value }} pods in namespace {{ $labels.namespace }} look like etcd, and no EtcdGuard
               selects them.'
-            description:
-              The namespace is protected, but deletions of these pods are allowed without a check. An
+            description: The namespace is protected, but deletions of these pods are allowed without a check. An
               EtcdGuard is missing, or its selector does not match.
             runbook: docs/runbooks/EtcdGuardUnguardedPods.md
         - alert: EtcdGuardAutoProtectIncomplete
@@ -214,11 +195,9 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary:
-              Deletions of pods of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} are refused
+            summary: Deletions of pods of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} are refused
               repeatedly.
-            description:
-              '{{ printf "%.0f" $value }} refusals a minute, for 10 minutes: a drain, an autoscaler
+            description: '{{ printf "%.0f" $value }} refusals a minute, for 10 minutes: a drain, an autoscaler
               or a controller keeps retrying. etcd is safe.'
             runbook: docs/runbooks/EtcdGuardDenialsStorm.md
         - alert: EtcdGuardUnverifiable
@@ -232,8 +211,7 @@ spec:
             severity: warning
           annotations:
             summary: etcd-guard could not judge etcd cluster {{ $labels.namespace }}/{{ $labels.guard }}.
-            description:
-              '{{ printf "%.0f" $value }} answers in 15 minutes were Unverifiable: refused without a
+            description: '{{ printf "%.0f" $value }} answers in 15 minutes were Unverifiable: refused without a
               verdict, or, with unknown Allow, allowed without one.'
             runbook: docs/runbooks/EtcdGuardUnverifiable.md
         - alert: EtcdGuardBreakGlassUsed
@@ -247,11 +225,9 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary:
-              A pod of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} was deleted without a
+            summary: A pod of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} was deleted without a
               check, by break-glass.
-            description:
-              'It had the annotation etcd-guard.io/break-glass in the last 15 minutes. etcd was not
+            description: 'It had the annotation etcd-guard.io/break-glass in the last 15 minutes. etcd was not
               asked: check that it has a leader, and that its members are back.'
             runbook: docs/runbooks/EtcdGuardBreakGlassUsed.md
         - alert: EtcdGuardReviewSkipped
@@ -270,8 +246,7 @@ spec:
             severity: warning
           annotations:
             summary: The API server let a request pass unreviewed, since the webhook {{ $labels.name }} failed.
-            description:
-              'etcd-guard was late or could not be called in the last 15 minutes. The API server does
+            description: 'etcd-guard was late or could not be called in the last 15 minutes. The API server does
               not count whether the request was about etcd: check that each etcd has a leader, its
               members and its claims.'
             runbook: docs/runbooks/EtcdGuardReviewSkipped.md
@@ -281,8 +256,7 @@ spec:
             severity: warning
           annotations:
             summary: Leadership of etcd cluster {{ $labels.namespace }}/{{ $labels.guard }} can't be moved.
-            description:
-              '{{ printf "%.0f" $value }} hand-offs failed in 15 minutes. Drains and rolling
+            description: '{{ printf "%.0f" $value }} hand-offs failed in 15 minutes. Drains and rolling
               updates wait at the leader''s pod.'
             runbook: docs/runbooks/EtcdGuardHandOffsFail.md
         - alert: EtcdGuardInternalErrors
@@ -294,8 +268,7 @@ spec:
             severity: warning
           annotations:
             summary: etcd-guard refused a request of kind {{ $labels.operation }} because of its own failure.
-            description:
-              Mostly it could not read EtcdGuards or pods from the API server. Until it can, all
+            description: Mostly it could not read EtcdGuards or pods from the API server. Until it can, all
               deletions in protected namespaces are refused, also of pods that are no etcd.
             runbook: docs/runbooks/EtcdGuardInternalErrors.md
         - alert: EtcdGuardReviewsSlow
@@ -308,8 +281,7 @@ spec:
             severity: warning
           annotations:
             summary: Reviews of kind {{ $labels.operation }} take nearly as long as the API server waits.
-            description:
-              One in a hundred takes more than {{ $value | humanizeDuration }}; the webhook's timeout
+            description: One in a hundred takes more than {{ $value | humanizeDuration }}; the webhook's timeout
               is 10 s, and slower reviews are refused (failurePolicy Fail), or pass unchecked
               (Ignore).
             runbook: docs/runbooks/EtcdGuardReviewsSlow.md
@@ -325,8 +297,7 @@ spec:
             severity: warning
           annotations:
             summary: etcd answers {{ $labels.method }} slowly.
-            description:
-              One answer in ten takes more than {{ $value | humanizeDuration }}. Usual causes are
+            description: One answer in ten takes more than {{ $value | humanizeDuration }}. Usual causes are
               slow disks and distant members. Reviews may become Unverifiable.
             runbook: docs/runbooks/EtcdGuardEtcdCallsSlow.md
         - alert: EtcdGuardEtcdCallsTimeOut
@@ -340,11 +311,9 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary:
-              '{{ $value | humanizePercentage }} of the {{ $labels.method }} requests to etcd get no
+            summary: '{{ $value | humanizePercentage }} of the {{ $labels.method }} requests to etcd get no
               answer in time.'
-            description:
-              One dead member of three would be fewer. Check the network between etcd-guard and etcd,
+            description: One dead member of three would be fewer. Check the network between etcd-guard and etcd,
               and etcd itself.
             runbook: docs/runbooks/EtcdGuardEtcdCallsTimeOut.md
         - alert: EtcdGuardCertificateExpiring
@@ -353,11 +322,9 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary:
-              The certificate that etcd-guard serves at {{ $labels.instance }} expires in {{ $value |
+            summary: The certificate that etcd-guard serves at {{ $labels.instance }} expires in {{ $value |
               humanizeDuration }}.
-            description:
-              It should have been renewed by now. When it expires the API server rejects it, and pods
+            description: It should have been renewed by now. When it expires the API server rejects it, and pods
               in protected namespaces can't be deleted any more.
             runbook: docs/runbooks/EtcdGuardCertificateExpiring.md
         - alert: EtcdGuardCertificateExpiresToday
@@ -366,11 +333,9 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary:
-              The certificate that etcd-guard serves at {{ $labels.instance }} has less than a day left,
+            summary: The certificate that etcd-guard serves at {{ $labels.instance }} has less than a day left,
               or has expired.
-            description:
-              "Time left (below zero: expired): {{ $value | humanizeDuration }}. With an expired
+            description: "Time left (below zero: expired): {{ $value | humanizeDuration }}. With an expired
               certificate pods in protected namespaces can't be deleted (failurePolicy Fail), or are
               not guarded (Ignore)."
             runbook: docs/runbooks/EtcdGuardCertificateExpiresToday.md
@@ -387,11 +352,9 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary:
-              'New pods lack files, the gate or the grace period that their EtcdGuard injects (outcome:
+            summary: 'New pods lack files, the gate or the grace period that their EtcdGuard injects (outcome:
               {{ $labels.outcome }}).'
-            description:
-              'Counted in the last hour: {{ printf "%.0f" $value }}. Incomplete: they got a part, or
+            description: 'Counted in the last hour: {{ printf "%.0f" $value }}. Incomplete: they got a part, or
               nothing. Failed: they got nothing, because etcd-guard failed. They stay like that
               until they are replaced.'
             runbook: docs/runbooks/EtcdGuardInjectionIncomplete.md
@@ -402,8 +365,7 @@ spec:
             severity: warning
           annotations:
             summary: ExclusiveLock {{ $labels.namespace }}/{{ $labels.lock }} refuses changes repeatedly.
-            description:
-              '{{ printf "%.0f" $value }} refusals a minute, for 10 minutes: a controller or a
+            description: '{{ printf "%.0f" $value }} refusals a minute, for 10 minutes: a controller or a
               script keeps retrying. It can''t succeed until the lock ends, or allows it in
               spec.exclusive.'
             runbook: docs/runbooks/EtcdGuardLockDenialsStorm.md

@@ -7,10 +7,7 @@ export class Backoff {
    * `nextMs` is the delay to apply after the next deletion. `untilMs` is the `performance.now()` time at which the
    * current delay ends, or null while the guard exists.
    */
-  readonly #delays = new Map<
-    string,
-    { readonly nextMs: number; readonly untilMs: number | null }
-  >();
+  readonly #delays = new Map<string, { readonly nextMs: number; readonly untilMs: number | null }>();
 
   /** Records that the etcd has its guard. */
   recordPresent(uid: string): void {

@@ -88,9 +88,7 @@ export class AutoProtectController {
         labelDelayMs,
         ...findings.map((finding) => this.#getRequeueDelayMs(finding, retryMs)),
         // Also reconcile when an etcd has had fewer than three voters for long enough to get `policy.quorum: Warn`.
-        ...findings.map(({ involvedObject }) =>
-          this.#context.quorumPolicy.getRemainingMs(involvedObject.uid ?? ''),
-        ),
+        ...findings.map(({ involvedObject }) => this.#context.quorumPolicy.getRemainingMs(involvedObject.uid ?? '')),
       );
     } catch (error) {
       this.#logFailure(error);
@@ -98,28 +96,19 @@ export class AutoProtectController {
     }
   }
 
-  #getRequeueDelayMs(
-    { reason, involvedObject, error, hasNoLeader }: Finding,
-    retryMs: number,
-  ): number {
-    if (reason === 'GuardDeleted')
-      return this.#context.backoff.getRemainingMs(involvedObject.uid ?? '');
-    return NO_RETRY_REASONS.has(reason) && error === undefined && !hasNoLeader
-      ? RESYNC_MS
-      : retryMs;
+  #getRequeueDelayMs({ reason, involvedObject, error, hasNoLeader }: Finding, retryMs: number): number {
+    if (reason === 'GuardDeleted') return this.#context.backoff.getRemainingMs(involvedObject.uid ?? '');
+    return NO_RETRY_REASONS.has(reason) && error === undefined && !hasNoLeader ? RESYNC_MS : retryMs;
   }
 
   /** Stores the findings of a namespace, and records an Event for each etcd whose reason has changed. */
   #recordFindings(namespace: string, findings: readonly Finding[]): void {
-    const previousFindings = new Map(
-      this.#findings.get(namespace)?.map((old) => [old.involvedObject.uid, old]),
-    );
+    const previousFindings = new Map(this.#findings.get(namespace)?.map((old) => [old.involvedObject.uid, old]));
     for (const finding of findings) {
       const { involvedObject } = finding;
       const previous = previousFindings.get(involvedObject.uid);
       const newEvent = buildFindingEvent(finding);
-      const isRepeat =
-        previous !== undefined && buildFindingEvent(previous)?.reason === finding.reason;
+      const isRepeat = previous !== undefined && buildFindingEvent(previous)?.reason === finding.reason;
       if (newEvent !== null && !isRepeat) this.#context.recordEvent(newEvent);
       previousFindings.delete(involvedObject.uid);
     }

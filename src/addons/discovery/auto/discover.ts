@@ -33,8 +33,7 @@ export interface ChosenConnection {
 
 const CONNECTION_UNKNOWN_MESSAGE =
   "its pods don't show how to reach it. Write its EtcdGuard by hand (docs/etcdguard.md).";
-const LISTENS_LOCALLY_MESSAGE =
-  'it listens only on loopback or a Unix socket. Make it listen on its pod IP.';
+const LISTENS_LOCALLY_MESSAGE = 'it listens only on loopback or a Unix socket. Make it listen on its pod IP.';
 
 /** Finds out how to connect to these pods of an etcd, as `init` does. On failure, returns why no guard would work. */
 export async function discover(
@@ -45,23 +44,19 @@ export async function discover(
   const { name, namespace = '' } = etcd.object.metadata;
   const configMaps = await readConfigMaps(sources.reader, namespace, pods);
   const membersWithoutSecrets = findMembers(pods, configMaps);
-  const secrets = membersWithoutSecrets.some(needsSecrets)
-    ? await sources.readSecrets()
-    : new Map();
+  const secrets = membersWithoutSecrets.some(needsSecrets) ? await sources.readSecrets() : new Map();
   const namespaceData = { configMaps, secrets };
   const [first, ...rest] = findMembers(pods, getConfigSources(namespaceData));
   if (first === undefined) return { reason: 'UnknownConnection', why: CONNECTION_UNKNOWN_MESSAGE };
   const members = [first, ...rest] as const;
-  if (members.some(listensOnlyLocally))
-    return { reason: 'UnknownConnection', why: LISTENS_LOCALLY_MESSAGE };
+  if (members.some(listensOnlyLocally)) return { reason: 'UnknownConnection', why: LISTENS_LOCALLY_MESSAGE };
   if (hasPeersAmong(sources.neighbours, etcd, members)) return { reason: 'SeveralStatefulSets' };
   const discovered = await discoverConnection(
     { name, namespace, members, selector },
     namespaceData,
     sources.testConnection,
   );
-  if (await lacksSecrets(discovered, membersWithoutSecrets, sources))
-    return { reason: 'NeedsSecrets' };
+  if (await lacksSecrets(discovered, membersWithoutSecrets, sources)) return { reason: 'NeedsSecrets' };
   if (discovered.obstacle === null) return buildConnection(etcd, discovered, sources.neighbours);
   return {
     reason: 'UnknownConnection',
@@ -70,11 +65,7 @@ export async function discover(
 }
 
 /** True if `--initial-cluster` names another etcd of the namespace, or one of its pods. */
-function hasPeersAmong(
-  neighbours: readonly FoundEtcd[],
-  etcd: FoundEtcd,
-  members: readonly Member[],
-): boolean {
+function hasPeersAmong(neighbours: readonly FoundEtcd[], etcd: FoundEtcd, members: readonly Member[]): boolean {
   const peers = new Set(members.flatMap(getInitialHosts).map((host) => host.split('.')[0]));
   return hasNeighbourNamed(neighbours, etcd, peers);
 }
@@ -99,8 +90,7 @@ async function lacksSecrets(
   if (testResult.kind === 'reached' || testResult.kind === 'separate-clusters') return false;
   const needsSecret = listReferencedObjects(connection.spec).secrets.length > 0;
   return (
-    (needsSecret || (obstacle !== null && membersWithoutSecrets.some(needsSecrets))) &&
-    (await readSecrets()) === null
+    (needsSecret || (obstacle !== null && membersWithoutSecrets.some(needsSecrets))) && (await readSecrets()) === null
   );
 }
 
@@ -114,9 +104,7 @@ function describeWithoutSecrets(
   members: readonly Member[],
 ): string {
   const isFreeOfSecrets =
-    membersWithoutSecrets.every(
-      ({ settings }) => settings.getValue('listen-client-urls') !== null,
-    ) &&
+    membersWithoutSecrets.every(({ settings }) => settings.getValue('listen-client-urls') !== null) &&
     isDeepStrictEqual(membersWithoutSecrets.map(getQuotedSettings), members.map(getQuotedSettings));
   return isFreeOfSecrets ? `${problem}.` : CONNECTION_UNKNOWN_MESSAGE;
 }
@@ -131,9 +119,7 @@ function getQuotedSettings({ settings }: Member) {
  * one that runs elsewhere.
  */
 function hasGrown({ kind, pods }: FoundEtcd, testResult: ConnectionTestResult): boolean {
-  return (
-    kind === 'Service' && testResult.kind === 'reached' && (testResult.podCount ?? 0) > pods.length
-  );
+  return kind === 'Service' && testResult.kind === 'reached' && (testResult.podCount ?? 0) > pods.length;
 }
 
 /**

@@ -47,7 +47,5 @@ export function isLabelRemoved({ name, namespace, autoGuards }: NamespaceState):
 export function findNamespaceLabelProblem(state: NamespaceState): ReconcileResult | null {
   const value = state.namespace.metadata.labels?.[PROTECT_LABEL];
   if (value === undefined) return isLabelRemoved(state) ? { reason: 'LabelRemoved' } : null;
-  return ['auto', 'enabled'].includes(value)
-    ? null
-    : { reason: 'LabelRemoved', why: value || '""' };
+  return ['auto', 'enabled'].includes(value) ? null : { reason: 'LabelRemoved', why: value || '""' };
 }

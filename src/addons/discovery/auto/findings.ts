@@ -30,12 +30,10 @@ export const UNPROTECTED_MESSAGES = {
     `its pods are not in a StatefulSet, and don't share an operator's headless Service and an owner. Protect it with: ${formatInitCommand(etcd)}`,
   SeveralStatefulSets: (etcd) =>
     `it has members outside of this ${etcd.kind}. Protect it with: ${formatInitCommand(etcd)}`,
-  SharedLabels: () =>
-    'other pods of the namespace have the same labels. Give its pods a label of their own.',
+  SharedLabels: () => 'other pods of the namespace have the same labels. Give its pods a label of their own.',
   NameTaken: ({ name }) =>
     `EtcdGuard ${name} selects other pods. Correct its selector, or write an EtcdGuard with another name.`,
-  SystemNamespace: ({ namespace }) =>
-    `namespace ${namespace} is never protected. Run it in a namespace of its own.`,
+  SystemNamespace: ({ namespace }) => `namespace ${namespace} is never protected. Run it in a namespace of its own.`,
   LabelRemoved: ({ namespace }, labelValue) =>
     labelValue === ''
       ? `the label of its namespace was removed, and could not be put back yet. If a tool keeps removing it, add ${PROTECT_LABEL}: auto to the tool's manifest of the namespace. To opt out: kubectl label namespace ${namespace} ${PROTECT_LABEL}=disabled --overwrite`
@@ -79,19 +77,12 @@ export interface Finding extends ReconcileResult {
   readonly podCount: number;
 }
 
-export function isUnprotected(
-  reason: ReconcileResult['reason'],
-): reason is keyof typeof UNPROTECTED_MESSAGES {
+export function isUnprotected(reason: ReconcileResult['reason']): reason is keyof typeof UNPROTECTED_MESSAGES {
   return reason in UNPROTECTED_MESSAGES;
 }
 
 /** Builds the Event for a finding. Returns null if the finding gets none. */
-export function buildFindingEvent({
-  involvedObject,
-  reason,
-  why = '',
-  error,
-}: Finding): NewEvent | null {
+export function buildFindingEvent({ involvedObject, reason, why = '', error }: Finding): NewEvent | null {
   // `GuardRefused` has an `error` only if the API server's failure is transient. Such a failure is only logged.
   if (reason === 'GuardRefused' && error !== undefined) return null;
   const event = { involvedObjects: [involvedObject], reason, action: 'Discovered' } as const;
@@ -108,9 +99,7 @@ export function buildFindingEvent({
     const message = `The auto-made EtcdGuard ${involvedObject.name} stays, and protects this etcd: ${why}`;
     return { ...event, type: 'Warning', message };
   }
-  const explanation = isUnprotected(reason)
-    ? UNPROTECTED_MESSAGES[reason]?.(involvedObject, why)
-    : undefined;
+  const explanation = isUnprotected(reason) ? UNPROTECTED_MESSAGES[reason]?.(involvedObject, why) : undefined;
   if (explanation === undefined) return null;
   return { ...event, type: 'Warning', message: `This etcd is not protected: ${explanation}` };
 }
@@ -128,10 +117,7 @@ export function buildQuorumNotEnforcedEvent(involvedObject: ObjectReference): Ne
 }
 
 /** Builds the Event for the etcds of a namespace that has got its label back. */
-export function buildLabelRestoredEvent(
-  involvedObjects: readonly ObjectReference[],
-  namespace: string,
-): NewEvent {
+export function buildLabelRestoredEvent(involvedObjects: readonly ObjectReference[], namespace: string): NewEvent {
   const message = `The label ${PROTECT_LABEL} was removed from namespace ${namespace}, and has been put back. To opt out: kubectl label namespace ${namespace} ${PROTECT_LABEL}=disabled --overwrite`;
   return {
     involvedObjects,

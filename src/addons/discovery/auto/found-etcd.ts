@@ -47,9 +47,7 @@ export function mayHaveQuorum({ pods, replicas }: FoundEtcd): boolean {
 
 /** Returns, for each pod, the port that a guard would connect to if `members.port` is not set. */
 export function getPodPorts({ pods }: FoundEtcd): readonly number[] {
-  return pods
-    .flatMap((pod) => toLivePod(pod) ?? [])
-    .map((pod) => getMemberPort({ members: {} }, pod));
+  return pods.flatMap((pod) => toLivePod(pod) ?? []).map((pod) => getMemberPort({ members: {} }, pod));
 }
 
 /** Returns the pods, or the template if there are none. */
@@ -60,10 +58,7 @@ export function getPodsOrTemplate({ pods, template }: FoundEtcd): readonly Pod[]
 /** True if the selector matches the etcd's pods and template, and no other pods. */
 export function selectsExactly(selector: LabelSelector, etcd: FoundEtcd): boolean {
   const selects = (labels: Readonly<Record<string, string>>) => matchesLabels(selector, labels);
-  return (
-    getPodAndTemplateLabels(etcd).every(selects) &&
-    etcd.selectPodsOutsideEtcd(selector).length === 0
-  );
+  return getPodAndTemplateLabels(etcd).every(selects) && etcd.selectPodsOutsideEtcd(selector).length === 0;
 }
 
 /**
@@ -74,8 +69,7 @@ export function buildGuardSelector(etcd: FoundEtcd): LabelSelector | null {
   const { matchLabels, matchExpressions = [] } = etcd.selector;
   const overlappingLabels = etcd.selectPodsOutsideEtcd(etcd.selector).map(getLabels);
   // Without a template it is unknown which labels the next member will have, so the selector is not narrowed.
-  const narrowing =
-    etcd.template === null ? null : buildSelector(getPodAndTemplateLabels(etcd), overlappingLabels);
+  const narrowing = etcd.template === null ? null : buildSelector(getPodAndTemplateLabels(etcd), overlappingLabels);
   // Try the selector without narrowing first.
   const selectors = [null, narrowing].map((addition) => ({
     matchLabels: { ...matchLabels, ...addition?.matchLabels },

@@ -39,24 +39,17 @@ export async function discoverChanges(
   if (etcd.pods.length > 0 && !selectsExactly(selector, etcd) && !wouldDropMembers(etcd, guard)) {
     return { quorum, selector: buildGuardSelector(etcd) ?? selector };
   }
-  return reportsNoLeader(guard)
-    ? { quorum, ...(await findNewConnection(etcd, stored, sources)) }
-    : { quorum };
+  return reportsNoLeader(guard) ? { quorum, ...(await findNewConnection(etcd, stored, sources)) } : { quorum };
 }
 
 /**
  * True if the guard selects members that the etcd's headless Service no longer selects. The guard then keeps its
  * selector, so that those members stay protected.
  */
-function wouldDropMembers(
-  { kind, object, selectPodsOutsideEtcd }: FoundEtcd,
-  { spec }: EtcdGuard,
-): boolean {
+function wouldDropMembers({ kind, object, selectPodsOutsideEtcd }: FoundEtcd, { spec }: EtcdGuard): boolean {
   return (
     kind === 'Service' &&
-    selectPodsOutsideEtcd(spec.selector).some(
-      (pod) => getOperatorServiceName(pod) === object.metadata.name,
-    )
+    selectPodsOutsideEtcd(spec.selector).some((pod) => getOperatorServiceName(pod) === object.metadata.name)
   );
 }
 
@@ -68,9 +61,7 @@ async function findNewConnection(
 ): Promise<DiscoveredFields> {
   const { selector } = guard.spec;
   const testConnection: ConnectionTest = async (cluster, members) =>
-    repeatsUnansweredConnection(members, guard, etcd)
-      ? NOT_TESTED
-      : sources.testConnection(cluster, members);
+    repeatsUnansweredConnection(members, guard, etcd) ? NOT_TESTED : sources.testConnection(cluster, members);
   const results = [];
   for (const pods of listFutureAndCurrentPods(etcd))
     results.push(await discover(etcd, { pods, selector }, { ...sources, testConnection }));
@@ -81,8 +72,7 @@ async function findNewConnection(
   // No candidate is known to work. If the current settings have worked before, etcd might just be down, so prefer them
   // to untested settings.
   const mayUseUntestedSettings =
-    isOutdated(object, etcd) &&
-    (!guard.hasSeenQuorum || (await referencesMissingObject(guard, sources)));
+    isOutdated(object, etcd) && (!guard.hasSeenQuorum || (await referencesMissingObject(guard, sources)));
   return mayUseUntestedSettings ? { ...candidates.at(-1)?.fields } : {};
 }
 
@@ -97,17 +87,12 @@ function listFutureAndCurrentPods({ pods, template }: FoundEtcd): readonly (read
 }
 
 /** True if a Secret or ConfigMap that the guard's connection needs is known not to exist. */
-async function referencesMissingObject(
-  { namespace, spec }: EtcdGuard,
-  sources: DiscoverySources,
-): Promise<boolean> {
+async function referencesMissingObject({ namespace, spec }: EtcdGuard, sources: DiscoverySources): Promise<boolean> {
   const { secrets, configmaps } = listReferencedObjects(spec.members);
   const existingSecrets = secrets.length > 0 ? await sources.readSecrets() : null;
   if (existingSecrets !== null && secrets.some((name) => !existingSecrets.has(name))) return true;
   const { reader } = sources;
-  const objects = await Promise.all(
-    configmaps.map((name) => reader.get(configMapsIn(namespace), name)),
-  );
+  const objects = await Promise.all(configmaps.map((name) => reader.get(configMapsIn(namespace), name)));
   return objects.includes(null) && !reader.forbidden.has('configmaps');
 }
 
@@ -115,11 +100,7 @@ async function referencesMissingObject(
  * True if a test would use the same port, TLS settings and login with which the guard already gets no answer. Such
  * tests are skipped: in an outage of many etcds, new connections to all of them would slow down reviews.
  */
-function repeatsUnansweredConnection(
-  candidate: MembersSpec,
-  { spec, status }: EtcdGuard,
-  etcd: FoundEtcd,
-): boolean {
+function repeatsUnansweredConnection(candidate: MembersSpec, { spec, status }: EtcdGuard, etcd: FoundEtcd): boolean {
   // With these reasons the members do answer, with an error. Discovery needs that error to try other settings.
   if (/^NotInForce(TLS|Login|NoQuorum)/.test(status.reason ?? '')) return false;
   const getPorts = ({ port }: MembersSpec) => (port === undefined ? getPodPorts(etcd) : [port]);

@@ -52,10 +52,7 @@ const rawGuard = z.object({
  * Builds the EtcdGuard for an etcd. The labels of its StatefulSet or Service are not copied, because Argo CD and
  * applysets would prune a guard that carries their tracking labels.
  */
-export function buildGuard(
-  { object, owner }: FoundEtcd,
-  { deletionProtection, ...discovered }: WantedFields,
-): Json {
+export function buildGuard({ object, owner }: FoundEtcd, { deletionProtection, ...discovered }: WantedFields): Json {
   const { name, namespace } = object.metadata;
   const fields = { ...discovered, handOff: AUTOMATED_CALLERS };
   const protection = deletionProtection && { deletionProtection };
@@ -97,8 +94,7 @@ export function buildUpdatePatch(
   const { selector, members, policy } = rawGuard.parse(guard).spec;
   const live: Json = { selector, ...members, ...policy };
   const changes = Object.entries(discovered).filter(
-    ([key, value]) =>
-      isDeepStrictEqual(live[key], lastWritten[key]) && !isDeepStrictEqual(live[key], value),
+    ([key, value]) => isDeepStrictEqual(live[key], lastWritten[key]) && !isDeepStrictEqual(live[key], value),
   );
   if (predatesHandOff(guard, lastWritten)) changes.push(['handOff', AUTOMATED_CALLERS]);
   const { owners, isAdopted } = planOwners(guard, etcd, lastWritten);
@@ -107,8 +103,7 @@ export function buildUpdatePatch(
   // user who wants shutdowns denied sets it to Deny, and that value is kept.
   const shutdown = policy['shutdown'] === undefined ? { shutdown: FIXED_POLICY.shutdown } : {};
   const policyChanges = { ...shutdown, ...protection };
-  if (changes.length + Object.keys(policyChanges).length === 0 && hasOwners(guard, owners))
-    return null;
+  if (changes.length + Object.keys(policyChanges).length === 0 && hasOwners(guard, owners)) return null;
   const annotationValue = {
     ...lastWritten,
     ...Object.fromEntries(changes),
@@ -136,8 +131,7 @@ export function buildUpdatePatch(
 /** Returns the owners that the guard should have, and whether a new StatefulSet or operator's object adopts it. */
 function planOwners(guard: KubernetesObject, etcd: FoundEtcd | null, lastWritten: Json) {
   const owner = etcd?.owner ?? null;
-  const isAdopted =
-    owner !== null && !isOwnedBy(guard, owner.uid) && lastWritten['owner'] !== owner.uid;
+  const isAdopted = owner !== null && !isOwnedBy(guard, owner.uid) && lastWritten['owner'] !== owner.uid;
   // A Service or a pod may still name an operator's object that is deleted, and that the garbage collector has taken
   // off the guard. It leaves the claims, so a guard without any owner has lost them in another way.
   const exists = isAdopted || getOwners(guard).length === 0 || etcd?.kind === 'StatefulSet';
@@ -152,11 +146,8 @@ function planOwners(guard: KubernetesObject, etcd: FoundEtcd | null, lastWritten
  */
 function chooseProtection(policy: Json, lastWritten: Json, isWanted: boolean, isAdopted: boolean) {
   const live = policy['deletionProtection'];
-  if (isWanted)
-    return live === undefined || (live === false && isAdopted) ? { deletionProtection: true } : {};
-  return live === true && lastWritten['deletionProtection'] === true
-    ? { deletionProtection: null }
-    : {};
+  if (isWanted) return live === undefined || (live === false && isAdopted) ? { deletionProtection: true } : {};
+  return live === true && lastWritten['deletionProtection'] === true ? { deletionProtection: null } : {};
 }
 
 /** True if an earlier version made the guard without `policy.handOff`, and nobody has edited its spec since. */
@@ -203,9 +194,7 @@ export function buildUserGuardPatch(guard: KubernetesObject): Json | null {
     );
   if (applied === undefined) return null;
   const { policy } = applied.spec;
-  const policyKeysToRemove = ['leader', 'handOff', 'quorum', 'unknown', 'shutdown'].filter(
-    (key) => !(key in policy),
-  );
+  const policyKeysToRemove = ['leader', 'handOff', 'quorum', 'unknown', 'shutdown'].filter((key) => !(key in policy));
   return {
     metadata: {
       resourceVersion: guard.metadata.resourceVersion,
@@ -221,9 +210,7 @@ export function buildUserGuardPatch(guard: KubernetesObject): Json | null {
 function getServerSideAppliedFields({ metadata }: KubernetesObject): readonly Json[] {
   return (metadata.managedFields ?? [])
     .filter(({ operation }) => operation === 'Apply')
-    .map(({ fieldsV1 = {} }) =>
-      lenientRecord.parse(JSON.parse(JSON.stringify(fieldsV1).replaceAll('"f:', '"'))),
-    );
+    .map(({ fieldsV1 = {} }) => lenientRecord.parse(JSON.parse(JSON.stringify(fieldsV1).replaceAll('"f:', '"'))));
 }
 
 function buildNullFields(keys: readonly string[]): Json {

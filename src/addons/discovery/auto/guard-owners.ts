@@ -12,10 +12,7 @@ import { isOwnedBy } from './found-etcd.ts';
  * recorded claims. The garbage collector then deletes the guard with the last of them. If `workload` is null, the guard
  * keeps the one that it has.
  */
-export function listWantedOwners(
-  guard: KubernetesObject,
-  workload: OwnerReference | null,
-): readonly OwnerReference[] {
+export function listWantedOwners(guard: KubernetesObject, workload: OwnerReference | null): readonly OwnerReference[] {
   const current = getOwners(guard);
   const workloads =
     workload === null || current.some(({ uid }) => uid === workload.uid)
@@ -43,15 +40,11 @@ export async function dropDeletedClaims(
   const checks = listRecordedClaims(guard)
     .filter(({ uid }) => !isOwnedBy(guard, uid))
     .map(({ name, uid }) =>
-      api
-        .get(claims, name, timeoutMs)
-        .then((claim) => (claim?.metadata.uid === uid ? [] : [uid]), onApiError([])),
+      api.get(claims, name, timeoutMs).then((claim) => (claim?.metadata.uid === uid ? [] : [uid]), onApiError([])),
     );
   const deleted = (await Promise.all(checks)).flat();
   if (deleted.length === 0) return guard;
-  const records = Object.entries(parseVolumeRecords(guard)).filter(
-    ([uid]) => !deleted.includes(uid),
-  );
+  const records = Object.entries(parseVolumeRecords(guard)).filter(([uid]) => !deleted.includes(uid));
   return { ...guard, status: { ...getRawStatus(guard), volumes: Object.fromEntries(records) } };
 }
 

@@ -1,9 +1,4 @@
-import {
-  ApiError,
-  type KubernetesApi,
-  type KubernetesObject,
-  type Stored,
-} from '../../../kubernetes/api/api.ts';
+import { ApiError, type KubernetesApi, type KubernetesObject, type Stored } from '../../../kubernetes/api/api.ts';
 import { NAMESPACES } from '../../../kubernetes/api/resources.ts';
 import { guardsIn } from '../../../kubernetes/guards/guard-resource.ts';
 import type { Namespace } from '../../../objects/kinds.ts';

@@ -6,13 +6,7 @@ import { getPodsOrTemplate } from './found-etcd.ts';
 import { buildUpdatePatch, buildUserGuardPatch } from './guard-object.ts';
 import { listWantedOwners } from './guard-owners.ts';
 import type { GuardWriter } from './guard-writer.ts';
-import {
-  isTerminating,
-  listLiveEtcds,
-  selectsPod,
-  type NamespaceState,
-  type StoredGuard,
-} from './namespace-state.ts';
+import { isTerminating, listLiveEtcds, selectsPod, type NamespaceState, type StoredGuard } from './namespace-state.ts';
 
 /** Selects no pod. Unlike a rule of precedence, it also holds for earlier versions of etcd-guard after a rollback. */
 const NO_PODS = { matchLabels: { 'etcd-guard.io/yielded': 'true' } };
@@ -20,9 +14,7 @@ const NO_PODS = { matchLabels: { 'etcd-guard.io/yielded': 'true' } };
 /** Returns the auto-made guards whose StatefulSet or Service is gone or going. Their claims may keep them for long. */
 export function listLeftoverGuards(state: NamespaceState): readonly StoredGuard[] {
   const names = new Set(listLiveEtcds(state).map(({ object }) => object.metadata.name));
-  return state.autoGuards.filter(
-    ({ object }) => !names.has(object.metadata.name) && !isTerminating(object),
-  );
+  return state.autoGuards.filter(({ object }) => !names.has(object.metadata.name) && !isTerminating(object));
 }
 
 /** Updates or deletes a leftover guard. Returns a finding if only its claims are left. */
@@ -65,14 +57,10 @@ function mayHavePods(guard: StoredGuard, state: NamespaceState): boolean {
   const podsOfOthers = new Set<Pod>(listLiveEtcds(state).flatMap(({ pods }) => pods));
   return (
     state.podsError !== null ||
-    state.pods.some(
-      (pod) => !isTerminating(pod) && !podsOfOthers.has(pod) && selectsPod(guard, pod),
-    )
+    state.pods.some((pod) => !isTerminating(pod) && !podsOfOthers.has(pod) && selectsPod(guard, pod))
   );
 }
 
 function selectsAnotherEtcd(guard: StoredGuard, state: NamespaceState): boolean {
-  return listLiveEtcds(state).some((etcd) =>
-    getPodsOrTemplate(etcd).some((pod) => selectsPod(guard, pod)),
-  );
+  return listLiveEtcds(state).some((etcd) => getPodsOrTemplate(etcd).some((pod) => selectsPod(guard, pod)));
 }

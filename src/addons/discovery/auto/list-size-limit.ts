@@ -12,10 +12,7 @@ export const LIST_SIZE_LIMIT: ListSizeLimit = { maxObjects: 10_000, maxBytes: 16
 const MAX_CERTIFICATES = 5_000;
 
 /** Reads the Secrets of a namespace. Rejects with `too-large` if they or their certificates exceed the limits. */
-export async function readBoundedSecrets(
-  reader: OptionalReader,
-  namespace: string,
-): Promise<NamespaceData['secrets']> {
+export async function readBoundedSecrets(reader: OptionalReader, namespace: string): Promise<NamespaceData['secrets']> {
   const secrets = await readSecrets(reader, namespace, LIST_SIZE_LIMIT);
   const count = [...(secrets?.values() ?? [])]
     .flatMap((data) => Object.values(data))

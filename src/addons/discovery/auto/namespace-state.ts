@@ -5,18 +5,9 @@ import {
   type KubernetesObject,
   type Stored,
 } from '../../../kubernetes/api/api.ts';
-import {
-  NAMESPACES,
-  podsIn,
-  servicesIn,
-  statefulSetsIn,
-} from '../../../kubernetes/api/resources.ts';
+import { NAMESPACES, podsIn, servicesIn, statefulSetsIn } from '../../../kubernetes/api/resources.ts';
 import { isAutoMade } from '../../../kubernetes/guards/auto-made.ts';
-import {
-  parseGuard,
-  guardsIn,
-  type ParsedGuard,
-} from '../../../kubernetes/guards/guard-resource.ts';
+import { parseGuard, guardsIn, type ParsedGuard } from '../../../kubernetes/guards/guard-resource.ts';
 import { matchesLabels } from '../../../kubernetes/guards/label-selector.ts';
 import { stripUnlessEtcd } from '../../../kubernetes/members/member.ts';
 import type { Namespace, Service, StatefulSet } from '../../../objects/kinds.ts';
@@ -53,10 +44,7 @@ export interface NamespaceState {
 }
 
 /** Reads a namespace from the API server. Returns null if it is terminating or does not exist. */
-export async function readNamespaceState(
-  api: ApiReader,
-  name: string,
-): Promise<NamespaceState | null> {
+export async function readNamespaceState(api: ApiReader, name: string): Promise<NamespaceState | null> {
   // Read guards and pods before their owners. In the opposite order, a StatefulSet that is deleted between the two
   // reads would still appear to exist, and it would look as if a user had deleted or orphaned its guard.
   const [guardObjects, { pods, podsError }] = await Promise.all([
@@ -70,9 +58,7 @@ export async function readNamespaceState(
   );
   const guards = await Promise.all(
     guardObjects.map(async (stored) => {
-      const object = isAutoMade(stored.metadata)
-        ? await dropDeletedClaims(stored, api, REQUEST_TIMEOUT_MS)
-        : stored;
+      const object = isAutoMade(stored.metadata) ? await dropDeletedClaims(stored, api, REQUEST_TIMEOUT_MS) : stored;
       return { object, ...parseGuard(object) };
     }),
   );
@@ -81,15 +67,10 @@ export async function readNamespaceState(
   // If a StatefulSet and a Service have the same name, the StatefulSet gets the guard.
   const statefulEtcdNames = getNames(statefulSetEtcds);
   // Auto-protect names each guard after a StatefulSet or a Service, so these guards may belong to Services.
-  const unmatchedGuardNames = getNames(
-    autoGuards.filter(({ object }) => !statefulEtcdNames.has(object.metadata.name)),
-  );
-  const needsServices =
-    unmatchedGuardNames.size > 0 || pods.some((pod) => getOperatorServiceName(pod) !== null);
+  const unmatchedGuardNames = getNames(autoGuards.filter(({ object }) => !statefulEtcdNames.has(object.metadata.name)));
+  const needsServices = unmatchedGuardNames.size > 0 || pods.some((pod) => getOperatorServiceName(pod) !== null);
   const services = needsServices ? await listServices(api, name) : null;
-  const otherServices = (services ?? []).filter(
-    ({ metadata }) => !statefulEtcdNames.has(metadata.name),
-  );
+  const otherServices = (services ?? []).filter(({ metadata }) => !statefulEtcdNames.has(metadata.name));
   const namespace = await api.get(NAMESPACES, name, REQUEST_TIMEOUT_MS);
   if (namespace === null || isTerminating(namespace)) return null;
   return {
@@ -112,18 +93,11 @@ function getNames(items: readonly { readonly object: KubernetesObject }[]): Read
 /** Returns null if the list is forbidden or too large, so that the namespace's StatefulSets are still reconciled. */
 function listServices(api: ApiReader, namespace: string) {
   return api
-    .list(
-      servicesIn(namespace),
-      { transform: stripService, sizeLimit: LIST_SIZE_LIMIT },
-      LIST_TIMEOUT_MS,
-    )
+    .list(servicesIn(namespace), { transform: stripService, sizeLimit: LIST_SIZE_LIMIT }, LIST_TIMEOUT_MS)
     .catch(onApiError(null, 'forbidden', 'too-large'));
 }
 
-async function listPods(
-  api: ApiReader,
-  namespace: string,
-): Promise<Pick<NamespaceState, 'pods' | 'podsError'>> {
+async function listPods(api: ApiReader, namespace: string): Promise<Pick<NamespaceState, 'pods' | 'podsError'>> {
   const options = { transform: stripUnlessEtcd, sizeLimit: LIST_SIZE_LIMIT };
   try {
     return { pods: await api.list(podsIn(namespace), options, LIST_TIMEOUT_MS), podsError: null };

@@ -23,8 +23,7 @@ export class QuorumPolicy {
     const hasLearner = members.filter(({ id }) => id !== undefined).length > voters;
     // Pods that are terminating count, since an operator may wait for them to end before it adds their successors.
     const podCount = etcd.kind === 'StatefulSet' ? etcd.replicas : etcd.pods.length;
-    if (hasLearner || Math.max(expectedVoters, podCount) >= MIN_FAULT_TOLERANT_SIZE)
-      this.forget(uid);
+    if (hasLearner || Math.max(expectedVoters, podCount) >= MIN_FAULT_TOLERANT_SIZE) this.forget(uid);
     else if (this.#isMeantToBeSmall(etcd)) return 'Warn';
     return healthyVoters >= MIN_FAULT_TOLERANT_SIZE ? 'Enforce' : spec.policy.quorum;
   }
@@ -34,8 +33,7 @@ export class QuorumPolicy {
    * such wait is in progress.
    */
   getRemainingMs(uid: string): number {
-    const remainingMs =
-      (this.#smallSinceMs.get(uid) ?? Infinity) + REPLACEMENT_MS - performance.now();
+    const remainingMs = (this.#smallSinceMs.get(uid) ?? Infinity) + REPLACEMENT_MS - performance.now();
     return remainingMs > 0 ? remainingMs : Infinity;
   }
 

@@ -10,12 +10,7 @@ import { OptionalReader } from '../optional-reader.ts';
 import type { ConnectionTest } from '../connection-check.ts';
 import type { Backoff } from './backoff.ts';
 import { discover, type ChosenConnection, type DiscoverySources } from './discover.ts';
-import {
-  EXCLUSIONS,
-  findExclusion,
-  findNamespaceLabelProblem,
-  isLabelRemoved,
-} from './exclusions.ts';
+import { EXCLUSIONS, findExclusion, findNamespaceLabelProblem, isLabelRemoved } from './exclusions.ts';
 import {
   buildGuardRemovedEvent,
   buildLabelRestoredEvent,
@@ -36,13 +31,7 @@ import {
   type NamespaceState,
   type StoredGuard,
 } from './namespace-state.ts';
-import {
-  areAllPodsReady,
-  buildGuardSelector,
-  getPodsOrTemplate,
-  mayHaveQuorum,
-  type FoundEtcd,
-} from './found-etcd.ts';
+import { areAllPodsReady, buildGuardSelector, getPodsOrTemplate, mayHaveQuorum, type FoundEtcd } from './found-etcd.ts';
 import type { QuorumPolicy } from './quorum-policy.ts';
 import { findStrayPods } from './stray-pods.ts';
 import { getTakeoverState, type Takeover } from './takeover.ts';
@@ -66,10 +55,7 @@ export interface ReconcileContext extends WriterContext {
  * Creates, updates and deletes the auto-made EtcdGuards of a namespace, and returns the state of each etcd. Rejects if
  * the reconcile should be retried.
  */
-export async function reconcile(
-  namespace: string,
-  context: ReconcileContext,
-): Promise<readonly Finding[]> {
+export async function reconcile(namespace: string, context: ReconcileContext): Promise<readonly Finding[]> {
   const state = await readNamespaceState(context.api, namespace);
   if (state === null) return [];
   return new Reconciliation(await restoreLabel(state, context), context).run();
@@ -102,8 +88,7 @@ class Reconciliation {
     this.#sources = {
       reader,
       testConnection: context.testConnection,
-      readSecrets: async () =>
-        context.readsAllSecrets ? (secrets ??= readBoundedSecrets(reader, state.name)) : null,
+      readSecrets: async () => (context.readsAllSecrets ? (secrets ??= readBoundedSecrets(reader, state.name)) : null),
       neighbours: state.etcds,
     };
   }
@@ -114,12 +99,7 @@ class Reconciliation {
     const errors: unknown[] = [];
     const { podsError } = this.#state;
     for (const guard of listLeftoverGuards(this.#state)) {
-      await reconcileLeftoverGuard(
-        guard,
-        this.#state,
-        this.#writer,
-        this.#context.deletionProtection,
-      ).then(
+      await reconcileLeftoverGuard(guard, this.#state, this.#writer, this.#context.deletionProtection).then(
         (found) => findings.push(...found),
         (error: unknown) => errors.push(error),
       );
@@ -152,11 +132,7 @@ class Reconciliation {
     const { name, uid } = etcd.object.metadata;
     const { userGuards, podsError } = this.#state;
     const autoGuard = this.#findAutoGuard(etcd);
-    const exclusion = findExclusion(
-      this.#state,
-      etcd.template === null ? etcd.pods : [etcd.template],
-      etcd.object,
-    );
+    const exclusion = findExclusion(this.#state, etcd.template === null ? etcd.pods : [etcd.template], etcd.object);
     // If the pods could not be listed, only an excluded etcd can be handled: it gets no guard, whatever its pods are.
     if (podsError !== null && exclusion === null) throw podsError;
     if (autoGuard === undefined) {
@@ -170,11 +146,7 @@ class Reconciliation {
     } else if (exclusion !== null) {
       await this.#deleteGuard(etcd, autoGuard, EXCLUSIONS[exclusion]);
     } else if (takeover.kind === 'complete') {
-      await this.#deleteGuard(
-        etcd,
-        autoGuard,
-        `EtcdGuard ${takeover.guardNames} protects this etcd now`,
-      );
+      await this.#deleteGuard(etcd, autoGuard, `EtcdGuard ${takeover.guardNames} protects this etcd now`);
     } else {
       return this.#updateGuard(etcd, autoGuard, takeover);
     }
@@ -187,10 +159,7 @@ class Reconciliation {
   }
 
   /** Returns the state of an etcd whose namespace has too many pods or Secrets to read. Its guard is not changed. */
-  async #getStateInLargeNamespace(
-    etcd: FoundEtcd,
-    error: ApiError,
-  ): Promise<ReconcileResult | null> {
+  async #getStateInLargeNamespace(etcd: FoundEtcd, error: ApiError): Promise<ReconcileResult | null> {
     const autoGuard = this.#findAutoGuard(etcd);
     if (autoGuard === undefined) {
       const pods = getPodsOrTemplate(etcd);
@@ -203,8 +172,7 @@ class Reconciliation {
     // etcd is paused, and that list may be missing here.
     const isScaledToZero = etcd.kind === 'StatefulSet' && etcd.replicas === 0;
     const result =
-      findNamespaceLabelProblem(this.#state) ??
-      getGuardState(isScaledToZero, autoGuard.guard, { kind: 'incomplete' });
+      findNamespaceLabelProblem(this.#state) ?? getGuardState(isScaledToZero, autoGuard.guard, { kind: 'incomplete' });
     return { ...result, error };
   }
 
@@ -229,8 +197,7 @@ class Reconciliation {
     const { autoGuards, userGuards } = this.#state;
     if (userGuards.some(({ object }) => object.metadata.name === name)) return 'NameTaken';
     if (etcd.pods.some((pod) => isSelected(pod, autoGuards))) return 'SharedLabels';
-    const guardCount =
-      autoGuards.length - listLeftoverGuards(this.#state).length + this.#writer.createdCount;
+    const guardCount = autoGuards.length - listLeftoverGuards(this.#state).length + this.#writer.createdCount;
     return guardCount >= this.#context.limit ? 'TooManyGuards' : null;
   }
 
@@ -238,9 +205,7 @@ class Reconciliation {
   async #discoverNewEtcd(etcd: FoundEtcd): Promise<ChosenConnection | ReconcileResult> {
     if (areAllPodsReady(etcd)) return this.#discover(etcd);
     const result = mayHaveQuorum(etcd) ? await this.#discover(etcd) : null;
-    return result !== null && 'voters' in result && result.voters !== null
-      ? result
-      : { reason: 'NotReady' };
+    return result !== null && 'voters' in result && result.voters !== null ? result : { reason: 'NotReady' };
   }
 
   async #discover(etcd: FoundEtcd): Promise<ChosenConnection | ReconcileResult> {
@@ -256,14 +221,10 @@ class Reconciliation {
     const namespaceLabelProblem = findNamespaceLabelProblem(this.#state);
     if (namespaceLabelProblem !== null) return namespaceLabelProblem;
     if (etcd.owner === null) return { reason: 'NoStatefulSet' };
-    if (this.#context.backoff.recordMissing(etcd.object.metadata.uid))
-      return { reason: 'GuardDeleted' };
+    if (this.#context.backoff.recordMissing(etcd.object.metadata.uid)) return { reason: 'GuardDeleted' };
     const connection = await this.#discoverNewEtcd(etcd);
     if ('reason' in connection) return connection;
-    const quorum =
-      Math.max(connection.voters ?? 0, etcd.replicas) < MIN_FAULT_TOLERANT_SIZE
-        ? 'Warn'
-        : 'Enforce';
+    const quorum = Math.max(connection.voters ?? 0, etcd.replicas) < MIN_FAULT_TOLERANT_SIZE ? 'Warn' : 'Enforce';
     const { deletionProtection } = this.#context;
     const guard = buildGuard(etcd, { ...connection.fields, quorum, deletionProtection });
     const { name, uid } = etcd.object.metadata;
@@ -286,9 +247,7 @@ class Reconciliation {
     const { quorumPolicy, deletionProtection } = this.#context;
     // Without the label, etcd-guard's NetworkPolicy may block the connection, which says nothing about its settings.
     const changes =
-      namespaceLabelProblem === null
-        ? await discoverChanges(etcd, { object, guard }, this.#sources, quorumPolicy)
-        : {};
+      namespaceLabelProblem === null ? await discoverChanges(etcd, { object, guard }, this.#sources, quorumPolicy) : {};
     const update = buildUpdatePatch(object, etcd, { ...changes, deletionProtection });
     if (update === null) return result;
     const error = await orApiError(this.#writer.patch(guard.name, update));
@@ -307,25 +266,18 @@ class Reconciliation {
 }
 
 /** Returns the state of an etcd that has a valid auto-made guard. A paused etcd counts as scaled to zero. */
-function getGuardState(
-  isScaledToZero: boolean,
-  guard: EtcdGuard,
-  takeover: Takeover,
-): ReconcileResult {
+function getGuardState(isScaledToZero: boolean, guard: EtcdGuard, takeover: Takeover): ReconcileResult {
   if (isScaledToZero) return { reason: 'ScaledToZeroOrPaused' };
   const hasNoLeader = reportsNoLeader(guard);
   if (!guard.hasSeenQuorum) return { reason: hasNoLeader ? 'NotReached' : 'Pending' };
-  if (takeover.kind === 'blocked')
-    return { reason: 'NotReplaced', why: takeover.problem, hasNoLeader };
+  if (takeover.kind === 'blocked') return { reason: 'NotReplaced', why: takeover.problem, hasNoLeader };
   return { reason: 'AutoProtected', hasNoLeader };
 }
 
 /** Returns the state of an etcd whose guard could not be created. Throws on a conflict with another writer. */
 function toCreateFailure(error: ApiError): ReconcileResult {
   if (error.code === 'conflict' || error.code === 'exists') throw error;
-  return isTransient(error)
-    ? { reason: 'GuardRefused', error }
-    : { reason: 'GuardRefused', why: error.message };
+  return isTransient(error) ? { reason: 'GuardRefused', error } : { reason: 'GuardRefused', why: error.message };
 }
 
 function toReference({ kind, object }: FoundEtcd): ObjectReference {

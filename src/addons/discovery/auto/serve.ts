@@ -37,10 +37,7 @@ export function serveKubernetes(context: AddOnContext): RunningAddOn {
   metrics.collectUnguardedPods(() =>
     getFindings()
       .filter(({ reason }) => isUnprotected(reason))
-      .map(
-        ({ involvedObject, podCount: pods, reason }) =>
-          [involvedObject.namespace, pods, reason] as const,
-      ),
+      .map(({ involvedObject, podCount: pods, reason }) => [involvedObject.namespace, pods, reason] as const),
   );
   // Auto-made guards don't connect to pods on the host network. Their labels put the same limit on the connection test.
   const testConnection = createConnectionTest(reader, CONNECTION_TEST_TIMEOUT_MS, AUTO_MADE_LABELS);

@@ -25,14 +25,10 @@ export function findServiceEtcds(
     const selector = getHeadlessSelector(object);
     if (selector === null) return [];
     const selected = index.select({ ...selector, matchExpressions: [NOT_A_JOB] });
-    const pods = selected
-      .filter((pod) => getOperatorServiceName(pod) === name)
-      .toSorted(compareNewestFirst);
+    const pods = selected.filter((pod) => getOperatorServiceName(pod) === name).toSorted(compareNewestFirst);
     if (pods.length === 0 && (selected.length > 0 || !guardNames.has(name))) return [];
     const memberPods = new Set(pods);
-    const selectsPodsOfOtherService = selected.some(
-      (pod) => (getOperatorServiceName(pod) ?? name) !== name,
-    );
+    const selectsPodsOfOtherService = selected.some((pod) => (getOperatorServiceName(pod) ?? name) !== name);
     const etcd: FoundEtcd = {
       kind: 'Service',
       object,
@@ -51,20 +47,14 @@ export function findServiceEtcds(
 
 /** Strips a Service down to what auto-protect reads, to save memory while a list is paged. */
 export function stripService({ metadata, spec }: Stored<Service>): Stored<Service> {
-  const {
-    annotations: _annotations,
-    managedFields: _managedFields,
-    ...strippedMetadata
-  } = metadata;
+  const { annotations: _annotations, managedFields: _managedFields, ...strippedMetadata } = metadata;
   return { metadata: strippedMetadata, ...(spec?.clusterIP === 'None' && { spec }) };
 }
 
 /** Returns the Service's controller, or else the controller that all pods share, or null. */
 function findOwner(service: Service, pods: readonly Pod[]): OwnerReference | null {
   const [first = null, ...rest] = pods.map(findController);
-  return (
-    findController(service) ?? (rest.every((owner) => owner?.uid === first?.uid) ? first : null)
-  );
+  return findController(service) ?? (rest.every((owner) => owner?.uid === first?.uid) ? first : null);
 }
 
 function compareNewestFirst(a: Pod, b: Pod): number {

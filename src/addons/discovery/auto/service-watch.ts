@@ -1,10 +1,5 @@
 import { WorkQueue } from '../../../concurrency/work-queue.ts';
-import {
-  toApiError,
-  type ApiError,
-  type KubernetesApi,
-  type Stored,
-} from '../../../kubernetes/api/api.ts';
+import { toApiError, type ApiError, type KubernetesApi, type Stored } from '../../../kubernetes/api/api.ts';
 import { Informer } from '../../../kubernetes/api/informer.ts';
 import { podsIn, servicesIn } from '../../../kubernetes/api/resources.ts';
 import { formatSelector } from '../../../kubernetes/guards/label-selector.ts';
@@ -42,14 +37,7 @@ function toCandidateService(service: Stored<Service>): CandidateService | null {
   const hasEtcdPort = ports.some(({ port }) => ETCD_PORTS.has(port));
   const isPortless = ports.length === 0 && isOwnedByOperator(service);
   if (selector === null || !(hasEtcdPort || isPortless)) return null;
-  const {
-    namespace = '',
-    name,
-    uid,
-    labels,
-    ownerReferences,
-    deletionTimestamp,
-  } = service.metadata;
+  const { namespace = '', name, uid, labels, ownerReferences, deletionTimestamp } = service.metadata;
   const labelSelector = formatSelector({ ...selector, matchExpressions: [NOT_A_JOB] });
   const digest = JSON.stringify([uid, labels, ownerReferences, deletionTimestamp, labelSelector]);
   return { namespace, name, labelSelector, hasEtcdPort, digest };
@@ -72,10 +60,7 @@ export class ServiceWatch {
   readonly #informer: Informer<CandidateService, Stored<Service>>;
   readonly #queue = new WorkQueue((key) => this.#probe(key), { debounceMs: 500, concurrency: 2 });
   /** The Services for which no pod has been found yet. */
-  readonly #awaitingPod = new Map<
-    string,
-    { readonly service: CandidateService; retryMs: number }
-  >();
+  readonly #awaitingPod = new Map<string, { readonly service: CandidateService; retryMs: number }>();
   /** The Services that are known to select an operator's etcd pod. */
   readonly #confirmed = new Set<string>();
 

@@ -34,8 +34,7 @@ export function findStatefulSetEtcds(
       template,
       pods,
       revision: `${uid}/${generation}`,
-      selectPodsOutsideEtcd: (selector) =>
-        index.select(selector).filter((pod) => !setPods.has(pod)),
+      selectPodsOutsideEtcd: (selector) => index.select(selector).filter((pod) => !setPods.has(pod)),
     };
   });
 }

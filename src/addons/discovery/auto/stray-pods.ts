@@ -18,9 +18,7 @@ export function findStrayPods(state: NamespaceState): readonly Finding[] {
   const members = findMembers(otherPods, new Map())
     // Mirror pods need no protection: deleting one does not stop the static pod.
     .filter(({ pod }) => pod.phase === 'Running' && !pod.mirror && !pod.terminating)
-    .filter(
-      (member) => !isSelected(member.object, guards) && !awaitsGarbageCollection(member, state),
-    );
+    .filter((member) => !isSelected(member.object, guards) && !awaitsGarbageCollection(member, state));
   return [...Map.groupBy(members, ({ owner }) => owner).values()].flatMap((group) =>
     group.slice(0, 1).map(({ object, pod: { namespace, name, uid } }) => ({
       reason: findExclusion(state, [object]) ?? 'NoStatefulSet',
@@ -37,8 +35,7 @@ function awaitsGarbageCollection(
 ): boolean {
   const service = getOperatorServiceName(object);
   if (service !== null && services !== null) {
-    const isInUrl =
-      settings.getValue('initial-advertise-peer-urls')?.includes(`.${service}`) === true;
+    const isInUrl = settings.getValue('initial-advertise-peer-urls')?.includes(`.${service}`) === true;
     return isInUrl && !services.some(({ metadata }) => metadata.name === service);
   }
   if (owner === null || !isStatefulSet(owner)) return false;

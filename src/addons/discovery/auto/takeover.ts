@@ -42,8 +42,7 @@ export function getTakeoverState(
     return { kind: 'blocked', problem };
   }
   // Wait until all pods exist, because the user guards might not select a pod that is absent now.
-  const isComplete =
-    etcd.pods.length >= countWantedPods(etcd, autoGuard) && guards.every(seesLeader);
+  const isComplete = etcd.pods.length >= countWantedPods(etcd, autoGuard) && guards.every(seesLeader);
   return isComplete ? { kind: 'complete', guardNames } : { kind: 'incomplete' };
 }
 

@@ -1,10 +1,4 @@
-import type {
-  ApiError,
-  KubernetesApi,
-  KubernetesObject,
-  ListOptions,
-  Resource,
-} from '../../../kubernetes/api/api.ts';
+import type { ApiError, KubernetesApi, KubernetesObject, ListOptions, Resource } from '../../../kubernetes/api/api.ts';
 import { Informer } from '../../../kubernetes/api/informer.ts';
 import { NAMESPACES, podsIn, statefulSetsIn } from '../../../kubernetes/api/resources.ts';
 import { listRecordedClaims } from '../../../kubernetes/guards/deletion-protection.ts';
@@ -45,9 +39,7 @@ export function watchTriggers(
     );
   };
   const etcdAndGuardInformers = [
-    watch(statefulSetsIn(null), { transform: stripSetUnlessEtcd }, (set) =>
-      mayBeEtcd(set) ? [set.status] : null,
-    ),
+    watch(statefulSetsIn(null), { transform: stripSetUnlessEtcd }, (set) => (mayBeEtcd(set) ? [set.status] : null)),
     watch(guardsIn(null), {}, (guard) => {
       const {
         observedGeneration,
@@ -76,9 +68,7 @@ export function watchTriggers(
     }),
   ];
   const notifyIfHasEtcdOrGuard = (name: string): void => {
-    const hasEtcdOrGuard = etcdAndGuardInformers.some(
-      (informer) => informer.listInNamespace(name).length > 0,
-    );
+    const hasEtcdOrGuard = etcdAndGuardInformers.some((informer) => informer.listInNamespace(name).length > 0);
     if (hasEtcdOrGuard || services.mayHaveEtcd(name)) onChanged(name);
   };
   const services = new ServiceWatch(api, { onChanged: notifyIfHasEtcdOrGuard, onFailed });
@@ -101,14 +91,6 @@ function buildTrigger({ metadata }: KubernetesObject, relevantState: unknown) {
   const { name, namespace = name, uid, generation, labels, deletionTimestamp } = metadata;
   const owners = metadata.ownerReferences;
   const annotationKeys = Object.keys(metadata.annotations ?? {});
-  const relevantFields = [
-    uid,
-    generation,
-    labels,
-    annotationKeys,
-    owners,
-    deletionTimestamp,
-    relevantState,
-  ];
+  const relevantFields = [uid, generation, labels, annotationKeys, owners, deletionTimestamp, relevantState];
   return { namespace, digest: JSON.stringify(relevantFields) };
 }

@@ -35,8 +35,7 @@ export function buildBudget(
   if (selector === null || size < MIN_FAULT_TOLERANT_SIZE) return null;
   const budgetName = `etcd-guard-${name}`;
   const others = budgets.filter((budget) => budget.metadata?.name !== budgetName);
-  if (members.some(({ pod }) => others.some((budget) => selectsLabels(budget, pod.labels))))
-    return null;
+  if (members.some(({ pod }) => others.some((budget) => selectsLabels(budget, pod.labels)))) return null;
   const isScalable = members.every(({ owner }) => SCALABLE_OWNER.test(owner ?? ''));
   // Kubernetes rounds 51% up, which gives the quorum. Unlike a number, it stays correct when the cluster is resized.
   const minAvailable = isScalable ? '51%' : getQuorumSize(size);
@@ -52,10 +51,7 @@ export function buildBudget(
  * True if the budget selects these labels. An invalid selector counts as a match, so that no second budget is added:
  * the API server refuses to evict a pod that two budgets select.
  */
-function selectsLabels(
-  budget: PodDisruptionBudget,
-  labels: Readonly<Record<string, string>>,
-): boolean {
+function selectsLabels(budget: PodDisruptionBudget, labels: Readonly<Record<string, string>>): boolean {
   const selector = budget.spec?.selector;
   if (selector === undefined) return false;
   const { data } = labelSelector.safeParse(selector);

@@ -5,11 +5,7 @@ import type { OptionalReader } from '../optional-reader.ts';
 import { readDisruptionBudgets } from './budget.ts';
 import type { ControlPlane } from './distributions.ts';
 import type { Protection } from './protection.ts';
-import {
-  buildWebhookInstallPatches,
-  buildStandInDisruptionBudget,
-  buildStandInObjects,
-} from './stand-ins.ts';
+import { buildWebhookInstallPatches, buildStandInDisruptionBudget, buildStandInObjects } from './stand-ins.ts';
 
 /** The name of etcd-guard's own Deployment and of its namespace. */
 const INSTALL_NAME = 'etcd-guard';
@@ -31,8 +27,7 @@ export async function proposeControlPlaneProtection(
     return { objects: null, notes: [reason] };
   }
   const namespace = await reader.get(NAMESPACES, INSTALL_NAME);
-  const canReadDisruptionBudgets =
-    (await readDisruptionBudgets(reader, CONTROL_PLANE_NAMESPACE)) !== null;
+  const canReadDisruptionBudgets = (await readDisruptionBudgets(reader, CONTROL_PLANE_NAMESPACE)) !== null;
   const objects = [
     ...buildStandInObjects(controlPlane),
     ...(canReadDisruptionBudgets ? [buildStandInDisruptionBudget(controlPlane)] : []),
@@ -46,9 +41,7 @@ function buildNotes({ distribution, addresses }: ControlPlane): readonly string[
   const addressList = Object.values(addresses).join(', ');
   return [
     'gets a stand-in on each of these nodes; the guard moves there, and runs as root to read the client certificate of etcd',
-    addressList !== '' &&
-      `the guard connects to its members at ${addressList}: run init again when you add a node`,
-    distribution === 'k0s' &&
-      'its etcd has to listen on the address of the node: see docs/control-plane.md',
+    addressList !== '' && `the guard connects to its members at ${addressList}: run init again when you add a node`,
+    distribution === 'k0s' && 'its etcd has to listen on the address of the node: see docs/control-plane.md',
   ].filter((note) => note !== false);
 }

@@ -77,22 +77,14 @@ export const SETTINGS_BY_DISTRIBUTION: Readonly<Record<Distribution, NodeEtcdSet
  * Detects the control plane from the etcd members in kube-system and from the nodes. `nodes` is empty if they can't be
  * read. Returns null if the distribution is not recognised.
  */
-export function detectControlPlane(
-  members: readonly Member[],
-  nodes: readonly Stored<Node>[],
-): ControlPlane | null {
+export function detectControlPlane(members: readonly Member[], nodes: readonly Stored<Node>[]): ControlPlane | null {
   const staticPods = members.filter(({ pod }) => pod.mirror && pod.nodeName !== null);
   const distribution = detectDistribution(nodes, staticPods[0]);
   if (distribution === null) return null;
   const settings = SETTINGS_BY_DISTRIBUTION[distribution];
-  const etcdNodes = findEtcdNodes(staticPods, nodes, settings).toSorted((a, b) =>
-    a.name < b.name ? -1 : 1,
-  );
+  const etcdNodes = findEtcdNodes(staticPods, nodes, settings).toSorted((a, b) => (a.name < b.name ? -1 : 1));
   if (etcdNodes.length === 0) return null;
-  const directories = Map.groupBy(
-    etcdNodes,
-    (etcdNode) => findCertDirectory(etcdNode) ?? settings.directory,
-  );
+  const directories = Map.groupBy(etcdNodes, (etcdNode) => findCertDirectory(etcdNode) ?? settings.directory);
   const [directory = settings.directory] = directories.keys();
   const addresses = etcdNodes.map((etcdNode) => [etcdNode.name, findCustomAddress(etcdNode)]);
   return {
@@ -124,9 +116,7 @@ function findEtcdNodes(
 }
 
 function describeDirectoryMismatch(directories: ReadonlyMap<string, readonly EtcdNode[]>): string {
-  const locations = [...directories].map(
-    ([path, nodes]) => `${path} on ${nodes.map(({ name }) => name).join(', ')}`,
-  );
+  const locations = [...directories].map(([path, nodes]) => `${path} on ${nodes.map(({ name }) => name).join(', ')}`);
   return `the guard can mount only one directory, but etcd's certificates are in ${locations.join('; ')}: use the same directory on all nodes`;
 }
 
@@ -144,10 +134,7 @@ function listNodeObstacles(etcdNode: EtcdNode, { nodeLabel }: NodeEtcdSettings):
  * Detects the distribution from the kubelet version, such as `v1.34.1+k3s1`, or else from the
  * static pod.
  */
-function detectDistribution(
-  nodes: readonly Stored<Node>[],
-  staticPod?: Member,
-): Distribution | null {
+function detectDistribution(nodes: readonly Stored<Node>[], staticPod?: Member): Distribution | null {
   const versions = nodes.map(({ status }) => status?.nodeInfo?.kubeletVersion ?? '');
   const fromVersion = (['k3s', 'RKE2', 'k0s'] as const).find((name) =>
     versions.some((version) => version.includes(`+${name.toLowerCase()}`)),

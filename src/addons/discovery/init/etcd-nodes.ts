@@ -43,17 +43,12 @@ export const ADVERTISED_URLS_ANNOTATION = 'kubeadm.kubernetes.io/etcd.advertise-
 function getExternalUrls(etcdNode: EtcdNode): readonly ClientUrl[] {
   const advertisedUrls = parseUrls(etcdNode.member?.pod.annotations[ADVERTISED_URLS_ANNOTATION]);
   const advertised = new Set(advertisedUrls.map(({ host }) => host));
-  return getClientUrls(etcdNode).filter(
-    ({ host, hostname }) => advertised.has(host) || !LOOPBACK.test(hostname),
-  );
+  return getClientUrls(etcdNode).filter(({ host, hostname }) => advertised.has(host) || !LOOPBACK.test(hostname));
 }
 
 /** Returns the URLs on which the member listens, or none if they are unknown. */
 function getClientUrls({ node, member }: EtcdNode): readonly ClientUrl[] {
-  const annotatedAddress = getRancherAnnotation(
-    node,
-    (distribution) => `etcd.${distribution}.cattle.io/node-address`,
-  );
+  const annotatedAddress = getRancherAnnotation(node, (distribution) => `etcd.${distribution}.cattle.io/node-address`);
   const listenUrls = parseUrls(member?.settings.getValue('listen-client-urls'));
   return listenUrls.length > 0 || annotatedAddress === null
     ? listenUrls
@@ -108,10 +103,7 @@ function findDataDirectory(node: Stored<Node> | null): string | null {
 }
 
 /** Returns an annotation that both k3s and RKE2 set. `buildKey` builds its key from the name `k3s` or `rke2`. */
-function getRancherAnnotation(
-  node: Stored<Node> | null,
-  buildKey: (distribution: string) => string,
-): string | null {
+function getRancherAnnotation(node: Stored<Node> | null, buildKey: (distribution: string) => string): string | null {
   const annotations = node?.metadata.annotations ?? {};
   return annotations[buildKey('k3s')] ?? annotations[buildKey('rke2')] ?? null;
 }

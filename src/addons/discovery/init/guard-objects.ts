@@ -5,11 +5,7 @@ import { listReferencedObjects, type MembersSpec } from '../spec-fragment.ts';
 import { parseNamespace, type Namespace } from '../../../objects/kinds.ts';
 
 /** Builds the objects that protect a cluster, in the order in which they must be applied. */
-export function buildGuardObjects(
-  cluster: DiscoveredCluster,
-  members: MembersSpec,
-  policy: Json,
-): readonly Json[] {
+export function buildGuardObjects(cluster: DiscoveredCluster, members: MembersSpec, policy: Json): readonly Json[] {
   const { name, namespace, selector } = cluster;
   const guard = {
     apiVersion: 'etcd-guard.io/v1alpha1',
@@ -24,10 +20,7 @@ export function buildGuardObjects(
  * Builds the Role and RoleBinding that let etcd-guard read the Secrets and ConfigMaps that `members` refers to, as in
  * deploy/webhook/components/secrets.
  */
-function buildReadRbac(
-  { name, namespace }: DiscoveredCluster,
-  members: MembersSpec,
-): readonly Json[] {
+function buildReadRbac({ name, namespace }: DiscoveredCluster, members: MembersSpec): readonly Json[] {
   const rules = Object.entries(listReferencedObjects(members))
     // A rule with empty resourceNames would grant access to all objects.
     .filter(([, resourceNames]) => resourceNames.length > 0)
@@ -55,9 +48,7 @@ export function buildNamespace(name: string, labels: Json, live: Namespace | nul
   const applied = parseNamespace(getLastApplied(live)).metadata;
   const keepApplied = (field: 'labels' | 'annotations'): Readonly<Record<string, string>> => {
     const current = Object.entries(live?.metadata?.[field] ?? {});
-    return Object.fromEntries(
-      current.filter(([key]) => Object.hasOwn(applied?.[field] ?? {}, key)),
-    );
+    return Object.fromEntries(current.filter(([key]) => Object.hasOwn(applied?.[field] ?? {}, key)));
   };
   const annotations = keepApplied('annotations');
   return {

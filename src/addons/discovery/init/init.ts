@@ -32,14 +32,11 @@ const TEST_TIMEOUT_MS = 7_000;
 const STATIC_POD_NAMESPACE = 'kube-system';
 
 /** The command `etcd-guard init`, which finds etcd clusters and prints the manifests that would protect them. */
-export const init = defineCommand(
-  openKubernetes,
-  (config: ConfigOf<'init'>, { api, reader }, streams) => {
-    const semaphore = new Semaphore(CONCURRENCY);
-    const testConnection = createConnectionTest(reader, TEST_TIMEOUT_MS);
-    return propose(config, api, (...args) => semaphore.run(() => testConnection(...args)), streams);
-  },
-);
+export const init = defineCommand(openKubernetes, (config: ConfigOf<'init'>, { api, reader }, streams) => {
+  const semaphore = new Semaphore(CONCURRENCY);
+  const testConnection = createConnectionTest(reader, TEST_TIMEOUT_MS);
+  return propose(config, api, (...args) => semaphore.run(() => testConnection(...args)), streams);
+});
 
 /** The report on one or more clusters, and the objects that protect them. */
 interface Proposal {
@@ -67,12 +64,8 @@ export async function propose(
   const namespaceProposals = namespaces.map((etcdNamespace) => {
     // The proposal for the control plane covers its static pods, so they need no EtcdGuard of their own.
     const isControlPlaneCluster = ({ members }: DiscoveredCluster) =>
-      controlPlaneProposals.length > 0 &&
-      etcdNamespace.name === STATIC_POD_NAMESPACE &&
-      members[0].pod.mirror;
-    const clusters = etcdNamespace.clusters.filter(
-      (etcd) => isWanted(etcd, names) && !isControlPlaneCluster(etcd),
-    );
+      controlPlaneProposals.length > 0 && etcdNamespace.name === STATIC_POD_NAMESPACE && members[0].pod.mirror;
+    const clusters = etcdNamespace.clusters.filter((etcd) => isWanted(etcd, names) && !isControlPlaneCluster(etcd));
     return proposeForNamespace(clusters, etcdNamespace, context);
   });
   const proposals = [...controlPlaneProposals, ...(await Promise.all(namespaceProposals))];
@@ -90,10 +83,7 @@ export async function propose(
 }
 
 /** Returns the proposal for the control plane, or none if its distribution is not recognised. */
-async function proposeForControlPlane(
-  namespaces: readonly EtcdNamespace[],
-  reader: OptionalReader,
-) {
+async function proposeForControlPlane(namespaces: readonly EtcdNamespace[], reader: OptionalReader) {
   const clusters = namespaces.find(({ name }) => name === STATIC_POD_NAMESPACE)?.clusters ?? [];
   const members = clusters.flatMap((cluster) => cluster.members);
   const controlPlane = detectControlPlane(members, (await reader.list(NODES)) ?? []);
@@ -114,14 +104,8 @@ async function proposeForNamespace(
       return { objects, report: formatReport(formatTitle(cluster), notes) };
     }),
   );
-  const objectsByCluster = results.flatMap((result) =>
-    result.objects === null ? [] : [result.objects],
-  );
-  const labelledNamespace = buildNamespace(
-    namespace.name,
-    PROTECTED_NAMESPACE_LABELS,
-    namespace.object,
-  );
+  const objectsByCluster = results.flatMap((result) => (result.objects === null ? [] : [result.objects]));
+  const labelledNamespace = buildNamespace(namespace.name, PROTECTED_NAMESPACE_LABELS, namespace.object);
   return {
     report: results.map(({ report }) => report).join(''),
     objects: objectsByCluster.length === 0 ? [] : [labelledNamespace, ...objectsByCluster.flat()],
@@ -173,15 +157,7 @@ const CONSEQUENCES: Readonly<Record<string, string>> = {
 };
 
 function describeForbiddenReads({ forbidden }: OptionalReader): string {
-  return [
-    ...Map.groupBy(
-      [...forbidden].toSorted(),
-      (plural) => CONSEQUENCES[plural] ?? 'they are left out',
-    ),
-  ]
-    .map(
-      ([consequence, plurals]) =>
-        `etcd-guard: no right to read ${plurals.join(', ')}, so ${consequence}\n`,
-    )
+  return [...Map.groupBy([...forbidden].toSorted(), (plural) => CONSEQUENCES[plural] ?? 'they are left out')]
+    .map(([consequence, plurals]) => `etcd-guard: no right to read ${plurals.join(', ')}, so ${consequence}\n`)
     .join('');
 }

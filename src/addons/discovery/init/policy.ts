@@ -12,19 +12,11 @@ import { proposeShutdown } from './shutdown.ts';
  * the user. `voters` is the count that etcd reported, or 0 if it reported none. The returned `size` is the intended
  * member count, including absent members.
  */
-export async function proposePolicy(
-  cluster: DiscoveredCluster,
-  voters: number,
-  reader: OptionalReader,
-) {
+export async function proposePolicy(cluster: DiscoveredCluster, voters: number, reader: OptionalReader) {
   const { namespace, members } = cluster;
-  const statefulSetNames = members.flatMap(
-    ({ owner }) => /^StatefulSet\/(.*)/.exec(owner ?? '')?.[1] ?? [],
-  );
+  const statefulSetNames = members.flatMap(({ owner }) => /^StatefulSet\/(.*)/.exec(owner ?? '')?.[1] ?? []);
   const statefulSets = (
-    await Promise.all(
-      [...new Set(statefulSetNames)].map((name) => reader.get(statefulSetsIn(namespace), name)),
-    )
+    await Promise.all([...new Set(statefulSetNames)].map((name) => reader.get(statefulSetsIn(namespace), name)))
   ).filter((statefulSet) => statefulSet !== null);
   const size = getIntendedSize(members, voters, statefulSets);
   const isSmall = size < MIN_FAULT_TOLERANT_SIZE;
@@ -40,10 +32,7 @@ export async function proposePolicy(
       unknown: maySurge ? 'Allow' : 'AllowUntilSeen',
       ...(shutdown?.isAllowed === true && { shutdown: 'Allow' }),
     },
-    notes: [
-      ...(isSmall ? [describeSmallCluster(size)] : []),
-      ...(shutdown === null ? [] : [shutdown.note]),
-    ],
+    notes: [...(isSmall ? [describeSmallCluster(size)] : []), ...(shutdown === null ? [] : [shutdown.note])],
   };
 }
 

@@ -1,9 +1,5 @@
 import { matchesLabels } from '../../../kubernetes/guards/label-selector.ts';
-import {
-  describeCrowdedNode,
-  describeEphemeralData,
-  type NodeCache,
-} from '../../../status/placement.ts';
+import { describeCrowdedNode, describeEphemeralData, type NodeCache } from '../../../status/placement.ts';
 import type { Json } from '../../../text/json.ts';
 import { CLIENT_PORT, findClientUrl, listensOnlyLocally } from '../client-url.ts';
 import type { DiscoveredCluster } from '../clusters.ts';
@@ -63,11 +59,7 @@ export async function proposeProtection(
     obstacle: connectionObstacle,
   } = await discoverConnection(cluster, namespace.namespaceData, testConnection);
   if (connectionObstacle !== null) return skip(connectionObstacle);
-  const policy = await proposePolicy(
-    cluster,
-    testResult.kind === 'reached' ? testResult.voters : 0,
-    reader,
-  );
+  const policy = await proposePolicy(cluster, testResult.kind === 'reached' ? testResult.voters : 0, reader);
   const kept = keepDeletionProtection(namespace.guards.find(({ name }) => name === existingGuard));
   const objects = buildGuardObjects(cluster, connection.spec, { ...policy.spec, ...kept.spec });
   const notes = [
@@ -94,19 +86,13 @@ async function describePlacement(
     port: findClientUrl(member)?.port ?? CLIENT_PORT,
   }));
   const placement = { pods, nodes: await nodeCache.read(members.map(({ pod }) => pod)) };
-  return [describeEphemeralData(placement, size), describeCrowdedNode(placement, size)].filter(
-    (note) => note !== null,
-  );
+  return [describeEphemeralData(placement, size), describeCrowdedNode(placement, size)].filter((note) => note !== null);
 }
 
-const BUDGET_NOTE =
-  'gets a PodDisruptionBudget, which keeps its quorum in drains while no guard answers';
+const BUDGET_NOTE = 'gets a PodDisruptionBudget, which keeps its quorum in drains while no guard answers';
 
 /** Returns why no EtcdGuard can protect the cluster, or null if one can. */
-function findObstacle(
-  { members, selector }: DiscoveredCluster,
-  namespace: EtcdNamespace,
-): string | null {
+function findObstacle({ members, selector }: DiscoveredCluster, namespace: EtcdNamespace): string | null {
   if (members.some(({ pod }) => pod.mirror)) {
     return 'static pods, which the kubelet runs from files on their nodes: deleting one stops nothing, so there is nothing to refuse';
   }
@@ -135,12 +121,7 @@ function describeExcludedNamespace({ name, object }: EtcdNamespace): string {
  * cluster, because the proposed guard would be added next to it instead of replacing it. Pods that two guards select
  * can't be deleted.
  */
-function findExistingGuard(
-  { name, members }: DiscoveredCluster,
-  { guards }: EtcdNamespace,
-): string | undefined {
-  const selecting = guards.filter(({ spec }) =>
-    members.some(({ pod }) => matchesLabels(spec.selector, pod.labels)),
-  );
+function findExistingGuard({ name, members }: DiscoveredCluster, { guards }: EtcdNamespace): string | undefined {
+  const selecting = guards.filter(({ spec }) => members.some(({ pod }) => matchesLabels(spec.selector, pod.labels)));
   return (selecting.find((guard) => guard.name !== name) ?? selecting[0])?.name;
 }

@@ -3,12 +3,7 @@ import { NAMESPACES, podsIn, servicesIn } from '../../../kubernetes/api/resource
 import { parseGuard, guardsIn, type EtcdGuard } from '../../../kubernetes/guards/guard-resource.ts';
 import { mayRunEtcd, stripUnlessEtcd } from '../../../kubernetes/members/member.ts';
 import { findClusters, findMembers, type DiscoveredCluster } from '../clusters.ts';
-import {
-  getConfigSources,
-  readConfigMaps,
-  readSecrets,
-  type NamespaceData,
-} from '../namespace-data.ts';
+import { getConfigSources, readConfigMaps, readSecrets, type NamespaceData } from '../namespace-data.ts';
 import { needsSecrets } from '../connection.ts';
 import { getOperatorServiceName } from '../operators.ts';
 import type { Pod } from '../../../objects/pod.ts';
@@ -31,11 +26,7 @@ export interface EtcdNamespace {
  * Reads the namespaces that may run etcd, sorted by name. `scope` limits the search to one namespace; null means all
  * namespaces. Rejects if listing pods is forbidden; other forbidden reads are skipped.
  */
-export async function readEtcdNamespaces(
-  api: ApiReader,
-  reader: OptionalReader,
-  scope: string | null,
-) {
+export async function readEtcdNamespaces(api: ApiReader, reader: OptionalReader, scope: string | null) {
   const allPods = await api.list(podsIn(scope), { transform: stripUnlessEtcd }, LIST_TIMEOUT_MS);
   const byNamespace = Map.groupBy(allPods, ({ metadata }) => metadata.namespace ?? '');
   const namespaces: EtcdNamespace[] = [];
@@ -49,9 +40,7 @@ export async function readEtcdNamespaces(
       findMembers(pods, configMaps).some(needsSecrets) ? readSecrets(reader, name) : null,
     ]);
     const namespaceData = { configMaps, secrets };
-    const guards = (guardObjects ?? []).flatMap(
-      (storedGuard) => parseGuard(storedGuard).guard ?? [],
-    );
+    const guards = (guardObjects ?? []).flatMap((storedGuard) => parseGuard(storedGuard).guard ?? []);
     namespaces.push({
       name,
       object,
@@ -66,8 +55,6 @@ export async function readEtcdNamespaces(
 /** Reads the Services that operator-created pods name in `spec.subdomain`. Skips Services that can't be read. */
 async function readServices(reader: OptionalReader, namespace: string, pods: readonly Pod[]) {
   const names = new Set(pods.flatMap((pod) => getOperatorServiceName(pod) ?? []));
-  const services = await Promise.all(
-    [...names].map((name) => reader.get(servicesIn(namespace), name)),
-  );
+  const services = await Promise.all([...names].map((name) => reader.get(servicesIn(namespace), name)));
   return services.filter((service) => service !== null);
 }

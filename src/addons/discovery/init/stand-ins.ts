@@ -190,9 +190,7 @@ function listPorts(addresses: ControlPlane['addresses']): readonly number[] {
 }
 
 function getWebhookArgs({ spec }: Deployment): readonly string[] {
-  const webhookContainer = spec?.template?.spec?.containers?.find(
-    ({ name }) => name === 'etcd-guard',
-  );
+  const webhookContainer = spec?.template?.spec?.containers?.find(({ name }) => name === 'etcd-guard');
   return (webhookContainer?.args ?? []).filter((arg) => !arg.startsWith('--control-plane-'));
 }
 

@@ -15,9 +15,7 @@ export const metricDescriptions = {
 type InjectionOutcome = (typeof metricDescriptions.injections.labels.outcome)[number];
 
 /** Registers the injection counter and returns a function that increments it. */
-export function createInjectionCounter(
-  metrics: Pick<Metrics, 'add'>,
-): (outcome: InjectionOutcome) => void {
+export function createInjectionCounter(metrics: Pick<Metrics, 'add'>): (outcome: InjectionOutcome) => void {
   const { injections } = metrics.add(metricDescriptions);
   // Start each series at 0, so that it is exported before the first injection.
   for (const labels of listSeries(metricDescriptions.injections)) injections.inc(labels, 0);

@@ -1,8 +1,4 @@
-import {
-  buildClusterView,
-  type ClusterView,
-  type MemberView,
-} from '../../../decision/cluster-view.ts';
+import { buildClusterView, type ClusterView, type MemberView } from '../../../decision/cluster-view.ts';
 import type { Answer } from '../../../decision/situation.ts';
 import { describeMissingMemberList } from '../../../decision/messages/format.ts';
 import { ApiError, onApiError, orApiError, API_TIMEOUT_MS } from '../../../kubernetes/api/api.ts';
@@ -70,12 +66,8 @@ export class ReadinessGates implements ReconcileHook {
       state: getSyncState(answers.get(pod.name), view),
     }));
     const now = performance.now();
-    const unhealthy = observations.filter(
-      ({ pod, state }) => isGateTrue(pod) && state.status === 'False',
-    );
-    const unhealthySince = new Map(
-      unhealthy.map(({ pod: { uid } }) => [uid, previous?.get(uid) ?? now]),
-    );
+    const unhealthy = observations.filter(({ pod, state }) => isGateTrue(pod) && state.status === 'False');
+    const unhealthySince = new Map(unhealthy.map(({ pod: { uid } }) => [uid, previous?.get(uid) ?? now]));
     this.#unhealthySince.set(guardKey, unhealthySince);
     for (const { pod, state } of observations) {
       const unhealthyMs = now - (unhealthySince.get(pod.uid) ?? now);
@@ -83,10 +75,7 @@ export class ReadinessGates implements ReconcileHook {
     }
     // A member's health can change without a watch event. So poll again while a ready pod has an unhealthy member, or
     // while a pod still waits for its gate.
-    return (
-      unhealthy.length > 0 ||
-      observations.some(({ pod, state }) => !isGateTrue(pod) && state.status !== 'True')
-    );
+    return unhealthy.length > 0 || observations.some(({ pod, state }) => !isGateTrue(pod) && state.status !== 'True');
   }
 
   async #write(pod: LivePod, state: ConditionState): Promise<void> {
@@ -146,8 +135,7 @@ function getSyncState(answer: Answer | undefined, view: ClusterView): ConditionS
     return buildUnknownCondition('NoAnswer', `Its member does not answer: ${cause}.`);
   }
   const missingListReason = describeMissingMemberList(view.memberListState);
-  if (missingListReason !== null)
-    return buildUnknownCondition('NoMemberList', `${capitalize(missingListReason)}.`);
+  if (missingListReason !== null) return buildUnknownCondition('NoMemberList', `${capitalize(missingListReason)}.`);
   const member = view.members.find(({ id }) => id === answer.id);
   if (member === undefined || answer.clusterId !== view.clusterId) {
     const message = `It answers as member ${answer.id}, which the cluster does not list.`;
@@ -157,8 +145,7 @@ function getSyncState(answer: Answer | undefined, view: ClusterView): ConditionS
 }
 
 function getMemberSyncState(member: MemberView, { leader }: ClusterView): ConditionState {
-  if (member.learner)
-    return buildFalseCondition('Learner', 'Its member is a learner, without a vote.');
+  if (member.learner) return buildFalseCondition('Learner', 'Its member is a learner, without a vote.');
   if (leader.kind !== 'confirmed') {
     return buildUnknownCondition('NoLeader', 'No quorum of voters agrees on a leader.');
   }

@@ -1,19 +1,10 @@
 import { getReadTimeoutMs } from '../../../webhook/admission/deadline.ts';
 import { isPodRequest } from '../../../webhook/admission/request.ts';
 import { nonEmpty, toStringMap, type Json } from '../../../text/json.ts';
-import {
-  INTERNAL_ERROR_MESSAGE,
-  PATHS,
-  createReviewHandler,
-} from '../../../webhook/admission/review-handler.ts';
+import { INTERNAL_ERROR_MESSAGE, PATHS, createReviewHandler } from '../../../webhook/admission/review-handler.ts';
 import { allowed, patched } from '../../../webhook/admission/response.ts';
 import { MIRROR_ANNOTATION } from '../../../pods/pod.ts';
-import {
-  ApiError,
-  orApiError,
-  type ApiReader,
-  API_TIMEOUT_MS,
-} from '../../../kubernetes/api/api.ts';
+import { ApiError, orApiError, type ApiReader, API_TIMEOUT_MS } from '../../../kubernetes/api/api.ts';
 import { guardsIn } from '../../../kubernetes/guards/guard-resource.ts';
 import { preferUserGuards } from '../../../kubernetes/guards/auto-made.ts';
 import { findSelectingGuards } from '../../../kubernetes/guards/selecting-guards.ts';
@@ -40,12 +31,7 @@ interface PodPatch extends InjectionResult {
  * Builds the webhook that injects into new pods what their EtcdGuard specifies. It never denies a
  * pod.
  */
-export function createInjectionWebhook({
-  api,
-  metrics,
-  log,
-  webhookConfiguration,
-}: InjectionContext) {
+export function createInjectionWebhook({ api, metrics, log, webhookConfiguration }: InjectionContext) {
   const countOutcome = createInjectionCounter(metrics);
   const report = ({ uid, namespace, name }: PodCreation, patch: PodPatch): void => {
     const { guard, operations, warnings } = patch;
@@ -67,11 +53,7 @@ export function createInjectionWebhook({
   const handle = createReviewHandler<PodCreation>({
     parse: parsePodCreation,
     async evaluate({ reviewId, request, timing }) {
-      const patch = await computePatch(
-        request,
-        Math.min(API_TIMEOUT_MS, getReadTimeoutMs(timing)),
-        api,
-      );
+      const patch = await computePatch(request, Math.min(API_TIMEOUT_MS, getReadTimeoutMs(timing)), api);
       report(request, patch);
       const { guard, operations, warnings } = patch;
       // The audit annotations must be the same if the API server reinvokes the webhook for this
@@ -101,11 +83,7 @@ export function createInjectionWebhook({
  * Computes the patch for a new pod. Guards are read uncached, because a pod can be injected only at
  * creation.
  */
-async function computePatch(
-  creation: PodCreation,
-  timeoutMs: number,
-  api: ApiReader,
-): Promise<PodPatch> {
+async function computePatch(creation: PodCreation, timeoutMs: number, api: ApiReader): Promise<PodPatch> {
   const { namespace, pod } = creation;
   const objects = await api.list(guardsIn(namespace), {}, timeoutMs);
   // An EtcdGuard that a user wrote takes precedence over one that auto-protect created. That holds even before the
@@ -146,8 +124,7 @@ async function checkConfigMap(
   const subject = `ConfigMap ${namespace}/${configMap}`;
   const configMaps = configMapsIn(namespace);
   const result = await orApiError(api.get(configMaps, configMap, timeoutMs));
-  if (result instanceof ApiError)
-    return [`It is not known whether ${subject} exists: ${result.message}`];
+  if (result instanceof ApiError) return [`It is not known whether ${subject} exists: ${result.message}`];
   return result === null ? [`${subject} does not exist: ${mountPath} is empty until it does.`] : [];
 }
 

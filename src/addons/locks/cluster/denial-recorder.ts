@@ -1,9 +1,4 @@
-import {
-  ApiError,
-  onApiError,
-  type KubernetesApi,
-  type KubernetesObject,
-} from '../../../kubernetes/api/api.ts';
+import { ApiError, onApiError, type KubernetesApi, type KubernetesObject } from '../../../kubernetes/api/api.ts';
 import { WorkQueue } from '../../../concurrency/work-queue.ts';
 import { truncateLine } from '../../../text/sanitize.ts';
 import type { Lock } from '../evaluate.ts';
@@ -46,10 +41,7 @@ export class DenialRecorder {
    * `onDropped` is called for denials that could not be written. They are still in the metrics and
    * the log.
    */
-  constructor(
-    api: Pick<KubernetesApi, 'get' | 'replace'>,
-    onDropped: (error: unknown, denials: number) => void,
-  ) {
+  constructor(api: Pick<KubernetesApi, 'get' | 'replace'>, onDropped: (error: unknown, denials: number) => void) {
     this.#api = api;
     this.#onDropped = onDropped;
   }

@@ -58,10 +58,7 @@ export class MatchCounter {
       }
       if (!isEnforced(name)) continue;
       const { namespace } = lock;
-      const result = await this.#countMatching(
-        lock,
-        toResource({ group, version, resource, namespace }),
-      );
+      const result = await this.#countMatching(lock, toResource({ group, version, resource, namespace }));
       if (typeof result === 'number') matched += result;
       else uncountedResources.push(`${name} (${result})`);
     }

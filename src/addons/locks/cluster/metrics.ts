@@ -31,9 +31,7 @@ interface Denial {
 const SERIES_TTL_MS = 86_400_000;
 
 /** Registers the denial counter and returns a function that increments it. */
-export function createDenialCounter(
-  metrics: Pick<Metrics, 'add' | 'onScrape'>,
-): (denial: Denial) => void {
+export function createDenialCounter(metrics: Pick<Metrics, 'add' | 'onScrape'>): (denial: Denial) => void {
   const { lockDenials } = metrics.add(metricDescriptions);
   const lastDenials = new Map<string, { readonly labels: Denial; readonly timeMs: number }>();
   metrics.onScrape(() => {

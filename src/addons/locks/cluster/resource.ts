@@ -61,11 +61,7 @@ const objectWithSpec = z.object({ spec: lockSpec });
 export function parseLock(object: KubernetesObject): ParsedLock {
   const { namespace = '', name, uid, generation = 0, deletionTimestamp } = object.metadata;
   const spec = toRecord(object['spec']);
-  const problems = listSpecProblems(
-    { spec },
-    objectWithSpec.safeParse({ spec }).error?.issues ?? [],
-    objectWithSpec,
-  );
+  const problems = listSpecProblems({ spec }, objectWithSpec.safeParse({ spec }).error?.issues ?? [], objectWithSpec);
   const identity = { namespace, name, uid };
   return {
     ...identity,
@@ -101,12 +97,8 @@ function buildLock(
 }
 
 /** Describes a problem and its effect on the lock. */
-export function describeProblem(
-  problem: SpecProblem,
-  { enforceable }: Pick<ParsedLock, 'enforceable'>,
-): string {
-  const effect =
-    enforceable === null ? 'so the lock has no effect' : 'so only its readable part is enforced';
+export function describeProblem(problem: SpecProblem, { enforceable }: Pick<ParsedLock, 'enforceable'>): string {
+  const effect = enforceable === null ? 'so the lock has no effect' : 'so only its readable part is enforced';
   return `${formatSpecProblem(problem)}; ${effect}`;
 }
 

@@ -40,28 +40,18 @@ export async function reviewChange(
     `which ExclusiveLocks there are in ${namespace}`,
     ADVICE_BY_ERROR_CODE,
   );
-  const candidates = cachedLocks
-    .flatMap(toActiveLocks)
-    .filter((lock) => mayApply(lock, change, Date.now()));
-  const changeWithOldObject =
-    candidates.length > 0 ? await readMissingObject(change, api, timeoutMs) : null;
+  const candidates = cachedLocks.flatMap(toActiveLocks).filter((lock) => mayApply(lock, change, Date.now()));
+  const changeWithOldObject = candidates.length > 0 ? await readMissingObject(change, api, timeoutMs) : null;
   // Either no lock can apply, or the object does not exist, in which case the API server rejects the request itself.
   if (changeWithOldObject === null) return [change, allow('NotLocked')];
   // Read each matching lock again, uncached: by now it may have been deleted, or may allow other users.
   const matchingLocks = evaluateChange(changeWithOldObject, candidates, Date.now()).locks;
   const lockRequests = matchingLocks.map((lock) => {
     const request = api.get(getLockResource(namespace), lock.name, timeoutMs);
-    return wrapApiError(
-      request,
-      `what ExclusiveLock ${toObjectKey(lock)} says`,
-      ADVICE_BY_ERROR_CODE,
-    );
+    return wrapApiError(request, `what ExclusiveLock ${toObjectKey(lock)} says`, ADVICE_BY_ERROR_CODE);
   });
   const currentLocks = (await Promise.all(lockRequests)).filter((object) => object !== null);
-  return [
-    changeWithOldObject,
-    evaluateChange(changeWithOldObject, currentLocks.flatMap(toActiveLocks), Date.now()),
-  ];
+  return [changeWithOldObject, evaluateChange(changeWithOldObject, currentLocks.flatMap(toActiveLocks), Date.now())];
 }
 
 /** Returns the lock as a one-element list, or an empty list if the lock is unusable or terminating. */
@@ -79,11 +69,7 @@ async function readMissingObject(
   if (isOldObjectKnown(change)) return change;
   const { resource, namespace, name } = change.location;
   const request = api.get(toResource(change.location), name, timeoutMs);
-  const object = await wrapApiError(
-    request,
-    `what labels ${resource} ${namespace}/${name} has`,
-    ADVICE_BY_ERROR_CODE,
-  );
+  const object = await wrapApiError(request, `what labels ${resource} ${namespace}/${name} has`, ADVICE_BY_ERROR_CODE);
   return object && { ...change, before: toObjectFacts(object), object: getIdentity(object) };
 }
 

@@ -1,12 +1,6 @@
 import { z } from 'zod';
 import { requireSatisfiable, objectName } from '../../../kubernetes/guards/schema.ts';
-import {
-  condition,
-  conditionReason,
-  count,
-  dateTime,
-  nonEmptySelector,
-} from '../../../kubernetes/api/metav1.ts';
+import { condition, conditionReason, count, dateTime, nonEmptySelector } from '../../../kubernetes/api/metav1.ts';
 
 /*
  * The schemas of the ExclusiveLock resource. Its CRD, deploy/webhook/components/exclusive-locks/crd.yaml, documents the

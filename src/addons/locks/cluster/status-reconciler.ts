@@ -17,19 +17,8 @@ import { watchWebhookConfigurations } from '../../../serve/certificates/configur
 import type { WebhookConfigurationRef } from '../../../serve/certificates/context.ts';
 import { WarningThrottle } from '../../../telemetry/warnings.ts';
 import { MatchCounter } from './match-counter.ts';
-import {
-  parseLock,
-  getRawStatus,
-  getLockResource,
-  type ParsedLock,
-  type LockStatus,
-} from './resource.ts';
-import {
-  isCoveredByWebhook,
-  buildLockStatus,
-  findEnforcementGap,
-  type LockFindings,
-} from './status.ts';
+import { parseLock, getRawStatus, getLockResource, type ParsedLock, type LockStatus } from './resource.ts';
+import { isCoveredByWebhook, buildLockStatus, findEnforcementGap, type LockFindings } from './status.ts';
 import { NAMESPACES } from '../../../kubernetes/api/resources.ts';
 
 /** The dependencies of the status reconciler. */
@@ -154,10 +143,7 @@ export class LockStatusReconciler {
       }
       return Math.min(REFRESH_MS, getMsUntilExpiry(parsedLock));
     } catch (error) {
-      return this.#handleFailure(
-        key,
-        toApiError(error, 'the status of a lock could not be updated'),
-      );
+      return this.#handleFailure(key, toApiError(error, 'the status of a lock could not be updated'));
     }
   }
 
@@ -187,9 +173,7 @@ export class LockStatusReconciler {
       readWebhookScope(api, configurationRef.name, 'locks', isEnabled ? undefined : []),
       api.get(NAMESPACES, enforceable.namespace, API_TIMEOUT_MS),
     ]);
-    const matchCount = await this.#counter.count(enforceable, (name) =>
-      isCoveredByWebhook(scope, enforceable, name),
-    );
+    const matchCount = await this.#counter.count(enforceable, (name) => isCoveredByWebhook(scope, enforceable, name));
     const enforcementGap = findEnforcementGap(scope, enforceable, namespace?.metadata.labels ?? {});
     return { parsedLock, ...matchCount, enforcementGap };
   }
@@ -210,8 +194,7 @@ function buildStatusUpdate(
   maxAgeMs: number,
 ): KubernetesObject | null {
   const { lastCheckTime: checkedAt, ...before } = parsedLock.status;
-  if (isDeepStrictEqual(before, status) && !needsStatusRefresh(checkedAt, Date.now(), maxAgeMs))
-    return null;
+  if (isDeepStrictEqual(before, status) && !needsStatusRefresh(checkedAt, Date.now(), maxAgeMs)) return null;
   // The new status omits `reason` if both Accepted and InForce are True. Drop the stored one, or it would stay.
   const { reason: _reason, ...rest } = getRawStatus(object);
   const lastCheckTime = new Date().toISOString();

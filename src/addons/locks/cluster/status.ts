@@ -1,15 +1,7 @@
 import { describeInstallStep } from '../../../webhook/admission/components.ts';
-import {
-  buildFalseCondition,
-  buildTrueCondition,
-  type ConditionState,
-} from '../../../kubernetes/api/metav1.ts';
+import { buildFalseCondition, buildTrueCondition, type ConditionState } from '../../../kubernetes/api/metav1.ts';
 import { toSingleLine, truncateLine } from '../../../text/sanitize.ts';
-import {
-  matchesRules,
-  describeExcludedNamespace,
-  type WebhookScope,
-} from '../../../kubernetes/guards/protection.ts';
+import { matchesRules, describeExcludedNamespace, type WebhookScope } from '../../../kubernetes/guards/protection.ts';
 import { matchesLabels, findUnmetRequirements } from '../../../kubernetes/guards/label-selector.ts';
 import { parseResourceName } from '../change.ts';
 import { formatActor, type Actor, type Lock } from '../evaluate.ts';
@@ -84,10 +76,7 @@ function buildInForceCondition({
   enforcementGap,
 }: LockFindings): ConditionState {
   if (enforceable === null)
-    return buildFalseCondition(
-      'InvalidSpec',
-      'the spec does not show which objects the lock covers',
-    );
+    return buildFalseCondition('InvalidSpec', 'the spec does not show which objects the lock covers');
   if (terminating) return buildFalseCondition('Terminating', 'the lock is being deleted');
   const { untilMs, enforcement } = enforceable;
   if (untilMs !== null && Date.now() >= untilMs) {
@@ -104,14 +93,10 @@ function buildInForceCondition({
  * Builds the condition Counted, which says whether `status.matched` includes all objects that the lock covers. The
  * second argument is the lock's InForce condition.
  */
-function buildCountedCondition(
-  { uncountedResources }: MatchCount,
-  { status, reason }: ConditionState,
-): ConditionState {
+function buildCountedCondition({ uncountedResources }: MatchCount, { status, reason }: ConditionState): ConditionState {
   if (uncountedResources.length === 0)
     return buildTrueCondition('Counted', 'matched counts everything that the lock covers');
-  const lockedNote =
-    status === 'True' || reason === PARTLY_ENFORCED_REASON ? '; these are locked, too' : '';
+  const lockedNote = status === 'True' || reason === PARTLY_ENFORCED_REASON ? '; these are locked, too' : '';
   const message = `matched leaves out ${uncountedResources.join(', ')}${lockedNote}`;
   return buildFalseCondition('NotCounted', message);
 }
@@ -120,22 +105,12 @@ function buildCountedCondition(
  * True if some webhook's rules cover the lock's operations on this resource, ignoring namespace
  * selectors.
  */
-export function isCoveredByWebhook(
-  { webhooks }: WebhookScope,
-  lock: Lock,
-  resource: string,
-): boolean {
+export function isCoveredByWebhook({ webhooks }: WebhookScope, lock: Lock, resource: string): boolean {
   return webhooks.some((webhook) => coversResource(webhook, lock, resource));
 }
 
-function coversResource(
-  webhook: WebhookScope['webhooks'][number],
-  { operations }: Lock,
-  resource: string,
-): boolean {
-  return operations.every((operation) =>
-    matchesRules(webhook, operation, parseResourceName(resource)),
-  );
+function coversResource(webhook: WebhookScope['webhooks'][number], { operations }: Lock, resource: string): boolean {
+  return operations.every((operation) => matchesRules(webhook, operation, parseResourceName(resource)));
 }
 
 /** Returns a False condition that says why the lock is not fully enforced, or null if it is. */

@@ -7,12 +7,7 @@ import type { KubernetesApi } from '../../../kubernetes/api/api.ts';
 import { toObjectKey } from '../../../kubernetes/guards/names.ts';
 import type { AddOnContext } from '../../../serve/add-on.ts';
 import type { Json } from '../../../text/json.ts';
-import {
-  parseChange,
-  formatResourceName,
-  formatResourceWithSubresource,
-  type Change,
-} from '../change.ts';
+import { parseChange, formatResourceName, formatResourceWithSubresource, type Change } from '../change.ts';
 import type { Lock, LockVerdict } from '../evaluate.ts';
 import { DenialRecorder } from './denial-recorder.ts';
 import { createDenialCounter } from './metrics.ts';
@@ -80,8 +75,7 @@ function parseRequest(uid: string, request: Json) {
   const change = parseChange(uid, request);
   if (change === null) return null;
   const writesLock =
-    change.operation !== 'DELETE' &&
-    formatResourceWithSubresource(change) === 'exclusivelocks.etcd-guard.io';
+    change.operation !== 'DELETE' && formatResourceWithSubresource(change) === 'exclusivelocks.etcd-guard.io';
   return {
     change,
     specWarnings: writesLock ? listLockWarnings(parseAnyObject(request['object'])) : [],

@@ -1,9 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { AutoProtectController } from '../../../../src/addons/discovery/auto/controller.ts';
-import type {
-  ConnectionTestResult,
-  ConnectionTest,
-} from '../../../../src/addons/discovery/connection-check.ts';
+import type { ConnectionTestResult, ConnectionTest } from '../../../../src/addons/discovery/connection-check.ts';
 import { ApiError } from '../../../../src/kubernetes/api/api.ts';
 import { guardsIn } from '../../../../src/kubernetes/guards/guard-resource.ts';
 import { createLogger } from '../../../../src/telemetry/logger.ts';
@@ -35,9 +32,7 @@ let events: NewEvent[];
 let trial: () => Promise<ConnectionTestResult>;
 let generation = 0;
 
-function start(
-  options: Partial<ConstructorParameters<typeof AutoProtectController>[0]> = {},
-): void {
+function start(options: Partial<ConstructorParameters<typeof AutoProtectController>[0]> = {}): void {
   controller?.stop();
   controller = new AutoProtectController({
     api,
@@ -106,9 +101,7 @@ const reasons = () => controller.findings.map(({ reason }) => reason);
 const eventReasons = () => events.map(({ reason }) => reason);
 const label = () => api.at('Namespace', 'default').metadata.labels?.[PROTECT];
 const writes = () =>
-  api.calls
-    .filter(({ verb }) => verb !== 'get' && verb !== 'list')
-    .map(({ verb, plural }) => `${verb} ${plural}`);
+  api.calls.filter(({ verb }) => verb !== 'get' && verb !== 'list').map(({ verb, plural }) => `${verb} ${plural}`);
 
 async function edit(patch: Json): Promise<void> {
   await api.patch(guardsIn('default'), 'etcd', patch, WITHIN);
@@ -151,9 +144,7 @@ describe('a new etcd', () => {
       expect.objectContaining({
         labels: { 'etcd-guard.io/made-by': 'auto-protect' },
         annotations: { 'etcd-guard.io/discovered': expect.any(String) },
-        ownerReferences: [
-          { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'etcd', uid: 'uid-of-set-etcd' },
-        ],
+        ownerReferences: [{ apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'etcd', uid: 'uid-of-set-etcd' }],
       }),
     );
     expect(guard()?.['spec']).toEqual({
@@ -232,9 +223,7 @@ describe('a new etcd', () => {
     install(options);
     await pass(3_600);
     expect(writes()).toEqual([]);
-    expect(events).toMatchObject([
-      { reason, type: 'Warning', involvedObjects: [{ kind: 'StatefulSet' }] },
-    ]);
+    expect(events).toMatchObject([{ reason, type: 'Warning', involvedObjects: [{ kind: 'StatefulSet' }] }]);
     expect(api.calls.filter(({ plural }) => plural === 'secrets')).toEqual([]);
     expect(api.calls.filter(({ plural }) => plural === 'pods').length).toBeLessThan(15);
   });
@@ -246,12 +235,7 @@ describe('a new etcd', () => {
       ['etcd', '--config-file=/config/file'],
       'settings-rejected',
     ],
-    [
-      'a script',
-      'exec etcd --config-file=/canary.conf',
-      ['/config/file', ...SELF_SIGNED],
-      'inconclusive',
-    ],
+    ['a script', 'exec etcd --config-file=/canary.conf', ['/config/file', ...SELF_SIGNED], 'inconclusive'],
   ] as const)('has nothing of %s in a Secret told', async (_, file, args, kind) => {
     start({ readsAllSecrets: true });
     api.put(secretObject('config', { file }));
@@ -265,9 +249,7 @@ describe('a new etcd', () => {
       podSpec: { volumes: [{ name: 'config', secret: { secretName: 'config' } }] },
     });
     await pass();
-    expect(events).toMatchObject([
-      { reason: 'UnknownConnection', message: expect.not.stringContaining('canary') },
-    ]);
+    expect(events).toMatchObject([{ reason: 'UnknownConnection', message: expect.not.stringContaining('canary') }]);
   });
 
   it('has few of its ConfigMaps read, however many it names', async () => {
@@ -281,8 +263,7 @@ describe('a new etcd', () => {
   it('of several StatefulSets, or of none, is told of', async () => {
     const args = [LISTENS, '--initial-cluster=a=http://a-0.etcd:2380,b=http://b-0.etcd:2380'];
     for (const name of ['a', 'b']) install({ name, args, replicas: 1, labels: { name } });
-    for (const name of ['synced-0', 'synced-1'])
-      api.put(podObject(name, { owner: 'vcluster', ownerKind: 'Service' }));
+    for (const name of ['synced-0', 'synced-1']) api.put(podObject(name, { owner: 'vcluster', ownerKind: 'Service' }));
     await pass();
     expect(reasons()).toEqual(['SeveralStatefulSets', 'SeveralStatefulSets', 'NoStatefulSet']);
     expect(controller.findings.at(-1)).toMatchObject({
@@ -301,10 +282,7 @@ describe('a new etcd', () => {
 
   it.each([
     ['its StatefulSet is terminating', () => install({ metadata: GOING })],
-    [
-      'its namespace is',
-      () => api.put({ kind: 'Namespace', metadata: { name: 'default', ...GOING } }),
-    ],
+    ['its namespace is', () => api.put({ kind: 'Namespace', metadata: { name: 'default', ...GOING } })],
     ['the Lease is lost', () => start({ mayWrite: () => false })],
     ['it is only a client', () => install({ args: ['--etcd-servers=etcd:2379'] })],
   ])('gets nothing if %s', async (_, change) => {
@@ -315,14 +293,11 @@ describe('a new etcd', () => {
   });
 
   it('leaves its namespace as it is while a quota refuses', async () => {
-    api.fault = ({ verb }) =>
-      verb === 'create' ? new ApiError('forbidden', 'exceeded quota') : null;
+    api.fault = ({ verb }) => (verb === 'create' ? new ApiError('forbidden', 'exceeded quota') : null);
     install();
     await pass(60);
     expect(label()).toBeUndefined();
-    expect(events).toMatchObject([
-      { reason: 'GuardRefused', message: expect.stringContaining('quota') },
-    ]);
+    expect(events).toMatchObject([{ reason: 'GuardRefused', message: expect.stringContaining('quota') }]);
     api.fault = () => null;
     await pass(120);
     expect(guard()).not.toBeNull();
@@ -339,8 +314,7 @@ describe('a new etcd', () => {
   it('waits for no namespace that has many, and is tried with few others at once', async () => {
     const never = vi.fn<ConnectionTest>(() => new Promise(() => undefined));
     start({
-      testConnection: (etcd, members) =>
-        etcd.namespace === 'default' ? trial() : never(etcd, members),
+      testConnection: (etcd, members) => (etcd.namespace === 'default' ? trial() : never(etcd, members)),
     });
     const crowd = async (...namespaces: readonly string[]) => {
       for (const namespace of namespaces) {
@@ -444,10 +418,7 @@ describe('a guard that was made', () => {
 
   it.each([
     ['its namespace says no', () => relabel('disabled')],
-    [
-      'its StatefulSet does',
-      async () => install({ metadata: { labels: { [PROTECT]: 'disabled' } } }),
-    ],
+    ['its StatefulSet does', async () => install({ metadata: { labels: { [PROTECT]: 'disabled' } } })],
     ['a user guard sees its leader', async () => putUserGuard(HEALTHY)],
   ])('is deleted for good when %s', async (_, change) => {
     await change();
@@ -458,9 +429,7 @@ describe('a guard that was made', () => {
   });
 
   it('is left to people who apply one of its name', async () => {
-    const applied = JSON.stringify(
-      guardObject({ spec: { policy: { unknown: 'AllowUntilSeen' } } }),
-    );
+    const applied = JSON.stringify(guardObject({ spec: { policy: { unknown: 'AllowUntilSeen' } } }));
     await edit({
       metadata: { annotations: { 'kubectl.kubernetes.io/last-applied-configuration': applied } },
     });
@@ -479,8 +448,7 @@ describe('a guard that was made', () => {
   });
 
   it('has the label put back once a minute if a tool keeps removing it', async () => {
-    const countRestored = () =>
-      eventReasons().filter((reason) => reason === 'LabelRestored').length;
+    const countRestored = () => eventReasons().filter((reason) => reason === 'LabelRestored').length;
     await fight(3);
     const before = countRestored();
     await fight(10);
@@ -510,9 +478,7 @@ describe('a guard that was made', () => {
       await pass();
       expect(guard()).not.toBeNull();
     }
-    expect(events[0]?.message).toContain(
-      `kubectl label statefulset etcd -n default ${PROTECT}=disabled`,
-    );
+    expect(events[0]?.message).toContain(`kubectl label statefulset etcd -n default ${PROTECT}=disabled`);
   });
 
   it('gets its owner anew after a restore', async () => {
@@ -553,19 +519,17 @@ describe('a guard of an earlier version', () => {
     await pass();
   }
 
-  it.each([
-    {},
-    { policy: { leader: 'HandOff' } },
-    { policy: { shutdown: null } },
-    { suspend: false },
-  ])('gets the hand-off for service accounts, once: %j', async (spec) => {
-    await upgradeWith(spec);
-    expect(guard()).toHaveProperty('spec.policy.handOff', MACHINES);
-    await edit({ spec: { policy: { handOff: DEFAULT_CALLERS } } });
-    start();
-    await pass(3_600);
-    expect(guard()).toHaveProperty('spec.policy.handOff', DEFAULT_CALLERS);
-  });
+  it.each([{}, { policy: { leader: 'HandOff' } }, { policy: { shutdown: null } }, { suspend: false }])(
+    'gets the hand-off for service accounts, once: %j',
+    async (spec) => {
+      await upgradeWith(spec);
+      expect(guard()).toHaveProperty('spec.policy.handOff', MACHINES);
+      await edit({ spec: { policy: { handOff: DEFAULT_CALLERS } } });
+      start();
+      await pass(3_600);
+      expect(guard()).toHaveProperty('spec.policy.handOff', DEFAULT_CALLERS);
+    },
+  );
 
   it.each([
     { policy: { handOff: ['Evictions'] } },
@@ -628,18 +592,15 @@ describe('a guard that is in force', () => {
     expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
   });
 
-  it.each(['true', 'yes', ''])(
-    'stays if its StatefulSet or pods are labelled protect=%j',
-    async (value) => {
-      const { uid } = api.at('EtcdGuard', 'etcd').metadata;
-      install({
-        metadata: { labels: { [PROTECT]: value } },
-        labels: { app: 'etcd', [PROTECT]: value },
-      });
-      await pass(60);
-      expect([guard()?.metadata.uid, reasons(), events]).toEqual([uid, ['AutoProtected'], []]);
-    },
-  );
+  it.each(['true', 'yes', ''])('stays if its StatefulSet or pods are labelled protect=%j', async (value) => {
+    const { uid } = api.at('EtcdGuard', 'etcd').metadata;
+    install({
+      metadata: { labels: { [PROTECT]: value } },
+      labels: { app: 'etcd', [PROTECT]: value },
+    });
+    await pass(60);
+    expect([guard()?.metadata.uid, reasons(), events]).toEqual([uid, ['AutoProtected'], []]);
+  });
 
   it('stays, and reports it, if the label of its namespace gets an unknown value', async () => {
     await relabel('true');
@@ -658,22 +619,17 @@ describe('a guard that is in force', () => {
     ['has seen no quorum', {}, {}, 'EtcdGuard mine has not seen a quorum'],
     ['is invalid', HEALTHY, { members: { port: 0 } }, 'EtcdGuard mine has not seen a quorum'],
     ['leaves out a pod', HEALTHY, twoPods, 'EtcdGuard mine does not select etcd-2.'],
-  ])(
-    'stays beside a user guard that %s, until that is corrected',
-    async (_, status, spec, problem) => {
-      labelLastPod();
-      putUserGuard(status, spec);
-      await pass(3_600);
-      expect(guard()).not.toBeNull();
-      expect(events).toMatchObject([
-        { reason: 'NotReplaced', message: expect.stringContaining(problem) },
-      ]);
-      api.remove('EtcdGuard', 'mine');
-      putUserGuard(HEALTHY);
-      await pass();
-      expect(guard()).toBeNull();
-    },
-  );
+  ])('stays beside a user guard that %s, until that is corrected', async (_, status, spec, problem) => {
+    labelLastPod();
+    putUserGuard(status, spec);
+    await pass(3_600);
+    expect(guard()).not.toBeNull();
+    expect(events).toMatchObject([{ reason: 'NotReplaced', message: expect.stringContaining(problem) }]);
+    api.remove('EtcdGuard', 'mine');
+    putUserGuard(HEALTHY);
+    await pass();
+    expect(guard()).toBeNull();
+  });
 
   it('stays while the pod that a user guard leaves out is absent', async () => {
     removePods(2);
@@ -860,8 +816,7 @@ describe('a guard with recorded claims', () => {
   });
 });
 
-const setField = (deletionProtection: boolean | null) =>
-  edit({ spec: { policy: { deletionProtection } } });
+const setField = (deletionProtection: boolean | null) => edit({ spec: { policy: { deletionProtection } } });
 
 describe('deletion protection', () => {
   const FIELD = 'spec.policy.deletionProtection';
@@ -920,20 +875,15 @@ describe('deletion protection', () => {
       expect(guard()).toHaveProperty(FIELD, true);
     });
 
-    it.each([true, false])(
-      'keeps a user guard from taking over until that sets it: %s',
-      async (value) => {
-        putUserGuard(HEALTHY);
-        await pass(60);
-        expect(events).toMatchObject([
-          { reason: 'NotReplaced', message: expect.stringContaining('deletionProtection') },
-        ]);
-        api.remove('EtcdGuard', 'mine');
-        putUserGuard(HEALTHY, { policy: { deletionProtection: value } });
-        await pass();
-        expect(guard()).toBeNull();
-      },
-    );
+    it.each([true, false])('keeps a user guard from taking over until that sets it: %s', async (value) => {
+      putUserGuard(HEALTHY);
+      await pass(60);
+      expect(events).toMatchObject([{ reason: 'NotReplaced', message: expect.stringContaining('deletionProtection') }]);
+      api.remove('EtcdGuard', 'mine');
+      putUserGuard(HEALTHY, { policy: { deletionProtection: value } });
+      await pass();
+      expect(guard()).toBeNull();
+    });
 
     it('stays if a user applies a guard of the same name without it', async () => {
       const applied = JSON.stringify(guardObject());
@@ -1029,9 +979,7 @@ describe('a namespace beyond the bound', () => {
     install({ name: 'other', namespace: 'small' });
     await pass(3);
     expect([guard(), guard('other')?.metadata.name]).toEqual([null, 'other']);
-    expect(controller.findings).toContainEqual(
-      expect.objectContaining({ reason: 'NamespaceTooLarge', podCount: 3 }),
-    );
+    expect(controller.findings).toContainEqual(expect.objectContaining({ reason: 'NamespaceTooLarge', podCount: 3 }));
     const cause = "can't list pods in namespace default: they take more than 16 MiB";
     expect(events).toMatchObject([{ type: 'Warning', message: expect.stringContaining(cause) }]);
     expect(log).toContain(cause);

@@ -15,12 +15,7 @@ import {
   recordClaims,
   statefulSetObject,
 } from '../../../fakes/kubernetes-objects.ts';
-import {
-  controlledBy,
-  headlessService,
-  memberPod,
-  type MemberPodOptions,
-} from '../operator-objects.ts';
+import { controlledBy, headlessService, memberPod, type MemberPodOptions } from '../operator-objects.ts';
 
 const DISABLED = { 'etcd-guard.io/protect': 'disabled' };
 const MEMBERS = ['kv-a', 'kv-b', 'kv-c'];
@@ -65,8 +60,7 @@ const pass = (seconds = 5) => vi.advanceTimersByTimeAsync(seconds * 1_000);
 const guard = (name = 'kv') => api.find('EtcdGuard', name);
 const reasons = () => controller.findings.map(({ reason }) => reason);
 const eventReasons = () => events.map(({ reason }) => reason);
-const lists = (resource: string) =>
-  api.calls.filter(({ verb, plural }) => verb === 'list' && plural === resource);
+const lists = (resource: string) => api.calls.filter(({ verb, plural }) => verb === 'list' && plural === resource);
 
 function putMembers(options: MemberPodOptions = {}, names = MEMBERS): void {
   for (const name of names) api.put(memberPod(name, options));
@@ -131,9 +125,7 @@ describe("an operator's etcd", () => {
   });
 
   it('is reported as unprotected although the first pod of its Service runs no etcd', async () => {
-    putMembers({ spec: { containers: [{ name: 'backup' }] }, metadata: { ownerReferences: [] } }, [
-      'a-backup',
-    ]);
+    putMembers({ spec: { containers: [{ name: 'backup' }] }, metadata: { ownerReferences: [] } }, ['a-backup']);
     putMembers();
     api.put(headlessService(PORTLESS));
     await pass(40);
@@ -225,17 +217,9 @@ describe("an operator's etcd", () => {
   });
 
   it.each<[string, string, () => void]>([
-    [
-      'NoStatefulSet',
-      'nothing owns all of it',
-      () => api.put(headlessService({ metadata: { ownerReferences: [] } })),
-    ],
+    ['NoStatefulSet', 'nothing owns all of it', () => api.put(headlessService({ metadata: { ownerReferences: [] } }))],
     ['NoStatefulSet', 'its members are under two Services', putOtherService],
-    [
-      'HostNetwork',
-      'one pod is on the host network',
-      () => putMembers({ spec: { hostNetwork: true } }, ['kv-b']),
-    ],
+    ['HostNetwork', 'one pod is on the host network', () => putMembers({ spec: { hostNetwork: true } }, ['kv-b'])],
     [
       'SharedLabels',
       'its Service selects another pod',
@@ -252,12 +236,8 @@ describe("an operator's etcd", () => {
     putMembers();
     change();
     await pass(3_600);
-    expect(api.calls.filter(({ verb }) => verb === 'create').map(({ name }) => name)).not.toContain(
-      'kv',
-    );
-    expect(events.filter(({ involvedObjects }) => involvedObjects[0]?.name === 'kv')).toMatchObject(
-      [{ reason }],
-    );
+    expect(api.calls.filter(({ verb }) => verb === 'create').map(({ name }) => name)).not.toContain('kv');
+    expect(events.filter(({ involvedObjects }) => involvedObjects[0]?.name === 'kv')).toMatchObject([{ reason }]);
   });
 
   it.each<[string, MemberPodOptions, object]>([
@@ -479,9 +459,7 @@ describe("the guard of an operator's etcd", () => {
 
   it('follows the newest pod once its connection no longer works', async () => {
     testConnection = async (_, { tls }) =>
-      tls === undefined
-        ? { kind: 'inconclusive', message: '' }
-        : { kind: 'reached', voters: 3, message: '' };
+      tls === undefined ? { kind: 'inconclusive', message: '' } : { kind: 'reached', voters: 3, message: '' };
     const args = ['--listen-client-urls=https://0.0.0.0:2379', '--auto-tls'];
     putMembers({ args, metadata: { creationTimestamp: '2026-03-04T05:06:07Z' } }, ['kv-b']);
     await seeVoters(3, { leader: null });

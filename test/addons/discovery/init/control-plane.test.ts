@@ -38,12 +38,7 @@ function staticPods(spec: string, annotations: Readonly<Record<string, string>> 
   });
 }
 
-function node(
-  name: string,
-  kubeletVersion: string,
-  role: string,
-  annotations: Readonly<Record<string, string>> = {},
-) {
+function node(name: string, kubeletVersion: string, role: string, annotations: Readonly<Record<string, string>> = {}) {
   return {
     kind: 'Node',
     metadata: { name, labels: { [`node-role.kubernetes.io/${role}`]: 'true' }, annotations },
@@ -118,12 +113,7 @@ describe('the control plane', () => {
       ['ca.crt', 'healthcheck-client.crt'],
       '/srv/pki/etcd',
     ],
-    [
-      'RKE2',
-      staticPods(RKE2),
-      ['client.crt', 'client.crt'],
-      '/var/lib/rancher/rke2/server/tls/etcd',
-    ],
+    ['RKE2', staticPods(RKE2), ['client.crt', 'client.crt'], '/var/lib/rancher/rke2/server/tls/etcd'],
     [
       'k3s',
       NODES.map((name) => node(name, 'v1.34.1+k3s1', 'etcd')),
@@ -136,54 +126,51 @@ describe('the control plane', () => {
       ['etcd/ca.crt', 'apiserver-etcd-client.crt'],
       '/var/lib/k0s/pki',
     ],
-  ])(
-    'of %s gets stand-ins, and a guard that has the files of its node',
-    async (name, found, files, path) => {
-      const kubernetes = new FakeKubernetes(...found, GUARD, namespaceObject('etcd-guard', {}));
-      const { exitCode, objects, err } = await run(kubernetes);
-      expect(exitCode).toBe(0);
-      expect(err).toContain(`control plane: etcd of ${name} on cp-1, cp-2, cp-3\n`);
-      expect(objects).toMatchObject([
-        { kind: 'Namespace', metadata: { name: 'etcd-control-plane' } },
-        { kind: 'Deployment', spec: { replicas: 3, template: { spec: { hostNetwork: true } } } },
-        {
-          kind: 'EtcdGuard',
-          spec: {
-            members: { runOn: 'Nodes', tls: { fromNode: true } },
-            policy: { leader: 'HandOff', unknown: 'AllowUntilSeen' },
-          },
+  ])('of %s gets stand-ins, and a guard that has the files of its node', async (name, found, files, path) => {
+    const kubernetes = new FakeKubernetes(...found, GUARD, namespaceObject('etcd-guard', {}));
+    const { exitCode, objects, err } = await run(kubernetes);
+    expect(exitCode).toBe(0);
+    expect(err).toContain(`control plane: etcd of ${name} on cp-1, cp-2, cp-3\n`);
+    expect(objects).toMatchObject([
+      { kind: 'Namespace', metadata: { name: 'etcd-control-plane' } },
+      { kind: 'Deployment', spec: { replicas: 3, template: { spec: { hostNetwork: true } } } },
+      {
+        kind: 'EtcdGuard',
+        spec: {
+          members: { runOn: 'Nodes', tls: { fromNode: true } },
+          policy: { leader: 'HandOff', unknown: 'AllowUntilSeen' },
         },
-        { kind: 'PodDisruptionBudget', spec: { maxUnavailable: 1 } },
-        { kind: 'Namespace', metadata: { name: 'etcd-guard' } },
-        {
-          kind: 'Deployment',
-          spec: {
-            replicas: 2,
-            template: {
-              spec: {
-                securityContext: { runAsUser: 0, seLinuxOptions: { type: 'spc_t' } },
-                containers: [
-                  {
-                    image: 'etcd-guard:1',
-                    args: [
-                      'serve',
-                      `--control-plane-ca=/etc/etcd-guard/node/${files[0]}`,
-                      `--control-plane-cert=/etc/etcd-guard/node/${files[1]}`,
-                      expect.stringMatching(/^--control-plane-key=.*\.key$/),
-                    ],
-                  },
-                ],
-                volumes: [directory(path)],
-              },
+      },
+      { kind: 'PodDisruptionBudget', spec: { maxUnavailable: 1 } },
+      { kind: 'Namespace', metadata: { name: 'etcd-guard' } },
+      {
+        kind: 'Deployment',
+        spec: {
+          replicas: 2,
+          template: {
+            spec: {
+              securityContext: { runAsUser: 0, seLinuxOptions: { type: 'spc_t' } },
+              containers: [
+                {
+                  image: 'etcd-guard:1',
+                  args: [
+                    'serve',
+                    `--control-plane-ca=/etc/etcd-guard/node/${files[0]}`,
+                    `--control-plane-cert=/etc/etcd-guard/node/${files[1]}`,
+                    expect.stringMatching(/^--control-plane-key=.*\.key$/),
+                  ],
+                },
+              ],
+              volumes: [directory(path)],
             },
           },
         },
-        { kind: 'NetworkPolicy' },
-      ]);
-      // Nothing asks a guard that may be down about what the control plane itself consists of.
-      expect(JSON.stringify(objects)).not.toContain('kube-system');
-    },
-  );
+      },
+      { kind: 'NetworkPolicy' },
+    ]);
+    // Nothing asks a guard that may be down about what the control plane itself consists of.
+    expect(JSON.stringify(objects)).not.toContain('kube-system');
+  });
 
   it('is left as it is where it has too few members, or no guard is installed', async () => {
     const [one] = staticPods(RKE2);
@@ -200,15 +187,10 @@ describe('the control plane', () => {
   });
 
   describe('is reached', () => {
-    const second = Object.fromEntries(
-      NODES.map((name) => [name, `${addressOf(name, '198.51.100')}:2379`]),
-    );
+    const second = Object.fromEntries(NODES.map((name) => [name, `${addressOf(name, '198.51.100')}:2379`]));
     const kubeadmOn = (urls: (name: string) => string) =>
       NODES.flatMap((name) => {
-        const spec = KUBEADM.replace(
-          /--listen-client-urls=[^']*/,
-          `--listen-client-urls=${urls(name)}`,
-        );
+        const spec = KUBEADM.replace(/--listen-client-urls=[^']*/, `--listen-client-urls=${urls(name)}`);
         const annotations = { 'kubeadm.kubernetes.io/etcd.advertise-client-urls': 'x' };
         return [
           ...staticPods(spec, annotations).filter(({ metadata }) => metadata.name === name),
@@ -256,9 +238,7 @@ describe('the control plane', () => {
           },
         },
       ]);
-      expect(err).toContain(
-        `the guard connects to its members at ${Object.values(addresses).join(', ')}`,
-      );
+      expect(err).toContain(`the guard connects to its members at ${Object.values(addresses).join(', ')}`);
     });
 
     it('at its nodes’ own addresses, of which nothing needs to be said', async () => {
@@ -273,10 +253,7 @@ describe('the control plane', () => {
 
     it.each<[string, readonly Found[]]>([
       ['the static pod of RKE2 says', staticPods(RKE2_ELSEWHERE, { 'etcd.k3s.io/initial': '{}' })],
-      [
-        'the arguments of k3s say',
-        NODES.map((name) => k3s(name, startedWith('server', '--data-dir', '/srv/kube/'))),
-      ],
+      ['the arguments of k3s say', NODES.map((name) => k3s(name, startedWith('server', '--data-dir', '/srv/kube/')))],
       [
         'the variables of k3s say',
         NODES.map((name) => k3s(name, { 'k3s.io/node-env': '{"K3S_DATA_DIR":"/srv/kube"}' })),
@@ -289,9 +266,7 @@ describe('the control plane', () => {
     });
 
     it('in one place on all nodes, or it is said that they differ', async () => {
-      const found = NODES.map((name) =>
-        k3s(name, name === 'cp-2' ? startedWith('-d', '/srv/kube') : {}),
-      );
+      const found = NODES.map((name) => k3s(name, name === 'cp-2' ? startedWith('-d', '/srv/kube') : {}));
       expect(await run(new FakeKubernetes(...found, GUARD))).toMatchObject({
         exitCode: 4,
         err: expect.stringContaining(

@@ -1,10 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { propose } from '../../../../src/addons/discovery/init/init.ts';
 import type { MembersSpec } from '../../../../src/addons/discovery/spec-fragment.ts';
-import type {
-  ConnectionTestResult,
-  ConnectionTest,
-} from '../../../../src/addons/discovery/connection-check.ts';
+import type { ConnectionTestResult, ConnectionTest } from '../../../../src/addons/discovery/connection-check.ts';
 import { ApiError } from '../../../../src/kubernetes/api/api.ts';
 import { headlessService, memberPod } from '../operator-objects.ts';
 import { PLAIN_FLAGS, podsOf } from '../pods.ts';
@@ -43,8 +40,7 @@ async function run(
 ) {
   const { streams, out, err } = said();
   const api = Object.assign(kubernetes, { namespace: null });
-  const ask: ConnectionTest = async (_, members) =>
-    typeof trial === 'function' ? trial(members) : trial;
+  const ask: ConnectionTest = async (_, members) => (typeof trial === 'function' ? trial(members) : trial);
   const exitCode = await propose({ ...ASKED, ...options }, api, ask, streams);
   return { exitCode, out: out(), err: err() };
 }
@@ -140,8 +136,7 @@ describe('etcd-guard init', () => {
     expect(await run(kubernetes)).toMatchObject({ ...told, out: PROTECTION });
     kubernetes.put(guardObject({ name: 'other' }));
     expect(await run(kubernetes)).toMatchObject(told);
-    kubernetes.fault = ({ plural }) =>
-      plural === 'nodes' ? new ApiError('forbidden', 'no') : null;
+    kubernetes.fault = ({ plural }) => (plural === 'nodes' ? new ApiError('forbidden', 'no') : null);
     expect((await run(kubernetes)).err).not.toContain('node');
   });
 
@@ -235,10 +230,7 @@ etcd-guard: no etcd to protect in namespace default (-A for all)
     ],
     [
       'no label tells its pods from others',
-      new FakeKubernetes(
-        ...podsOf(PLAIN_FLAGS),
-        ...podsOf('containers: [{name: web}]', { owner: 'StatefulSet/web' }),
-      ),
+      new FakeKubernetes(...podsOf(PLAIN_FLAGS), ...podsOf('containers: [{name: web}]', { owner: 'StatefulSet/web' })),
       {},
       `default/etcd: etcd (etcd-0, etcd-1, etcd-2), plain HTTP
   other pods of the namespace have the same labels: give its pods a label of their own, so that an EtcdGuard can select them
@@ -317,21 +309,16 @@ containers:
     ['one member', ['etcd-0'], null, 'one member, and stops without it'],
     ['two members', ['etcd-0', 'etcd-1'], null, 'two members, and stops without either'],
     ['one that runs yet', ['etcd-0'], 3, null],
-  ])(
-    'lets the members of a small etcd go with a warning: %s',
-    async (_title, names, replicas, warning) => {
-      const kubernetes = new FakeKubernetes(...podsOf(PLAIN_FLAGS, { names }));
-      if (replicas !== null) {
-        const metadata = { name: 'etcd', namespace: 'default' };
-        kubernetes.put({ kind: 'StatefulSet', metadata, spec: { replicas } });
-      }
-      const { out, err } = await run(kubernetes);
-      expect(out.includes('    quorum: Warn\n    unknown: AllowUntilSeen\n')).toBe(
-        warning !== null,
-      );
-      expect(err).toContain(warning ?? 'tried');
-    },
-  );
+  ])('lets the members of a small etcd go with a warning: %s', async (_title, names, replicas, warning) => {
+    const kubernetes = new FakeKubernetes(...podsOf(PLAIN_FLAGS, { names }));
+    if (replicas !== null) {
+      const metadata = { name: 'etcd', namespace: 'default' };
+      kubernetes.put({ kind: 'StatefulSet', metadata, spec: { replicas } });
+    }
+    const { out, err } = await run(kubernetes);
+    expect(out.includes('    quorum: Warn\n    unknown: AllowUntilSeen\n')).toBe(warning !== null);
+    expect(err).toContain(warning ?? 'tried');
+  });
 
   it('never protects kube-system, and tells how to undo that', async () => {
     const kubernetes = new FakeKubernetes(
@@ -374,14 +361,9 @@ spec:
     it.each([[['kv-a']], [['kv-a', 'kv-b', 'kv-c']]])(
       'takes the name and the selector of their Service, and warns the operator: %j',
       async (names) => {
-        const kubernetes = new FakeKubernetes(
-          headlessService(),
-          ...names.map((name) => memberPod(name)),
-        );
+        const kubernetes = new FakeKubernetes(headlessService(), ...names.map((name) => memberPod(name)));
         const { out, err } = await run(kubernetes, { names: ['kv'] });
-        expect(out.split('kind: EtcdGuard\nmetadata:\n').slice(1)).toEqual([
-          expect.stringContaining(SERVICE_SELECTOR),
-        ]);
+        expect(out.split('kind: EtcdGuard\nmetadata:\n').slice(1)).toEqual([expect.stringContaining(SERVICE_SELECTOR)]);
         expect(out).toContain('    shutdown: Allow\n');
         expect(err).toContain(`default/kv: etcd (${names.join(', ')})`);
       },
@@ -395,8 +377,7 @@ spec:
 
     it('says that the selector is a guess if Services may not be read', async () => {
       const kubernetes = new FakeKubernetes(headlessService(), memberPod('kv-a'));
-      kubernetes.fault = ({ plural }) =>
-        plural === 'services' ? new ApiError('forbidden', 'no') : null;
+      kubernetes.fault = ({ plural }) => (plural === 'services' ? new ApiError('forbidden', 'no') : null);
       const { out, err } = await run(kubernetes);
       expect(out).toContain('    shutdown: Allow\n');
       expect(err).toContain("no right to read services, so the selector for an operator's pods");
@@ -417,9 +398,7 @@ spec:
     ])('lets %s uninstall it if the data stays', async (tool, metadata) => {
       const { out, err } = await runWithStatefulSet(metadata, TEMPLATES);
       expect(out).toContain('    shutdown: Allow\n');
-      expect(err).toContain(
-        `${tool} manages its StatefulSet, and its data outlives the StatefulSet`,
-      );
+      expect(err).toContain(`${tool} manages its StatefulSet, and its data outlives the StatefulSet`);
     });
 
     const deleting = (when: string) => ({
@@ -459,12 +438,9 @@ spec:
 
   it('needs no more than the right to list pods', async () => {
     const kubernetes = new FakeKubernetes(...podsOf(PLAIN_FLAGS));
-    kubernetes.fault = ({ plural }) =>
-      plural === 'pods' ? null : new ApiError('forbidden', `no ${plural}`);
+    kubernetes.fault = ({ plural }) => (plural === 'pods' ? null : new ApiError('forbidden', `no ${plural}`));
     const out = PROTECTION.replace(BUDGET, '');
-    const err = expect.stringContaining(
-      'no right to read poddisruptionbudgets, so no PodDisruptionBudget is printed',
-    );
+    const err = expect.stringContaining('no right to read poddisruptionbudgets, so no PodDisruptionBudget is printed');
     expect(await run(kubernetes)).toMatchObject({ exitCode: 0, out, err });
     kubernetes.fault = () => new ApiError('forbidden', 'no pods');
     await expect(run(kubernetes)).rejects.toThrow('no pods');

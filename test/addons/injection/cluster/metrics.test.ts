@@ -9,8 +9,6 @@ test('has every outcome from the start, so that the first failure is an increase
   const { body } = await metrics.renderExposition('');
   const outcomes = { injected: 0, unchanged: 0, incomplete: 1, failed: 0 };
   expect(body.split('\n').filter((line) => line.startsWith('etcdguard_injections'))).toEqual(
-    Object.entries(outcomes).map(
-      ([outcome, count]) => `etcdguard_injections_total{outcome="${outcome}"} ${count}`,
-    ),
+    Object.entries(outcomes).map(([outcome, count]) => `etcdguard_injections_total{outcome="${outcome}"} ${count}`),
   );
 });

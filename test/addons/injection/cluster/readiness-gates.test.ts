@@ -1,10 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { z } from 'zod';
 import { parseMemberId } from '../../../../src/decision/member-id.ts';
-import {
-  ReadinessGates,
-  UNHEALTHY_GRACE_MS,
-} from '../../../../src/addons/injection/cluster/readiness-gates.ts';
+import { ReadinessGates, UNHEALTHY_GRACE_MS } from '../../../../src/addons/injection/cluster/readiness-gates.ts';
 import { ApiError } from '../../../../src/kubernetes/api/api.ts';
 import { ClusterReader } from '../../../../src/kubernetes/guards/cluster-reader.ts';
 import { FakeEtcd } from '../../../fakes/etcd.ts';
@@ -66,11 +63,7 @@ async function look(): Promise<boolean> {
   });
   try {
     const seen = await reader.resolve(api.at('EtcdGuard', 'etcd'), () => 1_000);
-    return await gates.onReconciled(
-      'default/etcd',
-      seen,
-      await etcd.ask(seen.cluster.endpoints, 0),
-    );
+    return await gates.onReconciled('default/etcd', seen, await etcd.ask(seen.cluster.endpoints, 0));
   } finally {
     reader.close();
   }
@@ -115,11 +108,7 @@ describe('a pod with the gate', () => {
   });
 
   test.each<[string, () => void, string]>([
-    [
-      'is silent',
-      () => etcd.stop('etcd-2'),
-      'False NoAnswer: Its member does not answer: connection refused.',
-    ],
+    ['is silent', () => etcd.stop('etcd-2'), 'False NoAnswer: Its member does not answer: connection refused.'],
     [
       'may not be asked',
       () => void (etcd.member('etcd-2').reach = 'forbids'),
@@ -168,9 +157,7 @@ describe('a pod with the gate', () => {
         ),
       );
     expect(await look()).toBe(true);
-    expect(said('etcd-3')).toBe(
-      'False NotAMember: It answers as member a5, which the cluster does not list.',
-    );
+    expect(said('etcd-3')).toBe('False NotAMember: It answers as member a5, which the cluster does not list.');
   });
 });
 

@@ -42,10 +42,7 @@ function review(request: Readonly<Record<string, unknown>> = {}): unknown {
 }
 
 /** The answer's body, what the log says of the pod, and what was counted. */
-async function answered(
-  body: unknown,
-  api: Pick<FakeKubernetes, 'get' | 'list'> = new FakeKubernetes(GUARD, HELLO),
-) {
+async function answered(body: unknown, api: Pick<FakeKubernetes, 'get' | 'list'> = new FakeKubernetes(GUARD, HELLO)) {
   const told: unknown[] = [];
   const metrics = new Metrics('test');
   const write = (line: string): void => {
@@ -132,11 +129,7 @@ describe('a pod that asks', () => {
   test('is asked for in its own namespace, and waits for no longer than it may', async () => {
     const asked: unknown[] = [];
     class Api extends FakeKubernetes {
-      override list<T extends KubernetesObject>(
-        resource: Resource<T>,
-        options: ListOptions<T>,
-        timeoutMs: number,
-      ) {
+      override list<T extends KubernetesObject>(resource: Resource<T>, options: ListOptions<T>, timeoutMs: number) {
         asked.push({ namespace: resource.namespace, timeoutMs });
         return super.list(resource, options, timeoutMs);
       }
@@ -170,9 +163,7 @@ describe('a pod that asks', () => {
     expect(reply).toMatchObject({
       body: {
         response: {
-          warnings: [
-            'It is not known whether ConfigMap default/hello exists: missing permission "get"',
-          ],
+          warnings: ['It is not known whether ConfigMap default/hello exists: missing permission "get"'],
         },
       },
     });
@@ -207,11 +198,7 @@ describe('a pod that asks', () => {
       [{ ...GUARD, metadata: { ...GUARD.metadata, deletionTimestamp: '2026-03-04T05:06:07Z' } }],
       'no EtcdGuard in namespace default selects this pod.',
     ],
-    [
-      'two guards',
-      [GUARD, guardObject({ name: 'other' })],
-      'several EtcdGuards select this pod: etcd, other.',
-    ],
+    ['two guards', [GUARD, guardObject({ name: 'other' })], 'several EtcdGuards select this pod: etcd, other.'],
     ['a guard without inject', [guardObject()], 'EtcdGuard default/etcd has no spec.inject.'],
     [
       'a broken guard beside one that selects nothing',

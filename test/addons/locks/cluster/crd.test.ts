@@ -36,10 +36,7 @@ describe('the CRD', () => {
 
   test('bounds what CEL rules look at, whose cost is reckoned by the bounds', () => {
     const ruled = [...crdFields].filter(([, one]) => 'x-kubernetes-validations' in one);
-    expect(ruled.map(([path]) => path)).toEqual([
-      'spec.selector.matchExpressions[]',
-      'spec.exclusive[]',
-    ]);
+    expect(ruled.map(([path]) => path)).toEqual(['spec.selector.matchExpressions[]', 'spec.exclusive[]']);
     for (const [path] of ruled) {
       expect(crdFields.get(path.replace(/\[\]$/, ''))).toHaveProperty('maxItems');
     }

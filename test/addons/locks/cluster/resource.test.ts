@@ -1,9 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import {
-  listLockWarnings,
-  parseLock,
-  formatSpecProblem,
-} from '../../../../src/addons/locks/cluster/resource.ts';
+import { listLockWarnings, parseLock, formatSpecProblem } from '../../../../src/addons/locks/cluster/resource.ts';
 import { DEFAULT_RESOURCES } from '../../../../src/addons/locks/cluster/schema.ts';
 import { lockObject } from './lock-objects.ts';
 import { parseAnyObject } from '../../../../src/objects/metadata.ts';
@@ -81,10 +77,7 @@ describe('a lock', () => {
       { resources: ['Pods'] },
       'spec.resources[0]: must be a plural name in lower case with its group, such as pods or statefulsets.apps (found "Pods")',
     ],
-    [
-      { operations: ['PATCH'] },
-      'spec.operations[0]: must be CREATE or UPDATE or DELETE (found "PATCH")',
-    ],
+    [{ operations: ['PATCH'] }, 'spec.operations[0]: must be CREATE or UPDATE or DELETE (found "PATCH")'],
     [{ until: 'tomorrow' }, 'spec.until: must be a date and time (RFC 3339) (found "tomorrow")'],
     [{ enforcement: 'Audit' }, 'spec.enforcement: must be Deny or Warn (found "Audit")'],
     [
@@ -129,9 +122,7 @@ describe('a lock that can be read in part', () => {
   });
 
   test('holds what it would without those fields', () => {
-    const { enforceable } = parseLock(
-      lockObject({ operations: 7, resources: [], exclusive: 'alice' }),
-    );
+    const { enforceable } = parseLock(lockObject({ operations: 7, resources: [], exclusive: 'alice' }));
     expect(enforceable).toMatchObject({
       operations: ['UPDATE', 'DELETE'],
       resources: DEFAULT_RESOURCES,
@@ -171,9 +162,7 @@ test.each([
   [{ until: '2026-05-01T12:00:00Z' }, ['spec.until has passed: the lock has no effect']],
   [
     { selector: { matchExpressions: [{ key: 'a', operator: 'In', values: [] }] } },
-    [
-      'spec.selector.matchExpressions[0].values: must not be empty for In; so the lock has no effect',
-    ],
+    ['spec.selector.matchExpressions[0].values: must not be empty for In; so the lock has no effect'],
   ],
   [
     { enforcement: 'Audit', until: '2020-01-01T00:00:00Z' },

@@ -1,9 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { ApiError } from '../../../../src/kubernetes/api/api.ts';
-import type {
-  ResourceDiscovery,
-  ServedResource,
-} from '../../../../src/kubernetes/api/discovery.ts';
+import type { ResourceDiscovery, ServedResource } from '../../../../src/kubernetes/api/discovery.ts';
 import { MatchCounter } from '../../../../src/addons/locks/cluster/match-counter.ts';
 import { parseLock } from '../../../../src/addons/locks/cluster/resource.ts';
 import { LockStatusReconciler } from '../../../../src/addons/locks/cluster/status-reconciler.ts';
@@ -23,9 +20,7 @@ const discovery: ResourceDiscovery = {
   async listResources(group) {
     const names = SERVED[group];
     if (names === undefined) return null;
-    return new Map(
-      names.map((name): [string, ServedResource] => [name, { version: 'v1', kind: name }]),
-    );
+    return new Map(names.map((name): [string, ServedResource] => [name, { version: 'v1', kind: name }]));
   },
 };
 
@@ -38,10 +33,7 @@ function webhook() {
   return JSON.parse(JSON.stringify(manifest('components/exclusive-locks/webhook.yaml')));
 }
 
-async function count(
-  spec: Readonly<Record<string, unknown>>,
-  { api = new FakeKubernetes(POD), unheld = '' } = {},
-) {
+async function count(spec: Readonly<Record<string, unknown>>, { api = new FakeKubernetes(POD), unheld = '' } = {}) {
   const { enforceable } = parseLock(lockObject(spec));
   if (enforceable === null) throw new Error('a lock that holds is needed');
   return new MatchCounter({ api, discovery }).count(enforceable, (name) => name !== unheld);
@@ -53,8 +45,7 @@ describe('counting', () => {
       ...POD,
       metadata: { ...POD.metadata, name: 'other', labels: {} },
     });
-    api.fault = ({ plural }) =>
-      plural === 'secrets' ? new ApiError('forbidden', 'missing permission') : null;
+    api.fault = ({ plural }) => (plural === 'secrets' ? new ApiError('forbidden', 'missing permission') : null);
     expect(await count({}, { api })).toEqual({
       matched: 1,
       unknownResources: [],
@@ -82,11 +73,7 @@ describe('counting', () => {
     const resources = ['pods', 'statefulsets', 'gizmos', 'gizmos.example.com'];
     expect(await count({ resources })).toEqual({
       matched: 1,
-      unknownResources: [
-        'statefulsets (is statefulsets.apps meant?)',
-        'gizmos',
-        'gizmos.example.com',
-      ],
+      unknownResources: ['statefulsets (is statefulsets.apps meant?)', 'gizmos', 'gizmos.example.com'],
       uncountedResources: [],
     });
   });
@@ -200,8 +187,7 @@ describe('the reconciler of their status', () => {
     api.put(webhook());
     await vi.advanceTimersByTimeAsync(5_000);
     expect(inForce()).toBe('Enforced');
-    const reads = () =>
-      api.calls.filter(({ plural }) => plural === 'validatingwebhookconfigurations').length;
+    const reads = () => api.calls.filter(({ plural }) => plural === 'validatingwebhookconfigurations').length;
     const before = reads();
     await vi.advanceTimersByTimeAsync(20_000);
     expect(reads()).toBe(before);
@@ -246,9 +232,7 @@ describe('the reconciler of their status', () => {
     mayWrite = false;
     reconciler.start();
     await until('it has looked', () => api.calls.some(({ plural }) => plural === 'configmaps'));
-    await until('it has asked for the namespace', () =>
-      api.calls.some(({ plural }) => plural === 'namespaces'),
-    );
+    await until('it has asked for the namespace', () => api.calls.some(({ plural }) => plural === 'namespaces'));
     reconciler.stop();
     expect(writes()).toBe(0);
   });
@@ -263,8 +247,7 @@ describe('the reconciler of their status', () => {
     reconciler.start();
     await until('a status is there', () => status().matched === 1);
     expect(failed).toEqual([]);
-    api.fault = ({ plural }) =>
-      plural === 'namespaces' ? new ApiError('unreachable', 'away') : null;
+    api.fault = ({ plural }) => (plural === 'namespaces' ? new ApiError('unreachable', 'away') : null);
     api.put(lockObject({}, { name: 'second' }));
     await until('it is said', () => failed.length > 0);
     expect(failed).toEqual(['default/second: away']);

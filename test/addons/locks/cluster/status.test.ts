@@ -2,15 +2,8 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { ApiError, type KubernetesObject } from '../../../../src/kubernetes/api/api.ts';
 import { buildFalseCondition } from '../../../../src/kubernetes/api/metav1.ts';
 import { parseLock } from '../../../../src/addons/locks/cluster/resource.ts';
-import {
-  readWebhookScope,
-  parseWebhookScope,
-} from '../../../../src/kubernetes/guards/protection.ts';
-import {
-  buildLockStatus,
-  findEnforcementGap,
-  type LockFindings,
-} from '../../../../src/addons/locks/cluster/status.ts';
+import { readWebhookScope, parseWebhookScope } from '../../../../src/kubernetes/guards/protection.ts';
+import { buildLockStatus, findEnforcementGap, type LockFindings } from '../../../../src/addons/locks/cluster/status.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { manifest } from '../../../harness/crd-fields.ts';
 import { lockObject } from './lock-objects.ts';
@@ -47,10 +40,7 @@ function status(
   });
 }
 
-function told(
-  spec: Readonly<Record<string, unknown>> = {},
-  found: Partial<LockFindings> = {},
-): readonly string[] {
+function told(spec: Readonly<Record<string, unknown>> = {}, found: Partial<LockFindings> = {}): readonly string[] {
   const { conditions = [] } = status(spec, found);
   return conditions.map(({ type, status: is, reason }) => `${type} ${is} ${reason}`);
 }
@@ -78,11 +68,7 @@ describe('the status of a lock', () => {
       lastDenied,
     });
     expect(status()).not.toHaveProperty('reason');
-    expect(told()).toEqual([
-      'Accepted True Accepted',
-      'InForce True Enforced',
-      'Counted True Counted',
-    ]);
+    expect(told()).toEqual(['Accepted True Accepted', 'InForce True Enforced', 'Counted True Counted']);
   });
 
   test('has the time at which a condition changed, not that of the last look', () => {
@@ -125,13 +111,7 @@ describe('the status of a lock', () => {
       'InvalidSpec',
       ['Accepted False InvalidSpec', 'InForce True Enforced'],
     ],
-    [
-      'its end',
-      { until: '2026-05-01T12:00:00Z' },
-      {},
-      'Expired',
-      ['Accepted True Accepted', 'InForce False Expired'],
-    ],
+    ['its end', { until: '2026-05-01T12:00:00Z' }, {}, 'Expired', ['Accepted True Accepted', 'InForce False Expired']],
     [
       'what is to come',
       { until: '2026-05-01T12:00:01Z', enforcement: 'Warn' },
@@ -171,11 +151,8 @@ describe('the status of a lock', () => {
   test('calls locked only what is', () => {
     const uncountedResources = ['secrets (no right to list them)'];
     const counted = (reason: string) =>
-      status({}, { uncountedResources, enforcementGap: buildFalseCondition(reason, 'm') })
-        .conditions?.[2]?.message;
-    expect(counted('NamespaceNotLabelled')).toBe(
-      'matched leaves out secrets (no right to list them)',
-    );
+      status({}, { uncountedResources, enforcementGap: buildFalseCondition(reason, 'm') }).conditions?.[2]?.message;
+    expect(counted('NamespaceNotLabelled')).toBe('matched leaves out secrets (no right to list them)');
     expect(counted('ResourceNotAsked')).toMatch(/; these are locked, too$/);
   });
 

@@ -8,9 +8,7 @@ import { until } from '../../../harness/until.ts';
 import { LockStatusReconciler } from '../../../../src/addons/locks/cluster/status-reconciler.ts';
 import { lockObject, CONFIGURATION } from './lock-objects.ts';
 
-const SERVED = new Map(
-  DEFAULT_RESOURCES.map((name) => [name.replace(/\..*/, ''), { version: 'v1', kind: 'Any' }]),
-);
+const SERVED = new Map(DEFAULT_RESOURCES.map((name) => [name.replace(/\..*/, ''), { version: 'v1', kind: 'Any' }]));
 const HELD = { matched: 3, conditions: [] };
 
 test.each([

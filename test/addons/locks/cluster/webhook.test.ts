@@ -208,20 +208,8 @@ describe('locks that the cache shows', () => {
     ['none', [], [lockObject()], 'NotLocked', []],
     ['one that holds other objects', [BLUE], [BLUE], 'NotLocked', []],
     ['one that holds', [lockObject()], [lockObject()], 'Locked', ['exclusivelocks/lockred']],
-    [
-      'one that has been deleted since',
-      [lockObject()],
-      [],
-      'NotLocked',
-      ['exclusivelocks/lockred'],
-    ],
-    [
-      'one that holds other objects by now',
-      [lockObject()],
-      [BLUE],
-      'NotLocked',
-      ['exclusivelocks/lockred'],
-    ],
+    ['one that has been deleted since', [lockObject()], [], 'NotLocked', ['exclusivelocks/lockred']],
+    ['one that holds other objects by now', [lockObject()], [BLUE], 'NotLocked', ['exclusivelocks/lockred']],
   ])('need not be read unless they hold: %s', async (_, known, now, reason, reads) => {
     const { handle, told, api } = handler(known);
     api.stallCache();
