@@ -21,21 +21,21 @@ function slowAtFirst(kind: 'ask' | 'prove', busyMs: number) {
 }
 
 describe('a member that is silent', () => {
-  it('while this process was busy itself is asked once more', async () => {
+  it('is asked again when this process was busy', async () => {
     const { etcd, asked } = slowAtFirst('ask', WITHIN_MS / 2);
     const answers = await asked.ask(ENDPOINTS, WITHIN_MS);
     expect([...answers.values()].map(({ kind }) => kind)).toEqual(['status', 'status', 'status']);
     expect(etcd.calls).toEqual(['ask', 'ask']);
   });
 
-  it('while this process only waited is silent', async () => {
+  it('is not asked again when this process was idle', async () => {
     const { etcd, asked } = slowAtFirst('ask', WITHIN_MS / 2 - 1);
     const answers = await asked.ask(ENDPOINTS, WITHIN_MS);
     expect([...answers.values()].map(({ kind }) => kind)).toEqual(['status', 'silent', 'status']);
     expect(etcd.calls).toEqual(['ask']);
   });
 
-  it('the second time only was heard all the same', async () => {
+  it('only on the retry keeps its first answer', async () => {
     const etcd = new FakeEtcd(PODS);
     etcd.member('etcd-1').reach = 'hangs';
     etcd.hold = (_call, at) => {
@@ -59,7 +59,7 @@ describe('a member that is silent', () => {
     expect(etcd.calls).toEqual(['ask', 'ask']);
   });
 
-  it('proves itself the second time, too', async () => {
+  it('is asked again for a proof, too', async () => {
     const { etcd, asked } = slowAtFirst('prove', WITHIN_MS);
     const proof = await asked.prove(ENDPOINTS, WITHIN_MS);
     expect([...proof.values()].map(({ served }) => served)).toEqual([true, true, true]);
@@ -67,7 +67,7 @@ describe('a member that is silent', () => {
   });
 });
 
-it('where everybody answers, nobody is asked again, however busy this process was', async () => {
+it('asks no member again when all answer, however busy this process was', async () => {
   const etcd = new FakeEtcd(PODS);
   let activeMs = 0;
   const asked = withRetryWhenBusy(etcd, () => (activeMs += WITHIN_MS));

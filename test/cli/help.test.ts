@@ -6,23 +6,23 @@ import { COMMANDS, type Option } from '../../src/cli/options.ts';
 describe.each([...COMMANDS])('help of %s', (name, { options }) => {
   const text = formatHelp(name);
 
-  it('has each option in a line of its own', () => {
+  it('has each option on a line of its own', () => {
     for (const { flags } of options) expect(text).toContain(`\n  ${flags}`);
   });
 
-  it('names every value of a closed set', () => {
+  it('lists all choices of each option', () => {
     for (const { choices = [] } of options) {
       for (const value of choices) expect(text).toContain(value);
     }
   });
 
-  it('is told apart from the overview, which names it', () => {
+  it('begins with its own usage line, and is listed in the overview', () => {
     expect(text).toMatch(new RegExp(`^Usage: etcd-guard ${name}\\b`));
     expect(formatHelp(null)).toMatch(new RegExp(`^  etcd-guard ${name}\\b`, 'm'));
   });
 });
 
-it.each([null, ...COMMANDS.keys()])('of %s fits a hundred columns', (topic) => {
+it.each([null, ...COMMANDS.keys()])('the help of %s fits in 100 columns', (topic) => {
   expect(
     formatHelp(topic)
       .split('\n')
@@ -42,7 +42,7 @@ function row(option: Option): string {
   return `| ${cells.join(' | ')} |`.replace('|  |', '| |');
 }
 
-it('docs/command-line.md says the same of the options of serve', async () => {
+it('docs/command-line.md lists the same options of serve as the help', async () => {
   const rows = COMMANDS.get('serve')?.options.map(row) ?? [];
   const table = ['| flag | default | meaning |', '|---|---|---|', ...rows, ''].join('\n');
   if (process.env['UPDATE_DOCS']) {

@@ -5,13 +5,13 @@ import { checkNodejsVersion } from '../../src/cli/nodejs-version.ts';
 
 const NEEDED = packageJson.engines.node;
 
-describe('the Node that runs the program', () => {
-  it.each(['22.19.0', '22.23.3', '24.0.0', '24.21.0', '26.10.0'])('may be %s', (version) => {
+describe('the Node version', () => {
+  it.each(['22.19.0', '22.23.3', '24.0.0', '24.21.0', '26.10.0'])('is accepted when it is %s', (version) => {
     expect(checkNodejsVersion(version, NEEDED)).toBeNull();
   });
 
   it.each(['18.20.8', '20.20.2', '22.18.0', '23.11.1', '25.9.0', '27.0.0'])(
-    'may not be %s, which is said in a line',
+    'is rejected in one line when it is %s',
     (version) => {
       expect(checkNodejsVersion(version, NEEDED)).toBe(
         `needs Node 22.19+, 24 or 26, and this is ${version}; install one of them, or put it first in your PATH`,
@@ -19,7 +19,7 @@ describe('the Node that runs the program', () => {
     },
   );
 
-  it('is the oldest that all packages take, and no newer', () => {
+  it('that is required is the oldest that all packages support', () => {
     const minors = [...JSON.stringify(lock).matchAll(/"node":">= ?22\.(\d+)/g)];
     const newest = Math.max(...minors.map(([, minor]) => Number(minor)));
     expect(NEEDED).toBe(`^22.${newest} || ^24 || ^26`);

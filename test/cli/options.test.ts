@@ -36,7 +36,7 @@ function problemsOf(args: readonly string[]): readonly string[] {
   return config.command === 'invalid' ? config.problems : [];
 }
 
-describe('a command by itself', () => {
+describe('a command with its defaults', () => {
   it.each<[string, object]>([
     [LEAST.init, { command: 'init', cluster: CLUSTER, names: [], namespace: null, allNamespaces: false }],
     [
@@ -173,7 +173,7 @@ describe('an option', () => {
     ['1m30s', 90_000],
     ['1h', 3_600_000],
     ['596h', 2_145_600_000],
-  ])('may last %s', (value, ms) => {
+  ])('accepts the duration %s', (value, ms) => {
     expect(read(`serve --shutdown-delay=${value}`)).toMatchObject({ shutdownDelayMs: ms });
     expect(read(`wait etcd-0 --for=healthy --timeout=${value}`)).toMatchObject({ timeoutMs: ms });
   });
@@ -197,13 +197,13 @@ describe('help', () => {
     expect(read(line)).toStrictEqual({ command: 'help', topic });
   });
 
-  it('is no option behind --', () => {
+  it('is not triggered by --help after --', () => {
     expect(read('status -- --help')).toMatchObject({ command: 'status', name: '--help' });
   });
 });
 
-describe('what is wrong', () => {
-  it('is told all at once', () => {
+describe('an invalid command line', () => {
+  it('has all of its problems reported at once', () => {
     const wrong = 'handoff a_b c --to=pod/etcd-1 --frob --yes=1 --timeout=31s --guards=g --context=c -n N_';
     expect(read(wrong)).toStrictEqual({
       command: 'invalid',
@@ -341,11 +341,11 @@ describe('what is wrong', () => {
     ['completion', "no completion for ''; the shells are bash, zsh, fish"],
     ['check', "'' is not the name of a pod: it takes lower-case letters, digits, - and ."],
     ['status', "'' is not the name of an EtcdGuard: it takes lower-case letters, digits, - and ."],
-  ])('%s of a variable that is not set', (command, problem) => {
+  ])('is reported when %s gets an empty argument', (command, problem) => {
     expect(problemsOf([command, ''])).toStrictEqual([problem]);
   });
 
-  it('is never thrown', () => {
+  it('never makes the parser throw', () => {
     const odd = '- -- = -= --= __proto__ --__proto__= -nA -An -w= -o=json'.split(' ');
     const options = OPTIONS.flatMap(({ option: { name } }) => [`--${name}`, `--${name}=`]);
     const word = oneof(constantFrom(...odd), constantFrom(...options), string());
@@ -359,12 +359,12 @@ describe('what is wrong', () => {
   });
 });
 
-describe('as it is described', () => {
-  it('is every command', () => {
+describe('the table of commands and options', () => {
+  it('has every command', () => {
     expect([...COMMANDS.keys()]).toStrictEqual(Object.keys(LEAST));
   });
 
-  it.each(OPTIONS)('$line', ({ least, option: { name, names, takesValue, choices = [] } }) => {
+  it.each(OPTIONS)('matches how $line is parsed', ({ least, option: { name, names, takesValue, choices = [] } }) => {
     const wrong = `--${name} must be one of ${choices.join(', ')} (found 'frob')`;
     for (const flag of names) {
       const bare = problemsOf([...least, flag]);

@@ -42,8 +42,8 @@ function asked() {
   return { guards, name: null, namespace: 'here', via: 'direct' } as const;
 }
 
-describe('an API server that starts, and says when to come back', () => {
-  it.each(['table', 'json'] as const)('is told of at once by status --watch (%s)', async (output) => {
+describe('an API server that is starting and sends Retry-After', () => {
+  it.each(['table', 'json'] as const)('is reported at once by status --watch (%s)', async (output) => {
     server.handle = ({ path }, response) => {
       const items = path.endsWith('/etcdguards') ? [GUARD] : [];
       answer(response, 200, listOf(1, ...items));
@@ -60,7 +60,7 @@ describe('an API server that starts, and says when to come back', () => {
     expect(await watching).toBe(0);
   });
 
-  it.each(['deletable', 'healthy'] as const)('is told of at once by wait --for=%s', async (condition) => {
+  it.each(['deletable', 'healthy'] as const)('is reported at once by wait --for=%s', async (condition) => {
     server.handle = STARTING;
     const { streams, out, err } = said();
     const waiting = wait(

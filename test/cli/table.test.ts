@@ -18,13 +18,13 @@ describe('a table', () => {
     );
   });
 
-  it('first shortens its titles', () => {
+  it('shortens its titles first when it is too wide', () => {
     expect(formatTable(COLUMNS, [['default/etcd', '3/3', '1']], 40)).toBe(
       'GUARD         HEALTHY  DISRUPTIONS\ndefault/etcd  3/3      1\n',
     );
   });
 
-  it('then wraps names, behind their hyphens and slashes', () => {
+  it('wraps names after hyphens and slashes when that is not enough', () => {
     const rows = [['observability/etcd-of-the-metrics', '3/3', '1']];
     expect(formatTable(COLUMNS, rows, 44)).toBe(
       ['GUARD                   HEALTHY  DISRUPTIONS', 'observability/etcd-of-  3/3      1', 'the-metrics', ''].join(
@@ -33,7 +33,7 @@ describe('a table', () => {
     );
   });
 
-  it('and at last has a line for each cell', () => {
+  it('prints each cell on its own line as a last resort', () => {
     const rows = [
       ['default/etcd', '3/3', '1'],
       ['default/other', '1/3', '0'],
@@ -52,7 +52,7 @@ describe('a table', () => {
     );
   });
 
-  it.each([20, 40, 80, 120])('of the longest names fits %i columns and loses no letter', (width) => {
+  it.each([20, 40, 80, 120])('with the longest names fits in %i columns without losing a character', (width) => {
     const name = Array.from({ length: 253 }, (_, at) => (at % 13 === 12 ? '-' : 'abcdefghi'[at % 9])).join('');
     const wide: readonly Column[] = [
       { title: 'POD', wraps: true },
@@ -67,7 +67,7 @@ describe('a table', () => {
 });
 
 describe('a text', () => {
-  it('breaks at blanks, else behind a hyphen, else anywhere', () => {
+  it('wraps at spaces, otherwise after a hyphen, otherwise anywhere', () => {
     expect(wrap('no member answers from here', 12)).toEqual(['no member', 'answers from', 'here']);
     expect(wrap('etcd-production-0', 16)).toEqual(['etcd-production-', '0']);
     expect(wrap('abcdefgh', 3)).toEqual(['abc', 'def', 'gh']);
@@ -75,13 +75,13 @@ describe('a text', () => {
   });
 });
 
-describe('text in lines', () => {
-  it('is broken at blanks, and behind - where a word is too long', () => {
+describe('wrapping text', () => {
+  it('breaks at spaces, and after a hyphen when a word is too long', () => {
     expect(wrap('delete a follower', 8)).toEqual(['delete a', 'follower']);
     expect(wrap('etcd-cluster-0', 8)).toEqual(['etcd-', 'cluster-', '0']);
   });
 
-  it.each([1, 0, -4])('ends at a width of %d', (width) => {
+  it.each([1, 0, -4])('terminates with a width of %d', (width) => {
     expect(wrap('a bc', width)).toEqual(['a', 'b', 'c']);
   });
 });

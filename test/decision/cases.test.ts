@@ -82,10 +82,10 @@ describe.each(FILES)('%s', (file) => {
 
 describe('the cases together', () => {
   const outcomes = FILES.flatMap((file) => casesIn(file).map((one) => one.expected));
-  test.each(REASONS)('have one that ends with %s', (reason) => {
+  test.each(REASONS)('include one that ends with %s', (reason) => {
     expect(outcomes.filter((text) => text.split(/\s/, 2)[1] === reason)).not.toEqual([]);
   });
-  test.each(RULES.map(({ id }) => id))('have one that rule %s decides', (id) => {
+  test.each(RULES.map(({ id }) => id))('include one that rule %s decides', (id) => {
     expect([...decidedBy]).toContain(id);
   });
   test('name no reason that the table does not have', () => {
@@ -108,7 +108,7 @@ describe('the cases together', () => {
     expect(new Set(named)).toEqual(new Set(clauses));
   });
 
-  test('are where docs/decision.md says for each rule', () => {
+  test('are in the files that docs/decision.md lists for each rule', () => {
     const rows = RULES.map(({ id, row, description }) => {
       const files = comments.filter((one) => new RegExp(`Row ${row}\\b`).test(one.comments));
       expect(files, `files with a comment that names row ${row}`).not.toEqual([]);

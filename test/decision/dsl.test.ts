@@ -8,7 +8,7 @@ test.each([
   ['delete target=a target=b', "'target' is given twice"],
   ['delete voters=(a,b target=a', 'is not closed'],
   ['delete silent=(a:"no route) target=a', 'is not closed'],
-])('%s', (text, complaint) => {
+])('rejects the description %s when parsing it', (text, complaint) => {
   expect(() => parse(text)).toThrow(complaint);
 });
 
@@ -17,6 +17,6 @@ test.each([
   ['delete voters=(a) quorum=Maybe target=a', 'quorum=Maybe is none of Enforce, Warn'],
   ['delete voters=(a) own=5 target=a', "not an age in seconds: '5'"],
   ['delete voters=(a) own=5s ownReason=Mercy target=a', 'no such reason: Mercy'],
-])('%s, once a cluster is made of it', (text, complaint) => {
+])('rejects the description %s when building its cluster', (text, complaint) => {
   expect(() => clusterOf(parse(text))).toThrow(complaint);
 });

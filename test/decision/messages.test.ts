@@ -104,8 +104,8 @@ function without(...silent: readonly [string, Answer][]): Partial<Situation> {
   return { answers: new Map([...(situation('etcd-0').answers ?? []), ...silent]) };
 }
 
-describe('the sentences for the main cases', () => {
-  test('the leader', () => {
+describe('the message of a verdict', () => {
+  test('for the leader advises an eviction or a follower', () => {
     expect(verdictOf(situation('etcd-2')).message).toBe(
       [
         'etcd-2 leads etcd cluster default/etcd.',
@@ -117,7 +117,7 @@ describe('the sentences for the main cases', () => {
     );
   });
 
-  test('a follower', () => {
+  test('for a follower warns not to delete another member', () => {
     expect(verdictOf(situation('etcd-0'))).toEqual({
       kind: 'allow',
       reason: 'Spared',
@@ -131,7 +131,7 @@ describe('the sentences for the main cases', () => {
     });
   });
 
-  test('the last spare member', () => {
+  test('for a needed member names the member that does not answer', () => {
     const silent = without(['etcd-1', { kind: 'silent', cause: { kind: 'ConnectionRefused' } }]);
     expect(verdictOf(situation('etcd-0', silent)).message).toBe(
       [
@@ -145,7 +145,7 @@ describe('the sentences for the main cases', () => {
     );
   });
 
-  test('the last spare member while the pod of another is gone', () => {
+  test('for a needed member names the member whose pod is gone', () => {
     const { pods } = situation('etcd-0');
     const gone = { pods: pods.filter(({ name }) => name !== 'etcd-1') };
     const silent = new Map(situation('etcd-0').answers ?? []);
@@ -161,7 +161,7 @@ describe('the sentences for the main cases', () => {
     );
   });
 
-  test('the last spare member while nobody guards the pod of the leader', () => {
+  test('for a needed member says that the leader’s pod is not selected', () => {
     const { pods } = situation('etcd-0');
     const unlabelled = { pods: pods.filter(({ name }) => name !== 'etcd-2') };
     const answers = new Map(situation('etcd-0').answers ?? []);
@@ -176,7 +176,7 @@ describe('the sentences for the main cases', () => {
     );
   });
 
-  test('nobody listens where the members should be', () => {
+  test('for an unreachable etcd names the settings to check, and break-glass', () => {
     const silent: Answer = { kind: 'silent', cause: { kind: 'ConnectionRefused' } };
     const answers = new Map(IDS.map((_, i) => [`etcd-${i}`, silent]));
     expect(verdictOf(situation('etcd-0', { answers })).message).toBe(
@@ -190,7 +190,7 @@ describe('the sentences for the main cases', () => {
     );
   });
 
-  test('a silent leader, which no etcdctl can be sent to', () => {
+  test('for a silent leader advises a retry, and prints no etcdctl command', () => {
     const silent = without(['etcd-2', { kind: 'silent', cause: { kind: 'Timeout', ms: 3000 } }]);
     expect(verdictOf(situation('etcd-2', silent)).message).toBe(
       [
@@ -211,7 +211,7 @@ describe('break-glass that is not in force', () => {
     return verdictOf(situation('etcd-2', changes)).message;
   }
 
-  test('is told of after the refusal, with the command that puts it in force', () => {
+  test('is mentioned in the refusal, with the command that puts it in force', () => {
     expect(refusal({ reason: 'disk is gone', until: '2026-01-15T11:48:00Z' })).toBe(
       [
         'etcd-2 leads etcd cluster default/etcd.',
@@ -234,22 +234,22 @@ describe('break-glass that is not in force', () => {
     ['2026-01-15T10:00:00Z', '2 h ago'],
     ['2026-01-13T12:00:01Z', '47 h ago'],
     ['2026-01-13T12:00:00Z', '2 days ago'],
-  ])('that ended at %s ended %s', (until, ago) => {
+  ])('that ended at %s is said to have ended %s', (until, ago) => {
     expect(refusal({ reason: 'disk is gone', until })).toContain(`ended at ${until} (${ago}).`);
   });
 
-  test('does not repeat all of an annotation', () => {
+  test('has a long annotation truncated in the message', () => {
     const message = refusal({ reason: 'disk is gone', until: 'soon '.repeat(50_000) });
     expect(message).toContain(` is "${'soon '.repeat(12)}soo…", not an RFC 3339 time`);
     expect(message.length).toBeLessThan(800);
   });
 });
 
-describe('texts from outside', () => {
+describe('text from outside', () => {
   const NASTY = 'one\ntwo\r\n\u001B[31mred\u0007\u2028three\u202Efour\u0085 five';
   const BROKEN = /one\n|two\s*\n|(?!\n)[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u;
 
-  test('do not break the line, nor reach a terminal as control codes', () => {
+  test('neither breaks the line nor reaches a terminal as control codes', () => {
     const silent = without(['etcd-1', { kind: 'silent', cause: { kind: 'Other', text: NASTY } }]);
     const { message } = verdictOf(situation('etcd-0', silent));
     expect(message).toContain('(10.244.0.5:2379: one two [31mred three four five)');
@@ -257,15 +257,15 @@ describe('texts from outside', () => {
   });
 
   test.each([
-    ['why a proof fails', { proof: new Map([['etcd-1', unserved()]]) }],
-    ['why a hand-off failed', { handOff: { kind: 'failed' as const, cause: NASTY } }],
-    ['why no reservation can be made', { obstacle: { kind: 'LedgerUnavailable' as const, cause: NASTY } }],
+    ['the cause of a failed proof', { proof: new Map([['etcd-1', unserved()]]) }],
+    ['the cause of a failed hand-off', { handOff: { kind: 'failed' as const, cause: NASTY } }],
+    ['the cause of a failed reservation', { obstacle: { kind: 'LedgerUnavailable' as const, cause: NASTY } }],
     [
       'the reason of a break-glass',
       { target: { ...situation('etcd-2').target, breakGlass: { reason: NASTY, until: null } } },
     ],
     ['a uid', { request: { ...situation('etcd-2').request, preconditionUid: NASTY } }],
-  ])('%s', (_, changes) => {
+  ])('is sanitised in %s', (_, changes) => {
     for (const target of ['etcd-0', 'etcd-2']) {
       const facts = { ...situation(target, changes) };
       const { message, warnings } = verdictOf({

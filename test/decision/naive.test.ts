@@ -42,7 +42,7 @@ function stages({ situation, answers, proof }: Scene): readonly Situation[] {
   return [situation, { ...situation, answers }, { ...situation, answers, proof }];
 }
 
-test('two implementations of the table agree', () => {
+test('the decision agrees with its naive second implementation', () => {
   const seen = new Map<string, number>();
   fc.assert(
     fc.property(scenes, (scene) => {
@@ -63,7 +63,7 @@ test('two implementations of the table agree', () => {
   }
 }, 600_000);
 
-test('they agree on an only voter that hangs', () => {
+test('both implementations agree on a sole voter that hangs', () => {
   let allowed = 0;
   fc.assert(
     fc.property(smallScenes, ({ situation, answers }) => {
@@ -82,7 +82,7 @@ test('they agree on an only voter that hangs', () => {
   expect(allowed).toBeGreaterThan(10);
 }, 600_000);
 
-test('they agree on a lost node', () => {
+test('both implementations agree on a lost node', () => {
   const seen = new Set<string>();
   fc.assert(
     fc.property(lostNodeScenes, (scene) => {

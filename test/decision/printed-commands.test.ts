@@ -156,7 +156,7 @@ describe('etcdctl', () => {
       ['--endpoints=https://127.0.0.1:2379', '--insecure-transport=false', '--insecure-skip-tls-verify'],
     ],
     [
-      'options that its variables have already',
+      'options that its variables already set',
       { env: { ...TLS, ETCDCTL_CACERT: '/ca', ETCDCTL_ENDPOINTS: 'a:2379' } },
       SERVER,
     ],
@@ -171,7 +171,7 @@ describe('etcdctl', () => {
       [],
     ],
     [
-      'a path that a shell would run',
+      'a path with shell metacharacters',
       { env: { ...TLS, ETCD_TRUSTED_CA_FILE: "/it's `id`; $HOME" } },
       [ENDPOINT, "--cacert=/it's `id`; $HOME", ...SERVER],
     ],
@@ -179,7 +179,7 @@ describe('etcdctl', () => {
     expect(await pasteEtcdctl(setup)).toEqual(options);
   });
 
-  it('logs in with the Secret of the guard, unless the container names a user', async () => {
+  it('logs in with the Secret of the EtcdGuard, unless the container names a user', async () => {
     const password = { name: 'login', key: 'root.txt' };
     const guard = { login: { user: "o'brien", password } };
     expect(await pasteEtcdctl({ guard })).toEqual([String.raw`--user=o'brien:login jsonpath={.data.root\.txt}`]);
@@ -192,7 +192,7 @@ describe('etcdctl', () => {
   });
 });
 
-describe('the replacement of a member', () => {
+describe('the printed command that replaces a member', () => {
   const REMOVE = '-n|default|exec|a|-c|server|--|etcdctl|member|remove|c0';
   const CLAIM = '-n|default|delete|pvc|data-c|--wait=false';
   const ADD = '-n|default|exec|a|-c|server|--|etcdctl|member|add|c|--peer-urls=http://c:2380';
@@ -205,33 +205,33 @@ describe('the replacement of a member', () => {
   it.each<[string, Setup, readonly string[]]>([
     ['changes the template after the last etcdctl', { env: NEW }, [REMOVE, CLAIM, ADD, STATE, POD]],
     [
-      'leaves a template alone that has the state',
+      'leaves the template alone when it already has the state existing',
       { container: { command: ['etcd', '--initial-cluster-state=existing'] } },
       [REMOVE, CLAIM, ADD, POD],
     ],
     [
-      'has the new pod made from the new template',
+      'sets the partition to 0, so that the new pod gets the new template',
       { statefulSet: withStrategy({ type: 'RollingUpdate' }) },
       [REMOVE, CLAIM, ADD, PARTITION, STATE, POD],
     ],
     [
-      'which it is under OnDelete',
+      'sets no partition under OnDelete',
       { statefulSet: withStrategy({ type: 'OnDelete' }) },
       [REMOVE, CLAIM, ADD, STATE, POD],
     ],
     [
-      'takes the claim of the WAL, too',
+      'deletes the PVC of the WAL, too',
       { env: { ETCD_WAL_DIR: '/wal/etcd' } },
       [REMOVE, CLAIM.replace('data-c', 'data-c|wal-c'), ADD, STATE, POD],
     ],
     ["leaves member add to Bitnami's script", { container: BITNAMI }, [REMOVE, CLAIM, POD]],
     [
-      'also under another name',
+      'recognises Bitnami’s script in a renamed image',
       { container: { image: 'mine', command: [] }, env: { ETCD_ON_K8S: 'yes' } },
       [REMOVE, CLAIM, POD],
     ],
     [
-      'sets the state where an older chart of Bitnami has one',
+      'sets the state when an older Bitnami chart has one',
       { container: BITNAMI, env: NEW },
       [REMOVE, CLAIM, STATE, POD],
     ],
@@ -259,16 +259,16 @@ describe('the replacement of a member', () => {
       },
     ],
     ['an operator owns the pod', { ownerKind: 'EtcdMember' }],
-    ['the data is on no claim', { env: { ETCD_DATA_DIR: '/tmp/etcd' } }],
-    ['all members share the claim', { claim: 'shared' }],
-    ['no volumeClaimTemplate would recreate the claim', { claim: 'POD-data' }],
+    ['the data is not on a PVC', { env: { ETCD_DATA_DIR: '/tmp/etcd' } }],
+    ['all members share the PVC', { claim: 'shared' }],
+    ['no volumeClaimTemplate would recreate the PVC', { claim: 'POD-data' }],
     ['another member is down', { state: 'voters=(a*,b,c,d,e) silent=(e)' }],
-    ["another member's claim is being deleted", { state: 'voters=(a*,b,c,d,e) losing=(e)' }],
-  ])('is left to the page if %s', (_, setup) => {
+    ["another member's PVC is being deleted", { state: 'voters=(a*,b,c,d,e) losing=(e)' }],
+  ])('is replaced by a link to the docs when %s', (_, setup) => {
     expect(adviseReplacing(setup)).toEqual(LINK);
   });
 
-  it('deletes a claim for the WAL that is mounted inside the data directory', () => {
+  it('deletes a PVC for the WAL that is mounted inside the data directory', () => {
     const volumeMounts = [
       { name: 'data', mountPath: '/data' },
       { name: 'wal', mountPath: '/data/etcd/member/wal' },

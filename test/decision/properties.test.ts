@@ -56,7 +56,7 @@ describe('every decision', () => {
     });
   });
 
-  test('is the same for the same situation, and leaves it as it was', () => {
+  test('is deterministic, and does not change its input', () => {
     always((scene) => {
       const before = structuredClone(scene.situation);
       expect(decide(scene.situation)).toEqual(decide(scene.situation));
@@ -89,8 +89,8 @@ describe('every decision', () => {
   });
 });
 
-describe('who is on a cordoned node', () => {
-  test('counts only where a successor is chosen, which is known before; else it changes advice at most', () => {
+describe('a cordoned node', () => {
+  test('affects a decision only when a successor is chosen', () => {
     const counted = { handOff: 0, other: 0 };
     always(({ situation, answers, proof }) => {
       const asked = { ...situation, answers };
@@ -108,8 +108,8 @@ describe('who is on a cordoned node', () => {
   });
 });
 
-describe('names', () => {
-  test('of pods and ids of members change nothing else', () => {
+describe('renaming pods and member ids', () => {
+  test('changes nothing else in a verdict', () => {
     always((scene) => {
       const original = verdictOf(scene);
       const renamed = verdictOf(renamedScene(scene));
@@ -216,7 +216,7 @@ function mayBeTargetsMember(pod: string, { situation, answers }: Scene): boolean
   return view?.candidateMemberIds(pod).some((id) => id !== null && ids.has(id)) ?? false;
 }
 
-describe('monotony', () => {
+describe('monotonicity', () => {
   /**
    * A voter other than the target, known by its own pod alone, that did not answer, now answers, is
    * sound in every respect, and can prove it. Identities stay what they were, since its pod matches
@@ -312,8 +312,8 @@ function needsProof(verdict: Verdict): verdict is Allow {
   return verdict.kind === 'allow' && ['Spared', 'NothingToLose'].includes(verdict.reason);
 }
 
-describe('safety, counted from what was seen alone', () => {
-  test('whoever may go by rows 19 and 21 leaves a quorum that has proven itself', () => {
+describe('safety, checked against the raw answers', () => {
+  test('a deletion allowed by row 19 or 21 leaves a quorum that has proven itself', () => {
     always((scene) => {
       const { verdict, at } = concluded(scene);
       if (!needsProof(verdict)) return;
@@ -332,7 +332,7 @@ describe('safety, counted from what was seen alone', () => {
     });
   });
 
-  test('nobody whom a quorum names goes by rows 12 to 21, but in a dry run, or alone where that is only warned of', () => {
+  test('rows 12 to 21 never allow deleting the leader, except in a dry run or as a sole voter under Warn', () => {
     always((scene) => {
       const { verdict, at } = concluded(scene);
       const rows = ['NotAMember', 'Learner', 'NothingToLose', 'QuorumAtRisk', 'Spared'];

@@ -43,15 +43,15 @@ function breakOf(
   return null;
 }
 
-test('what is permitted takes neither the leader nor the quorum', () => {
+test('allowed deletions never take the leader or the quorum', () => {
   expect(breakOf(WHOLE, RUNS)).toBeNull();
 }, 600_000);
 
-test('nor does what is permitted without asking a silent member again', () => {
+test('deletions stay safe when members hang and are not asked again', () => {
   expect(breakOf(WHOLE, RUNS, { ...USUAL, hangingMembers: true })).toBeNull();
 }, 600_000);
 
-test('nor does anything go unjudged by guards that have never seen a quorum, once one of them has', () => {
+test('deletions stay safe under AllowUntilSeen once any replica has seen a quorum', () => {
   const surroundings = { ...USUAL, neverSawQuorum: true } as const;
   expect(breakOf(WHOLE, RUNS, surroundings)).toBeNull();
   const reasons = seeds(100).flatMap((seed) => [...simulate(seed, WHOLE, surroundings).reasons]);
@@ -62,7 +62,7 @@ test('nor does anything go unjudged by guards that have never seen a quorum, onc
 }, 600_000);
 
 test.each(['Allow', 'Deny'] as const)(
-  'nor after a shutdown that is taken back, with shutdown: %s',
+  'deletions stay safe after a shutdown is undone, with shutdown: %s',
   (shutdown) => {
     const surroundings = { ...USUAL, shutdown };
     expect(breakOf(WHOLE, RUNS / 3, surroundings)).toBeNull();
@@ -73,10 +73,10 @@ test.each(['Allow', 'Deny'] as const)(
 );
 
 test.each([
-  ['an only voter that keeps its data', {}, true],
+  ['a sole voter that keeps its data', {}, true],
   ['no member on an emptyDir', { onEmptyDirs: true }, false],
 ] as const)(
-  'with quorum: Warn %s goes unjudged',
+  'with quorum: Warn, %s is deleted unverified',
   (_, data, isExpected) => {
     const surroundings = { ...USUAL, ...data, acceptsDowntime: true } as const;
     const outcomes = seeds(RUNS / 5).map((seed) => simulate(seed, WHOLE, surroundings));
@@ -86,7 +86,7 @@ test.each([
 );
 
 test.each(['Allow', 'Deny'] as const)(
-  'nor beside an operator that deletes whatever it likes, with shutdown: %s',
+  'deletions stay safe beside an operator that deletes whatever it likes, with shutdown: %s',
   (shutdown) => {
     const surroundings = { ...USUAL, shutdown, operator: true } as const;
     expect(breakOf(WHOLE, RUNS / 3, surroundings)).toBeNull();
@@ -97,7 +97,7 @@ test.each(['Allow', 'Deny'] as const)(
 );
 
 test.each([
-  ['on claims', {}, true],
+  ['on PVCs', {}, true],
   ['on emptyDirs', { onEmptyDirs: true }, false],
 ] as const)(
   'pods leave a lost node only while etcd is not known to run, with data %s',
@@ -115,10 +115,10 @@ test('leadership is not handed to a member whose disk stalls, unless the proof i
   expect(() => simulate(SEEDS.stalled, { ...WHOLE, proof: false }, surroundings)).toThrow(/whose disk stalls/);
 }, 600_000);
 
-describe('data that goes with its pod', () => {
+describe('data that is lost with its pod', () => {
   const surroundings = { ...USUAL, onEmptyDirs: true } as const;
 
-  test('is let go only while a quorum of the others has it', () => {
+  test('may be deleted only while a quorum of the other members has it', () => {
     expect(breakOf(WHOLE, RUNS, surroundings)).toBeNull();
   }, 600_000);
 
@@ -132,7 +132,7 @@ describe('data that goes with its pod', () => {
     600_000,
   );
 
-  test('is lost by a guard that takes it for data that stays', () => {
+  test('is lost when the decision mistakes it for persistent data', () => {
     const blind = { ...WHOLE, data: false };
     const seed = breakOf(blind, SEARCH, surroundings)?.seed ?? SEEDS.data;
     expect(() => simulate(seed, WHOLE, surroundings)).not.toThrow();
@@ -141,12 +141,12 @@ describe('data that goes with its pod', () => {
 });
 
 /** An entry stands for 120 s, and its own pod may be let go under it for the first 60 of them. */
-describe('clocks that are apart take as much off the time that a deletion may take', () => {
-  test('30 s: what is carried out within 30 s is safe', () => {
+describe('clock skew shortens the time that a deletion may take', () => {
+  test('with a skew of 30 s, a deletion within 30 s is safe', () => {
     expect(breakOf(WHOLE, RUNS, { clocksApartMs: 30_000, requestMs: 30_000 })).toBeNull();
   }, 600_000);
 
-  test('60 s: what is carried out within 60 s is not', () => {
+  test('with a skew of 60 s, a deletion within 60 s is not safe', () => {
     const apart = { clocksApartMs: 60_000, requestMs: 60_000 };
     const seed = breakOf(WHOLE, SEARCH, apart)?.seed ?? SEEDS.clocks;
     expect(() => simulate(seed)).not.toThrow();
@@ -154,7 +154,7 @@ describe('clocks that are apart take as much off the time that a deletion may ta
   }, 600_000);
 });
 
-test('the simulation has permits, refusals and hand-offs to judge', () => {
+test('the simulation produces enough allowed deletions, refusals and hand-offs', () => {
   const totals = { permits: 0, refusals: 0, handOffs: 0, resumed: 0 };
   for (const seed of seeds(400)) {
     const outcome = simulate(seed);
@@ -169,9 +169,9 @@ test('the simulation has permits, refusals and hand-offs to judge', () => {
   expect(totals.resumed).toBeGreaterThan(0);
 }, 60_000);
 
-describe('each part of the design is needed: without it, a run breaks that else does not', () => {
+describe('each part of the design is needed', () => {
   test.each(['proof', 'ledger', 'keep', 'restore'] as const)(
-    '%s',
+    'a run that is otherwise safe breaks without %s',
     (part) => {
       const without = { ...WHOLE, [part]: false };
       // Few hand-offs fail by themselves once their proof holds.

@@ -10,7 +10,7 @@ function rowsOf(markdown: string): readonly (readonly [number, string])[] {
   return [...markdown.matchAll(/^\| *(\d+) *\| *`?(\w+)`? *\|/gm)].map(([, row, reason = '']) => [Number(row), reason]);
 }
 
-test('docs/decision.md has the rows of the rules, in the order in which they are asked', () => {
+test('docs/decision.md lists the rules in the order in which they are evaluated', () => {
   const rows = new Map(RULES.map(({ row, reason }) => [`${row} ${reason}`, [row, reason]]));
   expect(rowsOf(DOCS)).toEqual([...rows.values()]);
 });
@@ -33,7 +33,7 @@ test('every reason has a row', () => {
   expect(REASONS.filter((reason) => !covered.has(reason))).toEqual([]);
 });
 
-test('rule ids are unique, and every rule says why', () => {
+test('rule ids are unique, and every rule has a description', () => {
   expect(new Set(RULES.map(({ id }) => id)).size).toBe(RULES.length);
   expect(RULES.filter(({ description }) => description.trim() === '')).toEqual([]);
 });

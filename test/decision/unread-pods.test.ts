@@ -66,7 +66,7 @@ function withSharedAlarms(scene: Scene): Scene {
   return { ...scene, answers };
 }
 
-test('whatever pods are not known, an answer that holds is the one that all pods give', () => {
+test('a conclusive verdict from some of the pods equals the verdict from all of them', () => {
   const held = { allow: 0, deny: 0, again: 0 };
   fc.assert(
     fc.property(scenes, fc.nat({ max: 127 }), (random, mask) => {

@@ -29,7 +29,7 @@ test('a member that no pod is known to run is Unknown', () => {
   );
 });
 
-test('the view of a round is made once, and anew whenever it would look different', () => {
+test('caches the view of a round, and rebuilds it when its inputs change', () => {
   const cluster = clusterOf(parse('delete voters=(a*,b,c) target=b'));
   const situation = { ...cluster.situation, answers: cluster.answers(cluster.leader) };
   const view = getClusterView(situation);

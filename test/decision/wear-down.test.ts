@@ -16,9 +16,12 @@ function wornDown(voters: number, expected: string): number {
   return 0;
 }
 
-test.each([3, 4, 5, 6, 7, 9])('of %i voters a quorum stays, however many are removed', (voters) => {
-  // The one that was refused is healthy, too, where a quorum and one more are left.
-  expect(wornDown(voters, `expected=${voters}`)).toBe(getQuorumSize(voters));
-  // Without the expected number etcd ends with two.
-  expect(wornDown(voters, '')).toBe(2);
-});
+test.each([3, 4, 5, 6, 7, 9])(
+  'keeps a quorum of the %i expected voters, however many members are removed',
+  (voters) => {
+    // The one that was refused is healthy, too, where a quorum and one more are left.
+    expect(wornDown(voters, `expected=${voters}`)).toBe(getQuorumSize(voters));
+    // Without the expected number etcd ends with two.
+    expect(wornDown(voters, '')).toBe(2);
+  },
+);

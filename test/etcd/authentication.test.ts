@@ -63,7 +63,7 @@ function ask(
 }
 
 describe('Authentication', () => {
-  it('does not authenticate where etcd tells anybody', async () => {
+  it('does not authenticate when etcd does not require it', async () => {
     const member = new FakeMember();
     const outcome = await ask(new Authentication(CREDENTIALS, systemClock), member);
     expect(outcome).toMatchObject({ ok: true });
@@ -71,7 +71,7 @@ describe('Authentication', () => {
   });
 
   it.each(['user name is empty', 'user name not found', 'permission denied'])(
-    'authenticates once after "%s", and tells who watches that the member has answered',
+    'authenticates once after "%s", and reports that the member has answered',
     async (message) => {
       const authentication = new Authentication(CREDENTIALS, systemClock);
       const member = new FakeMember(message);
@@ -113,7 +113,7 @@ describe('Authentication', () => {
     },
   );
 
-  it('gives up on a member that takes no token', async () => {
+  it('gives up on a member that rejects every token', async () => {
     const refusals = Array.from({ length: 9 }, () => 'invalid auth token');
     const member = new FakeMember(...refusals);
     expect(describeOutcome(await ask(new Authentication(CREDENTIALS, systemClock), member))).toBe(
@@ -122,7 +122,7 @@ describe('Authentication', () => {
     expect(member.log.filter((entry) => entry === 'authenticate')).toHaveLength(2);
   });
 
-  it('says which right is missing', async () => {
+  it('says which permission is missing', async () => {
     const member = new FakeMember('permission denied', 'permission denied');
     expect(describeOutcome(await ask(new Authentication(CREDENTIALS, systemClock), member))).toBe(
       "error: user 'guard' lacks the root role, which this etcd wants for Status (permission denied)",
@@ -140,13 +140,16 @@ describe('Authentication', () => {
     expect(describeOutcome(await ask(new Authentication(null, systemClock), member))).toBe(`error: ${said}`);
   });
 
-  it.each(['user name not found', 'permission denied'])('names no hidden user after "%s"', async (message) => {
-    const hidden = new Authentication({ ...CREDENTIALS, shownAs: 'hidden' }, systemClock);
-    const outcome = await ask(hidden, new FakeMember('user name is empty', message));
-    expect(describeOutcome(outcome)).toContain("user 'hidden'");
-  });
+  it.each(['user name not found', 'permission denied'])(
+    'does not reveal a hidden user name after "%s"',
+    async (message) => {
+      const hidden = new Authentication({ ...CREDENTIALS, shownAs: 'hidden' }, systemClock);
+      const outcome = await ask(hidden, new FakeMember('user name is empty', message));
+      expect(describeOutcome(outcome)).toContain("user 'hidden'");
+    },
+  );
 
-  it('says that the user is gone', async () => {
+  it('says when etcd does not know the user', async () => {
     const member = new FakeMember('user name is empty', 'user name not found');
     expect(describeOutcome(await ask(new Authentication(CREDENTIALS, systemClock), member))).toBe(
       "error: this etcd has no user 'guard' (user name not found)",
@@ -154,7 +157,7 @@ describe('Authentication', () => {
   });
 
   describe('at a learner', () => {
-    it('uses the token of a voter that is asked beside it', async () => {
+    it('uses the token of a voter that is asked at the same time', async () => {
       const authentication = new Authentication(CREDENTIALS, systemClock);
       const voter = new FakeMember('user name is empty');
       const silent = new FakeMember('user name is empty');
@@ -165,14 +168,14 @@ describe('Authentication', () => {
       expect(voter.log.filter((entry) => entry === 'authenticate')).toHaveLength(1);
     });
 
-    it('is refused where no voter is asked', async () => {
+    it('fails when no voter is asked', async () => {
       expect(describeOutcome(await ask(new Authentication(CREDENTIALS, systemClock), learner()))).toBe(
         "error: authentication as 'guard' failed: rpc not supported for learner",
       );
     });
   });
 
-  it('counts as refused, whatever authenticating ran into', async () => {
+  it('reports an error, not silence, when authenticating times out', async () => {
     const member = new FakeMember('user name is empty');
     member.authenticate = () => Promise.resolve(TIMED_OUT);
     expect(describeOutcome(await ask(new Authentication(CREDENTIALS, systemClock), member))).toBe(

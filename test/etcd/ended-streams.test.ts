@@ -26,7 +26,7 @@ afterAll(async () => {
   await once(server, 'close');
 });
 
-test('a request that has ended holds nobody who listened', async () => {
+test('removes the listeners of a request that has ended', async () => {
   const heard: string[] = [];
   const stream = session.request({ ':path': '/' });
   for (const event of ['response', 'data', 'end', 'close']) {
@@ -37,7 +37,7 @@ test('a request that has ended holds nobody who listened', async () => {
   expect(stream.eventNames()).toEqual(['error']);
 });
 
-test('a request that failed told of it first, and fails nobody afterwards', async () => {
+test('reports the error of a failed request first, and ignores later errors', async () => {
   const heard: string[] = [];
   const stream = session.request({ ':path': '/reset' });
   stream.on('error', () => void heard.push('error'));

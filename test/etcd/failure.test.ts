@@ -10,8 +10,8 @@ function withMessage(failure: Failure) {
   return { ...failure, message: describeCause(failure.cause) };
 }
 
-describe('failureOf', () => {
-  it('leaves nothing in a stranger’s words that a terminal would act on', () => {
+describe('classifyError', () => {
+  it('strips control characters from an error’s text, and truncates it', () => {
     const said = '2 UNKNOWN: etcdserver: \u001b[2Jgone\r\n\u202etxt\ud800';
     expect(describeCause(classifyError(new Error(said)).cause)).toBe('[2Jgone txt\ufffd');
     const long = new Error(`2 UNKNOWN: ${'x'.repeat(1e6)}`);
@@ -129,7 +129,7 @@ describe('failureOf', () => {
     expect(findRejectedSetting(classifyError(new Error(thrown)).cause)).toBe(rejected);
   });
 
-  it('takes whatever is thrown', () => {
+  it('accepts a thrown value that is not an Error', () => {
     expect(classifyError('x')).toEqual({
       kind: 'error',
       cause: { kind: 'Other', text: 'x' },
@@ -143,7 +143,7 @@ describe('failureOf', () => {
   });
 });
 
-describe('failureOfLookUp', () => {
+describe('classifyLookupError', () => {
   it.each([
     ['unreachable', 'ENOTFOUND', 'name does not resolve'],
     ['unreachable', 'EAI_AGAIN', 'name does not resolve (no name server answers)'],

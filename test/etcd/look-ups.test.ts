@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import { endpointsOf, Observations } from './asking.ts';
 
-it('looks the name of several members up once at a time, since one that hangs holds a thread', async () => {
+it('runs one DNS lookup at a time for a name that members share, since a hanging one holds a thread', async () => {
   const lookedUp: string[] = [];
   const hangs = (host: string): Promise<never> => {
     lookedUp.push(host);

@@ -32,8 +32,8 @@ function member(changes: Partial<IMember> = {}): IMember {
   };
 }
 
-describe('statusIn', () => {
-  it('keeps 64 bits', () => {
+describe('parseStatus', () => {
+  it('keeps the precision of 64-bit numbers', () => {
     expect(parseStatus(STATUS)).toEqual({
       kind: 'status',
       id: '995ca',
@@ -48,12 +48,12 @@ describe('statusIn', () => {
     });
   });
 
-  it('has no leader where etcd names 0', () => {
+  it('returns no leader when etcd reports 0', () => {
     const status = { ...STATUS, leader: '0', errors: ['etcdserver: no leader'] };
     expect(parseStatus(status)?.leader).toBeNull();
   });
 
-  it('reads alarms in the spellings that etcd had', () => {
+  it('reads alarms in each spelling that etcd has used', () => {
     const errors = [
       'memberID:17 alarm:NOSPACE ',
       'memberID:255  alarm:CORRUPT',
@@ -80,7 +80,7 @@ describe('statusIn', () => {
     ['3.4.0', 0n],
     ['3.10.0', 0n],
     ['4.0.0', 0n],
-  ])('an applied index of 0 from %s is %s', (version, appliedIndex) => {
+  ])('reads an applied index of 0 from etcd %s as %s', (version, appliedIndex) => {
     const status = { ...STATUS, version, raftAppliedIndex: '0' };
     expect(parseStatus(status)?.appliedIndex).toBe(appliedIndex);
   });
@@ -88,13 +88,13 @@ describe('statusIn', () => {
   it.each([
     ['names no member', { ...STATUS.header, member_id: '0' }],
     ['has no header at all', null],
-  ])('does not take what %s for a member', (_what, header) => {
+  ])('rejects an answer that %s', (_what, header) => {
     const status: IStatusResponse = JSON.parse(JSON.stringify({ ...STATUS, header }));
     expect(parseStatus(status)).toBeNull();
     expect(parseIdentity(status)).toBeNull();
   });
 
-  it('passes over an alarm of what can be no member', () => {
+  it('ignores an alarm with an impossible member id', () => {
     const errors = ['20', '40', '0'].map((digits) => `memberID:${'9'.repeat(Number(digits))} alarm:CORRUPT`);
     const read = parseStatus({
       ...STATUS,
@@ -104,7 +104,7 @@ describe('statusIn', () => {
   });
 });
 
-describe('listIn', () => {
+describe('parseMemberList', () => {
   it('takes hosts and addresses from the URLs', () => {
     const urls = {
       peerURLs: ['https://ETCD-0.etcd.default.svc:2380', 'http://[FE80::1]:2380', 'nonsense'],
@@ -122,7 +122,7 @@ describe('listIn', () => {
     ]);
   });
 
-  it('repeats no URL that a shell would take for a command', () => {
+  it('drops URLs with shell metacharacters', () => {
     const peerURLs = ['http://$(reboot):2380', 'http://a;b:2380', "http://a'b:2380", 'http://a:1'];
     const [listed] = parseMemberList([member({ peerURLs })]) ?? [];
     expect(listed?.peerUrls).toEqual(['http://a:1']);
@@ -131,8 +131,8 @@ describe('listIn', () => {
   it.each([
     ['has a member without an id', [member(), member({ ID: '0' })]],
     ['has one member twice', [member(), member({ ID: '18' }), member({ name: 'etcd-1' })]],
-    ['is longer than any', Array.from({ length: 101 }, (_, nth) => member({ ID: String(nth + 1) }))],
-  ])('gives no list that %s', (_what, list) => {
+    ['has more than 100 members', Array.from({ length: 101 }, (_, nth) => member({ ID: String(nth + 1) }))],
+  ])('rejects a list that %s', (_what, list) => {
     expect(parseMemberList(list)).toBeNull();
   });
 });

@@ -23,7 +23,7 @@ function cluster(pool = poolOf(10), serverName: string | null = null) {
 }
 
 describe('a connection to a member', () => {
-  it('is kept for as long as the longest use of it asked for', async () => {
+  it('is kept for the longest time that any use asked for', async () => {
     const { clock, use } = cluster();
     const first = await use(1000);
     await clock.advance(600);
@@ -43,7 +43,7 @@ describe('a connection to a member', () => {
     expect(await use(1)).toBe(await use(1, twin));
   });
 
-  it('gives way to those of other clusters if it was used least recently', async () => {
+  it('is closed to make room for other clusters when it is the least recently used', async () => {
     const pool = poolOf(2);
     const [one, two, three] = [cluster(pool), cluster(pool), cluster(pool)];
     const [recent, old] = [await one.use(1000), await two.use(1000)];
@@ -55,7 +55,7 @@ describe('a connection to a member', () => {
     expect(pool.idle.size).toBe(0);
   });
 
-  it('stays while it is in use, whatever the time and the room', async () => {
+  it('stays open while in use, even when it has expired or the pool is full', async () => {
     const pool = poolOf(1);
     const { clock, connections, use } = cluster(pool);
     await use(10);

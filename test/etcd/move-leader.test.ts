@@ -30,7 +30,7 @@ async function moved(words: string): Promise<unknown> {
   }
 }
 
-it('is out of time when the leader says so first', async () => {
+it('reports a timeout when the leader says that the transfer took too long', async () => {
   const result = await moved('request timed out, leader transfer took too long');
   expect(result).toMatchObject({
     code: 'timeout',
@@ -38,7 +38,7 @@ it('is out of time when the leader says so first', async () => {
   });
 });
 
-it('is refused in the words of the leader for any other reason', async () => {
+it('passes on any other error of the leader', async () => {
   expect(await moved('not leader')).toMatchObject({
     code: 'error',
     message: 'MoveLeader at etcd-0: not leader',

@@ -41,7 +41,7 @@ describe('a linearizable read that fails', () => {
     '3 INVALID_ARGUMENT: etcdserver: user name is empty',
     '3 INVALID_ARGUMENT: etcdserver: revision of auth store is old',
     '2 UNKNOWN: auth: revision in header is old',
-  ])('proves the quorum by "%s", which comes after the read index', async (error) => {
+  ])('still proves the quorum with "%s", which comes after the read index', async (error) => {
     expect(await served(error)).toBe(true);
   });
 
@@ -50,7 +50,7 @@ describe('a linearizable read that fails', () => {
     '14 UNAVAILABLE: etcdserver: leader changed',
     '9 FAILED_PRECONDITION: etcdserver: rpc not supported for learner',
     '4 DEADLINE_EXCEEDED: Deadline exceeded',
-  ])('proves nothing by "%s"', async (error) => {
+  ])('proves nothing with "%s"', async (error) => {
     expect(await served(error)).toBe(false);
   });
 });

@@ -83,7 +83,7 @@ async function asked(
 }
 
 describe('a member that is asked by its IP', () => {
-  it('has to have that IP in its certificate', async () => {
+  it('is accepted when its certificate has that IP', async () => {
     const port = await members.start(['127.0.0.1']);
     const { heard, sent } = await asked(`127.0.0.1:${port}`, null);
     expect(heard).toBe(HEARD);
@@ -96,7 +96,7 @@ describe('a member that is asked by its IP', () => {
     ['the name that is sent in its place', ['etcd-guard.invalid', '*.invalid'], undefined],
     ['the IP as a common name only', [], '127.0.0.1'],
     ['a name alone', ['localhost'], undefined],
-  ])('is refused with %s', async (_what, names, commonName) => {
+  ])('is rejected when its certificate has %s', async (_what, names, commonName) => {
     const port = await members.start(names, commonName);
     const { heard } = await asked(`127.0.0.1:${port}`, null);
     expect(heard).toMatch(/^error: TLS: Hostname\/IP does not match/);
@@ -109,7 +109,7 @@ describe('a member whose certificate is checked by serverName', () => {
     ['a wildcard', '*.etcd.default.svc', '{pod}.etcd.default.svc'],
     ['an IP', '10.0.0.7', '10.0.0.7'],
     ['an IPv6 address', 'fd00::7', 'fd00:0:0:0:0:0:0:7'],
-  ])('has to have it: %s', async (_what, inCertificate, serverName) => {
+  ])('is accepted only when its certificate matches: %s', async (_what, inCertificate, serverName) => {
     const [right, wrong] = await Promise.all([
       members.start([inCertificate]),
       members.start(['127.0.0.1', 'localhost']),
@@ -118,7 +118,7 @@ describe('a member whose certificate is checked by serverName', () => {
     expect((await asked(`127.0.0.1:${wrong}`, serverName)).heard).toMatch(MISMATCH);
   });
 
-  it('is sent it, where it is a name', async () => {
+  it('is sent that name as SNI', async () => {
     const port = await members.start(['etcd-0.etcd']);
     expect(await asked(`127.0.0.1:${port}`, 'etcd-0.etcd')).toEqual({
       heard: HEARD,
@@ -127,7 +127,7 @@ describe('a member whose certificate is checked by serverName', () => {
   });
 });
 
-it('a member that is asked by its name has to have that name', async () => {
+it('a member that is asked by its name is accepted only when its certificate has that name', async () => {
   const [right, wrong] = await Promise.all([members.start(['localhost']), members.start(['127.0.0.1'])]);
   expect(await asked(`localhost:${right}`, null)).toEqual({ heard: HEARD, sent: 'localhost' });
   expect((await asked(`localhost:${wrong}`, null)).heard).toMatch(MISMATCH);
@@ -137,11 +137,11 @@ describe('a member whose pod has names in DNS', () => {
   const dnsNames = ['etcd-0.etcd.default.svc', 'etcd-0.etcd'];
 
   it.each([
-    ['the first', 'etcd-0.etcd.default.svc'],
-    ['it by a wildcard', '*.etcd.default.svc'],
-    ['a shorter one', 'etcd-0.etcd'],
+    ['the first name', 'etcd-0.etcd.default.svc'],
+    ['a matching wildcard', '*.etcd.default.svc'],
+    ['a shorter name', 'etcd-0.etcd'],
     ['its address', '127.0.0.1'],
-  ])('may have %s in its certificate', async (_what, inCertificate) => {
+  ])('is accepted with %s in its certificate', async (_what, inCertificate) => {
     const port = await members.start([inCertificate]);
     expect(await asked(`127.0.0.1:${port}`, null, { dnsNames })).toEqual({
       heard: HEARD,
@@ -149,7 +149,7 @@ describe('a member whose pod has names in DNS', () => {
     });
   });
 
-  it('is refused with the name of another pod, or where another name is asked for', async () => {
+  it('is rejected with the name of another pod, or when serverName asks for another name', async () => {
     const [other, right] = await Promise.all([
       members.start(['etcd-1.etcd.default.svc']),
       members.start(['etcd-0.etcd']),
@@ -159,7 +159,7 @@ describe('a member whose pod has names in DNS', () => {
   });
 });
 
-it('a member that signs for itself is believed only where certificates are not checked', async () => {
+it('accepts a certificate from an unknown CA only with insecureSkipVerify', async () => {
   const port = await members.start(['elsewhere']);
   expect((await asked(`127.0.0.1:${port}`, null, { insecureSkipVerify: true })).heard).toBe(HEARD);
   authority = await CertificateAuthority.create('another');

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 
 import { createSharedChannelFactory } from '../../src/etcd/session.ts';
 
-it('is one for all services of a client, each of which may close it, and another after that', () => {
+it('shares one channel among a client’s services, lets each close it, and then makes a new one', () => {
   const factory = createSharedChannelFactory(null);
   const make = () => factory('ipv4:127.0.0.1:1', credentials.createInsecure(), {});
   const first = make();

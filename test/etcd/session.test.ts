@@ -24,7 +24,7 @@ async function connectingWhenTold() {
 }
 
 describe('a session that is closed', () => {
-  it('leaves a connection a second to say goodbye', async () => {
+  it('gives a connection one second to close by itself', async () => {
     const { listener, clock, session, connected } = await connectingWhenTold();
     const socket = await connected();
     await until('connected', () => listener.connections() === 1);
@@ -37,9 +37,9 @@ describe('a session that is closed', () => {
   });
 
   it.each([
-    { when: 'before that second is over', ms: 500 },
+    { when: 'within that second', ms: 500 },
     { when: 'afterwards', ms: 1_500 },
-  ])('leaves none that is opened $when', async ({ ms }) => {
+  ])('destroys a connection that is opened $when', async ({ ms }) => {
     const { listener, clock, session, connected } = await connectingWhenTold();
     session.retire();
     await clock.advance(ms);

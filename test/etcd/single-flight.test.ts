@@ -18,7 +18,7 @@ function flights(slots: number) {
 }
 
 describe('a round', () => {
-  it('never answers those who come while it runs: they share the next', async () => {
+  it('does not answer callers that arrive while it runs: they share the next round', async () => {
     const { clock, begun, join } = flights(8);
     const first = join('a');
     await settled();
@@ -33,8 +33,8 @@ describe('a round', () => {
   });
 
   it.each([
-    ['the next of its etcd', 8, 'a'],
-    ['one that waits for its slot', 1, 'b'],
+    ['the next round of its etcd', 8, 'a'],
+    ['a round that waits for its slot', 1, 'b'],
   ])('that hangs holds up %s for a quarter of a second', async (_, slots, key) => {
     const { clock, begun, join } = flights(slots);
     void join('a');
@@ -46,7 +46,7 @@ describe('a round', () => {
     expect(begun).toHaveLength(2);
   });
 
-  it('gives its slot back once, also if it ends late', async () => {
+  it('releases its slot only once, even when it ends late', async () => {
     const { clock, begun, join } = flights(1);
     for (const key of ['a', 'b', 'c']) void join(key);
     await clock.advance(250);

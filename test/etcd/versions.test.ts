@@ -122,7 +122,7 @@ describe.each(Object.entries(RELEASES))('a member of etcd %s, over the wire,', (
     return statusOf(await etcd.ask([{ pod: 'etcd-1', address }], 10_000), 'etcd-1');
   }
 
-  it('is read whole', async () => {
+  it('has its status and member list parsed completely', async () => {
     const { address } = member;
     expect(await ask()).toStrictEqual({
       kind: 'status',
@@ -147,7 +147,7 @@ describe.each(Object.entries(RELEASES))('a member of etcd %s, over the wire,', (
     });
   });
 
-  it('names nobody while there is no leader', async () => {
+  it('reports no leader while there is none', async () => {
     expect(await ask({ leader: 0n, errors: ['etcdserver: no leader'] })).toMatchObject({
       leader: null,
       corrupt: [],
@@ -155,12 +155,12 @@ describe.each(Object.entries(RELEASES))('a member of etcd %s, over the wire,', (
     });
   });
 
-  it('tells of alarms', async () => {
+  it('reports alarms', async () => {
     const errors = ['memberID:1 alarm:NOSPACE ', 'memberID:2 alarm:CORRUPT '];
     expect(await ask({ errors })).toMatchObject({ noSpace: ['1'], corrupt: ['2'] });
   });
 
-  it('has applied nothing yet, as a learner that has just joined', async () => {
+  it('reports an applied index of 0 as a learner that has just joined', async () => {
     const { address } = member;
     const members = [
       { id: 1n, address, learner: true },
@@ -173,7 +173,7 @@ describe.each(Object.entries(RELEASES))('a member of etcd %s, over the wire,', (
     });
   });
 
-  it('proves that it serves, and takes a hand-off', async () => {
+  it('proves that it serves reads, and accepts a hand-off', async () => {
     await ask();
     const endpoint = { pod: 'etcd-1', address: member.address };
     const proof = await etcd.prove([endpoint], 10_000);

@@ -48,7 +48,7 @@ function entries(): unknown {
 }
 
 describe('beside replicas of another version', () => {
-  test('their entries count, whatever else they say', () => {
+  test('their ledger entries count, whatever other fields they have', () => {
     expect(toReservations(read().guard.ledger, 'a', NOW_MS)).toMatchObject([
       { pod: 'etcd-1', isForTarget: false, ageMs: 7_089, reason: 'Spared', handOffTo: null },
       { pod: 'etcd-2', isForTarget: false, ageMs: 6_089, reason: 'Spared', handOffTo: null },
@@ -63,7 +63,7 @@ describe('beside replicas of another version', () => {
     expect(entries()).toEqual({ a: expect.objectContaining({ by: 'ann' }), b: NEWER, c: OLDER });
   });
 
-  test('one that is taken back puts their entry back whole', async () => {
+  test('releasing a reservation restores their entry completely', async () => {
     const handOff = { ...RESERVATION, handOffTo: parseMemberId('a2') };
     const held = await ledger.reserve(read(), { uid: 'b', name: 'etcd-1' }, handOff);
     if (held === 'conflict') throw new Error('a conflict');
@@ -72,7 +72,7 @@ describe('beside replicas of another version', () => {
     expect(entries()).toEqual({ b: NEWER, c: OLDER });
   });
 
-  test('an entry of theirs that is relied on keeps all but the end of its time', async () => {
+  test('confirming their entry changes only the last digits of its time', async () => {
     const handedOver = { ...NEWER, handOffTo: 'a2' };
     api.put(guardObject({ status: { ...STATUS, disruptedPods: { b: handedOver } } }));
     expect(await ledger.confirm(read(), 'b')).toBe('persisted');
@@ -81,7 +81,7 @@ describe('beside replicas of another version', () => {
     });
   });
 
-  test('the status is written without dropping what only they know', () => {
+  test('writing the status keeps the fields that only they know', () => {
     const { object, ...ledgerRead } = read();
     const status: ClusterStatus = {
       leader: 'etcd-1',
@@ -118,7 +118,7 @@ describe('an EtcdGuard of another version', () => {
     [{ members: { proxy: { port: 1 } } }, ['spec.members.proxy']],
     [{ members: { tls: { certificate: 'etcd' } } }, ['spec.members.tls.certificate']],
     [{ rollouts: [] }, ['spec.rollouts']],
-  ])('with fields that only it knows guards, and says what is not heeded: %j', (spec, ignored) => {
+  ])('with unknown fields still protects its pods, and lists the ignored fields: %j', (spec, ignored) => {
     const { guard } = parseGuard(guardOf(spec));
     expect(guard?.ignoredFields).toEqual(ignored);
     expect(guard?.spec.selector).toEqual({ matchLabels: { app: 'etcd' } });
@@ -128,13 +128,13 @@ describe('an EtcdGuard of another version', () => {
     [{ policy: { leader: 'Drain' } }, 'spec.policy.leader'],
     [{ policy: { unknown: 'AllowOnce' } }, 'spec.policy.unknown'],
     [{ members: { auth: { vault: 'etcd' } } }, 'spec.members.auth'],
-  ])('with values that only it knows refuses for its pods: %j', (spec, path) => {
+  ])('with unknown values is invalid, but keeps its selector: %j', (spec, path) => {
     const decoded = parseGuard(guardOf(spec));
     expect(decoded.problems?.map((problem) => problem.path)).toContain(path);
     expect(decoded).toMatchObject({ selector: { matchLabels: { app: 'etcd' } } });
   });
 
-  test('with a selector that can’t be read whole selects what nobody knows', () => {
+  test('with an unknown field in its selector has no usable selector', () => {
     const spec = { selector: { matchLabels: { app: 'etcd' }, matchFields: { node: 'a' } } };
     expect(parseGuard(guardOf(spec))).toMatchObject({ selector: null });
   });

@@ -39,7 +39,7 @@ function reachableOf(answers: Readonly<Record<string, Answer>>) {
   return status.conditions[0];
 }
 
-test('Reachable is True with one member list, and its message tells of nobody else', () => {
+test('Reachable is True with one member list, and its message mentions no other cluster', () => {
   expect(reachableOf({ 'etcd-0': alone('a1') })).toMatchObject({
     type: 'Reachable',
     status: 'True',
@@ -48,7 +48,7 @@ test('Reachable is True with one member list, and its message tells of nobody el
   });
 });
 
-test('Reachable says why there is no member list in the words that refusals have', () => {
+test('Reachable says why there is no member list, in the same words as a refusal', () => {
   expect(reachableOf({ 'etcd-0': alone('a1'), 'etcd-1': alone('a2') })).toMatchObject({
     status: 'False',
     reason: 'SeveralMemberLists',
@@ -64,7 +64,7 @@ test('Reachable says why there is no member list in the words that refusals have
   });
 });
 
-test('a member whose claim goes is told of first, also of an etcd that is being shut down', () => {
+test('reports a terminating PVC first, even while the EtcdGuard is suspended', () => {
   const losing = 'on claim data-etcd-0, which is being deleted';
   const pods = [{ name: 'etcd-0', dataAtRisk: losing }, { name: 'etcd-1' }];
   const suspended = { status: 'False', reason: 'Suspended', message: '' } as const;

@@ -16,7 +16,7 @@ describe('the order in which nodes are drained', () => {
     ['ab', 'a', 2, 'ba'],
     ['a', 'a', 1, 'a'],
     ['', '', 1, ''],
-  ])('of %s, where %s leads and %d can be spared: %s', async (names, leader, spare, expected) => {
+  ])('for the nodes %s, when %s leads and %d can be spared, is %s', async (names, leader, spare, expected) => {
     expect(await rounds(names, leader, spare)).toBe(expected);
   });
 });

@@ -33,11 +33,11 @@ it.each<Cause>([
     restarts: 7,
     isStuck: true,
   },
-])('nobody answers if the pods show $kind', (cause) => {
+])('reports NotInForceNoAnswer when the pods show $kind', (cause) => {
   expect(buildCondition(cause)).toMatchObject({ reason: 'NotInForceNoAnswer' });
 });
 
-it('a refused connection may be that of an embedded etcd, which can opt out', () => {
+it('suggests opting out when a refused connection may be due to an embedded etcd', () => {
   expect(buildCondition({ kind: 'ConnectionRefused' })?.message).toMatch(
     /listen on loopback only.*etcd-guard.io\/protect=disabled/,
   );

@@ -55,7 +55,7 @@ test.each<[string, object, string | undefined]>([
   ['new new new new new!', {}, undefined],
   ['new new new foreign', {}, undefined],
   ['old old old', { replicas: 2_000_000_000 }, undefined],
-])('of the pods %s with %j, the controller deletes %s', (pods, spec, next) => {
+])('with the pods %s and the spec %j, the controller deletes %s next', (pods, spec, next) => {
   expect(findNext(pods, spec)).toBe(next);
 });
 

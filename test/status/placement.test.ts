@@ -92,24 +92,24 @@ describe('a quorum on one node', () => {
   });
 
   test.each([
-    ['there is none', [nodeObject('a')], null],
-    ['it is cordoned', [nodeObject('a'), nodeObject('b', { cordoned: true })], null],
-    ['it is not Ready', [nodeObject('a'), nodeObject('b', { ready: false })], null],
-    ['it is tainted', [nodeObject('a'), tainted('b')], null],
-    ['both have one taint', [tainted('a'), tainted('b')], 'QuorumOnOneNode'],
-    ['its taint is a wish', [nodeObject('a'), tainted('b', 'PreferNoSchedule')], 'QuorumOnOneNode'],
-  ])('depends on another node that could run a pod: %s', async (_title, nodes, reason) => {
+    ['the only node', [nodeObject('a')], null],
+    ['a second node that is cordoned', [nodeObject('a'), nodeObject('b', { cordoned: true })], null],
+    ['a second node that is not Ready', [nodeObject('a'), nodeObject('b', { ready: false })], null],
+    ['a second node that is tainted', [nodeObject('a'), tainted('b')], null],
+    ['a second node with the same taint', [tainted('a'), tainted('b')], 'QuorumOnOneNode'],
+    ['a second node with PreferNoSchedule', [nodeObject('a'), tainted('b', 'PreferNoSchedule')], 'QuorumOnOneNode'],
+  ])('is reported only when another node could run a pod: %s', async (_title, nodes, reason) => {
     expect(await install({ on: 'aaa', nodes })).toMatchObject({ reason });
   });
 });
 
-describe('data that goes with its pod', () => {
+describe('data that is lost with its pod', () => {
   test.each<[string, object]>([
     ['on an emptyDir', SCRATCH],
     ['without any volume', { args: [], volumeMounts: [] }],
-    ['beside its claim', { args: ['--data-dir=/elsewhere'] }],
-    ["in the image's default directory, beside its claim", OFFICIAL],
-    ['by a config file, without any claim', { ...SCRATCH, args: ['--config-file=/etcd.yaml'] }],
+    ['outside its PVC', { args: ['--data-dir=/elsewhere'] }],
+    ["in the image's default directory, outside its PVC", OFFICIAL],
+    ['with a config file and no PVC', { ...SCRATCH, args: ['--config-file=/etcd.yaml'] }],
   ])('is reported %s', async (_title, container) => {
     expect(await install({ container })).toMatchObject({
       reason: 'DataNotPersistent',
@@ -123,7 +123,7 @@ describe('data that goes with its pod', () => {
     ['an unknown image', { args: [] }],
     ['envFrom', { ...OFFICIAL, envFrom: [{ configMapRef: { name: 'etcd' } }] }],
     ['a script', { ...OFFICIAL, command: ['/scripts/start.sh'] }],
-  ])('is not reported if %s may put it on the claim', async (_title, container) => {
+  ])('is not reported when %s may put it on the PVC', async (_title, container) => {
     expect(await install({ container })).toMatchObject({ reason: null });
   });
 
@@ -139,7 +139,7 @@ describe('data that goes with its pod', () => {
   });
 });
 
-describe('both', () => {
+describe('a quorum on one node together with data on no volume', () => {
   const WEAK = { on: 'aaa', container: SCRATCH };
   const SENTENCES = /The data of etcd-0, .* is on no volume.*; etcd loses its quorum with node a/;
 
@@ -148,11 +148,11 @@ describe('both', () => {
     ['VotersLost', { guard: { spec: { members: { voters: 5 } } } }],
     ['InjectionNotInstalled', { guard: { spec: { inject: {} } } }],
     [null, { guard: { spec: { members: { runOn: 'Nodes' } } } }],
-  ])('leave REASON at %s with %j', async (reason, more) => {
+  ])('leaves REASON at %s with %j', async (reason, more) => {
     expect(await install({ ...WEAK, ...more })).toMatchObject({ reason });
   });
 
-  test('change no verdict', async () => {
+  test('changes no verdict', async () => {
     const { observation } = await install(WEAK);
     expect(observation.status.disruptionsAllowed).toBe(1);
     expect(observation.pods.map(({ decision }) => decision)).toEqual(['deny', 'allow', 'allow']);
@@ -161,7 +161,7 @@ describe('both', () => {
   test.each([
     ['answers', undefined],
     ['is out of reach', 'unreachable'],
-  ])('are in `etcd-guard status` where etcd %s', async (_title, failure) => {
+  ])('is shown by `etcd-guard status` when etcd %s', async (_title, failure) => {
     const { snapshot, source, observation } = await install(WEAK);
     const status: unknown = JSON.parse(
       JSON.stringify(observation.status, (_key, value: unknown) => value ?? undefined),
@@ -208,7 +208,7 @@ describe('nodes', () => {
     expect(api.calls).toEqual([]);
   });
 
-  test('are listed once a minute for a thousand guards, and no more than a hundred', async () => {
+  test('are listed once a minute for a thousand EtcdGuards, a hundred at most', async () => {
     await Promise.all(Array.from({ length: 1_000 }, () => cache.read(podsOn('a', 'a', 'a'))));
     expect(api.calls).toHaveLength(1);
     for (let index = 0; index < 200; index += 1) api.put(nodeObject(`node-${index}`));
@@ -219,7 +219,7 @@ describe('nodes', () => {
   test.each([
     ['unreachable', 2],
     ['forbidden', 0],
-  ] as const)('after a list that fails as %s are %i', async (code, count) => {
+  ] as const)('in the cache, after a list fails with %s, number %i', async (code, count) => {
     await cache.read(podsOn('a', 'a'));
     api.fault = () => new ApiError(code, 'no');
     vi.advanceTimersByTime(60_000);

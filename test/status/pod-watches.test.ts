@@ -53,7 +53,7 @@ function pod(name: string, app: string, options: PodOptions = {}) {
   return podObject(name, { labels: { app, name }, ...options });
 }
 
-test('pods that a guard may select are followed, until it has gone', () => {
+test('watches the pods that an EtcdGuard may select, until it is gone', () => {
   const api = new Watched(pod('db-0', 'db'));
   const { watches, told } = followed(api);
   watches.syncNamespace('default', [SELECTOR]);
@@ -66,7 +66,7 @@ test('pods that a guard may select are followed, until it has gone', () => {
   expect(told).toEqual([]);
 });
 
-test('pods that are labelled as etcd are followed everywhere, without a watch for each namespace', () => {
+test('watches pods labelled as etcd cluster-wide, without a watch for each namespace', () => {
   const api = new Watched(pod('etcd-0', 'etcd'));
   const { watches, told } = followed(api);
   const narrower = { matchLabels: { 'app.kubernetes.io/name': 'etcd', instance: 'a' } };
@@ -82,7 +82,7 @@ test('pods that are labelled as etcd are followed everywhere, without a watch fo
   expect(watches.etcdLabelledPods.size).toBe(0);
 });
 
-test('a pod that a new list does not have any more is gone, though no event said so', () => {
+test('treats a pod that is missing from a new list as gone, although no event said so', () => {
   const api = new Watched(pod('etcd-0', 'etcd'));
   const { told } = followed(api);
   api.relist();
@@ -92,7 +92,7 @@ test('a pod that a new list does not have any more is gone, though no event said
   expect(told).toEqual(['etcd-0', 'etcd-0 is gone']);
 });
 
-test('of thousands of namespaces with guards of other pods a hundred are followed', () => {
+test('watches at most a hundred namespaces for pods that are not labelled as etcd', () => {
   const api = new Watched();
   const { watches } = followed(api);
   const names = Array.from({ length: 3_000 }, (_, at) => `namespace-${at}`);

@@ -157,7 +157,7 @@ async function listAlarmSamples(): Promise<readonly string[]> {
 }
 
 describe('a rollout', () => {
-  test('that is refused shows within a minute, with its cause and what wakes the controller', async () => {
+  test('that is refused is shown within a minute, with its cause and how to make the controller retry', async () => {
     await holdRollout();
     await expectShownEverywhere('Progressing', 'StatefulSet etcd is held up at etcd-2');
     const { message = '' } = findCondition('Progressing') ?? {};
@@ -180,7 +180,7 @@ describe('a rollout', () => {
     ['RolloutHeldQuorumLost', () => ['etcd-0', 'etcd-1'].forEach((pod) => etcd.stop(pod))],
     // The controller is entitled to a hand-off, which evidently fails.
     ['RolloutHeldLeaderProtected', () => etcd.lead('etcd-2')],
-  ])('shows as %s, whatever else is wrong', async (reason, breakEtcd) => {
+  ])('is shown as %s, whatever else is wrong', async (reason, breakEtcd) => {
     breakEtcd();
     putStatefulSet('new');
     await advance(2 * INTERVAL_MS);
@@ -189,7 +189,7 @@ describe('a rollout', () => {
     expect(etcd.moves).toEqual([]);
   });
 
-  test('is judged in the name of the controller', async () => {
+  test('is judged with the controller as the caller', async () => {
     changeSpec({ policy: { exempt: ['group:system:serviceaccounts:kube-system'] } });
     etcd.stop('etcd-1');
     putStatefulSet('new');
@@ -213,10 +213,10 @@ describe('a rollout', () => {
   test.each<[string, () => void]>([
     ['waits for a pod to become Ready', () => putPod('etcd-1', 'old', 'False')],
     ['waits for minReadySeconds', () => putStatefulSet('new', { minReadySeconds: 300 })],
-    ['the guard allows', () => etcd.start('etcd-1')],
-    ['the guard is not asked about', () => void api.put(namespaceObject('default', {}))],
-    ['the guard has no right to read', () => failReads('statefulsets', 'forbidden')],
-  ])('that %s is not blamed on the guard', async (_what, change) => {
+    ['etcd-guard allows', () => etcd.start('etcd-1')],
+    ['etcd-guard is not asked about', () => void api.put(namespaceObject('default', {}))],
+    ['etcd-guard has no permission to read', () => failReads('statefulsets', 'forbidden')],
+  ])('that %s is not reported as held up', async (_what, change) => {
     etcd.stop('etcd-1');
     putStatefulSet('new');
     change();
@@ -227,9 +227,9 @@ describe('a rollout', () => {
 
   test.each<[string, () => void]>([
     ['the member is back', () => etcd.start('etcd-1')],
-    ['the guard is suspended', () => changeSpec({ suspend: true })],
+    ['the EtcdGuard is suspended', () => changeSpec({ suspend: true })],
     ['the namespace loses its label', () => void api.put(namespaceObject('default', {}))],
-  ])('still says what wakes the controller after %s, until the pod goes', async (_what, mend) => {
+  ])('still shows how to make the controller retry after %s, until the pod is replaced', async (_what, mend) => {
     await holdRollout();
     mend();
     await advance(3 * INTERVAL_MS);
@@ -284,7 +284,7 @@ describe('an alarm', () => {
     expect(await listAlarmSamples()).toEqual(['NOSPACE 0', 'CORRUPT 0']);
   });
 
-  test('for space leaves Healthy and the columns as they are, and comes before an unhealthy voter', async () => {
+  test('of type NOSPACE leaves Healthy and the columns unchanged, and outranks an unhealthy voter', async () => {
     etcd.alarms = { noSpace: [SECOND] };
     await advance(INTERVAL_MS);
     expect(getStatus()).toMatchObject({ health: '3/3', disruptionsAllowed: 1 });
@@ -319,7 +319,7 @@ describe('a missing Service', () => {
     expect(getStatus().reason).toBeUndefined();
   });
 
-  test('comes before the voter that it keeps from rejoining, and after a lost leader', async () => {
+  test('takes precedence over an unhealthy voter, but not over a lost leader', async () => {
     etcd.stop('etcd-2');
     await advance(INTERVAL_MS);
     expect(getStatus()).toMatchObject({ reason: 'ServiceMissing', health: '2/3' });
@@ -328,7 +328,7 @@ describe('a missing Service', () => {
     expect(getStatus().reason).toBe('NoLeader');
   });
 
-  test('stays while reads fail, and is not claimed without the right to read it', async () => {
+  test('is still shown while reads fail, but not without permission to read Services', async () => {
     failReads('services', 'refused');
     etcd.lead('etcd-1');
     await advance(INTERVAL_MS);
@@ -348,7 +348,7 @@ function putMembers(labels = { app: 'etcd' }): void {
   for (const pod of PODS) api.put(podObject(pod, { labels, spec: claimingSpec(pod) }));
 }
 
-describe('claims', () => {
+describe('PVCs', () => {
   const OWNER = { kind: 'StatefulSet', name: 'etcd', uid: 'uid-of-set-etcd' };
   const REMOVE_OWNERS = `kubectl patch pvc data-etcd-0 data-etcd-1 data-etcd-2 -n default --type=merge -p '{"metadata":{"ownerReferences":null}}'`;
 
@@ -365,7 +365,7 @@ describe('claims', () => {
     expect(listClaims()).toContain('other');
   });
 
-  test('are named with the command that ends their protection, which is no problem', async () => {
+  test('under deletion protection are listed with the command that ends it, and count as healthy', async () => {
     expect(findCondition('DeletionProtected')).toBeUndefined();
     changeSpec({ policy: { deletionProtection: true } });
     await advance(3_000);
@@ -399,7 +399,7 @@ describe('claims', () => {
     await expectShownEverywhere('DataKept', 'kubectl patch pvc data-etcd-2 -n default');
   });
 
-  test('that are terminating go before those with a deleted owner', async () => {
+  test('that are terminating take precedence over those with a deleted owner', async () => {
     api.remove('StatefulSet', 'etcd');
     api.put(claimObject('data-etcd-0', { terminating: true }));
     await advance(INTERVAL_MS);
@@ -409,12 +409,15 @@ describe('claims', () => {
   test.each([
     [{}, 3],
     [{ deletionProtection: true }, 0],
-  ])('of a guard without pods pass to the guard of their pods if that has the policy %j', async (policy, left) => {
-    changeSpec({ policy: { deletionProtection: true } });
-    const labels = { app: 'renamed' };
-    api.put(guardObject({ name: 'renamed', spec: { selector: { matchLabels: labels }, policy } }));
-    putMembers(labels);
-    await advance(INTERVAL_MS);
-    expect([listClaims().length, listClaims('renamed').length]).toEqual([left, 3]);
-  });
+  ])(
+    'move from an EtcdGuard without pods to that of their pods only if it protects them too: %j',
+    async (policy, left) => {
+      changeSpec({ policy: { deletionProtection: true } });
+      const labels = { app: 'renamed' };
+      api.put(guardObject({ name: 'renamed', spec: { selector: { matchLabels: labels }, policy } }));
+      putMembers(labels);
+      await advance(INTERVAL_MS);
+      expect([listClaims().length, listClaims('renamed').length]).toEqual([left, 3]);
+    },
+  );
 });

@@ -250,8 +250,8 @@ class LateNamespaces extends FakeKubernetes {
   }
 }
 
-describe('the status of a guard', () => {
-  test('is written whole', async () => {
+describe('the status of an EtcdGuard', () => {
+  test('is written with all fields', async () => {
     await start();
     const member = { health: 'Healthy', lag: 0 };
     const condition = { lastTransitionTime: expect.any(String), observedGeneration: 1 };
@@ -309,7 +309,7 @@ describe('the status of a guard', () => {
     expect(looked.at(-1)).toMatchObject({ reservations: 0, pods: 3, suspended: false });
   });
 
-  test('names a quorum on one node once there is another node', async () => {
+  test('reports a quorum on one node once there is another node', async () => {
     for (const pod of PODS) api.put(podObject(pod, { spec: { nodeName: 'a' } }));
     api.put(nodeObject('a'));
     await start();
@@ -319,7 +319,7 @@ describe('the status of a guard', () => {
     expect(statusOf()).toMatchObject({ reason: 'QuorumOnOneNode', disruptionsAllowed: 1 });
   });
 
-  test('is not written again while nothing changes, nor for lag, ages and words about them', async () => {
+  test('is not rewritten while nothing changes, or for small changes of the lag', async () => {
     await start();
     expect(writes()).toBe(1);
     await advance(300_000);
@@ -339,7 +339,7 @@ describe('the status of a guard', () => {
     expect(writes()).toBe(3);
   });
 
-  test('says when it was last looked at, a minute or two ago at most, however little happens', async () => {
+  test('keeps lastCheckTime less than two minutes old, however little happens', async () => {
     await start();
     for (let minute = 0; minute < 10; minute += 1) {
       await advance(60_000);
@@ -354,7 +354,7 @@ describe('the status of a guard', () => {
     expect(looked.length - before).toBeLessThanOrEqual(23);
   });
 
-  test('is not written at every look where the CRD has no place for the time', async () => {
+  test('is not rewritten at every reconcile when the CRD prunes lastCheckTime', async () => {
     api = new Pruning(...ASKED, guardObject(), ...PODS.map((pod) => podObject(pod)));
     await start();
     const before = api.calls.length;
@@ -363,13 +363,13 @@ describe('the status of a guard', () => {
     expect(replaced.length).toBeLessThanOrEqual(10);
   });
 
-  test('has a time that a wrong clock has left in years to come put right', async () => {
+  test('has a lastCheckTime in the future corrected', async () => {
     api.put(guardObject({ status: { lastCheckTime: '2040-01-01T00:00:00Z' } }));
     await start();
     expect(statusOf()).toMatchObject({ lastCheckTime: expect.stringMatching(/^2026-/) });
   });
 
-  test('is written for other words alone only 30 s after the last write', async () => {
+  test('is rewritten for a changed message alone only 30 s after the last write', async () => {
     await start();
     await advance(60_000);
     etcd.stop('etcd-2');
@@ -403,7 +403,7 @@ describe('the status of a guard', () => {
     expect(writes()).toBe(before + 1);
   });
 
-  test('is written once for each change, and a condition keeps its time until it turns', async () => {
+  test('is written once for each change, and a condition keeps its time until its status changes', async () => {
     await start();
     await advance(60_000);
     etcd.lead('etcd-2');
@@ -423,7 +423,7 @@ describe('the status of a guard', () => {
     expect(times[0]?.[1]).not.toBe(times[1]?.[1]);
   });
 
-  test('follows pods and guards at once, and what a review sees', async () => {
+  test('follows changes of pods, and what a review sees, at once', async () => {
     await start();
     await advance(60_000);
     api.put(podObject('etcd-1', { terminating: true }));
@@ -441,7 +441,7 @@ describe('the status of a guard', () => {
     expect(statusOf()).toMatchObject({ leader: 'etcd-2' });
   });
 
-  test('is looked at every second for as long as somebody asks for that', async () => {
+  test('is reconciled every second until the time in the watch-until annotation', async () => {
     const annotations = { 'etcd-guard.io/watch-until': '2026-03-04T05:07:07.000Z' };
     const guard = guardObject();
     api.put({ ...guard, metadata: { ...guard.metadata, annotations } });
@@ -459,7 +459,7 @@ describe('the status of a guard', () => {
     expect(looked.length - after).toBeLessThanOrEqual(4);
   });
 
-  test('is not written without the Lease, nor after the end', async () => {
+  test('is not written without the Lease, or after the reconciler has stopped', async () => {
     await start();
     holding = false;
     etcd.lead('etcd-1');
@@ -475,7 +475,7 @@ describe('the status of a guard', () => {
     expect(api.calls).toHaveLength(calls);
   });
 
-  test('is not told of a guard that has gone while it was looked at', async () => {
+  test('is not reported when the EtcdGuard is deleted during the reconcile', async () => {
     await start();
     await advance(60_000);
     const { promise: released, resolve: release } = Promise.withResolvers<void>();
@@ -491,7 +491,7 @@ describe('the status of a guard', () => {
     expect(failures).toEqual([]);
   });
 
-  test('follows within 30 s though no watch tells anything', async () => {
+  test('follows a change within 30 s even when no watch reports it', async () => {
     api = new Deaf(...ASKED, guardObject(), ...PODS.map((pod) => podObject(pod)));
     await start();
     api.put(podObject('etcd-1', { terminating: true }));
@@ -499,7 +499,7 @@ describe('the status of a guard', () => {
     expect(statusOf()).toMatchObject({ health: '2/3' });
   });
 
-  test('that can’t be written is reported, and written when it can', async () => {
+  test('is reported when it can’t be written, and written once it can', async () => {
     api.fault = ({ verb }) => (verb === 'replace' ? new ApiError('forbidden', 'missing permission "update"') : null);
     await start();
     expect(failures).toEqual(['default/etcd forbidden']);
@@ -525,8 +525,8 @@ async function rest(): Promise<void> {
   await advance(1_000);
 }
 
-describe('a guard of which no watch tells anything', () => {
-  test('is looked at twice a minute, with the same few reads each time', async () => {
+describe('an EtcdGuard without watch events', () => {
+  test('is reconciled twice a minute, with the same two reads each time', async () => {
     await start();
     await rest();
     const [calls, asked] = [api.calls.length, looks()];
@@ -538,7 +538,7 @@ describe('a guard of which no watch tells anything', () => {
     expect(readsSince(calls)).toEqual(each);
   });
 
-  test('costs a read more for each look where its members have claims, and tells of one that is deleted', async () => {
+  test('costs one more read per reconcile when its members have PVCs, and reports a terminating one', async () => {
     for (const pod of PODS) {
       api.put(podObject(pod, { spec: claimingSpec(pod) }));
       api.put(claimObject(`data-${pod}`, { labels: { app: 'etcd' } }));
@@ -567,7 +567,7 @@ describe('a guard of which no watch tells anything', () => {
     expect(statusOf()).toMatchObject(shown);
   });
 
-  test('shows within 30 s that a Secret is gone, and that another guard has its pods', async () => {
+  test('shows within 30 s that a Secret is gone, and that another EtcdGuard selects its pods', async () => {
     const secret = { kind: 'Secret', metadata: { name: 'login', namespace: 'default' } };
     const data = { username: 'cm9vdA==', password: 'c2VjcmV0' };
     api.put({ ...secret, data });
@@ -585,7 +585,7 @@ describe('a guard of which no watch tells anything', () => {
     expect(conditionsOf()).toContain('Accepted=False/OverlapsAnotherGuard');
   });
 
-  test('follows its pods within 30 s where a watch has stalled without a word', async () => {
+  test('follows its pods within 30 s when a watch has stalled silently', async () => {
     await start();
     await rest();
     api.close();
@@ -596,7 +596,7 @@ describe('a guard of which no watch tells anything', () => {
 });
 
 describe('the conditions', () => {
-  test('of a suspended guard say so, also once its pods are gone', async () => {
+  test('say that an EtcdGuard is suspended, even after its pods are gone', async () => {
     api.put(guardObject({ spec: { suspend: true } }));
     await start();
     expect(conditionsOf()).toContain('Accepted=False/Suspended');
@@ -606,7 +606,7 @@ describe('the conditions', () => {
     expect(statusOf()).toMatchObject({ reason: 'Suspended' });
   });
 
-  test('of a cluster that can’t be asked say why', async () => {
+  test('say why etcd can’t be asked', async () => {
     for (const pod of PODS) etcd.stop(pod);
     await start();
     expect(conditionsOf()).toBe(
@@ -620,7 +620,7 @@ describe('the conditions', () => {
     expect(statusOf()).not.toHaveProperty('leader');
   });
 
-  test('of one that is in force only once it has seen its etcd say why it is not', async () => {
+  test('say why an EtcdGuard with AllowUntilSeen is not in force yet', async () => {
     api.put(guardObject({ spec: { policy: { unknown: 'AllowUntilSeen' } } }));
     for (const pod of PODS) etcd.stop(pod);
     await start();
@@ -643,7 +643,7 @@ describe('the conditions', () => {
     expect(statusOf()).toMatchObject({ reason: 'NoAgreedMemberList', quorumSeenTime });
   });
 
-  test('of no pods at all say which selector matches none', async () => {
+  test('name the selector when it matches no pod', async () => {
     api.put(guardObject({ spec: { selector: { matchLabels: { app: 'other' } } } }));
     await start();
     expect(conditionsOf()).toBe(
@@ -659,7 +659,7 @@ describe('the conditions', () => {
     ['FieldsIgnored', { policy: { fromTheFuture: true } }, 'True'],
     ['CertificatesNotChecked', { members: { tls: { insecureSkipVerify: true } } }, 'True'],
     ['Invalid', { policy: { quorum: 'Perhaps' } }, 'False'],
-  ])('say %s of the spec', async (reason, spec, status) => {
+  ])('report %s for the spec', async (reason, spec, status) => {
     api.put(guardObject({ spec }));
     await start();
     expect(conditionsOf()).toContain(`Accepted=${status}/${reason}`);
@@ -681,7 +681,7 @@ describe('the conditions', () => {
     expect(messages().split('Secret default/none (spec.members.auth)')).toHaveLength(2);
   });
 
-  test('say that another guard selects the same pods, and then nobody may be disrupted', async () => {
+  test('say that another EtcdGuard selects the same pods, and no disruption is allowed', async () => {
     api.put(guardObject({ name: 'second' }));
     await start();
     for (const name of ['etcd', 'second']) {
@@ -701,7 +701,7 @@ describe('the conditions', () => {
     expect(statusOf()).toMatchObject({ disruptionsAllowed: 1 });
   });
 
-  test('say which guard counts, of one that was made by itself and one that people made', async () => {
+  test('say that a user’s EtcdGuard takes precedence over an auto-made one', async () => {
     const { metadata, ...second } = guardObject({ name: 'second' });
     const labels = { 'etcd-guard.io/made-by': 'auto-protect' };
     api.put({ ...second, metadata: { ...metadata, labels } });
@@ -712,7 +712,7 @@ describe('the conditions', () => {
     expect(JSON.stringify(statusOf('second'))).toContain('EtcdGuard etcd takes precedence');
   });
 
-  test('say that an auto-made guard counts until the user guard has seen a quorum', async () => {
+  test('say that an auto-made EtcdGuard applies until the user’s has seen a quorum', async () => {
     const { metadata, ...second } = guardObject({ name: 'second' });
     const labels = { 'etcd-guard.io/made-by': 'auto-protect' };
     api.put({ ...second, metadata: { ...metadata, labels } });
@@ -729,7 +729,7 @@ describe('the conditions', () => {
     expect(conditionsOf('second')).toContain('Accepted=False/OverlapsAnotherGuard');
   });
 
-  test('say so at once, also of another that is made, changed or deleted in a quiet hour', async () => {
+  test('follow at once when an overlapping EtcdGuard is created, changed or deleted', async () => {
     await start();
     await advance(3_600_000);
     const other = { matchLabels: { app: 'other' } };
@@ -768,7 +768,7 @@ async function shrunk(replicas: number): Promise<void> {
 }
 
 describe('an etcd that loses voters', () => {
-  test('is expected to have them, until it is scaled down', async () => {
+  test('is still expected to have them, until it is scaled down', async () => {
     await shrunk(5);
     const lost = { voters: 3, expectedVoters: 5, disruptionsAllowed: 0, reason: 'VotersLost' };
     expect(statusOf()).toMatchObject(lost);
@@ -780,13 +780,13 @@ describe('an etcd that loses voters', () => {
     expect(statusOf()).not.toHaveProperty('reason');
   });
 
-  test('has lost none where it was scaled down before', async () => {
+  test('is not reported when it was scaled down first', async () => {
     await shrunk(3);
     expect(statusOf()).not.toHaveProperty('expectedVoters');
   });
 
   test.each(['timeout', 'unreachable', 'refused'] as const)(
-    'is expected to have them after a look that could not read its StatefulSet (%s)',
+    'is still expected to have them after a read of its StatefulSet has failed (%s)',
     async (code) => {
       await shrunk(5);
       api.fault = ({ plural }) => (plural === 'statefulsets' ? new ApiError(code, 'busy') : null);
@@ -797,14 +797,14 @@ describe('an etcd that loses voters', () => {
     },
   );
 
-  test('is not expected to have them without the right to read StatefulSets', async () => {
+  test('is not expected to have them without permission to read StatefulSets', async () => {
     api.fault = ({ plural }) => (plural === 'statefulsets' ? new ApiError('forbidden', 'no such right') : null);
     await shrunk(5);
     expect(statusOf()).toMatchObject({ voters: 3, disruptionsAllowed: 1 });
     expect(statusOf()).not.toHaveProperty('expectedVoters');
   });
 
-  test('is expected to have them after an outage as well', async () => {
+  test('is still expected to have them after an outage', async () => {
     await shrunk(5);
     await allEnd();
     expect(statusOf()).toMatchObject({ voters: 3, expectedVoters: 5, health: '0/3' });
@@ -845,7 +845,7 @@ describe('a total outage', () => {
     expect(statusOf()).not.toHaveProperty('reason');
   });
 
-  test('keeps them while its pods are gone, and after they are back', async () => {
+  test('keeps the last known voters while the pods are gone, and after they are back', async () => {
     await start();
     await allEnd();
     for (const pod of PODS) api.remove('Pod', pod);
@@ -861,7 +861,7 @@ describe('a total outage', () => {
   test.each([
     ['has become invalid', { policy: { quorum: 'Perhaps' } }, 'Invalid'],
     ['names a Secret that is missing', { members: { auth: { secretName: 'none' } } }, 'NotAsked'],
-  ])('is not told of etcd while its guard %s', async (_, spec, reason) => {
+  ])('is not reported when the EtcdGuard %s', async (_, spec, reason) => {
     await start();
     const { metadata } = guardObject();
     api.change('EtcdGuard', 'etcd', (guard) => ({
@@ -875,7 +875,7 @@ describe('a total outage', () => {
     expect(statusOf()).not.toHaveProperty('healthyVoters');
   });
 
-  test('does not take them for those of other pods that are selected now', async () => {
+  test('drops the last known voters when the selector now matches other pods', async () => {
     await start();
     for (const pod of PODS) etcd.stop(pod);
     api.put(podObject('db-0', { labels: { app: 'db' } }));
@@ -909,7 +909,7 @@ describe('pods that do not look like etcd', () => {
     for (const pod of PODS) api.put(podObject(pod, { labels: KV, owner: 'kv', spec }));
   });
 
-  test('are named with the label that puts it right, and count as unguarded', async () => {
+  test('are reported with the label to add, and count as unprotected', async () => {
     lookForSigns();
     await start();
     expect(conditionsOf()).toContain('Accepted=False/NoSignOfEtcd');
@@ -932,7 +932,7 @@ describe('pods that do not look like etcd', () => {
     expect([...reconciler.unguardedPods]).toEqual([]);
   });
 
-  test('are judged all the same where the API server does not look for signs', async () => {
+  test('are protected when the webhook does not filter for signs of etcd', async () => {
     await start();
     expect(conditionsOf()).toContain('Accepted=True/Accepted');
     expect([...reconciler.unguardedPods]).toEqual([]);
@@ -955,12 +955,12 @@ function addPodOnClaim(pod: string, claim: string): void {
   api.put(podObject(pod, { spec: claimingSpec(pod, claim) }));
 }
 
-describe('names without etcd, where only the others wait for a guard that is down,', () => {
+describe('names without "etcd", when the webhook fails closed only for names with it,', () => {
   test.each([
     ['kv-3', 'data-etcd-3', 'request to evict kv-3, since'],
     ['etcd-3', 'data-3', 'request to delete the claims data-3, since'],
     ['kv-3', 'data-3', 'request to evict kv-3 or to delete the claims data-3, since'],
-  ])('are told, and take no place in REASON: pod %s on %s', async (pod, claim, message) => {
+  ])('are reported in a condition, but not in REASON: pod %s on %s', async (pod, claim, message) => {
     closeByName('enabled');
     addPodOnClaim(pod, claim);
     await start();
@@ -969,7 +969,7 @@ describe('names without etcd, where only the others wait for a guard that is dow
     expect(statusOf()).not.toMatchObject({ reason: 'NoEtcdInName' });
   });
 
-  test('are told beside another warning', async () => {
+  test('are reported beside another warning', async () => {
     closeByName('enabled');
     addPodOnClaim('kv-3', 'data-3');
     api.put(guardObject({ spec: { members: { tls: { insecureSkipVerify: true } } } }));
@@ -980,8 +980,8 @@ describe('names without etcd, where only the others wait for a guard that is dow
 
   test.each([
     ['there are none', 'enabled', 'etcd-3'],
-    ['that holds for other namespaces', 'auto', 'kv-3'],
-  ])('are not told if %s', async (_case, protect, pod) => {
+    ['that webhook covers only other namespaces', 'auto', 'kv-3'],
+  ])('are not reported when %s', async (_case, protect, pod) => {
     closeByName(protect);
     addPodOnClaim(pod, `data-${pod}`);
     await start();
@@ -989,10 +989,10 @@ describe('names without etcd, where only the others wait for a guard that is dow
   });
 });
 
-describe('a namespace in which nobody is asked', () => {
+describe('a namespace that the webhook does not cover', () => {
   const LABEL = 'kubectl label namespace default etcd-guard.io/protect=enabled';
 
-  test('is named with the command that helps, and the condition turns within a second', async () => {
+  test('is reported with the command that labels it, and the condition follows within a second', async () => {
     api.put(namespaceObject('default', {}));
     await start();
     expect(conditionsOf()).toContain('Accepted=False/NamespaceNotLabelled');
@@ -1008,7 +1008,7 @@ describe('a namespace in which nobody is asked', () => {
     expect(conditionsOf()).toContain('Accepted=False/NamespaceNotLabelled');
   });
 
-  test('is what the webhook’s own selector leaves out, as it is now', async () => {
+  test('is determined by the webhook’s current namespaceSelector', async () => {
     api.put(webhookObject({ matchLabels: { team: 'db' } }));
     await start();
     expect(messages()).toContain('kubectl label namespace default team=db');
@@ -1023,7 +1023,7 @@ describe('a namespace in which nobody is asked', () => {
     expect(conditionsOf()).toContain('Accepted=True/Accepted');
   });
 
-  test('is every one while there is no such webhook', async () => {
+  test('is reported as WebhookNotRegistered while there is no webhook', async () => {
     api.remove('ValidatingWebhookConfiguration', 'etcd-guard');
     await start();
     expect(conditionsOf()).toContain('Accepted=False/WebhookNotRegistered');
@@ -1036,7 +1036,7 @@ describe('a namespace in which nobody is asked', () => {
     expect(conditionsOf()).toContain('Accepted=False/WebhookNotRegistered');
   });
 
-  test('is never said of a webhook that was registered before the guard was applied', async () => {
+  test('is never reported when the webhook was registered before the EtcdGuard was applied', async () => {
     api.remove('ValidatingWebhookConfiguration', 'etcd-guard');
     api.remove('EtcdGuard', 'etcd');
     await start();
@@ -1049,7 +1049,7 @@ describe('a namespace in which nobody is asked', () => {
     expect(written.filter((text) => !text.includes('Accepted=True/Accepted'))).toEqual([]);
   });
 
-  test('is not taken for a protected one while namespaces are being listed', async () => {
+  test('is not reported as protected while namespaces are still being listed', async () => {
     api = new LateNamespaces(namespaceObject('default', {}), guardObject(), ...PODS.map((pod) => podObject(pod)));
     await start();
     expect(conditionsOf()).toBe('');
@@ -1067,7 +1067,7 @@ describe('a namespace in which nobody is asked', () => {
     expect(conditionsOf()).toContain('Accepted=False/NamespaceNotLabelled');
   });
 
-  test('goes by the label as shipped where the configuration can’t be read', async () => {
+  test('is determined by the default label when the configuration can’t be read', async () => {
     api.put(namespaceObject('default', {}));
     api.fault = ({ plural }) => (plural === 'validatingwebhookconfigurations' ? new ApiError('forbidden', 'no') : null);
     await start();
@@ -1075,7 +1075,7 @@ describe('a namespace in which nobody is asked', () => {
     expect(failures).toEqual([]);
   });
 
-  test('is not guessed at while the API server does not answer', async () => {
+  test('is not reported while the API server does not answer', async () => {
     api.put(namespaceObject('default', {}));
     api.fault = ({ plural }) => (plural === 'validatingwebhookconfigurations' ? new ApiError('timeout', 'no') : null);
     await start();
@@ -1086,7 +1086,7 @@ describe('a namespace in which nobody is asked', () => {
     expect(conditionsOf()).toContain('Accepted=False/NamespaceNotLabelled');
   });
 
-  test('is not waited for for ever', async () => {
+  test('is not waited for indefinitely when namespaces are never listed', async () => {
     api = new WithoutNamespaces(webhookObject(), guardObject(), ...PODS.map((pod) => podObject(pod)));
     await start();
     expect(writes()).toBe(0);
@@ -1094,7 +1094,7 @@ describe('a namespace in which nobody is asked', () => {
     expect(conditionsOf()).toContain('Accepted=True/Accepted');
   });
 
-  test('costs one read of the configuration every 30 s, however many there are', async () => {
+  test('costs one read of the configuration every 30 s, however many namespaces there are', async () => {
     const guards = Array.from({ length: 300 }, (_, at) => {
       const guard = guardObject({ name: `guard-${at}` });
       return { ...guard, metadata: { ...guard.metadata, namespace: `ns-${at}` } };
@@ -1114,7 +1114,7 @@ describe('a namespace in which nobody is asked', () => {
 });
 
 describe('the ledger', () => {
-  test('keeps entries that live as they are, and loses those that have ended', async () => {
+  test('keeps active entries unchanged, and drops those that have ended', async () => {
     const disruptedPods = { 'uid-of-etcd-1': entry('etcd-1'), gone: entry('etcd-9') };
     api.put(guardObject({ status: { disruptedPods } }));
     await start();
@@ -1125,7 +1125,7 @@ describe('the ledger', () => {
     expect(statusOf()).not.toHaveProperty('disruptedPods');
   });
 
-  test('stays whole while pods can’t be read, and of a guard that is not valid', async () => {
+  test('stays complete while pods can’t be read or the EtcdGuard is invalid', async () => {
     const disruptedPods = { 'uid-of-etcd-1': entry('etcd-1'), gone: entry('etcd-9') };
     api.put(guardObject({ status: { disruptedPods } }));
     api.fault = ({ plural }) => (plural === 'pods' ? new ApiError('forbidden', 'no') : null);
@@ -1138,7 +1138,7 @@ describe('the ledger', () => {
     expect(statusOf()['disruptedPods']).toEqual(disruptedPods);
   });
 
-  test('never loses an entry to a write of the status, whatever comes between', async () => {
+  test('never loses an entry to a concurrent write of the status', async () => {
     const random = randomNumbers(7);
     const pause = () => new Promise<void>((resolve) => setTimeout(resolve, random() * 40));
     api.hold = pause;
@@ -1164,8 +1164,8 @@ describe('the ledger', () => {
   });
 });
 
-describe('many guards', () => {
-  test('are all looked at, a few at a time, and a change among them at once', async () => {
+describe('many EtcdGuards', () => {
+  test('are all reconciled, a few at a time, and a changed one at once', async () => {
     const names = Array.from({ length: 400 }, (_, at) => `guard-${at}`);
     api = new FakeKubernetes(...names.map((name) => guardObject({ name })));
     let reading = 0;
@@ -1193,7 +1193,7 @@ describe('many guards', () => {
     });
   });
 
-  test('are looked at five times a second while they are quiet, evenly', async () => {
+  test('are reconciled evenly, five a second, while nothing changes', async () => {
     const names = Array.from({ length: 900 }, (_, at) => `guard-${at}`);
     api = new FakeKubernetes(...names.map((name) => guardObject({ name })));
     await start();
@@ -1214,7 +1214,7 @@ describe('many guards', () => {
     expect(Math.max(...perSecond)).toBeLessThan(30);
   });
 
-  test('cost four writes a second at rest, which only say that somebody looks', async () => {
+  test('cost at most four writes a second at rest, which only renew lastCheckTime', async () => {
     const names = Array.from({ length: 280 }, (_, at) => `guard-${at}`);
     api = new FakeKubernetes(...names.map((name) => guardObject({ name })));
     await start();
@@ -1228,7 +1228,7 @@ describe('many guards', () => {
     expect(Math.max(...ages)).toBeLessThan(126_000);
   });
 
-  test('are looked at no more often after all of them have changed', async () => {
+  test('are reconciled no more often after all of them have changed', async () => {
     const names = Array.from({ length: 900 }, (_, at) => `guard-${at}`);
     api = new FakeKubernetes(...names.map((name) => guardObject({ name })));
     await start();
@@ -1259,7 +1259,7 @@ function suspend(suspended: boolean): void {
 }
 
 describe('role labels', () => {
-  test('say who leads; a new leader has its label before the former one loses it', async () => {
+  test('mark the leader, and a new leader gets its label before the former one loses it', async () => {
     await start({ roleLabels: true });
     expect(roleLabelsNow()).toEqual({
       'etcd-0': 'leader',
@@ -1286,7 +1286,7 @@ describe('role labels', () => {
     expect(roleLabelsNow()).toMatchObject({ 'etcd-0': 'leader', 'etcd-1': 'follower' });
   });
 
-  test('are taken from pods that are no member or that no guard selects any more', async () => {
+  test('are removed from pods that are not members or that no EtcdGuard selects any more', async () => {
     const role = { 'etcd-guard.io/role': 'follower' };
     api.put(podObject('web', { labels: { app: 'etcd', ...role } }));
     api.put(podObject('stray', { labels: { app: 'other', ...role } }));
@@ -1300,7 +1300,7 @@ describe('role labels', () => {
     expect(roleLabelsNow()).toEqual({});
   });
 
-  test('are off while the guard is suspended: a policy would keep the leader', async () => {
+  test('are removed while the EtcdGuard is suspended, since a policy would keep the leader', async () => {
     await start({ roleLabels: true });
     expect(roleLabelsNow()).toMatchObject({ 'etcd-0': 'leader' });
     suspend(true);
@@ -1311,7 +1311,7 @@ describe('role labels', () => {
     expect(roleLabelsNow()).toMatchObject({ 'etcd-0': 'leader' });
   });
 
-  test('are not written unless asked for', async () => {
+  test('are not written unless they are enabled', async () => {
     await start();
     await advance(A_ROUND);
     expect(patched()).toEqual([]);
@@ -1324,7 +1324,7 @@ describe('spec.inject without its component', () => {
   test.each([
     [false, 'InjectionNotInstalled'],
     [true, undefined],
-  ])('is named last of what is wrong; installed: %s', async (injects, reason) => {
+  ])('is reported after all other problems (installed: %s)', async (injects, reason) => {
     api.put(guardObject({ spec: { inject } }));
     await start({ injects });
     expect(statusOf()['reason']).toBe(reason);
@@ -1333,7 +1333,7 @@ describe('spec.inject without its component', () => {
     expect(statusOf()['reason']).toBe('NotAllVotersHealthy');
   });
 
-  test('is named first where no etcd was ever seen: the guard may be there only to inject', async () => {
+  test('is reported first when no etcd was ever seen, since the EtcdGuard may exist only to inject', async () => {
     api.put(guardObject({ spec: { inject } }));
     for (const pod of PODS) etcd.stop(pod);
     await start();
@@ -1341,7 +1341,7 @@ describe('spec.inject without its component', () => {
   });
 });
 
-describe('a follower of looks that waits', () => {
+describe('a reconcile hook that is waiting', () => {
   let waits: boolean;
   let forgotten: string[];
 
@@ -1356,7 +1356,7 @@ describe('a follower of looks that waits', () => {
     await start({ followers: [follower] });
   });
 
-  test('gets one every three seconds, however long it takes', async () => {
+  test('gets a reconcile every three seconds, however long it waits', async () => {
     await advance(10 * A_ROUND);
     const before = looks();
     await advance(30_000);
@@ -1369,7 +1369,7 @@ describe('a follower of looks that waits', () => {
     expect(looks() - quiet).toBeLessThanOrEqual(2);
   });
 
-  test('gets none of a guard that is gone, and is told to forget it, and all at the end', async () => {
+  test('is told to forget an EtcdGuard that is gone, and to clear everything on stop', async () => {
     api.remove('EtcdGuard', 'etcd');
     await advance(1_000);
     const before = looks();
@@ -1398,7 +1398,7 @@ describe('a member that answers Status, but serves no read', () => {
     expect(statusOf()).toMatchObject({ health: '3/3', disruptionsAllowed: 1 });
   });
 
-  test('is not looked for while no member is in doubt', async () => {
+  test('is not probed for while no member is in doubt', async () => {
     await start();
     expect(statusOf()).toMatchObject({ health: '3/3' });
     expect(etcd.calls).not.toContain('prove');

@@ -58,7 +58,7 @@ function start(): void {
   follow();
 }
 
-test('are those with either label, each once, that run in a protected namespace', async () => {
+test('counts each running pod with either etcd label once, in a protected namespace', async () => {
   const both = { app: 'etcd', 'app.kubernetes.io/name': 'etcd' };
   api.put(podObject('etcd-0'));
   api.put(podObject('etcd-1', { labels: { 'app.kubernetes.io/name': 'etcd' } }));
@@ -71,7 +71,7 @@ test('are those with either label, each once, that run in a protected namespace'
   expect(await counts()).toEqual({ default: 3 });
 });
 
-test('in a namespace that is not protected, is being deleted or is not there are nobody’s concern', async () => {
+test('ignores pods in a namespace that is not protected, is being deleted or does not exist', async () => {
   api.put(podObject('etcd-0'));
   start();
   api.put(namespaceObject('default', {}));
@@ -87,7 +87,7 @@ test('in a namespace that is not protected, is being deleted or is not there are
   expect(await counts()).toEqual({ default: 1 });
 });
 
-test('are counted where the webhook asks, whatever label that takes', async () => {
+test('counts pods wherever the webhook applies, whichever label it requires', async () => {
   api.put(podObject('etcd-0'));
   api.put(webhookObject({ matchLabels: { team: 'db' } }));
   start();
@@ -102,7 +102,7 @@ test('are counted where the webhook asks, whatever label that takes', async () =
   expect(await counts()).toEqual({});
 });
 
-test('are counted by the label as shipped where the webhook can’t be read', async () => {
+test('goes by the default label when the webhook configuration can’t be read', async () => {
   api.put(podObject('etcd-0'));
   api.put(webhookObject({ matchLabels: { team: 'db' } }));
   api.fault = ({ plural }) => (plural === 'validatingwebhookconfigurations' ? new ApiError('forbidden', 'no') : null);
@@ -110,7 +110,7 @@ test('are counted by the label as shipped where the webhook can’t be read', as
   expect(await counts()).toEqual({ default: 1 });
 });
 
-test('are no more once a guard selects them, or may, and are again when it is gone', async () => {
+test('does not count pods while an EtcdGuard selects them or may select them', async () => {
   api.put(podObject('etcd-0'));
   api.put(podObject('etcd-1', { labels: { app: 'etcd', tier: 'events' } }));
   start();
@@ -127,7 +127,7 @@ test('are no more once a guard selects them, or may, and are again when it is go
   expect(await counts()).toEqual({ default: 1 });
 });
 
-test('are counted by what is known while the API server does not answer', async () => {
+test('keeps the last known count while the API server does not answer', async () => {
   api.put(podObject('etcd-0'));
   start();
   expect(await counts()).toEqual({ default: 1 });
@@ -135,7 +135,7 @@ test('are counted by what is known while the API server does not answer', async 
   expect(await counts()).toEqual({ default: 1 });
 });
 
-test('are not counted while another replica holds the Lease', async () => {
+test('counts nothing while another replica holds the Lease', async () => {
   api.put(podObject('etcd-0'));
   start();
   expect(await counts()).toEqual({ default: 1 });
@@ -145,7 +145,7 @@ test('are not counted while another replica holds the Lease', async () => {
   expect(await counts()).toEqual({ default: 1 });
 });
 
-test('are not counted before all guards are known', async () => {
+test('counts nothing before all EtcdGuards are known', async () => {
   api.put(podObject('etcd-0'));
   follow();
   expect(await counts()).toEqual({});

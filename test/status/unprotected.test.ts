@@ -22,8 +22,8 @@ function finding(parts: Partial<DryRunResult>): DryRunResult {
   };
 }
 
-describe('where the API server asks no guard', () => {
-  it('nobody has judged the pod, whatever a guard would say', () => {
+describe('when the API server does not call etcd-guard', () => {
+  it('reports that the pod would be deleted, whatever etcd-guard would say', () => {
     expect(overrideIfUnprotected(finding({}), 'etcd-0', UNPROTECTED)).toStrictEqual({
       ...finding({}),
       decision: 'allow',
@@ -37,21 +37,21 @@ describe('where the API server asks no guard', () => {
   });
 
   it.each([
-    ['no guard selects it', finding({ guard: null, reason: 'NotGuarded', decision: 'allow' })],
-    ['the guard was asked after all', finding({ via: 'webhook' })],
-  ])('is no matter if %s', (_, one) => {
+    ['no EtcdGuard selects the pod', finding({ guard: null, reason: 'NotGuarded', decision: 'allow' })],
+    ['etcd-guard was called after all', finding({ via: 'webhook' })],
+  ])('leaves the result unchanged if %s', (_, one) => {
     expect(overrideIfUnprotected(one, 'etcd-0', UNPROTECTED)).toBe(one);
   });
 
   it.each([
-    ['others refuse it', finding({ via: 'webhook', reason: null })],
-    ['it is going already', finding({ reason: 'AlreadyGoing', decision: 'allow' })],
-  ])('is a warning if %s', (_, one) => {
+    ['others refuse the deletion', finding({ via: 'webhook', reason: null })],
+    ['the pod is already terminating', finding({ reason: 'AlreadyGoing', decision: 'allow' })],
+  ])('adds a warning if %s', (_, one) => {
     const warned = overrideIfUnprotected(one, 'etcd-0', UNPROTECTED);
     expect(warned).toStrictEqual({ ...one, warnings: [SENTENCE] });
   });
 
-  it('is said only where it is so', () => {
+  it('overrides the result only for the pods that are unprotected', () => {
     expect(overrideIfUnprotected(finding({}), 'etcd-0', null)).toStrictEqual(finding({}));
     const ofOne: ProtectionGap = { ...UNPROTECTED, reason: 'NoSignOfEtcd', pods: ['etcd-1'] };
     expect(overrideIfUnprotected(finding({}), 'etcd-0', ofOne)).toStrictEqual(finding({}));

@@ -68,6 +68,6 @@ test.each([
   expect(resilienceOf(`voters=(a*,b,c) learners=(d) ${text}`)).toContain(said);
 });
 
-test('no members are to be added while a pod runs with --force-new-cluster', () => {
+test('advises adding no members while a pod runs with --force-new-cluster', () => {
   expect(resilienceOf('voters=(a*) forced=(a)')).toContain('its only voter: add no members yet: a runs with');
 });

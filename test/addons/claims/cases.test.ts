@@ -61,7 +61,7 @@ function outcomeOf(description: string): string {
   }
 }
 
-test('claims of described clusters are judged as their cases say', () => {
+test('decides each PVC deletion in cases.txt as the case expects', () => {
   const text = readFileSync(CASES, 'utf8');
   const decided = text.replaceAll(
     /^(delete .*)\n----\n(?:.+\n)+/gm,
@@ -71,7 +71,7 @@ test('claims of described clusters are judged as their cases say', () => {
   expect(decided).toBe(readFileSync(CASES, 'utf8'));
 });
 
-test('docs/claims.md has the rows of the table', () => {
+test('docs/claims.md lists the rows of the PVC decision table', () => {
   const rows = ROWS.map(({ reason, when, kind }, at) => `| ${at + 1} | ${reason} | ${when} | ${kind} |\n`);
   const page = readFileSync(PAGE, 'utf8');
   const text = page.replace(TABLE, (_, head: string) => head + rows.join(''));

@@ -15,9 +15,9 @@ const ON_CLAIMS: Scene = {
 const ON_EMPTY_DIRS: Scene = { ...ON_CLAIMS, storage: 'emptyDirs' };
 
 it.each([
-  ['on claims, even if the guard sees no sign of life', ON_CLAIMS],
+  ['on PVCs, even if etcd-guard sees no sign of life', ON_CLAIMS],
   ['on emptyDirs, if a pod is Ready or answers', { ...ON_EMPTY_DIRS, mayGoUnnoticed: false }],
-])('collects all of a stopped etcd, and leaves a running one a quorum: %s', (_, scene) => {
+])('lets the garbage collector delete a stopped etcd, and leaves a running one a quorum: %s', (_, scene) => {
   const { counterexample, states } = explore(collector(scene), LIMIT);
   expect(counterexample).toBeNull();
   expect(states).toBeGreaterThan(500);
@@ -36,7 +36,7 @@ it.each([
   [GARBAGE_COLLECTOR, true],
   [GARBAGE_COLLECTOR, false],
   ['jane', false],
-])('keeps the data on protected claims from %s (an operator owns them: %s)', (user, isOwned) => {
+])('keeps the data on protected PVCs from %s (an operator owns them: %s)', (user, isOwned) => {
   const scene = { ...ON_CLAIMS, user, isOwned, isProtected: true };
   const { counterexample, states } = explore(collector(scene), LIMIT);
   expect(counterexample).toBeNull();
@@ -48,7 +48,7 @@ it('keeps the data of stopped pods that no custom resource controls', () => {
   expect(explore(collector(scene), LIMIT).counterexample).toBeNull();
 });
 
-it('does not keep a claim that no custom resource controls, once no pod is left', () => {
+it('allows deleting a PVC that no custom resource controls once no pod is left', () => {
   const { members } = walk(collector({ ...ON_CLAIMS, shutdown: 'Deny', isOwned: false }), [
     '0 is deleted',
     '1 is deleted',
@@ -59,7 +59,7 @@ it('does not keep a claim that no custom resource controls, once no pod is left'
   expect(members.map(({ data }) => data)).toEqual(['lost', 'kept', 'kept']);
 });
 
-it('has a limit: an etcd on emptyDirs that is neither Ready nor answers is taken for stopped', () => {
+it('known limit: treats an etcd on emptyDirs as stopped when no pod is Ready or answers', () => {
   const model = collector(ON_EMPTY_DIRS);
   // Two members run at every moment.
   const state = walk(model, [

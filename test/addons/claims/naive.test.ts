@@ -64,7 +64,7 @@ function coreOf(situation: ClaimSituation): Core {
   return { kind, reason, reserve };
 }
 
-test('two implementations of the table of claims agree', () => {
+test('the PVC decision agrees with its naive second implementation', () => {
   const seen = new Map<string, number>();
   fc.assert(
     fc.property(scenes, claims, (scene, claim) => {

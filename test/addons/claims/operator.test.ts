@@ -9,6 +9,6 @@ const CLAIMS: Webhook = {
 
 beforeEach(reset);
 
-describe('an operator’s claim that the quorum needs', () => {
+describe('an operator’s PVC that the quorum needs', () => {
   testNeededObject(CLAIMS, 'data-etcd-1');
 });

@@ -107,10 +107,10 @@ function entries(): Readonly<Record<string, unknown>> {
   return JSON.parse(JSON.stringify(api.at('EtcdGuard', 'etcd')['status'] ?? {})).disruptedPods ?? {};
 }
 
-describe('the claim of a healthy voter stays', () => {
+describe('deleting the PVC of a healthy voter', () => {
   beforeEach(() => void (etcd.listsPeerUrls = true));
 
-  it('and the refusal has the commands that replace the member', async () => {
+  it('is refused with the commands that replace the member', async () => {
     const { is, message } = await answerTo('data-etcd-2');
     expect(is).toBe('DataInUse');
     expect(message).toMatch(
@@ -125,7 +125,7 @@ describe('the claim of a healthy voter stays', () => {
   it.each([
     [{ secretName: 'login' }, /--user="\$\(.+ login .+username.+\)":"\$\(.+ login .+password.+\)" member/],
     [{ password: { name: 'login', key: 'password' } }, /--user=root:"\$\(.+ login .+password.+\)" member/],
-  ])('with the login %j of its guard, but not the password', async (auth, option) => {
+  ])('is refused with commands that use the EtcdGuard’s login %j and hide the password', async (auth, option) => {
     api.put(secretObject('login', { username: 'admin', password: 'hunter2' }));
     api.put(guardObject({ spec: { members: { auth } } }));
     const { message } = await answerTo('data-etcd-2');
@@ -133,13 +133,13 @@ describe('the claim of a healthy voter stays', () => {
     expect(message).not.toContain('hunter2');
   });
 
-  it('for the leader, too, which hands over first', async () => {
+  it('is refused with a hand-off as the first step when the voter is the leader', async () => {
     const { is, message } = await answerTo('data-etcd-0');
     expect(is).toBe('DataInUse');
     expect(message).toContain('etcd-guard handoff etcd-0 -n default --yes && ');
   });
 
-  it('whatever the policy', async () => {
+  it('is refused even with quorum: Warn and unknown: Allow', async () => {
     api.put(guardObject({ spec: { policy: { quorum: 'Warn', unknown: 'Allow' } } }));
     expect(await isFor('data-etcd-2')).toBe('DataInUse');
     etcd.stop('etcd-1');
@@ -150,7 +150,7 @@ describe('the claim of a healthy voter stays', () => {
     expect(await isFor('data-etcd-2')).toBe('Unverifiable');
   });
 
-  it('while a guard that has never seen etcd is kept from asking it for a moment', async () => {
+  it('is refused under AllowUntilSeen when the read of the TLS Secret times out', async () => {
     const members = { tls: { secretName: 'etcd-tls' } };
     api.put(guardObject({ spec: { members, policy: { unknown: 'AllowUntilSeen' } } }));
     expect(await isFor('data-etcd-2')).toBe('allowed');
@@ -159,7 +159,7 @@ describe('the claim of a healthy voter stays', () => {
   });
 
   it.each(['refused', 'unauthorized'] as const)(
-    'while the API server answers the read of its Secret with "%s"',
+    'is refused under AllowUntilSeen when the read of the TLS Secret fails with "%s"',
     async (code) => {
       const members = { tls: { secretName: 'etcd-tls' } };
       api.put(guardObject({ spec: { members, policy: { unknown: 'AllowUntilSeen' } } }));
@@ -168,12 +168,12 @@ describe('the claim of a healthy voter stays', () => {
     },
   );
 
-  it('until its member has left the list', async () => {
+  it('is allowed once its member has been removed from etcd', async () => {
     etcd = new FakeEtcd(['etcd-0', 'etcd-1']);
     expect(await isFor('data-etcd-2')).toBe('allowed');
   });
 
-  it('while its pod is terminating, as long as its member answers', async () => {
+  it('is refused while its pod is terminating, as long as its member answers', async () => {
     api.put(podObject('etcd-2', { spec: claimingSpec('etcd-2'), terminating: true }));
     expect(await isFor('data-etcd-2')).toBe('DataInUse');
     etcd.stop('etcd-2');
@@ -181,10 +181,10 @@ describe('the claim of a healthy voter stays', () => {
   });
 });
 
-describe('a member that is down can be replaced', () => {
+describe('deleting the PVC of a member that is down', () => {
   beforeEach(() => etcd.stop('etcd-2'));
 
-  it('with an entry in the ledger, which keeps others from relying on it', async () => {
+  it('is allowed with a reservation, so that later reviews do not count on the member', async () => {
     const { is, warnings } = await answerTo('data-etcd-2');
     expect(is).toBe('allowed');
     expect(warnings).toEqual([expect.stringContaining('comes back empty')]);
@@ -197,18 +197,18 @@ describe('a member that is down can be replaced', () => {
     expect(await isFor('data-etcd-1')).toBe('QuorumAtRisk');
   });
 
-  it('though its pod is gone, or waits for a node', async () => {
+  it('is allowed when its pod is gone', async () => {
     api.remove('Pod', 'etcd-2');
     expect(await isFor('data-etcd-2')).toBe('allowed');
     expect(Object.keys(entries())).toEqual(['uid-of-data-etcd-2']);
   });
 
-  it('only if the ledger can be written', async () => {
+  it('is refused when the ledger can’t be written', async () => {
     api.fault = ({ verb }) => (verb === 'replace' ? new ApiError('refused', 'no') : null);
     expect(await isFor('data-etcd-2')).toBe('Unverifiable');
   });
 
-  it('by one of two replicas at the same moment', async () => {
+  it('is refused when another replica reserves a different member at the same moment', async () => {
     let isFirst = true;
     // Between what the one has read and its entry, another member is down, and the other replica is asked.
     api.hold = async ({ verb }, at) => {
@@ -224,7 +224,7 @@ describe('a member that is down can be replaced', () => {
   });
 });
 
-it('between two pods of a StatefulSet the claim is as much in use as before', async () => {
+it('protects a PVC whose pod is gone as long as its StatefulSet will recreate the pod', async () => {
   api.remove('Pod', 'etcd-2');
   etcd.stop('etcd-2');
   etcd.stop('etcd-1');
@@ -233,16 +233,16 @@ it('between two pods of a StatefulSet the claim is as much in use as before', as
   expect(await isFor('data-etcd-2')).toBe('allowed');
 });
 
-describe('claims in phase Lost', () => {
+describe('PVCs in phase Lost', () => {
   beforeEach(() => {
     for (const pod of PODS) api.put(claimObject(`data-${pod}`, { phase: 'Lost' }));
   });
 
-  it('stay while their members serve', async () => {
+  it('are kept while their members serve', async () => {
     for (const pod of PODS) expect(await isFor(`data-${pod}`)).toBe('QuorumAtRisk');
   });
 
-  it('go with a warning once their members are down, also without a quorum', async () => {
+  it('may be deleted with a warning once their members are down, even without a quorum', async () => {
     for (const pod of PODS.slice(1)) etcd.stop(pod);
     expect(await answerTo('data-etcd-2')).toMatchObject({
       is: 'allowed',
@@ -251,40 +251,40 @@ describe('claims in phase Lost', () => {
     expect(await isFor('data-etcd-0')).toBe('QuorumLost');
   });
 
-  it('go if they are not etcd’s', async () => {
+  it('may be deleted when they do not belong to etcd', async () => {
     const claim = api.put(claimObject('postgres-0', { phase: 'Lost' }));
     expect(await answerTo(claim)).toMatchObject({ is: 'allowed', warnings: [] });
   });
 });
 
-describe('what goes without a question to etcd', () => {
+describe('deleting a PVC without asking etcd', () => {
   // Who waits for it is refused, as time runs out.
   beforeEach(() => {
     etcd.hold = () => new Promise(() => undefined);
   });
 
   it.each([
-    ['a claim that is being deleted', claimObject('data-etcd-2', { terminating: true })],
-    ['one that never had a volume', claimObject('data-etcd-2', { phase: 'Pending' })],
-  ])('%s', async (_, claim) => {
+    ['a PVC that is already being deleted', claimObject('data-etcd-2', { terminating: true })],
+    ['a PVC that never had a volume', claimObject('data-etcd-2', { phase: 'Pending' })],
+  ])('is allowed for %s', async (_, claim) => {
     expect(await answerTo(api.put(claim))).toMatchObject({ is: 'allowed', warnings: [] });
   });
 
-  it('claims of anything else', async () => {
+  it('is allowed for a PVC of another application', async () => {
     api.put(claimObject('postgres-0'));
     expect(await answerTo('postgres-0')).toMatchObject({ is: 'allowed', warnings: [] });
     api.put(podObject('db-0', { labels: { app: 'db' }, spec: claimingSpec('db-0', 'postgres-0') }));
     expect(await answerTo('postgres-0')).toMatchObject({ is: 'allowed', warnings: [] });
   });
 
-  it('claims of a namespace that is being deleted', async () => {
+  it('is allowed in a namespace that is being deleted', async () => {
     const namespace = namespaceObject('default');
     const metadata = { ...namespace.metadata, deletionTimestamp: '2026-03-04T05:06:07Z' };
     api.put({ ...namespace, metadata });
     expect(await isFor('data-etcd-2')).toBe('allowed');
   });
 
-  it('what the guard of people lets go, whatever one says that was made by itself', async () => {
+  it('is allowed when the user’s EtcdGuard is suspended, even beside an auto-made one', async () => {
     const made = guardObject({ name: 'made' });
     const labels = { 'etcd-guard.io/made-by': 'auto-protect' };
     api.put({ ...made, metadata: { ...made.metadata, labels } });
@@ -292,7 +292,7 @@ describe('what goes without a question to etcd', () => {
     expect((await answerTo('data-etcd-2')).is).toBe('allowed');
   });
 
-  it('claims of an etcd that is being shut down, with a warning that the data goes', async () => {
+  it('is allowed with a warning of data loss when the EtcdGuard is suspended', async () => {
     api.put(guardObject({ spec: { suspend: true } }));
     const { is, warnings } = await answerTo('data-etcd-2');
     expect(is).toBe('allowed');
@@ -301,14 +301,14 @@ describe('what goes without a question to etcd', () => {
     ]);
   });
 
-  it('one with break-glass on itself', async () => {
+  it('is allowed when the PVC has the break-glass annotation', async () => {
     const claim = claimObject('data-etcd-2');
     const annotations = { 'etcd-guard.io/break-glass': 'the disk is gone' };
     const { is, warnings } = await answerTo(api.put({ ...claim, metadata: { ...claim.metadata, annotations } }));
     expect([is, warnings.length]).toEqual(['allowed', 1]);
   });
 
-  it('one that an exempt caller deletes', async () => {
+  it('is allowed for an exempt caller', async () => {
     api.put(guardObject({ spec: { policy: { exempt: ['jane'] } } }));
     expect(await isFor('data-etcd-2')).toBe('allowed');
   });
@@ -329,23 +329,23 @@ function withSecondClaim(args: readonly string[]): void {
   api.put(claimObject('second', { terminating: true }));
 }
 
-describe('a member that may lose its data anyway', () => {
-  it('loses its claim where that is certain', async () => {
+describe('the PVC of a member that may lose its data anyway', () => {
+  it('may be deleted when the loss is certain', async () => {
     withSecondClaim(['--data-dir=/data/etcd', '--wal-dir=/second/wal']);
     expect(await isFor('data-etcd-2')).toBe('allowed');
   });
 
-  it('keeps it where the claim that goes may hold something else', async () => {
+  it('is kept when the other PVC that is being deleted may hold something else', async () => {
     withSecondClaim([]);
     expect(await isFor('data-etcd-2')).toBe('DataInUse');
   });
 
-  it('keeps it where its pod only owns the claim, as during a scale-down', async () => {
+  it('is kept when its pod merely owns it, as during a scale-down', async () => {
     api.put(claimObject('data-etcd-2', { owner: { kind: 'Pod', name: 'etcd-2', uid: 'uid-of-etcd-2' } }));
     expect(await isFor('data-etcd-2')).toBe('DataInUse');
   });
 
-  it('keeps it where its StatefulSet was deleted unjudged, and the garbage collector asks', async () => {
+  it('is kept when its owner is a StatefulSet that was deleted without a review', async () => {
     api.put(
       claimObject('data-etcd-2', {
         owner: { kind: 'StatefulSet', name: 'etcd', uid: 'uid-of-deleted-set' },
@@ -354,12 +354,12 @@ describe('a member that may lose its data anyway', () => {
     expect(await isFor('data-etcd-2')).toBe('DataInUse');
   });
 
-  it('keeps it while claims can’t be read', async () => {
+  it('is kept while PVCs can’t be read', async () => {
     api.fault = ({ plural }) => (plural === 'persistentvolumeclaims' ? new ApiError('timeout', 'no answer') : null);
     expect(await isFor('data-etcd-2')).toBe('QuorumAtRisk');
   });
 
-  it('keeps it once it has recovered, though its deletion was allowed before', async () => {
+  it('is kept once the member has recovered, although its deletion was allowed before', async () => {
     etcd.stop('etcd-2');
     expect(await isFor('data-etcd-2')).toBe('allowed');
     expect(await isFor('data-etcd-2')).toBe('allowed');
@@ -368,7 +368,7 @@ describe('a member that may lose its data anyway', () => {
   });
 });
 
-it('claims of ordinary pods that a guard only injects files into go, unless it has seen an etcd', async () => {
+it('allows deleting the PVC of a selected pod that shows no sign of etcd, unless etcd was seen before', async () => {
   const spec = { selector: { matchLabels: { app: 'web' } } };
   const containers = [{ name: 'web', volumeMounts: [{ name: 'data', mountPath: '/data' }] }];
   etcd = new FakeEtcd(['web-0']);
@@ -381,13 +381,13 @@ it('claims of ordinary pods that a guard only injects files into go, unless it h
   expect(await isFor('data-web-0')).toBe('Unverifiable');
 });
 
-it('one claim of all members is judged for all of them', async () => {
+it('judges a PVC that all members share as the loss of all of them', async () => {
   for (const pod of PODS) api.put(podObject(pod, { spec: claimingSpec(pod, 'shared') }));
   api.put(claimObject('shared'));
   expect(await isFor('shared')).toBe('QuorumAtRisk');
 });
 
-it('an invalid EtcdGuard keeps the claims of its own pods', async () => {
+it('refuses to delete a PVC whose pod an invalid EtcdGuard selects', async () => {
   const claim = claimObject('data-etcd-2');
   api.put({ ...claim, metadata: { ...claim.metadata, labels: { app: 'etcd' } } });
   api.put(guardObject({ spec: { policy: { quorum: 'Maybe' } } }));
@@ -396,7 +396,7 @@ it('an invalid EtcdGuard keeps the claims of its own pods', async () => {
   expect(message).toContain('EtcdGuard default/etcd is not valid: ');
 });
 
-it('who can’t find out whose it is lets claims go, but for those that are labelled or named as etcd’s', async () => {
+it('refuses only PVCs labelled or named as etcd’s when EtcdGuards can’t be read', async () => {
   api.fault = ({ plural }) => (plural === 'etcdguards' ? new ApiError('timeout', 'late') : null);
   expect((await answerTo('data-etcd-2')).is).not.toBe('allowed');
   const claim = claimObject('data-db-2');
@@ -406,13 +406,13 @@ it('who can’t find out whose it is lets claims go, but for those that are labe
   expect((await answerTo(api.put(labelled))).is).not.toBe('allowed');
 });
 
-it('a recorded claim stays while the API server fails, whatever its name', async () => {
+it('refuses to delete a recorded PVC while the API server fails, whatever its name', async () => {
   api.fault = () => new ApiError('refused', 'answered 503');
   watchedVolumes = ['uid-of-store-2'];
   expect((await answerTo(api.put(claimObject('store-2')))).is).not.toBe('allowed');
 });
 
-it('an invalid EtcdGuard of other pods has no effect', async () => {
+it('ignores an invalid EtcdGuard that selects other pods', async () => {
   const selector = { matchLabels: { app: 'other' } };
   const members = { addresses: { 'other-0': 'host:99999' } };
   api.put(guardObject({ name: 'other', spec: { selector, members } }));
@@ -421,7 +421,7 @@ it('an invalid EtcdGuard of other pods has no effect', async () => {
   expect(await isFor('data-etcd-2')).toBe('allowed');
 });
 
-describe('a claim may hold the data if the pod does not show where that is', () => {
+describe('a PVC whose pod does not show where etcd keeps its data', () => {
   const {
     containers: [container],
     ...spec
@@ -447,7 +447,7 @@ describe('a claim may hold the data if the pod does not show where that is', () 
         { ...container, ports: [] },
       ],
     ],
-  ])('as with %s', async (_, containers) => {
+  ])('is protected when the pod has %s', async (_, containers) => {
     put(...containers);
     expect(await isFor('data-etcd-2')).toBe('DataInUse');
     // Nor is its member relied on once the claim is being deleted.
@@ -455,13 +455,13 @@ describe('a claim may hold the data if the pod does not show where that is', () 
     expect(await isFor('data-etcd-1')).toBe('QuorumAtRisk');
   });
 
-  it('but not if etcd is told a directory on another volume', async () => {
+  it('is not protected once the pod names a data directory on another volume', async () => {
     put({ ...container, volumeMounts, args: ['--data-dir=/scratch/etcd'] });
     expect(await isFor('data-etcd-2')).toBe('allowed');
   });
 });
 
-it('the claim of a Ready pod stays although its member is silent', async () => {
+it('refuses to delete the PVC of a Ready pod although its member is silent', async () => {
   const status = { conditions: [{ type: 'Ready', status: 'True' }] };
   api.put(podObject('etcd-2', { spec: claimingSpec('etcd-2'), status }));
   etcd.stop('etcd-2');
@@ -471,7 +471,7 @@ it('the claim of a Ready pod stays although its member is silent', async () => {
   });
 });
 
-it('the first quorum is recorded by the review of a claim, too', async () => {
+it('records the first quorum seen during the review of a PVC, too', async () => {
   api.put(guardObject({ spec: { policy: { unknown: 'AllowUntilSeen' } } }));
   expect(await isFor('data-etcd-2')).toBe('DataInUse');
   for (const pod of PODS) etcd.stop(pod);
@@ -485,10 +485,10 @@ function record(raftIndex: number): void {
   api.put(guardObject({ status: { voters: 3, volumes } }));
 }
 
-describe('a claim with a record', () => {
+describe('a PVC that is recorded in the status', () => {
   beforeEach(() => etcd.stop('etcd-2'));
 
-  it('stays while the others are behind it, and the denial names suspend', async () => {
+  it('is kept while the other members are behind it, and the denial mentions suspend', async () => {
     record(1_000_001);
     const { is, message } = await answerTo('data-etcd-2');
     expect(is).toBe('Unverifiable');
@@ -507,7 +507,7 @@ describe('a claim with a record', () => {
     expect(await isFor('data-etcd-2', anotherReplica)).toBe('allowed');
   });
 
-  it('is deleted with a warning at 0 replicas, but not while the other pods are only restarting', async () => {
+  it('may be deleted with a warning at 0 replicas, but not while the other pods are only restarting', async () => {
     record(5);
     for (const pod of PODS) api.remove('Pod', pod);
     api.put(setOf(1));
@@ -519,14 +519,14 @@ describe('a claim with a record', () => {
     });
   });
 
-  it('is not hidden by the pod of a backup Job that mounts it', async () => {
+  it('is still protected when only the pod of a backup Job mounts it', async () => {
     record(1_000_001);
     api.remove('Pod', 'etcd-2');
     api.put(podObject('backup-1', { spec: claimingSpec('etcd-2'), owner: 'backup', ownerKind: 'Job' }));
     expect(await isFor('data-etcd-2')).toBe('Unverifiable');
   });
 
-  it('is no longer guarded once its pod is not', async () => {
+  it('is no longer protected once its pod is not selected', async () => {
     record(1_000_001);
     api.put(podObject('etcd-2', { labels: { app: 'other' }, spec: claimingSpec('etcd-2') }));
     api.put(setOf(2));
@@ -537,7 +537,7 @@ describe('a claim with a record', () => {
 it.each([
   ['still answer', []],
   ['have stopped', PODS],
-])('right after a scale to 0 says to wait for the pods, whose members %s', async (_, stopped) => {
+])('advises waiting for the pods right after a scale-down to 0, when their members %s', async (_, stopped) => {
   api.put(setOf(0));
   for (const pod of PODS) api.put(podObject(pod, { spec: claimingSpec(pod), owner: 'etcd', terminating: true }));
   for (const pod of stopped) etcd.stop(pod);
@@ -547,7 +547,7 @@ it.each([
 describe('right after its StatefulSet is deleted', () => {
   beforeEach(() => api.remove('StatefulSet', 'etcd'));
 
-  it('a claim goes with a warning under shutdown: Allow, though the pods still run', async () => {
+  it('allows deleting a PVC with a warning under shutdown: Allow, although the pods still run', async () => {
     api.put(guardObject({ spec: { policy: { shutdown: 'Allow' } } }));
     expect(await answerTo('data-etcd-0')).toMatchObject({
       is: 'allowed',
@@ -555,11 +555,11 @@ describe('right after its StatefulSet is deleted', () => {
     });
   });
 
-  it('a claim stays under shutdown: Deny', async () => {
+  it('refuses to delete a PVC under shutdown: Deny', async () => {
     expect(await isFor('data-etcd-0')).toBe('DataInUse');
   });
 
-  it('a claim stays if the pods were orphaned, or the StatefulSet is back', async () => {
+  it('refuses to delete a PVC when the pods were orphaned or the StatefulSet is back', async () => {
     api.put(guardObject({ spec: { policy: { shutdown: 'Allow' } } }));
     api.put(podObject('etcd-1', { spec: claimingSpec('etcd-1') }));
     expect(await isFor('data-etcd-0')).toBe('DataInUse');
@@ -586,7 +586,7 @@ function uninstall(): void {
 describe('with deletion protection', () => {
   beforeEach(() => protect());
 
-  it('a claim stays while the pods of a deleted StatefulSet end, and afterwards', async () => {
+  it('keeps a PVC while the pods of a deleted StatefulSet terminate, and afterwards', async () => {
     api.remove('StatefulSet', 'etcd');
     expect(await isFor('data-etcd-2')).toBe('DeletionProtected');
     for (const pod of PODS) api.remove('Pod', pod);
@@ -600,14 +600,14 @@ describe('with deletion protection', () => {
     expect(await isFor('data-etcd-2')).toBe('allowed');
   });
 
-  it('a claim stays under suspend, whether etcd runs or not', async () => {
+  it('keeps a PVC under suspend, whether or not etcd runs', async () => {
     protect({ suspend: true });
     expect(await isFor('data-etcd-2')).toBe('DeletionProtected');
     uninstall();
     expect(await isFor('data-etcd-2')).toBe('DeletionProtected');
   });
 
-  it('a claim stays if its pod is no longer selected, or if the guard is invalid', async () => {
+  it('keeps a PVC when its pod is no longer selected or the EtcdGuard is invalid', async () => {
     for (const pod of PODS) api.put(podObject(pod, { labels: { app: 'other' }, spec: claimingSpec(pod) }));
     api.remove('StatefulSet', 'etcd');
     expect(await isFor('data-etcd-2')).toBe('DeletionProtected');
@@ -615,7 +615,7 @@ describe('with deletion protection', () => {
     expect(await isFor('data-etcd-2')).not.toBe('allowed');
   });
 
-  it('a claim stays beside a suspended user guard that leaves the field out', async () => {
+  it('keeps a PVC when a user’s suspended EtcdGuard does not set the field', async () => {
     protect({}, { labels: { 'etcd-guard.io/made-by': 'auto-protect' } });
     api.put(guardObject({ name: 'mine', spec: { suspend: true } }));
     expect(await isFor('data-etcd-2')).toBe('DataInUse');
@@ -625,7 +625,7 @@ describe('with deletion protection', () => {
     ['Flux', { labels: { 'kustomize.toolkit.fluxcd.io/name': 'shop' } }],
     ['Argo CD', { annotations: { 'argocd.argoproj.io/tracking-id': 'shop' } }],
     ['Helm', { annotations: { 'meta.helm.sh/release-name': 'shop' } }],
-  ])('the refusal asks for an earlier commit if %s manages the guard', async (tool, metadata) => {
+  ])('asks for the change in an earlier commit when %s manages the EtcdGuard', async (tool, metadata) => {
     protect({}, metadata);
     uninstall();
     expect((await answerTo('data-etcd-2')).message).toContain(
@@ -633,7 +633,7 @@ describe('with deletion protection', () => {
     );
   });
 
-  it('a claim goes by break-glass, for an exempt caller, or if no member has answered from it', async () => {
+  it('allows deleting a PVC by break-glass, for an exempt caller, or when no member has used it', async () => {
     uninstall();
     const claim = claimObject('data-etcd-0');
     const annotations = { 'etcd-guard.io/break-glass': 'a repair' };
@@ -644,7 +644,7 @@ describe('with deletion protection', () => {
     expect(await isFor('data-etcd-1')).toBe('allowed');
   });
 
-  it('a member that is down, or removed from etcd, can be replaced', async () => {
+  it('allows replacing a member that is down or was removed from etcd', async () => {
     etcd.stop('etcd-2');
     expect(await isFor('data-etcd-2')).toBe('allowed');
     etcd = new FakeEtcd(['etcd-0', 'etcd-2']);
@@ -657,7 +657,7 @@ describe.each([10, 100])('beside %i other EtcdGuards', (count) => {
 
   beforeEach(() => putNeighbours(api, count));
 
-  it('the claim of a Postgres takes six calls', async () => {
+  it('reviews a PVC of Postgres with six API calls', async () => {
     api.put(podObject('db-0', { labels: { app: 'db' }, spec: claimingSpec('db-0') }));
     api.put(claimObject('data-db-0'));
     expect(await recordCalls(api, () => isFor('data-db-0'))).toEqual({
@@ -666,7 +666,7 @@ describe.each([10, 100])('beside %i other EtcdGuards', (count) => {
     });
   });
 
-  it('the claim of an etcd takes nine, and lists no claims of the others', async () => {
+  it('reviews a PVC of etcd with nine API calls, and lists no PVCs of other clusters', async () => {
     api.put(guardObject({ status: { voters: 3 } }));
     for (const pod of PODS) api.put(claimObject(`data-${pod}`, { labels: { app: 'etcd' } }));
     const claimCalls = ['get persistentvolumeclaims', 'list persistentvolumeclaims'];
@@ -681,13 +681,13 @@ describe.each([10, 100])('beside %i other EtcdGuards', (count) => {
     });
   });
 
-  it('a claim that a pod of another guard mounts too is still ambiguous', async () => {
+  it('still refuses a PVC as ambiguous when a pod of another EtcdGuard mounts it too', async () => {
     const spec = claimingSpec('store2-0', 'data-etcd-2');
     api.put(podObject('store2-0', { labels: { etcd_cluster: 'store2' }, spec }));
     expect(await isFor('data-etcd-2')).toBe('AmbiguousGuard');
   });
 
-  it('a guard without a valid selector, for which all pods are listed, does not hold up the others', async () => {
+  it('is not held up by a slow pod list for an EtcdGuard with an invalid selector', async () => {
     api.put(guardObject({ name: 'invalid', spec: { selector: { matchLabels: { app: ',' } } } }));
     api.fault = ({ verb, plural, name }) =>
       verb === 'list' && plural === 'pods' && name === '' ? new ApiError('timeout', 'late') : null;
@@ -705,7 +705,7 @@ it('a review that runs out of time says so, whether it refuses or allows', async
   ]);
 });
 
-it('the member in an operator’s bare pod is the operator’s to replace', async () => {
+it('leaves replacing a member to the operator that owns its pod', async () => {
   const pod = podObject('etcd-2', { spec: claimingSpec('etcd-2') });
   const owner = {
     apiVersion: 'etcd.example.com/v1',

@@ -23,7 +23,7 @@ containers:
 `;
 }
 
-describe('an etcd is found', () => {
+describe('finding an etcd', () => {
   it.each<[string, string, string]>([
     ['flags', PLAIN_FLAGS, 'etcd-0 etcd-1 etcd-2'],
     ['variables', byVariables('a=http://a:2380'), 'etcd-0 etcd-1 etcd-2'],
@@ -62,7 +62,7 @@ describe('an etcd is found', () => {
       `{containers: [{name: c}], initContainers: [{name: d, restartPolicy: Always, command: [etcd, --initial-cluster=a=http://a:2380]}]}`,
       'etcd-0 etcd-1 etcd-2',
     ],
-  ])('by %s', (_title, spec, members) => {
+  ])('recognises it by %s', (_title, spec, members) => {
     expect(found(...podsOf(spec, { labels: { app: 'db' } }))).toStrictEqual({ etcd: members });
   });
 
@@ -70,26 +70,26 @@ describe('an etcd is found', () => {
     ['a label alone', `{containers: [{name: c, image: registry.example/backup}]}`],
     ['the pod of a Job', PLAIN_FLAGS, 'Job/snapshot'],
     [
-      'what runs once with the image, label and ports of one',
+      'a run-once pod with the image, label and ports of etcd',
       `{restartPolicy: Never, containers: [{name: c, image: registry.example/etcd, ports: [{containerPort: 2379}]}]}`,
     ],
     [
-      'what only has a config file',
+      'another program with a config file',
       `{containers: [{name: c, command: [prometheus, --config-file=/etc/prometheus.yml]}]}`,
     ],
     ['a proxy', `{containers: [{name: c, command: [etcd, grpc-proxy, start], ports: [{containerPort: 2379}]}]}`],
     [
-      'an API server that uses one',
+      'an API server that uses etcd',
       `{containers: [{name: c, command: [kube-apiserver, '--etcd-servers=http://etcd:2379']}]}`,
     ],
     ['etcdctl', `{containers: [{name: c, image: registry.example/etcd, command: [etcdctl, snapshot]}]}`],
-  ])('but not %s', (_title, spec, owner = 'StatefulSet/other') => {
+  ])('ignores %s', (_title, spec, owner = 'StatefulSet/other') => {
     expect(found(...podsOf(spec, { owner }))).toStrictEqual({});
   });
 });
 
-describe('members belong together', () => {
-  it('by their owner: two clusters in one namespace are two', () => {
+describe('grouping members into clusters', () => {
+  it('separates two clusters in one namespace by their owners', () => {
     const second = podsOf(PLAIN_FLAGS, { owner: 'StatefulSet/events', labels: { app: 'events' } });
     expect(found(...podsOf(PLAIN_FLAGS), ...second)).toStrictEqual({
       etcd: 'etcd-0 etcd-1 etcd-2',
@@ -97,7 +97,7 @@ describe('members belong together', () => {
     });
   });
 
-  it('by the peers that they name: one cluster may have several owners', () => {
+  it('joins pods of several owners that name each other as peers', () => {
     const cluster = 'x=http://etcd-a-0.etcd-a:2380,y=http://etcd-b-0.etcd-b.default.svc:2380';
     const pods = ['etcd-a', 'etcd-b'].flatMap((name) =>
       podsOf(byVariables(cluster), { owner: `StatefulSet/${name}`, names: [`${name}-0`] }),
@@ -105,7 +105,7 @@ describe('members belong together', () => {
     expect(found(...pods)).toStrictEqual({ 'etcd-a': 'etcd-a-0 etcd-b-0' });
   });
 
-  it('but not by an owner that has several, whose pods name other peers', () => {
+  it('separates pods of one owner that name different peers', () => {
     const owner = 'Service/vcluster';
     const [first, second] = ['a', 'b'].map((name) =>
       podsOf(
@@ -122,7 +122,7 @@ describe('members belong together', () => {
     });
   });
 
-  it('and are called as their Deployment, whatever its ReplicaSet is called now', () => {
+  it('names a cluster after its Deployment, not its current ReplicaSet', () => {
     const options = {
       names: ['etcd-5d4f-x'],
       labels: { app: 'etcd', 'pod-template-hash': '5d4f' },
@@ -131,7 +131,7 @@ describe('members belong together', () => {
     expect(found(...pods)).toStrictEqual({ etcd: 'etcd-5d4f-x' });
   });
 
-  it('by their labels, and are called as they are, where nothing owns them', () => {
+  it('groups pods without an owner by their labels, and names the cluster after the pods', () => {
     const spec = 'containers: [{name: etcd, command: [etcd], ports: [{containerPort: 2379}]}]';
     const pods = podsOf(spec, { owner: '', names: ['db-0', 'db-1'] });
     expect(found(...pods)).toStrictEqual({ db: 'db-0? db-1?' });
@@ -144,7 +144,7 @@ describe('members belong together', () => {
     expect(found(...statics)).toStrictEqual({ etcd: 'etcd-a etcd-b' });
   });
 
-  it('without those that have ended, whose labels stay as long as their pods', () => {
+  it('leaves out pods that have ended, but keeps a selector that matches them', () => {
     const spec = `${PLAIN_FLAGS}restartPolicy: Never`;
     const [last, ...others] = podsOf(spec).toReversed();
     const failed = { ...last, status: { phase: 'Failed' } };

@@ -69,8 +69,8 @@ client-transport-security:
   trusted-ca-file: /ca/bundle.crt
 `;
 
-describe('a guard reaches', () => {
-  it('plain-http without any setting', () => {
+describe('deriving the connection settings', () => {
+  it('needs none for plain HTTP', () => {
     expect(connection(PLAIN_FLAGS, {})).toStrictEqual({
       spec: {},
       notes: [],
@@ -78,7 +78,7 @@ describe('a guard reaches', () => {
     });
   });
 
-  it('config-file-and-two-secrets, which a sidecar has', async () => {
+  it('reads a config file that a sidecar mounts, with certificates in two Secrets', async () => {
     const spec = `
 containers:
   - name: etcd
@@ -113,7 +113,7 @@ volumes:
     expect(notes).toEqual([expect.stringContaining('certificate without a subject from Secret client')]);
   });
 
-  it('projected-secrets, by a copy of the CA that has no private key beside it', async () => {
+  it('prefers a copy of the CA that has no private key beside it, with projected Secrets', async () => {
     const authority = { 'tls.crt': ca.cert, 'tls.key': await ca.exportKey() };
     const secrets = { authority, client: pair(client), server: pair(server) };
     const { spec, notes } = connection(TWO_SECRETS, secrets);
@@ -126,7 +126,7 @@ volumes:
     expect(copied.notes).toHaveLength(1);
   });
 
-  it('by a CA that stands behind certificates that are cut off', () => {
+  it('finds a CA that follows truncated certificates in a bundle', () => {
     const cutOff = '-----BEGIN CERTIFICATE-----\nMIIB\n'.repeat(3);
     const secrets = { authority: { 'tls.crt': cutOff + ca.cert }, server: pair(server) };
     expect(connection(TWO_SECRETS, { ...secrets, client: pair(client) })).toMatchObject({
@@ -134,7 +134,7 @@ volumes:
     });
   });
 
-  it('ca-in-a-config-map', () => {
+  it('finds a CA in a ConfigMap', () => {
     const spec = `${DEMANDING}
 volumes:
   - name: tls
@@ -155,7 +155,7 @@ volumes:
   });
 
   it.each(['--auto-tls', '--auto-tls, --client-cert-auth, --trusted-ca-file=/ca.crt'])(
-    'members-that-sign-for-themselves, and so ask for no client certificate: %s',
+    'skips verification and needs no client certificate with self-signed members: %s',
     (flags) => {
       const spec = PLAIN_FLAGS.replace('http://0', 'https://0').replace('[etcd,', `[etcd, ${flags},`);
       expect(connection(spec, {}).spec).toStrictEqual({ tls: { insecureSkipVerify: true } });
@@ -167,13 +167,13 @@ volumes:
     ['http://$(POD_IP):4001', { port: 4001 }],
     ['unix:///run/etcd.sock,http://0.0.0.0:4001', { port: 4001 }],
     ['http://127.0.0.1:8001,http://[::]:4001', { port: 4001 }],
-  ])('%s', (urls, spec) => {
+  ])('takes the port from %s', (urls, spec) => {
     const env = '    env: [{name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}]\n';
     const flags = PLAIN_FLAGS.replace('http://0.0.0.0:2379', urls);
     expect(connection(flags + env, {}).spec).toStrictEqual(spec);
   });
 
-  it('a-certificate-with-another-name', async () => {
+  it('sets serverName when the certificate is for another name', async () => {
     const names = ['localhost', '*.members.example'];
     const other = await ca.issue({ commonName: 'server', names });
     const secrets = { authority: { 'tls.crt': ca.cert }, server: pair(other) };
@@ -193,14 +193,14 @@ containers:
     volumeMounts: [{name: pki, mountPath: /pki}]
 `;
 
-describe('one certificate that signs itself', () => {
+describe('a self-signed certificate', () => {
   const SPEC = `${DEMANDING.replaceAll('/server.', '/tls.')}volumes: [{name: tls, secret: {secretName: own}}]`;
   const NAMES = ['*.etcd.default.svc'];
 
   it.each([
-    ['may sign no other', false],
+    ['is not a CA', false],
     ['is a CA', true],
-  ])('and %s is authority and client', async (_title, isCa) => {
+  ])('that %s serves as both CA and client certificate', async (_title, isCa) => {
     const [own, other] = await Promise.all([createSelfSigned(NAMES, isCa), createSelfSigned(NAMES, isCa)]);
     const secrets = {
       another: { ...pair(other), 'ca.crt': other.cert },
@@ -218,13 +218,13 @@ describe('one certificate that signs itself', () => {
     });
   });
 
-  it('is not assumed of a certificate whose CA is missing', () => {
+  it('is not assumed when the CA of a certificate is missing', () => {
     const found = connection(SPEC, { own: { ...pair(server), 'ca.crt': server.cert } });
     expect(found.incompleteReason).toContain('the CA that signed its certificate was not found');
   });
 });
 
-describe('of an etcd that does not show its TLS, a guard has that of etcdctl', () => {
+describe('an etcd whose pods do not show its TLS settings', () => {
   const tls = {
     ca: secret('kv', 'ca.crt'),
     cert: secret('kv', 'tls.crt'),
@@ -233,7 +233,7 @@ describe('of an etcd that does not show its TLS, a guard has that of etcdctl', (
 
   it.each<[string, string, unknown]>([
     [
-      'by variables',
+      'from its variables',
       `env:
       - {name: ETCDCTL_CACERT, value: /pki/ca.crt}
       - {name: ETCDCTL_CERT, value: /pki/tls.crt}
@@ -241,7 +241,7 @@ describe('of an etcd that does not show its TLS, a guard has that of etcdctl', (
       tls,
     ],
     [
-      'by a probe',
+      'from a probe',
       `readinessProbe: {exec: {command: [etcdctl, --cacert=/pki/ca.crt, --cert, /pki/tls.crt, --key=/pki/tls.key, endpoint, health]}}`,
       tls,
     ],
@@ -251,18 +251,18 @@ describe('of an etcd that does not show its TLS, a guard has that of etcdctl', (
       { ca: tls.ca },
     ],
     [
-      'where that checks nothing',
+      'that skip verification',
       `env: [{name: ETCDCTL_INSECURE_SKIP_TLS_VERIFY, value: 'true'}]`,
       { insecureSkipVerify: true },
     ],
-  ])('%s', (_title, more, expected) => {
+  ])('gets the settings of etcdctl %s', (_title, more, expected) => {
     expect(connection(`${LAUNCHER}    ${more}\n`, {})).toMatchObject({
       spec: { tls: expected },
       incompleteReason: null,
     });
   });
 
-  it('and none where its files are in the image', () => {
+  it('is reported as incomplete when the files of etcdctl are in the image', () => {
     const env = 'env: [{name: ETCDCTL_CACERT, value: /image/ca.crt}]';
     expect(connection(`${LAUNCHER}    ${env}\n`, {}).incompleteReason).toContain(
       'etcdctl in its pods connects with /image/ca.crt, which no Secret or ConfigMap holds',
@@ -270,12 +270,12 @@ describe('of an etcd that does not show its TLS, a guard has that of etcdctl', (
   });
 });
 
-describe('a config file is read', () => {
+describe('a config file in a ConfigMap', () => {
   it.each([
-    ['that a script copies', "command: [sh, -c, 'cp /config/a.conf $C; etcd --config-file $C']"],
-    ['that something else copies', 'command: [etcd, --config-file=/tmp/a.conf]'],
-    ['where it is', 'command: [etcd, --config-file=/config/a.conf]'],
-  ])('%s', (_title, command) => {
+    ['a script copies it', "command: [sh, -c, 'cp /config/a.conf $C; etcd --config-file $C']"],
+    ['something else copies it', 'command: [etcd, --config-file=/tmp/a.conf]'],
+    ['etcd uses it where it is mounted', 'command: [etcd, --config-file=/config/a.conf]'],
+  ])('is read when %s', (_title, command) => {
     const spec = `
 volumes: [{name: config, configMap: {name: kv}}]
 containers:
@@ -295,8 +295,8 @@ async function chosen(secrets: Objects): Promise<unknown> {
   return incompleteReason ?? spec['tls'];
 }
 
-describe('of several client certificates', () => {
-  it('the one of least power is taken', async () => {
+describe('choosing a client certificate', () => {
+  it('takes the least privileged one', async () => {
     const root = await ca.issue({ commonName: 'root' });
     expect(await chosen({ a: pair(root), b: pair(client) })).toMatchObject({
       cert: secret('b', 'tls.crt'),
@@ -310,7 +310,7 @@ describe('of several client certificates', () => {
     });
   });
 
-  it('none that members would refuse is taken', async () => {
+  it('takes none that the members would reject', async () => {
     const notAfter = new Date('2026-01-31T12:00:00Z');
     const notBefore = new Date('2026-01-01T12:00:00Z');
     const expired = await ca.issue({ commonName: 'old', notBefore, notAfter });
@@ -320,7 +320,7 @@ describe('of several client certificates', () => {
     );
   });
 
-  it('one of another name than they accept is none', async () => {
+  it('takes none whose name the members do not allow', async () => {
     const [weaker, named] = [pair(client), pair(await ca.issue({ commonName: 'root', names: ['a.b'] }))];
     const restricted = TWO_SECRETS.replace(
       '- --cert-file',
@@ -337,7 +337,7 @@ describe('of several client certificates', () => {
   it.each<[string, Objects | null]>([
     ['Secrets', null],
     ['the CA that they trust', {}],
-  ])("the members' own is taken where nobody can read %s", (hidden, secrets) => {
+  ])("takes the members' own when %s can't be read", (hidden, secrets) => {
     const { spec, notes } = connection(TWO_SECRETS, secrets);
     expect(spec).toStrictEqual({
       tls: {
@@ -352,52 +352,52 @@ describe('of several client certificates', () => {
   });
 });
 
-describe('a guard logs in with', () => {
+describe('deriving the login', () => {
   const password = { name: 'auth', key: 'password' };
 
   it.each<[string, string, unknown]>([
     [
-      'password-in-a-file',
+      'a password from a mounted file',
       `env: [{name: ETCD_ROOT_PASSWORD_FILE, value: /secrets/password}]
     volumeMounts: [{name: auth, mountPath: /secrets}]
 volumes: [{name: auth, projected: {sources: [{secret: {name: auth}}]}}]`,
       { password },
     ],
     [
-      'password-in-a-variable',
+      'a password from a variable',
       `env:
       - {name: ETCDCTL_USER, value: 'backup:unused'}
       - {name: ETCDCTL_PASSWORD, valueFrom: {secretKeyRef: {name: auth, key: password}}}`,
       { password, user: 'backup' },
     ],
     [
-      'the password of root, and not as whom etcdctl has in a Secret',
+      'the root password, and not the etcdctl user from a Secret',
       `env:
       - {name: ETCDCTL_USER, valueFrom: {secretKeyRef: {name: auth, key: user-and-password}}}
       - {name: ETCD_ROOT_PASSWORD, valueFrom: {secretKeyRef: {name: auth, key: password}}}`,
       { password },
     ],
     [
-      'the password of root, and not as another user',
+      'the root password, and not the name of another user',
       `env:
       - {name: ETCDCTL_USER, value: 'backup:unused'}
       - {name: ETCD_ROOT_PASSWORD, valueFrom: {secretKeyRef: {name: auth, key: password}}}`,
       { password },
     ],
     [
-      'all-variables-of-a-secret',
+      'user and password from a Secret in envFrom',
       'envFrom: [{secretRef: {name: both}}]',
       {
         password: { name: 'both', key: 'ETCDCTL_PASSWORD' },
         username: { name: 'both', key: 'ETCDCTL_USER' },
       },
     ],
-  ])('%s', (_shape, more, auth) => {
+  ])('takes %s', (_shape, more, auth) => {
     const both = { ETCDCTL_USER: 'a', ETCDCTL_PASSWORD: 'b' };
     expect(connection(`${PLAIN_FLAGS}    ${more}\n`, { both }).spec).toStrictEqual({ auth });
   });
 
-  it('nothing where the password stands in the pod', () => {
+  it('takes nothing when the password is written in the pod spec', () => {
     const env = 'env: [{name: ETCD_ROOT_PASSWORD, value: hunter2}]';
     const { incompleteReason, spec } = connection(`${PLAIN_FLAGS}    ${env}\n`, {});
     expect(spec).toStrictEqual({});
@@ -406,7 +406,7 @@ volumes: [{name: auth, projected: {sources: [{secret: {name: auth}}]}}]`,
   });
 });
 
-it('a second etcd of a namespace parses no certificate again, and only the private key that it uses', () => {
+it('parses no certificate again for a second etcd in a namespace, and reads only the private key that it uses', () => {
   const readKeys: string[] = [];
   const clients = Array.from({ length: 20 }, (_, at) => {
     const data = new Proxy(pair(client), {

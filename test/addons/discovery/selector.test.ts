@@ -8,7 +8,7 @@ const CHART = { 'app.kubernetes.io/name': 'etcd', 'app.kubernetes.io/instance': 
 
 it.each<[string, readonly Labels[], readonly Labels[], unknown]>([
   [
-    'by the labels that name an installation, not by those that change or tell nothing',
+    'uses the labels that identify an installation, not those that change or mean nothing',
     [
       { ...CHART, 'helm.sh/chart': 'etcd-1', team: 'a', 'apps.kubernetes.io/pod-index': '0' },
       { ...CHART, 'helm.sh/chart': 'etcd-1', team: 'a', 'apps.kubernetes.io/pod-index': '1' },
@@ -17,19 +17,19 @@ it.each<[string, readonly Labels[], readonly Labels[], unknown]>([
     { matchLabels: CHART, matchExpressions: [NO_JOB] },
   ],
   [
-    'of a Job with the same labels: not it',
+    'excludes a Job with the same labels',
     [CHART],
     [{ ...CHART, 'job-name': 'snapshot-1' }],
     { matchLabels: CHART, matchExpressions: [NO_JOB] },
   ],
   [
-    'beside a second cluster: by every label that all have',
+    'uses every common label beside a second cluster',
     [{ app: 'etcd', shard: 'a' }],
     [{ app: 'etcd', shard: 'b' }],
     { matchLabels: { app: 'etcd', shard: 'a' }, matchExpressions: [NO_JOB] },
   ],
   [
-    'beside a sidekick with one label more',
+    'excludes a helper pod that has one more label',
     [{ app: 'etcd' }],
     [{ app: 'etcd', task: 'defrag' }],
     {
@@ -38,13 +38,13 @@ it.each<[string, readonly Labels[], readonly Labels[], unknown]>([
     },
   ],
   [
-    'over two StatefulSets that have no label alike',
+    'spans two StatefulSets that have no label in common',
     [{ app: 'etcd-b' }, { app: 'etcd-a' }],
     [{ app: 'web' }],
     { matchExpressions: [NO_JOB, { key: 'app', operator: 'In', values: ['etcd-a', 'etcd-b'] }] },
   ],
-  ['beside a pod with the same labels: nothing', [{ app: 'etcd' }], [{ app: 'etcd' }], null],
-  ['without any label: nothing', [{}], [], null],
-])('selects %s', (_title, members, others, expected) => {
+  ['is null beside another pod with the same labels', [{ app: 'etcd' }], [{ app: 'etcd' }], null],
+  ['is null for pods without labels', [{}], [], null],
+])('the selector %s', (_title, members, others, expected) => {
   expect(buildSelector(members, others)).toStrictEqual(expected);
 });

@@ -36,8 +36,8 @@ function addressesOf(members: Json): Json {
   return first?.guard.spec.members.addresses ?? {};
 }
 
-describe('a guard document', () => {
-  it('gets defaults for all that it leaves out', () => {
+describe('an EtcdGuard in a file', () => {
+  it('gets defaults for all fields that it leaves out', () => {
     expect(parseGuards('guards.yaml', JSON.stringify(guard()))).toEqual({
       guards: [
         {
@@ -84,7 +84,7 @@ status: {anything: true}
     });
   });
 
-  it('is one of several, numbered as they stand in the file, empty ones included', () => {
+  it('is numbered by its position in the file, counting empty documents', () => {
     const text = `---\n# nothing here\n---\n${named('a')}\n---\n${named('b')}\n`;
     const found = parseGuards('guards.yaml', text).guards ?? [];
     expect(found.map((one) => [one.number, one.guard.metadata.name])).toEqual([
@@ -94,22 +94,25 @@ status: {anything: true}
   });
 });
 
-describe('a document that would not do what it seems to', () => {
-  it.each(['Eviction', 'evictions', 'EVICTIONS', 'Controller', 'controllers'])('names %s in handOff', (caller) => {
-    const [problem] = problemsOf(guard({ policy: { handOff: [caller] } }));
-    expect(problem).toBe(
-      `spec.policy.handOff[0]: looks like a misspelled keyword: write Evictions or Controllers (found "${caller}")`,
-    );
-  });
+describe('a document with a likely mistake', () => {
+  it.each(['Eviction', 'evictions', 'EVICTIONS', 'Controller', 'controllers'])(
+    'is rejected for the misspelled keyword %s in handOff',
+    (caller) => {
+      const [problem] = problemsOf(guard({ policy: { handOff: [caller] } }));
+      expect(problem).toBe(
+        `spec.policy.handOff[0]: looks like a misspelled keyword: write Evictions or Controllers (found "${caller}")`,
+      );
+    },
+  );
 
   it.each(['Evictions', 'Controllers', 'system:controller', 'group:controllers', 'kate'])(
-    'does not because of %s there',
+    'is not suspected for %s in handOff',
     (caller) => {
       expect(problemsOf(guard({ policy: { handOff: [caller] } }))).toEqual([]);
     },
   );
 
-  it('selects nothing', () => {
+  it('is rejected when its selector can match no pod', () => {
     const twice = [{ key: 'app', operator: 'In', values: ['web'] }];
     const selector = { matchLabels: { app: 'etcd' }, matchExpressions: twice };
     expect(problemsOf(guard({ selector }))).toEqual([
@@ -118,15 +121,15 @@ describe('a document that would not do what it seems to', () => {
   });
 });
 
-describe('a problem', () => {
-  it('names file and document, and the good documents beside it do not hide it', () => {
+describe('validating a file', () => {
+  it('names the file and the document of a problem, even beside valid documents', () => {
     const text = `${JSON.stringify(guard())}\n---\n${JSON.stringify({ ...guard(), kind: 'Pod' })}`;
     expect(parseGuards('guards.yaml', text).problems?.map(formatProblem)).toEqual([
       'guards.yaml: document 2: kind: must be EtcdGuard (found "Pod")',
     ]);
   });
 
-  it('stands beside all others of its file', () => {
+  it('reports all problems of a file at once', () => {
     expect(
       problemsOf({
         apiVersion: 'v1',
@@ -189,13 +192,13 @@ describe('a problem', () => {
       ['spec.members.auth.passwordFile: is missing (string)'],
     ],
     ['port 0', guard({}, { port: 0 }), ['spec.members.port: must be at least 1 (found 0)']],
-    ['a broken lag', guard({ policy: { maxRaftLag: 1.5 } }), ['spec.policy.maxRaftLag: must be int (found 1.5)']],
+    ['a fractional lag', guard({ policy: { maxRaftLag: 1.5 } }), ['spec.policy.maxRaftLag: must be int (found 1.5)']],
     [
       'NotIn without values',
       guard({ selector: { matchExpressions: [{ key: 'a', operator: 'NotIn', values: [] }] } }),
       ['spec.selector.matchExpressions[0].values: must not be empty for NotIn'],
     ],
-  ])('is found with %s', (_, content, expected) => {
+  ])('rejects a document with %s', (_, content, expected) => {
     expect(problemsOf(content).filter((one) => !/^(apiVersion|kind):/.test(one))).toEqual(expected);
   });
 
@@ -203,7 +206,7 @@ describe('a problem', () => {
     ['a list', '- a\n- b', 'must be object'],
     ['a sentence', 'hello', 'must be object (found "hello")'],
     ['a cycle', '&a [*a]', 'must be object'],
-  ])('is found with %s', (_, text, expected) => {
+  ])('rejects a file that holds %s', (_, text, expected) => {
     expect(problemsIn(text)).toEqual([expected]);
   });
 
@@ -211,7 +214,7 @@ describe('a problem', () => {
     ['empty', ''],
     ['only comments and separators', '# nothing\n---\n---\n'],
     ['null', 'null'],
-  ])('is that the file is %s', (_, text) => {
+  ])('rejects a file that is %s', (_, text) => {
     expect(problemsIn(text)).toEqual(['guards.yaml: has no EtcdGuard document']);
   });
 
@@ -246,20 +249,20 @@ describe('a problem', () => {
     // YAML has nothing against it, and it would be the name of nobody.
     ['alice', '“alice”', 'line 16, column 14: a typographic quote (“, U+201C)'],
     ['alice', 'ali\u200Bce', 'line 16, column 17: an invisible character (U+200B)'],
-  ])('names what was pasted: %s as %j', (typed, pasted, expected) => {
+  ])('names the special character when %s was pasted as %j', (typed, pasted, expected) => {
     const text = `${TYPED}\n---\n${TYPED.replace('name: etcd', 'name: other').replace(typed, pasted)}`;
     const [first] = parseGuards('guards.yaml', text).problems ?? [];
     expect(first).toMatchObject({ document: 2, path: '' });
     expect(first?.message).toContain(`${expected}: `);
   });
 
-  it('is none for what comments and annotations have in them', () => {
+  it('accepts special characters in comments and annotations', () => {
     const note = 'metadata: {name: etcd, annotations: {note: “so”}} # –\u00A0';
     const text = TYPED.replace('metadata: {name: etcd}', note);
     expect(parseGuards('guards.yaml', text).problems).toBeUndefined();
   });
 
-  it('is one for aliases that would fill the memory', () => {
+  it('rejects aliases that would exhaust the memory', () => {
     const levels = Array.from({ length: 12 }, (_, index) => {
       const inner = index === 0 ? 'x' : `*a${index - 1}`;
       return `a${index}: &a${index} [${Array.from({ length: 10 }, () => inner).join(', ')}]`;
@@ -269,7 +272,7 @@ describe('a problem', () => {
     ]);
   });
 
-  it('is one for nesting without end, in a few lines', () => {
+  it('rejects very deep nesting with at most three problems', () => {
     const problems = problemsIn('['.repeat(2_000));
     expect(problems.length).toBeGreaterThan(0);
     expect(problems.length).toBeLessThanOrEqual(3);
@@ -278,7 +281,7 @@ describe('a problem', () => {
   it.each([
     ['addresses', '{"addresses": {"etcd-0": "h", "__proto__": "h"}}', '{}'],
     ['matchLabels', '{"addresses": {"etcd-0": "h"}}', '{"matchLabels": {"__proto__": "x"}}'],
-  ])('is found with a __proto__ among %s, which would be lost', (name, members, selector) => {
+  ])('rejects a __proto__ key in %s, which would be lost', (name, members, selector) => {
     const content = guard({
       members: fromJson(members),
       selector: fromJson(selector),
@@ -288,7 +291,7 @@ describe('a problem', () => {
     ]);
   });
 
-  it('is found with a __proto__ elsewhere, as with any unknown field', () => {
+  it('rejects a __proto__ key elsewhere as an unknown field', () => {
     const text = JSON.stringify(guard()).replace('"spec"', '"__proto__": {"x": 1}, "spec"');
     expect(problemsIn(text)).toEqual(['__proto__: unknown field']);
   });
@@ -307,7 +310,7 @@ describe('a problem', () => {
 });
 
 describe('addresses', () => {
-  it('get the guard’s port where they name none, and are lower case', () => {
+  it('get the EtcdGuard’s port when they have none, and are lower-cased', () => {
     const addresses = {
       a: 'Host.Example',
       b: 'host:1',
@@ -325,7 +328,7 @@ describe('addresses', () => {
   });
 
   it.each(['', 'h:0', 'h:65536', 'h:', 'h:x', '::1', '[::1', '[::1]:', '[h]:1', 'http://h:1', 'a b'])(
-    'can’t be %j',
+    'are rejected when written as %j',
     (address) => {
       expect(problemsOf(guard({}, { addresses: { 'etcd-0': address } }))).toEqual([
         `spec.members.addresses.etcd-0: must be host:port or host, IPv6 in brackets (found ${JSON.stringify(address)})`,

@@ -49,7 +49,7 @@ describe.each(Object.entries(SAVED))('files saved as %s', (_, save) => {
     for (const [name, text] of Object.entries(files)) await writeFile(at(name), save(text));
   });
 
-  it('are guards, with certificates, name and password', async () => {
+  it('are read correctly: EtcdGuard, certificates, user name and password', async () => {
     const { guards = [], problems } = await loadGuardFiles([at('guards.yaml')]);
     expect(problems).toBeUndefined();
     expect(guards[0]?.settings.auth).toEqual({ username: 'root', password: 'pässword €' });
@@ -58,7 +58,7 @@ describe.each(Object.entries(SAVED))('files saved as %s', (_, save) => {
   });
 });
 
-it('a password in another code page is not taken for another password', async () => {
+it('rejects a password file that is not in UTF-8', async () => {
   const guards = join(directory, 'guards.yaml');
   await writeFile(guards, GUARD.replaceAll('DIR', directory));
   await writeFile(join(directory, 'password'), Buffer.from('pässword', 'latin1'));

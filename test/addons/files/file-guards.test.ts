@@ -46,8 +46,8 @@ async function loadOne(path: string) {
   return first;
 }
 
-describe('guard files', () => {
-  it('are read together, in their order', async () => {
+describe('EtcdGuard files', () => {
+  it('are read together, in the given order', async () => {
     const one = await file('one.yaml', `${guard('a')}\n---\n${guard('b')}`);
     const two = await file('two.yaml', guard('c'));
     const { guards = [] } = await loadGuardFiles([one, two]);
@@ -55,7 +55,7 @@ describe('guard files', () => {
     expect(guards[0]?.settings).toEqual({ tls: null, auth: null });
   });
 
-  it('may not define a guard twice, in one file or in two', async () => {
+  it('may not define an EtcdGuard twice, in one file or in two', async () => {
     const one = await file('one.yaml', `---\n---\n${guard('a')}\n---\n${guard('a')}`);
     const two = await file('two.yaml', guard('a'));
     expect(await problemsOf(one, two)).toEqual([
@@ -75,8 +75,8 @@ describe('guard files', () => {
   });
 });
 
-describe('files that a guard names', () => {
-  it('are read in, without the newline at the end of a name or password', async () => {
+describe('files that an EtcdGuard names', () => {
+  it('are read without the trailing newline of a user name or password', async () => {
     const path = await file(
       'auth.yaml',
       guard('a', {
@@ -124,9 +124,9 @@ describe('files that a guard names', () => {
     ['a broken certificate', () => ({ cert: 'hunter2', key: client.key })],
     ['a truncated key', () => ({ cert: client.cert, key: client.key.slice(0, client.key.length / 2) })],
     ['an empty key', () => ({ cert: client.cert, key: '' })],
-    ['a broken authority', () => ({ ca: 'hunter2', ...client })],
-    ['an empty authority', () => ({ ca: '', ...client })],
-  ])('are refused with %s, and no content is repeated', async (_, made) => {
+    ['a broken CA', () => ({ ca: 'hunter2', ...client })],
+    ['an empty CA', () => ({ ca: '', ...client })],
+  ])('are rejected with %s, without quoting their content', async (_, made) => {
     const { ca = authority.cert, cert, key }: { ca?: string; cert: string; key: string } = made();
     const tls = {
       caFile: await file('ca.crt', ca),
@@ -142,7 +142,7 @@ describe('files that a guard names', () => {
 });
 
 describe('the connection settings', () => {
-  it('change with what is in the files, and with nothing else', async () => {
+  it('change when the content of a named file does, but not with the port', async () => {
     const path = await file('key.yaml', guard('a', { tls: { caFile: join(folder, 'key-ca') } }));
     await file('key-ca', authority.cert);
     const first = await loadOne(path);
@@ -152,7 +152,7 @@ describe('the connection settings', () => {
     expect((await loadOne(path)).settings).not.toEqual(first.settings);
   });
 
-  it('tell TLS without any file from none', async () => {
+  it('distinguish TLS without files from no TLS', async () => {
     const plain = await loadOne(await file('plain.yaml', guard('a')));
     const tls = await loadOne(await file('tls-only.yaml', guard('a', { tls: {} })));
     expect(tls.settings).not.toEqual(plain.settings);

@@ -11,7 +11,7 @@ const { guards } = sourceOf(
   loadedGuard({ name: 'd', pods: ['etcd-2'], namespace: 'other' }),
 );
 
-it('guards that name the same pod are rivals, and say so', () => {
+it('reports EtcdGuards that name the same pod as overlapping', () => {
   expect(guards.map(({ overlappingGuards }) => overlappingGuards)).toEqual([['b'], ['a'], [], []]);
   const found = guards.map((one) => buildFileSnapshot(one).accepted);
   expect(found.map(({ reason }) => reason)).toEqual([

@@ -65,49 +65,49 @@ async function reserved() {
   return { ...made, etcd };
 }
 
-describe('a guard from a file selects', () => {
+describe('an EtcdGuard from a file', () => {
   const selector = { matchLabels: { app: 'etcd' } };
   const labelled = { metadata: { labels: { app: 'etcd' } } };
 
-  it('a pod that is to be deleted, by name or by labels', async () => {
+  it('selects a pod by name or by labels for a deletion', async () => {
     const { selecting } = sourceWith(loadedGuard({ pods: PODS, selector }));
     expect(await selecting(deletion('etcd-0'))).toEqual(['default/etcd']);
     expect(await selecting(deletion('etcd-9', labelled))).toEqual(['default/etcd']);
     expect(await selecting(deletion('etcd-9'))).toEqual([]);
   });
 
-  it('no pod of a Job by its labels', async () => {
+  it('does not select the pod of a Job by its labels', async () => {
     const { selecting } = sourceWith(loadedGuard({ pods: PODS, selector }));
     const ownerReferences = [{ kind: 'Job', name: 'backup', controller: true }];
     const metadata = { ...labelled.metadata, ownerReferences };
     expect(await selecting(deletion('backup-x', { metadata }))).toEqual([]);
   });
 
-  it('a pod that is to be evicted, by name alone', async () => {
+  it('selects a pod by name alone for an eviction', async () => {
     const { selecting } = sourceWith(loadedGuard({ pods: PODS, selector }));
     expect(await selecting(eviction('etcd-0'))).toEqual(['default/etcd']);
     expect(await selecting(eviction('etcd-9'))).toEqual([]);
   });
 
-  it('nothing by labels without a selector, and everything with an empty one', async () => {
+  it('selects no pod by labels without a selector, and every pod with an empty one', async () => {
     const none = sourceWith(loadedGuard({ pods: PODS }));
     expect(await none.selecting(deletion('web', labelled))).toEqual([]);
     const all = sourceWith(loadedGuard({ pods: PODS, selector: {} }));
     expect(await all.selecting(deletion('web'))).toEqual(['default/etcd']);
   });
 
-  it('nothing in another namespace', async () => {
+  it('selects nothing in another namespace', async () => {
     const { selecting } = sourceWith(loadedGuard({ pods: PODS, selector }));
     expect(await selecting(deletion('etcd-0', { namespace: 'prod', ...labelled }))).toEqual([]);
     expect(await selecting(eviction('etcd-0', { namespace: 'prod' }))).toEqual([]);
   });
 
-  it.each(['constructor', 'toString'])('no pod called %s by accident', async (name) => {
+  it.each(['constructor', 'toString'])('does not select a pod called %s by accident', async (name) => {
     const { selecting } = sourceWith(loadedGuard({ pods: PODS, selector }));
     expect(await selecting(eviction(name))).toEqual([]);
   });
 
-  it('a pod beside another guard that selects it too', async () => {
+  it('selects a pod that another EtcdGuard selects too', async () => {
     const { selecting } = sourceWith(
       loadedGuard({ name: 'a', pods: PODS }),
       loadedGuard({ name: 'b', pods: ['etcd-9'], selector }),
@@ -117,13 +117,13 @@ describe('a guard from a file selects', () => {
   });
 });
 
-it('a guard from a file can be suspended', () => {
+it('an EtcdGuard from a file can be suspended', () => {
   const { clusterOf } = sourceWith(loadedGuard({ pods: PODS, suspend: true }));
   expect(clusterOf('etcd-0').guard.suspended).toBe(true);
 });
 
-describe('what is read', () => {
-  it('are the addressed pods, with the hosts by which their members may be known', () => {
+describe('reading the cluster of an EtcdGuard from a file', () => {
+  it('returns the pods in addresses, with the host names that their members may have', () => {
     const { clusterOf } = sourceWith(loadedGuard({ pods: ['etcd-0'] }));
     const { pods, endpoints } = clusterOf('etcd-0');
     expect(endpoints).toEqual([{ pod: 'etcd-0', address: 'etcd-0.etcd:2379' }]);
@@ -138,7 +138,7 @@ describe('what is read', () => {
     ]);
   });
 
-  it('is a pod without an address besides, if only its labels match', async () => {
+  it('adds a pod without an address when only its labels match', async () => {
     const { source } = sourceWith(loadedGuard({ pods: ['etcd-0'], selector: {} }));
     const { clusters } = await source.read(deletion('etcd-9'));
     const [cluster] = clusters;
@@ -149,7 +149,7 @@ describe('what is read', () => {
     ]);
   });
 
-  it('has one connection to its cluster, whichever pod it is read for', () => {
+  it('uses one connection to the cluster, whichever pod is reviewed', () => {
     const { connected, clusterOf, source } = sourceWith(loadedGuard({ pods: PODS }));
     expect(clusterOf('etcd-0').etcd).toBe(clusterOf('etcd-1').etcd);
     source.close();
@@ -157,8 +157,8 @@ describe('what is read', () => {
   });
 });
 
-describe('a new version of the files', () => {
-  it('keeps ledger and connections where only the policy changes', async () => {
+describe('reloading the files', () => {
+  it('keeps the ledger and the connections when only the policy changes', async () => {
     const { connected, clusterOf } = await reloaded(loadedGuard({ pods: PODS, policy: { quorum: 'Warn' } }));
     const { etcd, endpoints, guard, reservations } = clusterOf('etcd-1');
     await etcd.ask(endpoints, 1_000);
@@ -167,7 +167,7 @@ describe('a new version of the files', () => {
     expect(connected.map(({ closed }) => closed)).toEqual([0]);
   });
 
-  it('keeps the ledger, and connects anew, where the connection settings change', async () => {
+  it('keeps the ledger and reconnects when the connection settings change', async () => {
     const { connected, clusterOf } = await reloaded(
       loadedGuard({ pods: PODS, auth: { username: 'root', password: 'new' } }),
     );
@@ -177,13 +177,13 @@ describe('a new version of the files', () => {
     expect(connected.map(({ closed }) => closed)).toEqual([1, 0]);
   });
 
-  it('closes the connections of a guard that is gone', async () => {
+  it('closes the connections of an EtcdGuard that is gone', async () => {
     const { connected, source } = await reloaded(loadedGuard({ name: 'other', pods: PODS }));
     expect(connected.map(({ closed }) => closed)).toEqual([1, 0]);
     expect(source.guards.map(({ guard }) => guard.name)).toEqual(['other']);
   });
 
-  it('lets a request that read the old one write to the same ledger', async () => {
+  it('lets a request that began before the reload write to the same ledger', async () => {
     const { source, clusterOf } = sourceWith(loadedGuard({ pods: PODS }));
     const before = clusterOf('etcd-1');
     source.replace([loadedGuard({ pods: PODS, auth: { username: 'root', password: 'new' } })]);
@@ -192,13 +192,13 @@ describe('a new version of the files', () => {
   });
 });
 
-describe('what etcd answers', () => {
-  it('is passed on', async () => {
+describe('polling etcd', () => {
+  it('passes the result on to onView', async () => {
     const { viewed } = await reserved();
     expect(viewed).toEqual(['etcd 2']);
   });
 
-  it('ends an entry once its member has been silent and is healthy again', async () => {
+  it('ends a reservation once its member has been silent and is healthy again', async () => {
     const made = await reserved();
     made.etcd.stop('etcd-1');
     expect(await look(made)).toBe(false);
@@ -210,7 +210,7 @@ describe('what etcd answers', () => {
     expect(made.clusterOf('etcd-0').reservations).toEqual([]);
   });
 
-  it('ends nothing if this process was too busy to hear its member', async () => {
+  it('ends no reservation when this process was too busy to hear the member', async () => {
     const made = await reserved();
     made.etcd.stop('etcd-1');
     made.etcd.hold = (_call, at) => {
@@ -223,7 +223,7 @@ describe('what etcd answers', () => {
     expect(made.clusterOf('etcd-0').reservations).toHaveLength(1);
   });
 
-  it('ends nothing if for a moment nobody was heard', async () => {
+  it('ends no reservation when all members were silent for a moment', async () => {
     const made = await reserved();
     for (const member of made.etcd.members) member.reach = 'hangs';
     expect(await look(made)).toBe(false);

@@ -65,7 +65,7 @@ function checkNames(content: unknown, { name, namespace }: GuardDocument['metada
 }
 
 test.each(FIXED.filter(([file]) => !file.endsWith('.object.json')))(
-  'the kept file %s means what it says, or has problems that say so',
+  'the saved file %s is parsed faithfully or rejected with problems',
   (_, text) => {
     expect(checkFile(text)).toMatch(/^files with /);
   },
@@ -85,7 +85,7 @@ function madeText(random: Random): string {
   return random.oneIn(10) ? garble(text, random) : text;
 }
 
-test(`${DOCUMENTS} made files mean what they say, or have problems that say so`, () => {
+test(`${DOCUMENTS} generated files are parsed faithfully or rejected with problems`, () => {
   const tally = new Tally();
   for (let index = 0; index < DOCUMENTS; index += 1) {
     const text = madeText(new Random(seedOf(index)));

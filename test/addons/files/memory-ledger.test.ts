@@ -36,7 +36,7 @@ function seen(state: 'silent' | 'healthy') {
 }
 
 describe('a reservation', () => {
-  it('is read back with its age, and is the own one of its pod alone', () => {
+  it('is read back with its age, and marked as the target’s only for its own pod', () => {
     const { ledger, reserve, pass } = ledgerAt();
     const handOffTo = parseMemberId('a1');
     reserve('etcd-1', { reason: 'NothingToLose', handOffTo, gracePeriodSeconds: 30 });
@@ -87,7 +87,7 @@ describe('a write', () => {
     expect(ledger.reserve('etcd-1', version, BASE)).toBe('conflict');
   });
 
-  it('conflicts with an entry taken back, ended by time, or ended by its member’s return', () => {
+  it('conflicts when an entry was released, expired or ended by its member’s return since the read', () => {
     const { ledger, reserve, pass } = ledgerAt();
     const release = reserve('etcd-2');
     const beforeRelease = ledger.read('etcd-1').version;
@@ -115,8 +115,8 @@ describe('a write', () => {
   });
 });
 
-describe('taking back', () => {
-  it('removes the own entry, once', () => {
+describe('releasing an entry', () => {
+  it('removes it, and has no effect the second time', () => {
     const { reserve, pods } = ledgerAt();
     const release = reserve('etcd-1');
     release();
@@ -135,7 +135,7 @@ describe('taking back', () => {
     expect(pods()).toEqual(['etcd-1', 'etcd-2']);
   });
 
-  it('lets an entry that it replaced stand again, as long as that would have lived', () => {
+  it('restores the entry that it replaced, unless that has expired', () => {
     const { ledger, reserve, pass, pods } = ledgerAt();
     reserve('etcd-1', { reason: 'NothingToLose' });
     pass(10);
@@ -149,7 +149,7 @@ describe('taking back', () => {
     expect(pods()).toEqual([]);
   });
 
-  it('leaves an entry that somebody relies on', () => {
+  it('leaves an entry that another review has confirmed', () => {
     const { ledger, reserve, pods } = ledgerAt();
     const release = reserve('etcd-1');
     expect(ledger.confirm('etcd-1', ledger.read('etcd-1').readAt)).toBe(true);
@@ -158,8 +158,8 @@ describe('taking back', () => {
   });
 });
 
-describe('relying on an entry', () => {
-  it('is refused once it is gone', () => {
+describe('confirming an entry', () => {
+  it('fails once it is gone', () => {
     const { ledger, reserve } = ledgerAt();
     const release = reserve('etcd-1');
     const { readAt } = ledger.read('etcd-1');
@@ -167,7 +167,7 @@ describe('relying on an entry', () => {
     expect(ledger.confirm('etcd-1', readAt)).toBe(false);
   });
 
-  it('is refused once it has been replaced', () => {
+  it('fails once it has been replaced', () => {
     const { ledger, reserve } = ledgerAt();
     reserve('etcd-1');
     const { readAt } = ledger.read('etcd-1');
@@ -185,7 +185,7 @@ describe('relying on an entry', () => {
   });
 });
 
-describe('a member that is back', () => {
+describe('a member that is healthy again', () => {
   it('ends its entry if it has been silent before', () => {
     const { ledger, reserve, pods } = ledgerAt();
     reserve('etcd-1');
@@ -198,7 +198,7 @@ describe('a member that is back', () => {
     expect(pods()).toEqual(['etcd-2']);
   });
 
-  it('ends nothing by what was asked before the entry was made', () => {
+  it('keeps its entry when the silent observation began before the entry was made', () => {
     const { ledger, reserve, pods } = ledgerAt();
     const early = ledger.read('').readAt;
     reserve('etcd-1');
@@ -207,7 +207,7 @@ describe('a member that is back', () => {
     expect(pods()).toEqual(['etcd-1']);
   });
 
-  it('ends nothing by a silence from before somebody relied on the entry', () => {
+  it('keeps its entry when it was silent only before the entry was confirmed', () => {
     const { ledger, reserve, pods } = ledgerAt();
     reserve('etcd-1');
     ledger.observe(ledger.read('').readAt, () => 'silent');
@@ -216,7 +216,7 @@ describe('a member that is back', () => {
     expect(pods()).toEqual(['etcd-1']);
   });
 
-  it('ends nothing by what was asked before it was seen silent', () => {
+  it('keeps its entry when the healthy observation began before it was seen silent', () => {
     const { ledger, reserve, pods } = ledgerAt();
     reserve('etcd-1');
     const early = ledger.read('').readAt;

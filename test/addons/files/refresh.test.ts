@@ -46,20 +46,20 @@ async function looked({ guards, reserved = 0, seconds }: Readonly<Record<string,
   return { seen, of, inSecond };
 }
 
-describe('clusters of guards from files are looked at', () => {
+describe('clusters of EtcdGuards from files are polled', () => {
   it('every 30 s, and every second while they have reservations', async () => {
     const { of } = await looked({ guards: 40, reserved: 1, seconds: 60 });
     expect(of('etcd-0')).toHaveLength(60);
     for (const at of [1, 17, 39]) expect(of(`etcd-${at}`)).toHaveLength(2);
   });
 
-  it('5 a second in turn where there are many', async () => {
+  it('at 5 a second, in turn, when there are many', async () => {
     const { inSecond, of } = await looked({ guards: 1_000, reserved: 0, seconds: 400 });
     for (const second of [1, 50, 400]) expect(inSecond(second)).toBe(5);
     for (const at of [0, 500, 999]) expect(of(`etcd-${at}`)).toHaveLength(2);
   });
 
-  it('20 a second in turn where many have reservations, and none waits longer than its turn', async () => {
+  it('at 20 a second, in turn, when many have reservations', async () => {
     const { inSecond, of } = await looked({ guards: 400, reserved: 100, seconds: 100 });
     for (let second = 1; second <= 100; second += 1) {
       expect(inSecond(second)).toBeLessThanOrEqual(25);
@@ -73,7 +73,7 @@ describe('clusters of guards from files are looked at', () => {
   });
 });
 
-it('the gauges don’t count a member that lags and serves no read', async () => {
+it('the gauges do not count a member that lags and serves no reads', async () => {
   const etcd = new FakeEtcd(PODS);
   Object.assign(etcd.member('etcd-2'), { reach: 'servesNoRead', lagEntries: 1 });
   const counts: number[] = [];

@@ -15,8 +15,8 @@ function clusterOf(size: number) {
   return { etcd, source: sourceOf(etcd, loadedGuard({ pods })) };
 }
 
-describe('a reservation that goes while it is relied on', () => {
-  it('is made anew when its pod comes back between the read and the answer', async () => {
+describe('a reservation that reviews rely on', () => {
+  it('is made again when its member comes back between the read and the answer', async () => {
     const { etcd, source } = clusterOf(3);
     expect(await outcomeOf(source, deletion('etcd-1'))).toBe('allow Spared');
     etcd.stop('etcd-1');
@@ -26,7 +26,7 @@ describe('a reservation that goes while it is relied on', () => {
     expect(await outcomeOf(source, deletion('etcd-2'))).toBe('deny QuorumAtRisk');
   });
 
-  it('is not taken back by a failed hand-off once another review was allowed under it', async () => {
+  it('is not released by a failed hand-off once another review was allowed under it', async () => {
     const { etcd, source } = clusterOf(3);
     etcd.whenMoved = 'losesItsAnswer';
     const first = judge(source, eviction('etcd-0'));
@@ -77,7 +77,7 @@ describe('a reservation that goes while it is relied on', () => {
   });
 });
 
-it('a review beside members that hang does not end by their old silence a reservation that was made since', async () => {
+it('a slow review does not end a newer reservation because the member was silent earlier', async () => {
   const { etcd, source } = clusterOf(5);
   etcd.member('etcd-4').reach = 'hangs';
   const slow = judge(source, deletion('etcd-1'));

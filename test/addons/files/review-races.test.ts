@@ -158,8 +158,8 @@ const script = (kinds: readonly fc.Arbitrary<Action>[]): fc.Arbitrary<Action[]> 
     size: 'max',
   });
 
-describe('concurrent reviews, in whatever order their steps come', { timeout: 60_000 }, () => {
-  it('never let go more than the quorum spares, a candidate, or the leader', async () => {
+describe('concurrent reviews, in any order of their steps', { timeout: 60_000 }, () => {
+  it('never allow deleting the leader, its successor, or more members than the quorum can spare', async () => {
     const actions = script(disturbances);
     await fc.assert(
       fc.asyncProperty(fc.scheduler(), sizes, actions, async (scheduler, size, given) => {
@@ -169,7 +169,7 @@ describe('concurrent reviews, in whatever order their steps come', { timeout: 60
     );
   });
 
-  it('nor more than the quorum spares while leadership changes by itself', async () => {
+  it('never allow deleting more members than the quorum can spare during elections', async () => {
     const actions = script([...disturbances, election]);
     await fc.assert(
       fc.asyncProperty(fc.scheduler(), sizes, actions, async (scheduler, size, given) => {

@@ -9,6 +9,6 @@ it.each([
   ['spec.policy', 'leeway', ''],
   ['spec.members', 'pot', ''],
   ['spec.elsewhere', 'selector', ''],
-])('of %s, %s', (place, field, hint) => {
+])('hints at the intended field when %s has the unknown field %s', (place, field, hint) => {
   expect(suggestField(place, field, guardDocument)).toBe(hint);
 });

@@ -28,7 +28,7 @@ function given(pod: Readonly<Record<string, unknown>>, parts: Partial<Injection>
 }
 
 describe('a pod', () => {
-  test('with next to nothing in it is given all that is asked for', () => {
+  test('with a minimal spec gets everything that is configured', () => {
     const pod = { metadata: {}, spec: { containers: [{ name: 'etcd' }, { name: 'other' }] } };
     const { pod: after, warnings } = given(pod, {
       files: [HELLO],
@@ -50,7 +50,7 @@ describe('a pod', () => {
     });
   });
 
-  test('that has lists already keeps what is in them', () => {
+  test('keeps the entries that its lists already have', () => {
     const data = { name: 'data', mountPath: '/var/lib/etcd' };
     const pod = {
       metadata: { generateName: 'etcd-', labels: { app: 'etcd' } },
@@ -84,7 +84,7 @@ describe('a pod', () => {
     });
   });
 
-  test('has init containers spared unless they are asked for', () => {
+  test('gets no mounts in init containers unless that is configured', () => {
     const pod = {
       metadata: {},
       spec: { initContainers: [{ name: 'init' }], containers: [{ name: 'etcd' }] },
@@ -94,7 +94,7 @@ describe('a pod', () => {
     });
   });
 
-  test('is given one volume for a ConfigMap in two places', () => {
+  test('gets one volume for a ConfigMap that is mounted in two places', () => {
     const pod = { metadata: {}, spec: { containers: [{ name: 'etcd' }] } };
     const files = [HELLO, { ...HELLO, mountPath: '/etc/again' }];
     expect(given(pod, { files }).pod).toMatchObject({
@@ -107,11 +107,11 @@ describe('a pod', () => {
 
   test.each([
     ['by a mount', { volumeMounts: [{ name: 'own', mountPath: '/etc/config' }] }],
-    ['by one with a slash', { volumeMounts: [{ name: 'own', mountPath: '/etc//config/' }] }],
+    ['by a mount with a trailing slash', { volumeMounts: [{ name: 'own', mountPath: '/etc//config/' }] }],
     ['by a device', { volumeDevices: [{ name: 'own', devicePath: '/etc/config' }] }],
     ['by part of the ConfigMap', { volumeMounts: [{ ...MOUNT, subPath: 'hello.txt' }] }],
-    ['by a mount to be written', { volumeMounts: [{ ...MOUNT, readOnly: false }] }],
-  ])('whose container has the path taken %s keeps it, and the others get theirs', (_by, part) => {
+    ['by a writable mount', { volumeMounts: [{ ...MOUNT, readOnly: false }] }],
+  ])('keeps a path that is taken %s, and gets the mount in its other containers', (_by, part) => {
     const pod = { metadata: {}, spec: { containers: [{ name: 'etcd', ...part }, { name: 'b' }] } };
     const { pod: after, warnings } = given(pod, { files: [HELLO] });
     expect(after).toMatchObject({
@@ -130,7 +130,7 @@ describe('a pod', () => {
     ['another source', { emptyDir: {} }],
     ['another ConfigMap', { configMap: { name: 'other' } }],
     ['a choice of keys', { configMap: { name: 'hello', items: [{ key: 'a', path: 'b' }] } }],
-  ])('with a volume of that name and %s is left as it is', (_what, source) => {
+  ])('is left unchanged when a volume of that name has %s', (_what, source) => {
     const pod = {
       metadata: {},
       spec: { containers: [{ name: 'etcd' }], volumes: [{ name: VOLUME.name, ...source }] },
@@ -141,7 +141,7 @@ describe('a pod', () => {
     });
   });
 
-  test('with the gate is left as it is in that, and is said to have it', () => {
+  test('that already has the readiness gate gets a warning, and no second gate', () => {
     const gates = { readinessGates: [{ conditionType: 'etcd-guard.io/InSync' }] };
     const pod = { metadata: { labels: {} }, spec: { containers: [], ...gates } };
     expect(given(pod, { readinessGate: true })).toEqual({
@@ -157,7 +157,7 @@ describe('a pod', () => {
     [19, 20, 20],
     [20, 20, 20],
     [90, 20, 90],
-  ])('with a grace period of %s s and a floor of %s s has %s s', (own, floor, expected) => {
+  ])('with a grace period of %s s and a minimum of %s s ends up with %s s', (own, floor, expected) => {
     const period = own === undefined ? {} : { terminationGracePeriodSeconds: own };
     const pod = { metadata: {}, spec: { containers: [], ...period } };
     const raised = expected === undefined ? {} : { terminationGracePeriodSeconds: expected };
@@ -167,14 +167,14 @@ describe('a pod', () => {
     });
   });
 
-  test('of whom nothing is asked stays as it is', () => {
+  test('is left unchanged when nothing is configured', () => {
     expect(inject({ metadata: {}, spec: { containers: [{ name: 'a' }] } }, NOTHING)).toEqual({
       operations: [],
       warnings: [],
     });
   });
 
-  test('that is given a container by another webhook afterwards has that one served as well', () => {
+  test('gets the mounts in a container that another webhook adds afterwards', () => {
     const pod = { metadata: {}, spec: { containers: [{ name: 'etcd' }] } };
     const first = applied(pod, inject(parsePod(pod), injection({ files: [HELLO] })).operations);
     const sidecar = { op: 'add', path: '/spec/containers/0', value: { name: 'sidecar' } };
@@ -200,7 +200,7 @@ describe('the name of a volume', () => {
     .map((labels) => labels.join('.').slice(0, 253))
     .filter((name) => /[a-z0-9]$/.test(name));
 
-  test('is a DNS label for every ConfigMap, and another one for another ConfigMap', () => {
+  test('is a valid DNS label for every ConfigMap, and differs between ConfigMaps', () => {
     fc.assert(
       fc.property(configMaps, configMaps, (one, other) => {
         expect(getVolumeName(one)).toMatch(/^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/);
@@ -297,8 +297,8 @@ function stripped(pod: unknown, asked: Injection): unknown {
   };
 }
 
-describe('whatever the pod and the injection', () => {
-  test('only what was asked for is changed, and a second time nothing', () => {
+describe('for any pod and any injection', () => {
+  test('changes only what is configured, and nothing the second time', () => {
     fc.assert(
       fc.property(pods, injections, (pod, asked) => {
         const after = recordOf(applied(pod, inject(parsePod(pod), asked).operations));
@@ -309,7 +309,7 @@ describe('whatever the pod and the injection', () => {
     );
   });
 
-  test('no volume, mount path or gate stands twice, and every mount that is added has its volume', () => {
+  test('duplicates no volume, mount path or gate, and adds a volume for every new mount', () => {
     fc.assert(
       fc.property(pods, injections, (pod, asked) => {
         const spec = recordOf(recordOf(applied(pod, inject(parsePod(pod), asked).operations))['spec']);
@@ -332,7 +332,7 @@ describe('whatever the pod and the injection', () => {
     );
   });
 
-  test('a pod that is no pod breaks nothing, and what comes of it can be applied', () => {
+  test('produces a patch that applies, even for a malformed pod', () => {
     const anything = fc.anything({ withBigInt: false, maxDepth: 3 });
     const part = fc.oneof(anything, fc.array(fc.oneof(anything, container)));
     const hostile = fc.record({

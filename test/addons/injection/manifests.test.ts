@@ -37,12 +37,12 @@ function served() {
   return config;
 }
 
-test('turns on what the program has under that name, and nothing else', () => {
+test('the component turns on the feature injection and nothing else', () => {
   expect(component.patches).toEqual([{ path: 'injection.yaml', target: { kind: 'Deployment', name: 'etcd-guard' } }]);
   expect(served().optionalFeatures).toEqual(['injection']);
 });
 
-test('has the API server ask where the program answers, and the program write its caBundle there', () => {
+test('the webhook configuration has the name and the path that etcd-guard expects', () => {
   const { path, configurationRef } = createInjectionWebhook({
     api: new FakeKubernetes(),
     metrics: new Metrics('test', () => 0),
@@ -58,7 +58,7 @@ test('has the API server ask where the program answers, and the program write it
   });
 });
 
-test('asks about new pods that want it, where pods are guarded, and keeps none from being made', () => {
+test('the webhook gets new pods that opt in, in protected namespaces, and never blocks them', () => {
   const { clientConfig: _where, name, ...rest } = webhook;
   expect(name).toBe('inject.etcd-guard.io');
   expect(rest).toEqual({
@@ -87,7 +87,7 @@ test('asks about new pods that want it, where pods are guarded, and keeps none f
   });
 });
 
-test('grants what it takes, to the account that the guard runs as, and docs/injection.md names it', () => {
+test('the component grants etcd-guard the permissions that docs/injection.md lists', () => {
   expect(only(objects, 'ClusterRole')).toMatchObject({
     rules: [
       { apiGroups: [''], resources: ['pods/status'], verbs: ['patch'] },
@@ -114,7 +114,7 @@ test('grants what it takes, to the account that the guard runs as, and docs/inje
   ]);
 });
 
-test('docs/injection.md has an EtcdGuard whose spec.inject the program takes', () => {
+test('docs/injection.md has an EtcdGuard whose spec.inject is valid', () => {
   const docs = readFileSync(join(DEPLOY, '../docs/injection.md'), 'utf8');
   const [, yaml = ''] = /```yaml\n(apiVersion[\s\S]+?)```/.exec(docs) ?? [];
   const { spec } = z.object({ spec: z.unknown() }).parse(parse(yaml));

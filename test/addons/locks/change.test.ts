@@ -8,8 +8,8 @@ function decoded(changes: Readonly<Record<string, unknown>>): Change {
   return change;
 }
 
-describe('a change', () => {
-  test('has the labels before and after, and who asks', () => {
+describe('parsing a change', () => {
+  test('returns the labels before and after, and the caller', () => {
     const made = decoded({
       userInfo: { username: 'alice', groups: ['ops', 7] },
       oldObject: { metadata: { name: 'my-pod', labels: { aura: 'red', count: 7 } } },
@@ -34,12 +34,12 @@ describe('a change', () => {
     });
   });
 
-  test('of a delete-collection is named by the object', () => {
+  test('takes the name from the object in a delete-collection', () => {
     const gone = decoded({ operation: 'DELETE', name: '', object: null });
     expect(gone).toMatchObject({ operation: 'DELETE', after: null, location: { name: 'my-pod' } });
   });
 
-  test('knows an object that is terminating, and one that is owned', () => {
+  test('recognises an object that is terminating and has an owner', () => {
     const metadata = {
       name: 'my-pod',
       deletionTimestamp: '2026-05-01T12:00:00Z',
@@ -52,7 +52,7 @@ describe('a change', () => {
     });
   });
 
-  test('of a group is named with it', () => {
+  test('includes the API group in the resource name', () => {
     const { location } = decoded({
       resource: { group: 'apps', version: 'v1', resource: 'statefulsets' },
     });
@@ -62,7 +62,7 @@ describe('a change', () => {
   test.each([
     ['scale', 'UPDATE', 'UPDATE'],
     ['eviction', 'CREATE', 'DELETE'],
-  ])('of the subresource %s by %s counts as %s of an object to be read', (...of) => {
+  ])('counts the subresource %s with %s as %s of an object that is yet to be read', (...of) => {
     const [subResource, operation, counted] = of;
     expect(decoded({ subResource, operation })).toMatchObject({
       operation: counted,
@@ -71,21 +71,24 @@ describe('a change', () => {
     });
   });
 
-  test.each(['status', 'ephemeralcontainers', 'resize'])('of the subresource %s carries its object', (subResource) => {
-    expect(decoded({ subResource })).toMatchObject({
-      operation: 'UPDATE',
-      before: { labels: { aura: 'red' } },
-    });
-  });
+  test.each(['status', 'ephemeralcontainers', 'resize'])(
+    'takes the object from the request for the subresource %s',
+    (subResource) => {
+      expect(decoded({ subResource })).toMatchObject({
+        operation: 'UPDATE',
+        before: { labels: { aura: 'red' } },
+      });
+    },
+  );
 
-  test('in a dry run is one, also where only the eviction says so', () => {
+  test('recognises a dry run, even when only the eviction’s options say so', () => {
     expect(decoded({ dryRun: true }).dryRun).toBe(true);
     const eviction = { metadata: { name: 'my-pod' }, deleteOptions: { dryRun: ['All'] } };
     expect(decoded({ operation: 'CREATE', subResource: 'eviction', object: eviction }).dryRun).toBe(true);
   });
 });
 
-describe('no change', () => {
+describe('telling changes from other requests', () => {
   test.each([
     ['CONNECT', 'exec'],
     ['CREATE', 'binding'],
@@ -93,12 +96,12 @@ describe('no change', () => {
     ['GET', ''],
     ['', ''],
     ['DELETE', 'eviction'],
-  ])('is %s of %s', (operation, subResource) => {
+  ])('ignores %s of %s', (operation, subResource) => {
     expect(parseChange('u-1', request({ operation, subResource }))).toBeNull();
   });
 
   test.each([{}, { resource: null }, { oldObject: [], object: 'x', userInfo: 7, name: {} }])(
-    'is not a request with odd parts: %j',
+    'still parses a request with malformed parts: %j',
     (changes) => {
       expect(parseChange('u-1', request(changes))).not.toBeNull();
     },

@@ -60,7 +60,7 @@ const requests = fc
     }),
   );
 
-it('the API server lets nothing pass by itself that a lock could stop', () => {
+it('the match conditions skip only requests that no lock would refuse', () => {
   const passed = new Set<string>();
   fc.assert(
     fc.property(requests, (one) => {

@@ -16,11 +16,11 @@ function judged(changed: Changed, locks: readonly Lock[] = [lock()]) {
 }
 
 describe('a lock', () => {
-  test('denies everybody else, and says who may and why', () => {
+  test('denies everybody else, and says who is allowed and why', () => {
     expect(judged({})).toMatchObject({ kind: 'deny', message: MESSAGE + ADVICE });
   });
 
-  test('lets its actor pass', () => {
+  test('allows its exclusive actor', () => {
     expect(judged({ by: 'system:serviceaccount:default:jonny-op' })).toMatchObject({
       kind: 'allow',
       reason: 'Exclusive',
@@ -28,27 +28,27 @@ describe('a lock', () => {
   });
 
   test.each([
-    ['what does not carry its labels', { before: BLUE, after: BLUE }],
+    ['an object without its labels', { before: BLUE, after: BLUE }],
     ['another operation', { operation: 'CREATE', before: null }],
     ['another resource', { resource: 'secrets' }],
     ['the same name in another group', { resource: 'pods.example.com' }],
-  ] satisfies readonly (readonly [string, Changed])[])('does not hold %s', (_, changed) => {
+  ] satisfies readonly (readonly [string, Changed])[])('does not apply to %s', (_, changed) => {
     expect(judged(changed)).toMatchObject({ kind: 'allow', reason: 'NotLocked', locks: [] });
   });
 
-  test('does not hold in another namespace', () => {
+  test('does not apply in another namespace', () => {
     expect(judged({}, [lock({ namespace: 'other' })])).toMatchObject({ reason: 'NotLocked' });
   });
 
   test.each([
-    ['out of it, by another label', RED, BLUE],
-    ['out of it, without labels', RED, facts({})],
-    ['into it', BLUE, RED],
-  ])('lets nothing slip %s', (_, before, after) => {
+    ['out of the lock by changing a label', RED, BLUE],
+    ['out of the lock by removing its labels', RED, facts({})],
+    ['into the lock', BLUE, RED],
+  ])('denies an update that moves an object %s', (_, before, after) => {
     expect(judged({ before, after })).toMatchObject({ kind: 'deny', message: MESSAGE + ADVICE });
   });
 
-  test('of selectors that want a label absent holds what has it taken off', () => {
+  test('with a DoesNotExist selector denies removing that label', () => {
     const absent = lock({
       selector: { matchExpressions: [{ key: 'aura', operator: 'DoesNotExist' }] },
     });
@@ -56,7 +56,7 @@ describe('a lock', () => {
     expect(judged({ before: RED, after: RED }, [absent])).toMatchObject({ kind: 'allow' });
   });
 
-  test('judges what is made, where it says so', () => {
+  test('denies a creation when its operations include CREATE', () => {
     const create = lock({ operations: ['CREATE'] });
     const made = { operation: 'CREATE', before: null, after: RED } as const;
     expect(judged(made, [create])).toMatchObject({
@@ -64,7 +64,7 @@ describe('a lock', () => {
     });
   });
 
-  test('judges a deletion by what is there', () => {
+  test('judges a deletion by the labels of the existing object', () => {
     const gone = { operation: 'DELETE', after: null } as const;
     expect(judged(gone)).toMatchObject({
       message: expect.stringContaining('may DELETE pods here'),
@@ -73,14 +73,14 @@ describe('a lock', () => {
   });
 
   test.each([
-    ['a moment before its end', NOW + 1, 'deny'],
-    ['at its end', NOW, 'allow'],
-    ['long after', NOW - 86_400_000, 'allow'],
+    ['still denies a moment before its end', NOW + 1, 'deny'],
+    ['allows at its end', NOW, 'allow'],
+    ['allows long after its end', NOW - 86_400_000, 'allow'],
   ])('%s: %i', (_, untilMs, kind) => {
     expect(judged({}, [lock({ untilMs })])).toMatchObject({ kind });
   });
 
-  test('that only warns says the same sentence in a warning', () => {
+  test('with enforcement: Warn allows, with the denial as a warning', () => {
     expect(judged({}, [lock({ enforcement: 'Warn' })])).toMatchObject({
       kind: 'allow',
       reason: 'Warned',
@@ -88,7 +88,7 @@ describe('a lock', () => {
     });
   });
 
-  test('without a reason ends its sentence earlier; one of several lines stays in one', () => {
+  test('leaves an empty reason out of its message, and puts a multi-line reason on one line', () => {
     const bare = judged({}, [lock({ reason: '' })]);
     expect(bare).toMatchObject({
       message: MESSAGE.replace('; restoring from snapshot', '') + ADVICE,
@@ -108,14 +108,17 @@ describe('a lock', () => {
       ],
       'only User a:b, Group etcd-admins or ServiceAccount ops/op may',
     ],
-  ] satisfies readonly (readonly [Lock['exclusive'], string])[])('names %j', (exclusive, words) => {
-    expect(judged({}, [lock({ exclusive })])).toMatchObject({
-      message: expect.stringContaining(`: ${words} UPDATE pods here`),
-    });
-  });
+  ] satisfies readonly (readonly [Lock['exclusive'], string])[])(
+    'names the actors %j in its message',
+    (exclusive, words) => {
+      expect(judged({}, [lock({ exclusive })])).toMatchObject({
+        message: expect.stringContaining(`: ${words} UPDATE pods here`),
+      });
+    },
+  );
 });
 
-describe('who may pass', () => {
+describe('the exclusive actors', () => {
   const all = lock({
     exclusive: [
       { kind: 'ServiceAccount', namespace: 'default', name: 'jonny-op' },
@@ -128,7 +131,7 @@ describe('who may pass', () => {
     ['system:serviceaccount:default:jonny-op', []],
     ['oidc:alice', []],
     ['somebody', ['etcd-admins']],
-  ])('%s in %j passes', (by, groups) => {
+  ])('include %s in the groups %j', (by, groups) => {
     expect(judged({ by, groups }, [all])).toMatchObject({ kind: 'allow', reason: 'Exclusive' });
   });
 
@@ -141,7 +144,7 @@ describe('who may pass', () => {
     ['somebody', ['oidc:alice', 'jonny-op']],
     ['somebody', ['system:serviceaccounts:default']],
     ['', []],
-  ])('%s in %j does not', (by, groups) => {
+  ])('do not include %s in the groups %j', (by, groups) => {
     expect(judged({ by, groups }, [all])).toMatchObject({ kind: 'deny' });
   });
 });
@@ -150,7 +153,7 @@ describe('several locks', () => {
   const alice: Lock['exclusive'] = [{ kind: 'User', name: 'alice' }];
   const bob: Lock['exclusive'] = [{ kind: 'User', name: 'bob' }];
 
-  test('must every one let the actor pass; the first by name is told', () => {
+  test('must all allow the actor, and the first by name that denies is reported', () => {
     const locks = [lock({ name: 'b', exclusive: alice }), lock({ name: 'a', exclusive: bob })];
     expect(judged({ by: 'alice' }, locks)).toMatchObject({ kind: 'deny', lock: { name: 'a' } });
     expect(judged({ by: 'bob' }, locks)).toMatchObject({ kind: 'deny', lock: { name: 'b' } });
@@ -159,7 +162,7 @@ describe('several locks', () => {
     expect(judged({ by: 'bob' }, both)).toMatchObject({ kind: 'allow', reason: 'Exclusive' });
   });
 
-  test('a warning is told of on the lock that warns, not on one that lets the actor pass', () => {
+  test('attribute a warning to the lock that warns, not to one that allows the actor', () => {
     const locks = [
       lock({ name: 'a', exclusive: [{ kind: 'User', name: 'bob' }] }),
       lock({ name: 'b', enforcement: 'Warn' }),
@@ -167,7 +170,7 @@ describe('several locks', () => {
     expect(judged({ by: 'bob' }, locks)).toMatchObject({ reason: 'Warned', lock: { name: 'b' } });
   });
 
-  test('one that denies counts more than one that warns, whose warning is told as well', () => {
+  test('deny when one denies and another warns, and include the warning', () => {
     const locks = [lock({ name: 'a', enforcement: 'Warn' }), lock({ name: 'b' })];
     expect(judged({}, locks)).toMatchObject({
       kind: 'deny',
@@ -185,12 +188,12 @@ function controller(name: string) {
   return { by: `system:serviceaccount:kube-system:${name}` };
 }
 
-describe('what keeps the cluster alive', () => {
+describe('requests that Kubernetes needs', () => {
   test.each([
     ['status by a kubelet', { ...KUBELET, subresource: 'status' }],
     ['status by a controller', { ...controller('node-controller'), subresource: 'status' }],
     ['status by the scheduler', { by: 'system:kube-scheduler', subresource: 'status' }],
-    ['the last DELETE', { ...KUBELET, operation: 'DELETE', before: GOING, after: null }],
+    ['the final DELETE by a kubelet', { ...KUBELET, operation: 'DELETE', before: GOING, after: null }],
     [
       'garbage collection of pods',
       {
@@ -200,16 +203,22 @@ describe('what keeps the cluster alive', () => {
         after: null,
       },
     ],
-    ['what has lost its owner', { ...controller('generic-garbage-collector'), operation: 'DELETE', before: OWNED }],
-    ['an owner that comes off', controller('generic-garbage-collector')],
-    ['a namespace that is emptied', { ...controller('namespace-controller'), operation: 'DELETE', after: null }],
-    ['what the disruption controller marks', controller('disruption-controller')],
-    ['traffic', { ...controller('endpoint-controller'), resource: 'endpoints', before: RED, after: BLUE }],
-    ['a claim that is bound', { ...controller('persistent-volume-binder'), resource: 'persistentvolumeclaims' }],
-    ['a node that is chosen for a claim', { by: 'system:kube-scheduler', resource: 'persistentvolumeclaims' }],
+    [
+      'garbage collection of an object with an owner',
+      { ...controller('generic-garbage-collector'), operation: 'DELETE', before: OWNED },
+    ],
+    ['the removal of an owner reference', controller('generic-garbage-collector')],
+    ['the emptying of a namespace', { ...controller('namespace-controller'), operation: 'DELETE', after: null }],
+    ['an update by the disruption controller', controller('disruption-controller')],
+    [
+      'an update of Endpoints',
+      { ...controller('endpoint-controller'), resource: 'endpoints', before: RED, after: BLUE },
+    ],
+    ['the binding of a PVC', { ...controller('persistent-volume-binder'), resource: 'persistentvolumeclaims' }],
+    ['the choice of a node for a PVC', { by: 'system:kube-scheduler', resource: 'persistentvolumeclaims' }],
     ['a readiness gate', { by: 'system:serviceaccount:etcd-guard:etcd-guard', subresource: 'status' }],
     [
-      'a finalizer that comes off',
+      'the removal of a finalizer',
       {
         ...controller('pvc-protection-controller'),
         resource: 'persistentvolumeclaims',
@@ -218,11 +227,11 @@ describe('what keeps the cluster alive', () => {
       },
     ],
     ['the same by one name for all controllers', { by: 'system:kube-controller-manager', subresource: 'status' }],
-  ] satisfies readonly (readonly [string, Changed])[])('passes: %s', (_, changed) => {
+  ] satisfies readonly (readonly [string, Changed])[])('are allowed: %s', (_, changed) => {
     expect(judged(changed)).toMatchObject({ kind: 'allow', reason: 'Essential' });
   });
 
-  test('passes a static pod’s record, where making is locked', () => {
+  test('include the creation of a mirror pod when CREATE is locked', () => {
     const made = { ...KUBELET, operation: 'CREATE', before: null, after: RED } as const;
     expect(judged(made, [lock({ operations: ['CREATE'] })])).toMatchObject({ kind: 'allow' });
   });
@@ -233,15 +242,18 @@ describe('what keeps the cluster alive', () => {
     ['somebody’s forced DELETE', { operation: 'DELETE', before: GOING, after: null }],
     ['a name like a kubelet’s', { by: 'system:node:x', subresource: 'status' }],
     ['a group like a kubelet’s', { by: 'x', groups: ['system:nodes'], subresource: 'status' }],
-    ['garbage without an owner', { ...controller('generic-garbage-collector'), operation: 'DELETE', after: null }],
+    [
+      'garbage collection of an object without an owner',
+      { ...controller('generic-garbage-collector'), operation: 'DELETE', after: null },
+    ],
     ['labels by a controller', { ...controller('disruption-controller'), after: BLUE }],
     [
-      'labels that go together with a finalizer',
+      'labels that change together with a finalizer',
       { ...controller('pvc-protection-controller'), before: GOING, after: BLUE },
     ],
     ['the StatefulSet controller', { ...controller('statefulset-controller'), operation: 'DELETE' }],
     [
-      'an account of that name elsewhere',
+      'an account of that name in another namespace',
       {
         by: 'system:serviceaccount:default:namespace-controller',
         operation: 'DELETE',
@@ -252,13 +264,13 @@ describe('what keeps the cluster alive', () => {
     ['the scheduler', { by: 'system:kube-scheduler', operation: 'DELETE', after: null }],
     ['scale by a person', { subresource: 'scale', resource: 'statefulsets.apps', after: null }],
     ['ephemeral containers', { subresource: 'ephemeralcontainers' }],
-  ] satisfies readonly (readonly [string, Changed])[])('does not cover: %s', (_, changed) => {
+  ] satisfies readonly (readonly [string, Changed])[])('do not include: %s', (_, changed) => {
     expect(judged(changed)).toMatchObject({ kind: 'deny' });
   });
 });
 
-describe('whether a lock concerns a change', () => {
-  test('is told without its labels', () => {
+describe('whether a lock may apply to a change', () => {
+  test('is decided without reading the object’s labels', () => {
     const unread = { ...change({ subresource: 'scale' }), before: 'unread', after: null } as const;
     expect(mayApply(lock(), unread, NOW)).toBe(true);
     expect(mayApply(lock({ resources: ['secrets'] }), unread, NOW)).toBe(false);

@@ -34,7 +34,7 @@ const OTHERS = [
 ];
 
 describe('the locks that status shows', () => {
-  test('are those of the namespace, with whether they hold', async () => {
+  test('are those of the namespace, with whether each is in force', async () => {
     const locks = await listObjects(new FakeKubernetes(HELD, ...OTHERS), 'default', NOW);
     expect(formatStatus({ guards: [], addOnObjects: locks }, 'table')).toBe(
       `LOCK                SELECTOR  EXCLUSIVE                        MATCHED  UNTIL                 IN FORCE
@@ -48,7 +48,7 @@ default/void        ?         nobody                           ?                
     expect(await listObjects(new FakeKubernetes(...OTHERS), null, NOW)).toHaveLength(5);
   });
 
-  test('stand beside the items for programs, and are not there if there are none', async () => {
+  test('appear beside the items in JSON, and are left out when there are none', async () => {
     const locks = await listObjects(new FakeKubernetes(HELD), 'default', NOW);
     expect(JSON.parse(formatStatus({ guards: [], addOnObjects: locks }, 'json'))).toMatchObject({
       items: [],
@@ -60,13 +60,13 @@ default/void        ?         nobody                           ?                
     expect(formatStatus({ guards: [], addOnObjects: locks }, 'name')).toBe('exclusivelock.etcd-guard.io/lockred\n');
   });
 
-  test.each(['not-found', 'forbidden'] as const)('are none where they are %s', async (code) => {
+  test.each(['not-found', 'forbidden'] as const)('are empty when listing them fails with %s', async (code) => {
     const api = new FakeKubernetes();
     api.fault = () => new ApiError(code, 'went wrong');
     await expect(listObjects(api, 'default', NOW)).resolves.toEqual([]);
   });
 
-  test('are a failure while the API server does not answer', async () => {
+  test('fail the command when the API server does not answer', async () => {
     const api = new FakeKubernetes();
     api.fault = () => new ApiError('timeout', 'went wrong');
     await expect(listObjects(api, 'default', NOW)).rejects.toThrow('went wrong');

@@ -44,7 +44,7 @@ function rightsOf(name: string) {
 }
 
 describe('the component exclusive-locks', () => {
-  test('turns on by a flag that the program knows, in a cluster only', () => {
+  test('sets a flag that etcd-guard knows, and that can’t be combined with --guards', () => {
     const patch: unknown = parse(readFileSync(join(DEPLOY, COMPONENT, 'exclusive-locks.yaml'), 'utf8'));
     const [{ value }] = z.tuple([z.object({ value: z.string() })]).parse(patch);
     expect(parseConfig(['serve', value])).toMatchObject({ optionalFeatures: ['exclusive-locks'] });
@@ -55,7 +55,7 @@ describe('the component exclusive-locks', () => {
     });
   });
 
-  test('asks about all that locks name by default, guards and locks, whatever is done', () => {
+  test('sends every operation on the default resources, EtcdGuards and locks to the webhook', () => {
     const own = ['etcdguards.etcd-guard.io', 'exclusivelocks.etcd-guard.io'];
     const all = lock({
       operations: ['CREATE', 'UPDATE', 'DELETE'],
@@ -71,7 +71,7 @@ describe('the component exclusive-locks', () => {
     });
   });
 
-  test('refuses while nobody answers, but never what kubelets and controllers report', () => {
+  test('fails closed, except for status updates', () => {
     const service = { name: 'etcd-guard', namespace: 'etcd-guard', path: '/lock', port: 443 };
     const common = {
       clientConfig: { service },
@@ -88,7 +88,7 @@ describe('the component exclusive-locks', () => {
     for (const { scope } of [...locks.rules, ...status.rules]) expect(scope).toBe('Namespaced');
   });
 
-  test('grants no right to Secrets, and none to other webhook configurations', () => {
+  test('grants no permission on Secrets or on other webhook configurations', () => {
     const rights = rightsOf('etcd-guard-locks');
     expect(rights.flatMap(({ resources }) => resources)).not.toContain('secrets');
     const writing = rights.filter(({ verbs }) => verbs.some((verb) => !['get', 'list', 'watch'].includes(verb)));

@@ -18,15 +18,15 @@ function lockStatus(spec: Readonly<Record<string, unknown>>, why: string): unkno
   });
 }
 
-describe('what users write stays text in', () => {
+describe('user input is sanitised in', () => {
   const locked = evaluateChange(change(), [lock({ reason: WRITTEN })], 0);
   const message = locked.kind === 'deny' ? locked.message : null;
   it.each<readonly [string, unknown]>([
     ['a refusal by a lock', { lines: message?.split(/\n(?=Next: |Override | {2}kubectl )/) }],
-    ['an Event of it', eventOf(buildEvents(change(), locked)[0])],
-    ['an Event of whoever asks', eventOf(buildEvents(change({ by: WRITTEN }), locked)[0])],
+    ['the Event of a refusal', eventOf(buildEvents(change(), locked)[0])],
+    ['an Event that names the caller', eventOf(buildEvents(change({ by: WRITTEN }), locked)[0])],
     ['the status of a lock', lockStatus({}, WRITTEN)],
-    ['its column EXCLUSIVE', lockStatus({ exclusive: [{ kind: 'User', name: WRITTEN }] }, '')],
+    ['the column EXCLUSIVE', lockStatus({ exclusive: [{ kind: 'User', name: WRITTEN }] }, '')],
   ])('%s', (_, output) => {
     const texts = textsIn(output);
     expect(texts.some((text) => text.includes(SHOWN))).toBe(true);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { redactSpec } from '../../../src/addons/page/status-page.ts';
 
-test('a spec is shown without what tells where credentials are', () => {
+test('leaves the references to credentials out of a spec', () => {
   const open = {
     selector: { matchLabels: { app: 'etcd' } },
     suspend: true,

@@ -21,7 +21,7 @@ const decided = (pod: string): DecisionRecord => ({
 
 afterEach(() => void vi.useRealTimers());
 
-it('keeps the last fifty, newest first', () => {
+it('keeps the last fifty decisions, newest first', () => {
   vi.useFakeTimers({ now: 0 });
   const log = new DecisionLog();
   expect(log.entries).toEqual([]);
@@ -38,7 +38,7 @@ it('keeps the last fifty, newest first', () => {
   expect(log.entries.map(({ time }) => Date.parse(time))).toEqual(Array.from({ length: 50 }, (_, n) => 120 - n));
 });
 
-it('keeps no more of a guard than its name, and nothing at any length', () => {
+it('keeps only the name of an EtcdGuard, and truncates long fields', () => {
   const log = new DecisionLog();
   const guard = { namespace: 'default', name: 'etcd', policy: { secret: 1 } };
   log.add({
@@ -83,7 +83,7 @@ describe('decisions', () => {
     ['dryRun=no', [0, 1, 3, 4]],
     ['guard=other/etcd', [3]],
     ['q=default&decision=allow', [0, 2]],
-  ])('are chosen by %s', (text, chosen) => {
+  ])('are filtered by %s', (text, chosen) => {
     expect(filterDecisions(all, parseQuery(new URLSearchParams(text)))).toEqual(chosen.map((index) => all[index]));
   });
 });

@@ -5,7 +5,7 @@ import { EventStreams } from '../../../src/addons/page/event-streams.ts';
 import { parseQuery } from '../../../src/addons/page/query.ts';
 import { listen, send } from '../../webhook/server/client.ts';
 
-it('ends a stream that can no longer be shown, and nothing else', async () => {
+it('closes a stream whose rendering throws, without crashing', async () => {
   let shown = 0;
   const streams = new EventStreams(() => {
     shown += 1;

@@ -51,7 +51,7 @@ it.each(['Writable', 'Progressing', 'ServiceFound', 'Resilient'] as const)(
   },
 );
 
-it('tells of deletion protection, which needs no attention', () => {
+it('shows deletion protection without asking for attention', () => {
   const look = guardLook();
   const protection = {
     type: 'DeletionProtected',
@@ -127,7 +127,7 @@ describe('the headline', () => {
 });
 
 describe('a card', () => {
-  it('says in words what each pod is, and whether and why it may go', () => {
+  it('shows each pod’s role and health, and whether and why it may be deleted', () => {
     const text = textOf(cardOf({ silent: [2], lag: { 1: 1_234 } }));
     expect(text).toContain(
       'etcd-0 Leader Healthy up to date ✕ No LeaderProtected It leads the cluster, or is about to. Another member has to lead first. For kubectl drain, etcd-guard moves leadership away first, if it can.',
@@ -139,7 +139,7 @@ describe('a card', () => {
     expect(text).toContain('{namespace=" default ",guard=" etcd "}');
   });
 
-  it('promises a hand-off only where the policy has one for evictions', () => {
+  it('promises a hand-off only when the policy has one for evictions', () => {
     expect(cardOf({ policy: { handOff: [] } })).not.toContain('For kubectl drain');
     expect(cardOf({ policy: { handOff: [], leader: 'HandOff' } })).toContain('For kubectl drain');
   });
@@ -155,7 +155,7 @@ describe('a card', () => {
     expect(drawing).toContain('reserved');
   });
 
-  it('draws the leader with a crown, the others around it, learners apart, and says so once', () => {
+  it('draws the leader with a crown, the followers around it, and the learners apart', () => {
     const markup = cardOf({ voters: 5, learners: 2 });
     expect(markup.match(/class="crown"/g)).toHaveLength(1);
     expect(markup.match(/class="member /g)).toHaveLength(7);
@@ -164,19 +164,19 @@ describe('a card', () => {
     expect(markup).toMatch(/<svg[^>]*role="img"[^>]*aria-labelledby="guard-default\/etcd-picture"/);
   });
 
-  it('draws no more than can be seen, and says how many there are', () => {
+  it('limits the members that it draws, and says how many more there are', () => {
     const markup = cardOf({ voters: 101 });
     expect(markup.match(/class="member /g)).toHaveLength(10);
     expect(markup).toMatch(/and 91 more/);
     expect(textOf(markup)).toContain('and 71 more: see the JSON.');
   });
 
-  it('needs attention where nothing can be proven, however healthy it looks', () => {
+  it('asks for attention when the verdicts are Unverifiable, however healthy etcd looks', () => {
     expect(textOf(cardOf({ verdicts: UNVERIFIABLE }))).toContain('Needs attention');
     expect(textOf(cardOf())).not.toContain('Needs attention');
   });
 
-  it('says above all that nobody is asked, where the API server asks nobody', () => {
+  it('says in the headline that the pods are unprotected when the API server does not call the webhook', () => {
     const unasked = 'namespace default is not labelled etcd-guard.io/protect=enabled: label it';
     expect(headlineOf({ unasked })).toBe(
       'etcd-0 leads. 3 of 3 voters are healthy, 2 are needed. These pods are not protected now: each of them would be deleted, even if etcd needs it.',
@@ -188,7 +188,7 @@ describe('a card', () => {
     expect(textOf(cardOf({ unasked, verdicts }))).toContain('The guard is not asked about it, so it would be deleted');
   });
 
-  it('says what is wrong where there is nothing to see', () => {
+  it('explains why when there is no observation to show', () => {
     const gone = renderGuardCard(GUARD, { observation: null, failure: null, atMs: 0 });
     expect(textOf(gone.toString())).toContain('This guard no longer exists.');
     const failed = renderGuardCard(GUARD, { observation: null, failure: 'forbidden', atMs: 0 });
@@ -207,7 +207,7 @@ describe('a card', () => {
     '</title></svg><script>alert(1)</script>',
     '\u202Eevil\u2066',
     '&lt;b&gt;',
-  ])('shows %j as it is, wherever it stands', (hostile) => {
+  ])('escapes %j wherever it appears', (hostile) => {
     const name = `${hostile}etcd`;
     const guard = { ...GUARD, name };
     const options = { name, prefix: hostile, message: hostile, fault: hostile };

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { html, trustMarkup } from '../../../src/addons/page/html.ts';
 
 describe('a template', () => {
-  it('takes every value for text, in content and in attributes', () => {
+  it('escapes every value, in content and in attributes', () => {
     const hostile = `<img src=x onerror=alert(1)> & "double" 'single' \`tick\``;
     expect(html`<p title="${hostile}">${hostile}</p>`.toString()).toBe(
       `<p title="&#60;img src=x onerror=alert(1)&#62; &#38; &#34;double&#34; &#39;single&#39; &#96;tick&#96;">` +
@@ -16,7 +16,7 @@ describe('a template', () => {
     expect(html`${trustMarkup('<br>')}`.toString()).toBe('<br>');
   });
 
-  it('shows nothing for what is not there, and numbers as they are', () => {
+  it('renders null, undefined and false as nothing, and numbers as they are', () => {
     expect(html`[${null}${undefined}${false}${0}${12n}]`.toString()).toBe('[012]');
   });
 });

@@ -15,7 +15,7 @@ const ROW: PodRow = {
   verdict: null,
 };
 
-test('all pods of a suspended guard may be deleted', () => {
+test('says that any pod of a suspended EtcdGuard may be deleted', () => {
   const look = guardLook({ verdicts: [['allow', 'Suspended']] });
   const { guard } = look;
   const rows = buildRows(look);
@@ -24,18 +24,18 @@ test('all pods of a suspended guard may be deleted', () => {
   expect(mayGo).toBe('It is being shut down (spec.suspend): any of its pods may be deleted.');
 });
 
-describe('how far a member is behind', () => {
+describe('the lag of a member', () => {
   test.each([
     [9n, 'up to date'],
     [10n, 'about 10 behind'],
     [123n, 'about 120 behind'],
     [995n, 'about 1,000 behind'],
     [1_234_567n, 'about 1,200,000 behind'],
-  ])('%s is %s', (lag, words) => {
+  ])('of %s is shown as "%s"', (lag, words) => {
     expect(formatLag({ ...ROW, lag })).toBe(words);
   });
 
-  test('as Intl.NumberFormat would say it', () => {
+  test('is rounded as Intl.NumberFormat would round it', () => {
     const twoDigits = new Intl.NumberFormat('en', { maximumSignificantDigits: 2 });
     assert(
       property(bigInt({ min: 10n, max: 2n ** 64n }), (lag) => {

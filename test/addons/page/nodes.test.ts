@@ -3,7 +3,7 @@ import { groupByNode, renderNodeTable } from '../../../src/addons/page/nodes.ts'
 import { guardLook } from './guard-look.ts';
 
 describe('nodes on the status page', () => {
-  it('bring together the pods of several guards, and wait for the most severe', () => {
+  it('group the pods of several EtcdGuards, and take the most severe decision', () => {
     const spared = guardLook({ nodes: true });
     const needed = guardLook({
       name: 'other',
@@ -24,7 +24,7 @@ describe('nodes on the status page', () => {
     expect(renderNodeTable(nodes).toString()).toContain('<code>QuorumAtRisk</code>');
   });
 
-  it('are left out where none is known', () => {
+  it('are left out when no node is known', () => {
     expect(groupByNode([guardLook()])).toEqual([]);
     expect(renderNodeTable([]).toString()).not.toContain('Nodes');
   });

@@ -43,11 +43,11 @@ function looksAt(source: Source): ObservationCache {
   return new ObservationCache(source);
 }
 
-describe('looks', () => {
+describe('cached observations', () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());
 
-  it('are shared by all who watch, and not repeated while they are young', async () => {
+  it('are shared by all viewers, and not repeated while they are fresh', async () => {
     const source = new Source();
     const looks = looksAt(source);
     await Promise.all([looks.refresh([named('a')], 1_000), looks.refresh([named('a')], 1_000)]);
@@ -58,7 +58,7 @@ describe('looks', () => {
     expect(source.asked).toEqual(['a', 'a']);
   });
 
-  it('tell since when a condition has been so, as far as they have seen it', async () => {
+  it('keep the transition time that was first seen for a condition', async () => {
     const source = new Source();
     const times = ['2026-01-15T12:00:00.000Z', '2026-01-15T12:00:05.000Z'];
     source.observe = async (guard) => {
@@ -81,7 +81,7 @@ describe('looks', () => {
     ]);
   });
 
-  it('begin so many within any second, however many are asked for', async () => {
+  it('start at most 20 a second, however many are requested', async () => {
     const source = new Source();
     const looks = looksAt(source);
     const all = looks.refresh(names(50), 1_000);
@@ -96,7 +96,7 @@ describe('looks', () => {
     expect(source.asked).toHaveLength(50);
   });
 
-  it('run a few at once, and never two of one guard', async () => {
+  it('run at most eight at once, and never two for one EtcdGuard', async () => {
     const source = new Source({ slow: true });
     const looks = looksAt(source);
     const all = looks.refresh(names(10), 1_000);
@@ -111,7 +111,7 @@ describe('looks', () => {
     expect(source.most).toBe(8);
   });
 
-  it('remember what came of them', async () => {
+  it('remember their result or failure', async () => {
     const looks = looksAt(new Source());
     await looks.refresh([named('a'), named('gone'), named('broken')], 1_000);
     expect(looks.get(named('a'))?.observation?.guard.name).toBe('a');
@@ -123,7 +123,7 @@ describe('looks', () => {
     expect(looks.get(named('never'))).toBeNull();
   });
 
-  it('wait once for their turn, however many more are watched than are remembered', async () => {
+  it('are queued only once, even when more EtcdGuards are watched than cached', async () => {
     const source = new Source();
     const looks = looksAt(source);
     for (let second = 0; second < 30; second += 1) {
@@ -137,7 +137,7 @@ describe('looks', () => {
     expect(source.asked).toHaveLength(length);
   });
 
-  it('are forgotten where nobody has asked for them lately', async () => {
+  it('are evicted when nobody has requested them lately', async () => {
     const looks = looksAt(new Source({ perSecond: 1_000 }));
     await looks.refresh(names(200), 1_000);
     await looks.refresh([named('etcd-0')], 1_000);

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { WRITTEN } from '../../text/written.ts';
 import { html } from '../../../src/addons/page/html.ts';
 
-it('what users write stays text in a page', () => {
+it('escapes and sanitises user input in a page', () => {
   const page = html`<p title="${WRITTEN}">${WRITTEN}</p>`.toString();
   const text = 'do not [2J 31m  touch  this &#60;b&#62;';
   expect(page).toBe(`<p title="${text}">${text}</p>`);

@@ -62,7 +62,7 @@ function ask(path: string, method = 'GET'): Promise<Answer> {
 }
 
 describe('the page', () => {
-  it('is answered with headers that let nothing in', async () => {
+  it('is served with restrictive security headers', async () => {
     const { status, headers } = await ask('/');
     expect(status).toBe(200);
     expect(headers).toMatchObject({
@@ -79,13 +79,13 @@ describe('the page', () => {
     );
   });
 
-  it('needs nothing from anywhere else', async () => {
+  it('loads nothing from other origins', async () => {
     const { body } = await ask('/');
     const references = String(body).match(/(?:src|href|action)="[^"]*"/g) ?? [];
     expect(references.filter((one) => /="(?:[a-z]+:|\/)/.test(one))).toEqual([]);
   });
 
-  it('says that there are no guards, or that none is called so', async () => {
+  it('says when there are no EtcdGuards, or none matches the search', async () => {
     expect((await ask('/')).body).toContain('There are no guards yet');
     put(guardLook());
     await until('the order is a second old', async () =>
@@ -93,14 +93,14 @@ describe('the page', () => {
     );
   });
 
-  it('asks only about what it shows, once for all who look', async () => {
+  it('observes only the EtcdGuards that it shows, once for all viewers', async () => {
     for (let n = 0; n < 60; n += 1) put(guardLook({ name: `etcd-${n}` }));
     await Promise.all([ask('/'), ask('/'), ask('/')]);
     expect(looked).toHaveLength(20);
     expect(new Set(looked).size).toBe(20);
   });
 
-  it('takes GET and HEAD', async () => {
+  it('accepts only GET and HEAD', async () => {
     expect(await ask('/', 'HEAD')).toMatchObject({ status: 200, body: '' });
     expect(await ask('/icon.svg', 'HEAD')).toMatchObject({ status: 200, body: '' });
     expect(await ask('/events', 'HEAD')).toMatchObject({ status: 200, body: '' });
@@ -110,7 +110,7 @@ describe('the page', () => {
     expect((await ask('//elsewhere/')).status).toBe(404);
   });
 
-  it('shows what others have chosen as text', async () => {
+  it('escapes names and messages that others control', async () => {
     page.onDecided({
       operation: 'delete',
       namespace: 'default',
@@ -128,7 +128,7 @@ describe('the page', () => {
     expect(body).toContain('&#60;/td&#62;&#60;script&#62;alert(3)');
   });
 
-  it('keeps what the other form has chosen', async () => {
+  it('keeps the values of one form when the other is submitted', async () => {
     const body = String((await ask('/?q=etcd&decision=deny&reason=Spared')).body);
     expect(body).toContain('<input type="hidden" name="q" value="etcd"');
     expect(body).toContain('<input type="hidden" name="decision" value="deny"');
@@ -155,12 +155,12 @@ describe('/api/status', () => {
     expect((await ask(`/?${query}`)).status).toBe(200);
   });
 
-  it('can be printed by whoever asks on a terminal', async () => {
+  it('escapes characters that a terminal would act on', async () => {
     const answer = await fetch(`http://127.0.0.1:${port}/api/status?guard=a/%E2%80%AEb`);
     expect(await answer.text()).toBe(String.raw`{"error":"no guard a/\u202eb"}` + '\n');
   });
 
-  it('has the same as the page', async () => {
+  it('returns the same data as the page', async () => {
     put(guardLook());
     page.onDecided({
       operation: 'eviction',
@@ -290,7 +290,7 @@ function add(pod: string, decision: 'allow' | 'deny'): void {
 }
 
 describe('/events', () => {
-  it('sends all at first, then what has changed, and a sign of life every second', async () => {
+  it('sends everything at first, then only changes, and a heartbeat every second', async () => {
     put(guardLook());
     const follower = await Follower.open();
     const first = await follower.hears(() => true);
@@ -311,7 +311,7 @@ describe('/events', () => {
     follower.close();
   });
 
-  it('tells of a decision at once', async () => {
+  it('sends a new decision at once', async () => {
     const follower = await Follower.open('/events?decision=deny');
     await follower.hears(() => true);
     add('etcd-8', 'allow');
@@ -322,7 +322,7 @@ describe('/events', () => {
     follower.close();
   });
 
-  it('tells within two seconds of what changes right after a look', async () => {
+  it('sends a change within two seconds, even right after an observation', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance'] });
     try {
       put(guardLook());
@@ -339,7 +339,7 @@ describe('/events', () => {
     }
   });
 
-  it('asks nobody, and has no clock, once nobody watches', async () => {
+  it('stops observing and clears its timer once nobody watches', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     try {
       put(guardLook());
@@ -354,7 +354,7 @@ describe('/events', () => {
     expect(looked).toHaveLength(1);
   });
 
-  it('is for so many at once', async () => {
+  it('answers 503 beyond 50 clients', async () => {
     const followers = await Promise.all(Array.from({ length: 50 }, () => Follower.open()));
     expect(await ask('/events')).toMatchObject({
       status: 503,

@@ -43,7 +43,7 @@ function scaled(text: string, to: number, more: Partial<Shrink> = {}, seen?: Clu
   return decideWithEtcd(shrinking, seen ?? { removedPods: going, view, failure: null });
 }
 
-describe('fewer replicas', () => {
+describe('a scale-down', () => {
   it.each([
     ['voters=(a*,b,c)', 0, 'deny QuorumAtRisk'],
     ['voters=(a*,b,c)', 1, 'deny QuorumAtRisk'],
@@ -75,12 +75,12 @@ describe('fewer replicas', () => {
     ['voters=(a*,b,c) guards=2', 2, 'deny AmbiguousGuard'],
     ['voters=(a*,b,c) guards=2 suspended=1', 0, 'deny AmbiguousGuard'],
     ['voters=(a*,b,c)', 3, 'allow NotRunningHere'],
-  ])('%s to %i: %s', (cluster, to, expected) => {
+  ])('of %s to %i: %s', (cluster, to, expected) => {
     const { kind, reason } = scaled(`delete target=a ${cluster}`, to);
     expect(`${kind} ${reason}`).toBe(expected);
   });
 
-  it('is refused in one sentence that says what to do', () => {
+  it('is refused with a message that says what to do', () => {
     expect(scaled('delete target=a voters=(a*,b,c)', 0).message).toBe(
       [
         'Scaling StatefulSet etcd from 3 to 0 would stop etcd cluster default/etcd.',
@@ -101,14 +101,14 @@ describe('fewer replicas', () => {
     );
   });
 
-  it('is told of other ordinals in their words', () => {
+  it('by a change of ordinals is refused with the old and new ordinals in the message', () => {
     const moved = scaled('delete target=a voters=(a*,b,c)', 3, { firstOrdinals: [0, 3] });
     expect(moved.message).toMatch(
       /^Changing the ordinals of StatefulSet etcd from 0-2 to 3-5 would stop .*\nNext: remove one pod at a time, and remove its member from etcd first:.+\[0 of 3 /s,
     );
   });
 
-  it('is refused whatever the policy where the claims go as well, as the pods would be', () => {
+  it('is refused under any policy when it deletes the PVCs too, as deleting the pods would be', () => {
     const cluster = 'voters=(a*) quorum=Warn';
     expect(scaled(`delete target=a ${cluster}`, 0).kind).toBe('allow');
     const { kind, message } = scaled(`delete target=a ${cluster}`, 0, { deletesClaims: true });
@@ -119,13 +119,13 @@ describe('fewer replicas', () => {
     expect(scaled(`delete target=a ${unseen}`, 0, { deletesClaims: true }).kind).toBe('deny');
   });
 
-  it('warns of voters that etcd goes on counting', () => {
+  it('warns about voters that etcd still counts', () => {
     expect(scaled('delete target=a voters=(a*,b,c)', 2).warnings).toEqual([
       'etcd cluster default/etcd still counts c (c0) among its voters, so it can spare fewer. Next: etcdctl member remove ID (docs/repair.md#a-member-will-never-come-back)',
     ]);
   });
 
-  it('is refused while its etcd can’t be asked, though no pod of it is known', () => {
+  it('is refused while etcd can’t be asked, even when none of its pods is known', () => {
     const { situation } = clusterOf(parse('delete target=a voters=(a*,b,c)'));
     const [guard] = situation.guards;
     if (guard === undefined) throw new Error('there is one');
@@ -202,7 +202,7 @@ function ranges(pods: number): readonly { readonly first: number; readonly to: n
   return counts.flatMap((first) => counts.map((to) => ({ first, to })));
 }
 
-it('what is allowed the reviews of the pods let through to the end, and nothing else', () => {
+it('allows a scale-down exactly when the reviews of its pods would let it finish', () => {
   const outcomes = new Set<string>();
   for (const voters of clusters()) {
     for (const { first, to } of ranges(voters.all.length)) {

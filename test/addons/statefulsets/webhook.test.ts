@@ -117,23 +117,23 @@ async function counted(): Promise<readonly string[]> {
 }
 
 it.each([
-  ['as many replicas', scaling(3)],
+  ['the same number of replicas', scaling(3)],
   ['more replicas', scaling(5)],
   ['another template', { operation: 'UPDATE', oldObject: setOf({}), object: setOf({ x: 1 }) }],
-  ['a deletion that leaves the pods', deleting({ propagationPolicy: 'Orphan' })],
-  ['the same of an old client', deleting({ orphanDependents: true })],
-  ['a new one', { operation: 'CREATE', object: setOf({}) }],
-  ['its status', { operation: 'UPDATE', subResource: 'status', oldObject: setOf({}), object: {} }],
-])('%s is allowed without a question', async (_, request) => {
+  ['a deletion that orphans the pods', deleting({ propagationPolicy: 'Orphan' })],
+  ['a deletion with orphanDependents', deleting({ orphanDependents: true })],
+  ['a new StatefulSet', { operation: 'CREATE', object: setOf({}) }],
+  ['a status update', { operation: 'UPDATE', subResource: 'status', oldObject: setOf({}), object: {} }],
+])('allows %s without any API call', async (_, request) => {
   expect(await answerTo(request)).toEqual(['allowed']);
   expect(api.calls).toEqual([]);
 });
 
 it.each([
-  ['scale', scaling(0)],
-  ['edit', { operation: 'UPDATE', oldObject: setOf({}), object: setOf({ replicas: 1 }) }],
-  ['delete', deleting()],
-])('by %s no more pods are taken than etcd can spare', async (_, request) => {
+  ['a scale-down', scaling(0)],
+  ['an edit', { operation: 'UPDATE', oldObject: setOf({}), object: setOf({ replicas: 1 }) }],
+  ['a deletion', deleting()],
+])('refuses %s that takes more pods than etcd can spare', async (_, request) => {
   expect(await answerTo(request)).toEqual(['QuorumAtRisk']);
   expect(told).toMatchObject([
     {
@@ -150,14 +150,14 @@ it.each([
   expect(await counted()).toHaveLength(1);
 });
 
-it('a dry run gets the same answer, and leaves neither an Event nor a count', async () => {
+it('gives a dry run the same answer, and neither records an Event nor counts it', async () => {
   expect(await answerTo(scaling(0, { dryRun: true }))).toEqual(['QuorumAtRisk']);
   expect(told).toEqual([]);
   expect(await counted()).toEqual([]);
   expect(JSON.parse(log)).toMatchObject({ dryRun: true });
 });
 
-it('the pods of the new ordinals stay, wherever they begin', async () => {
+it('takes ordinals.start into account for the pods that a scale-down removes', async () => {
   expect((await answerTo(scaling(2)))[0]).toBe('allowed');
   // etcd-0 goes as well as etcd-2.
   api.put(setOf({ ordinals: { start: 1 } }));
@@ -169,7 +169,7 @@ it.each([
   ['whenScaled', scaling(0), 'QuorumAtRisk'],
   ['whenDeleted', scaling(0), 'allowed'],
   ['whenDeleted', deleting(), 'QuorumAtRisk'],
-])('no policy releases data that goes with its pods: %s', async (when, request, expected) => {
+])('overrides quorum: Warn only when the retention policy deletes the PVCs: %s', async (when, request, expected) => {
   api.put(guardObject({ spec: { policy: { quorum: 'Warn' } } }));
   const set = setOf({
     volumeClaimTemplates: [{ metadata: { name: 'data' } }],
@@ -190,7 +190,7 @@ const setWith = (replicas: number, whenScaled: string) =>
 it.each([
   ['Retain', 'Delete', 'QuorumAtRisk'],
   ['Delete', 'Retain', 'allowed'],
-])('whenScaled counts as the same edit leaves it: from %s to %s', async (before, after, then) => {
+])('uses the value of whenScaled after the same edit: from %s to %s', async (before, after, then) => {
   api.put(guardObject({ spec: { policy: { quorum: 'Warn' } } }));
   const request = { operation: 'UPDATE', oldObject: setWith(3, before), object: setWith(1, after) };
   expect((await answerTo(request))[0]).toBe(then);
@@ -207,32 +207,32 @@ it.each([
   ['from 1-3 to 0-2, where only etcd-1 and etcd-2 run', from(1), from(0), 'allowed'],
   ['from 3-5 to 0-2, of which none runs', from(3), setOf({}), 'allowed'],
   ['from 0-2 to none', setOf({}), from(5, 0), 'QuorumAtRisk'],
-])('other ordinals take the pods that are none of them: %s', async (_, oldObject, object, then) => {
+])('judges a change of ordinals by the pods outside the new range: %s', async (_, oldObject, object, then) => {
   const [answer] = await answerTo({ operation: 'UPDATE', oldObject, object });
   expect(answer).toBe(then);
 });
 
-it('of more pods on both sides nobody is asked', async () => {
+it('allows widening the ordinals on both sides without any API call', async () => {
   const request = { operation: 'UPDATE', oldObject: from(2), object: from(1, 5) };
   expect(await answerTo(request)).toEqual(['allowed']);
   expect(api.calls).toEqual([]);
 });
 
-it('an Event tells of a refused change of ordinals', async () => {
+it('records an Event for a refused change of ordinals', async () => {
   await answerTo({ operation: 'UPDATE', oldObject: setOf({}), object: from(3) });
   expect(told).toMatchObject([
     { message: expect.stringMatching(/^Change of ordinals of StatefulSet etcd by jane refused: /) },
   ]);
 });
 
-it('a StatefulSet that no EtcdGuard concerns is not looked at further', async () => {
+it('allows changes of a StatefulSet that no EtcdGuard selects, and logs nothing', async () => {
   api.put(setOf({}, { app: 'web' }));
   expect(await answerTo(scaling(0))).toEqual(['allowed']);
   expect(await answerTo(deleting({}, setOf({}, { app: 'web' })))).toEqual(['allowed']);
   expect(log).toBe('');
 });
 
-it('ordinary pods that a guard only injects files into are nobody’s members, unless it has seen an etcd', async () => {
+it('allows deleting a selected StatefulSet that shows no sign of etcd, unless etcd was seen before', async () => {
   for (const pod of PODS) etcd.stop(pod);
   const containers = [{ name: 'web', image: 'nginx' }];
   const template = { metadata: { labels: { app: 'web' } }, spec: { containers } };
@@ -245,13 +245,13 @@ it('ordinary pods that a guard only injects files into are nobody’s members, u
   expect(await answerTo(request)).toEqual(['Unverifiable']);
 });
 
-it('a namespace that is being deleted has no guards', async () => {
+it('allows deleting a StatefulSet in a namespace that is being deleted', async () => {
   const metadata = { name: 'default', deletionTimestamp: '2026-01-01T00:00:00Z' };
   api.put({ apiVersion: 'v1', kind: 'Namespace', metadata });
   expect(await answerTo(deleting())).toEqual(['allowed']);
 });
 
-it('while the EtcdGuards can’t be read it is allowed with a warning: each pod is still judged', async () => {
+it('allows a scale-down with a warning while EtcdGuards can’t be read, since each pod is still reviewed', async () => {
   api.fault = ({ plural }) => (plural === 'etcdguards' ? new ApiError('timeout', 'it did not answer') : null);
   const [answer, warning] = await answerTo(scaling(0));
   expect(answer).toBe('allowed');
@@ -259,7 +259,7 @@ it('while the EtcdGuards can’t be read it is allowed with a warning: each pod 
   expect(JSON.parse(log)).toMatchObject({ msg: 'could not judge a StatefulSet' });
 });
 
-it('claims that can’t be read are not said to be deleted', async () => {
+it('does not say that PVCs are deleted when they can’t be read', async () => {
   api.put(guardObject({ spec: { policy: { shutdown: 'Allow' } } }));
   api.fault = ({ plural }) => (plural === 'persistentvolumeclaims' ? new ApiError('timeout', 'late') : null);
   const answer = await answerTo(scaling(0));
@@ -269,7 +269,7 @@ it('claims that can’t be read are not said to be deleted', async () => {
   ]);
 });
 
-it('while etcd can’t be judged it is refused', async () => {
+it('refuses a scale-down while etcd can’t be judged', async () => {
   for (const pod of PODS) etcd.stop(pod);
   expect(await answerTo(scaling(2))).toEqual(['Unverifiable']);
 });
@@ -279,7 +279,7 @@ const WAITS = [{ name: 'etcd', state: { waiting: { reason: 'CrashLoopBackOff' } 
 it.each([
   ['was never scheduled', { spec: { nodeName: '' }, status: { phase: 'Pending', podIP: '' } }],
   ['never came up', { status: { containerStatuses: WAITS } }],
-])('an etcd that %s goes as its pods may', async (_why, pod) => {
+])('allows deleting or scaling down an etcd that %s', async (_why, pod) => {
   for (const name of PODS) {
     etcd.stop(name);
     api.put(podObject(name, pod));
@@ -288,7 +288,7 @@ it.each([
   expect(await answerTo(scaling(0))).toEqual(['allowed']);
 });
 
-it('an etcd that is shut down while its claims are being deleted loses its data, and who does it is told', async () => {
+it('warns of data loss when an etcd is shut down while its PVCs are being deleted', async () => {
   api.put(guardObject({ spec: { suspend: true } }));
   for (const pod of PODS) api.put(podObject(pod, { spec: claimingSpec(pod) }));
   for (const pod of PODS) api.put(claimObject(`data-${pod}`, { terminating: pod !== 'etcd-0' }));
@@ -300,14 +300,14 @@ it('an etcd that is shut down while its claims are being deleted loses its data,
   expect(etcd.calls).toEqual([]);
 });
 
-describe('a scale-down that deletes claims', () => {
+describe('a scale-down that deletes PVCs', () => {
   beforeEach(() => {
     const persistentVolumeClaimRetentionPolicy = { whenScaled: 'Delete' };
     const volumeClaimTemplates = [{ metadata: { name: 'data' } }];
     api.put(setOf({ persistentVolumeClaimRetentionPolicy, volumeClaimTemplates }));
   });
 
-  it('is judged although no pod runs, unless the guard has never seen a quorum', async () => {
+  it('is judged although no pod runs, unless the EtcdGuard has never seen a quorum', async () => {
     for (const pod of PODS) {
       etcd.stop(pod);
       api.put(podObject(pod, { ip: null }));
@@ -317,7 +317,7 @@ describe('a scale-down that deletes claims', () => {
     expect(await answerTo(scaling(1))).toEqual(['Unverifiable']);
   });
 
-  it('is denied if a guard that has never seen a quorum finds a survivor without a leader', async () => {
+  it('is denied when a member answers without a leader, even if no quorum was ever seen', async () => {
     api.put(guardObject({ spec: { policy: { unknown: 'AllowUntilSeen' } } }));
     for (const pod of ['etcd-1', 'etcd-2']) etcd.stop(pod);
     expect(await answerTo(scaling(1))).toEqual(['Unverifiable']);
@@ -341,7 +341,7 @@ const stoppedSet = (whenDeleted: string, spec: object = {}) =>
     ...spec,
   });
 
-describe('a StatefulSet without replicas that owns its claims', () => {
+describe('deleting a StatefulSet without replicas that owns its PVCs', () => {
   const request = deleting({}, stoppedSet('Delete'));
 
   beforeEach(() => {
@@ -353,7 +353,7 @@ describe('a StatefulSet without replicas that owns its claims', () => {
     }
   });
 
-  it('is not deleted, and the refusal names both ways on', async () => {
+  it('is refused, and the refusal names both ways to proceed', async () => {
     expect(await answerTo(request)).toEqual(['Unverifiable']);
     expect(denial?.split('\n')).toEqual([
       'Deleting StatefulSet etcd is refused: it has no replicas, but its claims would be deleted with it (persistentVolumeClaimRetentionPolicy).',
@@ -368,19 +368,19 @@ describe('a StatefulSet without replicas that owns its claims', () => {
     expect((await answerTo(request))[0]).toBe('allowed');
   });
 
-  it('nor if its policy has become Retain since, nor under a policy that accepts downtime', async () => {
+  it('is refused even after a switch to Retain, and under a policy that accepts downtime', async () => {
     api.put(policyOf({ unknown: 'Allow', quorum: 'Warn' }));
     expect(await answerTo(deleting({}, stoppedSet('Retain')))).toEqual(['Unverifiable']);
   });
 
-  it('is judged by its policy while the claims can’t be listed', async () => {
+  it('is judged by its retention policy while the PVCs can’t be listed', async () => {
     api.fault = ({ plural }) =>
       plural === 'persistentvolumeclaims' ? new ApiError('timeout', 'it did not answer') : null;
     expect(await answerTo(request)).toEqual(['Unverifiable']);
     expect(await answerTo(deleting({}, stoppedSet('Retain')))).toEqual(['allowed']);
   });
 
-  it('is deleted with a warning of the loss under shutdown: Allow', async () => {
+  it('is allowed with a warning of data loss under shutdown: Allow', async () => {
     api.put(policyOf({ shutdown: 'Allow' }));
     expect(await answerTo(deleting({}, stoppedSet('Retain')))).toEqual([
       'allowed',
@@ -388,26 +388,26 @@ describe('a StatefulSet without replicas that owns its claims', () => {
     ]);
   });
 
-  it('is deleted once its claims are gone, or no longer its own', async () => {
+  it('is allowed once its PVCs are gone or it no longer owns them', async () => {
     api.remove('PersistentVolumeClaim', 'data-etcd-0');
     for (const pod of PODS.slice(1)) api.put(claimObject(`data-${pod}`));
     expect(await answerTo(request)).toEqual(['allowed']);
   });
 
-  it('is deleted if etcd has moved to another StatefulSet', async () => {
+  it('is allowed when etcd has moved to another StatefulSet', async () => {
     const others = ['new-0', 'new-1', 'new-2'];
     etcd = new FakeEtcd(others);
     for (const pod of others) putPod(pod);
     expect(await answerTo(request)).toEqual(['allowed']);
   });
 
-  it('may get other ordinals, which takes no claim', async () => {
+  it('is not confused with a change of ordinals, which deletes no PVC', async () => {
     const renumbered = stoppedSet('Delete', { ordinals: { start: 3 } });
     expect(await answerTo(updating(stoppedSet('Delete'), renumbered))).toEqual(['allowed']);
   });
 });
 
-it('a review takes no more calls beside 100 other EtcdGuards', async () => {
+it('makes no more API calls for a review beside 100 other EtcdGuards', async () => {
   const review = async () => [
     await recordCalls(api, () => answerTo(scaling(1))),
     await recordCalls(api, () => answerTo(deleting({}, setOf({}, { app: 'db' })))),
@@ -465,7 +465,7 @@ describe('updateStrategy: Recreate', () => {
     ['more replicas', updating(recreating, setUpdatedBy('Recreate', 'etcd:1', { replicas: 5 }))],
     ['a new template with a switch back', updating(recreating, setUpdatedBy('RollingUpdate', 'etcd:2'))],
     ['a start from 0', updating(setUpdatedBy('Recreate', 'etcd:0', { replicas: 0 }), recreating)],
-  ])('allows %s without a question', async (_, request) => {
+  ])('allows %s without any API call', async (_, request) => {
     expect(await answerTo(request)).toEqual(['allowed']);
     expect(api.calls).toEqual([]);
   });
@@ -479,13 +479,13 @@ describe('updateStrategy: Recreate', () => {
     expect(await answerTo(switching)).toEqual([answer]);
   });
 
-  it('takes all pods for outdated while the status is behind', async () => {
+  it('treats all pods as outdated while the status is behind', async () => {
     for (const pod of PODS) putPod(pod, 'new');
     const behind = { ...rolling, metadata: { ...rolling.metadata, generation: 3 } };
     expect(await answerTo(updating(behind, recreating))).toEqual(['QuorumAtRisk']);
   });
 
-  it('is a shutdown, which shutdown: Allow allows, but not with a scale-down that costs the quorum', async () => {
+  it('is allowed by shutdown: Allow, but not together with a scale-down that costs the quorum', async () => {
     api.put(policyOf({ shutdown: 'Allow' }));
     expect(await answerTo(NEW_TEMPLATE)).toEqual([
       'allowed',
@@ -495,7 +495,7 @@ describe('updateStrategy: Recreate', () => {
     expect(await answerTo(updating(recreating, smaller))).toEqual(['QuorumAtRisk']);
   });
 
-  it('is no shutdown while it is unknown where the data is', async () => {
+  it('is not allowed by shutdown: Allow while the location of the data is unknown', async () => {
     api.put(policyOf({ shutdown: 'Allow' }));
     for (const pod of PODS) putPod(pod, 'old', { spec: configFileSpec(pod) });
     const risk =
@@ -518,14 +518,14 @@ describe('updateStrategy: Recreate', () => {
         }),
     ],
     ['on claim data-etcd-1, which is being deleted', () => api.put(claimObject('data-etcd-1', { terminating: true }))],
-  ])('is no shutdown if the data of one pod is %s, whose review would stop it halfway', async (where, arrange) => {
+  ])('is not allowed by shutdown: Allow when the data of one pod is %s', async (where, arrange) => {
     api.put(policyOf({ shutdown: 'Allow' }));
     arrange();
     expect(await answerTo(NEW_TEMPLATE)).toEqual(['QuorumAtRisk']);
     expect(denial).toContain(`The data of etcd-1 is lost with its pod: it is ${where}.`);
   });
 
-  it('with quorum: Warn does not take an only voter that hangs if its data is in an unknown place', async () => {
+  it('is refused under quorum: Warn for a sole voter that hangs and whose data location is unknown', async () => {
     api.put(guardObject({ spec: { policy: { quorum: 'Warn' } }, status: { voters: 1 } }));
     for (const pod of PODS) etcd.stop(pod);
     for (const pod of PODS.slice(1)) api.remove('Pod', pod);
@@ -540,7 +540,7 @@ describe('updateStrategy: Recreate', () => {
     expect(await answerTo(updating(recreating, smaller))).toEqual(['QuorumAtRisk']);
   });
 
-  it('with quorum: Warn passes only for an only voter, whose pod may then go', async () => {
+  it('is allowed under quorum: Warn for a sole voter, but not for three', async () => {
     api.put(policyOf({ quorum: 'Warn' }));
     expect(await answerTo(NEW_TEMPLATE)).toEqual(['QuorumAtRisk']);
     etcd = new FakeEtcd(['etcd-0']);
@@ -548,7 +548,7 @@ describe('updateStrategy: Recreate', () => {
     expect((await answerTo(NEW_TEMPLATE))[0]).toBe('allowed');
   });
 
-  it('with quorum: Warn passes for one of two voters, whose other has a StatefulSet of its own', async () => {
+  it('is allowed under quorum: Warn for one of two voters when the other has its own StatefulSet', async () => {
     api.put(policyOf({ quorum: 'Warn' }));
     etcd = new FakeEtcd(['etcd-0', 'other-7']);
     for (const pod of PODS.slice(1)) api.remove('Pod', pod);
@@ -568,7 +568,7 @@ describe('updateStrategy: Recreate', () => {
     expect((await answerTo(updating(before, after)))[0]).toBe(answer);
   });
 
-  it('lets a broken template be fixed: at once if no pod runs, else with the guard suspended', async () => {
+  it('allows fixing a broken template: at once if no pod runs, otherwise with the EtcdGuard suspended', async () => {
     api.put(policyOf({}));
     for (const pod of PODS) etcd.stop(pod);
     expect(await answerTo(NEW_TEMPLATE)).toEqual(['Unverifiable']);
@@ -585,11 +585,14 @@ describe('updateStrategy: Recreate', () => {
     ['a switch', switching, true],
     ['a rolling update', updating(rolling, setUpdatedBy('RollingUpdate', 'etcd:2')), false],
     ['a Scale with more replicas', scaling(5), false],
-  ])('the match conditions send %s to the guard, or not', (_, { operation, ...objects }, isSent) => {
-    const variables = { request: { operation }, ...objects };
-    const results = matchConditions(1).map(({ expression }) => evaluate(expression, variables));
-    expect(results.every(Boolean)).toBe(isSent);
-  });
+  ])(
+    'the match conditions decide correctly whether to send %s to etcd-guard',
+    (_, { operation, ...objects }, isSent) => {
+      const variables = { request: { operation }, ...objects };
+      const results = matchConditions(1).map(({ expression }) => evaluate(expression, variables));
+      expect(results.every(Boolean)).toBe(isSent);
+    },
+  );
 });
 
 describe('an etcd on emptyDirs', () => {
@@ -602,7 +605,7 @@ describe('an etcd on emptyDirs', () => {
   it.each([
     ['scaled to 0', scaling(0)],
     ['deleted', deleting()],
-  ])('is said to lose all of its data when it is %s', async (_, request) => {
+  ])('gets a warning that all of its data is lost when it is %s', async (_, request) => {
     expect(await answerTo(request)).toEqual(['QuorumAtRisk']);
     expect(denial).toContain('\nAll of its data would be lost: it is on an emptyDir.\n');
     api.put(policyOf({ shutdown: 'Allow' }));
@@ -611,7 +614,7 @@ describe('an etcd on emptyDirs', () => {
     expect(await answerTo(request)).toContain(LOST);
   });
 
-  it('is not recreated, even with shutdown: Allow, unless its guard is suspended', async () => {
+  it('is not recreated, even with shutdown: Allow, unless its EtcdGuard is suspended', async () => {
     api.put(policyOf({ shutdown: 'Allow' }));
     expect(await answerTo(NEW_TEMPLATE)).toEqual(['QuorumAtRisk']);
     expect(denial).toContain('\nAll of its data would be lost: it is on an emptyDir.\n');
@@ -619,7 +622,7 @@ describe('an etcd on emptyDirs', () => {
     expect(await answerTo(NEW_TEMPLATE)).toContain(LOST);
   });
 
-  it('keeps its data while a pod stays', async () => {
+  it('gets no warning of data loss while one pod stays', async () => {
     api.put(policyOf({ quorum: 'Warn' }));
     expect(await answerTo(scaling(1))).toEqual(['allowed', expect.stringMatching(/^Scaling /)]);
   });
@@ -642,23 +645,23 @@ describe('with deletion protection', () => {
     [0, {}],
     [2, {}],
     [0, { suspend: true }],
-  ])('a scale-down to %i that would delete claims of voters is refused: %j', async (to, spec) => {
+  ])('refuses a scale-down to %i that would delete PVCs of voters: %j', async (to, spec) => {
     api.put(guardObject({ spec: { policy, ...spec }, status }));
     expect(await answerTo(scaling(to))).toEqual(['DeletionProtected']);
     expect(denial).toMatch(/"whenScaled":"Retain".*"deletionProtection":false/s);
   });
 
-  it('a scale-down is refused while etcd is down', async () => {
+  it('refuses a scale-down while etcd is down', async () => {
     for (const pod of PODS) etcd.stop(pod);
     expect(await answerTo(scaling(0))).toEqual(['DeletionProtected']);
   });
 
-  it('a scale-down passes after member remove', async () => {
+  it('allows a scale-down after member remove', async () => {
     etcd = new FakeEtcd(['etcd-0', 'etcd-1']);
     expect(await answerTo(scaling(2))).toEqual(['allowed']);
   });
 
-  it('a scale-down passes if it keeps the claims, or if the caller is exempt', async () => {
+  it('allows a scale-down that keeps the PVCs, or whose caller is exempt', async () => {
     api.put(setOf({}));
     expect(await answerTo(scaling(0))).toContain('allowed');
     api.put(setOf(DELETES_CLAIMS));
@@ -666,7 +669,7 @@ describe('with deletion protection', () => {
     expect(await answerTo(scaling(0))).toEqual(['allowed', expect.stringContaining('exempt')]);
   });
 
-  it('the deletion passes, and is told that the claims stay', async () => {
+  it('allows deleting the StatefulSet, with a warning that the PVCs stay', async () => {
     expect(await answerTo(deleting({}, setOf(DELETES_CLAIMS)))).toEqual([
       'allowed',
       expect.stringMatching(/etcd stops\.$/),

@@ -41,7 +41,7 @@ it('judges the second member on a node as if the first had gone, the leader last
   expect(decision).toBe('deny');
 });
 
-it('does not take a member that stays for gone', async () => {
+it('does not count a member as gone when its eviction is denied', async () => {
   const { pods } = await setUp(3).check('one', 'etcd-0', 'etcd-1', 'etcd-2');
   const found = pods.map(({ pod, dryRun: { decision, view } }) => [pod.name, decision, view?.healthyVoters]);
   expect(found).toEqual([
@@ -51,7 +51,7 @@ it('does not take a member that stays for gone', async () => {
   ]);
 });
 
-it('tells of no deletion that nobody has asked for', async () => {
+it('says that a member would go first, not that its deletion was allowed', async () => {
   const { pods } = await setUp(3).check('one', 'etcd-0', 'etcd-1', 'etcd-2');
   for (const { dryRun } of pods.slice(1)) {
     expect(dryRun.message).toContain('etcd-1 would go first');
@@ -59,7 +59,7 @@ it('tells of no deletion that nobody has asked for', async () => {
   }
 });
 
-it('puts nodes into one round as long as the quorum stays, and that of the leader last', async () => {
+it('groups nodes into rounds that keep the quorum, with the leader’s node last', async () => {
   const { context, check } = setUp(5);
   const nodes = await Promise.all([0, 1, 2, 3, 4].map((at) => check(`node-${at}`, `etcd-${at}`)));
   const rounds = await planDrainOrder(nodes, context);

@@ -10,8 +10,8 @@ function linesFor(text: string, pod: string): readonly string[] {
   return explainQuorum(pod, view);
 }
 
-describe('the arithmetic of a verdict', () => {
-  it('of a follower that can be spared', () => {
+describe('the quorum arithmetic of a verdict', () => {
+  it('shows that a follower can be spared', () => {
     expect(linesFor('delete voters=(a*,b,c) target=b', 'b')).toEqual([
       'leader: a, named by a quorum',
       'voters: 3, so the quorum is 2',
@@ -31,7 +31,7 @@ describe('the arithmetic of a verdict', () => {
     );
   });
 
-  it('of one that is needed', () => {
+  it('shows that a follower is needed', () => {
     expect(linesFor('delete voters=(a*,b,c) silent=(c) target=b', 'b')).toEqual([
       'leader: a, named by a quorum',
       'voters: 3, so the quorum is 2',
@@ -41,13 +41,13 @@ describe('the arithmetic of a verdict', () => {
     ]);
   });
 
-  it('of one that is not healthy anyway: nothing is taken away', () => {
+  it('subtracts nothing for a member that is already unhealthy', () => {
     expect(linesFor('delete voters=(a*,b,c) silent=(c) target=c', 'c').at(-1)).toBe(
       'without c: 2 >= 2, so the quorum stays',
     );
   });
 
-  it('of one that was not to be the next to go', () => {
+  it('shows that too few voters stay when more are expected', () => {
     expect(linesFor('delete expected=5 voters=(a*,b,c) target=b', 'b')).toEqual([
       'leader: a, named by a quorum',
       'voters: 3, so the quorum is 2; 5 are expected, so 3 have to stay',
@@ -59,7 +59,7 @@ describe('the arithmetic of a verdict', () => {
     );
   });
 
-  it('is none where etcd was not asked', () => {
+  it('is empty when etcd was not asked', () => {
     expect(explainQuorum('a', null)).toEqual([]);
   });
 });

@@ -20,8 +20,8 @@ function guardsOf(...specs: readonly GuardOptions[]) {
 
 const ZZZ = { name: 'zzz', namespace: 'default' };
 
-describe('a pod that no guard from a file names', () => {
-  it('is told apart from one that may go: those that are named are listed', () => {
+describe('checking a pod against EtcdGuards from files', () => {
+  it('says that an unlisted pod is not protected, and lists the pods that are', () => {
     const guards = guardsOf(
       { namespace: 'default', pods: ['etcd-0', 'etcd-1'] },
       { namespace: 'shop', pods: ['db-0'] },
@@ -33,7 +33,7 @@ describe('a pod that no guard from a file names', () => {
     });
   });
 
-  it('may be selected by its labels all the same', () => {
+  it('says that a selector may still match an unlisted pod', () => {
     const selector = { matchLabels: { app: 'etcd' } };
     const guards = guardsOf({ namespace: 'default', pods: ['etcd-0'], selector });
     expect(explainUnlistedPod(NOT_GUARDED, ZZZ, guards).message).toMatch(
@@ -41,13 +41,13 @@ describe('a pod that no guard from a file names', () => {
     );
   });
 
-  it('is shown twenty names at most', () => {
+  it('lists at most twenty pods', () => {
     const pods = Array.from({ length: 25 }, (_, at) => `etcd-${at}`);
     const guards = guardsOf({ namespace: 'default', pods });
     expect(explainUnlistedPod(NOT_GUARDED, ZZZ, guards).message).toMatch(/, etcd-19 and 5 more\.$/);
   });
 
-  it('is another matter than one that is named', () => {
+  it('leaves the result for a listed pod unchanged', () => {
     const spared: DryRunResult = { ...NOT_GUARDED, reason: 'Spared' };
     expect(explainUnlistedPod(spared, ZZZ, guardsOf())).toBe(spared);
   });

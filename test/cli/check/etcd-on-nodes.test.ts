@@ -32,8 +32,8 @@ async function found(kubernetes: FakeKubernetes) {
   };
 }
 
-describe('what of etcd is on a node', () => {
-  it('is its members, and none of their clients', async () => {
+describe('finding etcd on a node', () => {
+  it('returns members, but not their clients', async () => {
     const pods = ['default/etcd'];
     expect(await found(new FakeKubernetes(NODE, ETCD, API_SERVER))).toEqual({
       pods,
@@ -41,7 +41,7 @@ describe('what of etcd is on a node', () => {
     });
   });
 
-  it('is the stand-in instead of the static pod that it stands for', async () => {
+  it('returns the stand-in instead of its static pod', async () => {
     const pods = ['default/etcd-stand-in-x'];
     expect(await found(new FakeKubernetes(ETCD_NODE, ETCD, STAND_IN, GUARD))).toEqual({
       pods,
@@ -49,7 +49,7 @@ describe('what of etcd is on a node', () => {
     });
   });
 
-  it('is of the guard that reviews go by: that of people, not one that was made by itself', async () => {
+  it('names the user’s EtcdGuard rather than an auto-made one, as reviews do', async () => {
     const made = {
       ...GUARD,
       metadata: { ...GUARD.metadata, name: 'auto', labels: AUTO_MADE_LABELS },
@@ -58,14 +58,14 @@ describe('what of etcd is on a node', () => {
     expect((await find('cp-1')).pods).toMatchObject([{ guard: 'etcd' }]);
   });
 
-  it('may be a member that runs in no pod', async () => {
+  it('detects a member that runs outside any pod', async () => {
     expect(await found(new FakeKubernetes(ETCD_NODE, API_SERVER))).toEqual({
       pods: [],
       hasMemberWithoutPod: true,
     });
   });
 
-  it('is not known of a node that is not there', async () => {
+  it('exits with 4 when the node does not exist', async () => {
     await expect(found(new FakeKubernetes())).rejects.toMatchObject({
       exitCode: 4,
       message: 'there is no node cp-1',

@@ -31,11 +31,11 @@ it.each([
   ['status -n=shop -o=n', ['-o=name']],
   ['status -o y', ['yaml']],
   ['explain -h Spar', ['Spared']],
-])('behind %j stands one of %j', async (line, expected) => {
+])('completes %j with %j', async (line, expected) => {
   expect(await candidates(line)).toEqual(expected);
 });
 
-it('takes letters that stand together for no word', async () => {
+it('does not mistake combined short options for an argument', async () => {
   expect(await candidates('status -Aw --vi')).toEqual(['--via']);
   expect(await candidates('explain -hh Spar')).toEqual(['Spared']);
 });

@@ -74,7 +74,7 @@ it('docs/reasons.md says what explain says, or links to it', async () => {
   expect(await partOf('reasons.md', /.*/s, made)).toBe(made);
 });
 
-it('docs/refused.md says the same of each refusal', async () => {
+it('docs/refused.md says what explain says about each refusal', async () => {
   const parts = Object.entries(DENIALS).flatMap(([reason, denialKinds]) => {
     const { meaning = '', next = [] } = EXPLANATIONS.find((one) => one.reason === reason) ?? {};
     const each = denialKinds.flatMap(([heading, cause, ...steps]) => [`### ${heading}`, linked(cause), bullets(steps)]);
@@ -86,7 +86,7 @@ it('docs/refused.md says the same of each refusal', async () => {
   expect(await partOf('refused.md', /(?<=-->\n\n).*(?=\n\n## While)/s, made)).toBe(made);
 });
 
-it('docs/auto-protect.md says the same of what is left out', async () => {
+it('docs/auto-protect.md says what explain says about unprotected etcds', async () => {
   const made = EXPLANATIONS.filter(({ outcome }) => outcome === 'not protected (auto-protect)')
     .map(({ reason, meaning, next }) => `| \`${reason}\` | ${meaning} | ${linked(next.join(' '))} |\n`)
     .join('');

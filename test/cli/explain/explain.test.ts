@@ -22,7 +22,7 @@ it("has a heading for each refusal of the decision's cases", async () => {
   expect(without.map(([all]) => all)).toEqual([]);
 });
 
-it('knows every reason that a condition of an EtcdGuard can have, and no other', async () => {
+it('knows exactly the reasons that a condition of an EtcdGuard can have', async () => {
   const files = [
     'status/cluster-status',
     'status/in-force',
@@ -52,7 +52,7 @@ it('knows every reason that a condition of an EtcdGuard can have, and no other',
 
 describe('every reason', () => {
   it.each([...REASONS, 'BadRequest', 'InternalError', ...Object.keys(EVENT_TYPES)])(
-    '%s is explained, however it is written',
+    '%s is explained when given in lower case',
     (reason) => {
       const { streams, out, err } = said();
       expect(explain({ command: 'explain', reason: reason.toLowerCase() }, streams)).toBe(0);
@@ -61,7 +61,7 @@ describe('every reason', () => {
     },
   );
 
-  it('stands in the list, once, or once for each thing that it is said of', () => {
+  it('is listed once for each kind of result that uses it', () => {
     const { streams, out } = said();
     expect(explain({ command: 'explain', reason: null }, streams)).toBe(0);
     const listed = out()
@@ -91,7 +91,7 @@ describe('every reason', () => {
     );
   });
 
-  it('that guards and locks have in common is explained for both', () => {
+  it('that EtcdGuards and locks have in common is explained for both', () => {
     const { streams, out } = said();
     expect(explain({ command: 'explain', reason: 'NamespaceNotLabelled' }, streams)).toBe(0);
     expect(out()).toMatch(
@@ -99,13 +99,13 @@ describe('every reason', () => {
     );
   });
 
-  it('keeps its commands whole in a pipe', () => {
+  it('keeps its commands on one line when the output is piped', () => {
     const { streams, out } = said();
     explain({ command: 'explain', reason: 'LeaderProtected' }, streams);
     expect(out()).toMatch(/`kubectl exec .+ handoff POD -n NS --yes`/);
   });
 
-  it('has steps that take kubectl alone, and name the namespace of their object', () => {
+  it('has steps that need only kubectl and name the namespace of their object', () => {
     const steps = EXPLANATIONS.flatMap(({ denialKinds, next }) => [...denialKinds.flat(), ...next]).join('\n');
     const commands = steps.match(/(?<=`)(kubectl|etcd-guard) [^`]+/g) ?? [];
     expect(commands.length).toBeGreaterThan(40);
@@ -117,7 +117,7 @@ describe('every reason', () => {
     expect(failing).toEqual([]);
   });
 
-  it('is a sentence or more, and fits a narrow terminal', () => {
+  it('is explained in full sentences that fit a narrow terminal', () => {
     for (const { reason, meaning, next } of EXPLANATIONS) {
       const texts = [meaning, ...next];
       expect(texts.filter((text) => !/^([A-Z]|etcd).*[.>)"\w-]$/.test(text))).toEqual([]);
@@ -142,26 +142,26 @@ describe('the steps that replace a member', () => {
     expect(out()).toMatch(/steps below[^]+\nTo replace a member\n[^]+member remove[^]+member add/);
   });
 
-  it('are left out where no step asks for them', () => {
+  it('are left out when no step refers to them', () => {
     const { streams, out } = said();
     explain({ command: 'explain', reason: 'LeaderProtected' }, streams);
     expect(out()).not.toContain('member remove');
   });
 });
 
-describe('what is no reason', () => {
+describe('an unknown reason', () => {
   it.each([
     ['QuorumRisk', ' did you mean QuorumAtRisk or QuorumLost?'],
     ['leader', ' did you mean LeaderProtected or LeadershipMoved or RolloutHeldLeaderProtected?'],
     ['Spard', ' did you mean Spared?'],
-  ])('%s: the near ones are named', (reason, hint) => {
+  ])('%s gets suggestions of similar reasons', (reason, hint) => {
     const { streams, out, err } = said();
     expect(explain({ command: 'explain', reason }, streams)).toBe(2);
     expect(out()).toBe('');
     expect(err()).toBe(`etcd-guard: unknown reason '${reason}';${hint}\nTry: etcd-guard explain\n`);
   });
 
-  it('may be near none', () => {
+  it('gets no suggestion when no reason is similar', () => {
     const { streams, err } = said();
     expect(explain({ command: 'explain', reason: 'xyzzy' }, streams)).toBe(2);
     expect(err()).toBe("etcd-guard: unknown reason 'xyzzy'\nTry: etcd-guard explain\n");

@@ -49,7 +49,7 @@ it('writes an Event on each object', async () => {
   expect(written).toEqual(Array(2).fill('POST /api/v1/namespaces/here/events'));
 });
 
-it('says why it could not', async () => {
+it('returns the cause when the Event can’t be written', async () => {
   server.handle = answers(403, status(403, 'Forbidden', { message: 'may not' }));
   expect(await guards.recordEvent(MOVED)).toContain('docs/command-line.md lists the rights');
 });

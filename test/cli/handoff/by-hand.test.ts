@@ -15,7 +15,7 @@ const LEADER = { pod: 'etcd-0', id: 'a1', role: 'Leader', health: 'Healthy' };
 const FOLLOWER = { pod: 'etcd-1', id: 'a2', role: 'Follower', health: 'Healthy' };
 const SILENT = { pod: 'etcd-0', id: 'a1', health: 'Unknown' };
 
-it('says what to run in the pod of the leader that the guard has recorded', () => {
+it('prints the etcdctl command to run in the pod of the recorded leader', () => {
   const one = found([LEADER, FOLLOWER]);
   const command = 'kubectl -n default exec etcd-0 -- etcdctl move-leader a2, which moves leadership to etcd-1.';
   expect(describeManualSteps(one)).toMatch(/^Run this where its members can be reached, or in the pod of /);
@@ -23,7 +23,7 @@ it('says what to run in the pod of the leader that the guard has recorded', () =
   expect(describeEtcdctlFallback(one)).toContain(command);
 });
 
-it('names no successor whose claim is being deleted', () => {
+it('names no successor whose PVC is being deleted', () => {
   const one = found([LEADER, FOLLOWER, { ...FOLLOWER, pod: 'etcd-2', id: 'a3' }]);
   const pods = one.cluster.pods.map((pod) => ({
     ...pod,
@@ -35,13 +35,13 @@ it('names no successor whose claim is being deleted', () => {
   );
 });
 
-it('says that the members have to come back where the guard reaches none either', () => {
+it('advises bringing the members back when the status lists no healthy member either', () => {
   expect(describeManualSteps(found([SILENT]))).toBe(
     "The EtcdGuard's status lists no healthy member either: bring the members back first (kubectl get pods -n default, and their logs).",
   );
   expect(describeEtcdctlFallback(found([SILENT]))).toBe('');
 });
 
-it('asks whether they run where nobody has written anything down', () => {
+it('asks whether the members run when the status lists none', () => {
   expect(describeManualSteps(found([]))).toMatch(/^Are its members running \(kubectl get pods -n default\)\?/);
 });

@@ -111,7 +111,7 @@ describe('a hand-off', () => {
     expect(world.etcd.moves).toEqual(['etcd-2']);
   });
 
-  it('moves leadership, says so, leaves an Event on pod and guard, and closes what it opened', async () => {
+  it('moves leadership, prints it, records an Event on the pod and the EtcdGuard, and closes its connections', async () => {
     const world = setUp();
     expect(await world.run()).toEqual({
       code: 0,
@@ -136,13 +136,13 @@ describe('a hand-off', () => {
     expect(world.closed()).toBe(1);
   });
 
-  it('moves it to the one that is asked for', async () => {
+  it('moves leadership to the member given by --to', async () => {
     const { etcd, run } = setUp();
     expect(await run({ pod: 'etcd-0', to: 'etcd-2' })).toMatchObject({ code: 0 });
     expect(etcd.leader).toBe('etcd-2');
   });
 
-  it('goes rather to a node that is not cordoned', async () => {
+  it('prefers a member whose node is not cordoned', async () => {
     const { etcd, source, run } = setUp({ cordoned: ['etcd-1'] });
     expect(await run({ dryRun: true })).toMatchObject({
       out: 'default/etcd: leadership would be moved from etcd-0 to etcd-2\n',
@@ -152,7 +152,7 @@ describe('a hand-off', () => {
     expect(source.guards.map(({ ledger }) => ledger.size)).toEqual([0]);
   });
 
-  it('is one all the same where no Event can tell of it', async () => {
+  it('succeeds even when its Event can’t be written', async () => {
     const { run } = setUp({ unwritten: 'missing permission "create"' });
     expect(await run()).toEqual({
       code: 0,
@@ -174,7 +174,7 @@ describe('a hand-off', () => {
     expect([etcd.moves, announced]).toEqual([[], []]);
   });
 
-  it('in a dry run is told of and not made', async () => {
+  it('is only printed in a dry run', async () => {
     const { etcd, announced, run } = setUp();
     expect(await run({ yes: false, dryRun: true })).toEqual({
       code: 0,
@@ -185,15 +185,15 @@ describe('a hand-off', () => {
   });
 });
 
-describe('whoever sits there', () => {
-  it.each(['y', 'YES\n', ' yes '])('confirms it by %j', async (answer) => {
+describe('the confirmation prompt', () => {
+  it.each(['y', 'YES\n', ' yes '])('takes %j as yes', async (answer) => {
     const { etcd, asked, run } = setUp({ answer: () => answer });
     expect(await run({ yes: false })).toMatchObject({ code: 0 });
     expect(asked).toEqual(['Move leadership of default/etcd from etcd-0 to etcd-1? [y/N] ']);
     expect(etcd.leader).toBe('etcd-1');
   });
 
-  it.each(['', 'n', 'yep', null])('does not by %j', async (answer) => {
+  it.each(['', 'n', 'yep', null])('takes %j as no', async (answer) => {
     const { etcd, run } = setUp({ answer: () => answer });
     expect(await run({ yes: false })).toEqual({
       code: 1,
@@ -203,13 +203,13 @@ describe('whoever sits there', () => {
     expect(etcd.moves).toEqual([]);
   });
 
-  it('is not asked with --yes', async () => {
+  it('is skipped with --yes', async () => {
     const { asked, run } = setUp({ answer: () => 'n' });
     expect(await run()).toMatchObject({ code: 0 });
     expect(asked).toEqual([]);
   });
 
-  it('has to be there, or else --yes', async () => {
+  it('fails without a terminal unless --yes is given', async () => {
     const { etcd, closed, run } = setUp();
     expect(await run({ yes: false })).toEqual({
       code: 2,
@@ -219,7 +219,7 @@ describe('whoever sits there', () => {
     expect([etcd.calls, closed()]).toEqual([[], 1]);
   });
 
-  it('may take so long that another leads', async () => {
+  it('moves nothing when the leader has changed before the answer', async () => {
     const etcd = new FakeEtcd(PODS);
     const { run } = setUp({
       etcd,
@@ -236,7 +236,7 @@ describe('whoever sits there', () => {
     expect(etcd.moves).toEqual([]);
   });
 
-  it('may press Ctrl-C instead, which is the exit code', async () => {
+  it('exits with 130 on Ctrl-C', async () => {
     const world = setUp({
       answer() {
         world.stop.abort(130);
@@ -248,8 +248,8 @@ describe('whoever sits there', () => {
   });
 });
 
-describe('which guard is meant', () => {
-  it('has to be said where there are several', async () => {
+describe('choosing the EtcdGuard', () => {
+  it('requires --guard when there are several', async () => {
     const { run } = setUp({ guards: ['main', 'events'] });
     expect(await run()).toEqual({
       code: 2,
@@ -258,7 +258,7 @@ describe('which guard is meant', () => {
     });
   });
 
-  it('says that a guard which awaits its first quorum yields to the auto-made one', async () => {
+  it('points to the auto-made EtcdGuard while the given one awaits its first quorum', async () => {
     const metadata = { name: 'auto', namespace: 'default', uid: 'a', resourceVersion: '1' };
     const object = {
       ...guardObject({ status: { voters: 3 } }),
@@ -279,7 +279,7 @@ describe('which guard is meant', () => {
     [{}, 'no EtcdGuard in namespace default'],
     [{ pod: 'etcd-0' }, 'no EtcdGuard in namespace default'],
     [{ guard: 'events' }, "no EtcdGuard 'events' in namespace default"],
-  ])('is nobody’s, of none, by %j', async (options, why) => {
+  ])('exits with 4 when there is no EtcdGuard, given %j', async (options, why) => {
     const { run } = setUp({ guards: [] });
     expect(await run(options)).toEqual({ code: 4, out: '', err: `etcd-guard: ${why}\n` });
   });
@@ -288,12 +288,12 @@ describe('which guard is meant', () => {
     [{ pod: 'web-0' }, 'no EtcdGuard with a pod web-0 in namespace default'],
     [{ guard: 'events' }, "no EtcdGuard 'events' in namespace default"],
     [{ to: 'etcd-9' }, 'default/etcd has no pod etcd-9'],
-  ])('is not found by %j', async (options, why) => {
+  ])('exits with 4 when nothing matches %j', async (options, why) => {
     const { run } = setUp();
     expect(await run(options)).toEqual({ code: 4, out: '', err: `etcd-guard: ${why}\n` });
   });
 
-  it('must be the only one that selects the leader’s pod', async () => {
+  it('moves nothing when two EtcdGuards select the leader’s pod', async () => {
     const { etcd, run } = setUp({ guards: ['main', 'events'] });
     expect(await run({ guard: 'main' })).toEqual({
       code: 1,
@@ -304,7 +304,7 @@ describe('which guard is meant', () => {
   });
 });
 
-describe('a cluster', () => {
+describe('a hand-off that fails', () => {
   const members = [
     { pod: 'etcd-0', id: 'a1', role: 'Leader', health: 'Healthy' },
     { pod: 'etcd-1', id: 'a2', role: 'Follower', health: 'Healthy' },
@@ -315,7 +315,7 @@ describe('a cluster', () => {
   });
   const way = 'kubectl -n default exec etcd-0 -- etcdctl move-leader a2, which moves leadership to etcd-1.\n';
 
-  it('that can’t be asked is told with the reason, and with the way round it', async () => {
+  it('prints the cause and a workaround when etcd can’t be asked', async () => {
     const fault = 'Secret default/tls does not exist';
     const { run } = setUp({
       found: (one) => recorded({ ...one, cluster: { ...one.cluster, failure: fault } }),
@@ -328,7 +328,7 @@ describe('a cluster', () => {
     expect(err.endsWith(way)).toBe(true);
   });
 
-  it('of which nobody answers from here is told with the way round it', async () => {
+  it('prints a workaround when no member answers from here', async () => {
     const etcd = new FakeEtcd(PODS);
     for (const pod of PODS) etcd.stop(pod);
     const { run } = setUp({ etcd, found: recorded });
@@ -340,7 +340,7 @@ describe('a cluster', () => {
     expect(err.endsWith(way)).toBe(true);
   });
 
-  it('whose leader nobody can tell keeps it', async () => {
+  it('exits with 3 when the leader is not known', async () => {
     const etcd = new FakeEtcd(PODS);
     etcd.stop('etcd-0');
     etcd.stop('etcd-1');
@@ -349,7 +349,7 @@ describe('a cluster', () => {
     expect(err).toMatch(/^etcd-guard: leadership of default\/etcd is not moved, because the leader is not known: /);
   });
 
-  it('without anybody fit to lead keeps its leader', async () => {
+  it('exits with 1 when no other member can lead', async () => {
     const etcd = new FakeEtcd(['etcd-0']);
     const { code, err } = await setUp({ etcd }).run();
     expect(code).toBe(1);
@@ -359,7 +359,7 @@ describe('a cluster', () => {
   it.each([
     ['fails', 'leadership was not moved: '],
     ['ignores', 'leadership may or may not have moved: no quorum has confirmed etcd-1 yet'],
-  ] as const)('whose leader %s says what is known', async (whenMoved, words) => {
+  ] as const)('says what is known when the fake leader is set to "%s"', async (whenMoved, words) => {
     const etcd = new FakeEtcd(PODS);
     etcd.whenMoved = whenMoved;
     const { announced, closed, run } = setUp({ etcd });

@@ -46,8 +46,8 @@ function movingIn({ read, plan }: ReturnType<typeof setUp>, more: Partial<MoveOp
   };
 }
 
-describe('the plan', () => {
-  it('is to move leadership to whom the guard would choose', async () => {
+describe('planning a hand-off', () => {
+  it('chooses the successor that the webhook would choose', async () => {
     const world = setUp();
     expect(await world.plan()).toMatchObject({
       kind: 'move',
@@ -62,19 +62,19 @@ describe('the plan', () => {
     });
   });
 
-  it('is nothing where another pod leads', async () => {
+  it('has nothing to do when another pod leads', async () => {
     const { plan } = setUp();
     expect(await plan({ pod: 'etcd-1', to: null })).toEqual({ kind: 'done', leader: 'etcd-0' });
   });
 
-  it('is nothing where the one that shall lead does', async () => {
+  it('has nothing to do when the requested member already leads', async () => {
     const { plan } = setUp();
     const done = { kind: 'done', leader: 'etcd-0' };
     expect(await plan({ pod: null, to: 'etcd-0' })).toEqual(done);
     expect(await plan({ pod: 'etcd-1', to: 'etcd-0' })).toEqual(done);
   });
 
-  it('is none from or to a pod that there is not, whoever leads', async () => {
+  it('fails for a pod that does not exist, whoever leads', async () => {
     const { plan } = setUp();
     const none = refusal(4, 'default/etcd has no pod etcd-9');
     await expect(plan({ pod: null, to: 'etcd-9' })).rejects.toMatchObject(none);
@@ -82,14 +82,14 @@ describe('the plan', () => {
     await expect(plan({ pod: 'etcd-9', to: null })).rejects.toMatchObject(none);
   });
 
-  it('is still a move where a quorum is just there', async () => {
+  it('still plans a move when only a bare quorum is healthy', async () => {
     const { etcd, plan } = setUp();
     const member = etcd.members[1];
     if (member !== undefined) member.running = false;
     expect(await plan()).toMatchObject({ kind: 'move', to: { pod: 'etcd-2' } });
   });
 
-  it('does not choose who is not healthy, a learner, reserved, or no member', async () => {
+  it('does not choose an unhealthy, reserved or unknown member, or a learner', async () => {
     const world = setUp(new FakeEtcd(PODS, ['etcd-3']));
     const silent = world.etcd.members[1];
     if (silent !== undefined) silent.reach = 'hangs';
@@ -111,7 +111,7 @@ describe('the plan', () => {
     );
   });
 
-  it('does not choose a member whose claim is being deleted', async () => {
+  it('does not choose a member whose PVC is being deleted', async () => {
     const { read, plan } = setUp();
     const dataAtRisk = 'on its claim, which is being deleted';
     const pods = read().pods.map((pod) => (pod.name === 'etcd-1' ? { ...pod, dataAtRisk } : pod));
@@ -122,7 +122,7 @@ describe('the plan', () => {
     );
   });
 
-  it('is none beside another hand-off', async () => {
+  it('fails while another hand-off is under way', async () => {
     const { etcd, plan, read } = setUp();
     const handOffTo = etcd.members[1]?.id ?? null;
     await read().reserve({ reason: 'Spared', by: 'a', gracePeriodSeconds: null, handOffTo });
@@ -131,7 +131,7 @@ describe('the plan', () => {
     );
   });
 
-  it('is none where the leader is being deleted already', async () => {
+  it('fails when the leader is already being deleted', async () => {
     const { plan, read } = setUp();
     const cluster = read();
     const pods = cluster.pods.map((pod) => ({ ...pod, terminating: pod.name === 'etcd-0' }));
@@ -140,7 +140,7 @@ describe('the plan', () => {
     );
   });
 
-  it('is none where nobody can tell who leads', async () => {
+  it('fails when the leader is not known', async () => {
     const { etcd, plan } = setUp();
     for (const member of etcd.members.slice(1)) member.reach = 'hangs';
     await expect(plan()).rejects.toMatchObject({
@@ -154,7 +154,7 @@ describe('the plan', () => {
     });
   });
 
-  it('is none where the leader itself does not answer', async () => {
+  it('fails when the leader does not answer', async () => {
     const { etcd, plan } = setUp();
     const leader = etcd.members[0];
     if (leader !== undefined) leader.reach = 'hangs';
@@ -165,7 +165,7 @@ describe('the plan', () => {
 });
 
 describe('a move', () => {
-  it('is made under an entry of the ledger, which is taken back', async () => {
+  it('holds a reservation while it runs, and releases it afterwards', async () => {
     const world = setUp();
     const seen: (readonly Reservation[])[] = [];
     world.etcd.hold = (call, at) => {
@@ -180,23 +180,26 @@ describe('a move', () => {
     expect(world.ledger.size).toBe(0);
   });
 
-  it('whose answer got lost is one all the same', async () => {
+  it('succeeds when its answer is lost', async () => {
     const world = setUp();
     world.etcd.whenMoved = 'losesItsAnswer';
     expect(await executeMove(movingIn(world))).toBe('etcd-1');
     expect(world.ledger.size).toBe(0);
   });
 
-  it.each(['fails', 'hangs', 'ignores'] as const)('that %s is told of, and leaves no entry', async (whenMoved) => {
-    const world = setUp();
-    world.etcd.whenMoved = whenMoved;
-    await expect(executeMove(movingIn(world))).rejects.toThrow(
-      whenMoved === 'ignores' ? CommandError : EtcdRequestError,
-    );
-    expect(world.ledger.size).toBe(0);
-  });
+  it.each(['fails', 'hangs', 'ignores'] as const)(
+    'throws and leaves no reservation when the fake leader is set to "%s"',
+    async (whenMoved) => {
+      const world = setUp();
+      world.etcd.whenMoved = whenMoved;
+      await expect(executeMove(movingIn(world))).rejects.toThrow(
+        whenMoved === 'ignores' ? CommandError : EtcdRequestError,
+      );
+      expect(world.ledger.size).toBe(0);
+    },
+  );
 
-  it('is planned anew where somebody else was faster in the ledger', async () => {
+  it('is planned again when somebody else reserves first', async () => {
     const world = setUp();
     const moving = movingIn(world);
     const replan: MoveOptions['replan'] = async () => {
@@ -215,7 +218,7 @@ describe('a move', () => {
     expect(await executeMove({ ...moving, replan })).toBe('etcd-2');
   });
 
-  it('is not begun when the program is to stop', async () => {
+  it('does not begin after an interrupt', async () => {
     const world = setUp();
     await expect(executeMove(movingIn(world, { stop: AbortSignal.abort() }))).rejects.toThrow(
       'it was interrupted before the move',

@@ -34,7 +34,7 @@ function all(guards: readonly GuardReport[], locks: readonly ObjectReport[] = []
 }
 
 describe('changes', () => {
-  it('are told one a line, and nothing without one', () => {
+  it('are printed one per line, and nothing is printed without one', () => {
     expect(describeChanges(all([shown('etcd-1')]), all([shown('etcd-1')]))).toEqual([]);
     expect(describeChanges(all([shown('etcd-1')]), all([shown('etcd-0')]))).toEqual([
       'default/etcd: leader etcd-0 (was etcd-1)',
@@ -46,7 +46,7 @@ describe('changes', () => {
     ]);
   });
 
-  it('tell of guards and pods that come and go', () => {
+  it('include EtcdGuards and pods that appear or disappear', () => {
     expect(describeChanges(all([shown('etcd-1')]), all([]))).toEqual(['default/etcd: gone']);
     expect(describeChanges(all([]), all([shown('etcd-1')]))[0]).toBe('default/etcd: new');
     const { item } = shown('etcd-1');
@@ -55,7 +55,7 @@ describe('changes', () => {
     ]);
   });
 
-  it('tell of locks, beside a guard of the same name', () => {
+  it('include locks, even beside an EtcdGuard of the same name', () => {
     const guards = [shown('etcd-1')];
     const held = shownLock({ title: 'default/etcd' });
     const over = shownLock({
@@ -94,7 +94,7 @@ describe('a new leader', () => {
     expect(leaders.listAlerts(15_000)).toEqual([]);
   });
 
-  it('is one compared with the last that was known; meanwhile there is none', () => {
+  it('is compared with the last known leader, across a time without one', () => {
     const leaders = new LeaderTracker();
     leaders.observe([shown('etcd-1')], 0);
     leaders.observe([shown(null)], 1_000);
@@ -106,7 +106,7 @@ describe('a new leader', () => {
     expect(leaders.listAlerts(4_000)).toEqual(['LEADER CHANGED: default/etcd from etcd-1 to etcd-2, 0 s ago']);
   });
 
-  it('is forgotten with its guard', () => {
+  it('is forgotten when its EtcdGuard is gone', () => {
     const leaders = new LeaderTracker();
     leaders.observe([shown('etcd-1')], 0);
     leaders.observe([], 1);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { ErrorThrottle } from '../../../src/cli/status/watch.ts';
 
-it('is news at once, when it changes, when it comes back, and every ten seconds', () => {
+it('prints an error at once, when it changes, when it comes back, and every ten seconds', () => {
   const trouble = new ErrorThrottle();
   const told = (
     [

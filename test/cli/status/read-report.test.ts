@@ -81,8 +81,8 @@ async function answeredIn(count: number): Promise<readonly number[]> {
   return rounds;
 }
 
-describe('the status of many guards', () => {
-  test('is looked at eight guards at a time', async () => {
+describe('the status of many EtcdGuards', () => {
+  test('reads eight EtcdGuards at a time', async () => {
     const names = Array.from({ length: 20 }, (_, at) => `team-${at}`);
     const guards = names.map((namespace) => {
       const guard = guardObject();

@@ -16,7 +16,7 @@ function written(...fields: readonly (readonly [time: string, part: string])[]):
 }
 
 describe('a recorded status', () => {
-  it('is as old as the last write to it, whoever else has written since', () => {
+  it('takes its age from the last write to the status, not to the spec', () => {
     const object = written(
       ['2026-03-04T11:00:00Z', 'f:status'],
       ['2026-03-04T11:30:00Z', 'f:status'],
@@ -32,13 +32,13 @@ describe('a recorded status', () => {
     ['2026-02-28T12:00:00Z', '4 days'],
     // Of a clock that is ahead of ours.
     ['2026-03-04T12:00:09Z', '0 s'],
-  ])('of %s is %s old', (time, age) => {
+  ])('written at %s is %s old', (time, age) => {
     expect(describeRecordedStatus(written([time, 'f:status']), 'no member answers', NOW)).toBe(
       `No member answers. This is what the guard has recorded, last ${age} ago; it records changes only.`,
     );
   });
 
-  it('has no age where the API server keeps none', () => {
+  it('has no age when the API server keeps no time', () => {
     expect(describeRecordedStatus(written(), 'no member answers', NOW)).toBe(
       'No member answers. This is what the guard has recorded; it records changes only.',
     );
@@ -49,15 +49,15 @@ function withShown(status: object): KubernetesObject {
   return { ...written(), status };
 }
 
-describe('the time of the last look', () => {
-  it('is how old a recorded status is, whenever it was written', () => {
+describe('lastCheckTime', () => {
+  it('gives the age of a recorded status, whenever that was written', () => {
     const object = withShown({ lastCheckTime: '2026-03-04T11:59:15Z' });
     expect(describeRecordedStatus(object, 'no member answers', NOW)).toBe(
       'No member answers. This is what the guard has recorded, 45 s ago.',
     );
   });
 
-  it('tells after ten minutes that no guard looks', () => {
+  it('shows after ten minutes that etcd-guard is probably down', () => {
     expect(describeStaleStatus(withShown({ lastCheckTime: '2026-03-04T11:48:00Z' }), NOW)).toEqual([
       'No guard has checked it for 12 min: most likely the guard is down, and deletions of its pods are not judged (kubectl get pods -n etcd-guard).',
     ]);
@@ -67,14 +67,14 @@ describe('the time of the last look', () => {
   });
 });
 
-describe('voters that were last known', () => {
+describe('the last known voters', () => {
   const condition = {
     type: 'Reachable',
     reason: 'NoAgreedMemberList',
     message: '',
     lastTransitionTime: '2026-03-04T11:57:00Z',
   };
-  it('were known until Reachable turned', () => {
+  it('are dated by when Reachable turned False', () => {
     const conditions = [{ ...condition, status: 'False' }];
     expect(describeLastKnownVoters(withShown({ voters: 3, conditions }), NOW)).toEqual([
       'Voters and quorum are those of the last member list that a quorum agreed on, known until 2026-03-04T11:57:00Z (3 min ago).',
@@ -82,7 +82,7 @@ describe('voters that were last known', () => {
     expect(describeLastKnownVoters(withShown({ conditions }), NOW)).toEqual([]);
   });
 
-  it('are still those of the guard while it reaches etcd', () => {
+  it('are not dated while Reachable is True', () => {
     const conditions = [{ ...condition, status: 'True' }];
     expect(describeLastKnownVoters(withShown({ voters: 3, conditions }), NOW)).toEqual([
       'Voters and quorum are those of the last member list that a quorum agreed on.',

@@ -11,19 +11,19 @@ const SILENT = {
   message: 'failed calling webhook.',
 } as const;
 
-it('says once what is the same of several pods, and nothing of those that were judged', () => {
+it('groups pods with the same message, and leaves out those that have a verdict', () => {
   expect(describePodsWithoutVerdict([pod('etcd-0'), pod('etcd-1')])).toEqual([]);
   expect(describePodsWithoutVerdict([pod('etcd-0', SILENT), pod('etcd-1'), pod('etcd-2', SILENT)])).toEqual([
     'etcd-0, etcd-2: failed calling webhook.',
   ]);
 });
 
-it('says why nobody could be asked', () => {
+it('says why a pod has no verdict', () => {
   const failed = { decision: null, reason: null, message: 'no right to delete pods' };
   expect(describePodsWithoutVerdict([pod('etcd-0', failed)])).toEqual(['etcd-0: no right to delete pods']);
 });
 
-it('is no flood', () => {
+it('prints at most three messages, and counts the rest', () => {
   const pods = Array.from({ length: 9 }, (_, n) => pod(`etcd-${n}`, { ...SILENT, message: `${n}.` }));
   expect(describePodsWithoutVerdict(pods)).toEqual([
     'etcd-0: 0.',

@@ -33,7 +33,7 @@ function alert(): readonly Line[] {
 }
 
 describe('a screen', () => {
-  it('is another than the one with the scrollback, which it never clears', () => {
+  it('uses the alternate screen, and never clears the scrollback', () => {
     const one = terminal(20, 5);
     const screen = openScreen(said().streams, one, lines('one', 'two'));
     screen.draw();
@@ -52,13 +52,13 @@ describe('a screen', () => {
     );
   });
 
-  it('is without colours where they are not wanted, but not without words', () => {
+  it('shows an alert as plain text when colours are off', () => {
     const one = terminal(80, 3, false);
     openScreen(said().streams, one, alert).draw();
     expect(one.drawn()).toContain('\u001B[2KLEADER CHANGED\r\n');
   });
 
-  it('is drawn anew when the size changes, and given back at once when the program is to stop', () => {
+  it('is redrawn on a resize, and restored at once on an interrupt', () => {
     const { streams, stop } = said();
     const one = terminal(20, 5);
     const screen = openScreen(streams, one, lines('one'));

@@ -32,7 +32,7 @@ function guardsWith(locks?: GuardAccess['listAddOnObjects']) {
   return { guards, askedMs };
 }
 
-it('looks at the locks beside the guards, each time anew', async () => {
+it('reads the locks again for each report', async () => {
   const found = [[], [shownLock()]];
   const { guards } = guardsWith(async () => found.shift() ?? []);
   const titles = async () => (await readStatusReport(guards, ALL)).addOnObjects.map(({ title }) => title);
@@ -40,7 +40,7 @@ it('looks at the locks beside the guards, each time anew', async () => {
   expect(await titles()).toEqual(['default/lockred']);
 });
 
-it('gives members the time of a review that takes as long', async () => {
+it('gives members the same timeout as a review with that deadline', async () => {
   const { guards, askedMs } = guardsWith();
   await readStatusReport(guards, ALL);
   expect(askedMs).toContain(createDeadline(10_000, 0, () => 0).memberTimeoutMs);
@@ -49,18 +49,18 @@ it('gives members the time of a review that takes as long', async () => {
   expect(Math.max(...askedMs)).toBe(createDeadline(2_500, 0, () => 0).memberTimeoutMs);
 });
 
-it('has no locks beside guards from files', async () => {
+it('reports no locks with EtcdGuards from files', async () => {
   expect(await readStatusReport(guardsWith().guards, ALL)).toMatchObject({ addOnObjects: [] });
 });
 
-it('asks for no locks where one guard is wanted', async () => {
+it('reads no locks when one EtcdGuard is named', async () => {
   const { guards } = guardsWith(() => Promise.reject(new Error('asked for locks')));
   expect(await readStatusReport(guards, { ...ALL, name: 'etcd' })).toMatchObject({
     addOnObjects: [],
   });
 });
 
-it('fails where the locks can’t be read', async () => {
+it('fails when the locks can’t be read', async () => {
   const { guards } = guardsWith(() => Promise.reject(new ApiError('timeout', 'no answer')));
   await expect(readStatusReport(guards, ALL)).rejects.toThrow('no answer');
 });

@@ -22,7 +22,7 @@ function finding(first: StatusReport, ...later: readonly StatusReport[]) {
   };
 }
 
-it('tells once of what keeps it from looking, however often it tries', async () => {
+it('prints a repeated error only once', async () => {
   let looks = 0;
   const look = async (): Promise<StatusReport> => {
     looks += 1;
@@ -36,7 +36,7 @@ it('tells once of what keeps it from looking, however often it tries', async () 
   expect(err()).toBe('etcd-guard: the API server does not answer\n');
 });
 
-it('tells of a look that takes long while it goes on', async () => {
+it('reports a slow poll while it is still running', async () => {
   const answered = Promise.withResolvers<StatusReport>();
   const look = async (): Promise<StatusReport> => answered.promise;
   const { streams, stop, err } = said();
@@ -69,7 +69,7 @@ function specsIn(text: string): readonly unknown[] {
   return documents.flatMap((one) => JSON.parse(one).locks?.[0].spec.looks ?? []);
 }
 
-describe('documents of what changes with every look', () => {
+describe('JSON documents of a status that changes with every poll', () => {
   const SPACING_MS = 1_000;
 
   it('are a second apart, and leave no change out', async () => {
@@ -93,7 +93,7 @@ describe('documents of what changes with every look', () => {
     expect(specsIn(out()).slice(0, 3)).toEqual([1, 2, 3]);
   });
 
-  it('end with the last that was found, though no second has passed', async () => {
+  it('end with the latest status on an interrupt, without waiting a second', async () => {
     const { streams, stop, out } = said();
     const source = restless();
     const watching = watch(source, 'json', streams);
@@ -107,7 +107,7 @@ describe('documents of what changes with every look', () => {
 });
 
 describe('a pipe that is not read', () => {
-  it.each(['json', 'table'] as const)('gets nothing more as %s until it is', async (output) => {
+  it.each(['json', 'table'] as const)('gets no more %s output until it is read again', async (output) => {
     const { streams, stop, pipe, out } = said();
     let looks = 0;
     const look = async (): Promise<StatusReport> => {
@@ -133,7 +133,7 @@ describe('locks', () => {
     item: { ...HELD.item, spec: { until: 'now' } },
   });
 
-  it('follow the guards in a pipe, and then a line tells of each change', async () => {
+  it('are printed as a table in a pipe, followed by a line for each change', async () => {
     const { streams, stop, out } = said();
     const watching = watch(finding(withLocks(HELD), withLocks(OVER)), 'table', streams);
     await until('the change is told', async () => out().includes('Expired'));
@@ -144,7 +144,7 @@ describe('locks', () => {
     );
   });
 
-  it('stand in the documents, of which each change makes another', async () => {
+  it('are included in the JSON documents, with a new document for each change', async () => {
     const { streams, stop, out } = said();
     const watching = watch(finding(withLocks(HELD), withLocks(HELD), withLocks(OVER)), 'json', streams);
     await until('the change is told', async () => out().includes('until'));

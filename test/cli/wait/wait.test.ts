@@ -21,7 +21,7 @@ function setUp(fault?: string) {
 }
 
 describe('waiting for a healthy member', () => {
-  it('is over once it is a healthy voter', async () => {
+  it('ends once the member is a healthy voter', async () => {
     const { etcd, clusters } = setUp();
     const [, second] = etcd.members;
     if (second !== undefined) second.running = false;
@@ -39,14 +39,14 @@ describe('waiting for a healthy member', () => {
     [[AUTO_MADE_LABELS], true],
     [[AUTO_MADE_LABELS, {}], true],
     [[{}, {}], false],
-  ])('under guards with the labels %j is over: %s', async (all, isOver) => {
+  ])('ends under EtcdGuards with the labels %j: %s', async (all, isOver) => {
     const found = await setUp().clusters.find();
     const find = async () =>
       found.flatMap((one) => all.map((labels) => ({ ...one, object: { metadata: { labels } } })));
     expect((await checkPodHealth({ namespace: 'default', find }, 'etcd-1')).reached).toBe(isOver);
   });
 
-  it('says that no guard has the pod', async () => {
+  it('says when no EtcdGuard selects the pod', async () => {
     const { clusters } = setUp();
     expect(await checkPodHealth(clusters, 'web-0')).toEqual({
       reached: false,
@@ -54,7 +54,7 @@ describe('waiting for a healthy member', () => {
     });
   });
 
-  it('says so if that is only because pods could not be read', async () => {
+  it('says when the pod was not found because pods could not be read', async () => {
     const { clusters } = setUp("its pods can't be read: forbidden");
     expect(await checkPodHealth(clusters, 'etcd-1')).toEqual({
       reached: false,

@@ -27,11 +27,11 @@ function counted(answer: () => Promise<KubernetesObject | null>) {
   return { api, asked };
 }
 
-describe('shared reads', () => {
+describe('cached reads', () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());
 
-  it('ask for the same thing once within their time, and for other things each', async () => {
+  it('send each distinct request once within the cache time', async () => {
     const { api, asked } = counted(async () => null);
     const shared = withCachedReads(api, 500);
     const read = () =>
@@ -54,7 +54,7 @@ describe('shared reads', () => {
     expect(asked).toEqual([...once, ...once]);
   });
 
-  it('fail for all who share them, and not beyond their time', async () => {
+  it('share a failure until the cache time is over', async () => {
     const answers = [Promise.reject(new Error('down')), Promise.resolve(null)];
     answers[0]?.catch(() => undefined);
     const { api } = counted(() => answers.shift() ?? Promise.resolve(null));
@@ -65,7 +65,7 @@ describe('shared reads', () => {
     expect(await shared.get(PODS, 'a', 1)).toBeNull();
   });
 
-  it('leave writes as they are', async () => {
+  it('pass writes through', async () => {
     const { api, asked } = counted(async () => null);
     const shared = withCachedReads(api, 500);
     const pod = { metadata: { name: 'a', uid: 'u', resourceVersion: '1' } };

@@ -53,7 +53,7 @@ const big = (name: string) => ({ ...object(name, 5), data: 'x'.repeat(400_000) }
 const page = (items: readonly unknown[], metadata: object = { continue: 'more' }) => answers(200, { metadata, items });
 
 describe('requests', () => {
-  it('gets an object as it is, live', async () => {
+  it('gets an object live and unchanged', async () => {
     const sent = { ...object('a', 5), data: { at: '2024-01-01T00:00:00Z' }, unheardOf: [1] };
     server.next(answers(200, sent));
     const api = await open();
@@ -64,7 +64,7 @@ describe('requests', () => {
     expect(api.namespace).toBe('here');
   });
 
-  it('tells a missing object from a missing kind', async () => {
+  it('distinguishes a missing object from a missing kind', async () => {
     server.next(answers(404, status(404, 'NotFound', { name: 'a' })), answers(404, '404 page not found'));
     const api = await open();
     expect(await api.get(GUARDS, 'a', MS)).toBe(null);
@@ -75,7 +75,7 @@ describe('requests', () => {
     });
   });
 
-  it('lists in pages, and says what the items are', async () => {
+  it('lists in pages, and adds apiVersion and kind to the items', async () => {
     const first = { ...Object(listOf(9, object('a', 5))) };
     server.next(
       answers(200, { ...first, metadata: { resourceVersion: '9', continue: 'more' } }),
@@ -102,7 +102,7 @@ describe('requests', () => {
     expect(server.requests).toMatchObject([{ query: { limit: '1' } }]);
   });
 
-  it('begins a list anew, in one piece, when its snapshot has expired', async () => {
+  it('restarts a list without paging when its snapshot has expired', async () => {
     server.next(
       answers(200, {
         metadata: { resourceVersion: '9', continue: 'more' },
@@ -128,20 +128,20 @@ describe('requests', () => {
     expect(found).toMatchObject([object('b', 6)]);
   });
 
-  describe('a list with a bound', () => {
+  describe('a list with a size limit', () => {
     const sizeLimit = { maxObjects: 4, maxBytes: 2 ** 20 };
     const pair = [object('a', 5), object('b', 6)];
 
     it.each([
       ['too many objects', page(pair), 3, 'there are more than 4'],
       [
-        'too many that are announced',
+        'too many announced objects',
         page(pair, { continue: 'more', remainingItemCount: 3 }),
         1,
         'there are more than 4',
       ],
       ['too many bytes', page([big('a')]), 3, 'they take more than 1 MiB'],
-    ])('ends at %s', async (_, handler, requests, why) => {
+    ])('fails at %s', async (_, handler, requests, why) => {
       server.handle = handler;
       expect(await failureOf((await open()).list(MAPS, { sizeLimit }, MS))).toMatchObject({
         code: 'too-large',
@@ -155,7 +155,7 @@ describe('requests', () => {
       expect((await failureOf((await open()).list(MAPS, { sizeLimit }, MS))).code).toBe('too-large');
     });
 
-    it('counts the bytes that are kept, and may reach the bound', async () => {
+    it('counts only the bytes that are kept, and may reach the limit exactly', async () => {
       server.next(page([big('a'), big('b')]), page([big('c'), big('d')], {}));
       const api = await open();
       const found = await api.list(MAPS, { sizeLimit, transform: ({ metadata }) => ({ metadata }) }, MS);
@@ -163,12 +163,12 @@ describe('requests', () => {
     });
   });
 
-  it('takes a list without items for an empty one', async () => {
+  it('treats a list without items as empty', async () => {
     server.next(answers(200, { metadata: { resourceVersion: '9' }, items: null }));
     expect(await (await open()).list(MAPS, {}, MS)).toEqual([]);
   });
 
-  it('writes', async () => {
+  it('sends create, replace and patch with the right method, path and content type', async () => {
     server.handle = (request, response) => {
       answer(response, request.method === 'POST' ? 201 : 200, object('a', 8));
     };
@@ -211,7 +211,7 @@ describe('requests', () => {
     ]);
   });
 
-  it('tries a write out, and says whose it is', async () => {
+  it('passes dryRun and fieldManager with a write', async () => {
     server.handle = answers(200, object('a', 1));
     const api = await open();
     server.next(answers(201, { metadata: { name: 'a', uid: 'uid-a' } }));
@@ -225,7 +225,7 @@ describe('requests', () => {
     ]);
   });
 
-  it('deletes the version that it is given and no other; what is gone already is no failure', async () => {
+  it('deletes with preconditions, and ignores an object that is already gone', async () => {
     const api = await open();
     server.next(answers(200, { kind: 'Status', status: 'Success' }));
     await api.delete(MAPS, object('a', 7), MS);
@@ -239,7 +239,7 @@ describe('requests', () => {
     });
   });
 
-  it("keeps to the path of the server's URL", async () => {
+  it("keeps the path prefix of the server's URL", async () => {
     server.handle = answers(200, object('a', 1));
     const at = { server: `${server.url}/k8s/clusters/c-1/` };
     const api = await open(await server.access(directory, {}, at));
@@ -249,7 +249,7 @@ describe('requests', () => {
 });
 
 describe('a dry run', () => {
-  it('brings its options along, and leaves the connection fit for the next one', async () => {
+  it('sends its options in the body, and leaves the connection reusable', async () => {
     const api = await open();
     server.handle = answers(404, status(404, 'NotFound', { name: 'etcd-0' }));
     const pod = { namespace: 'default', name: 'etcd-0', uid: 'u-1', operation: 'delete' } as const;
@@ -355,12 +355,12 @@ describe('refusals', () => {
     expect(isTransient(failure)).toBe(expected);
   });
 
-  it('does not take a 401 for a missing permission or object', async () => {
+  it('does not mistake a 401 for a missing permission or object', async () => {
     server.handle = answers(401, status(401, 'Unauthorized'));
     await expect(nullIfUnreadable((await open()).get(MAPS, 'a', MS))).rejects.toThrow('credentials');
   });
 
-  it('names all namespaces where there is no one', async () => {
+  it('say "in all namespaces" for a cluster-wide request', async () => {
     server.handle = answers(403, status(403, 'Forbidden', { message: 'x cannot list resource' }));
     const api = await open();
     expect(await failureOf(api.list({ ...MAPS, namespace: null }, {}, MS))).toMatchObject({
@@ -370,19 +370,19 @@ describe('refusals', () => {
   });
 });
 
-describe('a second attempt', () => {
-  it('comes when a busy server says so, for writes too', async () => {
+describe('a retry', () => {
+  it('follows a 429 with Retry-After, for writes too', async () => {
     server.next(answers(429, status(429, 'TooManyRequests'), { 'retry-after': '0' }), answers(201, object('a', 1)));
     expect(await (await open()).create(MAPS, {}, MS)).toEqual(object('a', 1));
   });
 
-  it('does not come when the server asks for more time than there is', async () => {
+  it('is skipped when Retry-After exceeds the timeout', async () => {
     server.handle = answers(429, status(429, 'TooManyRequests'), { 'retry-after': '6' });
     expect(await failureOf((await open()).get(MAPS, 'a', MS))).toMatchObject({ code: 'refused' });
     expect(asked()).toHaveLength(1);
   });
 
-  it('does not come for callers that want to fail fast, unless it takes but a moment', async () => {
+  it('is skipped for callers that want to fail fast, unless Retry-After is 0', async () => {
     const starting = status(503, 'ServiceUnavailable');
     server.next(
       answers(503, starting, { 'retry-after': '0' }),
@@ -396,7 +396,7 @@ describe('a second attempt', () => {
     expect(asked()).toHaveLength(3);
   });
 
-  it('comes once after a fault of the server, for reads only', async () => {
+  it('happens once after a server error, for reads only', async () => {
     server.handle = answers(503, status(503, 'ServiceUnavailable'));
     const api = await open();
     expect(await failureOf(api.get(MAPS, 'a', MS))).toMatchObject({ code: 'refused' });
@@ -404,7 +404,7 @@ describe('a second attempt', () => {
     expect(asked().map((line) => line.split(' ')[0])).toEqual(['GET', 'GET', 'POST']);
   });
 
-  it('comes when a connection breaks in the middle of an answer, for reads only', async () => {
+  it('happens when a connection breaks in the middle of an answer, for reads only', async () => {
     server.next(breaksOff, answers(200, object('a', 1)));
     const api = await open();
     expect(await api.get(MAPS, 'a', MS)).toEqual(object('a', 1));
@@ -415,7 +415,7 @@ describe('a second attempt', () => {
   });
 });
 
-describe('time', () => {
+describe('the timeout of a request', () => {
   const HALF_OPEN_MS = 150;
 
   const TIMED_OUT = {
@@ -431,20 +431,20 @@ describe('time', () => {
     return { code, message, late: performance.now() - began > HALF_OPEN_MS + 1_000 };
   }
 
-  it('runs out when the server never answers', async () => {
+  it('expires when the server never answers', async () => {
     server.handle = silent;
     expect(await outcome(await server.access(directory))).toEqual(TIMED_OUT);
     await until('the request is given up', () => server.openConnections === 0);
   });
 
-  it('runs out when the body never ends', async () => {
+  it('expires when the body never ends', async () => {
     server.handle = (_request, response) => {
       response.writeHead(200).write('{');
     };
     expect(await outcome(await server.access(directory))).toEqual(TIMED_OUT);
   });
 
-  it('runs out when the TLS handshake hangs', async () => {
+  it('expires when the TLS handshake hangs', async () => {
     const listener = await silentListener();
     expect(await outcome(await server.access(directory, {}, { server: `https://${listener.address}` }))).toEqual(
       TIMED_OUT,
@@ -452,14 +452,14 @@ describe('time', () => {
     await listener.close();
   });
 
-  it('runs out when a proxy hangs', async () => {
+  it('expires when a proxy hangs', async () => {
     const listener = await silentListener();
     const proxied = { server: 'https://192.0.2.1', 'proxy-url': `http://${listener.address}` };
     expect(await outcome(await server.access(directory, {}, proxied))).toEqual(TIMED_OUT);
     await listener.close();
   });
 
-  it('runs out when a credential plugin hangs', async () => {
+  it('expires when a credential plugin hangs', async () => {
     const plugin = { apiVersion: 'client.authentication.k8s.io/v1', command: 'sleep', args: ['2'] };
     expect(await outcome(await server.access(directory, { exec: plugin }))).toEqual(TIMED_OUT);
   });
@@ -473,28 +473,28 @@ describe('time', () => {
     expect(await failureOf(api.list(MAPS, {}, HALF_OPEN_MS))).toMatchObject({ code: 'timeout' });
   });
 
-  it('may have run out before', async () => {
+  it('fails a request at once when it has already expired', async () => {
     const api = await open();
     expect(await failureOf(api.get(MAPS, 'a', -1))).toMatchObject({ code: 'timeout' });
   });
 });
 
 describe('connections', () => {
-  it('are kept', async () => {
+  it('are reused', async () => {
     server.handle = answers(200, object('a', 1));
     const api = await open();
     for (let turn = 0; turn < 100; turn += 1) await api.get(MAPS, 'a', MS);
     expect(server.connections).toBe(1);
   });
 
-  it('are no more than fit, in a storm', async () => {
+  it('are limited to 32 during a burst of requests', async () => {
     server.handle = answers(200, object('a', 1));
     const api = await open();
     await Promise.all(Array.from({ length: 500 }, () => api.get(MAPS, 'a', MS)));
     expect(server.connections).toBeLessThanOrEqual(32);
   });
 
-  it('that hang do not keep others from their time, nor those that come after', async () => {
+  it('that hang neither delay the timeouts of queued requests nor block later ones', async () => {
     server.handle = silent;
     const api = await open();
     const hanging = Array.from({ length: 32 }, () => failureOf(api.get(MAPS, 'a', 600)));
@@ -506,7 +506,7 @@ describe('connections', () => {
     await Promise.all(Array.from({ length: 64 }, () => api.get(MAPS, 'a', MS)));
   });
 
-  it('are made anew when the server has ended them', async () => {
+  it('are reopened after the server has closed them', async () => {
     server.handle = answers(200, object('a', 1));
     const api = await open();
     await api.get(MAPS, 'a', MS);
@@ -519,7 +519,7 @@ describe('connections', () => {
     expect(await api.get(MAPS, 'a', MS)).toEqual(object('a', 1));
   });
 
-  it('end on close, and requests with them', async () => {
+  it('are closed with the client, which fails pending requests', async () => {
     server.handle = silent;
     const api = await open();
     const pending = failureOf(api.get(MAPS, 'a', MS));
@@ -551,7 +551,7 @@ function accept(...tokens: readonly string[]): void {
 }
 
 describe('credentials', () => {
-  it('follow the token of a service account', async () => {
+  it('follow the rotated token of a service account', async () => {
     const token = join(directory, 'token');
     await writeFile(token, 'first\n');
     await writeFile(join(directory, 'namespace'), 'etcd-guard');
@@ -576,7 +576,7 @@ describe('credentials', () => {
     }
   });
 
-  it('outlive a moment without the file', async () => {
+  it('are kept while the token file is briefly missing', async () => {
     const tokenFile = join(directory, 'token');
     await writeFile(tokenFile, 'first');
     accept('first');
@@ -590,7 +590,7 @@ describe('credentials', () => {
     });
   });
 
-  it('are said to be missing when they are', async () => {
+  it('are reported as missing when the token file does not exist', async () => {
     const api = await open(await server.access(directory, { tokenFile: 'token' }));
     expect(await failureOf(api.get(MAPS, 'a', MS))).toMatchObject({
       code: 'unreachable',
@@ -627,7 +627,7 @@ echo '{"kind":"ExecCredential","status":{"token":"'$token'"}}'
     expect(await runs()).toBe('run\nrun\n');
   });
 
-  it('that a plugin fails to give are said to be missing in its own words', async () => {
+  it('are reported as missing, with the plugin’s redacted output, when a plugin fails', async () => {
     const script = 'echo "log in first (bearer s3cret-s3cret)" >&2; exit 1';
     const plugin = { apiVersion: 'v1', command: 'sh', args: ['-c', script] };
     const api = await open(await server.access(directory, { exec: plugin }));
@@ -638,7 +638,7 @@ echo '{"kind":"ExecCredential","status":{"token":"'$token'"}}'
     expect(server.connections).toBe(0);
   });
 
-  it('are those of a user without secrets, or with a password', async () => {
+  it('may be a user name and password, or absent', async () => {
     server.handle = answers(200, object('a', 1));
     const user = { username: 'me', password: 'pass' };
     await (await open(await server.access(directory, user))).get(MAPS, 'a', MS);
@@ -679,7 +679,7 @@ describe('TLS', () => {
     await until('the old connection is closed', () => secure.openConnections === 1);
   });
 
-  it('accepts no other authority', async () => {
+  it('rejects a server certificate from another CA', async () => {
     const other = await CertificateAuthority.create('other');
     const cluster = { 'certificate-authority-data': btoa(other.cert) };
     const api = await open(await secure.access(directory, {}, cluster));
@@ -692,7 +692,7 @@ describe('TLS', () => {
     ['a name', 'kubernetes.default.svc'],
     ['an IP', '10.96.0.1'],
     ['an IPv6 address', 'fd00::1'],
-  ])('checks the certificate by the tls-server-name: %s', async (_what, name) => {
+  ])('checks the certificate against tls-server-name: %s', async (_what, name) => {
     const right = await FakeApiServer.start(authority, [name]);
     right.handle = answers(200, object('a', 1));
     const cluster = { 'tls-server-name': name };
@@ -704,7 +704,7 @@ describe('TLS', () => {
     await right.stop();
   });
 
-  it('goes through a proxy, over kept connections', async () => {
+  it('goes through a proxy, and reuses the connection', async () => {
     const proxy = await connectProxy({ '127.0.0.1': new URL(secure.url).host });
     const cluster = { 'proxy-url': `http://${proxy.address}` };
     const api = await open(await secure.access(directory, {}, cluster));

@@ -32,7 +32,7 @@ async function nonsense(): Promise<unknown> {
   return undefined;
 }
 
-test('lists resources without their subresources, each in the version that is preferred', async () => {
+test('lists resources without their subresources, each in its preferred version', async () => {
   expect(await discoverResources('', ask)).toEqual(
     new Map([
       ['pods', { version: 'v1', kind: 'Pod' }],
@@ -47,7 +47,7 @@ test('lists resources without their subresources, each in the version that is pr
   );
 });
 
-test('a group that is not there, or that makes no sense, is none', async () => {
+test('returns no resources for a group that is missing or malformed', async () => {
   expect(await discoverResources('example.com', ask)).toBeNull();
   expect(await discoverResources('apps', nonsense)).toBeNull();
   expect(await discoverResources('', nonsense)).toEqual(new Map());

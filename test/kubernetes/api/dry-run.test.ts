@@ -45,7 +45,7 @@ async function said(answer: ApiReply): Promise<DryRunAnswer> {
 }
 
 describe('a dry run through the API server', () => {
-  it('says twice that it is one, and means one pod alone', async () => {
+  it('sets dryRun in both the query and the body, with the pod’s uid as a precondition', async () => {
     const { calls } = await asked(answerOf(200, {}));
     expect(calls).toMatchObject([
       {
@@ -60,7 +60,7 @@ describe('a dry run through the API server', () => {
     ['policy/v1', { resources: [{ name: 'pods/eviction', group: 'policy', version: 'v1' }] }],
     ['policy/v1beta1', { resources: [{ name: 'pods/eviction', group: 'policy', version: 'v1beta1' }] }],
     ['policy/v1', 'nonsense'],
-  ])('evicts by the version that the server has: %s', async (apiVersion, discovery) => {
+  ])('evicts with the API version that the server has: %s', async (apiVersion, discovery) => {
     const { calls } = await asked(answerOf(201, {}), { ...POD, operation: 'eviction' }, discovery);
     expect(calls).toMatchObject([
       { method: 'GET', path: '/api/v1' },
@@ -76,7 +76,7 @@ describe('a dry run through the API server', () => {
     ]);
   });
 
-  it('reads what the guard refuses, with its reason and every word', async () => {
+  it('returns a refusal by etcd-guard with its reason and its whole message', async () => {
     const message = `etcd-0 leads ${'and leads '.repeat(100)}`.trim();
     for (const operation of ['delete', 'eviction'] as const) {
       const refusal = denied(ASKED, { operation, message, audit: { reason: 'LeaderProtected' } });
@@ -89,7 +89,7 @@ describe('a dry run through the API server', () => {
     }
   });
 
-  it('reads warnings, several of them and with quotes', async () => {
+  it('parses several warnings, including ones with quotes', async () => {
     const warning = '299 - "first, of two", 299 - "second \\"quoted\\" \\\\ one"';
     expect(await said(answerOf(200, {}, { warning }))).toStrictEqual({
       kind: 'allowed',
@@ -98,7 +98,7 @@ describe('a dry run through the API server', () => {
     });
   });
 
-  it('tells what a guard has judged from what nobody has', async () => {
+  it('takes the reason from etcd-guard’s notice, and ignores an unknown reason', async () => {
     const notice = formatDryRunNotice('etcd-0', 'Spared');
     const { warnings = [] } = allowed(ASKED, { warnings: [notice, 'one more'] }).response;
     const warning = warnings.map((text) => `299 - "${text}"`).join(', ');
@@ -111,7 +111,7 @@ describe('a dry run through the API server', () => {
     expect(await said(answerOf(200, {}, { warning: forged }))).toMatchObject({ reason: null });
   });
 
-  it('takes a pod whose name another has taken for gone', async () => {
+  it('treats a pod as gone when another pod has taken its name', async () => {
     const message =
       'Operation cannot be fulfilled on Pod "etcd-0": the UID in the precondition (a) does not match the UID in record (b). The object might have been deleted and then recreated';
     const conflict = { kind: 'Status', code: 409, reason: 'Conflict', message };
@@ -120,7 +120,7 @@ describe('a dry run through the API server', () => {
     await expect(said(other)).rejects.toMatchObject({ code: 'conflict' });
   });
 
-  it('takes the guard’s own failure, and its absence, for no answer', async () => {
+  it('treats a failing or unreachable etcd-guard as unanswered', async () => {
     expect(await said(refusedBy(errored(ASKED, 'it failed')))).toStrictEqual({
       kind: 'unanswered',
       message: 'it failed',
@@ -132,7 +132,7 @@ describe('a dry run through the API server', () => {
     });
   });
 
-  it('tells others who refuse from a right that is missing', async () => {
+  it('distinguishes a refusal by a PDB or another webhook from a missing permission', async () => {
     const other = { kind: 'refused', reason: null, warnings: [] };
     const budget = {
       ...status(429, 'TooManyRequests', { message: 'would violate the disruption budget' }),
@@ -154,7 +154,7 @@ describe('a dry run through the API server', () => {
     });
   });
 
-  it('knows a pod that has gone, and rejects whatever says nothing of it', async () => {
+  it('recognises a pod that is gone, and throws on unrelated errors', async () => {
     const gone = status(404, 'NotFound', { name: 'etcd-0' });
     expect(await said(answerOf(404, gone))).toStrictEqual({ kind: 'gone' });
     for (const code of [401, 404, 409, 429, 503]) {
@@ -162,7 +162,7 @@ describe('a dry run through the API server', () => {
     }
   });
 
-  it('lets nothing through that a terminal would obey', async () => {
+  it('strips terminal control codes from a message', async () => {
     const message = `${REFUSED}red \u001B[31malert\nnext line`;
     expect(await said(answerOf(403, status(403, 'Forbidden', { message })))).toMatchObject({
       message: 'red [31malert next line',
@@ -170,7 +170,7 @@ describe('a dry run through the API server', () => {
   });
 });
 
-it("keeps the lines of the guard's refusal, and of no other webhook's", async () => {
+it('keeps the line breaks of a refusal by etcd-guard, but not those of other webhooks', async () => {
   const refusal = { operation: 'delete', message: 'No.\nNext:\n  wait' } as const;
   const ours = denied(ASKED, { ...refusal, audit: { reason: 'QuorumLost' } });
   expect(await said(refusedBy(ours))).toMatchObject({ message: refusal.message });

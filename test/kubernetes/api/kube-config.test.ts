@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import { findClusterAccess, readClusterAccess, type ResolvedConfig } from '../../../src/kubernetes/api/kube-config.ts';
 
-describe('where the configuration comes from', () => {
+describe('the cluster configuration', () => {
   const environment = {
     KUBECONFIG: 'one::two',
     KUBERNETES_SERVICE_HOST: '10.0.0.1',
@@ -13,7 +13,7 @@ describe('where the configuration comes from', () => {
     HOME: '/home/me',
   };
 
-  it('is what was given, then KUBECONFIG, the pod, the home directory', () => {
+  it('comes from --kubeconfig, then KUBECONFIG, then the pod, then the home directory', () => {
     expect(findClusterAccess('given', environment)).toEqual({
       kind: 'kubeconfig',
       files: ['given'],
@@ -32,7 +32,7 @@ describe('where the configuration comes from', () => {
     expect(findClusterAccess(null, {})).toBe(null);
   });
 
-  it('may be an IPv6 service', () => {
+  it('supports an IPv6 service host', () => {
     const pod = { KUBERNETES_SERVICE_HOST: 'fd00::1', KUBERNETES_SERVICE_PORT: '443' };
     expect(findClusterAccess(null, pod)).toMatchObject({ server: 'https://[fd00::1]:443' });
   });
@@ -61,7 +61,7 @@ describe('a kubeconfig', () => {
     return readClusterAccess({ kind: 'kubeconfig', files });
   }
 
-  it('has its paths beside it', async () => {
+  it('has its relative paths resolved against its directory', async () => {
     expect(await read(WHOLE)).toEqual({
       server: 'https://one',
       namespace: 'here',
@@ -84,7 +84,7 @@ describe('a kubeconfig', () => {
     });
   });
 
-  it('is merged from several files, of which the first that has an entry counts', async () => {
+  it('is merged from several files, where the first file with an entry wins', async () => {
     const first = {
       clusters: null,
       contexts: [{ name: 'y', context: { cluster: 'c' } }],
@@ -98,7 +98,7 @@ describe('a kubeconfig', () => {
     });
   });
 
-  it('may be told which of its contexts is meant', async () => {
+  it('uses the requested context instead of the current one', async () => {
     const file = join(directory, 'config');
     const other = { name: 'z', context: { cluster: 'c', user: 'u', namespace: 'there' } };
     await writeFile(file, stringify({ ...WHOLE, contexts: [...WHOLE.contexts, other] }));
@@ -120,11 +120,11 @@ describe('a kubeconfig', () => {
       'it is not YAML from line 2 on; line 2, column 1: a tab as indentation: type spaces',
     ],
     [
-      'a blank from a web page',
+      'a no-break space',
       'clusters:\n- name: c\n  cluster:\u00A0\n    server: s3cret',
       'it is not YAML from line 3 on; line 3, column 11: a no-break space (U+00A0): type a plain one',
     ],
-    ['another thing', 's3cret', 'it is not a kubeconfig'],
+    ['other content', 's3cret', 'it is not a kubeconfig'],
     ['a malformed entry', { ...WHOLE, users: [{ user: 's3cret' }] }, 'users.0.name is missing or malformed'],
     [
       'no current context',
@@ -149,20 +149,20 @@ describe('a kubeconfig', () => {
       'its proxy-url is not a URL that begins with http://, https:// or socks5://',
     ],
   ];
-  it('is missed where none of several files is there', async () => {
+  it('is reported as missing when none of several files exists', async () => {
     const files = ['one', 'two'].map((name) => join(directory, name));
     await expect(readClusterAccess({ kind: 'kubeconfig', files })).rejects.toThrow(
       `can't use the kubeconfig ${files.join(':')}: none of these files exists; give --kubeconfig FILE`,
     );
   });
 
-  it('names no more than twenty contexts', async () => {
+  it('has at most twenty of its contexts listed in an error', async () => {
     const context = { cluster: 'c' };
     const contexts = Array.from({ length: 30 }, (_, at) => ({ name: `context-${at}`, context }));
     await expect(read({ ...WHOLE, contexts })).rejects.toThrow(/context-26 and 10 more$/);
   });
 
-  it.each(BROKEN)('with %s is refused in words', async (_what, content, why) => {
+  it.each(BROKEN)('with %s is rejected with an explanation', async (_what, content, why) => {
     await expect(read(content)).rejects.toMatchObject({
       name: 'ApiError',
       code: 'unreachable',

@@ -60,7 +60,7 @@ function advance(ms: number): Promise<unknown> {
 }
 
 describe('a Lease', () => {
-  test('is created by the first, renewed every two seconds, and kept from others', async () => {
+  test('is created by the first replica, renewed every two seconds, and kept from others', async () => {
     const first = replica('a');
     await advance(0);
     expect(first.told).toEqual(['held']);
@@ -81,7 +81,7 @@ describe('a Lease', () => {
     });
   });
 
-  test('that is given back is another’s within two and a half seconds', async () => {
+  test('passes to another replica within 2.5 s of its release', async () => {
     const first = replica('a');
     await advance(0);
     const second = replica('b');
@@ -94,7 +94,7 @@ describe('a Lease', () => {
     expect(spec()).toMatchObject({ holderIdentity: 'b', leaseTransitions: 1 });
   });
 
-  test('of one that has crashed is another’s after 15 s, not before', async () => {
+  test('passes to another replica 15 s after its holder has crashed, not before', async () => {
     const first = replica('a');
     await advance(0);
     const second = replica('b');
@@ -107,7 +107,7 @@ describe('a Lease', () => {
     expect(second.told).toEqual(['held']);
   });
 
-  test('is lost ten seconds after the last renewal, and found again', async () => {
+  test('is lost ten seconds after the last renewal, and acquired again later', async () => {
     const first = replica('a');
     await advance(1_000);
     first.cut = true;
@@ -123,7 +123,7 @@ describe('a Lease', () => {
   });
 
   test.each(['1999-01-01T00:00:00.000000Z', '2099-01-01T00:00:00.000000Z'])(
-    'counts from when it was seen, whatever the clock of its holder says: %s',
+    'expires by the local clock, whatever its holder’s clock says: %s',
     async (renewTime) => {
       api.put({
         kind: 'Lease',
@@ -140,7 +140,7 @@ describe('a Lease', () => {
     },
   );
 
-  test('without the right to it, or without its namespace, is never held', async () => {
+  test('is never held without permission to read it', async () => {
     api.fault = () => new ApiError('forbidden', 'missing permission "get" on "leases"');
     const first = replica('a');
     await advance(60_000);
@@ -148,14 +148,14 @@ describe('a Lease', () => {
     expect(first.lease.isHeld).toBe(false);
   });
 
-  test('taken in a request whose answer is lost is held with the next', async () => {
+  test('is held after the next attempt when the answer to its creation was lost', async () => {
     api.fault = ({ verb }) => (verb === 'create' ? 'loses its answer' : null);
     const first = replica('a');
     await advance(10_000);
     expect(first.told).toEqual(['timeout', 'held']);
   });
 
-  test('is never held by two, however links break', async () => {
+  test('is never held by two replicas, however their connections break', async () => {
     for (let seed = 1; seed <= 20; seed += 1) {
       const random = randomNumbers(seed);
       api = new FakeKubernetes();

@@ -20,16 +20,13 @@ describe('the proxy of the environment', () => {
     [{ HTTP_PROXY: PROXY }, 'http://api.example', PROXY],
     [{ HTTPS_PROXY: PROXY }, 'http://api.example', null],
     [{ NO_PROXY: '*' }, 'https://api.example', null],
-  ])('%j for %s is %s', (environment, server, proxy) => {
+  ])('with %j for %s is %s', (environment, server, proxy) => {
     expect(through(server, environment)).toBe(proxy);
   });
 
-  it.each(['localhost:6443', '127.0.0.1:6443', '127.8.9.1', '[::1]:6443'])(
-    'is not for %s, whatever it says',
-    (host) => {
-      expect(through(`https://${host}`, { HTTPS_PROXY: PROXY })).toBeNull();
-    },
-  );
+  it.each(['localhost:6443', '127.0.0.1:6443', '127.8.9.1', '[::1]:6443'])('is never used for %s', (host) => {
+    expect(through(`https://${host}`, { HTTPS_PROXY: PROXY })).toBeNull();
+  });
 
   // What Go's own httpproxy says of each: true is without a proxy.
   it.each([

@@ -100,7 +100,7 @@ const failing = (): never => {
 };
 
 describe('a watch', () => {
-  it('lists, and follows from there', async () => {
+  it('lists, and then watches from that resourceVersion', async () => {
     await start();
     const first = await opened(1);
     first.write(line('ADDED', object('b', 11)) + line('MODIFIED', object('a', 12)));
@@ -120,7 +120,7 @@ describe('a watch', () => {
     expect(server.requests[0]?.query).toEqual({ labelSelector: 'app=x', limit: '500' });
   });
 
-  it('goes on after the last event or bookmark when the server ends it', async () => {
+  it('resumes after the last event or bookmark when the server ends it', async () => {
     await start();
     (await opened(1)).end(line('MODIFIED', object('a', 12)));
     (await opened(2)).end(line('BOOKMARK', { metadata: { resourceVersion: '20' } }));
@@ -132,7 +132,7 @@ describe('a watch', () => {
     expect(await heard(2)).toEqual(['listed a@5', 'changed a@12']);
   });
 
-  it('goes on when the connection breaks in the middle of an event', async () => {
+  it('resumes when the connection breaks in the middle of an event', async () => {
     await start();
     const first = await opened(1);
     const event = line('MODIFIED', { ...object('a', 12), data: 'é' });
@@ -154,10 +154,10 @@ describe('a watch', () => {
   });
 
   it.each<[string, (response: ServerResponse) => void]>([
-    ['an event', (response) => response.end(line('ERROR', status(410, 'Expired')))],
-    ['another event', (response) => response.end(line('ERROR', { kind: 'Status', reason: 'Gone' }))],
-    ['the code', (response) => answer(response, 410, status(410, 'Expired'))],
-  ])('lists again when its version is too old, said by %s', async (_how, end) => {
+    ['an Expired event', (response) => response.end(line('ERROR', status(410, 'Expired')))],
+    ['a Gone event', (response) => response.end(line('ERROR', { kind: 'Status', reason: 'Gone' }))],
+    ['HTTP 410', (response) => answer(response, 410, status(410, 'Expired'))],
+  ])('lists again when %s says that its version is too old', async (_how, end) => {
     let first = true;
     server.handle = (request, response) => {
       if (request.query['watch'] === undefined) return answer(response, 200, listed);
@@ -178,27 +178,27 @@ describe('a watch', () => {
       line('ERROR', status(500, 'InternalError')),
       'the API server ended a watch (watch configmaps): InternalError',
     ],
-    ['an event that is none', '{"type":\n', "the API server's answer to watch configmaps is no event"],
+    ['a malformed event', '{"type":\n', "the API server's answer to watch configmaps is no event"],
     [
       'an event without an object',
       line('ADDED', { metadata: {} }),
       "the API server's answer to watch configmaps is ADDED with no object",
     ],
-  ])('lists again after %s, and says so', async (_what, sent, message) => {
+  ])('lists again after %s, and reports it', async (_what, sent, message) => {
     await start();
     (await opened(1)).write(sent);
     await opened(2);
     expect(await heard(3)).toEqual(['listed a@5', `failed refused: ${message}`, 'listed a@5']);
   });
 
-  it('tells of what leaves the selector, and is in it again', async () => {
+  it('reports an object that leaves the selector and matches it again', async () => {
     await start();
     const first = await opened(1);
     first.write(line('DELETED', object('a', 13)) + line('ADDED', object('a', 14)));
     expect(await heard(3)).toEqual(['listed a@5', 'gone a@13', 'changed a@14']);
   });
 
-  it('notices a watch that stands still', async () => {
+  it('notices when it has stalled', async () => {
     await start({ ...QUICK, watchSeconds: [1, 1], overdueMs: 50 });
     await opened(2);
     expect(await heard(2)).toEqual(['listed a@5', 'failed timeout: the API server did not end a watch within 2 s']);
@@ -218,7 +218,7 @@ describe('a watch', () => {
     expect(await heard(2)).toEqual(['listed a@5', 'listed']);
   });
 
-  it('follows on while it can not be listed', async () => {
+  it('keeps watching while a list fails', async () => {
     server.handle = (request, response) => {
       if (request.query['watch'] !== undefined) return opens(request, response);
       if (lists() > 1) return answer(response, 429, status(429, 'TooManyRequests'));
@@ -258,7 +258,7 @@ describe('a watch', () => {
     );
   });
 
-  it('outlives an API server that goes away', async () => {
+  it('resumes after the API server was down', async () => {
     await start();
     await opened(1);
     await server.stop();
@@ -272,7 +272,7 @@ describe('a watch', () => {
     expect(lists()).toBe(1);
   });
 
-  it('outlives its listeners', async () => {
+  it('continues when a listener throws', async () => {
     await start(QUICK, { onChanged: failing });
     const first = await opened(1);
     first.write(line('MODIFIED', object('a', 12)) + line('DELETED', object('a', 13)));
@@ -286,7 +286,7 @@ describe('a watch', () => {
 });
 
 describe('a watch that is stopped', () => {
-  it('says nothing more and closes its connection', async () => {
+  it('reports nothing more and closes its connection', async () => {
     await start();
     const first = await opened(1);
     stopWatch();
@@ -309,7 +309,7 @@ describe('a watch that is stopped', () => {
     expect(told).toEqual(['listed a@5', 'changed a@12']);
   });
 
-  it('ends while it lists', async () => {
+  it('during its list aborts the list', async () => {
     server.handle = silent;
     await start();
     await until('it lists', () => server.requests.length === 1);
@@ -318,7 +318,7 @@ describe('a watch that is stopped', () => {
     expect(told).toEqual([]);
   });
 
-  it('ends with the connection, and can not be started after it', async () => {
+  it('by closing the client can’t be started again', async () => {
     server.handle = answers(500, 'no');
     await start({ ...QUICK, backoffMs: [10_000, 10_000] });
     await until('it waits', () => told.length === 1);

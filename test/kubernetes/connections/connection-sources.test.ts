@@ -60,8 +60,8 @@ async function faultOf(members: Readonly<Record<string, unknown>>): Promise<stri
   return (await connections.connectTo(guard, 1_000)).failure;
 }
 
-describe('keys of several objects', () => {
-  test('are what is connected with, each object being read once', async () => {
+describe('credentials from keys of several objects', () => {
+  test('are used to connect, and each object is read once', async () => {
     expect(await faultOf(MEMBERS)).toBeUndefined();
     expect(made).toEqual([
       {
@@ -89,7 +89,7 @@ describe('keys of several objects', () => {
     expect(made.map(({ tls }) => tls?.ca?.toString())).toEqual([ca, authority.cert]);
   });
 
-  test('may name the user, or leave it to the guard', async () => {
+  test('take the user from a Secret or from the EtcdGuard', async () => {
     const { password } = MEMBERS.auth;
     api.put(client({ user: 'kate\n' }));
     await faultOf({ auth: { password, username: { name: 'etcd-client', key: 'user' } } });
@@ -101,14 +101,14 @@ describe('keys of several objects', () => {
     [{}, { ca: null, cert: null, key: null, serverName: null }],
     [{ serverName: 'etcd' }, { ca: null, cert: null, key: null, serverName: 'etcd' }],
     [{ insecureSkipVerify: true }, { ca: null, cert: null, key: null, serverName: null, insecureSkipVerify: true }],
-  ])('may be none: TLS with %j', async (tls, settings) => {
+  ])('are not needed for TLS with %j', async (tls, settings) => {
     expect(await faultOf({ tls })).toBeUndefined();
     expect(made).toEqual([{ tls: settings, auth: null }]);
     expect(api.calls).toEqual([]);
   });
 });
 
-describe('a key that is of no use is named with its object:', () => {
+describe('an unusable key is reported with its object', () => {
   const CLIENT = 'Secret default/etcd-client';
 
   test.each([
@@ -123,7 +123,7 @@ describe('a key that is of no use is named with its object:', () => {
       `${CLIENT} (spec.members.tls.cert) does not exist; it must have the keys cert.pem, key.pem and etcd-root-password`,
     ],
     [
-      'a key by another name',
+      'a key with another name',
       () => api.put(configMap({ data: { 'ca.crt': ca } })),
       'ConfigMap default/etcd-ca (spec.members.tls.ca) lacks bundle.crt (it has ca.crt)',
     ],
@@ -133,12 +133,12 @@ describe('a key that is of no use is named with its object:', () => {
       'ConfigMap default/etcd-ca (spec.members.tls.ca) lacks bundle.crt (it is empty)',
     ],
     [
-      'a client certificate that is none',
+      'a malformed client certificate',
       () => api.put(client({ 'cert.pem': 'SECRET' })),
       `${CLIENT} (spec.members.tls.cert) has an unusable cert.pem: it contains no PEM block of the expected type (-----BEGIN …)`,
     ],
     [
-      'a private key that is none',
+      'a malformed private key',
       () => api.put(client({ 'key.pem': 'SECRET' })),
       `${CLIENT} (spec.members.tls.keySecret) has an unusable key.pem: it contains no PEM block of the expected type (-----BEGIN …)`,
     ],

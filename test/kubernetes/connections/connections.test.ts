@@ -61,19 +61,19 @@ test.each([
   ['unauthorized', true],
   ['timeout', true],
   ['forbidden', false],
-] as const)('a read of a Secret that ends as %s is transient: %s', async (code, isTransient) => {
+] as const)('a read of a Secret that fails with %s is transient: %s', async (code, isTransient) => {
   api.fault = () => new ApiError(code, 'no');
   expect(await connections.connectTo(guard({ auth: AUTH }), 1_000)).toMatchObject({ isTransient });
 });
 
-describe('what is connected with', () => {
-  test('neither Secret, where the guard names none', async () => {
+describe('the settings of a connection', () => {
+  test('have neither TLS nor a login when the EtcdGuard names no Secret', async () => {
     expect((await connections.connectTo(guard({}), 1_000)).etcd).toBe(made[0]?.etcd);
     expect(made.map(({ settings }) => settings)).toEqual([{ tls: null, auth: null }]);
     expect(api.calls).toEqual([]);
   });
 
-  test('both, without the newlines at the end of user name and password', async () => {
+  test('come from both Secrets, without trailing newlines in user name and password', async () => {
     await connections.connectTo(guard({ tls: TLS, auth: AUTH }), 1_000);
     expect(made[0]?.settings).toEqual({
       tls: {
@@ -86,14 +86,14 @@ describe('what is connected with', () => {
     });
   });
 
-  test('a user from a Secret that messages do not name, while all Secrets may be read', async () => {
+  test('hide the user name from messages when etcd-guard may read all Secrets', async () => {
     const connect = vi.fn<(settings: ConnectionSettings) => FakeEtcd>(() => new FakeEtcd([]));
     connections = new Connections(api, connect, undefined, true);
     await connections.connectTo(guard({ auth: AUTH }), 1_000);
     expect(connect.mock.lastCall?.[0].auth?.shownAs).toBe('(username of Secret auth)');
   });
 
-  test('no certificate of our own, where the Secret has none', async () => {
+  test('have no client certificate when the Secret has none', async () => {
     api.put(secretObject('tls', { 'ca.crt': pem['ca.crt'] }));
     await connections.connectTo(guard({ tls: { secretName: 'tls' } }), 1_000);
     expect(made[0]?.settings.tls).toMatchObject({ cert: null, key: null, serverName: null });
@@ -101,7 +101,7 @@ describe('what is connected with', () => {
 });
 
 describe('a connection', () => {
-  test('is kept while nothing changes, one for each guard', async () => {
+  test('is kept while nothing changes, one for each EtcdGuard', async () => {
     const one = await connections.connectTo(guard({ tls: TLS }), 1_000);
     expect((await connections.connectTo(guard({ tls: TLS }), 1_000)).etcd).toBe(one.etcd);
     await connections.connectTo(guard({ tls: TLS }, 'another'), 1_000);
@@ -110,7 +110,7 @@ describe('a connection', () => {
     expect(made.map(({ etcd }) => etcd.closed)).toEqual([1, 1]);
   });
 
-  test('is made anew for the very next request after a Secret was rotated', async () => {
+  test('is replaced for the very next request after a Secret was rotated', async () => {
     await connections.connectTo(guard({ auth: AUTH }), 1_000);
     api.put(secretObject('auth', { username: 'root', password: 'new' }));
     await connections.connectTo(guard({ auth: AUTH }), 1_000);
@@ -118,14 +118,14 @@ describe('a connection', () => {
     expect(made.map(({ etcd }) => etcd.closed)).toEqual([1, 0]);
   });
 
-  test('and when the guard names another, or another server', async () => {
+  test('is replaced when the EtcdGuard names another Secret or server name', async () => {
     for (const members of [{}, { tls: TLS }, { tls: { secretName: 'tls' } }, { auth: AUTH }]) {
       await connections.connectTo(guard(members), 1_000);
     }
     expect(made.map(({ etcd }) => etcd.closed)).toEqual([1, 1, 1, 0]);
   });
 
-  test('is forgotten when nobody has asked for long', async () => {
+  test('is closed when it has not been used for a long time', async () => {
     vi.useFakeTimers();
     await connections.connectTo(guard({}), 1_000);
     await vi.advanceTimersByTimeAsync(10 * 60_000);
@@ -137,17 +137,17 @@ describe('a connection', () => {
   });
 });
 
-describe('a Secret that is of no use', () => {
+describe('an unusable Secret', () => {
   const title = 'Secret default/tls (spec.members.tls)';
 
-  test('is missing', async () => {
+  test('is reported when it is missing', async () => {
     expect(await faultOf({ tls: { secretName: 'none' } })).toBe(
       'Secret default/none (spec.members.tls) does not exist; it must have the keys ca.crt, tls.crt and tls.key',
     );
     expect(made).toEqual([]);
   });
 
-  test('can’t be read', async () => {
+  test('is reported when it can’t be read', async () => {
     api.fault = () => new ApiError('forbidden', 'missing permission "get" on "secrets"');
     expect(await faultOf({ auth: AUTH })).toBe(
       'Secret default/auth (spec.members.auth) can\'t be read: no permission "get" on it (deploy/webhook/components/secrets gives it to etcd-guard)',
@@ -159,12 +159,12 @@ describe('a Secret that is of no use', () => {
     [{ 'tls.key': '' }, 'lacks tls.key (it has ca.crt, tls.crt)'],
     [{ 'ca.crt': '' }, 'lacks ca.crt (it has tls.crt, tls.key)'],
     [{ 'ca.crt': 'no PEM' }, 'has an unusable ca.crt: it holds no certificate'],
-  ])('has %j: %s', async (change, fault) => {
+  ])('is reported when it has %j: %s', async (change, fault) => {
     api.put(secretObject('tls', { ...pem, ...change }));
     expect(await faultOf({ tls: TLS })).toBe(`${title} ${fault}`);
   });
 
-  test('holds what OpenSSL can’t read, or a key of another certificate; nothing of it is repeated', async () => {
+  test('is reported without its content when it has invalid PEM or a mismatched key', async () => {
     const broken = pem['ca.crt'].replace(/\n[A-Za-z0-9+/]{8}/, '\nAAAAAAAA');
     for (const change of [
       { 'ca.crt': broken },
@@ -184,12 +184,12 @@ describe('a Secret that is of no use', () => {
     [{ username: 'root' }, 'lacks password (it has username)'],
     [{ password: 'x' }, 'lacks username (it has password)'],
     [{ username: '\n', password: 'x' }, 'has a username that is empty'],
-  ])('has but %j: %s', async (data, fault) => {
+  ])('is reported when it has only %j: %s', async (data, fault) => {
     api.put(secretObject('auth', data));
     expect(await faultOf({ auth: AUTH })).toBe(`Secret default/auth (spec.members.auth) ${fault}`);
   });
 
-  test('leaves the connection that was made before alone, for when it is mended', async () => {
+  test('leaves the existing connection open for when it can be read again', async () => {
     await connections.connectTo(guard({ auth: AUTH }), 1_000);
     api.fault = () => new ApiError('timeout', 'slow');
     await faultOf({ auth: AUTH });

@@ -19,20 +19,20 @@ const SERIES: EventSeries = {
 };
 
 describe('an Event', () => {
-  it('has a refusal in one line', () => {
+  it('has a multi-line refusal on one line', () => {
     const newEvent = { ...SERIES.newEvent, message: 'No.\nNext:\n  wait' };
     expect(buildEvent({ ...SERIES, newEvent }, 'host_1')).toMatchObject({
       message: 'No. Next: `wait`.',
     });
   });
 
-  it('leaves out a command that does not fit, and does not cut it', () => {
+  it('leaves out a command that does not fit instead of truncating it', () => {
     const message = `No.\nNext:\n  remove && ${'x'.repeat(1_024)} && add\n[3 voters]`;
     const newEvent = { ...SERIES.newEvent, message };
     expect(buildEvent({ ...SERIES, newEvent }, 'host_1')).toMatchObject({ message: 'No.' });
   });
 
-  it('of a pod', () => {
+  it('about a pod has all fields set', () => {
     expect(buildEvent(SERIES, 'host_1')).toStrictEqual({
       apiVersion: 'v1',
       kind: 'Event',
@@ -57,7 +57,7 @@ describe('an Event', () => {
     });
   });
 
-  it('of a guard, and of a pod whose uid nobody knows', () => {
+  it('refers to an EtcdGuard by its API version, and omits an unknown uid', () => {
     const guard = { ...SERIES.involvedObject, kind: 'EtcdGuard' as const, name: 'etcd', uid: 'u' };
     expect(buildEvent({ ...SERIES, involvedObject: guard }, 'h')).toMatchObject({
       involvedObject: { apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard', uid: 'u' },
@@ -66,20 +66,20 @@ describe('an Event', () => {
     expect(pod).not.toContain('"uid"');
   });
 
-  it('has a name that no other has', () => {
+  it('has a unique name', () => {
     const names = Array.from({ length: 100 }, () => generateEventName(SERIES.involvedObject));
     expect(new Set(names).size).toBe(100);
     expect(names[0]).toMatch(/^etcd-0\.[0-9a-f]{16}$/);
   });
 
-  it('has a name that the API server takes, however long the object’s is', () => {
+  it('has a valid name, however long the object’s name is', () => {
     const name = `${'a'.repeat(198)}-.${'b'.repeat(53)}`;
     expect(generateEventName({ ...SERIES.involvedObject, name })).toMatch(/^a{198}\.[0-9a-f]{16}$/);
   });
 });
 
 describe('a message', () => {
-  it('is cut to bytes, not inside a character', () => {
+  it('is truncated by bytes, but never inside a character', () => {
     expect(truncateToBytes('short', 5)).toBe('short');
     expect(truncateToBytes('äöüäöü', 9)).toBe('äöü…');
     expect(truncateToBytes('äöüäöü', 10)).toBe('äöü…');
@@ -88,7 +88,7 @@ describe('a message', () => {
     expect(truncateToBytes('\ud83d', 8)).toBe('\ufffd');
   });
 
-  it('keeps to its limit whatever it is', () => {
+  it('stays within its limit for any text', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'binary', maxLength: 30 }), fc.integer({ min: 3, max: 50 }), (text, most) => {
         const cut = truncateToBytes(text, most);

@@ -62,7 +62,7 @@ function writes(): readonly string[] {
 }
 
 describe('Events', () => {
-  it('are written on every object, after the answer', async () => {
+  it('are written asynchronously, on every involved object', async () => {
     events.recordEvent(newEvent([POD, GUARD]));
     expect(writes()).toStrictEqual([]);
     await clock.advance(0);
@@ -73,7 +73,7 @@ describe('Events', () => {
     ]);
   });
 
-  it('of a retrying controller are one, with its count and last words, and few writes', async () => {
+  it('that repeat are merged into one, with a count and the last message, in few writes', async () => {
     for (let turn = 1; turn <= 500; turn += 1) {
       events.recordEvent(newEvent([POD], `try ${turn}`));
       await clock.advance(20);
@@ -91,7 +91,7 @@ describe('Events', () => {
     expect(clock.timers).toBe(0);
   });
 
-  it('of what goes on are written less and less often, and as at first after a pause', async () => {
+  it('that keep repeating are written less and less often, and promptly again after a pause', async () => {
     const written: number[] = [];
     api.hold = (_, at) => void (at === 'start' && written.push(Math.round(clock.now() / 1_000)));
     for (let second = 0; second < 200; second += 1) {
@@ -110,7 +110,7 @@ describe('Events', () => {
     expect(await stored()).toMatchObject([{ count: 210 }]);
   });
 
-  it('tell objects, reasons and types apart', async () => {
+  it('are kept separate by object, reason and type', async () => {
     events.recordEvent(newEvent([POD]));
     events.recordEvent({ ...newEvent([POD]), reason: 'QuorumLost' });
     events.recordEvent({ ...newEvent([POD]), type: 'Normal' });
@@ -120,7 +120,7 @@ describe('Events', () => {
     expect(await stored()).toHaveLength(5);
   });
 
-  it('go on with the ones before, of the last thousand', async () => {
+  it('are merged only with the last 1,024 series', async () => {
     for (let at = 0; at < 1_025; at += 1) {
       events.recordEvent(newEvent([{ ...POD, name: `pod-${at}` }]));
       await clock.advance(0);
@@ -133,7 +133,7 @@ describe('Events', () => {
     expect(writes()).toStrictEqual(['patch', 'create']);
   });
 
-  it('of two replicas stand side by side', async () => {
+  it('of two replicas are written separately', async () => {
     const other = replica('replica-2');
     events.recordEvent(newEvent([POD]));
     other.recordEvent(newEvent([POD]));
@@ -142,7 +142,7 @@ describe('Events', () => {
     expect(writes()).toStrictEqual(['create', 'create']);
   });
 
-  it('that the API server has forgotten are made anew', async () => {
+  it('are created again when the API server has dropped them', async () => {
     events.recordEvent(newEvent([POD]));
     await clock.advance(10_000);
     api.fault = ({ verb }) => (verb === 'patch' ? new ApiError('not-found', 'forgotten') : null);
@@ -154,7 +154,7 @@ describe('Events', () => {
     expect(told).toStrictEqual([]);
   });
 
-  it('of 1,000 pods at once keep to two requests at a time, and to what may wait', async () => {
+  it('of 1,000 pods at once are written two at a time, and dropped beyond the queue limit', async () => {
     let running = 0;
     let most = 0;
     api.hold = async (_, at) => {
@@ -178,8 +178,8 @@ function fails(fault: FakeApiFault | null): void {
   api.fault = () => fault;
 }
 
-describe('an API server', () => {
-  it('that refuses is told of once, and asked again only when there is more to tell', async () => {
+describe('writing Events to a failing API server', () => {
+  it('logs a refusal once, and tries again only for new Events', async () => {
     fails(new ApiError('forbidden', 'missing permission "create" on "events"'));
     for (let turn = 0; turn < 1_000; turn += 1) {
       events.recordEvent(newEvent([POD]));
@@ -195,7 +195,7 @@ describe('an API server', () => {
     expect(told.slice(1)).toStrictEqual(['written again']);
   });
 
-  it('that refuses and takes by turns is told of once a minute', async () => {
+  it('logs once a minute when writes fail and succeed in turn', async () => {
     let turn = 0;
     api.fault = () => ((turn += 1) % 2 === 0 ? null : new ApiError('invalid', 'no'));
     for (let at = 0; at < 100; at += 1) {
@@ -205,7 +205,7 @@ describe('an API server', () => {
     expect(told).toStrictEqual(['failing: ApiError: no', 'written again', 'failing: ApiError: no', 'written again']);
   });
 
-  it('that is away gets it when it is back', async () => {
+  it('writes the Events once the API server is back', async () => {
     fails(new ApiError('unreachable', "can't reach the API server"));
     events.recordEvent(newEvent([POD, GUARD]));
     await clock.advance(20_000);
@@ -216,7 +216,7 @@ describe('an API server', () => {
     expect(dropped).toBe(0);
   });
 
-  it('that stays away is tried ten times, and again when there is more to tell', async () => {
+  it('gives up after ten attempts, and tries again for a new Event', async () => {
     fails(new ApiError('unreachable', 'away'));
     events.recordEvent(newEvent([POD]));
     await clock.advance(1_000_000);
@@ -228,7 +228,7 @@ describe('an API server', () => {
     expect(await stored()).toMatchObject([{ count: 2 }]);
   });
 
-  it('whose answer was lost has one Event all the same', async () => {
+  it('leaves a single Event when the answer to a write was lost', async () => {
     // The fake answers late by the real clock: here the loss itself is what matters.
     events.recordEvent(newEvent([POD]));
     api.hold = (_, at) => {
@@ -242,8 +242,8 @@ describe('an API server', () => {
   });
 });
 
-describe('the end', () => {
-  it('writes what waits', async () => {
+describe('closing the recorder', () => {
+  it('writes the pending Events', async () => {
     events.recordEvent(newEvent([POD]));
     await clock.advance(0);
     events.recordEvent(newEvent([POD, GUARD]));
@@ -256,7 +256,7 @@ describe('the end', () => {
     expect(writes()).toHaveLength(3);
   });
 
-  it('does not wait longer than it may', async () => {
+  it('waits no longer than its timeout', async () => {
     api.hold = () => new Promise(() => undefined);
     events.recordEvent(newEvent([POD, GUARD]));
     let over = false;
@@ -268,7 +268,7 @@ describe('the end', () => {
     await closing;
   });
 
-  it('is over at once if nothing waits, and does not try again what fails', async () => {
+  it('returns at once when nothing is pending, and does not retry failed writes', async () => {
     await events.close(2_000);
     const other = replica('replica-2');
     api.fault = () => new ApiError('unreachable', 'away');

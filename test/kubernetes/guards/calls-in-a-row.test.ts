@@ -84,34 +84,34 @@ async function review(request: GuardedRequest): Promise<string> {
   return outcome;
 }
 
-describe('with an auto-made guard, and calls that take two seconds', () => {
-  test.each(['shop-7', 'gone'])('the eviction of %s, which is no etcd, makes one', async (name) => {
+describe('with an auto-made EtcdGuard, and API calls that take two seconds', () => {
+  test.each(['shop-7', 'gone'])('allows evicting %s, which is not etcd, after one call', async (name) => {
     expect(await review(eviction(name))).toBe('allow NotGuarded after 1');
     expect(api.calls).toEqual([{ verb: 'get', plural: 'pods', name }]);
   });
 
-  test.each([eviction, deleting])('a follower goes after three in a row: %o', async (request) => {
+  test.each([eviction, deleting])('allows removing a follower after three sequential calls: %o', async (request) => {
     expect(await review(request('etcd-1'))).toBe('allow Spared after 3');
     expect(api.calls.filter(({ plural }) => plural === 'etcdguards')).toHaveLength(2);
   });
 
-  test('a follower that the status does not name yet goes after four', async () => {
+  test('allows evicting a follower that the status does not list yet after four sequential calls', async () => {
     watched = [toCachedGuard(putAutoMadeGuard(['etcd-0']))];
     expect(await review(eviction('etcd-1'))).toBe('allow Spared after 4');
   });
 
-  test('a member that the quorum needs is refused after two', async () => {
+  test('refuses to evict a member that the quorum needs after two sequential calls', async () => {
     etcd.stop('etcd-2');
     expect(await review(eviction('etcd-1'))).toBe('deny QuorumAtRisk after 2');
   });
 
-  test('a client of etcd is evicted after two', async () => {
+  test('allows evicting a client of etcd after two sequential calls', async () => {
     api.put(podObject('client-8', { labels: { app: 'etcd-client' } }));
     expect(await review(eviction('client-8'))).toBe('allow NotGuarded after 2');
   });
 });
 
-test('with a user’s guard a follower is evicted after three calls in a row, none a consistent list', async () => {
+test('with a user’s EtcdGuard, allows evicting a follower after three sequential calls and no consistent list', async () => {
   watched = [toCachedGuard(putUserGuard('etcd'))];
   expect(await review(eviction('etcd-1'))).toBe('allow Spared after 3');
   expect(api.calls.filter(({ verb, cached }) => verb === 'list' && !cached)).toEqual([]);
@@ -125,18 +125,18 @@ describe('a member that shows no sign of etcd is judged', () => {
     etcd.stop('etcd-2');
   });
 
-  test('if a watched guard selects it, though its status names no pod', async () => {
+  test('when a watched EtcdGuard selects it, although its status lists no pod', async () => {
     watched = [toCachedGuard(putUserGuard('etcd', SELECTS_SHOP, { members: [] }))];
     expect(await review(eviction('etcd-1'))).toMatch(/^deny QuorumAtRisk/);
   });
 
-  test('if the watch shows no guard in its namespace', async () => {
+  test('when the watch shows no EtcdGuard in its namespace', async () => {
     putUserGuard('etcd', SELECTS_SHOP);
     watched = [];
     expect(await review(eviction('etcd-1'))).toMatch(/^deny QuorumAtRisk/);
   });
 
-  test('if the watch fails while the pod is read', async () => {
+  test('when the watch fails while the pod is read', async () => {
     watched = [toCachedGuard(putUserGuard('other', {}, { members: [] }))];
     putUserGuard('etcd', SELECTS_SHOP);
     api.hold = () => void (watched = []);
@@ -145,7 +145,7 @@ describe('a member that shows no sign of etcd is judged', () => {
 });
 
 describe('while the watch and the cache of the API server lag', () => {
-  test('a pod that looks like etcd is judged by a guard that neither shows', async () => {
+  test('judges a pod that looks like etcd by an EtcdGuard that neither shows', async () => {
     api.remove('EtcdGuard', 'etcd');
     const other = putUserGuard('other', SELECTS_SHOP, { members: [] });
     watched = [toCachedGuard(other)];
@@ -156,9 +156,9 @@ describe('while the watch and the cache of the API server lag', () => {
   });
 
   test.each([
-    ['an auto-made guard', () => putAutoMadeGuard()],
-    ['a user’s guard of that name', () => putUserGuard('etcd')],
-  ])('the ledger of the guard that took over counts, if the watch shows %s', async (_, put) => {
+    ['an auto-made EtcdGuard', () => putAutoMadeGuard()],
+    ['a user’s EtcdGuard of that name', () => putUserGuard('etcd')],
+  ])('uses the ledger of the EtcdGuard that took over when the watch shows %s', async (_, put) => {
     watched = [toCachedGuard(put())];
     putAutoMadeGuard();
     api.stallCache();

@@ -46,7 +46,7 @@ describe('the CRD', () => {
     ['Controller', false],
     ['CONTROLLERS', false],
     ['group: ', false],
-  ])('by its rules takes the caller %s: %s', (self, taken) => {
+  ])('validates the handOff caller %s as accepted: %s', (self, taken) => {
     expect(accepts('spec.policy.handOff[]', self)).toBe(taken);
   });
 
@@ -56,12 +56,12 @@ describe('the CRD', () => {
     ['Evictions', false],
     ['controllers', false],
     ['group: ', false],
-  ])('by its rules exempts the caller %s: %s', (self, taken) => {
+  ])('validates the exempt caller %s as accepted: %s', (self, taken) => {
     expect(accepts('spec.policy.exempt[]', self)).toBe(taken);
   });
 
   test.each(INVALID_SPECS.filter(({ field }) => /members\.(tls|auth)(\.(ca|cert))?$/.test(field)))(
-    'refuses, in our words, $name',
+    'rejects $name with the same message as etcd-guard',
     ({ spec, field, problem }) => {
       const message = brokenRules(spec, field);
       expect(message).toHaveLength(1);
@@ -69,14 +69,14 @@ describe('the CRD', () => {
     },
   );
 
-  test.each(VALID_MEMBERS)('takes members reached by $name', ({ members }) => {
+  test.each(VALID_MEMBERS)('accepts members reached by $name', ({ members }) => {
     const fields = ['tls', 'tls.ca', 'tls.cert', 'auth'].map((field) => `spec.members.${field}`);
     const broken = fields.flatMap((field) => brokenRules({ members }, field));
     expect(broken).toEqual([]);
     expect(guardSpec.safeParse({ selector: { matchLabels: { app: 'etcd' } }, members }).success).toBe(true);
   });
 
-  test('bounds what CEL rules look at, whose cost is reckoned by the bounds', () => {
+  test('limits the size of the fields that CEL rules check, which determines their cost', () => {
     const ruled = [...crdFields].filter(([, one]) => 'x-kubernetes-validations' in one);
     const unbounded = ruled.filter(([path, one]) => {
       const list = crdFields.get(path.replace(/\[\]$/, ''));

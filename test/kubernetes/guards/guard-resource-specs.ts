@@ -77,7 +77,7 @@ export const VALID_MEMBERS: readonly { readonly name: string; readonly members: 
     members: { tls: {}, auth: { username: AT, password: AT } },
   },
   {
-    name: 'stand-ins, and what their nodes have',
+    name: 'stand-ins with the certificates of their nodes',
     members: { runOn: 'Nodes', tls: { fromNode: true } },
   },
   { name: "another server's name", members: { tls: { serverName: '{pod}.etcd' } } },
@@ -157,7 +157,7 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     problem: 'spec.selector.matchLabels.app: must be string (found 1)',
   },
   {
-    name: 'an operator that there is none of',
+    name: 'an unknown operator',
     spec: withRequirement({ key: 'app', operator: 'Gt', values: ['1'] }),
     field: 'spec.selector.matchExpressions.operator',
     problem: 'spec.selector.matchExpressions[0].operator: must be In or NotIn or Exists or DoesNotExist (found "Gt")',
@@ -184,21 +184,21 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     cel: true,
   },
   {
-    name: 'a label value that no label can have',
+    name: 'an invalid label value',
     spec: { selector: { matchLabels: { app: 'etcd cluster' } } },
     field: 'spec.selector.matchLabels.app',
     problem:
       'spec.selector.matchLabels.app: must be a label value: letters, digits, -, _ and ., beginning and ending with a letter or digit (found "etcd cluster")',
   },
   {
-    name: 'a requirement on a key that no label can have',
+    name: 'a requirement with an invalid key',
     spec: withRequirement({ key: 'app name', operator: 'Exists' }),
     field: 'spec.selector.matchExpressions.key',
     problem:
       'spec.selector.matchExpressions[0].key: must be a label key: letters, digits, -, _ and ., at most 63; optionally prefixed by a DNS subdomain and / (found "app name")',
   },
   {
-    name: 'a requirement with a value that no label can have',
+    name: 'a requirement with an invalid value',
     spec: withRequirement({ key: 'app', operator: 'In', values: ['etcd,web'] }),
     field: 'spec.selector.matchExpressions.values',
     problem:
@@ -211,7 +211,7 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     problem: 'spec.members.port: must be at least 1 (found 0)',
   },
   {
-    name: 'a port beyond all ports',
+    name: 'a port above 65535',
     spec: withMembers({ port: 65_536 }),
     field: 'spec.members.port',
     problem: 'spec.members.port: must be at most 65535 (found 65536)',
@@ -267,7 +267,7 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     cel: true,
   },
   {
-    name: 'a client certificate in no place',
+    name: 'a client certificate without a source',
     spec: withMembers({ tls: { cert: {}, keySecret: AT } }),
     field: 'spec.members.tls.cert',
     problem: 'spec.members.tls.cert: name either secret or configMap',
@@ -301,7 +301,7 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     cel: true,
   },
   {
-    name: 'two names of one user',
+    name: 'two sources for the user name',
     spec: withMembers({ auth: { user: 'root', username: AT, password: AT } }),
     field: 'spec.members.auth',
     problem: 'spec.members.auth: username and user both name the user: leave one out',
@@ -326,7 +326,7 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     problem: 'spec.members.addresses.etcd-0: must be host:port or host, IPv6 in brackets (found "http://etcd-0:2379")',
   },
   {
-    name: 'an address for what is no pod name',
+    name: 'an address for an invalid pod name',
     spec: withMembers({ addresses: { 'Etcd 0': 'etcd-0:2379' } }),
     field: 'spec.members.addresses',
     problem: 'spec.members.addresses["Etcd 0"]: the key must be a DNS subdomain: lower-case letters, digits, - and .',
@@ -345,13 +345,13 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     problem: 'spec.policy.quorum: must be Enforce or Warn (found "enforce")',
   },
   {
-    name: 'an unknown policy for the unknown',
+    name: 'an unknown value of policy.unknown',
     spec: withPolicy({ unknown: true }),
     field: 'spec.policy.unknown',
     problem: 'spec.policy.unknown: must be Deny or Allow or AllowUntilSeen (found true)',
   },
   {
-    name: 'a lag of none at all',
+    name: 'a maxRaftLag of 0',
     spec: withPolicy({ maxRaftLag: 0 }),
     field: 'spec.policy.maxRaftLag',
     problem: 'spec.policy.maxRaftLag: must be at least 1 (found 0)',
@@ -375,13 +375,13 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     problem: `spec.inject.files[0].mountPath: ${NO_PATH} (found "/")`,
   },
   {
-    name: 'a file at a path that leads back',
+    name: 'a file at a path with ..',
     spec: withFiles({ configMap: 'hello', mountPath: '/etc/../config' }),
     field: 'spec.inject.files[0].mountPath',
     problem: `spec.inject.files[0].mountPath: ${NO_PATH} (found "/etc/../config")`,
   },
   {
-    name: 'a file from no ConfigMap that there could be',
+    name: 'a file from an invalid ConfigMap name',
     spec: withFiles({ configMap: 'Hello', mountPath: '/etc/config' }),
     field: 'spec.inject.files[0].configMap',
     problem:
@@ -394,25 +394,25 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     problem: 'spec.inject.files[1].mountPath: must differ from the mountPath of every other file (found "/etc/config")',
   },
   {
-    name: 'more files than there may be',
+    name: 'too many files',
     spec: withFiles(...Array.from({ length: 17 }, (_, at) => ({ configMap: 'hello', mountPath: `/etc/${at}` }))),
     field: 'spec.inject.files',
     problem: 'spec.inject.files: must have at most 16 entries',
   },
   {
-    name: 'a grace period of none at all',
+    name: 'a grace period of 0',
     spec: { selector, inject: { terminationGracePeriodSeconds: 0 } },
     field: 'spec.inject.terminationGracePeriodSeconds',
     problem: 'spec.inject.terminationGracePeriodSeconds: must be at least 1 (found 0)',
   },
   {
-    name: 'a hand-off to one who is blank',
+    name: 'a blank caller in handOff',
     spec: withPolicy({ handOff: ['Evictions', '  '] }),
     field: 'spec.policy.handOff',
     problem: 'spec.policy.handOff[1]: must not begin or end with whitespace (found "  ")',
   },
   {
-    name: 'a hand-off to one without a name',
+    name: 'an empty caller in handOff',
     spec: withPolicy({ handOff: [''] }),
     field: 'spec.policy.handOff',
     problem: 'spec.policy.handOff[0]: must not be empty (found "")',
@@ -425,7 +425,7 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     cel: true,
   },
   {
-    name: 'evictions by a word that is none',
+    name: 'a misspelled Evictions',
     spec: withPolicy({ handOff: ['Eviction'] }),
     field: 'spec.policy.handOff[0]',
     problem:
@@ -455,7 +455,7 @@ export const INVALID_SPECS: readonly InvalidSpec[] = [
     cel: true,
   },
   {
-    name: 'a list that is none',
+    name: 'a string instead of a list',
     spec: withPolicy({ handOff: 'Evictions' }),
     field: 'spec.policy.handOff',
     problem: 'spec.policy.handOff: must be array (found "Evictions")',
@@ -475,7 +475,7 @@ export const UNMEETABLE_SPECS: readonly {
   readonly problem: string;
 }[] = [
   {
-    name: 'a key that no label can have',
+    name: 'an invalid label key',
     spec: { selector: { matchLabels: { 'app name': 'etcd' } } },
     problem:
       'spec.selector.matchLabels["app name"]: the key must be a label key: letters, digits, -, _ and ., at most 63; optionally prefixed by a DNS subdomain and /',

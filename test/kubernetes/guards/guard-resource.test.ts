@@ -47,7 +47,7 @@ const entry = {
   reason: 'Spared',
 };
 
-test('where the API server keeps them', () => {
+test('addresses EtcdGuards by their API group, version and plural', () => {
   expect(guardsIn('default')).toMatchObject({
     prefix: '/apis/etcd-guard.io/v1alpha1',
     plural: 'etcdguards',
@@ -55,8 +55,8 @@ test('where the API server keeps them', () => {
   });
 });
 
-describe('a guard', () => {
-  test('with nothing but a selector gets every default but a port', () => {
+describe('parsing an EtcdGuard', () => {
+  test('fills in every default except the port when it has only a selector', () => {
     expect(parseGuard(object({ spec: { selector } }))).toEqual({
       selector,
       guard: {
@@ -71,23 +71,23 @@ describe('a guard', () => {
     });
   });
 
-  test('with everything keeps it', () => {
+  test('keeps every field of a full spec', () => {
     const guard = decoded({ spec: FULL_SPEC });
     expect(guard.spec).toEqual(FULL_SPEC);
     const policy: Policy = guard.spec.policy;
     expect(policy.maxRaftLag).toBe(1);
   });
 
-  test('gets the other defaults beside a policy that names one field', () => {
+  test('fills in the other defaults when the policy sets one field', () => {
     const { spec } = decoded({ spec: { selector, policy: { handOff: [] } } });
     expect(spec.policy).toEqual({ ...DEFAULT_SPEC.policy, handOff: [] });
   });
 
-  test('from a list that leaves out what its items are', () => {
+  test('accepts a list item without apiVersion and kind', () => {
     expect(texts(parseGuard({ metadata, spec: { selector } }))).toEqual([]);
   });
 
-  test('that is being deleted says so', () => {
+  test('marks one that is being deleted as terminating', () => {
     const result = parseGuard({
       metadata: { ...metadata, deletionTimestamp: '2026-03-04T05:06:07Z' },
       spec: { selector },
@@ -95,7 +95,7 @@ describe('a guard', () => {
     expect(result.guard?.terminating).toBe(true);
   });
 
-  test('has a ledger and what was shown last', () => {
+  test('reads the ledger and the last status', () => {
     const shown = {
       observedGeneration: 2,
       leader: 'etcd-0',
@@ -131,17 +131,17 @@ describe('a guard', () => {
     ['a time, whatever it looks like', { quorumSeenTime: 'yesterday' }, true],
     ['the voters that an earlier version counted', { voters: 3 }, true],
     ['neither', { conditions: [], members: [] }, false],
-  ])('has seen its etcd if its status has %s', (_, status, seen) => {
+  ])('tells whether a quorum was seen from a status with %s', (_, status, seen) => {
     expect(decoded({ spec: { selector }, status })).toMatchObject({ hasSeenQuorum: seen });
   });
 });
 
-describe('a guard that no API server with the current CRD would hand out', () => {
-  test.each([...INVALID_SPECS, ...UNMEETABLE_SPECS])('$name', ({ spec, problem }) => {
+describe('parsing an EtcdGuard that the current CRD would reject', () => {
+  test.each([...INVALID_SPECS, ...UNMEETABLE_SPECS])('reports $name', ({ spec, problem }) => {
     expect(texts(parseGuard(object({ spec })))).toEqual([problem]);
   });
 
-  test('of another version is not read as this one', () => {
+  test('rejects another API version', () => {
     const result = parseGuard({
       ...object({ spec: { selector } }),
       apiVersion: 'etcd-guard.io/v2',
@@ -149,14 +149,14 @@ describe('a guard that no API server with the current CRD would hand out', () =>
     expect(texts(result)).toEqual(['apiVersion: must be etcd-guard.io/v1alpha1 (found "etcd-guard.io/v2")']);
   });
 
-  test('with fields from a newer version in a list is read without them, too', () => {
+  test('ignores fields of a newer version inside a list, too', () => {
     const file = { configMap: 'hello', mountPath: '/etc/config', inInitContainers: true };
     const guard = decoded({ spec: { selector, inject: { files: [{ ...file, mode: 420 }] } } });
     expect(guard.spec.inject?.files).toEqual([file]);
     expect(guard.ignoredFields).toEqual(['spec.inject.files[0].mode']);
   });
 
-  test('with fields from a newer version is read without them, and names them', () => {
+  test('ignores fields of a newer version, and names them', () => {
     const spec = {
       selector,
       members: { tls: { secretName: 'tls', minVersion: '1.3' } },
@@ -178,13 +178,13 @@ describe('a guard that no API server with the current CRD would hand out', () =>
     expect(spec.policy).toEqual({ spare: 1, pace: { perHour: 3 } });
   });
 
-  test('is not read without an unknown part of its selector, which might narrow it', () => {
+  test('rejects an unknown field in the selector, which might narrow it', () => {
     const result = parseGuard(object({ spec: { selector: { ...selector, matchFields: [] } } }));
     expect(texts(result)).toEqual(['spec.selector.matchFields: unknown field']);
     expect(result).toMatchObject({ selector: null });
   });
 
-  test('names all problems at once, and still the pods it means', () => {
+  test('reports all problems at once, and still returns the selector', () => {
     const spec = { selector, policy: { leader: 'No', newer: 1 }, members: { port: -1 } };
     const result = parseGuard(object({ spec }));
     expect(texts(result).toSorted()).toEqual([
@@ -194,7 +194,7 @@ describe('a guard that no API server with the current CRD would hand out', () =>
     expect(result).toMatchObject({ selector });
   });
 
-  test('with a label called __proto__ is not read as one that selects more', () => {
+  test('rejects a label called __proto__ instead of selecting more pods', () => {
     const result = parseGuard(
       odd(`{"metadata": ${JSON.stringify(metadata)}, "spec": {"selector":
         {"matchLabels": {"app": "etcd", "__proto__": "x"}}}}`),
@@ -205,7 +205,7 @@ describe('a guard that no API server with the current CRD would hand out', () =>
     });
   });
 
-  test('does not repeat what stands where a Secret is named', () => {
+  test('does not quote an invalid Secret name', () => {
     const members = { auth: { secretName: 'hunter2!' } };
     expect(texts(parseGuard(object({ spec: { selector, members } }))).join()).not.toMatch(/hunter2/);
   });
@@ -227,7 +227,7 @@ describe('a guard that no API server with the current CRD would hand out', () =>
       `{"metadata": ${JSON.stringify(metadata)}, "spec": "x", "status": 7}`,
       ['spec: must be object (found "x")', 'status: must be object (found 7)'],
     ],
-  ])('%s', (json, expected) => {
+  ])('reports the problems of %s', (json, expected) => {
     expect(texts(parseGuard(odd(json)))).toEqual(expected);
   });
 });
@@ -238,23 +238,23 @@ describe('a status', () => {
   test.each([
     ['a list', [], 'status.disruptedPods: must be object'],
     ['null', null, 'status.disruptedPods: must be object (found null)'],
-    ['an entry that is none', { a: 1 }, 'status.disruptedPods.a: must be object (found 1)'],
+    ['an entry that is not an object', { a: 1 }, 'status.disruptedPods.a: must be object (found 1)'],
     [
       'an entry without a time',
       { a: { ...entry, time: undefined } },
       'status.disruptedPods.a.time: is missing (string)',
     ],
     [
-      'an entry of no day',
+      'an entry with an impossible date',
       { a: { ...entry, time: '2026-02-30T00:00:00Z' } },
       'status.disruptedPods.a.time: must be a date and time (RFC 3339) (found "2026-02-30T00:00:00Z")',
     ],
     [
-      'an entry that hands off to nobody',
+      'an entry with an invalid handOffTo',
       { a: { ...entry, handOffTo: '0' } },
       'status.disruptedPods.a.handOffTo: must be a member id, hexadecimal (found "0")',
     ],
-  ])('whose ledger is %s is a problem: an entry overlooked is a member lost', (...parts) => {
+  ])('is invalid when its ledger is %s, since an overlooked entry could cost a member', (...parts) => {
     const [, disruptedPods, problem] = parts;
     const result = parseGuard(object({ spec, status: { disruptedPods } }));
     expect(texts(result)).toEqual([problem]);
@@ -268,7 +268,7 @@ describe('a status', () => {
     expect(guard.ledger).toEqual({ a: newer });
   });
 
-  test('that another version shows otherwise is left out where it differs', () => {
+  test('has the fields left out that another version writes in a different form', () => {
     const status = { leader: 'etcd-0', voters: 'three', members: [{ health: 'Great' }], term: 7 };
     expect(decoded({ spec, status }).status).toEqual({ leader: 'etcd-0' });
   });

@@ -100,7 +100,7 @@ const failing = (plural: string, verb: FakeApiCall['verb'], error: ApiError | 'h
 };
 
 describe('the order of reading', () => {
-  test('a deletion: the guard, its pods, then etcd', async () => {
+  test('reads the EtcdGuard, its pods and then etcd for a deletion', async () => {
     api.put(guardObject({ status: { voters: 3 } }));
     const order: string[] = [];
     api.hold = ({ verb, plural }, at) => void (at === 'start' && order.push(`${verb} ${plural}`));
@@ -109,7 +109,7 @@ describe('the order of reading', () => {
     expect(order).toEqual(['list etcdguards', 'get namespaces', 'list pods', 'ask', 'prove', 'replace etcdguards']);
   });
 
-  test('an eviction: the pod is looked up live, beside the guard', async () => {
+  test('reads the pod live, in parallel with the EtcdGuard, for an eviction', async () => {
     await read(eviction('etcd-1'));
     expect(api.calls.slice(0, 4)).toEqual([
       { verb: 'list', plural: 'etcdguards', name: '' },
@@ -119,7 +119,7 @@ describe('the order of reading', () => {
     ]);
   });
 
-  test('no part begins before the one it has to be newer than has ended', async () => {
+  test('starts no read before the one that it must be newer than has ended', async () => {
     const open = new Set<string>();
     const overlaps: string[] = [];
     api.hold = ({ verb, plural }, at) => {
@@ -137,8 +137,8 @@ describe('the order of reading', () => {
   });
 });
 
-describe('who is guarded', () => {
-  test('pods that the selector matches, expressions too', async () => {
+describe('which pods are protected', () => {
+  test('protects pods that the selector matches, including by expressions', async () => {
     const matchExpressions = [
       { key: 'app', operator: 'In', values: ['etcd', 'other'] },
       { key: 'canary', operator: 'DoesNotExist' },
@@ -149,13 +149,13 @@ describe('who is guarded', () => {
     expect(await verdictOn(deleting('etcd-1', canary))).toBe('allow NotGuarded');
   });
 
-  test('a pod that none selects, with a warning if it looks like etcd', async () => {
+  test('allows deleting a pod that nothing selects, with a warning if it looks like etcd', async () => {
     const labels = { 'app.kubernetes.io/name': 'etcd' };
     const { verdict } = await judge(deleting('etcd-7', { labels }));
     expect([verdict.reason, verdict.warnings.length]).toEqual(['NotGuarded', 1]);
   });
 
-  test('none by a guard that is being deleted, valid or not', async () => {
+  test('ignores an EtcdGuard that is being deleted, valid or not', async () => {
     for (const spec of [{}, { selector: { matchLabels: { app: 'etcd' }, typo: 1 } }]) {
       const guard = guardObject({ spec });
       const metadata = { ...guard.metadata, deletionTimestamp: '2026-03-04T05:06:07Z' };
@@ -164,14 +164,14 @@ describe('who is guarded', () => {
     }
   });
 
-  test('a pod of two guards: refused, naming both', async () => {
+  test('refuses to delete a pod that two EtcdGuards select, and names both', async () => {
     api.put(guardObject({ name: 'twin' }));
     const text = await refusalOf(deleting('etcd-1'));
     expect(text).toMatch(/^deny AmbiguousGuard: .*default\/etcd, default\/twin/);
     expect(etcd.calls).toEqual([]);
   });
 
-  test('a pod of an invalid guard: refused, naming the field', async () => {
+  test('refuses to delete a pod of an invalid EtcdGuard, and names the field', async () => {
     api.put(guardObject({ spec: { members: { port: 99_999 } } }));
     expect(await refusalOf(deleting('etcd-1'))).toMatch(
       /^deny Unverifiable: .*EtcdGuard default\/etcd is not valid: spec\.members\.port: must be at most 65535/,
@@ -180,7 +180,7 @@ describe('who is guarded', () => {
     expect(await verdictOn(deleting('web-1', other))).toBe('allow NotGuarded');
   });
 
-  test('if not even the selector can be read: whatever looks like etcd and is no other guard’s', async () => {
+  test('protects whatever looks like etcd when the selector is invalid, unless another EtcdGuard selects it', async () => {
     api.put(guardObject({ spec: { selector: 'etcd' } }));
     expect(await refusalOf(deleting('etcd-1'))).toMatch(/^deny Unverifiable: .*spec\.selector/);
     const other = { labels: { app: 'web' } };
@@ -196,7 +196,7 @@ function namespace(deletionTimestamp?: string) {
 }
 
 describe('a namespace that is being deleted', () => {
-  test('has no guards: its pods may have to go before they do', async () => {
+  test('is not protected, since its pods may have to go before its EtcdGuards', async () => {
     api.put(namespace());
     expect(await verdictOn(deleting('etcd-0'))).toBe('deny LeaderProtected');
     api.put(namespace('2026-01-01T00:00:00Z'));
@@ -207,7 +207,7 @@ describe('a namespace that is being deleted', () => {
     expect(entries()).toEqual({});
   });
 
-  test('is not one that can’t be read', async () => {
+  test('stays protected when the namespace can’t be read', async () => {
     api.put(namespace('2026-01-01T00:00:00Z'));
     for (const fault of [forbidden, 'hangs'] as const) {
       failing('namespaces', 'get', fault);
@@ -217,7 +217,7 @@ describe('a namespace that is being deleted', () => {
 });
 
 describe('an eviction', () => {
-  test('of a pod that is not there is not guarded', async () => {
+  test('of a pod that does not exist is allowed as NotGuarded', async () => {
     expect(await verdictOn(eviction('etcd-9'))).toBe('allow NotGuarded');
   });
 
@@ -254,33 +254,33 @@ describe('a hand-off', () => {
     ['a user by name', { handOff: ['alice'] }, deleting('etcd-0', {}, { user: alice })],
     ['a user by group', { handOff: ['group:dba'] }, deleting('etcd-0', {}, { user: alice })],
     ['anybody', { leader: 'HandOff', handOff: [] }, deleting('etcd-0')],
-  ])('for %s goes to a node that is not cordoned', async (_, policy, request) => {
+  ])('for %s goes to a member whose node is not cordoned', async (_, policy, request) => {
     api.put(guardObject({ spec: { policy } }));
     expect(await verdictOn(request)).toBe('allow Spared');
     expect(etcd.moves).toEqual(['etcd-2']);
   });
 
-  test('in a dry run names whom it would go to', async () => {
+  test('in a dry run names the successor', async () => {
     const { verdict } = await judge(eviction('etcd-0', { dryRun: true }));
     expect(verdict.warnings).toContain(
       'Leadership of etcd cluster default/etcd would be moved from etcd-0 to etcd-2 first.',
     );
   });
 
-  test('that only a proof allows knows of cordoned nodes as well', async () => {
+  test('avoids cordoned nodes even when the successors first need a proof', async () => {
     etcd.member('etcd-1').lagEntries = 5_000;
     etcd.member('etcd-2').lagEntries = 5_000;
     expect(await verdictOn(eviction('etcd-0'))).toBe('allow Spared');
     expect(etcd.moves).toEqual(['etcd-2']);
   });
 
-  test.each(['hangs', forbidden] as const)('goes on where Nodes can’t be read: %s', async (fault) => {
+  test.each(['hangs', forbidden] as const)('goes ahead when Nodes can’t be read: %s', async (fault) => {
     failing('nodes', 'get', fault);
     expect(await verdictOn(eviction('etcd-0'))).toBe('allow Spared');
     expect(etcd.moves).toEqual(['etcd-1']);
   });
 
-  test('that Nodes leave no time for is refused, and nothing moves', async () => {
+  test('is refused, and nothing moves, when reading Nodes leaves no time', async () => {
     failing('nodes', 'get', 'hangs');
     etcd.hold = (call, at) =>
       call === 'ask' && at === 'end' ? new Promise((resolve) => setTimeout(resolve, 9_000)) : undefined;
@@ -289,13 +289,13 @@ describe('a hand-off', () => {
     expect(entries()).toEqual({});
   });
 
-  test('on one node, that is read once', async () => {
+  test('reads a node only once when all pods run on it', async () => {
     for (const pod of PODS) api.put(podObject(pod, { spec: { nodeName: 'node-of-etcd-2' } }));
     expect(await verdictOn(eviction('etcd-0'))).toBe('allow Spared');
     expect(api.calls.filter(({ plural }) => plural === 'nodes')).toHaveLength(1);
   });
 
-  test('by hand goes by the Nodes too, whatever the policy is', async () => {
+  test('by hand takes cordoned nodes into account too, whatever the policy', async () => {
     api.put(guardObject({ spec: { policy: { handOff: [] } } }));
     const { withSuccessorFacts } = only((await read(eviction('etcd-0'))).clusters);
     const pods = await withSuccessorFacts?.(1_000);
@@ -304,13 +304,13 @@ describe('a hand-off', () => {
 });
 
 describe('a deletion', () => {
-  test('judges the pod that it shows, though a newer one has its name', async () => {
+  test('judges the pod in the request, although a newer one has its name', async () => {
     api.put(podObject('etcd-1', { uid: 'second', annotations: { 'etcd-guard.io/break-glass': 'x' } }));
     const found = await read(deleting('etcd-1'));
     expect(found.target).toMatchObject({ uid: 'uid-of-etcd-1', breakGlass: null });
   });
 
-  test('knows its own entry by uid, not by name', async () => {
+  test('recognises its own ledger entry by uid, not by name', async () => {
     expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
     const { reservations } = only((await read(deleting('etcd-1', { uid: 'older' }))).clusters);
     expect(reservations.map(({ pod, isForTarget }) => [pod, isForTarget])).toEqual([['etcd-1', false]]);
@@ -318,13 +318,13 @@ describe('a deletion', () => {
     expect(again.reservations.map(({ isForTarget }) => isForTarget)).toEqual([true]);
   });
 
-  test('of a pod that left the list already still has it among the pods', async () => {
+  test('includes its pod among the pods even when the list no longer has it', async () => {
     api.remove('Pod', 'etcd-1');
     const { pods } = only((await read(deleting('etcd-1'))).clusters);
     expect(pods.find(({ name }) => name === 'etcd-1')).toMatchObject({ address: null });
   });
 
-  test('of a terminating pod passes whatever else fails', async () => {
+  test('of a terminating pod is allowed whatever else fails', async () => {
     const terminating = { terminating: true };
     for (const plural of ['etcdguards', 'pods', 'secrets']) {
       failing(plural, 'list', forbidden);
@@ -336,7 +336,7 @@ describe('a deletion', () => {
     expect(api.calls).toHaveLength(1);
   });
 
-  test('of a pod with broken glass passes though its pods and Secrets can’t be read', async () => {
+  test('with break-glass is allowed although pods and Secrets can’t be read', async () => {
     const annotations = { 'etcd-guard.io/break-glass': 'the disk is gone' };
     failing('pods', 'list', forbidden);
     expect(await verdictOn(deleting('etcd-0', { annotations }))).toBe('allow BreakGlass');
@@ -361,14 +361,14 @@ describe('KnownDown', () => {
     etcd.stop('etcd-1');
   });
 
-  test('on a Ready node, by the status that the API server has now', async () => {
+  test('applies on a Ready node, by the pod’s current status in the API server', async () => {
     etcd.start('etcd-1');
     expect(await verdictOn(deleting('etcd-2'))).toBe('allow KnownDown');
     api.put(podObject('etcd-2'));
     expect((await target({ status: waiting })).downCause).toBeNull();
   });
 
-  test('not on a node that is not Ready, missing, slow or not ours to see', async () => {
+  test('does not apply when the node is not Ready, missing, slow to read or forbidden', async () => {
     api.put(nodeObject('node-of-etcd-2', { ready: false }));
     expect((await target()).downCause).toBeNull();
     api.remove('Node', 'node-of-etcd-2');
@@ -382,7 +382,7 @@ describe('KnownDown', () => {
     expect((await reading).downCause).toBeNull();
   });
 
-  test('on a node that is out of service, whose pods still seem to run', async () => {
+  test('applies on a node that is out of service, whose pods still seem to run', async () => {
     const volumes = [{ name: 'data', hostPath: { path: '/var/lib/etcd' } }];
     const volumeMounts = [{ name: 'data', mountPath: '/var/lib/etcd' }];
     const lost: PodOptions = {
@@ -401,7 +401,7 @@ describe('KnownDown', () => {
     expect(await verdictOn(deleting('etcd-2', lost))).toBe('deny LeaderProtected');
   });
 
-  test('not by the status of another pod of that name', async () => {
+  test('does not apply by the status of another pod with the same name', async () => {
     expect((await target({ uid: 'older' })).downCause).toBeNull();
   });
 });
@@ -424,14 +424,14 @@ describe('a pod on a lost node, while etcd has no leader', () => {
     expect(await verdictOn(eviction('etcd-2'))).toBe('allow KnownDown');
   });
 
-  test('may go if only its config file says that the data is on the claim', async () => {
+  test('may be deleted when only its config file says that the data is on the PVC', async () => {
     const configured = { spec: configFileSpec('etcd-2'), status };
     api.put(podObject('etcd-2', configured));
     api.put(configFileObject('/data/etcd'));
     expect(await verdictOn(deleting('etcd-2', configured))).toBe('allow KnownDown');
   });
 
-  test('stays if its node can’t be read, and the denial says so', async () => {
+  test('is kept when its node can’t be read, and the denial says so', async () => {
     failing('nodes', 'get', forbidden);
     expect(await refusalOf(deleting('etcd-2', lost))).toMatch(
       /^deny QuorumLost: .*Its node node-of-etcd-2 could not be read.*Next: retry/s,
@@ -441,9 +441,9 @@ describe('a pod on a lost node, while etcd has no leader', () => {
   test.each([
     ['its node is Ready', () => api.put(nodeObject('node-of-etcd-2'))],
     ['it is Ready', () => api.put(podObject('etcd-2', { spec: lost.spec }))],
-    ['its claim is being deleted', () => api.put(claimObject('data-etcd-2', { terminating: true }))],
-    ['its claim can’t be read', () => failing('persistentvolumeclaims', 'get', 'hangs')],
-  ])('stays if %s', async (_, change) => {
+    ['its PVC is being deleted', () => api.put(claimObject('data-etcd-2', { terminating: true }))],
+    ['its PVC can’t be read', () => failing('persistentvolumeclaims', 'get', 'hangs')],
+  ])('is kept when %s', async (_, change) => {
     change();
     expect(await verdictOn(deleting('etcd-2', lost))).toMatch(/^deny /);
   });
@@ -493,7 +493,7 @@ function unread(reason: string, file = '/etc/etcd/e.yaml'): string {
   return `its config file ${file} can't be read: ${reason}`;
 }
 
-describe('where a dead member keeps its data, by its config file', () => {
+describe('the config file of a member that is down', () => {
   beforeEach(() => {
     api.put(nodeObject('node-of-etcd-2'));
     api.put(claimObject('c'));
@@ -505,7 +505,7 @@ describe('where a dead member keeps its data, by its config file', () => {
     ['/etc/etcd/a/e.yaml', 'item:/etc/etcd'],
     ['/etc/etcd.yaml', 'whole:/etc/etcd.yaml:e.yaml'],
     ['/etc/etcd/e.yaml', 'one:/etc/etcd'],
-  ])('that is at %s, from %s', async (file, mount) => {
+  ])('gives the data directory when it is at %s, mounted as %s', async (file, mount) => {
     expect(await place(file, mount, 'claim:/var/etcd/data', 'scratch:/elsewhere')).toEqual({
       kind: 'retained',
     });
@@ -515,13 +515,13 @@ describe('where a dead member keeps its data, by its config file', () => {
     });
   });
 
-  test('that repeats a key, of which etcd takes the last', async () => {
+  test('gives the last value of a repeated key, as in etcd', async () => {
     configure({ 'e.yaml': 'data-dir: /elsewhere\ndata-dir: /var/etcd/data' });
     const mounts = ['whole:/etc/etcd', 'claim:/var/etcd/data', 'scratch:/elsewhere'];
     expect(await place('/etc/etcd/e.yaml', ...mounts)).toEqual({ kind: 'retained' });
   });
 
-  test('that has an unknown tag, without a warning on stderr', async () => {
+  test('may have an unknown YAML tag without causing a warning on stderr', async () => {
     const warnings: Error[] = [];
     const record = (warning: Error): number => warnings.push(warning);
     process.on('warning', record);
@@ -533,7 +533,7 @@ describe('where a dead member keeps its data, by its config file', () => {
     expect([location, warnings]).toEqual([{ kind: 'retained' }, []]);
   });
 
-  test('is named where that can not be read', async () => {
+  test('is named, with the cause, when it can’t be read', async () => {
     expect(await untold('/host/e.yaml')).toBe(unread('it is not mounted from a ConfigMap', '/host/e.yaml'));
     configure({ 'e.yaml': 'data-dir: [' });
     expect(await untold()).toBe(unread('it is not YAML'));
@@ -545,20 +545,20 @@ describe('where a dead member keeps its data, by its config file', () => {
     expect(await untold()).toBe(unread('missing permission "get" on them'));
   });
 
-  test('is not told by one of several objects that may have it, since the last of them counts', async () => {
+  test('is not trusted when several sources of its volume may provide it', async () => {
     expect(await place('/etc/etcd/e.yaml', 'two:/etc/etcd', 'claim:/var/etcd/data')).toEqual({
       kind: 'unknown',
       why: unread('several sources of its volume may provide it'),
     });
   });
 
-  test('is not looked for while it runs', async () => {
+  test('is not read while the member runs', async () => {
     api.put(podObject('etcd-2'));
     await target();
     expect(api.calls.filter(({ plural }) => plural === 'configmaps')).toEqual([]);
   });
 
-  test('is looked for where an only voter may go by policy, which is told what it loses', async () => {
+  test('is also read for a sole voter under quorum: Warn, to warn of data loss', async () => {
     etcd = new FakeEtcd(['etcd-0']);
     const volumes = [{ name: 'config', configMap: { name: 'etcd-config' } }];
     const args = ['--config-file=/etc/etcd/e.yaml'];
@@ -585,7 +585,7 @@ function putFormerFive(replicas: number | null, spec: Readonly<Record<string, un
 }
 
 describe('an etcd that has had five voters, and has three', () => {
-  test('keeps them while its StatefulSet has five replicas', async () => {
+  test('still expects five while its StatefulSet has five replicas', async () => {
     putFormerFive(5);
     expect(await refusalOf(deleting('etcd-1'))).toContain(
       'would keep 2 healthy voters and needs 3 for 5 expected voters.',
@@ -594,7 +594,7 @@ describe('an etcd that has had five voters, and has three', () => {
     expect(await verdictOn(deleting('etcd-2'))).toBe('allow NothingToLose');
   });
 
-  test('spares one after it was scaled down, or where its StatefulSet can’t be read', async () => {
+  test('can spare one after a scale-down, or when its StatefulSet can’t be read', async () => {
     putFormerFive(3);
     expect(await verdictOn(deleting('etcd-1', {}, { dryRun: true }))).toBe('allow Spared');
     putFormerFive(5);
@@ -602,7 +602,7 @@ describe('an etcd that has had five voters, and has three', () => {
     expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
   });
 
-  test('is held to the number that the guard names, whatever there was', async () => {
+  test('expects the number in members.voters, whatever it had before', async () => {
     putFormerFive(5, { members: { voters: 3 } });
     expect(await verdictOn(deleting('etcd-1', {}, { dryRun: true }))).toBe('allow Spared');
     api.put(guardObject({ spec: { members: { voters: 5 } } }));
@@ -610,7 +610,7 @@ describe('an etcd that has had five voters, and has three', () => {
     expect(api.calls.filter(({ plural }) => plural === 'statefulsets')).toEqual([]);
   });
 
-  test('that is only growing to five spares one of three', async () => {
+  test('can spare one of three when it is only growing to five', async () => {
     putFormerFive(5);
     api.put(guardObject({ status: { voters: 3 } }));
     expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
@@ -620,7 +620,7 @@ describe('an etcd that has had five voters, and has three', () => {
 describe('the pod of a Job that has the labels of its etcd', () => {
   const backup = { owner: 'backup', ownerKind: 'Job', ip: '10.0.0.7' };
 
-  test('may go, also by eviction, though etcd can’t be judged', async () => {
+  test('may be deleted or evicted although etcd can’t be judged', async () => {
     api.put(podObject('backup-x', backup));
     for (const pod of PODS) etcd.stop(pod);
     expect(await verdictOn(deleting('backup-x', backup))).toBe('allow NotGuarded');
@@ -628,7 +628,7 @@ describe('the pod of a Job that has the labels of its etcd', () => {
     expect((await judge(deleting('backup-x', backup))).verdict.warnings).toEqual([]);
   });
 
-  test('is not asked for its member', async () => {
+  test('is not contacted as a member', async () => {
     api.put(podObject('backup-x', backup));
     const { clusters } = await read(deleting('etcd-1'));
     expect(only(clusters).endpoints.map(({ pod }) => pod)).toEqual(PODS);
@@ -639,7 +639,7 @@ describe('an exempt caller', () => {
   const operator = 'system:serviceaccount:etcd:operator';
   const user = { name: operator, groups: [] };
 
-  test('takes any pod without etcd being asked, and others count on that', async () => {
+  test('may delete any pod without etcd being asked, and leaves a reservation', async () => {
     api.put(guardObject({ spec: { policy: { exempt: [operator] } } }));
     const asked: string[] = [];
     etcd.hold = (call) => void asked.push(call);
@@ -653,7 +653,7 @@ describe('an exempt caller', () => {
     });
   });
 
-  test('is nobody by default', async () => {
+  test('does not exist by default', async () => {
     expect(await verdictOn(deleting('etcd-0', {}, { user }))).toBe('deny LeaderProtected');
   });
 });
@@ -663,8 +663,8 @@ function suspend(value: boolean): void {
   api.change('EtcdGuard', 'etcd', (guard) => ({ ...guard, spec }));
 }
 
-describe('a suspended guard', () => {
-  test('lets all of its pods go without a reservation, until it is one no more', async () => {
+describe('a suspended EtcdGuard', () => {
+  test('allows deleting any of its pods without a reservation, until it is resumed', async () => {
     suspend(true);
     const asked: string[] = [];
     etcd.hold = (call) => void asked.push(call);
@@ -676,26 +676,26 @@ describe('a suspended guard', () => {
     expect(await verdictOn(deleting('etcd-0'))).toBe('deny LeaderProtected');
   });
 
-  test('does so though its pods and its Secret can’t be read', async () => {
+  test('allows a deletion although its pods can’t be read', async () => {
     suspend(true);
     failing('pods', 'list', forbidden);
     expect(await verdictOn(deleting('etcd-0'))).toBe('allow Suspended');
   });
 
-  test('does not speak for another one that selects the pod too', async () => {
+  test('does not override another EtcdGuard that selects the pod too', async () => {
     suspend(true);
     api.put(guardObject({ name: 'twin' }));
     expect(await verdictOn(deleting('etcd-0'))).toBe('deny AmbiguousGuard');
   });
 
-  test('that is suspended during a hand-off lets the leader go at once', async () => {
+  test('allows evicting the leader at once when it is suspended during the hand-off', async () => {
     etcd.hold = (call, at) => void (call === 'moveLeader' && at === 'start' && suspend(true));
     expect(await verdictOn(eviction('etcd-0'))).toBe('allow Suspended');
     expect(await verdictOn(deleting('etcd-2'))).toBe('allow Suspended');
   });
 });
 
-test('a guard that was made by itself asks no pod on the host network', async () => {
+test('an auto-made EtcdGuard does not contact a pod on the host network', async () => {
   api.put(podObject('etcd-2', { spec: { hostNetwork: true } }));
   const address = 'clusters.0.endpoints.2.address';
   expect(await read(eviction('etcd-2'))).toHaveProperty(address, '10.0.0.2:2379');
@@ -712,7 +712,7 @@ test.each([
   [GARBAGE_COLLECTOR, ['PersistentVolumeClaim', 'KvCluster'], 'deny LeaderProtected'],
   [GARBAGE_COLLECTOR, [], 'deny LeaderProtected'],
   ['alice', ['PersistentVolumeClaim'], 'deny LeaderProtected'],
-])("%s deletes an operator's leader whose auto-made guard is owned by %j: %s", async (name, kinds, verdict) => {
+])("%s deletes an operator's leader whose auto-made EtcdGuard is owned by %j: %s", async (name, kinds, verdict) => {
   const guard = guardObject({ spec: { policy: { shutdown: 'Allow' } } });
   const labels = { 'etcd-guard.io/made-by': 'auto-protect' };
   const ownerReferences = kinds.map((kind) => ({
@@ -732,24 +732,29 @@ describe('with shutdown: Allow, the leader of a StatefulSet', () => {
   beforeEach(() => void api.put(guardObject({ spec: { policy: { shutdown: 'Allow' } } })));
 
   test.each([
-    ['that runs', 3, {}, 'deny LeaderProtected'],
-    ['that is scaled to 0', 0, {}, 'allow Suspended'],
-    ['that is being deleted', 3, { deletionTimestamp }, 'allow Suspended'],
-    ['that leaves its pods', 3, { deletionTimestamp, finalizers: ['orphan'] }, 'deny LeaderProtected'],
-    ['that is gone', 3, { name: 'other' }, 'allow Suspended'],
-    ['that was made anew', 3, { uid: 'another' }, 'allow Suspended'],
+    ['is kept while the StatefulSet runs', 3, {}, 'deny LeaderProtected'],
+    ['may be deleted when the StatefulSet is scaled to 0', 0, {}, 'allow Suspended'],
+    ['may be deleted when the StatefulSet is being deleted', 3, { deletionTimestamp }, 'allow Suspended'],
+    [
+      'is kept when the StatefulSet is deleted with its pods orphaned',
+      3,
+      { deletionTimestamp, finalizers: ['orphan'] },
+      'deny LeaderProtected',
+    ],
+    ['may be deleted when the StatefulSet is gone', 3, { name: 'other' }, 'allow Suspended'],
+    ['may be deleted when the StatefulSet was recreated', 3, { uid: 'another' }, 'allow Suspended'],
   ])('%s', async (_, replicas, metadata, verdict) => {
     const set = statefulSetObject('etcd', replicas);
     api.put({ ...set, metadata: { ...set.metadata, ...metadata } });
     expect(await verdictOn(deleting('etcd-0', owned))).toBe(verdict);
   });
 
-  test('that can’t be read stays', async () => {
+  test('is kept when the StatefulSet can’t be read', async () => {
     failing('statefulsets', 'get', forbidden);
     expect(await verdictOn(deleting('etcd-0', owned))).toBe('deny LeaderProtected');
   });
 
-  test('of another API group stays, as does one of none', async () => {
+  test('is kept when the StatefulSet is of another API group, or the pod has none', async () => {
     const owner = { apiVersion: 'apps.kruise.io/v1beta1', kind: 'StatefulSet', controller: true };
     const pod = podObject('etcd-0');
     const metadata = { ...pod.metadata, ownerReferences: [{ ...owner, name: 'etcd' }] };
@@ -759,21 +764,21 @@ describe('with shutdown: Allow, the leader of a StatefulSet', () => {
   });
 });
 
-describe('a voter without a pod', () => {
+describe('the advice about a voter without a pod', () => {
   const owned = { owner: 'etcd' };
   beforeEach(() => {
     api.remove('Pod', 'etcd-2');
     for (const pod of ['etcd-0', 'etcd-1']) api.put(podObject(pod, owned));
   });
 
-  test('is to be removed if its ordinal is at or above the replicas', async () => {
+  test('is to remove it when its ordinal is at or above the replicas', async () => {
     api.put(statefulSetObject('etcd', 2));
     expect(await refusalOf(deleting('etcd-1', owned))).toMatch(
       /\nNext: remove etcd-2 from etcd:\n {2}kubectl .* etcdctl .*member remove a3\n/,
     );
   });
 
-  test('is removed with TLS options if only its guard shows that etcd needs them', async () => {
+  test('has TLS options when only the EtcdGuard shows that etcd needs them', async () => {
     const spec = { containers: [{ name: 'etcd', args: ['--config-file=/etcd.yaml'] }] };
     for (const pod of ['etcd-0', 'etcd-1']) api.put(podObject(pod, { ...owned, spec }));
     api.put(statefulSetObject('etcd', 2));
@@ -783,7 +788,7 @@ describe('a voter without a pod', () => {
     );
   });
 
-  test('is waited for if its StatefulSet will make a pod, or can’t be read', async () => {
+  test('is to wait when its StatefulSet will make a pod, or can’t be read', async () => {
     const advice = 'Next: wait for the pod of etcd-2';
     api.put(statefulSetObject('etcd', 3));
     expect(await refusalOf(deleting('etcd-1', owned))).toContain(advice);
@@ -792,7 +797,7 @@ describe('a voter without a pod', () => {
     expect(await refusalOf(deleting('etcd-1', owned))).toContain(advice);
   });
 
-  test('is not waited for if its StatefulSet recreates all pods', async () => {
+  test('is not to wait when its StatefulSet recreates all pods', async () => {
     const spec = { replicas: 3, updateStrategy: { type: 'Recreate' } };
     api.put({ ...statefulSetObject('etcd', 3), spec });
     expect(await refusalOf(deleting('etcd-1', owned))).toContain('Next: replace one pod at a time');
@@ -822,7 +827,7 @@ describe('with updateStrategy: Recreate', () => {
   test.each([
     ['before', 1],
     ['after', 2],
-  ])('the controller deletes all pods at once, %s it has written its status', async (_, seen) => {
+  ])('lets the controller delete all pods at once, %s it has written its status', async (_, seen) => {
     putRecreatingSet('Allow', seen);
     for (const pod of PODS) api.put(claimObject(`data-${pod}`));
     const requests = PODS.map((pod) => deleting(pod, { ...podOfRevision('old'), spec: claimingSpec(pod) }, CONTROLLER));
@@ -838,7 +843,7 @@ describe('with updateStrategy: Recreate', () => {
   test.each([
     ['can’t be read', null, 'deny LeaderProtected'],
     ['names no volume', '/tmp/etcd', 'deny LeaderProtected'],
-    ['names the claim', '/data/etcd', 'allow Suspended'],
+    ['names the PVC', '/data/etcd', 'allow Suspended'],
   ])('a leader whose config file %s is judged by where its data is', async (_, dataDir, verdict) => {
     putRecreatingSet('Allow', 2);
     api.put(claimObject('data-etcd-0'));
@@ -850,7 +855,7 @@ describe('with updateStrategy: Recreate', () => {
   test.each([
     ['without shutdown: Allow', () => putRecreatingSet('Deny', 2), 'old', CONTROLLER],
     ['that is up to date', () => putRecreatingSet('Allow', 2), 'new', CONTROLLER],
-    ['for a person while the status is behind', () => putRecreatingSet('Allow', 1), 'older', {}],
+    ['that a person deletes while the status is behind', () => putRecreatingSet('Allow', 1), 'older', {}],
     ['that a scale-down takes', () => putRecreatingSet('Allow', 1, { ordinals: { start: 1 } }), 'old', CONTROLLER],
     ['after a switch back', () => putRecreatingSet('Allow', 2, { updateStrategy: {} }), 'old', CONTROLLER],
   ])('a leader %s is judged as usual', async (_, arrange, revision, request) => {
@@ -861,7 +866,7 @@ describe('with updateStrategy: Recreate', () => {
   });
 });
 
-describe('with quorum: Warn, a silent pod whose data is on a claim', () => {
+describe('with quorum: Warn, a silent pod whose data is on a PVC', () => {
   const pod = { spec: claimingSpec('etcd-0') };
 
   function setUp(status: Readonly<Record<string, unknown>>): void {
@@ -877,13 +882,13 @@ describe('with quorum: Warn, a silent pod whose data is on a claim', () => {
     [{ voters: 1 }, 'allow Unverifiable'],
     [{ voters: 3 }, 'deny Unverifiable'],
     [{ voters: 1, expectedVoters: 3 }, 'deny Unverifiable'],
-  ])('that is the only one, with the status %o: %s', async (status, verdict) => {
+  ])('that is the only pod, with the status %o, gets %s', async (status, verdict) => {
     setUp(status);
     for (const name of PODS.slice(1)) api.remove('Pod', name);
     expect(await verdictOn(deleting('etcd-0', pod))).toBe(verdict);
   });
 
-  test('stays if there are pods that the status does not know yet', async () => {
+  test('is kept when there are pods that the status does not list yet', async () => {
     setUp({ voters: 1 });
     expect(await verdictOn(deleting('etcd-0', pod))).toBe('deny Unverifiable');
   });
@@ -894,7 +899,7 @@ describe('when the API server fails', () => {
     [deletion('etcd-1'), 'etcdguards', 'list'],
     [eviction('etcd-1'), 'etcdguards', 'list'],
     [eviction('etcd-1'), 'pods', 'get'],
-  ] as const)('what is guarded is not known: refused %#', async (request, plural, verb) => {
+  ] as const)('refuses when it can’t find out what is protected (%#)', async (request, plural, verb) => {
     failing(plural, verb, forbidden);
     const error = await read(request).catch((caught: unknown) => caught);
     expect(error).toBeInstanceOf(GuardSourceError);
@@ -904,21 +909,21 @@ describe('when the API server fails', () => {
     });
   });
 
-  test('without the CustomResourceDefinition everything is refused', async () => {
+  test('refuses everything when the CustomResourceDefinition is missing', async () => {
     failing('etcdguards', 'list', new ApiError('not-found', 'it is not served'));
     await expect(read(deleting('etcd-1'))).rejects.toThrow(
       'it is not served. Next: install the CustomResourceDefinition, or delete the webhook configuration if you are removing etcd-guard.',
     );
   });
 
-  test('all of it ends before the time of the request does, with a sentence', async () => {
+  test('gives up on a hanging read before the request’s deadline', async () => {
     failing('etcdguards', 'list', 'hangs');
     const reading = source.read(deletion('etcd-1'), 1_000).catch((caught: unknown) => caught);
     await vi.advanceTimersByTimeAsync(950);
     expect(await reading).toBeInstanceOf(GuardSourceError);
   });
 
-  test('pods that can’t be read: Unverifiable, and no entry is thought to have ended', async () => {
+  test('answers Unverifiable when pods can’t be read, and keeps all ledger entries', async () => {
     expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
     const before = entries();
     const selector = { matchLabels: { app: 'etcd' } };
@@ -937,7 +942,7 @@ describe('when the API server fails', () => {
     expect(await refusalOf(deleting('etcd-2'))).toContain('Next: fix that, then retry.\nOverride');
   });
 
-  test('a Secret that can’t be read: Unverifiable, so that a drain goes on trying', async () => {
+  test('answers Unverifiable when a Secret can’t be read, so that a drain keeps retrying', async () => {
     api.put(guardObject({ spec: { members: { tls: { secretName: 'tls' } } } }));
     failing('secrets', 'get', forbidden);
     expect(await refusalOf(eviction('etcd-1'))).toMatch(
@@ -945,21 +950,21 @@ describe('when the API server fails', () => {
     );
   });
 
-  test('a Secret that is missing', async () => {
+  test('names a missing Secret, and allows the deletion once it exists', async () => {
     api.put(guardObject({ spec: { members: { auth: { secretName: 'auth' } } } }));
     expect(await refusalOf(deleting('etcd-1'))).toContain('Secret default/auth (spec.members.auth) does not exist');
     api.put(secretObject('auth', { username: 'root', password: 'secret\n' }));
     expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
   });
 
-  test('the ledger can’t be written: Unverifiable', async () => {
+  test('answers Unverifiable when the ledger can’t be written', async () => {
     failing('etcdguards', 'replace', forbidden);
     expect(await refusalOf(deleting('etcd-1'))).toMatch(/^deny Unverifiable: .*no reservation/);
   });
 });
 
 describe('the ledger', () => {
-  test('a dry run writes nothing', async () => {
+  test('is not written in a dry run', async () => {
     for (const request of [deleting('etcd-1', {}, { dryRun: true }), eviction('etcd-0', { dryRun: true })]) {
       expect(await verdictOn(request)).toBe('allow Spared');
     }
@@ -967,7 +972,7 @@ describe('the ledger', () => {
     expect(etcd.moves).toEqual([]);
   });
 
-  test('another pod is refused while one is let go, until that is terminating or gone', async () => {
+  test('blocks another deletion until the reserved pod has been replaced', async () => {
     expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
     expect(await verdictOn(deleting('etcd-2'))).toBe('deny QuorumAtRisk');
     api.put(podObject('etcd-1', { terminating: true }));
@@ -977,7 +982,7 @@ describe('the ledger', () => {
     expect(Object.keys(entries())).toEqual(['uid-of-etcd-2']);
   });
 
-  test('or for 120 s', async () => {
+  test('blocks another deletion for at most 120 s', async () => {
     expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
     vi.setSystemTime(NOW_MS + 119_000);
     expect(await verdictOn(deleting('etcd-2'))).toBe('deny QuorumAtRisk');
@@ -985,7 +990,7 @@ describe('the ledger', () => {
     expect(await verdictOn(deleting('etcd-2'))).toBe('allow Spared');
   });
 
-  test('an entry that ends while the pods are read still counts: its pod may go at that moment', async () => {
+  test('still counts an entry that expires while the pods are read, since its pod may go just then', async () => {
     expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
     vi.setSystemTime(NOW_MS + 119_990);
     api.hold = ({ plural }, at) => {
@@ -995,7 +1000,7 @@ describe('the ledger', () => {
     expect(await verdictOn(deleting('etcd-2'))).toBe('deny QuorumAtRisk');
   });
 
-  test('the same pod goes again under its entry, which is not written anew, by any replica', async () => {
+  test('lets any replica allow the same deletion again without rewriting its entry', async () => {
     expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
     const before = entries();
     reader.close();
@@ -1007,7 +1012,7 @@ describe('the ledger', () => {
     expect(await refusalOf(deleting('etcd-1'))).toMatch(/QuorumAtRisk: .*allowed 75 s ago/);
   });
 
-  test('an entry that ends between the decision and its answer is not relied on', async () => {
+  test('is written again when an entry ends between the decision and its answer', async () => {
     expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
     api.hold = ({ verb, plural }, at) => {
       if (verb !== 'get' || plural !== 'etcdguards' || at !== 'start') return;
@@ -1018,26 +1023,26 @@ describe('the ledger', () => {
     expect(Object.keys(entries())).toEqual(['uid-of-etcd-1']);
   });
 
-  test('a guard that goes meanwhile guards nothing when it is read again', async () => {
+  test('is not needed when the EtcdGuard is deleted before the write: the pod is NotGuarded', async () => {
     api.hold = ({ verb }, at) => {
       if (verb === 'replace' && at === 'start') api.remove('EtcdGuard', 'etcd');
     };
     expect(await verdictOn(deleting('etcd-1'))).toBe('allow NotGuarded');
   });
 
-  test('of two that decide at once the second is decided again', async () => {
+  test('makes the second of two simultaneous reviews decide again', async () => {
     const both = await Promise.all([verdictOn(deleting('etcd-1')), verdictOn(deleting('etcd-2'))]);
     expect(both.sort()).toEqual(['allow Spared', 'deny QuorumAtRisk']);
   });
 
-  test('a hand-off that fails takes its entry back', async () => {
+  test('has its entry released when a hand-off fails', async () => {
     etcd.whenMoved = 'fails';
     expect(await verdictOn(eviction('etcd-0'))).toBe('deny LeaderProtected');
     expect(entries()).toEqual({});
   });
 });
 
-test('thousands of guards: nothing is connected to before it is needed', async () => {
+test('does not connect to etcd for a pod that no EtcdGuard selects', async () => {
   const connect = vi.fn<() => FakeEtcd>(() => etcd);
   reader.close();
   const lazy = newSource(connect);
@@ -1046,7 +1051,7 @@ test('thousands of guards: nothing is connected to before it is needed', async (
 });
 
 describe('the advice of a denial', () => {
-  test('to an only voter with --force-new-cluster is to restart it before members are added', async () => {
+  test('for a sole voter with --force-new-cluster is to restart it before adding members', async () => {
     etcd = new FakeEtcd(['etcd-0']);
     const env = [{ name: 'ETCD_FORCE_NEW_CLUSTER', value: 'true' }];
     const pod = { spec: { containers: [{ name: 'etcd', env }] } };
@@ -1066,7 +1071,7 @@ describe('the advice of a denial', () => {
     ['old', { rollingUpdate: { partition: 1 } }, undefined],
     ['new', { rollingUpdate: { partition: 0 } }, undefined],
   ])(
-    'beside a pod that lacks its image, has the %s template and the strategy %j is %s',
+    'for a pod in ImagePullBackOff, with the %s template and the strategy %j, is %s',
     async (revision, updateStrategy, command) => {
       const set = {
         ...statefulSetObject('etcd', 3),
@@ -1084,7 +1089,7 @@ describe('the advice of a denial', () => {
     },
   );
 
-  test('is not to replace a member whose claim could not be read', async () => {
+  test('is not to replace a member whose PVC could not be read', async () => {
     api.put(podObject('etcd-1', { spec: claimingSpec('etcd-1') }));
     failing('persistentvolumeclaims', 'get', new ApiError('timeout', 'late'));
     expect(await refusalOf(deleting('etcd-2'))).toMatch(/the claim of etcd-1 can't be read\.\n.*\nNext: retry once/);

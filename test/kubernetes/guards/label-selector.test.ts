@@ -49,7 +49,7 @@ describe('matchExpressions', () => {
     expect(matchesLabels({ matchExpressions: [requirement] }, labels)).toBe(matches);
   });
 
-  it('all have to hold, and the labels too', () => {
+  it('must all match, together with matchLabels', () => {
     const exists: LabelRequirement = { key: 'tier', operator: 'Exists' };
     const absent: LabelRequirement = { key: 'missing', operator: 'Exists' };
     const matchLabels = { app: 'etcd' };
@@ -71,7 +71,7 @@ describe('a contradiction', () => {
     { key: 'app', operator: 'NotIn', values: ['web', 'etcd'] },
     { key: 'app', operator: 'DoesNotExist' },
   ];
-  it.each(impossible)('to app=etcd is $operator $values', (requirement) => {
+  it.each(impossible)('is found between app=etcd and $operator $values', (requirement) => {
     expect(findContradictoryKey({ ...etcd, matchExpressions: [requirement] })).toBe('app');
   });
 
@@ -81,11 +81,11 @@ describe('a contradiction', () => {
     { key: 'app', operator: 'Exists' },
     { key: 'tier', operator: 'DoesNotExist' },
   ];
-  it.each(possible)('to app=etcd is not $key $operator $values', (requirement) => {
+  it.each(possible)('is not found between app=etcd and $key $operator $values', (requirement) => {
     expect(findContradictoryKey({ ...etcd, matchExpressions: [requirement] })).toBeNull();
   });
 
-  it('is seen between requirements alone, and a pod without the label is thought of', () => {
+  it('is found among expressions alone, allowing for a pod without the label', () => {
     const exists: LabelRequirement = { key: 'app', operator: 'Exists' };
     const missing: LabelRequirement = { key: 'app', operator: 'DoesNotExist' };
     const other: LabelRequirement = { key: 'app', operator: 'NotIn', values: ['a', 'x'] };
@@ -104,7 +104,7 @@ describe('two selectors', () => {
     ['another label', { matchLabels: { tier: 'db' } }],
     ['nothing', {}],
     ['one of several values', { matchExpressions: [{ key: 'app', operator: 'In', values: ['a', 'etcd'] }] }],
-  ])('may match one pod where the other wants %s', (_, other) => {
+  ])('may overlap when one is app=etcd and the other requires %s', (_, other) => {
     expect(mayOverlap(etcd, other)).toBe(true);
   });
 
@@ -112,7 +112,7 @@ describe('two selectors', () => {
     ['another value', { matchLabels: { app: 'other' } }],
     ['no such label', { matchExpressions: [{ key: 'app', operator: 'DoesNotExist' }] }],
     ['any other value', { matchExpressions: [{ key: 'app', operator: 'NotIn', values: ['etcd'] }] }],
-  ])('match no pod together where the other wants %s', (_, other) => {
+  ])('can’t overlap when one is app=etcd and the other requires %s', (_, other) => {
     expect(mayOverlap(etcd, other)).toBe(false);
   });
 });
@@ -123,7 +123,7 @@ it.each<[LabelSelector, string]>([
   [{ matchExpressions: [{ key: 'app', operator: 'NotIn', values: ['a'] }] }, 'app notin (a)'],
   [{ matchExpressions: [{ key: 'app', operator: 'Exists' }] }, 'app'],
   [{ matchExpressions: [{ key: 'app', operator: 'DoesNotExist', values: [] }] }, '!app'],
-])('%j is the text of a list', (selector, text) => {
+])('formats %j as the labelSelector of a list', (selector, text) => {
   expect(formatSelector(selector)).toBe(text);
 });
 
@@ -149,7 +149,7 @@ const anyLabels = fc.dictionary(
   fc.constantFrom('etcd', 'web', ''),
 );
 
-it('a selector that its schema takes has a text that the API server takes, of the same sense', async () => {
+it('a valid selector matches the same pods after it is formatted for the API server', async () => {
   const pods = untypedResource('/api/v1', 'pods', 'default');
   await fc.assert(
     fc.asyncProperty(selectors, anyLabels, async (selector, given) => {

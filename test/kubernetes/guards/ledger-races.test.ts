@@ -301,20 +301,23 @@ const contested: fc.Arbitrary<Action[]> = fc.array(
 const sizes = fc.constantFrom(3, 3, 5);
 const skews = fc.constantFrom(0, -10_000, 10_000);
 
-describe('two replicas, in whatever order their steps come', { timeout: 120_000 }, () => {
+describe('two replicas, in any order of their steps', { timeout: 120_000 }, () => {
   it.each([
-    ['that list guards and pods', false],
-    ['that read by name, from a cache that may lag', true],
-  ])('never let go more than the quorum spares, the leader, or a candidate: replicas %s', async (_, named) => {
-    await fc.assert(
-      fc.asyncProperty(fc.scheduler(), sizes, skews, script, async (scheduler, size, skew, given) => {
-        expect(await new World(size, scheduler, skew, named).run(given)).toEqual([]);
-      }),
-      { numRuns: RUNS },
-    );
-  });
+    ['list EtcdGuards and pods', false],
+    ['read by name, from a cache that may lag', true],
+  ])(
+    'never allow deleting the leader, its successor, or more than the quorum can spare, when they %s',
+    async (_, named) => {
+      await fc.assert(
+        fc.asyncProperty(fc.scheduler(), sizes, skews, script, async (scheduler, size, skew, given) => {
+          expect(await new World(size, scheduler, skew, named).run(given)).toEqual([]);
+        }),
+        { numRuns: RUNS },
+      );
+    },
+  );
 
-  it('nor while a hand-off moves leadership and its answer never comes', async () => {
+  it('stay safe when a hand-off moves leadership and its answer is lost', async () => {
     await fc.assert(
       fc.asyncProperty(fc.scheduler(), skews, contested, async (scheduler, skew, given) => {
         const world = new World(3, scheduler, skew, true);

@@ -70,8 +70,8 @@ function status(): Readonly<Record<string, unknown>> {
   return { ...Object(api.at('EtcdGuard', 'etcd')['status']) };
 }
 
-describe('a guard that has never seen a quorum', () => {
-  test('lets go what it can’t judge, says so, and enters it', async () => {
+describe('an EtcdGuard that has never seen a quorum', () => {
+  test('allows a deletion that it can’t judge, with a warning and a reservation', async () => {
     silenceAll();
     const verdict = await verdictOn('etcd-0');
     expect(verdict).toMatchObject({ kind: 'allow', reason: 'Unverifiable' });
@@ -83,7 +83,7 @@ describe('a guard that has never seen a quorum', () => {
     expect(await outcomeOf('etcd-1')).toBe('allow Unverifiable');
   });
 
-  test('does so where a Secret is missing', async () => {
+  test('allows a deletion when a Secret is missing', async () => {
     const members = { tls: { secretName: 'etcd-tls' } };
     api.put(guardObject({ spec: { members, policy: POLICY } }));
     expect(await outcomeOf('etcd-0')).toBe('allow Unverifiable');
@@ -91,7 +91,7 @@ describe('a guard that has never seen a quorum', () => {
     expect(await outcomeOf('etcd-0')).toBe('deny Unverifiable');
   });
 
-  test('refuses while it is only for a moment that etcd can’t be asked', async () => {
+  test('refuses when etcd can’t be asked only because of a timeout', async () => {
     etcd.hold = () => new Promise(() => undefined);
     expect(await outcomeOf('etcd-0')).toBe('deny Unverifiable');
     const members = { tls: { secretName: 'etcd-tls' } };
@@ -100,7 +100,7 @@ describe('a guard that has never seen a quorum', () => {
     expect(await outcomeOf('etcd-0')).toBe('deny Unverifiable');
   });
 
-  test('refuses a leader that etcd has just named, though nothing can be read after that', async () => {
+  test('refuses to delete a leader that etcd has just named, although later reads fail', async () => {
     api.put(guardObject({ spec: { policy: { unknown: 'Allow' } } }));
     api.hold = ({ verb }, at) => {
       if (verb === 'replace' && at === 'end') api.fault = () => 'hangs';
@@ -109,8 +109,8 @@ describe('a guard that has never seen a quorum', () => {
   });
 
   test.each([
-    ['a leader that is refused', 'etcd-0', 'deny LeaderProtected'],
-    ['a follower that goes', 'etcd-2', 'allow Spared'],
+    ['refusing to delete the leader', 'etcd-0', 'deny LeaderProtected'],
+    ['allowing a follower’s deletion', 'etcd-2', 'allow Spared'],
   ])('is in force from its first review on, after %s', async (_, pod, first) => {
     expect(await outcomeOf(pod)).toBe(first);
     expect(status()).toMatchObject({ quorumSeenTime: '2026-03-04T05:06:07.000Z' });
@@ -118,7 +118,7 @@ describe('a guard that has never seen a quorum', () => {
     expect(await outcomeOf('etcd-1')).toBe('deny Unverifiable');
   });
 
-  test('is not deceived by a quorum that another replica sees meanwhile', async () => {
+  test('refuses when another replica sees a quorum during the review', async () => {
     silenceAll();
     etcd.hold = (_, at) => {
       if (at === 'end') api.put({ ...api.at('EtcdGuard', 'etcd'), status: { quorumSeenTime: 'now' } });
@@ -133,7 +133,7 @@ describe('a guard that has never seen a quorum', () => {
     expect(api.calls.filter(({ verb }) => verb === 'replace')).toEqual([]);
   });
 
-  test('judges by what etcd says where that can’t be written', async () => {
+  test('judges by etcd’s answers when quorumSeenTime can’t be stored', async () => {
     useApi(
       new (class extends FakeKubernetes {
         override replace<T extends KubernetesObject>(resource: Resource<T>, object: T, options: WriteOptions) {
@@ -152,13 +152,13 @@ describe('a pod without any sign of etcd', () => {
   const pod = podObject('web-0', { labels, spec: { containers: [{ name: 'web', ports: [] }] } });
   const selector = { matchLabels: labels };
 
-  test('is nobody’s member while its guard has never seen one', async () => {
+  test('is not a member while its EtcdGuard has never seen a quorum', async () => {
     api.put(guardObject({ spec: { selector, inject: { readinessGate: true } } }));
     api.put(pod);
     expect(await outcomeOf('web-0')).toBe('allow NotAMember');
   });
 
-  test('may be one where it has', async () => {
+  test('may be a member once its EtcdGuard has seen a quorum', async () => {
     api.put(guardObject({ spec: { selector }, status: { quorumSeenTime: '2026-03-04T05:06:07Z' } }));
     api.put(pod);
     expect(await outcomeOf('web-0')).toBe('deny Unverifiable');

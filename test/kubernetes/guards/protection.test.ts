@@ -43,7 +43,7 @@ describe('a namespace', () => {
       { 'etcd-guard.io/protect': 'enabled', 'kubernetes.io/metadata.name': 'etcd-guard' },
       `namespace shop is excluded by the webhook's namespaceSelector, ${SO}`,
     ],
-  ])('with the labels %j, the webhook being as it is shipped: %s', (labels, message) => {
+  ])('with the labels %j, under the shipped webhook, has the gap: %s', (labels, message) => {
     expect(whyNot(asShipped, labels)).toBe(message);
   });
 
@@ -61,11 +61,11 @@ describe('a namespace', () => {
       { c: 'd' },
       `namespace shop is excluded because of its label c, ${SO}: kubectl label namespace shop c-`,
     ],
-  ])('by the selector %j with the labels %j: %s', (selector, labels, message) => {
+  ])('under the selector %j, with the labels %j, has the gap: %s', (selector, labels, message) => {
     expect(whyNot(selector ?? {}, labels)).toBe(message);
   });
 
-  it('is nobody’s business where no webhook asks about pods', () => {
+  it('is reported as WebhookNotRegistered when no webhook covers pod deletions', () => {
     const update = { apiGroups: [''], operations: ['UPDATE'], resources: ['pods'] };
     const others = configuration({ webhooks: [{ name: 'x.etcd-guard.io', rules: [update] }] });
     for (const object of [null, others]) {
@@ -78,7 +78,7 @@ describe('a namespace', () => {
     }
   });
 
-  it('goes by the label as shipped where the configuration makes no sense', () => {
+  it('is judged by the default label when the webhook configuration is malformed', () => {
     const odd = configuration({ webhooks: [{ name: 'x', namespaceSelector: { matchLabel: 1 } }] });
     const found = findNamespaceGap(parseWebhookScope(odd, 'mine'), { name: 'shop', labels: {} });
     expect(found?.message).toContain('is not labelled etcd-guard.io/protect=enabled');
@@ -88,7 +88,7 @@ describe('a namespace', () => {
     }
   });
 
-  it('has its pods looked at for signs of etcd if the webhook for it has that condition', () => {
+  it('has its pods filtered for signs of etcd when its webhook has that match condition', () => {
     const { webhooks } = webhookObject({ matchLabels: { a: 'b' } });
     const matchConditions = [{ name: LOOKS_LIKE_ETCD, expression: 'true' }];
     const both = [...shipped.map((one) => ({ ...one, matchConditions })), ...webhooks];
@@ -99,7 +99,7 @@ describe('a namespace', () => {
     expect(looks({ 'etcd-guard.io/protect': 'enabled', a: 'b' })).toBe(false);
   });
 
-  it('is asked about by a webhook of ours in a configuration of any name', async () => {
+  it('is covered by a webhook of etcd-guard in a configuration of any name', async () => {
     const metadata = { name: 'mine', uid: 'u', resourceVersion: '1' };
     const contents = [{}, { webhooks: [{ name: 'pods.example.org' }] }, webhookObject()];
     const all = contents.map((content) => ({ ...configuration(content), metadata }));
@@ -113,13 +113,13 @@ describe('a namespace', () => {
   it.each([
     ['is gone', async () => null, 'WebhookNotRegistered'],
     [
-      'selects others',
+      'selects other namespaces',
       async () => configuration({ webhooks: webhookObject({ matchLabels: { a: 'b' } }).webhooks }),
       'NamespaceNotLabelled',
     ],
     ['may not be read either', failing('forbidden'), undefined],
-    ['does not come', failing('timeout'), undefined],
-  ])('goes by the standard configuration where none may be listed, and that %s', async (_, read, reason) => {
+    ['times out', failing('timeout'), undefined],
+  ])('is judged by the standard configuration when listing is forbidden and that one %s', async (_, read, reason) => {
     const scope = await discoverWebhookScope({
       list: failing('forbidden'),
       get: ({ parse }) => read().then((object) => object && parse(object)),
@@ -138,7 +138,7 @@ describe('a namespace', () => {
     // A proxy that renames paths: the configuration's name tells.
     [{ url: 'https://gateway.example/hooks/4711' }, true],
     [{ url: 'not a URL' }, true],
-  ])('is asked about by a webhook at %j: %s', (clientConfig, asked) => {
+  ])('is covered by a webhook at %j: %s', (clientConfig, asked) => {
     const webhooks = shipped.map((webhook) => ({ ...webhook, clientConfig }));
     const scope = parseWebhookScope(configuration({ webhooks }), 'etcd-guard');
     const selectors = scope.webhooks.map(({ namespaceSelector }) => namespaceSelector);

@@ -74,11 +74,11 @@ function putGuard(options: Parameters<typeof guardObject>[0], metadata: object =
 
 describe('while the cache of the API server lags', () => {
   test.each<[string, () => void]>([
-    ['was made anew', () => putGuard({}, { uid: 'another' })],
+    ['was recreated', () => putGuard({}, { uid: 'another' })],
     ['has another spec', () => putGuard({}, { generation: 2 })],
     ['is being deleted', () => putGuard({}, { deletionTimestamp: '2026-03-04T05:06:00Z' })],
     ['is gone', () => api.remove('EtcdGuard', 'etcd')],
-  ])('a second guard is found if the first %s', async (_, change) => {
+  ])('finds a second EtcdGuard when the first %s', async (_, change) => {
     api.stallCache();
     change();
     putGuard({ name: 'second' });
@@ -86,23 +86,23 @@ describe('while the cache of the API server lags', () => {
   });
 
   test.each<[string, () => void]>([
-    ['no guard', () => api.remove('EtcdGuard', 'etcd')],
-    ['a suspended guard', () => putGuard({ spec: { suspend: true } })],
-  ])('the leader stays though the cache shows %s', async (_, before) => {
+    ['no EtcdGuard', () => api.remove('EtcdGuard', 'etcd')],
+    ['a suspended EtcdGuard', () => putGuard({ spec: { suspend: true } })],
+  ])('refuses to delete the leader although the cache shows %s', async (_, before) => {
     before();
     api.stallCache();
     putGuard({}, { generation: 2 });
     expect(await outcome('etcd-0')).toMatch(/^deny LeaderProtected/);
   });
 
-  test('a guard that can’t ask its etcd frees no leader that a new one protects', async () => {
+  test('keeps a leader that a new EtcdGuard protects when the cached one can’t ask etcd', async () => {
     putGuard({ spec: { members: { tls: { secretName: 'gone' } }, policy: { unknown: 'Allow' } } });
     api.stallCache();
     putGuard({ name: 'second' });
     expect(await outcome('etcd-0')).toMatch(/^deny AmbiguousGuard/);
   });
 
-  test('a user guard that has seen no quorum frees no leader that an auto-made one protects', async () => {
+  test('keeps a leader that an auto-made EtcdGuard protects when the user’s has seen no quorum', async () => {
     const status = { observedGeneration: 1, members: statusWith(PODS).members };
     putGuard({ spec: { policy: { leader: 'HandOff' } }, status });
     api.stallCache();
@@ -110,7 +110,7 @@ describe('while the cache of the API server lags', () => {
     expect(await outcome('etcd-0')).toMatch(/^deny LeaderProtected/);
   });
 
-  test('the ledger of a guard by people counts, not that of the auto-made one before it', async () => {
+  test('uses the ledger of a user’s new EtcdGuard, not that of the auto-made one before it', async () => {
     putGuard({}, { labels: AUTO_MADE_LABELS });
     api.stallCache();
     const entry = { ...ENTRY, pod: 'etcd-2', time: '2026-03-04T05:06:00Z' };
@@ -121,14 +121,14 @@ describe('while the cache of the API server lags', () => {
     expect(await outcome('etcd-1')).toMatch(/^deny QuorumAtRisk/);
   });
 
-  test('a guard that is gone makes no other ambiguous', async () => {
+  test('does not call a pod ambiguous because of an EtcdGuard that is gone', async () => {
     putGuard({ name: 'second' });
     api.stallCache();
     api.remove('EtcdGuard', 'second');
     expect(await outcome('etcd-1')).toMatch(/^allow Spared/);
   });
 
-  test('reservations count, and are made', async () => {
+  test('still makes and honours reservations', async () => {
     api.stallCache();
     putGuard({});
     expect(await outcome('etcd-1')).toBe('allow Spared');
@@ -137,23 +137,23 @@ describe('while the cache of the API server lags', () => {
 });
 
 describe('all pods are listed', () => {
-  test('where the status is of another spec', async () => {
+  test('when the status is of another generation', async () => {
     api.put(guardObject({ status: { ...statusWith(PODS), observedGeneration: 0 } }));
     expect(await outcome('etcd-1')).toBe('allow Spared, etcdguards, pods');
   });
 
-  test('where a member has no pod that is known: it may have one all the same', async () => {
+  test('when a member has no known pod, since it may still have one', async () => {
     api.put(guardObject({ status: statusWith(['etcd-0']) }));
     expect(await outcome('etcd-1')).toBe('allow Spared, etcdguards, pods');
   });
 
-  test('where one can’t be read', async () => {
+  test('when one pod can’t be read', async () => {
     const failure = new ApiError('timeout', 'no answer');
     api.fault = ({ verb, name }) => (verb === 'get' && name === 'etcd-2' ? failure : null);
     expect(await outcome('etcd-1')).toBe('allow Spared, etcdguards, pods');
   });
 
-  test('where a member is silent: its pod may be another than the one that was read', async () => {
+  test('when a member is silent, since its pod may have been replaced', async () => {
     etcd.stop('etcd-2');
     expect(await outcome('etcd-0')).toBe('deny LeaderProtected, etcdguards, pods');
   });
@@ -163,13 +163,13 @@ describe('all pods are listed', () => {
     expect(await outcome('etcd-0')).toBe('allow Spared, etcdguards, pods');
   });
 
-  test('before it is said that none can be spared', async () => {
+  test('before a deletion is refused for the quorum', async () => {
     api.remove('Pod', 'etcd-2');
     expect(await outcome('etcd-1')).toBe('deny QuorumAtRisk, etcdguards, pods');
   });
 });
 
-test('an entry of the ledger counts while its pod is there, whatever its labels are by now', async () => {
+test('a ledger entry counts while its pod exists, even after its labels have changed', async () => {
   const disruptedPods = {
     'uid-of-etcd-2': { ...ENTRY, pod: 'etcd-2', time: '2026-03-04T05:06:00Z' },
   };
@@ -178,7 +178,7 @@ test('an entry of the ledger counts while its pod is there, whatever its labels 
   expect(await outcome('etcd-1')).toMatch(/^deny QuorumAtRisk/);
 });
 
-test('unknown: Allow frees no leader that the first round named, if the second names none', async () => {
+test('unknown: Allow does not allow deleting a leader that the first round named, if the second names none', async () => {
   putGuard({ spec: { policy: { unknown: 'Allow' } } });
   etcd.stop('etcd-2');
   etcd.hold = () => {
@@ -188,7 +188,7 @@ test('unknown: Allow frees no leader that the first round named, if the second n
   expect(etcd.calls).toEqual(['ask', 'ask']);
 });
 
-describe.each(['pods', 'etcdguards'])('where a LIST of %s fails', (listed) => {
+describe.each(['pods', 'etcdguards'])('when a LIST of %s fails', (listed) => {
   beforeEach(() => {
     api.fault = ({ verb, plural, cached }) =>
       verb === 'list' && plural === listed && !cached ? new ApiError('timeout', 'no answer') : null;
@@ -199,7 +199,7 @@ describe.each(['pods', 'etcdguards'])('where a LIST of %s fails', (listed) => {
     expect(await outcome('etcd-1')).toMatch(/^deny Unverifiable/);
   });
 
-  test('unknown: Allow frees no member that etcd has just named as leader or as needed', async () => {
+  test('unknown: Allow does not allow deleting a member just found to be the leader or needed', async () => {
     putGuard({ spec: { policy: { unknown: 'Allow' } } });
     api.remove('Pod', 'etcd-2');
     expect(await outcome('etcd-0')).toMatch(/^deny LeaderProtected, etcdguards/);

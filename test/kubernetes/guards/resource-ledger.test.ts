@@ -88,7 +88,7 @@ describe('reserve', () => {
     expect(Object.keys(entries()['a'] ?? {})).not.toContain('gracePeriodSeconds');
   });
 
-  test('of many that rest on one reading, one wins and the others do not even ask', async () => {
+  test('lets one of several callers with the same reading win, without a write by the others', async () => {
     const reading = read();
     const targets = [TARGET, { uid: 'b', name: 'etcd-1' }, { uid: 'c', name: 'etcd-2' }];
     const held = await Promise.all(targets.map((one) => ledger.reserve(reading, one, plain)));
@@ -96,7 +96,7 @@ describe('reserve', () => {
     expect(api.calls.filter(({ verb }) => verb === 'replace')).toHaveLength(1);
   });
 
-  test('that fails has the next that rests on the same reading try again', async () => {
+  test('makes the next caller with the same reading retry after a failed write', async () => {
     const reading = read();
     const faults = [new ApiError('unreachable', 'gone'), null];
     api.fault = ({ verb }) => (verb === 'replace' ? (faults.shift() ?? null) : null);
@@ -109,7 +109,7 @@ describe('reserve', () => {
     expect(Object.keys(entries())).toEqual(['b']);
   });
 
-  test('waits for rivals that get no answer no longer than for an answer of its own', async () => {
+  test('waits for hanging writes of other callers no longer than its own timeout', async () => {
     const reading = read();
     api.fault = ({ verb }) => (verb === 'replace' ? 'hangs' : null);
     const targets = [TARGET, { uid: 'b', name: 'etcd-1' }, { uid: 'c', name: 'etcd-2' }];
@@ -123,14 +123,14 @@ describe('reserve', () => {
     expect(entries()).toEqual({});
   });
 
-  test('is a conflict if the guard was changed in any way since it was read', async () => {
+  test('conflicts when the EtcdGuard has changed in any way since it was read', async () => {
     const reading = read();
     api.change('EtcdGuard', 'etcd', (guard) => ({ ...guard, status: { leader: 'etcd-2' } }));
     expect(await ledger.reserve(reading, TARGET, plain)).toBe('conflict');
     expect(entries()).toEqual({});
   });
 
-  test('and if it is gone, or another of its name is there', async () => {
+  test('conflicts when the EtcdGuard is gone or was recreated', async () => {
     const reading = read();
     api.remove('EtcdGuard', 'etcd');
     expect(await ledger.reserve(reading, TARGET, plain)).toBe('conflict');
@@ -149,17 +149,17 @@ describe('reserve', () => {
     expect(Object.keys(entries()).sort()).toEqual(['a', 'b', 'f']);
   });
 
-  test('cuts a user name that would fill the object', async () => {
+  test('truncates a very long user name', async () => {
     await reserved({ ...plain, by: 'x'.repeat(10_000) });
     expect(entries()['a']?.by).toHaveLength(256);
   });
 
-  test('rejects with what the API server says', async () => {
+  test('rejects with the API server’s error', async () => {
     api.fault = () => new ApiError('forbidden', 'you may not');
     await expect(reserved(plain)).rejects.toThrow('you may not');
   });
 
-  test('takes a hand-off back that may have been written; anything else may be relied on', async () => {
+  test('releases a hand-off entry when the answer to its write is lost, but leaves a plain entry', async () => {
     for (const [entry, left] of [
       [handOff, []],
       [plain, ['a']],
@@ -189,7 +189,7 @@ describe('release', () => {
     expect(api.at('EtcdGuard', 'etcd')['status']).toMatchObject(SHOWN);
   });
 
-  test('lets the entry that it replaced stand again', async () => {
+  test('restores the entry that it replaced', async () => {
     await reserved(plain);
     const before = entries();
     const held = await reserved(handOff);
@@ -197,7 +197,7 @@ describe('release', () => {
     expect(entries()).toEqual(before);
   });
 
-  test('leaves an entry that another wrote meanwhile, in the same millisecond even', async () => {
+  test('leaves an entry that another review wrote meanwhile, even in the same millisecond', async () => {
     const held = await reserved(handOff);
     await reserved(handOff);
     const after = entries();
@@ -205,14 +205,14 @@ describe('release', () => {
     expect(entries()).toEqual(after);
   });
 
-  test('tries again after conflicts', async () => {
+  test('retries after conflicts', async () => {
     const held = await reserved(handOff);
     interfere(12);
     await held.release();
     expect(entries()).toEqual({});
   });
 
-  test('and when the API server was not reached, but not for ever', async () => {
+  test('retries while the API server is unreachable, but not for ever', async () => {
     const held = await reserved(handOff);
     let failures = 3;
     api.fault = () => (failures-- > 0 ? new ApiError('unreachable', 'gone for a moment') : null);
@@ -230,7 +230,7 @@ describe('release', () => {
     expect(api.calls).toHaveLength(20);
   });
 
-  test.each(['refused', 'unauthorized'] as const)('and after a failure that is %s', async (code) => {
+  test.each(['refused', 'unauthorized'] as const)('retries after a failure with the code %s', async (code) => {
     const held = await reserved(handOff);
     let failures = 3;
     api.fault = () => (failures-- > 0 ? new ApiError(code, 'not now') : null);
@@ -254,8 +254,8 @@ describe('release', () => {
   });
 });
 
-describe('the confirmation', () => {
-  test('of a plain entry looks whether it stands, and writes nothing', async () => {
+describe('confirm', () => {
+  test('checks that a plain entry still exists, and writes nothing', async () => {
     await reserved(plain);
     const reading = read();
     const before = api.at('EtcdGuard', 'etcd');
@@ -263,7 +263,7 @@ describe('the confirmation', () => {
     expect(api.at('EtcdGuard', 'etcd')).toEqual(before);
   });
 
-  test('of one that was replaced, or has ended, or whose guard is gone, is a conflict', async () => {
+  test('conflicts when the entry was replaced or has ended, or its EtcdGuard is gone', async () => {
     await reserved(plain);
     const reading = read();
     await reserved(handOff);
@@ -274,7 +274,7 @@ describe('the confirmation', () => {
     expect(await ledger.confirm(reading, 'a')).toBe('conflict');
   });
 
-  test('of a hand-off: its writer can’t take it back, and the candidate stays named', async () => {
+  test('keeps the writer of a hand-off entry from releasing it, and keeps the successor', async () => {
     const held = await reserved(handOff);
     const { time, ...entry } = entries()['a'] ?? { time: '' };
     expect(await ledger.confirm(read(), 'a')).toBe('persisted');
@@ -283,13 +283,13 @@ describe('the confirmation', () => {
     expect(Date.parse(entries()['a']?.time ?? '')).toBe(Date.parse(time));
   });
 
-  test('of a hand-off that changes under it is a conflict', async () => {
+  test('conflicts when a hand-off entry changes meanwhile', async () => {
     await reserved(handOff);
     interfere(1);
     expect(await ledger.confirm(read(), 'a')).toBe('conflict');
   });
 
-  test('rejects if that can’t be told', async () => {
+  test('rejects when the API server is unreachable', async () => {
     await reserved(plain);
     const reading = read();
     api.fault = () => new ApiError('unreachable', 'gone');

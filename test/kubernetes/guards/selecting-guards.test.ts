@@ -8,20 +8,20 @@ function guard(name: string, labels: Readonly<Record<string, string>> = {}) {
   };
 }
 
-test('several guards of one pod come in the order of their names, however they are known', () => {
+test('sorts the EtcdGuards that select a pod by name', () => {
   const objects = ['etcd', 'another', 'etcd-10', 'etcd-9'].map((name) => guard(name));
   const found = findSelectingGuards(objects, { labels: { app: 'etcd' } });
   expect(found.map(({ object }) => object.metadata.name)).toEqual(['another', 'etcd', 'etcd-9', 'etcd-10']);
 });
 
-test('a guard that people made counts instead of one that was made by itself', () => {
+test('a user’s EtcdGuard takes precedence over an auto-made one', () => {
   const byItself = guard('etcd', { 'etcd-guard.io/made-by': 'auto-protect' });
   expect(namesOf(byItself)).toEqual(['etcd']);
   expect(namesOf(byItself, guard('mine'))).toEqual(['mine']);
   expect(namesOf(byItself, guard('mine'), guard('yours'))).toEqual(['mine', 'yours']);
 });
 
-test('a user guard replaces an auto-made guard that works only once it has seen a quorum, or is suspended', () => {
+test('a user’s EtcdGuard replaces a working auto-made one only once it has seen a quorum or is suspended', () => {
   const status = { quorumSeenTime: '2026-03-04T05:06:07Z' };
   const working = { ...guard('etcd', { 'etcd-guard.io/made-by': 'auto-protect' }), status };
   const mine = guard('mine');

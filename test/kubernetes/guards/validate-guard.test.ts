@@ -25,7 +25,7 @@ const QUOTED = { policy: { exempt: ['“system:serviceaccount:op:op”'] } };
 const QUOTED_PROBLEM =
   'spec.policy.exempt[0]: has a typographic quote or an invisible character in it: type it by hand';
 
-test('denies an exempt caller in typographic quotes, whether the guard is new or edited', async () => {
+test('denies an exempt caller in typographic quotes, whether the EtcdGuard is new or edited', async () => {
   const message = `etcd-guard can't use this spec:\n${QUOTED_PROBLEM}\nNext: correct that, and apply it again.`;
   const denial = { allowed: false, status: { message } };
   expect(await write(guardObject({ spec: QUOTED }))).toMatchObject(denial);
@@ -44,7 +44,7 @@ test("denies the node's certificates outside the control plane's namespace", asy
 });
 
 test.each([
-  ['a valid guard', withSpec(FULL_SPEC)],
+  ['a valid EtcdGuard', withSpec(FULL_SPEC)],
   ['a field of a newer version', guardObject({ spec: { policy: { tomorrow: true } } })],
   ['a status that is not understood', guardObject({ status: { disruptedPods: 1 } })],
   ['another kind', { kind: 'ExclusiveLock', spec: {} }],
@@ -52,7 +52,7 @@ test.each([
   expect(await write(object)).toEqual({ uid: 'one', allowed: true });
 });
 
-test('allows other changes of a guard that is stored invalid, with a warning, and its correction', async () => {
+test('allows editing a stored invalid EtcdGuard with a warning, and correcting it without one', async () => {
   const stored = guardObject({ spec: QUOTED });
   expect(await write(guardObject({ spec: { ...QUOTED, suspend: true } }), stored)).toMatchObject({
     allowed: true,

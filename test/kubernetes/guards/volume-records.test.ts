@@ -45,7 +45,7 @@ async function renew(records: VolumeRecords = {}): Promise<VolumeRecords> {
 }
 
 describe('the records of volumes', () => {
-  it('are kept by the uid of the claim, else of the pod', async () => {
+  it('are keyed by the uid of the PVC, or else of the pod', async () => {
     const state = { clusterId: 'c1', raftIndex: '1000000' };
     expect(await renew()).toEqual({
       'uid-of-data-etcd-0': { pod: 'etcd-0', claim: 'data-etcd-0', member: 'a1', ...state },
@@ -54,7 +54,7 @@ describe('the records of volumes', () => {
     });
   });
 
-  it('are kept for each pod if all mount one claim that only may hold their data', async () => {
+  it('are also kept for each pod when all mount one PVC that may not hold their data', async () => {
     api.put(claimObject('backups'));
     for (const pod of PODS) {
       const { containers, ...spec } = claimingSpec(pod, 'backups');
@@ -70,7 +70,7 @@ describe('the records of volumes', () => {
     expect(Object.keys(await renew()).toSorted()).toEqual(['uid-of-backups', ...PODS.map((pod) => `uid-of-${pod}`)]);
   });
 
-  it('are overwritten by the next answer, even a lower one', async () => {
+  it('are overwritten by the next answer, even with a lower raft index', async () => {
     const current = await renew();
     const outdated = Object.entries(current).map(
       ([uid, record]) => [uid, { ...record, raftIndex: '9999999' }] as const,
@@ -78,7 +78,7 @@ describe('the records of volumes', () => {
     expect(await renew(Object.fromEntries(outdated))).toEqual(current);
   });
 
-  it('outlast a silent member, an absent pod and claims that cannot be read', async () => {
+  it('survive a silent member, an absent pod and PVCs that cannot be read', async () => {
     const records = await renew();
     etcd.stop('etcd-2');
     api.remove('Pod', 'etcd-1');
@@ -87,7 +87,7 @@ describe('the records of volumes', () => {
     expect(await renew(records)).toEqual(records);
   });
 
-  it('end with their volumes', async () => {
+  it('are removed when their volumes are gone', async () => {
     const records = await renew();
     etcd.stop('etcd-1');
     api.remove('PersistentVolumeClaim', 'data-etcd-1');
@@ -97,7 +97,7 @@ describe('the records of volumes', () => {
     expect(Object.keys(await renew(records))).toEqual(['uid-of-data-etcd-0']);
   });
 
-  it('are read one by one, and are empty in the status of an earlier version', async () => {
+  it('are parsed one by one, and are empty in the status of an earlier version', async () => {
     const records = await renew();
     const volumes = { ...records, broken: { pod: 'etcd-3', raftIndex: 'many' } };
     expect(parseVolumeRecords(guardObject({ status: { volumes } }))).toEqual(records);

@@ -95,8 +95,8 @@ describe.each([
       };
     },
   ],
-])('the claim of its data %s', (_, lose) => {
-  test('a member that is down goes only while a quorum of the others has its data', async () => {
+])('when the PVC with a member’s data %s', (_, lose) => {
+  test('allows deleting the member while it is down only if a quorum of the others has its data', async () => {
     crash('etcd-2');
     crash('etcd-1');
     lose();
@@ -105,21 +105,21 @@ describe.each([
     expect(await verdictOn('etcd-2')).toBe('allow NothingToLose');
   });
 
-  test('so does a pod that has ended', async () => {
+  test('refuses to delete its ended pod while no quorum can be verified', async () => {
     for (const pod of PODS) end(pod);
     lose();
     expect(await verdictOn('etcd-1')).toBe('allow NotRunningHere');
     expect(await verdictOn('etcd-2')).toBe('deny Unverifiable');
   });
 
-  test('quorum: Warn lets no member go that the quorum needs', async () => {
+  test('refuses to delete the member when the quorum needs it, even with quorum: Warn', async () => {
     api.put(guardObject({ spec: { policy: { quorum: 'Warn' } } }));
     lose();
     etcd.stop('etcd-1');
     expect(await verdictOn('etcd-2')).toBe('deny QuorumAtRisk');
   });
 
-  test('unknown: Allow does not let it go where the pods can’t be read', async () => {
+  test('refuses to delete the member when pods can’t be read, even with unknown: Allow', async () => {
     api.put(guardObject({ spec: { policy: { unknown: 'Allow' } } }));
     lose();
     const { fault } = api;
@@ -129,7 +129,7 @@ describe.each([
   });
 });
 
-test('a healthy follower whose claim is being deleted may go, and its deleter is told that it comes back empty', async () => {
+test('allows deleting a healthy follower whose PVC is being deleted, with a warning of data loss', async () => {
   api.put(claimObject('data-etcd-2', { terminating: true }));
   const { kind, reason, warnings } = await judge('etcd-2');
   expect([kind, reason]).toEqual(['allow', 'Spared']);
@@ -138,7 +138,7 @@ test('a healthy follower whose claim is being deleted may go, and its deleter is
   );
 });
 
-test('nobody relies on a member whose claim is being deleted: it has to be replaced first', async () => {
+test('does not count on a member whose PVC is being deleted, but allows deleting that member', async () => {
   api.put(claimObject('data-etcd-1', { terminating: true }));
   const { kind, message } = await judge('etcd-2');
   expect(kind).toBe('deny');
@@ -146,21 +146,21 @@ test('nobody relies on a member whose claim is being deleted: it has to be repla
   expect(await verdictOn('etcd-1')).toBe('allow Spared');
 });
 
-test('a claim of a StatefulSet that stays outlives the pod', async () => {
+test('treats a PVC owned by an existing StatefulSet as outliving its pod', async () => {
   crash('etcd-2');
   crash('etcd-1');
   api.put(claimObject('data-etcd-2', { owner: SET }));
   expect(await verdictOn('etcd-2')).toBe('allow KnownDown');
 });
 
-test('so do claims whose owner is of another API group, and only called StatefulSet', async () => {
+test('treats PVCs owned by a StatefulSet of another API group as outliving their pods', async () => {
   const owner = { ...SET, apiVersion: 'apps.kruise.io/v1beta1' };
   api.remove('StatefulSet', 'etcd');
   for (const pod of PODS) api.put(claimObject(`data-${pod}`, { owner }));
   expect(await verdictOn('etcd-2')).toBe('allow Spared');
 });
 
-test('a claim that only a backup is on makes no difference', async () => {
+test('ignores a terminating PVC that holds only a backup', async () => {
   const spec = claimingSpec('etcd-2');
   const volumes = [...spec.volumes, { name: 'backup', persistentVolumeClaim: { claimName: 'backup' } }];
   const [etcdContainer] = spec.containers;
@@ -173,14 +173,14 @@ test('a claim that only a backup is on makes no difference', async () => {
   expect(await verdictOn('etcd-2')).toBe('allow KnownDown');
 });
 
-test('without the right to read claims, volumes outlive their pods as before', async () => {
+test('assumes that volumes outlive their pods without permission to read PVCs', async () => {
   crash('etcd-2');
   crash('etcd-1');
   api.fault = ({ plural }) => (plural === 'persistentvolumeclaims' ? new ApiError('forbidden', 'no such right') : null);
   expect(await verdictOn('etcd-2')).toBe('allow KnownDown');
 });
 
-test('the review of a pod takes no more calls beside 100 other EtcdGuards, and reads none of their claims', async () => {
+test('reviews a pod with no more API calls beside 100 other EtcdGuards, and reads none of their PVCs', async () => {
   api.put(guardObject({ status: { voters: 3 } }));
   api.put(podObject('db-0', { labels: { app: 'db' } }));
   const review = async () => [

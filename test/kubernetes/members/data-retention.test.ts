@@ -46,7 +46,7 @@ describe('the data of a pod', () => {
     ],
     ['no volume', { args: ['--data-dir=/var/lib/etcd'], ...mounting('tls:/tls') }, ON_NOTHING],
     [
-      'a claim, beside an emptyDir for files of configuration',
+      'a PVC, beside an emptyDir for config files',
       {
         env: [{ name: 'ETCD_DATA_DIR', value: '/bitnami/etcd/data' }],
         ...mounting('scratch:/opt/conf/', 'scratch:/tmp', 'claim:/bitnami/etcd'),
@@ -54,7 +54,7 @@ describe('the data of a pod', () => {
       STAYS,
     ],
     [
-      'a claim above, and an emptyDir elsewhere',
+      'a PVC mounted above it, beside an emptyDir elsewhere',
       {
         args: ['--data-dir', '/var/lib/data'],
         ...mounting('claim:/var/lib', 'scratch:/etc/etcd/clusterstate'),
@@ -81,25 +81,29 @@ describe('the data of a pod', () => {
       { args: ['--data-dir=/a/b/c'], ...mounting('claim:/a', 'scratch:/a/b') },
       ON_EMPTY_DIR,
     ],
-    ['not a mount whose name begins alike', { args: ['--data-dir=/data-1'], ...mounting('claim:/data') }, ON_NOTHING],
+    [
+      'no volume when a mount only shares its prefix',
+      { args: ['--data-dir=/data-1'], ...mounting('claim:/data') },
+      ON_NOTHING,
+    ],
     [
       'a mount of the directory that etcd makes in it',
       { args: ['--data-dir=/data'], ...mounting('claim:/data/member') },
       STAYS,
     ],
-    ['a volume of the root', { args: ['--data-dir=/data'], ...mounting('claim:/') }, STAYS],
+    ['a volume mounted at the root', { args: ['--data-dir=/data'], ...mounting('claim:/') }, STAYS],
     [
-      'a WAL that goes',
+      'an emptyDir when its WAL is there',
       { args: ['--data-dir=/data', '--wal-dir=/wal'], ...mounting('claim:/data', 'scratch:/wal') },
       ON_EMPTY_DIR,
     ],
     [
-      'a WAL on a volume of its own',
+      'a hostPath when its WAL is there',
       { args: ['--data-dir=/data', '--wal-dir=/wal'], ...mounting('claim:/data', 'host:/wal') },
       { ...STAYS, onHostPath: true },
     ],
     [
-      'a type of volume that is not known',
+      'an unknown type of volume',
       { args: ['--data-dir=/data'], ...mounting('new:/data') },
       { kind: 'unknown', why: 'it is on a volume of type teleport' },
     ],
@@ -108,23 +112,23 @@ describe('the data of a pod', () => {
   });
 
   it.each<[string, Json]>([
-    ['one dash', { command: ['etcd', '-data-dir=/data'] }],
-    ['a word of its own', { command: ['etcd'], args: ['--data-dir', '/data'] }],
-    ['the last of two', { args: ['--data-dir=/other', '--data-dir=/data'] }],
-    ['a flag before the environment', { args: ['--data-dir=/data'], env: [{ name: 'ETCD_DATA_DIR', value: '/x' }] }],
+    ['a flag with one dash', { command: ['etcd', '-data-dir=/data'] }],
+    ['a separate argument', { command: ['etcd'], args: ['--data-dir', '/data'] }],
+    ['the last of two flags', { args: ['--data-dir=/other', '--data-dir=/data'] }],
+    ['a flag that overrides a variable', { args: ['--data-dir=/data'], env: [{ name: 'ETCD_DATA_DIR', value: '/x' }] }],
     [
-      'the script of a shell',
+      'a shell script',
       {
         command: ['sh', '-c', 'exec etcd --name $HOSTNAME \\\n  --data-dir="/data" \\\n  --snapshot-count 5'],
       },
     ],
     [
-      'a variable in such a script',
+      'a variable in a shell script',
       { args: ['-c', 'etcd --data-dir=${DIR}/etcd'], env: [{ name: 'DIR', value: '/data' }] },
     ],
-    ['an export of such a script', { args: ['-c', 'export ETCD_DATA_DIR=/data; exec etcd'] }],
+    ['an export in a shell script', { args: ['-c', 'export ETCD_DATA_DIR=/data; exec etcd'] }],
     [
-      'a variable of the kubelet',
+      'a variable that the kubelet expands',
       {
         args: ['--data-dir=$(DIR)/$(NAME)'],
         env: [
@@ -135,9 +139,9 @@ describe('the data of a pod', () => {
       },
     ],
     ['the working directory', { workingDir: '/data' }],
-    ['a path relative to it', { workingDir: '/data', args: ['--data-dir=etcd'] }],
+    ['a path relative to the working directory', { workingDir: '/data', args: ['--data-dir=etcd'] }],
     [
-      'a value of a Secret below a volume',
+      'a path that ends in a value from a Secret',
       { args: ['--data-dir=/data/$(ID)'], env: [{ name: 'ID', valueFrom: { secretKeyRef: {} } }] },
     ],
   ])('is looked for where %s names it', (_what, container) => {
@@ -145,7 +149,7 @@ describe('the data of a pod', () => {
     expect(place([{ ...container, ...mounting('scratch:/data', 'claim:/x') }])).toEqual(ON_EMPTY_DIR);
   });
 
-  it('is taken to be where it says, not what an escaped variable would give', () => {
+  it('is located without expanding an escaped variable', () => {
     const env = [{ name: 'DIR', value: '/data' }];
     const container = {
       args: ['--data-dir=/x/$$(DIR)'],
@@ -162,7 +166,7 @@ describe('the data of a pod', () => {
       'its data directory depends on values that its pod spec does not show',
     ],
     [
-      'what a command prints',
+      'the output of a command',
       { args: ['-c', 'etcd --data-dir=/$(hostname)/x'] },
       'its data directory depends on values that its pod spec does not show',
     ],
@@ -172,17 +176,17 @@ describe('the data of a pod', () => {
       'its config file /etc/etcd.yaml is not read',
     ],
     [
-      'a config file by its variable',
+      'a config file named by a variable',
       { env: [{ name: 'ETCD_CONFIG_FILE', value: '/etc/etcd.yaml' }] },
       'its config file /etc/etcd.yaml is not read',
     ],
-    ['nothing at all', {}, "it names no data directory, and its image's default is not known"],
-  ])('can not be told from %s', (_what, container, why) => {
+    ['an empty container spec', {}, "it names no data directory, and its image's default is not known"],
+  ])('can’t be located from %s', (_what, container, why) => {
     expect(place([{ ...container, ...mounting('claim:/data') }])).toEqual({ kind: 'unknown', why });
   });
 });
 
-describe('data for which no directory is named', () => {
+describe('data without a configured directory', () => {
   const ON_CLAIM = mounting('claim:/var/lib/etcd', 'scratch:/tmp');
   const UNKNOWN = {
     kind: 'unknown',
@@ -219,7 +223,7 @@ describe('data for which no directory is named', () => {
   });
 
   it.each(['docker.io/bitnamilegacy/etcd:latest', 'registry.example/etcd:3.5.21-debian-12-r1'])(
-    'is where the entrypoint of Bitnami puts it in %s',
+    'is where Bitnami’s entrypoint puts it in %s',
     (image) => {
       expect(place([{ image, ...mounting('claim:/bitnami/etcd') }])).toEqual(STAYS);
       expect(place([{ image, ...ON_CLAIM }])).toEqual(ON_NOTHING);
@@ -227,32 +231,32 @@ describe('data for which no directory is named', () => {
     },
   );
 
-  it('a sidecar from the same builder has no say', () => {
+  it('is located regardless of a sidecar with a Bitnami image', () => {
     const etcd = { image: 'etcd:v3.5.17', ...ON_CLAIM };
     const shell = { image: 'registry.example/os-shell:12-debian-12-r3' };
     expect(place([{ ...etcd, args: ['--data-dir=/var/lib/etcd'] }, shell])).toEqual(STAYS);
   });
 
-  it('of words that are none nothing breaks', () => {
+  it('is located although args are deeply nested lists', () => {
     const nested: unknown = JSON.parse('['.repeat(100_000) + ']'.repeat(100_000));
     expect(place([{ image: 'etcd:v3.5.17', args: nested, ...ON_CLAIM }])).toEqual(STAYS);
   });
 
   it.each<[string, Json]>([
-    ['none', {}],
+    ['no image', {}],
     ['a digest alone', { image: 'quay.io/coreos/etcd@sha256:0123' }],
     ['a tag without a version', { image: 'quay.io/coreos/etcd:latest' }],
-    ['a build of others', { image: 'registry.example/hardened-etcd:v3.5.17' }],
+    ['a third-party build', { image: 'registry.example/hardened-etcd:v3.5.17' }],
     ['a variant', { image: 'registry.example/etcd:v3.5.17-fips' }],
     [
-      'one whose directory a script leaves',
+      'an image whose script changes the directory',
       { image: 'etcd:v3.5.6', command: ['sh', '-c', 'cd /var/lib/etcd && exec etcd'] },
     ],
-  ])('can not be told from the image: %s', (_what, container) => {
+  ])('can’t be located from the image: %s', (_what, container) => {
     expect(place([{ ...container, ...ON_CLAIM }])).toEqual(UNKNOWN);
   });
 
-  it('is where a sidecar is told to find it, on a volume that both see', () => {
+  it('is where a sidecar’s --data-dir points, on a volume that both mount', () => {
     const etcd = { ...PORT, args: ['start-etcd'], ...mounting('claim:/var/etcd/data', 'tls:/tls') };
     const backup = { args: ['server', '--data-dir=/d/new.etcd'], ...mounting('claim:/d') };
     const unrelated = { args: ['--data-dir=/d'], ...mounting('host:/d') };
@@ -260,30 +264,30 @@ describe('data for which no directory is named', () => {
     expect(place([etcd, unrelated])).toMatchObject({ kind: 'unknown' });
   });
 
-  it('goes where no volume could have it', () => {
+  it('is lost with the pod when no volume could hold it', () => {
     expect(place([mounting('tls:/tls', 'scratch:/tmp')])).toEqual(ON_NOTHING);
     expect(place([{}])).toEqual(ON_NOTHING);
   });
 });
 
-describe('of several containers', () => {
+describe('locating the data among several containers', () => {
   const etcd = { args: ['--data-dir=/data'], ...mounting('claim:/data') };
   const other = { args: ['--data-dir=/data'], ...mounting('scratch:/data') };
 
-  it('the one with the port of the member counts', () => {
+  it('uses the container with the member’s port', () => {
     expect(place([{ ...etcd, ...PORT }, other])).toEqual(STAYS);
     expect(place([etcd, { ...other, ...PORT }])).toEqual(ON_EMPTY_DIR);
   });
 
-  it('where none has it, the one that is told of data', () => {
+  it('uses the container that names a data directory when none has the port', () => {
     expect(place([etcd, mounting('scratch:/logs')])).toEqual(STAYS);
   });
 
-  it('where several are, all: what goes counts', () => {
+  it('assumes data loss when any of several candidates would lose it', () => {
     expect(place([etcd, other])).toEqual(ON_EMPTY_DIR);
   });
 
-  it('a native sidecar is one of them, and what only prepares the pod is not', () => {
+  it('considers a native sidecar, but not an ordinary init container', () => {
     const initContainers = [{ name: 'i', restartPolicy: 'Always', ...PORT, ...etcd }];
     expect(place([mounting('scratch:/tmp')], { initContainers })).toEqual(STAYS);
     const preparing = [{ name: 'i', ...PORT, ...other }];

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { getEtcdSettings } from '../../../src/kubernetes/members/etcd-settings.ts';
 import { UNKNOWN_VALUE } from '../../../src/pods/etcd-options.ts';
 
-it('variables that double each other end as unknown', () => {
+it('treats variables that expand exponentially as unknown', () => {
   const doubling = Array.from({ length: 20 }, (_, at) => ({
     name: `V${at + 1}`,
     value: `$(V${at})$(V${at})`,
@@ -12,7 +12,7 @@ it('variables that double each other end as unknown', () => {
   expect([getValue('data-dir') === UNKNOWN_VALUE, getValue('name')]).toEqual([true, 'a']);
 });
 
-it('a config file that is too long to be one is not read', () => {
+it('does not read a config file that is too long', () => {
   const container = {
     args: ['--config-file=/config/file'],
     volumeMounts: [{ name: 'config', mountPath: '/config' }],

@@ -31,8 +31,8 @@ function facts(options: PodOptions, members: Readonly<Record<string, unknown>> =
   return getPodFacts(pod(options), specWith(members));
 }
 
-describe('where a member is asked', () => {
-  test('at its pod’s IP', () => {
+describe('the address of a member', () => {
+  test('is its pod’s IP', () => {
     expect(facts({})).toMatchObject({
       name: 'etcd-1',
       address: '10.0.0.1:2379',
@@ -42,13 +42,13 @@ describe('where a member is asked', () => {
     });
   });
 
-  test('IPv6 in brackets; the other family counts as a host too', () => {
+  test('has IPv6 in brackets, and the other IP family counts as a host too', () => {
     const status = { podIP: 'fd00::1', podIPs: [{ ip: 'fd00::1' }, { ip: '10.0.0.1' }] };
     const { address, hosts } = facts({ status });
     expect([address, hosts]).toEqual(['[fd00::1]:2379', ['fd00::1', '10.0.0.1', 'etcd-1']]);
   });
 
-  test('nowhere while it has no IP', () => {
+  test('is null while its pod has no IP', () => {
     expect(facts({ ip: null })).toMatchObject({ address: null, hosts: ['etcd-1'] });
     expect(facts({ ip: null, status: { podIP: '' } }).address).toBeNull();
   });
@@ -57,12 +57,12 @@ describe('where a member is asked', () => {
     ['Etcd-1.Example.org', 'etcd-1.example.org:2379', 'etcd-1.example.org'],
     ['127.0.0.1:12379', '127.0.0.1:12379', '127.0.0.1'],
     ['[FD00::2]:1', '[fd00::2]:1', 'fd00::2'],
-  ])('at %s where the guard says so', (given, address, host) => {
+  ])('is %s when the EtcdGuard says so', (given, address, host) => {
     const found = facts({}, { addresses: { 'etcd-1': given } });
     expect([found.address, found.hosts]).toEqual([address, ['10.0.0.1', host, 'etcd-1']]);
   });
 
-  test('at the address of its node where it stands for the member there', () => {
+  test('is that of its node when its pod is a stand-in', () => {
     const members = { runOn: 'Nodes', addresses: { 'node-1': '192.0.2.1' } };
     const spec = { nodeName: 'node-1' };
     expect(facts({ spec }, members)).toMatchObject({
@@ -77,26 +77,26 @@ describe('where a member is asked', () => {
     expect(getPodFacts(former, specWith(members)).address).toBeNull();
   });
 
-  test('not even there before it runs: its predecessor may still answer', () => {
+  test('is null before its pod runs, even if configured, since its predecessor may still answer', () => {
     const members = { addresses: { 'etcd-1': 'etcd-1.example.org' } };
     expect(facts({ ip: null }, members)).toMatchObject({ address: null, hosts: ['etcd-1'] });
     const running = { ip: null, status: { phase: 'Running' } };
     expect(facts(running, members).address).toBe('etcd-1.example.org:2379');
   });
 
-  test('a pod whose name every object knows has no address in an empty list', () => {
+  test('is the pod’s IP for a pod called constructor when addresses is empty', () => {
     const { address } = getPodFacts(pod({}, 'constructor'), specWith({ addresses: {} }));
     expect(address).toBe('10.0.0.99:2379');
   });
 
-  test('not at an IP that is another’s since the pod has ended', () => {
+  test('is not an IP that another pod has taken since its pod ended', () => {
     const ended = pod({ ip: '10.0.0.1', status: { phase: 'Failed' } }, 'etcd-0');
     const pods = withoutReusedIps([ended, pod()]);
     expect(pods.map(({ podIps }) => podIps)).toEqual([[], ['10.0.0.1']]);
     expect(withoutReusedIps([ended])).toEqual([ended]);
   });
 
-  test('nowhere once its containers have ended', () => {
+  test('is null once its containers have ended', () => {
     const containerStatuses = [{ name: 'etcd', state: { terminated: { exitCode: 0 } } }];
     const status = { phase: 'Succeeded', containerStatuses };
     const members = specWith({ addresses: { 'etcd-1': 'etcd-1.example.org' } });
@@ -105,7 +105,7 @@ describe('where a member is asked', () => {
     expect(getPodFacts(ended, members).address).toBeNull();
   });
 
-  test('a terminating pod', () => {
+  test('comes with the fact that its pod is terminating', () => {
     expect(facts({ terminating: true })).toMatchObject({ terminating: true });
   });
 });
@@ -114,8 +114,8 @@ function portOf(container: Readonly<Record<string, unknown>>): number {
   return getMemberPort(specWith(), pod({ spec: { containers: [{ name: 'etcd', ...container }] } }));
 }
 
-describe('the port', () => {
-  test('the guard’s comes first', () => {
+describe('the port of a member', () => {
+  test('is the EtcdGuard’s when that sets one', () => {
     const args = ['--listen-client-urls=http://0.0.0.0:1111'];
     const found = pod({ spec: { containers: [{ name: 'etcd', args }] } });
     expect(getMemberPort(specWith({ port: 4444 }), found)).toBe(4444);
@@ -133,12 +133,12 @@ describe('the port', () => {
     [['--listen-client-urls=http://0.0.0.0:99999'], 2379],
     [['--listen-client-urls'], 2379],
     [[1111], 2379],
-  ])('of %j is %i', (args, port) => {
+  ])('with the arguments %j is %i', (args, port) => {
     expect(portOf({ args })).toBe(port);
     expect(portOf({ command: ['etcd', ...args] })).toBe(port);
   });
 
-  test('the environment’s, unless a flag outdoes it', () => {
+  test('comes from the environment, unless a flag overrides it', () => {
     const env = [{ name: 'ETCD_LISTEN_CLIENT_URLS', value: 'http://0.0.0.0:2222' }];
     expect(portOf({ env })).toBe(2222);
     expect(portOf({ env, args: ['--listen-client-urls=http://0.0.0.0:1111'] })).toBe(1111);
@@ -146,7 +146,7 @@ describe('the port', () => {
     expect(portOf({ env: from })).toBe(2379);
   });
 
-  test('of a container port named client, of any container', () => {
+  test('comes from a container port named client, in any container', () => {
     expect(portOf({ ports: [{ name: 'peer', containerPort: 1 }] })).toBe(2379);
     const ports = [{ name: 'client', containerPort: 3333 }];
     const containers = [{ name: 'proxy' }, { name: 'etcd', ports }];
@@ -154,7 +154,7 @@ describe('the port', () => {
   });
 });
 
-describe('containers are down', () => {
+describe('the containers of a pod', () => {
   const waiting = { waiting: { reason: 'CrashLoopBackOff' } };
   const terminated = { terminated: { exitCode: 1 } };
   const running = { running: {} };
@@ -164,13 +164,13 @@ describe('containers are down', () => {
     return areContainersDown(pod({ spec: { containers }, status: { containerStatuses } }), 2379);
   };
 
-  test('if the one that declares the port is', () => {
+  test('count as down when the one that declares the port is down', () => {
     expect(down({ etcd: waiting, backup: running })).toBe(true);
     expect(down({ etcd: terminated, backup: running })).toBe(true);
     expect(down({ etcd: running, backup: waiting })).toBe(false);
   });
 
-  test('also if that is a native sidecar', () => {
+  test('count as down when that one is a native sidecar that is down', () => {
     const args = ['--listen-client-urls=http://0.0.0.0:1111'];
     const ports = [{ containerPort: 1111 }];
     const initContainers = [{ name: 'etcd', restartPolicy: 'Always', args, ports }];
@@ -186,13 +186,13 @@ describe('containers are down', () => {
     expect(areContainersDown(sidecar(waiting), 1111)).toBe(true);
   });
 
-  test('else only if all are', () => {
+  test('count as down only when all are down, if none declares the port', () => {
     const plain = [{ name: 'etcd' }, { name: 'backup' }];
     expect(down({ etcd: waiting, backup: running }, plain)).toBe(false);
     expect(down({ etcd: waiting, backup: terminated }, plain)).toBe(true);
   });
 
-  test('not if the kubelet has not said so', () => {
+  test('do not count as down until the kubelet says so', () => {
     expect(down({ backup: waiting })).toBe(false);
     expect(down({ etcd: {} })).toBe(false);
     expect(down({}, [])).toBe(false);
@@ -203,21 +203,21 @@ function node(options: Parameters<typeof nodeObject>[1]) {
   return parseNode(nodeObject('n', options));
 }
 
-test('nodes', () => {
+test('reads whether a node is Ready', () => {
   expect([isNodeReady(node({})), isNodeReady(node({ ready: false }))]).toEqual([true, false]);
 });
 
-describe('a pod that stands for a member on its node', () => {
+describe('a stand-in pod', () => {
   const ended = { phase: 'Failed', podIP: '10.0.0.1', containerStatuses: [] };
 
-  test('has the address of its node whatever has become of it, unless another has taken its place', () => {
+  test('keeps the address of its node after it has ended, unless another has replaced it', () => {
     const [alone] = withoutReusedIps([pod({ status: ended })], true);
     expect(alone?.podIps).toEqual(['10.0.0.1']);
     const [old] = withoutReusedIps([pod({ status: ended }), pod()], true);
     expect(old?.podIps).toEqual([]);
   });
 
-  test.each(['Pending', 'Failed', 'Succeeded'])('is as good as none while it is %s', (phase) => {
+  test.each(['Pending', 'Failed', 'Succeeded'])('is marked as pending while it is %s', (phase) => {
     const idle = pod({ status: { phase } });
     expect(getPodFacts(idle, specWith({ runOn: 'Nodes' }))).toMatchObject({ pending: true });
     expect(getPodFacts(idle, specWith())).not.toHaveProperty('pending');

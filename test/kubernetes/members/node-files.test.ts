@@ -58,7 +58,7 @@ async function connect(namespace = 'etcd-control-plane') {
 }
 
 describe('the client certificate of the node', () => {
-  it('is used as it is now, and its connection is kept until it is renewed', async () => {
+  it('is read for each request, and its connection is kept until it is renewed', async () => {
     await connect();
     await connect();
     expect(made).toHaveLength(1);
@@ -68,14 +68,14 @@ describe('the client certificate of the node', () => {
     expect(made[1]?.tls?.cert?.toString()).toBe(cert);
   });
 
-  it('is shown for no EtcdGuard of another namespace', async () => {
+  it('is not used for an EtcdGuard of another namespace', async () => {
     expect((await connect('default')).failure).toBe(
       'spec.members.tls.fromNode is only for EtcdGuards in the namespace etcd-control-plane',
     );
     expect(made).toEqual([]);
   });
 
-  it('is named by its path where it is missing', async () => {
+  it('is reported with its path when it is missing', async () => {
     await rm(at('client.key'));
     expect((await connect()).failure).toBe(
       `the node's etcd certificate set (spec.members.tls.fromNode) can't be read: ${at('client.key')}: ENOENT: etcd's certificates are not in the node directory that the guard's Deployment mounts; apply what etcd-guard init control-plane -n kube-system prints`,

@@ -29,7 +29,7 @@ describe('a pod that the quorum needs', () => {
   testNeededObject(PODS, 'etcd-1');
 });
 
-it('checks nobody for a follower that can be spared', async () => {
+it('makes no access review for a follower that can be spared', async () => {
   expect(await review(PODS, 'etcd-1', OPERATOR)).toMatchObject({ reason: 'Spared' });
   expect(accessReviews).toEqual([]);
 });
@@ -39,7 +39,7 @@ it('moves leadership for the operator, although policy.handOff does not name it'
   expect(etcd.moves).toEqual(['etcd-1']);
 });
 
-it('allows the operator the leader if leadership can’t be moved', async () => {
+it('allows the operator to delete the leader when leadership can’t be moved', async () => {
   etcd.whenMoved = 'fails';
   expect(await review(PODS, 'etcd-0', OPERATOR)).toMatchObject({ reason: 'ExemptCaller' });
   expect(listReservedPods()).toEqual(['etcd-0']);

@@ -140,7 +140,7 @@ export function testNeededObject(webhook: Webhook, name: string): void {
     });
   });
 
-  it('also if its owner has no namespace', async () => {
+  it('may be deleted by the operator when its owner is cluster-scoped', async () => {
     putMembers(`${GROUP}/v1`, 'SharedEtcd');
     expect(await review(webhook, name, OPERATOR)).toMatchObject({ allowed: true });
     expect(accessReviews[0]?.resourceAttributes).toMatchObject({
@@ -149,14 +149,14 @@ export function testNeededObject(webhook: Webhook, name: string): void {
     });
   });
 
-  it('also if the ledger can’t be written', async () => {
+  it('may be deleted by the operator when the ledger can’t be written', async () => {
     api.fault = ({ verb }) => (verb === 'replace' ? new ApiError('refused', 'HTTP 500') : null);
     expect(await review(webhook, name, OPERATOR)).toMatchObject({ allowed: true });
     expect(listReservedPods()).toEqual([]);
   });
 
   it.each([ARGO_CD, PIPELINE, ALL_GROUPS])(
-    'is denied to %s, which has a wildcard and is told about policy.exempt',
+    'may not be deleted by %s, which has a wildcard, and the denial mentions policy.exempt',
     async (user) => {
       expect(await review(webhook, name, user)).toMatchObject({
         allowed: false,
@@ -165,13 +165,13 @@ export function testNeededObject(webhook: Webhook, name: string): void {
     },
   );
 
-  it('is denied to any other account', async () => {
+  it('may not be deleted by any other account', async () => {
     const { allowed, message } = await review(webhook, name, 'system:serviceaccount:ci:runner');
     expect(allowed).toBe(false);
     expect(message).not.toContain('operator');
   });
 
-  it('is denied while the check fails, with its cause', async () => {
+  it('may not be deleted while the access review fails, and the denial gives the cause', async () => {
     accessFailure = new ApiError('forbidden', 'missing permission "create"');
     expect(await review(webhook, name, OPERATOR)).toMatchObject({
       allowed: false,
@@ -184,7 +184,7 @@ export function testNeededObject(webhook: Webhook, name: string): void {
     ['the garbage collector', `${KUBE_SYSTEM}generic-garbage-collector`, () => undefined],
     ['the operator without shutdown: Allow', OPERATOR, () => api.put(guardObject())],
     ['any account if a ReplicaSet owns it', OPERATOR, () => putMembers('apps/v1', 'ReplicaSet')],
-  ])('is denied to %s, without a check', async (_, user, prepare) => {
+  ])('may not be deleted by %s, and no access review is made', async (_, user, prepare) => {
     prepare();
     expect(await review(webhook, name, user)).toMatchObject({ allowed: false });
     expect(accessReviews).toEqual([]);

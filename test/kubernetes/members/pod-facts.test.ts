@@ -11,8 +11,8 @@ function facts(pod: { metadata?: Json; spec?: Json; status?: Json }, memberPort 
   return getTargetFacts(decoded, memberPort);
 }
 
-describe('what a pod tells', () => {
-  it('is no more than its name tells if it says nothing', () => {
+describe('the facts of a pod', () => {
+  it('are those of its name alone when the pod is empty', () => {
     expect(facts({})).toEqual(buildFactsFromName('default', 'etcd-0'));
   });
 
@@ -61,7 +61,7 @@ describe('what a pod tells', () => {
     expect(facts(pod)).toMatchObject(expected);
   });
 
-  it('never is that its container is down: nobody says whether its node is Ready', () => {
+  it('never say that its container is down, since its node’s readiness is unknown', () => {
     const status = { containerStatuses: [{ name: 'etcd', state: { waiting: {} } }] };
     expect(facts({ status }).downCause).toBeNull();
   });

@@ -50,31 +50,31 @@ test.each([
     { container: 'etcd', isStuck: false },
   ],
   [
-    'whose image can’t be had',
+    'whose image can’t be pulled',
     { state: { waiting: { reason: 'ImagePullBackOff' } } },
     'its container has not started: ImagePullBackOff',
     undefined,
   ],
   [
-    'with a reason that is none',
+    'with a malformed reason',
     { state: { waiting: { reason: '$(reboot)' } } },
     'its container has not started',
     undefined,
   ],
-])('a container %s', (_, container, words, ended) => {
+])('describes a container %s', (_, container, words, ended) => {
   const containerStatuses = [{ name: 'etcd', ...container }];
   const found = explained({ containerStatuses, conditions: unready('2026-03-04T05:09:00Z') });
   expect(found && describeCause(found)).toBe(words);
   expect(found).toMatchObject(ended ?? { kind: 'ContainerWaiting' });
 });
 
-test('for minutes is for longer than a start takes', () => {
+test('treats a container as stuck when it has been down for minutes', () => {
   const containerStatuses = [{ name: 'etcd', state: crashed }];
   const conditions = unready('2026-03-04T05:07:00Z');
   expect(explained({ containerStatuses, conditions })).toMatchObject({ isStuck: true });
 });
 
-test('a pod that no node takes', () => {
+test('reports a pod that can’t be scheduled', () => {
   const conditions = [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable' }];
   expect(explained({ containerStatuses: [], conditions })).toEqual({
     kind: 'Unscheduled',
@@ -85,19 +85,19 @@ test('a pod that no node takes', () => {
 test.each([
   '0/1 nodes are available: 1 node(s) were unschedulable. preemption: not helpful',
   '0/3 nodes are available: 1 node(s) were unschedulable, 2 node(s) had volume node affinity conflict.',
-])('a pod whose node is cordoned: %s', (message) => {
+])('reports a pod whose node is cordoned: %s', (message) => {
   const conditions = [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message }];
   expect(explained({ containerStatuses: [], conditions })).toEqual({ kind: 'NodeCordoned' });
 });
 
-test('of one whose etcd runs nothing is said, whatever becomes of a container beside it', () => {
+test('reports nothing while etcd runs, even if another container has crashed', () => {
   expect(explained({})).toBeUndefined();
   const beside = { name: 'backup', state: crashed };
   const etcd = { name: 'etcd', state: { running: {} } };
   expect(explained({ containerStatuses: [beside, etcd] })).toBeUndefined();
 });
 
-test('a native sidecar is told of like any other', () => {
+test('reports a native sidecar like any other container', () => {
   const initContainers = [{ name: 'etcd', restartPolicy: 'Always', ports: [{ containerPort: 2379 }] }];
   const initContainerStatuses = [{ name: 'etcd', state: crashed }];
   const containerStatuses = [{ name: 'app', state: { running: {} } }];
@@ -108,7 +108,7 @@ test('a native sidecar is told of like any other', () => {
   expect(found).toMatchObject({ kind: 'ContainerEnded', exitCode: 1 });
 });
 
-test('is the cause of a silence, and of nothing else', async () => {
+test('adds its explanation only to a member that is silent', async () => {
   const etcd = new FakeEtcd(['etcd-0', 'etcd-1', 'etcd-2']);
   const cause = { kind: 'ContainerWaiting', reason: null } as const;
   const explanations = new Map(['etcd-1', 'etcd-2'].map((pod) => [pod, cause]));

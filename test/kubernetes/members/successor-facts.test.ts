@@ -61,7 +61,7 @@ describe.each([3, 5].flatMap((size) => Array.from({ length: size }, (_, leader) 
       expect(etcd.moves).toEqual(leader === size - 1 ? ['etcd-0', 'etcd-1'] : [`etcd-${leader + 1}`]);
     });
 
-    it('so does a drain of all nodes, whichever is first', async () => {
+    it('draining all nodes changes the leader once, or twice if the first node has the leader', async () => {
       for (const order of listOrders(setUp(size, leader).pods)) {
         const { etcd, replacePod } = setUp(size, leader);
         for (const pod of order) await replacePod(pod);

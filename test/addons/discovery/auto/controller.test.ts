@@ -131,7 +131,7 @@ async function fight(minutes: number): Promise<void> {
 }
 
 describe('a new etcd', () => {
-  it('gets nothing until it is Ready; then a dry run, the label, and a guard with nothing copied', async () => {
+  it('gets a dry run, the namespace label and an EtcdGuard with no copied metadata once it is Ready', async () => {
     const metadata = { labels: { 'argocd.argoproj.io/instance': 'shop' }, annotations: { a: 'b' } };
     install({ metadata, ready: 'False' });
     await pass();
@@ -164,9 +164,9 @@ describe('a new etcd', () => {
 
   it.each([
     ['its own, after a scale-down', ['etcd-3', 'etcd-4'], 'Pending'],
-    ['somewhere else', ['etcd-3'], 'SeveralStatefulSets'],
-    ["another StatefulSet's", ['etcd-3', 'other-1'], 'SeveralStatefulSets'],
-  ])('lists voters without pods that are %s', async (_, absentVoters, reason) => {
+    ['outside any StatefulSet here', ['etcd-3'], 'SeveralStatefulSets'],
+    ["partly another StatefulSet's", ['etcd-3', 'other-1'], 'SeveralStatefulSets'],
+  ])('gets the matching reason when its voters without pods are %s', async (_, absentVoters, reason) => {
     trial = async () => ({ kind: 'reached', voters: 5, absentVoters, message: '' });
     install();
     install({ name: 'other', labels: { app: 'other' }, replicas: 0 });
@@ -174,7 +174,7 @@ describe('a new etcd', () => {
     expect(reasons()).toEqual([reason]);
   });
 
-  it('gets its guard as soon as a quorum answers, though a pod is not Ready', async () => {
+  it('gets its EtcdGuard as soon as a quorum answers, although a pod is not Ready', async () => {
     install({ ready: 'False' });
     await pass();
     expect([guard(), reasons()]).toEqual([null, ['NotReady']]);
@@ -183,7 +183,7 @@ describe('a new etcd', () => {
     expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
   });
 
-  it('is not asked while too few pods run for a quorum', async () => {
+  it('is not contacted while too few pods run for a quorum', async () => {
     trial = vi.fn<typeof trial>(trial);
     install({ ready: 'False' });
     removePods(1);
@@ -191,14 +191,14 @@ describe('a new etcd', () => {
     expect(trial).not.toHaveBeenCalled();
   });
 
-  it('leaves a namespace enabled', async () => {
+  it('leaves the namespace label protect=enabled unchanged', async () => {
     await relabel('enabled');
     install();
     await pass();
     expect([label(), reasons()]).toEqual(['enabled', ['Pending']]);
   });
 
-  it('waits for a quorum of its replicas to have joined', async () => {
+  it('gets no EtcdGuard until a quorum of its replicas has joined', async () => {
     trial = async () => ({ kind: 'reached', voters: 1, message: '' });
     install();
     await pass();
@@ -218,7 +218,7 @@ describe('a new etcd', () => {
     ['UnknownConnection', { args: ['--listen-client-urls=http://127.0.0.1:2379'] }],
     ['NameTaken', {}, guardObject({ spec: { selector: { matchLabels: { app: 'other' } } } })],
     ['SharedLabels', {}, podObject('forged', { owner: 'etcd', spec: { containers: [] } })],
-  ])('is left alone, with one Event: %s', async (reason, options, beside) => {
+  ])('gets no EtcdGuard and one Event when it can’t be protected: %s', async (reason, options, beside) => {
     if (beside !== undefined) api.put(beside);
     install(options);
     await pass(3_600);
@@ -236,7 +236,7 @@ describe('a new etcd', () => {
       'settings-rejected',
     ],
     ['a script', 'exec etcd --config-file=/canary.conf', ['/config/file', ...SELF_SIGNED], 'inconclusive'],
-  ] as const)('has nothing of %s in a Secret told', async (_, file, args, kind) => {
+  ] as const)('gets an Event that reveals nothing of %s stored in a Secret', async (_, file, args, kind) => {
     start({ readsAllSecrets: true });
     api.put(secretObject('config', { file }));
     trial = async () => ({ kind, message: 'canary' });
@@ -252,7 +252,7 @@ describe('a new etcd', () => {
     expect(events).toMatchObject([{ reason: 'UnknownConnection', message: expect.not.stringContaining('canary') }]);
   });
 
-  it('has few of its ConfigMaps read, however many it names', async () => {
+  it('has at most 16 of its ConfigMaps read, however many it mounts', async () => {
     const volumes = Array.from({ length: 500 }, (_, at) => ({ configMap: { name: `c${at}` } }));
     install({ podSpec: { volumes } });
     await pass();
@@ -260,7 +260,7 @@ describe('a new etcd', () => {
     expect([new Set(read).size, reasons()]).toEqual([16, ['Pending']]);
   });
 
-  it('of several StatefulSets, or of none, is told of', async () => {
+  it('is reported when it spans several StatefulSets or has none', async () => {
     const args = [LISTENS, '--initial-cluster=a=http://a-0.etcd:2380,b=http://b-0.etcd:2380'];
     for (const name of ['a', 'b']) install({ name, args, replicas: 1, labels: { name } });
     for (const name of ['synced-0', 'synced-1']) api.put(podObject(name, { owner: 'vcluster', ownerKind: 'Service' }));
@@ -272,7 +272,7 @@ describe('a new etcd', () => {
     });
   });
 
-  it('without a StatefulSet in kube-system is not told to run init, which refuses that', async () => {
+  it('is reported as SystemNamespace when it runs in kube-system without a StatefulSet', async () => {
     const pod = podObject('kv', { owner: 'kv', ownerKind: 'ReplicaSet' });
     api.put(namespaceObject('kube-system', {}));
     api.put({ ...pod, metadata: { ...pod.metadata, namespace: 'kube-system' } });
@@ -282,17 +282,17 @@ describe('a new etcd', () => {
 
   it.each([
     ['its StatefulSet is terminating', () => install({ metadata: GOING })],
-    ['its namespace is', () => api.put({ kind: 'Namespace', metadata: { name: 'default', ...GOING } })],
+    ['its namespace is terminating', () => api.put({ kind: 'Namespace', metadata: { name: 'default', ...GOING } })],
     ['the Lease is lost', () => start({ mayWrite: () => false })],
     ['it is only a client', () => install({ args: ['--etcd-servers=etcd:2379'] })],
-  ])('gets nothing if %s', async (_, change) => {
+  ])('gets neither an EtcdGuard nor an Event when %s', async (_, change) => {
     install();
     change();
     await pass(60);
     expect([writes(), events]).toEqual([[], []]);
   });
 
-  it('leaves its namespace as it is while a quota refuses', async () => {
+  it('leaves its namespace unlabelled while a quota refuses the EtcdGuard', async () => {
     api.fault = ({ verb }) => (verb === 'create' ? new ApiError('forbidden', 'exceeded quota') : null);
     install();
     await pass(60);
@@ -303,7 +303,7 @@ describe('a new etcd', () => {
     expect(guard()).not.toBeNull();
   });
 
-  it('is tried after the others of its namespace, up to the limit of that', async () => {
+  it('gets no EtcdGuard once its namespace has reached the limit', async () => {
     start({ limit: 6 });
     for (const name of 'abcdefghi') install({ name, labels: { name } });
     await pass();
@@ -311,7 +311,7 @@ describe('a new etcd', () => {
     expect(events.map(({ reason }) => reason)).toEqual(Array(3).fill('TooManyGuards'));
   });
 
-  it('waits for no namespace that has many, and is tried with few others at once', async () => {
+  it('is not held up by a namespace with many etcds, and at most four are tried at once', async () => {
     const never = vi.fn<ConnectionTest>(() => new Promise(() => undefined));
     start({
       testConnection: (etcd, members) => (etcd.namespace === 'default' ? trial() : never(etcd, members)),
@@ -331,7 +331,7 @@ describe('a new etcd', () => {
     expect(never).toHaveBeenCalledTimes(4);
   });
 
-  it('gets its guard though another of its namespace fails', async () => {
+  it('gets its EtcdGuard although the connection test of another etcd in its namespace throws', async () => {
     start({
       testConnection: ({ name }) => (name === 'a' ? Promise.reject(new Error('odd')) : trial()),
     });
@@ -340,7 +340,7 @@ describe('a new etcd', () => {
     expect(guard('b')).not.toBeNull();
   });
 
-  it('of one member is warned of until three are healthy, and enforced from then on', async () => {
+  it('gets quorum: Warn with one member, and Enforce from the time that three are healthy', async () => {
     install({ replicas: 1 });
     await pass();
     install();
@@ -353,13 +353,13 @@ describe('a new etcd', () => {
   });
 });
 
-describe('a guard that was made', () => {
+describe('an auto-made EtcdGuard', () => {
   beforeEach(async () => {
     install();
     await pass();
   });
 
-  it('tells once that it does not reach its etcd, and once that it does', async () => {
+  it('records one Event when it does not reach its etcd, and one when it does', async () => {
     await sees({});
     await pass(3_600);
     await sees(HEALTHY);
@@ -367,7 +367,7 @@ describe('a guard that was made', () => {
     expect(events.map(({ reason }) => reason)).toEqual(['NotReached', 'AutoProtected']);
   });
 
-  it('adds no connections to an etcd that is silent, and tries one that refuses', async () => {
+  it('retests its connection after a TLS failure, but not when etcd is silent', async () => {
     trial = vi.fn<typeof trial>(trial);
     await sees({ reason: 'NotInForceNoAnswer' });
     await pass(60);
@@ -377,7 +377,7 @@ describe('a guard that was made', () => {
     expect(trial).toHaveBeenCalled();
   });
 
-  it('keeps a connection that works, and follows the etcd once it does not', async () => {
+  it('keeps a connection that works, and adopts new settings once it does not', async () => {
     await sees(HEALTHY);
     install({ args: SELF_SIGNED });
     await pass();
@@ -396,7 +396,7 @@ describe('a guard that was made', () => {
     { members: { tls: { serverName: 'mine' } }, policy: { quorum: 'Warn' } },
     { suspend: true },
     { selector: { matchLabels: { app: 'other' } } },
-  ])('stays as people have edited it: %j', async (spec) => {
+  ])('keeps a user’s edit: %j', async (spec) => {
     await edit({ spec });
     const edited = guard()?.['spec'];
     install({ args: SELF_SIGNED });
@@ -406,7 +406,7 @@ describe('a guard that was made', () => {
     expect(guard()?.['spec']).toEqual(edited);
   });
 
-  it('makes room for another etcd whose pods it would select', async () => {
+  it('narrows its selector when it would select the pods of another etcd', async () => {
     install({ name: 'events', labels: { app: 'etcd', role: 'events' } });
     await pass(10);
     expect(guard()).toHaveProperty('spec.selector.matchExpressions.1', {
@@ -417,9 +417,9 @@ describe('a guard that was made', () => {
   });
 
   it.each([
-    ['its namespace says no', () => relabel('disabled')],
-    ['its StatefulSet does', async () => install({ metadata: { labels: { [PROTECT]: 'disabled' } } })],
-    ['a user guard sees its leader', async () => putUserGuard(HEALTHY)],
+    ['its namespace opts out', () => relabel('disabled')],
+    ['its StatefulSet opts out', async () => install({ metadata: { labels: { [PROTECT]: 'disabled' } } })],
+    ['a user’s EtcdGuard sees its leader', async () => putUserGuard(HEALTHY)],
   ])('is deleted for good when %s', async (_, change) => {
     await change();
     await pass();
@@ -428,7 +428,7 @@ describe('a guard that was made', () => {
     expect([guard(), eventReasons()]).toEqual([null, ['GuardRemoved']]);
   });
 
-  it('is left to people who apply one of its name', async () => {
+  it('becomes the user’s when they apply an EtcdGuard of the same name', async () => {
     const applied = JSON.stringify(guardObject({ spec: { policy: { unknown: 'AllowUntilSeen' } } }));
     await edit({
       metadata: { annotations: { 'kubectl.kubernetes.io/last-applied-configuration': applied } },
@@ -438,7 +438,7 @@ describe('a guard that was made', () => {
     expect(guard()).not.toHaveProperty('metadata.ownerReferences');
   });
 
-  it('has a removed label put back at once, with an Event', async () => {
+  it('restores a removed namespace label at once, with an Event', async () => {
     for (let time = 0; time < 10; time += 1) {
       await relabel(null);
       expect(label()).toBe('auto');
@@ -447,7 +447,7 @@ describe('a guard that was made', () => {
     expect(new Set(eventReasons())).toEqual(new Set(['LabelRestored']));
   });
 
-  it('has the label put back once a minute if a tool keeps removing it', async () => {
+  it('restores the namespace label once a minute when a tool keeps removing it', async () => {
     const countRestored = () => eventReasons().filter((reason) => reason === 'LabelRestored').length;
     await fight(3);
     const before = countRestored();
@@ -458,7 +458,7 @@ describe('a guard that was made', () => {
     expect(label()).toBe('auto');
   });
 
-  it('reports a label that a policy refuses, and tries again', async () => {
+  it('reports a namespace label that a policy refuses, and retries', async () => {
     controller.stop();
     await relabel(null);
     api.fault = ({ verb }) => (verb === 'patch' ? new ApiError('forbidden', 'denied') : null);
@@ -470,7 +470,7 @@ describe('a guard that was made', () => {
     expect(label()).toBe('auto');
   });
 
-  it('comes back after growing pauses, and tells how to say no', async () => {
+  it('is recreated after growing pauses when deleted, with an Event on how to opt out', async () => {
     for (const seconds of [10, 20, 40]) {
       api.remove('EtcdGuard', 'etcd');
       await pass(seconds);
@@ -481,7 +481,7 @@ describe('a guard that was made', () => {
     expect(events[0]?.message).toContain(`kubectl label statefulset etcd -n default ${PROTECT}=disabled`);
   });
 
-  it('gets its owner anew after a restore', async () => {
+  it('gets its owner reference back after a restore', async () => {
     await edit({ metadata: { ownerReferences: null } });
     expect(guard()).toHaveProperty('metadata.ownerReferences.0.uid', 'uid-of-set-etcd');
     install({ metadata: { uid: 'anew' }, replicas: 0 });
@@ -500,7 +500,7 @@ describe('a guard that was made', () => {
   });
 });
 
-describe('a guard of an earlier version', () => {
+describe('an auto-made EtcdGuard of an earlier version', () => {
   const DEFAULT_CALLERS = ['Evictions', 'Controllers'];
 
   /** Turns the guard into what the API server has stored for a version that wrote no `handOff`. */
@@ -555,7 +555,7 @@ const labelLastPod = () =>
     metadata: { ...pod.metadata, labels: { app: 'etcd', last: 'true' } },
   }));
 
-describe('a guard that is in force', () => {
+describe('an auto-made EtcdGuard that is in force', () => {
   const TWO_OF_THREE = { voters: 2, expectedVoters: 3, healthyVoters: 2, health: '2/2' };
   const serverError = new ApiError('refused', 'the API server answers 500');
 
@@ -575,7 +575,7 @@ describe('a guard that is in force', () => {
     expect(events).toEqual([]);
   });
 
-  it('warns, with one Event, as soon as the member list and the StatefulSet have both shrunk', async () => {
+  it('switches to quorum: Warn, with one Event, once the member list and the StatefulSet have shrunk', async () => {
     await sees(TWO_OF_THREE);
     install({ replicas: 2 });
     removePods(2);
@@ -619,7 +619,7 @@ describe('a guard that is in force', () => {
     ['has seen no quorum', {}, {}, 'EtcdGuard mine has not seen a quorum'],
     ['is invalid', HEALTHY, { members: { port: 0 } }, 'EtcdGuard mine has not seen a quorum'],
     ['leaves out a pod', HEALTHY, twoPods, 'EtcdGuard mine does not select etcd-2.'],
-  ])('stays beside a user guard that %s, until that is corrected', async (_, status, spec, problem) => {
+  ])('stays beside a user’s EtcdGuard that %s, until that is corrected', async (_, status, spec, problem) => {
     labelLastPod();
     putUserGuard(status, spec);
     await pass(3_600);
@@ -631,20 +631,20 @@ describe('a guard that is in force', () => {
     expect(guard()).toBeNull();
   });
 
-  it('stays while the pod that a user guard leaves out is absent', async () => {
+  it('stays while the pod that a user’s EtcdGuard leaves out is absent', async () => {
     removePods(2);
     putUserGuard(HEALTHY, twoPods);
     await pass(60);
     expect(guard()).not.toBeNull();
   });
 
-  it('stays beside a user guard that saw a quorum with an earlier spec only', async () => {
+  it('stays beside a user’s EtcdGuard that saw a quorum only with an earlier spec', async () => {
     putUserGuard({ ...HEALTHY, observedGeneration: 0 });
     await pass(60);
     expect(guard()).not.toBeNull();
   });
 
-  it('comes back when the user guard that took over is narrowed', async () => {
+  it('is recreated when the user’s EtcdGuard that replaced it is narrowed', async () => {
     putUserGuard(HEALTHY);
     await pass();
     expect(guard()).toBeNull();
@@ -671,7 +671,7 @@ describe('a guard that is in force', () => {
   it.each([
     ['fails', serverError],
     ['is forbidden', new ApiError('forbidden', 'denied by a policy')],
-  ])('is not called unprotected when a patch %s, which is retried', async (_, error) => {
+  ])('is not reported as unprotected when a patch %s, and the patch is retried', async (_, error) => {
     await api.patch(guardsIn('default'), 'etcd', { metadata: { ownerReferences: null } }, WITHIN);
     api.fault = ({ verb }) => (verb === 'patch' ? error : null);
     await pass();
@@ -681,21 +681,21 @@ describe('a guard that is in force', () => {
     expect(guard()).toHaveProperty('metadata.ownerReferences');
   });
 
-  it('gives no Event when the garbage collector deletes it before the pods', async () => {
+  it('records no Event when the garbage collector deletes it before the pods', async () => {
     api.remove('StatefulSet', 'etcd');
     api.remove('EtcdGuard', 'etcd');
     await pass(60);
     expect([reasons(), events]).toEqual([[], []]);
   });
 
-  it('gives no Event when it is deleted after a scale-down to 0, before the pods have ended', async () => {
+  it('records no Event when it is deleted after a scale-down to 0, before the pods have ended', async () => {
     install({ replicas: 0 });
     api.remove('EtcdGuard', 'etcd');
     await pass(60);
     expect([reasons(), events]).toEqual([[], []]);
   });
 
-  it('gives no Event when it is deleted with its StatefulSet in the middle of a reconcile', async () => {
+  it('records no Event when it is deleted with its StatefulSet in the middle of a reconcile', async () => {
     api.fault = ({ verb, plural }) => {
       if (verb === 'list' && plural === 'etcdguards' && guard() !== null) {
         api.remove('StatefulSet', 'etcd');
@@ -728,10 +728,10 @@ async function uninstall(): Promise<void> {
   await edit({ metadata: { ownerReferences }, status: { leader: null } });
 }
 
-describe('a guard with recorded claims', () => {
+describe('an auto-made EtcdGuard with recorded PVCs', () => {
   beforeEach(installWithClaims);
 
-  it('is owned by its StatefulSet and by the claims that it records now', async () => {
+  it('is owned by its StatefulSet and by the PVCs that it currently records', async () => {
     expect(listOwners()).toEqual(['etcd', ...CLAIMS]);
     expect(guard()?.metadata.ownerReferences?.[1]).toEqual({
       apiVersion: 'v1',
@@ -743,13 +743,13 @@ describe('a guard with recorded claims', () => {
     expect(listOwners()).toEqual(['etcd', 'data-etcd-0', 'data-etcd-2']);
   });
 
-  it('is not given a deleted claim as its owner again while the status still records it', async () => {
+  it('does not get a deleted PVC back as its owner while the status still records it', async () => {
     api.remove('PersistentVolumeClaim', 'data-etcd-2');
     await edit({ metadata: { ownerReferences: guard()?.metadata.ownerReferences?.slice(0, 2) } });
     expect(listOwners()).toEqual(['etcd', 'data-etcd-0', 'data-etcd-1']);
   });
 
-  it('outlives its etcd, says so once, and does not count towards the limit', async () => {
+  it('outlives its etcd with one Event, and does not count towards the limit', async () => {
     await uninstall();
     await pass(3_600);
     expect([listOwners(), reasons()]).toEqual([CLAIMS, ['EtcdDeleted']]);
@@ -760,13 +760,13 @@ describe('a guard with recorded claims', () => {
     expect(guard('other')).not.toBeNull();
   });
 
-  it('is not given a StatefulSet that is being deleted as its owner again', async () => {
+  it('does not get a terminating StatefulSet back as its owner', async () => {
     install({ metadata: GOING });
     await edit({ metadata: { ownerReferences: guard()?.metadata.ownerReferences?.slice(1) } });
     expect(listOwners()).toEqual(CLAIMS);
   });
 
-  it('yields its selector to a renamed StatefulSet, and gets it back with its own', async () => {
+  it('gives up its selector for a renamed StatefulSet, and gets it back when its own returns', async () => {
     const selector = { matchLabels: { app: 'etcd' } };
     await uninstall();
     install({ name: 'renamed' });
@@ -807,7 +807,7 @@ describe('a guard with recorded claims', () => {
     expect(guard()).toBeNull();
   });
 
-  it('has the label put back after its etcd is gone, and is deleted if the namespace says no', async () => {
+  it('restores the namespace label after its etcd is gone, and is deleted when the namespace opts out', async () => {
     await uninstall();
     await relabel(null);
     expect(label()).toBe('auto');
@@ -821,7 +821,7 @@ const setField = (deletionProtection: boolean | null) => edit({ spec: { policy: 
 describe('deletion protection', () => {
   const FIELD = 'spec.policy.deletionProtection';
 
-  it('is part of a new guard', async () => {
+  it('is set on a new EtcdGuard', async () => {
     start({ deletionProtection: true });
     install();
     await pass(1);
@@ -833,7 +833,7 @@ describe('deletion protection', () => {
     ['stopped', async () => install({ replicas: 0 })],
     ['suspended', () => edit({ spec: { suspend: true } })],
     ['deleted', uninstall],
-  ])('is given to the guard of an etcd that is %s, and taken with the flag', async (_, change) => {
+  ])('is set on the EtcdGuard of an etcd that is %s, and removed without the flag', async (_, change) => {
     await installWithClaims();
     await change();
     start({ deletionProtection: true });
@@ -851,7 +851,7 @@ describe('deletion protection', () => {
     expect(guard()).toHaveProperty(FIELD, true);
   });
 
-  describe('once given', () => {
+  describe('once set by auto-protect', () => {
     beforeEach(async () => {
       start({ deletionProtection: true });
       await installWithClaims();
@@ -875,17 +875,22 @@ describe('deletion protection', () => {
       expect(guard()).toHaveProperty(FIELD, true);
     });
 
-    it.each([true, false])('keeps a user guard from taking over until that sets it: %s', async (value) => {
-      putUserGuard(HEALTHY);
-      await pass(60);
-      expect(events).toMatchObject([{ reason: 'NotReplaced', message: expect.stringContaining('deletionProtection') }]);
-      api.remove('EtcdGuard', 'mine');
-      putUserGuard(HEALTHY, { policy: { deletionProtection: value } });
-      await pass();
-      expect(guard()).toBeNull();
-    });
+    it.each([true, false])(
+      'keeps a user’s EtcdGuard from taking over until that sets the field to %s',
+      async (value) => {
+        putUserGuard(HEALTHY);
+        await pass(60);
+        expect(events).toMatchObject([
+          { reason: 'NotReplaced', message: expect.stringContaining('deletionProtection') },
+        ]);
+        api.remove('EtcdGuard', 'mine');
+        putUserGuard(HEALTHY, { policy: { deletionProtection: value } });
+        await pass();
+        expect(guard()).toBeNull();
+      },
+    );
 
-    it('stays if a user applies a guard of the same name without it', async () => {
+    it('stays when a user applies an EtcdGuard of the same name without it', async () => {
       const applied = JSON.stringify(guardObject());
       await edit({
         metadata: { annotations: { 'kubectl.kubernetes.io/last-applied-configuration': applied } },
@@ -899,8 +904,8 @@ const passwordFrom = (name: string) => ({
   env: [{ name: 'ETCD_ROOT_PASSWORD', valueFrom: { secretKeyRef: { name, key: 'password' } } }],
 });
 
-describe('the connection of a guard', () => {
-  it('stays through an outage if it was found by trial, although the StatefulSet was edited', async () => {
+describe('the connection settings of an auto-made EtcdGuard', () => {
+  it('stay through an outage when they were found by trial, although the StatefulSet was edited', async () => {
     let isUp = true;
     start({
       async testConnection(_, { tls }) {
@@ -920,7 +925,7 @@ describe('the connection of a guard', () => {
     expect(guard()).toHaveProperty('spec.members', {});
   });
 
-  it('follows the pods without an answer if it has never worked', async () => {
+  it('follow the pod spec without an answer from etcd when they have never worked', async () => {
     install();
     await pass();
     install({ args: SELF_SIGNED });
@@ -928,7 +933,7 @@ describe('the connection of a guard', () => {
     expect(guard()).toHaveProperty('spec.members', { tls: { insecureSkipVerify: true } });
   });
 
-  it('follows a renamed Secret during an outage, once the old one is gone', async () => {
+  it('follow a renamed Secret during an outage, once the old one is gone', async () => {
     start({ readsAllSecrets: true });
     for (const name of ['old', 'new']) api.put(secretObject(name, { password: 'secret' }));
     install({ container: passwordFrom('old') });
@@ -943,7 +948,7 @@ describe('the connection of a guard', () => {
   });
 });
 
-it('counts an etcd as unguarded while the API server fails, with an Event only once it refuses', async () => {
+it('counts an etcd as unprotected while the API server fails, and records an Event only when it is forbidden', async () => {
   api.fault = ({ verb }) => (verb === 'patch' ? new ApiError('refused', 'answers 500') : null);
   install();
   await pass(60);
@@ -953,7 +958,7 @@ it('counts an etcd as unguarded while the API server fails, with an Event only o
   expect(eventReasons()).toEqual(['GuardRefused']);
 });
 
-describe('a namespace beyond the bound', () => {
+describe('the size limit of a namespace', () => {
   const MIB = 'x'.repeat(2 ** 20);
   let log: string;
 
@@ -972,7 +977,7 @@ describe('a namespace beyond the bound', () => {
     });
   });
 
-  it('of pods is reported and tried again, while other namespaces get their guards', async () => {
+  it('is reported and retried when pods exceed it, while other namespaces get their EtcdGuards', async () => {
     putLargePods('etcd-client');
     install();
     api.put(namespaceObject('small', {}));
@@ -988,14 +993,14 @@ describe('a namespace beyond the bound', () => {
     expect(guard()).not.toBeNull();
   });
 
-  it('is not reached by the size of pods that are no etcd', async () => {
+  it('does not count large pods that are not etcd', async () => {
     putLargePods('shop');
     install();
     await pass(1);
     expect(reasons()).toEqual(['Pending']);
   });
 
-  it('keeps its guard, which the pods that were not read may need, until a user says no', async () => {
+  it('does not cost an etcd its EtcdGuard when exceeded, until a user opts out', async () => {
     install();
     await pass();
     await sees({ ...HEALTHY, quorumSeenTime: '2026-03-04T05:06:07Z' });
@@ -1011,7 +1016,7 @@ describe('a namespace beyond the bound', () => {
     expect(guard()).toBeNull();
   });
 
-  it('reports nothing as unprotected that a user guard selects', async () => {
+  it('does not make an etcd that a user’s EtcdGuard selects count as unprotected', async () => {
     putLargePods('etcd-client');
     putUserGuard(HEALTHY);
     install();
@@ -1020,7 +1025,7 @@ describe('a namespace beyond the bound', () => {
     expect(log).toContain('more than 16 MiB');
   });
 
-  it('of Secrets leaves out only the etcds that need them', async () => {
+  it('affects only the etcds that need Secrets when Secrets exceed it', async () => {
     for (let at = 0; at < 13; at += 1) api.put(secretObject(`backup-${at}`, { file: MIB }));
     install({ args: SELF_SIGNED });
     install({ name: 'plain', labels: { app: 'plain' } });
@@ -1032,7 +1037,7 @@ describe('a namespace beyond the bound', () => {
   it.each([
     [5_000, 'Pending'],
     [5_001, 'NamespaceTooLarge'],
-  ])('of certificates, with %i: %s', async (count, reason) => {
+  ])('applies to certificates: %i of them give %s', async (count, reason) => {
     api.put(secretObject('bundle', { 'ca.crt': '-----BEGIN CERTIFICATE-----\n'.repeat(count) }));
     install({ args: SELF_SIGNED });
     await pass(1);

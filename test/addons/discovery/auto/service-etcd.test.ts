@@ -80,7 +80,7 @@ async function seeVoters(voters: number, more: Json = {}): Promise<void> {
 }
 
 describe("an operator's etcd", () => {
-  it('has its quorum enforced if it is found with three pods, one of them still a learner', async () => {
+  it('gets quorum: Enforce when it is found with three pods, one of them still a learner', async () => {
     testConnection = async () => ({
       kind: 'reached',
       voters: 2,
@@ -97,7 +97,7 @@ describe("an operator's etcd", () => {
   it.each([
     ['with a port of etcd', {}],
     ['without ports', PORTLESS],
-  ])('is guarded by its Service %s, whose pods come later', async (_, service) => {
+  ])('is protected through its Service %s when the pods come later', async (_, service) => {
     api.put(headlessService(service));
     await pass(20);
     putMembers({ ready: 'False' });
@@ -132,7 +132,7 @@ describe("an operator's etcd", () => {
     expect([guard(), reasons()]).toEqual([null, ['SharedLabels']]);
   });
 
-  it('is guarded from its first member on, and enforced once three are healthy', async () => {
+  it('is protected from its first member on, with quorum: Enforce once three are healthy', async () => {
     api.put(headlessService());
     putMembers({}, ['kv-a']);
     await pass();
@@ -144,7 +144,7 @@ describe("an operator's etcd", () => {
     expect(guard()).toMatchObject({ spec: { selector: SELECTOR, policy: { quorum: 'Enforce' } } });
   });
 
-  it('keeps all members guarded when its Service selects fewer of them', async () => {
+  it('keeps all members protected when its Service selects fewer of them', async () => {
     api.put(headlessService());
     putMembers();
     await pass();
@@ -156,7 +156,7 @@ describe("an operator's etcd", () => {
     expect(guard()).toHaveProperty('spec.selector', SELECTOR);
   });
 
-  it("keeps its guard while a user's guard may leave out a pod that is absent", async () => {
+  it("keeps its EtcdGuard while a user's EtcdGuard may leave out a pod that is absent", async () => {
     api.put(headlessService());
     putMembers();
     await pass();
@@ -172,14 +172,14 @@ describe("an operator's etcd", () => {
     expect(guard()).toBeNull();
   });
 
-  it("has a guard owned by its pods' common controller if the Service has none", async () => {
+  it("gets an EtcdGuard owned by its pods' common controller when the Service has none", async () => {
     api.put(headlessService({ metadata: { ownerReferences: [] } }));
     putMembers({ metadata: { ownerReferences: [controlledBy('KvSet', 'set')] } });
     await pass();
     expect(guard()).toHaveProperty('metadata.ownerReferences.0.uid', 'uid-of-KvSet-set');
   });
 
-  it('is guarded beside a Job with its labels, and beside another etcd', async () => {
+  it('is protected beside a Job with its labels, and beside another etcd', async () => {
     api.put(
       podObject('backup', {
         labels: { store: 'kv', 'job-name': 'x' },
@@ -203,7 +203,7 @@ describe("an operator's etcd", () => {
     expect(reasons()).toEqual(['NotReady']);
   });
 
-  it('is guarded although a listed member has no pod', async () => {
+  it('is protected although a listed member has no pod', async () => {
     testConnection = async () => ({
       kind: 'reached',
       voters: 3,
@@ -217,7 +217,11 @@ describe("an operator's etcd", () => {
   });
 
   it.each<[string, string, () => void]>([
-    ['NoStatefulSet', 'nothing owns all of it', () => api.put(headlessService({ metadata: { ownerReferences: [] } }))],
+    [
+      'NoStatefulSet',
+      'its pods have no common owner',
+      () => api.put(headlessService({ metadata: { ownerReferences: [] } })),
+    ],
     ['NoStatefulSet', 'its members are under two Services', putOtherService],
     ['HostNetwork', 'one pod is on the host network', () => putMembers({ spec: { hostNetwork: true } }, ['kv-b'])],
     [
@@ -231,7 +235,7 @@ describe("an operator's etcd", () => {
       () => api.put(guardObject({ name: 'kv', spec: { selector: { matchLabels: { a: 'b' } } } })),
     ],
     ['TooManyGuards', 'the limit is reached', () => start(0)],
-  ])('gets no guard, and one Event %s, if %s', async (reason, _, change) => {
+  ])('gets no EtcdGuard and one Event %s when %s', async (reason, _, change) => {
     api.put(headlessService());
     putMembers();
     change();
@@ -251,7 +255,7 @@ describe("an operator's etcd", () => {
     expect([guard(), new Set(reasons())]).toEqual([null, new Set(['NoStatefulSet'])]);
   });
 
-  it('is reported, and StatefulSets are guarded, without the right to list Services', async () => {
+  it('is reported, and StatefulSets are still protected, without permission to list Services', async () => {
     api.fault = ({ plural }) => (plural === 'services' ? new ApiError('forbidden', 'no') : null);
     putMembers({}, ['kv-a']);
     putStatefulSet('etcd');
@@ -274,13 +278,13 @@ function putStatefulSet(name: string): void {
   });
 }
 
-describe('a Service of something else', () => {
+describe('a Service that is not etcd’s', () => {
   it.each([
     ['is not headless', { spec: { clusterIP: '10.1.1.1' } }, 0],
     ['has other ports', { spec: { ports: [{ port: 80 }] } }, 0],
     ['has no selector', { spec: { selector: {} } }, 0],
     ['has neither ports nor an operator', { ...PORTLESS, metadata: { ownerReferences: [] } }, 0],
-    ['has no ports, and a pod that is no etcd', PORTLESS, 1],
+    ['has no ports, and a pod that is not etcd', PORTLESS, 1],
   ])('has its pods listed at most once if it %s', async (_, service, reads) => {
     putMembers({ spec: { containers: [{ name: 'worker' }] } });
     api.put(headlessService(service));
@@ -296,7 +300,7 @@ describe('a Service of something else', () => {
     );
   });
 
-  it('is asked for its pods ever more seldom, and not after it is deleted', async () => {
+  it('has its pods listed less and less often, and not at all after it is deleted', async () => {
     api.put(headlessService(PORTLESS));
     await pass(3_600);
     expect(lists('pods')).toHaveLength(15);
@@ -305,7 +309,7 @@ describe('a Service of something else', () => {
     expect(lists('pods')).toHaveLength(15);
   });
 
-  it("does not take over a StatefulSet's guard while that waits for its owner", async () => {
+  it('does not take over the EtcdGuard of a deleted StatefulSet', async () => {
     putStatefulSet('kv');
     api.put(headlessService({ spec: { selector: { app: 'kv' } } }));
     await pass();
@@ -317,7 +321,7 @@ describe('a Service of something else', () => {
   });
 });
 
-describe("the guard of an operator's etcd", () => {
+describe("the auto-made EtcdGuard of an operator's etcd", () => {
   beforeEach(async () => {
     api.put(headlessService(PORTLESS));
     putMembers();
@@ -326,7 +330,7 @@ describe("the guard of an operator's etcd", () => {
     events.length = 0;
   });
 
-  it('enforces the quorum through replacements, and warns after ten minutes below three', async () => {
+  it('enforces the quorum through replacements, and only warns after ten minutes below three voters', async () => {
     for (const name of ['kv-b', 'kv-c']) {
       api.remove('Pod', name);
       await seeVoters(2);
@@ -351,7 +355,7 @@ describe("the guard of an operator's etcd", () => {
   it.each([
     ['a learner with a Pending pod', { ...UNMATCHED_POD, id: 'c', role: 'Learner' }],
     ['a learner without a pod', { id: 'c', role: 'Learner', health: 'Unknown' }],
-    ['a learner whose role is not known for want of a quorum', { id: 'c', health: 'Unknown' }],
+    ['a learner whose role is unknown without a quorum', { id: 'c', health: 'Unknown' }],
     ['a third pod that is not yet a member', UNMATCHED_POD],
   ])('enforces the quorum beside %s, until ten minutes after it has gone', async (_, third) => {
     if ('pod' in third) putMembers({ ready: 'False' }, ['kv-c']);
@@ -404,7 +408,7 @@ describe("the guard of an operator's etcd", () => {
       () => api.put(headlessService({ ...PORTLESS, metadata: { labels: DISABLED } })),
       () => api.put(headlessService(PORTLESS)),
     ],
-  ])('is deleted while %s says no', async (_, optOut, optIn) => {
+  ])('is deleted while %s opts out', async (_, optOut, optIn) => {
     optOut();
     await pass(10);
     expect([guard(), reasons(), eventReasons()]).toEqual([null, ['OptedOut'], ['GuardRemoved']]);
@@ -413,7 +417,7 @@ describe("the guard of an operator's etcd", () => {
     expect(guard()).not.toBeNull();
   });
 
-  it('is deleted when all of its pods say no, and not for one', async () => {
+  it('is deleted when all of its pods opt out, but not when one does', async () => {
     putMembers({ labels: DISABLED }, ['kv-a']);
     await pass(610);
     expect(guard()).not.toBeNull();
@@ -422,7 +426,7 @@ describe("the guard of an operator's etcd", () => {
     expect(guard()).toBeNull();
   });
 
-  it('comes back after a pause, and tells how to say no', async () => {
+  it('is recreated after a pause when deleted, with an Event', async () => {
     api.remove('EtcdGuard', 'kv');
     await pass();
     expect([guard(), eventReasons()]).toEqual([null, ['GuardDeleted']]);
@@ -430,14 +434,14 @@ describe("the guard of an operator's etcd", () => {
     expect(guard()).not.toBeNull();
   });
 
-  it('gives no Event when it goes with the Service, before the pods', async () => {
+  it('records no Event when it is deleted with the Service, before the pods', async () => {
     api.remove('Service', 'kv');
     api.remove('EtcdGuard', 'kv');
     await pass(60);
     expect([guard(), reasons(), events]).toEqual([null, [], []]);
   });
 
-  it('gets its owner anew after a restore', async () => {
+  it('gets the new owner reference after a restore', async () => {
     const owner = { ...controlledBy('KvCluster', 'kv'), uid: 'anew' };
     api.put(headlessService({ ...PORTLESS, metadata: { ownerReferences: [owner] } }));
     await pass();
@@ -450,14 +454,14 @@ describe("the guard of an operator's etcd", () => {
     expect(guard()).toHaveProperty('spec.selector', SELECTOR);
   });
 
-  it("yields to a user's guard", async () => {
+  it("is deleted when a user's EtcdGuard takes over", async () => {
     const status = { observedGeneration: 1, leader: 'kv-a', voters: 3 };
     api.put(guardObject({ name: 'mine', spec: { selector: SELECTOR }, status }));
     await pass();
     expect([guard(), eventReasons()]).toEqual([null, ['GuardRemoved']]);
   });
 
-  it('follows the newest pod once its connection no longer works', async () => {
+  it('takes its connection settings from the newest pod once the old ones no longer work', async () => {
     testConnection = async (_, { tls }) =>
       tls === undefined ? { kind: 'inconclusive', message: '' } : { kind: 'reached', voters: 3, message: '' };
     const args = ['--listen-client-urls=https://0.0.0.0:2379', '--auto-tls'];
@@ -467,7 +471,7 @@ describe("the guard of an operator's etcd", () => {
   });
 });
 
-it("does not give a guard back the operator's object that the garbage collector has taken off", async () => {
+it("does not restore an EtcdGuard's owner reference that the garbage collector has removed", async () => {
   api.put(headlessService());
   putMembers();
   await pass();
@@ -481,7 +485,7 @@ it("does not give a guard back the operator's object that the garbage collector 
   expect(ownerReferences).toMatchObject([{ name: 'data-kv-a' }]);
 });
 
-it("gives a guard whose owners were all removed the operator's object back, so that its etcd does not seem deleted", async () => {
+it("restores the operator's object as owner of an EtcdGuard whose owners were all removed", async () => {
   api.put(headlessService());
   putMembers();
   await pass();

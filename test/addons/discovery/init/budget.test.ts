@@ -14,7 +14,7 @@ function budgetBeside(budgets: readonly object[], options?: PodsOptions): unknow
   return buildBudget(cluster, cluster.members.length, objects);
 }
 
-it('an etcd without a budget is given one that keeps its quorum', () => {
+it('gives an etcd without a PDB one that keeps its quorum', () => {
   expect(budgetBeside([])).toStrictEqual({
     apiVersion: 'policy/v1',
     kind: 'PodDisruptionBudget',
@@ -23,13 +23,13 @@ it('an etcd without a budget is given one that keeps its quorum', () => {
   });
 });
 
-it('one whose owner does not say how many members there are to be is counted by its pods', () => {
+it('computes minAvailable from the pods when the owner does not state the number of members', () => {
   expect(budgetBeside([], { owner: 'EtcdCluster/etcd' })).toMatchObject({
     spec: { selector: SELECTOR, minAvailable: 2 },
   });
 });
 
-it('its own is given again, as the EtcdGuard is', () => {
+it('prints its own PDB again when that already exists', () => {
   const [cluster] = findClusters(podsOf(PLAIN_FLAGS), new Map());
   if (cluster === undefined) throw new Error('an etcd is needed');
   const own = buildBudget(cluster, 3, []);
@@ -44,10 +44,10 @@ it.each([
   [{ selector: { matchLabels: { app: 'web' } } }, true],
   [{ selector: null }, true],
   [{}, true],
-])('beside a budget of %j it gets another: %s', (spec, expected) => {
+])('beside an existing PDB with the spec %j, prints another: %s', (spec, expected) => {
   expect(budgetBeside([spec]) !== null).toBe(expected);
 });
 
-it('with one member or two it gets none, which could only stop every drain', () => {
+it('prints no PDB for two members, where it would block every drain', () => {
   expect(budgetBeside([], { names: ['etcd-0', 'etcd-1'] })).toBeNull();
 });

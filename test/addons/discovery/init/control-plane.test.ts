@@ -105,7 +105,7 @@ async function run(kubernetes: FakeKubernetes, namespace: string | null = null) 
 
 const directory = (path: string) => ({ hostPath: { path, type: 'DirectoryOrCreate' } });
 
-describe('the control plane', () => {
+describe('the etcd of the control plane', () => {
   it.each([
     [
       'kubeadm',
@@ -126,53 +126,56 @@ describe('the control plane', () => {
       ['etcd/ca.crt', 'apiserver-etcd-client.crt'],
       '/var/lib/k0s/pki',
     ],
-  ])('of %s gets stand-ins, and a guard that has the files of its node', async (name, found, files, path) => {
-    const kubernetes = new FakeKubernetes(...found, GUARD, namespaceObject('etcd-guard', {}));
-    const { exitCode, objects, err } = await run(kubernetes);
-    expect(exitCode).toBe(0);
-    expect(err).toContain(`control plane: etcd of ${name} on cp-1, cp-2, cp-3\n`);
-    expect(objects).toMatchObject([
-      { kind: 'Namespace', metadata: { name: 'etcd-control-plane' } },
-      { kind: 'Deployment', spec: { replicas: 3, template: { spec: { hostNetwork: true } } } },
-      {
-        kind: 'EtcdGuard',
-        spec: {
-          members: { runOn: 'Nodes', tls: { fromNode: true } },
-          policy: { leader: 'HandOff', unknown: 'AllowUntilSeen' },
+  ])(
+    'of %s gets stand-ins, and an EtcdGuard that uses the certificates on the node',
+    async (name, found, files, path) => {
+      const kubernetes = new FakeKubernetes(...found, GUARD, namespaceObject('etcd-guard', {}));
+      const { exitCode, objects, err } = await run(kubernetes);
+      expect(exitCode).toBe(0);
+      expect(err).toContain(`control plane: etcd of ${name} on cp-1, cp-2, cp-3\n`);
+      expect(objects).toMatchObject([
+        { kind: 'Namespace', metadata: { name: 'etcd-control-plane' } },
+        { kind: 'Deployment', spec: { replicas: 3, template: { spec: { hostNetwork: true } } } },
+        {
+          kind: 'EtcdGuard',
+          spec: {
+            members: { runOn: 'Nodes', tls: { fromNode: true } },
+            policy: { leader: 'HandOff', unknown: 'AllowUntilSeen' },
+          },
         },
-      },
-      { kind: 'PodDisruptionBudget', spec: { maxUnavailable: 1 } },
-      { kind: 'Namespace', metadata: { name: 'etcd-guard' } },
-      {
-        kind: 'Deployment',
-        spec: {
-          replicas: 2,
-          template: {
-            spec: {
-              securityContext: { runAsUser: 0, seLinuxOptions: { type: 'spc_t' } },
-              containers: [
-                {
-                  image: 'etcd-guard:1',
-                  args: [
-                    'serve',
-                    `--control-plane-ca=/etc/etcd-guard/node/${files[0]}`,
-                    `--control-plane-cert=/etc/etcd-guard/node/${files[1]}`,
-                    expect.stringMatching(/^--control-plane-key=.*\.key$/),
-                  ],
-                },
-              ],
-              volumes: [directory(path)],
+        { kind: 'PodDisruptionBudget', spec: { maxUnavailable: 1 } },
+        { kind: 'Namespace', metadata: { name: 'etcd-guard' } },
+        {
+          kind: 'Deployment',
+          spec: {
+            replicas: 2,
+            template: {
+              spec: {
+                securityContext: { runAsUser: 0, seLinuxOptions: { type: 'spc_t' } },
+                containers: [
+                  {
+                    image: 'etcd-guard:1',
+                    args: [
+                      'serve',
+                      `--control-plane-ca=/etc/etcd-guard/node/${files[0]}`,
+                      `--control-plane-cert=/etc/etcd-guard/node/${files[1]}`,
+                      expect.stringMatching(/^--control-plane-key=.*\.key$/),
+                    ],
+                  },
+                ],
+                volumes: [directory(path)],
+              },
             },
           },
         },
-      },
-      { kind: 'NetworkPolicy' },
-    ]);
-    // Nothing asks a guard that may be down about what the control plane itself consists of.
-    expect(JSON.stringify(objects)).not.toContain('kube-system');
-  });
+        { kind: 'NetworkPolicy' },
+      ]);
+      // Nothing asks a guard that may be down about what the control plane itself consists of.
+      expect(JSON.stringify(objects)).not.toContain('kube-system');
+    },
+  );
 
-  it('is left as it is where it has too few members, or no guard is installed', async () => {
+  it('gets nothing when it has too few members or etcd-guard is not installed', async () => {
     const [one] = staticPods(RKE2);
     const alone = await run(new FakeKubernetes(...(one ? [one] : []), GUARD), 'kube-system');
     expect(alone).toMatchObject({
@@ -186,7 +189,7 @@ describe('the control plane', () => {
     });
   });
 
-  describe('is reached', () => {
+  describe('the addresses of its members', () => {
     const second = Object.fromEntries(NODES.map((name) => [name, `${addressOf(name, '198.51.100')}:2379`]));
     const kubeadmOn = (urls: (name: string) => string) =>
       NODES.flatMap((name) => {
@@ -218,7 +221,7 @@ describe('the control plane', () => {
         ),
         second,
       ],
-    ])('at %s', async (_what, found, addresses) => {
+    ])('follow %s', async (_what, found, addresses) => {
       const { objects, err } = await run(new FakeKubernetes(...found, GUARD));
       const ports = [':2379', ...Object.values(addresses)].map((at: string) => at.split(':')[1]);
       expect(objects).toMatchObject([
@@ -241,14 +244,14 @@ describe('the control plane', () => {
       expect(err).toContain(`the guard connects to its members at ${Object.values(addresses).join(', ')}`);
     });
 
-    it('at its nodes’ own addresses, of which nothing needs to be said', async () => {
+    it('are left out when they are the nodes’ own addresses', async () => {
       const found = kubeadmOn((name) => `https://127.0.0.1:2379,https://${addressOf(name)}:2379`);
       const { objects } = await run(new FakeKubernetes(...found, GUARD));
       expect(JSON.stringify(objects)).not.toContain('"addresses"');
     });
   });
 
-  describe('has its certificates', () => {
+  describe('its certificate directory', () => {
     const RKE2_ELSEWHERE = RKE2.replace('/var/lib/rancher/rke2', '/srv/kube');
 
     it.each<[string, readonly Found[]]>([
@@ -258,14 +261,14 @@ describe('the control plane', () => {
         'the variables of k3s say',
         NODES.map((name) => k3s(name, { 'k3s.io/node-env': '{"K3S_DATA_DIR":"/srv/kube"}' })),
       ],
-    ])('where %s', async (_what, found) => {
+    ])('is where %s', async (_what, found) => {
       const { objects } = await run(new FakeKubernetes(...found, GUARD));
       expect(objects[5]).toMatchObject({
         spec: { template: { spec: { volumes: [directory('/srv/kube/server/tls/etcd')] } } },
       });
     });
 
-    it('in one place on all nodes, or it is said that they differ', async () => {
+    it('is reported as an error when it differs between nodes', async () => {
       const found = NODES.map((name) => k3s(name, name === 'cp-2' ? startedWith('-d', '/srv/kube') : {}));
       expect(await run(new FakeKubernetes(...found, GUARD))).toMatchObject({
         exitCode: 4,
@@ -276,7 +279,7 @@ describe('the control plane', () => {
     });
   });
 
-  it('is told what keeps the guard from it', async () => {
+  it('is reported with the reasons when etcd-guard could not reach it', async () => {
     const annotations = { 'kubeadm.kubernetes.io/etcd.advertise-client-urls': 'x' };
     const onLoopback = KUBEADM.replace(',https://192.0.2.1:2379', '');
     const found = [

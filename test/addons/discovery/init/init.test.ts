@@ -111,7 +111,7 @@ describe('etcd-guard init', () => {
     });
   });
 
-  it('prints the same once that is applied, and while a member is away', async () => {
+  it('prints the same manifests after they are applied, and while a member is missing', async () => {
     const [first, second] = podsOf(PLAIN_FLAGS).toReversed();
     const selector = { matchLabels: { app: 'etcd' } };
     const kubernetes = new FakeKubernetes(
@@ -122,13 +122,13 @@ describe('etcd-guard init', () => {
     expect(await run(kubernetes)).toMatchObject({ exitCode: 0, out: PROTECTION });
   });
 
-  it('says that a drain takes all data of one member without a volume', async () => {
+  it('warns that a drain loses all data of a single member without a volume', async () => {
     const { err } = await run(new FakeKubernetes(...podsOf(PLAIN_FLAGS, { names: ['etcd-0'] })));
     expect(err).toContain("so a drain of its node takes all of etcd's data");
     expect((await runWithStatefulSet({}, {})).err).not.toContain('on no volume');
   });
 
-  it('says that one node runs a quorum, and nothing without the right to list nodes', async () => {
+  it('warns when one node runs a quorum, and says nothing without permission to list nodes', async () => {
     const pods = podsOf(`${PLAIN_FLAGS}nodeName: a`);
     const kubernetes = new FakeKubernetes(...pods, nodeObject('a'), nodeObject('b'));
     const line = '\n  etcd loses its quorum with node a, which runs 3 of its 3 voters: spread';
@@ -143,7 +143,7 @@ describe('etcd-guard init', () => {
   it.each([
     ['a user', {}],
     ['auto-protect', { 'etcd-guard.io/made-by': 'auto-protect' }],
-  ])('keeps the deletion protection of a guard that %s made', async (_maker, labels) => {
+  ])('keeps the deletion protection of an EtcdGuard that %s made', async (_maker, labels) => {
     const runWith = (deletionProtection: boolean) => {
       const guard = guardObject({ spec: { policy: { deletionProtection } } });
       const labelled = { ...guard, metadata: { ...guard.metadata, labels } };
@@ -156,12 +156,12 @@ describe('etcd-guard init', () => {
     expect(JSON.stringify(await runWith(false))).not.toContain('deletionProtection');
   });
 
-  it('names a port that the guard would not look at', async () => {
+  it('prints the port when it is not the default', async () => {
     const kubernetes = new FakeKubernetes(...podsOf(PLAIN_FLAGS.replace(':2379', ':4001')));
     expect((await run(kubernetes)).out).toContain('  members:\n    port: 4001\n');
   });
 
-  it('keeps what kubectl has applied to the namespace, as it is now', async () => {
+  it('keeps the namespace’s labels and annotations that kubectl has applied, with their current values', async () => {
     const applied = { labels: { team: 'a', gone: 'x' }, annotations: { contact: 'b' } };
     const kubernetes = new FakeKubernetes(...podsOf(PLAIN_FLAGS), {
       kind: 'Namespace',
@@ -183,7 +183,7 @@ describe('etcd-guard init', () => {
 ---`);
   });
 
-  it('looks in all namespaces, or for some names', async () => {
+  it('searches one namespace or all, and filters by name', async () => {
     const kubernetes = new FakeKubernetes(
       ...podsOf(PLAIN_FLAGS),
       ...podsOf(PLAIN_FLAGS, { namespace: 'shop', owner: 'StatefulSet/orders' }),
@@ -229,7 +229,7 @@ etcd-guard: no etcd to protect in namespace default (-A for all)
 `,
     ],
     [
-      'no label tells its pods from others',
+      'no label distinguishes its pods from others',
       new FakeKubernetes(...podsOf(PLAIN_FLAGS), ...podsOf('containers: [{name: web}]', { owner: 'StatefulSet/web' })),
       {},
       `default/etcd: etcd (etcd-0, etcd-1, etcd-2), plain HTTP
@@ -237,28 +237,28 @@ etcd-guard: no etcd to protect in namespace default (-A for all)
 etcd-guard: no etcd to protect in namespace default (-A for all)
 `,
     ],
-  ])('ends with 4 where %s', async (_title, kubernetes, options, err) => {
+  ])('exits with 4 when %s', async (_title, kubernetes, options, err) => {
     expect(await run(kubernetes, options)).toStrictEqual({ exitCode: 4, out: '', err });
   });
 
-  describe('where its pods tell too little', () => {
+  describe('when the pod spec shows too little', () => {
     const ALONE = `{containers: [{name: c, command: [etcd, '--listen-client-urls=http://[::]:2379']}]}`;
     const HIDDEN = '{containers: [{name: c, command: [etcd, --config-file=/node/etcd.conf]}]}';
     const LOCAL = ALONE.replace('http://[::]', 'unix:///run/etcd.sock,http://127.0.0.1');
 
     it.each<[string, string, ConnectionTestResult, string]>([
-      ['each pod may be an etcd', ALONE, INCONCLUSIVE, 'each of its pods runs an etcd of its own'],
-      ['each pod is an etcd', ALONE, reached(1), 'each of its pods runs an etcd of its own'],
+      ['each pod may be a separate etcd', ALONE, INCONCLUSIVE, 'each of its pods runs an etcd of its own'],
+      ['each pod is a separate etcd', ALONE, reached(1), 'each of its pods runs an etcd of its own'],
       [
-        'its pods say that they are several',
+        'its members report several clusters',
         PLAIN_FLAGS,
         { kind: 'separate-clusters', message: 'its pods belong to several etcd clusters' },
         "its pods belong to several etcd clusters: they don't form one cluster",
       ],
       ['its config file is hidden', HIDDEN, INCONCLUSIVE, '/node/etcd.conf has its settings, and'],
-      ['nobody reaches it', LOCAL, reached(3), 'it listens only on loopback or a Unix socket'],
+      ['it listens only on loopback', LOCAL, reached(3), 'it listens only on loopback or a Unix socket'],
       [
-        'it refuses the guard',
+        'it rejects the connection settings',
         PLAIN_FLAGS,
         { kind: 'settings-rejected', message: 'etcd-0 does not tell' },
         "etcd-0 does not tell. Its pods don't show which connection settings it needs",
@@ -269,7 +269,7 @@ etcd-guard: no etcd to protect in namespace default (-A for all)
       expect(err).toContain(why);
     });
 
-    it('tries the certificates that pods mount, if their members refuse what is told', async () => {
+    it('tries the certificates that the pods mount when the members reject the derived settings', async () => {
       const ca = await CertificateAuthority.create();
       const client = await ca.issue({ commonName: 'client' });
       const files = { 'ca.crt': ca.cert, 'tls.crt': client.cert, 'tls.key': client.key };
@@ -293,12 +293,12 @@ containers:
       expect(out).toContain('keySecret:\n        name: pki\n        key: tls.key\n');
     });
 
-    it('tells of a guard that is there all the same', async () => {
+    it('still reports an existing EtcdGuard', async () => {
       const kubernetes = new FakeKubernetes(...podsOf(ALONE), guardObject());
       expect((await run(kubernetes)).err).toContain('EtcdGuard etcd already selects its pods');
     });
 
-    it.each([ALONE, HIDDEN])('goes by what the members say: %s', async (spec) => {
+    it.each([ALONE, HIDDEN])('relies on what the members report: %s', async (spec) => {
       const { out } = await run(new FakeKubernetes(...podsOf(spec)), {}, reached(3));
       expect(out).toContain('kind: EtcdGuard');
       expect(out).not.toContain('quorum: Warn');
@@ -308,8 +308,8 @@ containers:
   it.each([
     ['one member', ['etcd-0'], null, 'one member, and stops without it'],
     ['two members', ['etcd-0', 'etcd-1'], null, 'two members, and stops without either'],
-    ['one that runs yet', ['etcd-0'], 3, null],
-  ])('lets the members of a small etcd go with a warning: %s', async (_title, names, replicas, warning) => {
+    ['but not for the first of three replicas', ['etcd-0'], 3, null],
+  ])('prints quorum: Warn for a small etcd: %s', async (_title, names, replicas, warning) => {
     const kubernetes = new FakeKubernetes(...podsOf(PLAIN_FLAGS, { names }));
     if (replicas !== null) {
       const metadata = { name: 'etcd', namespace: 'default' };
@@ -320,7 +320,7 @@ containers:
     expect(err).toContain(warning ?? 'tried');
   });
 
-  it('never protects kube-system, and tells how to undo that', async () => {
+  it('never protects kube-system, and says how to remove its label', async () => {
     const kubernetes = new FakeKubernetes(
       ...podsOf(PLAIN_FLAGS, { namespace: 'kube-system' }),
       namespaceObject('kube-system'),
@@ -332,12 +332,12 @@ containers:
 
   it.each([
     [
-      'is in the namespace of the guard',
+      'is in the namespace of etcd-guard',
       new FakeKubernetes(...podsOf(PLAIN_FLAGS, { namespace: 'etcd-guard' })),
       'never asked about the pods of its own namespace',
     ],
     [
-      'has the name of a guard of other pods',
+      'has the name of an EtcdGuard that selects other pods',
       new FakeKubernetes(
         ...podsOf(PLAIN_FLAGS),
         guardObject({ spec: { selector: { matchLabels: { app: 'events' } } } }),
@@ -359,7 +359,7 @@ spec:
     matchExpressions:`;
 
     it.each([[['kv-a']], [['kv-a', 'kv-b', 'kv-c']]])(
-      'takes the name and the selector of their Service, and warns the operator: %j',
+      'takes the name and the selector of their Service, and prints shutdown: Allow: %j',
       async (names) => {
         const kubernetes = new FakeKubernetes(headlessService(), ...names.map((name) => memberPod(name)));
         const { out, err } = await run(kubernetes, { names: ['kv'] });
@@ -369,7 +369,7 @@ spec:
       },
     );
 
-    it('counts the members that etcd lists, not those that it had', async () => {
+    it('counts the members that etcd lists, not those in --initial-cluster', async () => {
       const spec = { containers: [{ name: 'etcd', args: ['--initial-cluster=a=x,b=y,c=z'] }] };
       const kubernetes = new FakeKubernetes(headlessService(), memberPod('kv-a', { spec }));
       expect((await run(kubernetes, {}, reached(1))).out).toContain('quorum: Warn');
@@ -395,7 +395,7 @@ spec:
       ['Flux', { labels: { 'kustomize.toolkit.fluxcd.io/name': 'kv' } }],
       ['pulumi', { labels: { 'app.kubernetes.io/managed-by': 'pulumi' } }],
       ['Kv kv', { ownerReferences: [owner] }],
-    ])('lets %s uninstall it if the data stays', async (tool, metadata) => {
+    ])('lets %s uninstall it when the data outlives the StatefulSet', async (tool, metadata) => {
       const { out, err } = await runWithStatefulSet(metadata, TEMPLATES);
       expect(out).toContain('    shutdown: Allow\n');
       expect(err).toContain(`${tool} manages its StatefulSet, and its data outlives the StatefulSet`);
@@ -408,24 +408,27 @@ spec:
 
     it.each([
       ['is on an emptyDir', TEMPLATES, { volumes: [{ name: 'data', emptyDir: {} }] }],
-      ['is on a claim of the chart', {}, {}],
+      ['is on a PVC of the chart', {}, {}],
       ['is deleted with it', deleting('whenDeleted'), {}],
       ['is deleted by a scale-down', deleting('whenScaled'), {}],
-    ])('refuses that, and says what to do first, if the data %s', async (_, spec, podSpec) => {
-      const { out, err } = await runWithStatefulSet(HELM, spec, podSpec);
-      expect(out).toContain('kind: EtcdGuard');
-      expect(out).not.toContain('shutdown');
-      expect(err).toContain('Before you uninstall, run: kubectl patch etcdguard etcd -n default');
-    });
+    ])(
+      'prints no shutdown: Allow, and says what to do before uninstalling, when the data %s',
+      async (_, spec, podSpec) => {
+        const { out, err } = await runWithStatefulSet(HELM, spec, podSpec);
+        expect(out).toContain('kind: EtcdGuard');
+        expect(out).not.toContain('shutdown');
+        expect(err).toContain('Before you uninstall, run: kubectl patch etcdguard etcd -n default');
+      },
+    );
 
-    it('refuses it if no tool does', async () => {
+    it('prints no shutdown: Allow when no tool manages it', async () => {
       const { out, err } = await runWithStatefulSet({}, TEMPLATES);
       expect(out).toContain('kind: EtcdGuard');
       expect(out + err).not.toMatch(/shutdown|uninstall/);
     });
   });
 
-  it('prints no second guard for the same pods', async () => {
+  it('prints no second EtcdGuard for the same pods', async () => {
     const kubernetes = new FakeKubernetes(...podsOf(PLAIN_FLAGS), guardObject({ name: 'mine' }));
     const { exitCode, out, err } = await run(kubernetes);
     expect({ exitCode, err }).toStrictEqual({
@@ -436,7 +439,7 @@ spec:
     expect(out).not.toContain('kind: EtcdGuard');
   });
 
-  it('needs no more than the right to list pods', async () => {
+  it('needs only the permission to list pods', async () => {
     const kubernetes = new FakeKubernetes(...podsOf(PLAIN_FLAGS));
     kubernetes.fault = ({ plural }) => (plural === 'pods' ? null : new ApiError('forbidden', `no ${plural}`));
     const out = PROTECTION.replace(BUDGET, '');

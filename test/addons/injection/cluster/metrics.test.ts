@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { createInjectionCounter } from '../../../../src/addons/injection/cluster/metrics.ts';
 import { Metrics } from '../../../../src/telemetry/metrics.ts';
 
-test('has every outcome from the start, so that the first failure is an increase', async () => {
+test('exports every outcome from the start, so that the first failure is an increase', async () => {
   const metrics = new Metrics('test');
   const counted = createInjectionCounter(metrics);
   counted('incomplete');

@@ -84,8 +84,8 @@ function writes(): number {
   return api.calls.filter(({ verb }) => verb === 'patch').length;
 }
 
-describe('a pod with the gate', () => {
-  test('is told once that its member is a healthy voter, whatever else its status says', async () => {
+describe('a pod with the readiness gate', () => {
+  test('gets the condition written once when its member is a healthy voter', async () => {
     expect(await look()).toBe(false);
     expect(PODS.map(said)).toEqual([GOOD, GOOD, GOOD]);
     expect(conditionOf('etcd-1')?.lastTransitionTime).toBe(NOW);
@@ -94,7 +94,7 @@ describe('a pod with the gate', () => {
     expect(writes()).toBe(3);
   });
 
-  test('waits as long as its member is behind, and what changes is not written each time', async () => {
+  test('stays unready while its member is behind, without a write for each change of the lag', async () => {
     etcd.member('etcd-2').lagEntries = 5_000;
     expect(await look()).toBe(true);
     expect(said('etcd-2')).toBe('False Behind: Its member is 5000 entries behind.');
@@ -110,7 +110,7 @@ describe('a pod with the gate', () => {
   test.each<[string, () => void, string]>([
     ['is silent', () => etcd.stop('etcd-2'), 'False NoAnswer: Its member does not answer: connection refused.'],
     [
-      'may not be asked',
+      'rejects the request',
       () => void (etcd.member('etcd-2').reach = 'forbids'),
       'False NoAnswer: Its member does not answer: this etcd wants a user for Status, and none is configured (user name is empty).',
     ],
@@ -120,25 +120,25 @@ describe('a pod with the gate', () => {
       'False Unhealthy: Its member does not name the confirmed leader.',
     ],
     [
-      'has no leader, nor have the others',
+      'has no leader, like all others',
       () => PODS.forEach((pod) => void (etcd.member(pod).names = null)),
       'False NoLeader: No quorum of voters agrees on a leader.',
     ],
     [
-      'hears from nobody',
+      'is the only one running',
       () => {
         etcd.stop('etcd-0');
         etcd.stop('etcd-1');
       },
       'False NoMemberList: No quorum of voters agrees on a member list.',
     ],
-  ])('waits while its member %s', async (_what, happens, expected) => {
+  ])('stays unready while its member %s', async (_what, happens, expected) => {
     happens();
     expect(await look()).toBe(true);
     expect(said('etcd-2')).toBe(expected);
   });
 
-  test('waits while its member is a learner', async () => {
+  test('stays unready while its member is a learner', async () => {
     etcd = new FakeEtcd(PODS, ['etcd-3']);
     api.put(podObject('etcd-3', GATED));
     expect(await look()).toBe(true);
@@ -146,7 +146,7 @@ describe('a pod with the gate', () => {
     expect(said('etcd-0')).toBe(GOOD);
   });
 
-  test('waits while it answers as a member of nobody', async () => {
+  test('stays unready while it answers as a member that the cluster does not list', async () => {
     const stranger = new FakeEtcd(['a', 'b', 'c', 'd', 'etcd-3']);
     api.put(podObject('etcd-3', GATED));
     const ask = etcd.ask.bind(etcd);
@@ -165,11 +165,11 @@ describe('a pod that was ready', () => {
   beforeEach(look);
 
   test.each<[string, () => void]>([
-    ['can not be reached', () => etcd.stop('etcd-2')],
-    ['may not be asked', () => void (etcd.member('etcd-2').reach = 'forbids')],
+    ['can’t be reached', () => etcd.stop('etcd-2')],
+    ['rejects the request', () => void (etcd.member('etcd-2').reach = 'forbids')],
     ['has no leader', () => PODS.forEach((pod) => void (etcd.member(pod).names = null))],
-    ['hears from nobody', () => ['etcd-0', 'etcd-1'].forEach((pod) => etcd.stop(pod))],
-  ])('stays ready when its member %s, for however long', async (_what, happens) => {
+    ['is the only one running', () => ['etcd-0', 'etcd-1'].forEach((pod) => etcd.stop(pod))],
+  ])('stays ready indefinitely when its member %s', async (_what, happens) => {
     const before = writes();
     happens();
     for (const _ of [1, 2, 3]) {
@@ -180,7 +180,7 @@ describe('a pod that was ready', () => {
     expect(writes()).toBe(before);
   });
 
-  test('stays ready for a while when its member is behind, and is looked at again', async () => {
+  test('stays ready for a grace period when its member is behind, and then turns unready', async () => {
     etcd.member('etcd-2').lagEntries = 5_000;
     expect(await look()).toBe(true);
     await clock.advance(UNHEALTHY_GRACE_MS - 1);
@@ -192,7 +192,7 @@ describe('a pod that was ready', () => {
     expect(conditionOf('etcd-2')?.lastTransitionTime).toBe('2026-03-04T05:06:17.000Z');
   });
 
-  test('begins that while anew when its member was fit in between', async () => {
+  test('gets a new grace period when its member has caught up in between', async () => {
     const member = etcd.member('etcd-2');
     for (const lagEntries of [5_000, 0, 5_000]) {
       member.lagEntries = lagEntries;
@@ -216,7 +216,7 @@ describe('a pod that was ready', () => {
     expect(writes()).toBe(before);
   });
 
-  test('is told a new reason, but no new time, while it stays unready', async () => {
+  test('gets a new reason but keeps its transition time while it stays unready', async () => {
     etcd.member('etcd-2').lagEntries = 5_000;
     await look();
     await clock.advance(UNHEALTHY_GRACE_MS);
@@ -244,7 +244,7 @@ describe('nothing is written', () => {
   });
 });
 
-test('a write that fails is told of, unless the pod is gone or another one', async () => {
+test('reports a failed write, unless the pod is gone or was replaced', async () => {
   const codes = ['forbidden', 'not-found', 'conflict'] as const;
   api.fault = ({ verb, name }) => {
     if (verb !== 'patch') return null;

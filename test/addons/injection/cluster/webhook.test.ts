@@ -83,8 +83,8 @@ function plain(warnings?: readonly string[]): unknown {
   };
 }
 
-describe('a pod that asks', () => {
-  test('is allowed with a JSON Patch, its namespace being in the request alone', async () => {
+describe('a pod that opts in to injection', () => {
+  test('is allowed with a JSON Patch when only the request names its namespace', async () => {
     const { reply, told, counted } = await answered(review());
     expect(reply).toEqual({
       status: 200,
@@ -108,7 +108,7 @@ describe('a pod that asks', () => {
     expect(counted).toEqual(['injected']);
   });
 
-  test('is injected by a user guard that has seen no quorum, beside an auto-made one that has', async () => {
+  test('is injected by a user’s EtcdGuard that has seen no quorum, beside an auto-made one that has', async () => {
     const made = guardObject({ name: 'made', status: { voters: 3 } });
     const api = new FakeKubernetes(GUARD, HELLO, {
       ...made,
@@ -117,7 +117,7 @@ describe('a pod that asks', () => {
     expect((await answered(review(), api)).counted).toEqual(['injected']);
   });
 
-  test('is given no patch a second time', async () => {
+  test('gets no patch a second time', async () => {
     const { reply } = await answered(review());
     const object = applied(POD, patchIn(reply));
     const second = await answered(review({ object }));
@@ -126,7 +126,7 @@ describe('a pod that asks', () => {
     expect(second.counted).toEqual(['unchanged']);
   });
 
-  test('is asked for in its own namespace, and waits for no longer than it may', async () => {
+  test('has EtcdGuards listed in its own namespace, with a timeout', async () => {
     const asked: unknown[] = [];
     class Api extends FakeKubernetes {
       override list<T extends KubernetesObject>(resource: Resource<T>, options: ListOptions<T>, timeoutMs: number) {
@@ -140,7 +140,7 @@ describe('a pod that asks', () => {
     expect(reply).toEqual(plain([`Nothing is injected: ${why}`]));
   });
 
-  test('whose ConfigMap is missing is told so, and has it mounted all the same', async () => {
+  test('gets a warning when its ConfigMap is missing, which is still mounted', async () => {
     const elsewhere = { kind: 'ConfigMap', metadata: { name: 'hello', namespace: 'other' } };
     const { reply, counted } = await answered(review(), new FakeKubernetes(GUARD, elsewhere));
     expect(counted).toEqual(['incomplete']);
@@ -155,7 +155,7 @@ describe('a pod that asks', () => {
     expect(patchIn(reply)).toHaveLength(3);
   });
 
-  test('whose ConfigMap can not be looked up is told why', async () => {
+  test('gets a warning with the cause when its ConfigMap can’t be read', async () => {
     const api = new FakeKubernetes(GUARD);
     api.fault = ({ plural }) =>
       plural === 'configmaps' ? new ApiError('forbidden', 'missing permission "get"') : null;
@@ -170,7 +170,7 @@ describe('a pod that asks', () => {
     expect(patchIn(reply)).toHaveLength(3);
   });
 
-  test('says where it keeps what it has', async () => {
+  test('gets a warning when it already has a volume of that name', async () => {
     const volumes = [{ name: 'etcd-guard-hello', emptyDir: {} }];
     const object = { ...POD, spec: { ...POD.spec, volumes } };
     const { reply } = await answered(review({ object }));
@@ -189,19 +189,19 @@ describe('a pod that asks', () => {
   const broken = { files: [{ configMap: 'hello', mountPath: 'etc' }] };
   test.each([
     [
-      'no guard',
+      'no EtcdGuard',
       [guardObject({ spec: { selector: { matchLabels: { app: 'other' } } } })],
       'no EtcdGuard in namespace default selects this pod.',
     ],
     [
-      'a guard that is being deleted',
+      'an EtcdGuard that is being deleted',
       [{ ...GUARD, metadata: { ...GUARD.metadata, deletionTimestamp: '2026-03-04T05:06:07Z' } }],
       'no EtcdGuard in namespace default selects this pod.',
     ],
-    ['two guards', [GUARD, guardObject({ name: 'other' })], 'several EtcdGuards select this pod: etcd, other.'],
-    ['a guard without inject', [guardObject()], 'EtcdGuard default/etcd has no spec.inject.'],
+    ['two EtcdGuards', [GUARD, guardObject({ name: 'other' })], 'several EtcdGuards select this pod: etcd, other.'],
+    ['an EtcdGuard without inject', [guardObject()], 'EtcdGuard default/etcd has no spec.inject.'],
     [
-      'a broken guard beside one that selects nothing',
+      'an invalid EtcdGuard beside one that selects nothing',
       [
         guardObject({ spec: { inject: broken } }),
         guardObject({ name: 'nobodys', spec: { selector: { matchLabels: {} } } }),
@@ -209,11 +209,11 @@ describe('a pod that asks', () => {
       'EtcdGuard default/etcd is not valid: spec.inject.files[0].mountPath: must be an absolute path without colons, . or .. segments, or a trailing slash (found "etc").',
     ],
     [
-      'a guard whose selector is broken',
+      'an EtcdGuard with an invalid selector',
       [guardObject({ spec: { selector: 'app=etcd' } })],
       'EtcdGuard default/etcd is not valid: spec.selector: must be object (found "app=etcd").',
     ],
-  ])('and has %s is allowed as it is, with a warning', async (_what, guards, why) => {
+  ])('is allowed unchanged, with a warning, when it has %s', async (_what, guards, why) => {
     const { reply, told, counted } = await answered(review(), new FakeKubernetes(...guards));
     expect(reply).toEqual(plain([`Nothing is injected: ${why}`]));
     expect(told).toEqual([{ pod: 'etcd-*', namespace: 'default', guard: null }]);
@@ -223,7 +223,7 @@ describe('a pod that asks', () => {
   test.each([
     [new ApiError('timeout', "can't reach the API server"), "can't reach the API server"],
     [new TypeError('x is undefined'), 'etcd-guard failed, and its log has the cause'],
-  ])('is allowed as it is when we fail: %s', async (failure, why) => {
+  ])('is allowed unchanged when etcd-guard fails: %s', async (failure, why) => {
     const fail = (): Promise<never> => Promise.reject(failure);
     const { reply, told, counted } = await answered(review(), { list: fail, get: fail });
     expect(reply).toEqual(plain([`Nothing is injected: ${why}`]));
@@ -232,7 +232,7 @@ describe('a pod that asks', () => {
   });
 });
 
-describe('whatever else is asked', () => {
+describe('any other request', () => {
   const { labels } = POD.metadata;
   test.each([
     ['a pod without the label', { object: { ...POD, metadata: { labels: { app: 'etcd' } } } }],
@@ -254,7 +254,7 @@ describe('whatever else is asked', () => {
     ['an eviction', { subResource: 'eviction' }],
     ['another resource', { resource: { group: 'apps', version: 'v1', resource: 'pods' } }],
     ['no object', { object: null }],
-  ])('is allowed and reads nothing: %s', async (_what, request) => {
+  ])('is allowed without any API call: %s', async (_what, request) => {
     const api = new FakeKubernetes(GUARD);
     const { reply, told } = await answered(review(request), api);
     expect(reply).toEqual(plain());
@@ -262,12 +262,12 @@ describe('whatever else is asked', () => {
     expect(told).toEqual([]);
   });
 
-  test('without a review is a bad request', async () => {
+  test('is a bad request when the review has no request', async () => {
     const { reply } = await answered({ kind: 'AdmissionReview' });
     expect(reply).toEqual({ status: 400, body: { error: 'the review has no request' } });
   });
 
-  test('of any shape is answered, and never refused', async () => {
+  test('is answered and never refused, whatever its shape', async () => {
     const hostile = fc.anything({ withBigInt: false });
     await fc.assert(
       fc.asyncProperty(hostile, hostile, async (spec, metadata) => {

@@ -11,7 +11,7 @@ describe('the CRD', () => {
     expect(undescribed(crdFields)).toEqual([]);
   });
 
-  test('leaves out what is locked without being named', () => {
+  test('defaults spec.resources to the same list as etcd-guard', () => {
     expect(crdFields.get('spec.resources')?.['default']).toEqual(DEFAULT_RESOURCES);
   });
 
@@ -25,7 +25,7 @@ describe('the CRD', () => {
     [{ kind: 'User', name: 'alice', namespace: 'shop' }],
     [{ kind: 'Group', name: 'system:masters' }],
     [{ kind: 'Group', name: 'etcd-admins', namespace: 'shop' }],
-  ])('takes by its rules the actors that this program takes: %j', (self) => {
+  ])('accepts the same actors as etcd-guard: %j', (self) => {
     const rules = z
       .array(z.object({ rule: z.string() }))
       .parse(crdFields.get('spec.exclusive[]')?.['x-kubernetes-validations']);
@@ -34,7 +34,7 @@ describe('the CRD', () => {
     expect(taken).toBe(lockSpec.safeParse(spec).success);
   });
 
-  test('bounds what CEL rules look at, whose cost is reckoned by the bounds', () => {
+  test('limits the size of the lists that CEL rules check, which determines their cost', () => {
     const ruled = [...crdFields].filter(([, one]) => 'x-kubernetes-validations' in one);
     expect(ruled.map(([path]) => path)).toEqual(['spec.selector.matchExpressions[]', 'spec.exclusive[]']);
     for (const [path] of ruled) {

@@ -35,7 +35,7 @@ function writes(): number {
 }
 
 describe('denials', () => {
-  test('are written soon, and then many by one write', async () => {
+  test('are written at once the first time, and in batches afterwards', async () => {
     const written = ledger();
     deny(written);
     await vi.advanceTimersByTimeAsync(10);
@@ -69,7 +69,7 @@ describe('denials', () => {
     expect(lost).toBe(0);
   });
 
-  test('keep what else stands in the status', async () => {
+  test('keep the other fields of the status', async () => {
     api.change('ExclusiveLock', 'lockred', (object) => ({
       ...object,
       status: {
@@ -89,7 +89,7 @@ describe('denials', () => {
     });
   });
 
-  test('wait for an API server that is away, but not for ever', async () => {
+  test('are retried while the API server is down, but not for ever', async () => {
     api.fault = () => new ApiError('unreachable', 'away');
     const written = ledger();
     deny(written);
@@ -104,7 +104,7 @@ describe('denials', () => {
     expect([status(), lost, vi.getTimerCount()]).toMatchObject([{ denials: 2 }, 1, 0]);
   });
 
-  test('of a lock that is gone, or another by its name, are forgotten', async () => {
+  test('are dropped when their lock is gone or was recreated', async () => {
     const written = ledger();
     deny(written, 'alice', { ...LOCK, uid: 'uid-before' });
     deny(written, 'alice', { ...LOCK, name: 'gone' });
@@ -112,7 +112,7 @@ describe('denials', () => {
     expect([status(), lost, vi.getTimerCount()]).toEqual([undefined, 0, 0]);
   });
 
-  test('that wait are written at the end', async () => {
+  test('are flushed on close', async () => {
     const written = ledger();
     deny(written);
     await vi.advanceTimersByTimeAsync(10);

@@ -11,7 +11,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-test('refusals are forgotten after a day without another', async () => {
+test('drops a series of refusals after a day without another', async () => {
   const metrics = new Metrics('test');
   const counted = async (): Promise<readonly string[]> => {
     const { body } = await metrics.renderExposition('');

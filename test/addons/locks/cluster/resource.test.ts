@@ -18,7 +18,7 @@ function faults(spec: Readonly<Record<string, unknown>>): readonly string[] {
 }
 
 describe('a lock', () => {
-  test('has what it does not say', () => {
+  test('gets defaults for the fields that it leaves out', () => {
     expect(parseLock(lockObject())).toEqual({
       namespace: 'default',
       name: 'lockred',
@@ -43,7 +43,7 @@ describe('a lock', () => {
     });
   });
 
-  test('has what it says', () => {
+  test('keeps the fields that it sets', () => {
     const exclusive = [
       { kind: 'ServiceAccount', name: 'op', namespace: 'shop' },
       { kind: 'User', name: 'oidc:alice' },
@@ -56,7 +56,7 @@ describe('a lock', () => {
     });
   });
 
-  test('that is being deleted says so', () => {
+  test('is marked as terminating while it is being deleted', () => {
     const object = lockObject({}, { deletionTimestamp: '2026-05-01T12:00:00Z' });
     expect(parseLock(object).terminating).toBe(true);
   });
@@ -89,13 +89,13 @@ describe('a lock', () => {
       'spec.exclusive[0].name: must be the name of a ServiceAccount; its namespace is a field of its own (found "system:serviceaccount:a:b")',
     ],
     [{ hours: 'nightly' }, 'spec.hours: unknown field'],
-  ])('that is not valid says why: %j', (spec, fault) => {
+  ])('that is invalid reports the problem: %j', (spec, fault) => {
     expect(faults(spec)).toEqual([fault]);
   });
 });
 
-describe('a lock that can be read in part', () => {
-  test('holds as far as it can be read, and what can’t be makes it no weaker', () => {
+describe('a partly invalid lock', () => {
+  test('enforces its valid parts, and is not weakened by the invalid ones', () => {
     const spec = {
       operations: ['DELETE', 'READ'],
       resources: ['pods', 7],
@@ -121,7 +121,7 @@ describe('a lock that can be read in part', () => {
     expect(problems).toHaveLength(6);
   });
 
-  test('holds what it would without those fields', () => {
+  test('uses the defaults for invalid fields', () => {
     const { enforceable } = parseLock(lockObject({ operations: 7, resources: [], exclusive: 'alice' }));
     expect(enforceable).toMatchObject({
       operations: ['UPDATE', 'DELETE'],
@@ -137,21 +137,24 @@ describe('a lock that can be read in part', () => {
     [JSON.parse('{"matchLabels": {"a": "b", "__proto__": "c"}}')],
     ['aura=red'],
     [null],
-  ])('holds nothing if its selector is the part that can’t: %j', (selector) => {
+  ])('enforces nothing when its selector is invalid: %j', (selector) => {
     const { enforceable, problems } = parseLock(lockObject({ selector }));
     expect(enforceable).toBeNull();
     expect(problems.length).toBeGreaterThan(0);
   });
 
-  test.each([[undefined], [null], ['spec'], [[]]])('is whatever it is: spec %j', (spec) => {
-    expect(parseLock({ ...lockObject(), spec })).toMatchObject({
-      enforceable: null,
-      name: 'lockred',
-    });
-  });
+  test.each([[undefined], [null], ['spec'], [[]]])(
+    'enforces nothing, and keeps its name, when its spec is %j',
+    (spec) => {
+      expect(parseLock({ ...lockObject(), spec })).toMatchObject({
+        enforceable: null,
+        name: 'lockred',
+      });
+    },
+  );
 });
 
-test('what another version has written into the status is passed over', () => {
+test('ignores status fields that another version has written in a different form', () => {
   const status = { matched: 'many', denials: 4, conditions: [{ type: 7 }] };
   expect(parseLock({ ...lockObject(), status }).status).toEqual({ denials: 4 });
 });
@@ -171,12 +174,12 @@ test.each([
       'spec.until has passed: the lock has no effect',
     ],
   ],
-])('whoever writes %j is warned', (spec, advice) => {
+])('gives the expected warnings for a lock with %j', (spec, advice) => {
   expect(listLockWarnings({ ...lockObject(spec) })).toEqual(advice);
 });
 
 test.each([[{}], [{ metadata: null }], [{ metadata: { generateName: 'x' }, spec: 7 }]])(
-  'never throws: %j',
+  'warns about a malformed object without throwing: %j',
   (object) => {
     expect(listLockWarnings(parseAnyObject(object))).not.toEqual([]);
   },

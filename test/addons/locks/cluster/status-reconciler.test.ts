@@ -39,8 +39,8 @@ async function count(spec: Readonly<Record<string, unknown>>, { api = new FakeKu
   return new MatchCounter({ api, discovery }).count(enforceable, (name) => name !== unheld);
 }
 
-describe('counting', () => {
-  test('takes what is there and what can be', async () => {
+describe('counting the objects of a lock', () => {
+  test('counts those that match, and names the resources that may not be listed', async () => {
     const api = new FakeKubernetes(POD, {
       ...POD,
       metadata: { ...POD.metadata, name: 'other', labels: {} },
@@ -53,7 +53,7 @@ describe('counting', () => {
     });
   });
 
-  test('takes each resource once, however often it is named', async () => {
+  test('counts each resource once, however often it is named', async () => {
     const resources = ['pods', 'gizmos', 'pods', 'gizmos'];
     expect(await count({ resources })).toEqual({
       matched: 1,
@@ -62,14 +62,14 @@ describe('counting', () => {
     });
   });
 
-  test('leaves out what is not held', async () => {
+  test('leaves out resources that the lock does not apply to', async () => {
     const resources = ['pods', 'configmaps'];
     const found = { unknownResources: [], uncountedResources: [] };
     expect(await count({ resources })).toEqual({ matched: 1, ...found });
     expect(await count({ resources }, { unheld: 'pods' })).toEqual({ matched: 0, ...found });
   });
 
-  test('tells what is not served, and what is likely meant', async () => {
+  test('reports resources that are not served, and suggests the likely name', async () => {
     const resources = ['pods', 'statefulsets', 'gizmos', 'gizmos.example.com'];
     expect(await count({ resources })).toEqual({
       matched: 1,
@@ -79,7 +79,7 @@ describe('counting', () => {
   });
 });
 
-describe('the reconciler of their status', () => {
+describe('the reconciler of lock statuses', () => {
   let api: FakeKubernetes;
   let reconciler: LockStatusReconciler;
   let mayWrite: boolean;
@@ -137,7 +137,7 @@ describe('the reconciler of their status', () => {
     expect(writes()).toBe(1);
   });
 
-  test('writes anew when it was last looked at, once that is a while ago', async () => {
+  test('rewrites lastCheckTime only once it is old', async () => {
     reconciler.start();
     await until('a status is there', () => status().lastCheckTime === '2026-05-01T12:00:00.000Z');
     for (const [lastCheckTime, written] of [
@@ -178,7 +178,7 @@ describe('the reconciler of their status', () => {
     });
   });
 
-  test('finds within seconds that the webhook has been registered, not only once its turn comes', async () => {
+  test('notices within seconds that the webhook has been registered', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
     api.remove('ValidatingWebhookConfiguration', 'etcd-guard-locks');
     reconciler.start();
@@ -193,7 +193,7 @@ describe('the reconciler of their status', () => {
     expect(reads()).toBe(before);
   });
 
-  test('finds as soon that its rules name what a lock is about', async () => {
+  test('notices within seconds that the webhook’s rules cover the lock’s resources', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
     api.change('ExclusiveLock', 'lockred', (object) => ({
       ...object,
@@ -211,7 +211,7 @@ describe('the reconciler of their status', () => {
     expect(inForce()).toBe('Enforced');
   });
 
-  test('follows the labels of their namespace', async () => {
+  test('follows the labels of a lock’s namespace', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
     reconciler.start();
     await vi.advanceTimersByTimeAsync(5_000);
@@ -237,7 +237,7 @@ describe('the reconciler of their status', () => {
     expect(writes()).toBe(0);
   });
 
-  test('tries again after a conflict, and says what it can’t read', async () => {
+  test('retries after a conflict, and reports what it can’t read', async () => {
     let times = 0;
     api.fault = ({ verb }) => {
       if (verb !== 'replace') return null;

@@ -71,7 +71,7 @@ describe('the status of a lock', () => {
     expect(told()).toEqual(['Accepted True Accepted', 'InForce True Enforced', 'Counted True Counted']);
   });
 
-  test('has the time at which a condition changed, not that of the last look', () => {
+  test('has the time at which a condition changed, not that of the last check', () => {
     const then = '2026-04-01T12:00:00Z';
     const condition = {
       type: 'InForce',
@@ -91,7 +91,7 @@ describe('the status of a lock', () => {
 
   test.each([
     [
-      'what can’t be met',
+      'a selector that can’t match',
       {
         selector: {
           matchExpressions: [
@@ -105,40 +105,46 @@ describe('the status of a lock', () => {
       ['Accepted False ImpossibleSelector', 'InForce False InvalidSpec'],
     ],
     [
-      'what can’t be read',
+      'an invalid field',
       { enforcement: 'Audit' },
       {},
       'InvalidSpec',
       ['Accepted False InvalidSpec', 'InForce True Enforced'],
     ],
-    ['its end', { until: '2026-05-01T12:00:00Z' }, {}, 'Expired', ['Accepted True Accepted', 'InForce False Expired']],
     [
-      'what is to come',
+      'a lock that has expired',
+      { until: '2026-05-01T12:00:00Z' },
+      {},
+      'Expired',
+      ['Accepted True Accepted', 'InForce False Expired'],
+    ],
+    [
+      'a lock that only warns and has not expired yet',
       { until: '2026-05-01T12:00:01Z', enforcement: 'Warn' },
       {},
       undefined,
       ['Accepted True Accepted', 'InForce True Warns'],
     ],
     [
-      'nobody asking',
+      'a namespace without the label',
       {},
       { enforcementGap: buildFalseCondition('NamespaceNotLabelled', 'm') },
       'NamespaceNotLabelled',
       ['Accepted True Accepted', 'InForce False NamespaceNotLabelled'],
     ],
     [
-      'what is not served',
+      'a resource that is not served',
       {},
       { unknownResources: ['gizmos'] },
       'UnknownResource',
       ['Accepted False UnknownResource', 'InForce True Enforced'],
     ],
-  ] as const)('tells of %s', (_what, spec, found, reason, conditions) => {
+  ] as const)('reports %s', (_what, spec, found, reason, conditions) => {
     expect(told(spec, found).slice(0, 2)).toEqual(conditions);
     expect(status(spec, found).reason).toBe(reason);
   });
 
-  test('tells of what is not counted without making a fuss of it', () => {
+  test('reports uncounted resources in a condition, without setting the reason', () => {
     const found = status({}, { uncountedResources: ['secrets (no right to list them)'] });
     expect(found.reason).toBeUndefined();
     expect(found.conditions?.[2]).toMatchObject({
@@ -148,7 +154,7 @@ describe('the status of a lock', () => {
     });
   });
 
-  test('calls locked only what is', () => {
+  test('calls uncounted resources locked only when they are', () => {
     const uncountedResources = ['secrets (no right to list them)'];
     const counted = (reason: string) =>
       status({}, { uncountedResources, enforcementGap: buildFalseCondition(reason, 'm') }).conditions?.[2]?.message;
@@ -156,7 +162,7 @@ describe('the status of a lock', () => {
     expect(counted('ResourceNotAsked')).toMatch(/; these are locked, too$/);
   });
 
-  test('says who may pass', () => {
+  test('lists the exclusive actors', () => {
     const exclusive = [
       { kind: 'ServiceAccount', name: 'op', namespace: 'shop' },
       { kind: 'Group', name: 'ops:etcd' },
@@ -166,8 +172,8 @@ describe('the status of a lock', () => {
   });
 });
 
-describe('whether changes are held against a lock', () => {
-  test('they are, of all that it names by default, and of guards and locks', () => {
+describe('whether a lock is enforced', () => {
+  test('is enforced for all default resources, EtcdGuards and ExclusiveLocks', () => {
     expect(reasonFor({})).toBeNull();
     const all = ['CREATE', 'UPDATE', 'DELETE'];
     const own = ['etcdguards.etcd-guard.io', 'exclusivelocks.etcd-guard.io'];
@@ -187,30 +193,30 @@ describe('whether changes are held against a lock', () => {
       { ...LABELLED, 'kubernetes.io/metadata.name': 'etcd-guard' },
       "namespace default is excluded by the webhook's namespaceSelector, so the lock has no effect there",
     ],
-  ])('they are not in a namespace labelled %j', (labels, message) => {
+  ])('is not enforced in a namespace labelled %j', (labels, message) => {
     expect(reasonFor({}, labels)).toBe(`NamespaceNotLabelled: ${message}`);
   });
 
-  test('they are not of what no rule names', () => {
+  test('is not enforced for a resource that no webhook rule names', () => {
     expect(reasonFor({ resources: ['pods', 'leases.coordination.k8s.io'] })).toMatch(
       /^ResourceNotAsked: .* do not name leases\.coordination\.k8s\.io, so/,
     );
     expect(reasonFor({ resources: ['jobs.batch'] })).toMatch(/^ResourceNotAsked/);
   });
 
-  test('they are not without a configuration', () => {
+  test('is not enforced without a webhook configuration', () => {
     expect(reasonFor({}, LABELLED, parseWebhookScope(null, 'etcd-guard-locks', 'locks'))).toMatch(
       /^WebhookNotRegistered: there is no ValidatingWebhookConfiguration etcd-guard-locks/,
     );
   });
 
-  test('nothing is said where nobody may know', async () => {
+  test('reports no gap when the webhook configuration may not be read', async () => {
     const api = new FakeKubernetes();
     api.fault = () => new ApiError('forbidden', 'no');
     expect(reasonFor({}, {}, await readWebhookScope(api, 'etcd-guard-locks', 'locks'))).toBeNull();
   });
 
-  test('a webhook that asks about etcd holds no lock', () => {
+  test('is not enforced by a webhook that points to /validate', () => {
     const rules = [{ apiGroups: ['*'], operations: ['*'], resources: ['*/*'] }];
     const asked = (path: string) => {
       const webhooks = [{ clientConfig: { url: `https://10.0.0.1:8443${path}` }, rules }];
@@ -220,7 +226,7 @@ describe('whether changes are held against a lock', () => {
     expect(asked('/validate')).toMatch(/^WebhookNotRegistered/);
   });
 
-  test('rules may name everything', () => {
+  test('is enforced by webhook rules with wildcards', () => {
     const webhooks = [{ rules: [{ apiGroups: ['*'], operations: ['*'], resources: ['*/*'] }] }];
     const scope = parseWebhookScope({ ...lockObject(), webhooks }, 'x', 'locks');
     expect(reasonFor({ resources: ['jobs.batch'] }, {}, scope)).toBeNull();

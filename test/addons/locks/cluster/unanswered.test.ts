@@ -14,7 +14,7 @@ const HELD = { matched: 3, conditions: [] };
 test.each([
   ['may not read the configuration', new ApiError('forbidden', 'no')],
   ['finds none', null],
-])('a lock that has outlived its component says so, where the guard %s', async (_what, fault) => {
+])('reports WebhookNotRegistered on a lock whose component was removed, when etcd-guard %s', async (_what, fault) => {
   const api = new FakeKubernetes({ ...lockObject(), status: HELD });
   api.fault = ({ plural }) => (plural === 'validatingwebhookconfigurations' ? fault : null);
   const said: string[] = [];

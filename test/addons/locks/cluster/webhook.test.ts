@@ -42,8 +42,8 @@ function handler(locks: readonly KubernetesObject[] = [lockObject({ reason: REAS
   return { handle: answer, told, api };
 }
 
-describe('a review of what is locked', () => {
-  test('is refused with the sentence, its reason, and what the audit log needs', async () => {
+describe('a change under a lock', () => {
+  test('is refused with the message, the reason and the audit annotations', async () => {
     const { handle, told } = handler();
     expect(await handle(review())).toEqual({
       status: 200,
@@ -72,7 +72,7 @@ describe('a review of what is locked', () => {
     });
   });
 
-  test('is allowed without a word where no lock holds', async () => {
+  test('is allowed when there is no lock', async () => {
     const { handle } = handler([]);
     expect(await handle(review())).toMatchObject({
       body: { response: { uid: 'u-1', allowed: true } },
@@ -82,15 +82,15 @@ describe('a review of what is locked', () => {
   test.each([
     ['is being deleted', lockObject({}, { deletionTimestamp: '2026-05-01T12:00:00Z' }), true],
     ['has no selector', lockObject({ selector: {} }), true],
-    ['is of another namespace', lockObject({}, { namespace: 'shop' }), true],
-    ['can be read in part', lockObject({ enforcement: 'Audit' }), false],
-  ])('by a lock that %s', async (_what, lock, allowed) => {
+    ['is in another namespace', lockObject({}, { namespace: 'shop' }), true],
+    ['is partly invalid', lockObject({ enforcement: 'Audit' }), false],
+  ])('gets the expected answer from a lock that %s', async (_what, lock, allowed) => {
     expect(await handler([lock]).handle(review())).toMatchObject({
       body: { response: { allowed } },
     });
   });
 
-  test('of an eviction is refused with 403 as well: a retry is no use', async () => {
+  test('is refused with 403 for an eviction too, since a retry would not help', async () => {
     const { handle, told } = handler();
     const eviction = review({
       operation: 'CREATE',
@@ -104,13 +104,13 @@ describe('a review of what is locked', () => {
     expect(told.reads).toEqual(['exclusivelocks/*', 'pods/my-pod', 'exclusivelocks/lockred']);
   });
 
-  test('of an object that is not there is left to the API server', async () => {
+  test('is left to the API server when the object does not exist', async () => {
     const { handle } = handler();
     const scale = review({ name: 'other', subResource: 'scale', oldObject: {}, object: {} });
     expect(await handle(scale)).toMatchObject({ body: { response: { allowed: true } } });
   });
 
-  test('reads the object only where a lock could hold it', async () => {
+  test('has its object read only when a lock could apply to it', async () => {
     const { handle, told } = handler([lockObject({ resources: ['secrets'] })]);
     expect(await handle(review({ subResource: 'scale' }))).toMatchObject({
       body: { response: { allowed: true } },
@@ -118,7 +118,7 @@ describe('a review of what is locked', () => {
     expect(told.reads).toEqual(['exclusivelocks/*']);
   });
 
-  test('of a kubelet’s status reads nothing', async () => {
+  test('is allowed without any read when a kubelet updates a status', async () => {
     const { handle, told } = handler();
     const userInfo = { username: 'system:node:a', groups: ['system:nodes'] };
     expect(await handle(review({ subResource: 'status', userInfo }))).toMatchObject({
@@ -127,7 +127,7 @@ describe('a review of what is locked', () => {
     expect(told).toEqual({ reads: [], judged: ['Essential'], failed: [] });
   });
 
-  test('says a warning to who may pass only for now', async () => {
+  test('is allowed with a warning under enforcement: Warn', async () => {
     const { handle } = handler([lockObject({ enforcement: 'Warn' })]);
     expect(await handle(review())).toMatchObject({
       body: {
@@ -140,14 +140,14 @@ describe('a review of what is locked', () => {
   });
 });
 
-describe('a review of a lock', () => {
+describe('a change of a lock itself', () => {
   const resource = { group: 'etcd-guard.io', version: 'v1alpha1', resource: 'exclusivelocks' };
   const selector = { matchLabels: { aura: 'red' } };
   const spec = { selector, until: '1970-01-01T00:00:00Z' };
   const written = { metadata: { name: 'lockred' }, spec };
   const advice = 'spec.until has passed: the lock has no effect';
 
-  test.each(['CREATE', 'UPDATE'])('brings advice on it: %s', async (operation) => {
+  test.each(['CREATE', 'UPDATE'])('gets warnings about the lock: %s', async (operation) => {
     const { handle } = handler([]);
     expect(await handle(review({ operation, resource, object: written }))).toMatchObject({
       body: { response: { allowed: true, warnings: [advice] } },
@@ -155,10 +155,10 @@ describe('a review of a lock', () => {
   });
 
   test.each([
-    ['its end', { operation: 'DELETE', resource, object: null, oldObject: written }],
+    ['its deletion', { operation: 'DELETE', resource, object: null, oldObject: written }],
     ['its status', { subResource: 'status', resource, object: written }],
-    ['something else', { object: written }],
-  ])('brings none on %s', async (_what, changes) => {
+    ['another resource', { object: written }],
+  ])('gets no warnings for %s', async (_what, changes) => {
     const { handle } = handler([]);
     const answer = await handle(review(changes));
     expect(answer).toMatchObject({ body: { response: { allowed: true } } });
@@ -166,7 +166,7 @@ describe('a review of a lock', () => {
   });
 });
 
-describe('what can’t be judged', () => {
+describe('a change that can’t be judged', () => {
   test.each([
     ['timeout', 'Next: retry once the API server answers.'],
     ['forbidden', 'Next: give etcd-guard that permission and retry'],
@@ -183,7 +183,7 @@ describe('what can’t be judged', () => {
     expect(told.failed).toHaveLength(1);
   });
 
-  test('is refused without the words of an error of our own', async () => {
+  test('is refused without quoting an internal error', async () => {
     const { handle, api } = handler();
     api.hold = () => Promise.reject(new TypeError('secret of the house'));
     const answer = await handle(review());
@@ -192,7 +192,7 @@ describe('what can’t be judged', () => {
   });
 
   test.each([null, [], 'x', 7, {}, { request: {} }, { request: { uid: 7 } }])(
-    'for want of a uid is a bad request: %j',
+    'is a bad request when it has no uid: %j',
     async (body) => {
       const { handle, told } = handler();
       expect(await handle(body)).toMatchObject({ status: 400 });
@@ -201,16 +201,16 @@ describe('what can’t be judged', () => {
   );
 });
 
-describe('locks that the cache shows', () => {
+describe('cached locks', () => {
   const BLUE = lockObject({ selector: { matchLabels: { aura: 'blue' } } });
 
   test.each([
     ['none', [], [lockObject()], 'NotLocked', []],
-    ['one that holds other objects', [BLUE], [BLUE], 'NotLocked', []],
-    ['one that holds', [lockObject()], [lockObject()], 'Locked', ['exclusivelocks/lockred']],
+    ['one that selects other objects', [BLUE], [BLUE], 'NotLocked', []],
+    ['one that applies', [lockObject()], [lockObject()], 'Locked', ['exclusivelocks/lockred']],
     ['one that has been deleted since', [lockObject()], [], 'NotLocked', ['exclusivelocks/lockred']],
-    ['one that holds other objects by now', [lockObject()], [BLUE], 'NotLocked', ['exclusivelocks/lockred']],
-  ])('need not be read unless they hold: %s', async (_, known, now, reason, reads) => {
+    ['one that selects other objects by now', [lockObject()], [BLUE], 'NotLocked', ['exclusivelocks/lockred']],
+  ])('are read live only when they apply: %s', async (_, known, now, reason, reads) => {
     const { handle, told, api } = handler(known);
     api.stallCache();
     for (const { metadata } of known) api.remove('ExclusiveLock', metadata.name);
