@@ -400,6 +400,10 @@ describe('etcd', () => {
     expect(only(etcdObjects, 'Service', 'etcd-client').spec).toMatchObject({ selector: labels });
   });
 
+  test('has apiVersion and kind in its PVC template, without which Argo CD reports it OutOfSync', () => {
+    expect(etcd.spec['volumeClaimTemplates']).toMatchObject([{ apiVersion: 'v1', kind: 'PersistentVolumeClaim' }]);
+  });
+
   test('refers in no variable to one that comes after it', () => {
     const seen = new Set<string>();
     for (const { name, value = '' } of env) {
