@@ -39,6 +39,8 @@ export interface Shrink {
   readonly user: Caller;
   /** The guards that select the pods. */
   readonly guards: readonly [Guard, ...Guard[]];
+  /** The tool that applies the EtcdGuard, and would revert a patch; absent if none is known. */
+  readonly guardManagedBy?: string | undefined;
 }
 
 /** The first of the removed pods whose data is, or may be, lost with it. */
@@ -234,16 +236,14 @@ function buildRetryAdvice({ failure, isTransient }: ClusterObservation): Advice 
 }
 
 /** Denies the deletion of a StatefulSet that has no replicas but owns claims. No retry would find its members. */
-function denyClaimsOfStoppedSet({ name, guards: [guard] }: Shrink): ShrinkVerdict {
+function denyClaimsOfStoppedSet(shrink: Shrink): ShrinkVerdict {
+  const { name, guards } = shrink;
   return deny('Unverifiable', {
     why: [
       `Deleting StatefulSet ${name} is refused: it has no replicas, but its claims would be deleted with it (persistentVolumeClaimRetentionPolicy).`,
-      `They may hold the only data of etcd cluster ${toObjectKey(guard)}.`,
+      `They may hold the only data of etcd cluster ${toObjectKey(guards[0])}.`,
     ],
-    next: [
-      ['to keep the claims, add --cascade=orphan'],
-      ['if you mean to delete the data, suspend its guard, then retry', formatSuspendCommand(guard)],
-    ],
+    next: [['to keep the claims, add --cascade=orphan'], buildSuspendAdvice(shrink, 'delete the data')],
   });
 }
 
@@ -322,12 +322,9 @@ function describeLocation({ data }: DataLoss): string {
 
 /** Returns advice on how to reduce the number of members safely, or to stop etcd. */
 function buildAdvice(shrink: Shrink): readonly Advice[] {
-  const { operation, to, firstOrdinals, guards } = shrink;
+  const { operation, to, firstOrdinals } = shrink;
   const intent = shrink.dataLoss?.isTotal ? 'stop etcd and lose its data' : 'stop etcd';
-  const stopAdvice = [
-    `if you mean to ${intent}, suspend its guard, then retry`,
-    formatSuspendCommand(guards[0]),
-  ] as const;
+  const stopAdvice = buildSuspendAdvice(shrink, intent);
   if (operation === 'delete') return [['to keep the pods, add --cascade=orphan'], stopAdvice];
   if (operation === 'recreate')
     return [['to replace one pod at a time, set updateStrategy to RollingUpdate'], stopAdvice];
@@ -335,6 +332,15 @@ function buildAdvice(shrink: Shrink): readonly Advice[] {
   const removalStep =
     firstOrdinals === undefined ? 'for fewer members, remove them' : 'remove one pod at a time, and remove its member';
   return [[`${removalStep} from etcd first: see ${REMOVAL_LINK}`], stopAdvice];
+}
+
+/** Flux applies nothing of a commit whose dry run is refused, so `suspend` has to be in place before the shrink. */
+function buildSuspendAdvice({ guards: [guard], guardManagedBy }: Shrink, intent: string): Advice {
+  const how =
+    guardManagedBy === undefined
+      ? ''
+      : ` (${guardManagedBy} manages the EtcdGuard: set spec.suspend there, in an earlier commit)`;
+  return [`if you mean to ${intent}, suspend its guard, then retry${how}`, formatSuspendCommand(guard)];
 }
 
 /** Builds a verdict that allows the request and shows the reason to the caller as a warning. */

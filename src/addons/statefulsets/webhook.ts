@@ -24,6 +24,7 @@ import { guardsIn } from '../../kubernetes/guards/guard-resource.ts';
 import { wrapApiError } from '../../kubernetes/guards/kubernetes-source.ts';
 import { isNamespaceTerminating } from '../../kubernetes/guards/protection.ts';
 import { findSelectingGuards } from '../../kubernetes/guards/selecting-guards.ts';
+import { findManagingTool } from '../../objects/managing-tool.ts';
 import type { AddOnContext } from '../../serve/add-on.ts';
 import { metricDescriptions } from './metrics.ts';
 import {
@@ -46,6 +47,7 @@ interface GuardedStatefulSet {
   /** True if claims would be deleted with the pods or the StatefulSet. */
   readonly deletesClaims: boolean;
   readonly protectedBy?: DeletionProtector | undefined;
+  readonly guardManagedBy?: string | undefined;
   readonly dataLoss?: DataLoss;
 }
 
@@ -135,6 +137,7 @@ async function readStatefulSet(
     clusters: [cluster],
     deletesClaims,
     protectedBy: deletesClaims ? findProtector(guardObjects, request, facts) : undefined,
+    guardManagedBy: findManagingTool(first.object.metadata) ?? undefined,
     ...(await readRemovedPods(snapshot, request, facts, remainingMs)),
   };
 }
@@ -233,6 +236,7 @@ function decideShrink(
     removedPods: removedNames,
     dataLoss,
     protectedBy,
+    guardManagedBy,
   } = statefulSet;
   const { obstacle } = evidence;
   const [guard = cluster.guard, ...others] = evidence.guards;
@@ -242,6 +246,7 @@ function decideShrink(
     deletesClaims,
     dataLoss,
     protectedBy,
+    guardManagedBy,
   };
   const earlyVerdict = decideWithoutEtcd(shrink);
   if (earlyVerdict !== null) return earlyVerdict;

@@ -1,5 +1,5 @@
 import { evaluate } from '@marcbachmann/cel-js';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, test } from 'vitest';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
@@ -437,6 +437,20 @@ const updating = (oldObject: object, object: object) => ({
   object,
 });
 const NEW_TEMPLATE = updating(setUpdatedBy('Recreate', 'etcd:1'), setUpdatedBy('Recreate', 'etcd:2'));
+
+describe('when Flux manages the EtcdGuard', () => {
+  const guard = guardObject({ status: { voters: 3 } });
+  const labels = { 'kustomize.toolkit.fluxcd.io/name': 'shop' };
+
+  test.each([
+    ['a scale to 0', scaling(0, { dryRun: true })],
+    ['a deletion', deleting()],
+  ])('the refusal of %s says to suspend in an earlier commit', async (_, request) => {
+    api.put({ ...guard, metadata: { ...guard.metadata, labels } });
+    expect(await answerTo(request)).toEqual(['QuorumAtRisk']);
+    expect(denial).toContain('then retry (Flux manages the EtcdGuard: set spec.suspend there, in an earlier commit):');
+  });
+});
 
 describe('updateStrategy: Recreate', () => {
   const rolling = setUpdatedBy('RollingUpdate', 'etcd:1');
