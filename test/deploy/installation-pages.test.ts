@@ -31,10 +31,9 @@ describe('the off switch', () => {
   });
 });
 
-test.each([
-  ['Argo CD', '`webhook.etcdOnly=true`'],
-  ['Flux', '`--field-manager=flux-client-side-apply`'],
-])('the row of %s in docs/installation.md names %s', (tool, setting) => {
-  const rows = readPage('docs/installation.md').split('\n');
-  expect(rows.find((row) => row.startsWith(`| ${tool} |`))).toContain(setting);
-});
+test.each(['`webhook.etcdOnly=true`', '`--field-manager=flux-client-side-apply`'])(
+  'docs/gitops.md names %s',
+  (setting) => {
+    expect(readPage('docs/gitops.md')).toContain(setting);
+  },
+);
