@@ -72,7 +72,7 @@ export const STALLED_DISK: FaultScene = {
 };
 
 export const STARVED_GUARD: FaultScene = {
-  title: 'a full node is drained beside a dead member, the guard is starved',
+  title: 'a full node is drained beside a dead member, etcd-guard is starved',
   layout: { onOwnNode: [SECOND] },
   leader: FIRST,
   getsSigterm: true,

@@ -86,7 +86,7 @@ export const SCENES: readonly Scene[] = [
   // Last, as it may leave another etcd than there was.
   {
     ...DEFAULTS,
-    title: 'all claims are deleted, then all pods',
+    title: 'all PVCs are deleted, then all pods',
     leaderChanges: null,
     headline: 'lostWrites',
     async play(etcd) {

@@ -183,7 +183,7 @@ function report({ crowdedEtcds, otherPods, allEtcds }: Sizes, data: Awaited<Retu
       value: `${inMiB(crowdedMiB)} at the peak; reviews are held up for ${stall} at most`,
     },
     {
-      what: `\`DELETE\` of another database's claim beside ${crowdedEtcds} EtcdGuards`,
+      what: `\`DELETE\` of another database's PVC beside ${crowdedEtcds} EtcdGuards`,
       value: `${claimCalls} calls to the API server`,
     },
   ];

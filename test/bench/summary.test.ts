@@ -52,7 +52,7 @@ test.each([
 });
 
 test('a lost write misses the aim with the guard only', () => {
-  const run = { ...ZEROS, scene: 'all claims are deleted, then all pods', lostWrites: 1 };
+  const run = { ...ZEROS, scene: 'all PVCs are deleted, then all pods', lostWrites: 1 };
   expect(listMissed([...CALM, { ...run, setting: 'PodDisruptionBudget' }])).toEqual([]);
   expect(listMissed([...CALM, { ...run, setting: 'etcd-guard' }])).toEqual([
     'with the guard, acknowledged writes lost',
