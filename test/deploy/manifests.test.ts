@@ -527,11 +527,11 @@ describe('the operating guide', () => {
           }),
         ),
       );
-    const [, section = ''] = /## Rights\n([\s\S]+?)\n## /.exec(text('docs/security.md')) ?? [];
-    const rows = [...section.matchAll(/^(\| [\w-]+ \| `.+?` \| \w+ \|) (.+) \|$/gm)];
-    expect(new Set(rows.map(([, right]) => right))).toEqual(new Set(granted));
-    expect(rows).toHaveLength(granted.length);
-    for (const [, , why = ''] of rows) expect(why.trim().length).toBeGreaterThan(10);
+    const [, section = ''] = /## Permissions\n([\s\S]+?)\n## /.exec(text('docs/security.md')) ?? [];
+    const rows = [...section.matchAll(/^(\| [\w-]+ \| `.+?` \|) ([\w, ]+) \| (.+) \|$/gm)];
+    const documented = rows.flatMap(([, what, verbs = '']) => verbs.split(', ').map((verb) => `${what} ${verb} |`));
+    expect(documented.toSorted()).toEqual(granted.toSorted());
+    for (const [, , , why = ''] of rows) expect(why.trim().length).toBeGreaterThan(10);
   });
 });
 
