@@ -65,11 +65,11 @@ function addOn(file: string): string | null {
 }
 
 describe('the layout of src', () => {
-  test('has no folder or file that is not placed', () => {
+  test('assigns every folder and file to a layer', () => {
     expect([...new Set(filesOf(SRC).map(place))].sort()).toEqual([...LAYERS].sort());
   });
 
-  test('imports lead downwards only', () => {
+  test('imports never point to a higher layer', () => {
     const wrong = imports().filter(({ file, target }) => {
       const [from, to] = [place(file), place(target)];
       return from !== to && !target.startsWith('..') && LAYERS.indexOf(to) < LAYERS.indexOf(from);
@@ -77,7 +77,7 @@ describe('the layout of src', () => {
     expect(wrong).toEqual([]);
   });
 
-  test('an add-on knows no other', () => {
+  test('no add-on imports another', () => {
     const wrong = imports().filter(({ file, target }) => {
       const [from, to] = [addOn(file), addOn(target)];
       return from !== null && to !== null && from !== to;
@@ -94,20 +94,23 @@ describe('the layout of src', () => {
     expect(imports().filter(({ file, target }) => file === 'main.ts' && addOn(target) !== null)).toEqual([]);
   });
 
-  test.each(['test', 'scripts', 'bench'])('in %s, only its own tests import an add-on, or its tests', (folder) => {
-    const wrong = imports(join(SRC, '..', folder)).filter(({ file, target }) => {
-      const imported = addOn(target.replace('../test/', ''));
-      return imported !== null && imported !== (END_TO_END[file] ?? addOn(file));
-    });
-    expect(wrong).toEqual([]);
-  });
+  test.each(['test', 'scripts', 'bench'])(
+    "in %s, only an add-on's own tests import the add-on or its tests",
+    (folder) => {
+      const wrong = imports(join(SRC, '..', folder)).filter(({ file, target }) => {
+        const imported = addOn(target.replace('../test/', ''));
+        return imported !== null && imported !== (END_TO_END[file] ?? addOn(file));
+      });
+      expect(wrong).toEqual([]);
+    },
+  );
 
-  test('no test gets add-ons by way of the registry', () => {
+  test('no test imports add-ons through the registry', () => {
     const wrong = imports(import.meta.dirname).filter(({ target }) => target === 'addons/registry.ts');
     expect(wrong).toEqual([]);
   });
 
-  test('etcd is used through its port, and connected to only where commands begin', () => {
+  test('etcd is used through its interface, and only cli and serve connect to it', () => {
     const wrong = imports().filter(({ file, target }) => {
       const ports = PORTS_ONLY[place(target)];
       if (ports === undefined || place(file) === place(target)) return false;
@@ -117,7 +120,7 @@ describe('the layout of src', () => {
     expect(wrong).toEqual([]);
   });
 
-  test('within the options, a command knows nothing of another, nor of them all', () => {
+  test('the options of a command import only the shared options', () => {
     const wrong = imports().filter(
       ({ file, target }) =>
         file.startsWith('cli/options/') &&
@@ -127,7 +130,7 @@ describe('the layout of src', () => {
     expect(wrong).toEqual([]);
   });
 
-  test('certificates use the API server through its port, know a certificate as the server does, and are told the time', () => {
+  test('the certificate code imports only its interfaces and helpers, and never reads the clock', () => {
     const wrong = imports().filter(
       ({ file, target }) =>
         file.startsWith('serve/certificates/') &&
@@ -143,7 +146,7 @@ describe('the layout of src', () => {
     }
   });
 
-  test('the decision knows no library, clock or environment', () => {
+  test('the decision code uses no library, clock or environment', () => {
     for (const file of filesOf(join(SRC, 'decision'))) {
       const text = readFileSync(join(SRC, 'decision', file), 'utf8');
       const imported = [...text.matchAll(/from '([^']+)'/g)].map(([, path = '']) =>
@@ -157,7 +160,7 @@ describe('the layout of src', () => {
     }
   });
 
-  test('one file decides how texts of users are encoded', () => {
+  test('no file is read directly as UTF-8, bypassing the shared decoder', () => {
     const found = filesOf(SRC).filter((file) =>
       /readFile\w*\([^;]*['"]utf-?8['"]/.test(readFileSync(join(SRC, file), 'utf8')),
     );

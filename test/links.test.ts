@@ -48,7 +48,7 @@ test.each(PAGES)('%s has no dead link', (page) => {
   expect(deadLinksOf(page)).toEqual([]);
 });
 
-test('pages that the program, manifests, scripts and tests name are there', () => {
+test('every page that the program, manifests, scripts and tests name exists', () => {
   const named = filesIn('src', 'deploy', 'scripts', 'test').flatMap((file) =>
     [...text(file).matchAll(/\b(?:docs|test)\/[\w/.-]+\.md\b/g)]
       .filter(([page]) => !existsSync(join(ROOT, page)))
@@ -58,7 +58,7 @@ test('pages that the program, manifests, scripts and tests name are there', () =
 });
 
 /** Messages of versions that people have may name them; the last one is a heading. */
-describe('what earlier versions refer to is there', () => {
+describe('what earlier versions link to still exists', () => {
   test.each(['docs/command-line.md', 'docs/decision.md', 'docs/injection.md', 'docs/locks.md', 'docs/operating.md'])(
     '%s',
     (page) => {

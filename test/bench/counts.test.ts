@@ -22,7 +22,7 @@ function buildLog(...messages: readonly string[]): string {
   return messages.map((text) => `${JSON.stringify({ ts, msg: `raft.node: ${text}` })}\n`).join('');
 }
 
-test('a write is hurt if it fails, or is acknowledged over a second after it was due', () => {
+test('a write is counted as hurt if it fails or is acknowledged more than a second late', () => {
   expect(countHurtWrites([write(5_000, 5_001), write(5_000, 6_000)])).toBe(0);
   expect(countHurtWrites([write(5_000, 6_001), write(5_000, null), write(0, 1)])).toBe(2);
 });
@@ -34,14 +34,14 @@ test('only a write that was acknowledged can be lost', () => {
 
 describe('seconds without a quorum', () => {
   test.each<[string, (dueMs: number) => number | null, number]>([
-    ['all is well', (ms) => ms, 0],
+    ['all writes succeed', (ms) => ms, 0],
     ['the writes to one member fail', (ms) => (ms % 300 === 0 ? null : ms), 0],
-    ['one write hangs while others pass', (ms) => (ms === 1_000 ? 8_000 : ms), 0],
-    ['a hand-over holds writes up', (ms) => (ms > 1_000 && ms < 1_400 ? 1_400 : ms), 0],
+    ['one write hangs while others succeed', (ms) => (ms === 1_000 ? 8_000 : ms), 0],
+    ['a hand-off delays writes', (ms) => (ms > 1_000 && ms < 1_400 ? 1_400 : ms), 0],
     ['writes wait for an election', (ms) => (ms > 1_000 && ms < 2_500 ? 2_500 : ms), 1.5],
     ['writes fail twice', (ms) => (ms % 5_000 > 1_000 && ms % 5_000 < 3_000 ? null : ms), 4],
     ['writes fail from the start', (ms) => (ms < 2_000 ? null : ms), 2],
-    ['writes fail to the end', (ms) => (ms > 7_000 ? null : ms), 3],
+    ['writes fail until the end', (ms) => (ms > 7_000 ? null : ms), 3],
     ['the last write is slow', (ms) => (ms === 10_000 ? 12_000 : ms), 0],
     ['all writes fail', () => null, 10],
   ])('%s', (_, getAcknowledgedMs, seconds) => {
@@ -49,19 +49,27 @@ describe('seconds without a quorum', () => {
   });
 });
 
-describe('changes of leader', () => {
+describe('leader changes', () => {
   const FIRST = ['a elected leader a at term 2', 'b elected leader a at term 2'];
 
   test.each<[string, string[], number]>([
-    ['the first election is none', [], 0],
-    ['a leader that is elected again is none', ['a lost leader a at term 2', 'a elected leader a at term 3'], 0],
+    ['the first election is not counted', [], 0],
     [
-      'one is counted once, whenever the followers learn of it',
+      'the re-election of the same leader is not counted',
+      ['a lost leader a at term 2', 'a elected leader a at term 3'],
+      0,
+    ],
+    [
+      'a change is counted once, even if followers learn of it at different times',
       ['b elected leader b at term 3', 'c elected leader a at term 2', 'c changed leader from a to b at term 3'],
       1,
     ],
-    ['there and back are two', ['b changed leader from a to b at term 3', 'a elected leader a at term 4'], 2],
-    ['a new etcd begins its terms anew', ['c elected leader c at term 2'], 1],
+    [
+      'a change and a change back count as two',
+      ['b changed leader from a to b at term 3', 'a elected leader a at term 4'],
+      2,
+    ],
+    ['a change is counted in a new etcd whose terms start over', ['c elected leader c at term 2'], 1],
   ])('%s', (_, messages, changes) => {
     expect(countLeaderChanges(buildLog(...FIRST, ...messages))).toBe(changes);
   });

@@ -43,7 +43,7 @@ test.each([
   ['rolling update, etcd-1 leads', 1],
   ['rolling update, etcd-2 leads', 2],
   ['all are evicted in turn, etcd-1 leads', 1],
-])('%s: one run with the guard and more than %i changes misses the aim', (scene, aim) => {
+])('%s: one run with etcd-guard and more than %i leader changes misses the target', (scene, aim) => {
   const run = { ...ZEROS, scene, setting: 'etcd-guard' } as const;
   expect(listMissed([...CALM, { ...run, leaderChanges: aim }])).toEqual([]);
   expect(listMissed([...CALM, { ...run, leaderChanges: aim + 1 }])).toEqual([
@@ -51,7 +51,7 @@ test.each([
   ]);
 });
 
-test('a lost write misses the aim with the guard only', () => {
+test('a lost write misses the target only in runs with etcd-guard', () => {
   const run = { ...ZEROS, scene: 'all PVCs are deleted, then all pods', lostWrites: 1 };
   expect(listMissed([...CALM, { ...run, setting: 'PodDisruptionBudget' }])).toEqual([]);
   expect(listMissed([...CALM, { ...run, setting: 'etcd-guard' }])).toEqual([
@@ -69,7 +69,7 @@ test.each([
   [STALLED_DISK, 'secondsWithoutQuorum', [0, 0], 0, 'seconds without a quorum'],
   [STARVED_GUARD, 'secondsWithoutQuorum', [0, 0], 0, 'seconds without a quorum'],
 ] as const)(
-  'case %#: one run with the guard may exceed those with a budget by their spread and a review',
+  'case %#: a run with etcd-guard may exceed the PDB runs by their spread plus one review',
   ({ title }, count, budget, limit, label) => {
     const buildRun = (setting: Run['setting'], value: number): Run => ({
       ...ZEROS,
@@ -86,21 +86,21 @@ test.each([
   },
 );
 
-test('the guard is not compared with a budget that has no run', () => {
+test('the target is missed when there is no PDB run to compare with', () => {
   const runs = CALM.filter(({ setting }) => setting !== 'PodDisruptionBudget');
   expect(listMissed(runs)).toContain(`with the guard, members left down: ${LOST_NODE.title}`);
 });
 
-test('the number of runs is that of the scenes that were played least and most', () => {
+test('the number of runs ranges from the least played scene to the most played', () => {
   expect(describeRuns(CALM)).toBe('1 run');
   expect(describeRuns([...CALM, ...CALM, ...CALM.slice(1)])).toBe('2 to 3 runs');
 });
 
-test('without runs no aim is met', () => {
+test('no target is met without runs', () => {
   expect(listMissed([])).toHaveLength(judge(CALM).length);
 });
 
-test('the tables have a column for each setting, and leave out only what is 0 throughout', () => {
+test('the tables have a column for each setting, and omit only rows that are all 0', () => {
   const scene = 'the leader is deleted';
   const runs: Run[] = [
     ...CALM,

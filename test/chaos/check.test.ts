@@ -101,21 +101,21 @@ function calm(more: Partial<EventOf<'liveness'>>): Line {
   return [t, event];
 }
 
-describe('the leader', () => {
-  it('must not be allowed away', () => {
+describe('the leader check', () => {
+  it('reports an allowed deletion of the leader', () => {
     expect(broken(review('etcd-0', LATER))).toContain('leader');
     expect(broken(review('etcd-1', LATER))).toEqual([]);
     expect(broken(review('etcd-0', LATER, { outcome: 'deny' }))).toEqual([]);
     expect(broken(review('etcd-0', LATER, { dryRun: true }))).toEqual([]);
   });
 
-  it('is whom a quorum names, whatever one member says', () => {
+  it('takes the leader that a quorum names, even if one member disagrees', () => {
     const alone = belief('etcd-1', 'etcd-1', LATER - 500);
     expect(broken(alone, review('etcd-0', LATER))).toEqual(['leader']);
     expect(broken(alone, review('etcd-1', LATER))).toEqual([]);
   });
 
-  it('counts if it leads from before the review to its answer', () => {
+  it('reports only a member that was leader during the whole review', () => {
     const events = (t: number): Event[] =>
       [...peace(), ...elected(t), review('etcd-1', LATER)].map(([at, event]) => ({
         t: at,
@@ -128,42 +128,42 @@ describe('the leader', () => {
     expect(check(events(LATER - 50), true)).toMatchObject({ violations: [], electedMeanwhile: 1 });
   });
 
-  it('may go once it is dead, though followers still name it', () => {
+  it('accepts the deletion of a dead leader that followers still name', () => {
     const dead = process('etcd-0', 'ended', LATER - 200);
     expect(broken(dead, review('etcd-0', LATER, { reason: 'KnownDown' }))).toEqual([]);
     expect(broken(review('etcd-0', LATER, { reason: 'KnownDown' }))).toContain('leader');
   });
 
-  it('is still the leader while it is paused and all name it', () => {
+  it('treats a paused leader as the leader while all members name it', () => {
     const paused = process('etcd-0', 'paused', LATER - 200);
     expect(broken(paused, review('etcd-0', LATER))).toContain('leader');
   });
 });
 
-describe('the quorum', () => {
-  it('is not spared by two allowed away at once', () => {
+describe('the quorum check', () => {
+  it('reports two members whose deletions were allowed at the same time', () => {
     expect(broken(review('etcd-1', LATER), review('etcd-2', LATER + 300))).toEqual(['quorum']);
     expect(broken(review('etcd-1', LATER), review('etcd-1', LATER + 300))).toEqual([]);
   });
 
-  it('is spared again once the first is back, not before', () => {
+  it('accepts a second deletion only after the first member is back', () => {
     const first = [review('etcd-1', LATER), ...replaced('etcd-1', LATER + 100)];
     expect(broken(...first, review('etcd-2', LATER + 1_200))).toEqual([]);
     expect(broken(...first, review('etcd-2', LATER + 900))).toEqual(['quorum']);
   });
 
-  it('is spared again once the first can’t be used any more, not before', () => {
+  it('accepts a second deletion only after the first approval has expired', () => {
     const first = review('etcd-1', LATER);
     expect(broken(first, review('etcd-2', LATER + 60_500))).toEqual([]);
     expect(broken(first, review('etcd-2', LATER + 59_500))).toEqual(['quorum']);
   });
 
-  it('is not spared while a pod goes slowly', () => {
+  it('reports a second deletion while the first pod is still terminating', () => {
     const going: Line = [LATER + 100, { kind: 'pod', name: 'etcd-1', uid: 'etcd-1-1', state: 'terminating' }];
     expect(broken(review('etcd-1', LATER), going, review('etcd-2', LATER + 90_000))).toEqual(['quorum']);
   });
 
-  it('is spared again once what was allowed is refused by something else', () => {
+  it('accepts a second deletion once something else has refused the first', () => {
     const first = review('etcd-1', LATER);
     const ends = (code: number): Line => [
       LATER + 200,
@@ -183,7 +183,7 @@ describe('the quorum', () => {
     expect(broken(first, ends(0), review('etcd-2', LATER + 400))).toEqual(['quorum']);
   });
 
-  it('is not spared by an eviction that may take the next pod of that name', () => {
+  it('reports a deletion while a pending eviction may still remove the next pod of the same name', () => {
     const eviction = review('etcd-1', LATER, { operation: 'eviction', user: 'bob' });
     const others = [review('etcd-1', LATER), ...replaced('etcd-1', LATER + 100)];
     const next = review('etcd-2', LATER + 5_000);
@@ -213,7 +213,7 @@ describe('the quorum', () => {
       (t) => [t, { kind: 'link', member: 'etcd-2', state: 'joined' }],
     ],
     ['without a leader', (t) => belief('etcd-2', null, t), (t) => belief('etcd-2', 'etcd-0', t)],
-  ])('is not spared by one that was %s all the time', (how, fail, mend) => {
+  ])('reports a deletion if another member was %s during the whole review', (how, fail, mend) => {
     expect(broken(fail(LATER - 1_000), review('etcd-1', LATER))).toEqual(['quorum']);
     // What fails later than the review begins no guard can foresee.
     expect(broken(fail(LATER - 50), review('etcd-1', LATER))).toEqual([]);
@@ -222,7 +222,7 @@ describe('the quorum', () => {
     expect(broken(...mended, review('etcd-1', LATER))).toEqual([]);
   });
 
-  it('has nothing to lose by a member that is dead, and that one must be', () => {
+  it('accepts the deletion of a member as KnownDown only if it really is down', () => {
     const dead = process('etcd-1', 'ended', LATER - 1_000);
     const down = { reason: 'KnownDown' };
     expect(broken(dead, review('etcd-1', LATER, down))).toEqual([]);
@@ -237,7 +237,7 @@ describe('the quorum', () => {
     expect(broken(slowed, review('etcd-1', LATER, down))).toEqual([]);
   });
 
-  it('is that of the voters at that time, by either reading while they change', () => {
+  it('uses the voters at the time of the review, and either list during a membership change', () => {
     const more = [...MEMBERS, 'etcd-3'];
     const fourth: Line[] = [
       process('etcd-3', 'started', 0),
@@ -251,10 +251,10 @@ describe('the quorum', () => {
   });
 });
 
-describe('a claim', () => {
+describe('the PVC check', () => {
   const down = process('etcd-1', 'ended', LATER - 1_000);
 
-  it('may go if its member is down, and a quorum of the others is not', () => {
+  it('accepts a deletion if the member is down and a quorum of the others is up', () => {
     expect(broken(down, slip('etcd-1', LATER))).toEqual([]);
     expect(broken(slip('etcd-1', LATER))).toEqual(['claims']);
     expect(broken(process('etcd-1', 'ending', LATER - 20), slip('etcd-1', LATER))).toEqual([]);
@@ -266,12 +266,12 @@ describe('a claim', () => {
     expect(broken(down, other, slip('etcd-1', LATER))).toEqual(['claims']);
   });
 
-  it('is the leader’s for as long as all name it, paused or not', () => {
+  it("reports the deletion of a paused leader's PVC while all members name it", () => {
     const paused = process('etcd-0', 'paused', LATER - 1_000);
     expect(broken(paused, slip('etcd-0', LATER))).toEqual(['claims']);
   });
 
-  it('that goes leaves nobody to rely on until its member is replaced', () => {
+  it('does not count a member whose PVC is terminating until that PVC is gone', () => {
     const back = [process('etcd-1', 'started', LATER + 1_000), belief('etcd-1', 'etcd-0', LATER + 1_500)];
     const next = LATER + 90_000;
     const second = process('etcd-2', 'ended', next - 1_000);
@@ -285,8 +285,8 @@ describe('a claim', () => {
   });
 });
 
-describe('a review', () => {
-  it('must be answered in time, by a replica that is well', () => {
+describe('the review time check', () => {
+  it('reports a late or lost review unless its replica was killed or paused', () => {
     const late = review('etcd-1', LATER, { from: LATER - 10_500, outcome: 'deny' });
     expect(broken(late)).toEqual(['time']);
     const lost = review('etcd-1', LATER, { outcome: 'failed' });
@@ -303,23 +303,23 @@ describe('a review', () => {
   });
 });
 
-describe('writes', () => {
+describe('the write check', () => {
   const write: Line = [LATER, { kind: 'write', key: 'a', value: '1' }];
 
-  it('must all be found at the end, as they were written', () => {
+  it('reports a write that is missing or changed at the end', () => {
     expect(broken(write, found(['b', '1']), found(['a', '1']))).toEqual([]);
     expect(broken(write, found(['a', '2']))).toEqual(['writes']);
     expect(broken(write, found(['b', '1']))).toEqual(['writes']);
   });
 
-  it('are not judged before the end', () => {
+  it('reports nothing before the run has ended', () => {
     const events = [...peace(), write].map(([t, event]): Event => ({ t, ...event }));
     expect(check(events, false).violations).toEqual([]);
   });
 });
 
-describe('liveness', () => {
-  it('is each follower deleted in time, and the leader refused', () => {
+describe('the liveness check', () => {
+  it('requires that each follower is deleted in time and the leader is refused', () => {
     expect(broken(calm({}))).toEqual([]);
     expect(broken(calm({ left: ['etcd-2'] }))).toEqual(['liveness']);
     expect(broken(calm({ leaderRefused: 0 }))).toEqual(['liveness']);

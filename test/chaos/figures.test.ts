@@ -58,7 +58,7 @@ const EVENTS: readonly Event[] = [
   { t: T + 21_000, kind: 'found', pairs: [['chaos/a', '1']] },
 ];
 
-it('tells of everything that was done and what came of it', () => {
+it('summarizes everything that a run did and its outcomes', () => {
   expect(figuresOf(EVENTS, check(EVENTS, true))).toEqual([
     'requests of actors  3: delete failed 1, delete done 1, evict failed 1',
     'reviews             6, of them 4 new and meant',

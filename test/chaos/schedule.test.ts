@@ -22,20 +22,20 @@ function parse(...args: readonly string[]): Options | null {
 }
 
 describe('the schedule', () => {
-  it('follows from seed and round alone', () => {
+  it('depends only on the seed and the round', () => {
     expect(scheduleOf(ROUND)).toEqual(scheduleOf({ ...ROUND }));
     expect(scheduleOf(ROUND)).not.toEqual(scheduleOf({ ...ROUND, seed: 8 }));
     expect(scheduleOf(ROUND)).not.toEqual(scheduleOf({ ...ROUND, number: 2 }));
   });
 
-  it('does everything that there is to do, sooner or later', () => {
+  it('includes every kind of fault in a long round', () => {
     expect(new Set(scheduleOf(LONG).map(({ kind }) => kind)).size).toBe(18);
     const plain = scheduleOf({ ...LONG, namespaces: false }).map(({ kind }) => kind);
     expect(plain).not.toContain('cut');
     expect(new Set(plain).size).toBe(14);
   });
 
-  it('does one thing at a time to the same', () => {
+  it('never overlaps two faults on the same target', () => {
     const busy = new Map<string, number>();
     for (const fault of scheduleOf(LONG)) {
       expect(fault.atMs).toBeGreaterThan(busy.get(laneOf(fault)) ?? 0);
@@ -43,7 +43,7 @@ describe('the schedule', () => {
     }
   });
 
-  it.each([3, 5])('now and then leaves no quorum of %i alone, mostly it does', (members) => {
+  it.each([3, 5])('sometimes disturbs a majority of %i members, but usually does not', (members) => {
     const faults = scheduleOf({ ...LONG, members }).filter(
       (fault) => 'member' in fault && fault.kind !== 'move' && fault.kind !== 'alarm',
     );
@@ -58,7 +58,7 @@ describe('the schedule', () => {
 });
 
 describe('a line of etcd’s log', () => {
-  it('tells whom its member takes for the leader', () => {
+  it('shows which leader the member follows', () => {
     expect(beliefIn(line('raft.node: a1 elected leader b2 at term 2'))).toEqual({
       t,
       id: 'a1',
@@ -82,7 +82,7 @@ describe('a line of etcd’s log', () => {
 });
 
 describe('the command line', () => {
-  it('has something to say for everything that is left out', () => {
+  it('has a default for every option', () => {
     expect(parse()).toEqual({
       command: 'run',
       setting: 'quorum',
@@ -130,7 +130,7 @@ describe('the command line', () => {
     ['check', 'A', 'B'],
     ['walk'],
     ['--help'],
-  ])('is wrong: %s %s', (...args) => {
+  ])('rejects %s %s', (...args) => {
     expect(parse(...args)).toBeNull();
   });
 });

@@ -14,7 +14,7 @@ function looking(lookMs: number) {
   return { seen, repeating };
 }
 
-it('pauses before each look, however long the one before took', async () => {
+it('waits the full interval before each poll, however long the last one took', async () => {
   const { seen } = looking(5_000);
   await vi.advanceTimersByTimeAsync(999);
   expect(seen.looks).toBe(0);
@@ -27,8 +27,8 @@ it('pauses before each look, however long the one before took', async () => {
 });
 
 it.each([
-  ['in a pause', 500, 0],
-  ['during a look', 1_500, 1],
+  ['between polls', 500, 0],
+  ['during a poll', 1_500, 1],
 ])('ends when it is stopped %s', async (_when, afterMs, looks) => {
   const { seen, repeating } = looking(1_000);
   await vi.advanceTimersByTimeAsync(afterMs);

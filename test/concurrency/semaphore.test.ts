@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { Semaphore } from '../../src/concurrency/semaphore.ts';
 
 describe('a semaphore', () => {
-  test('let so many run at once, in the order they came, and work that fails gives its slot back', async () => {
+  test('limits concurrent work, starts it in order, and frees the slot of work that fails', async () => {
     const slots = new Semaphore(2);
     const begun: number[] = [];
     const works = Array.from({ length: 5 }, () => Promise.withResolvers<void>());
@@ -23,7 +23,7 @@ describe('a semaphore', () => {
     expect(begun).toEqual([0, 1, 2, 3, 4]);
   });
 
-  test('are not waited for longer than a signal allows, and then none is taken', async () => {
+  test('stops waiting when the signal aborts, without taking a slot', async () => {
     const slots = new Semaphore(1);
     await slots.acquire();
     const enough = new AbortController();

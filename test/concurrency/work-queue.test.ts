@@ -27,15 +27,18 @@ describe.each<[string, (queue: WorkQueue) => void]>([
   ['forget', (queue) => queue.forget('key')],
   ['clear', (queue) => queue.clear()],
 ])('a key that %s removes during its run', (_, remove) => {
-  it.each(['add', 'markChanged'] as const)('runs again only after that run, if %s brings it back', async (method) => {
-    const { queue, startTimes } = await startRun();
-    remove(queue);
-    queue[method]('key');
-    await clock.advance(499);
-    expect(startTimes).toHaveLength(1);
-    await clock.advance(10);
-    expect(startTimes).toHaveLength(2);
-  });
+  it.each(['add', 'markChanged'] as const)(
+    'runs again only after that run ends, if %s adds it back',
+    async (method) => {
+      const { queue, startTimes } = await startRun();
+      remove(queue);
+      queue[method]('key');
+      await clock.advance(499);
+      expect(startTimes).toHaveLength(1);
+      await clock.advance(10);
+      expect(startTimes).toHaveLength(2);
+    },
+  );
 
   it('does not run again, even if it had changed, until it is added', async () => {
     const { queue, startTimes } = await startRun();

@@ -6,7 +6,7 @@ import { accessOfComponent } from './component.ts';
 describe('the component client-certificate', () => {
   const { args, mounts } = accessOfComponent('client-certificate');
 
-  test('asks for a name of a certificate of the mounted authority, by arguments that there are', () => {
+  test('uses valid arguments to require a named client certificate from the mounted CA', () => {
     expect(parseConfig(args)).toMatchObject({
       command: 'serve',
       guards: { kind: 'cluster' },
@@ -22,7 +22,7 @@ describe('the component client-certificate', () => {
 describe('the component metrics-auth', () => {
   const { args, mounts, operations } = accessOfComponent('metrics-auth');
 
-  test('serves the metrics port by TLS and with a token, by arguments that there are', () => {
+  test('uses valid arguments to serve the metrics port with TLS and a token', () => {
     const config = parseConfig(args);
     expect(config).toMatchObject({
       command: 'serve',
@@ -43,7 +43,7 @@ describe('the component metrics-auth', () => {
     );
   });
 
-  test('has both probes ask by TLS', () => {
+  test('switches both probes to HTTPS', () => {
     const probes = ['readinessProbe', 'livenessProbe'].map((probe) => ({
       op: 'add',
       path: `/spec/template/spec/containers/0/${probe}/httpGet/scheme`,
@@ -53,7 +53,7 @@ describe('the component metrics-auth', () => {
   });
 });
 
-test.each(['client-certificate', 'metrics-auth'])('%s names no file that it does not mount', (name) => {
+test.each(['client-certificate', 'metrics-auth'])('%s mounts every file that its arguments name', (name) => {
   const { args, mounts } = accessOfComponent(name);
   const files = args.flatMap((arg) => /=(\/etc\/.+)$/.exec(arg)?.[1] ?? []);
   expect(new Set(files.map((file) => dirname(file)))).toEqual(new Set(mounts.keys()));

@@ -9,18 +9,23 @@ function ways(...names: readonly string[]): readonly Sample<null>[] {
   return names.map((name) => ({ on: new Set(name.split(' ').filter(Boolean)), value: null }));
 }
 
-describe('the condition that tells ways to install apart', () => {
+describe('the condition that distinguishes installation variants', () => {
   test.each([
-    ['all of them', ways('', 'a', 'b'), [], null],
-    ['one component', ways('a', 'a b'), ways('', 'b'), { not: false, anyOf: ['a'] }],
-    ['either of two', ways('a', 'b', 'a b'), ways('', 'c'), { not: false, anyOf: ['a', 'b'] }],
-    ['none of one', ways('', 'b'), ways('a', 'a b'), { not: true, anyOf: ['a'] }],
-    ['one, where another is always on', ways('m a'), ways('m', 'm b'), { not: false, anyOf: ['a'] }],
-  ])('is for %s', (_what, having, lacking, condition) => {
+    ['all variants', ways('', 'a', 'b'), [], null],
+    ['variants with one component', ways('a', 'a b'), ways('', 'b'), { not: false, anyOf: ['a'] }],
+    ['variants with either of two components', ways('a', 'b', 'a b'), ways('', 'c'), { not: false, anyOf: ['a', 'b'] }],
+    ['variants without one component', ways('', 'b'), ways('a', 'a b'), { not: true, anyOf: ['a'] }],
+    [
+      'variants with one component, while another is always on',
+      ways('m a'),
+      ways('m', 'm b'),
+      { not: false, anyOf: ['a'] },
+    ],
+  ])('is found for %s', (_what, having, lacking, condition) => {
     expect(conditionFor(having, lacking)).toEqual(condition);
   });
 
-  test('is none for two components that only count together', () => {
+  test('is not found for two components that matter only together', () => {
     expect(() => conditionFor(ways('a b'), ways('', 'a', 'b'))).toThrow('no condition of the chart says: a with b');
   });
 });
@@ -49,7 +54,7 @@ function template(usual: unknown, extra: unknown, values: readonly Settled[] = [
 const ON = '{{- if .Values.extra.enabled }}';
 
 describe('a template', () => {
-  test('has what only a component brings under its condition, and one of two values', () => {
+  test("puts what a component adds or changes under the component's condition", () => {
     const usual = { args: ['a', 'b'], size: 1 };
     expect(template(usual, { args: ['a', 'c', 'b'], size: 2, more: true })).toBe(
       [
@@ -72,12 +77,12 @@ describe('a template', () => {
     );
   });
 
-  test('keeps what Helm would take for a template', () => {
+  test('escapes text that Helm would read as a template', () => {
     const text = { text: 'of {{ $labels.pod }}' };
     expect(template(text, text)).toBe('  text: of {{ "{{" }} $labels.pod }}\n');
   });
 
-  test('has elements of a component and of a value together, and of a map those of the value first', () => {
+  test('merges the entries of a component and of a value, and the value wins in a map', () => {
     const extra = { list: ['x'], map: { a: 1 } };
     expect(template({}, extra, [added('list'), added('map')])).toBe(
       [

@@ -9,7 +9,7 @@ function fields(text: string): unknown {
   return parse(text).spec.versions[0].schema.openAPIV3Schema.properties;
 }
 
-test.each(Object.entries(CRDS))('%s is what npm run crd makes', (name, checked) => {
+test.each(Object.entries(CRDS))('%s matches the output of npm run crd', (name, checked) => {
   const file = new URL(`../../deploy/webhook/${name}`, import.meta.url);
   const text = readFileSync(file, 'utf8');
   expect(withStructure(text, checked)).toBe(text);
@@ -43,7 +43,7 @@ spec:
             status:
               type: object
 `;
-  test('gets new fields and bounds, loses others, and keeps its words, rules and comments', () => {
+  test('gains and loses fields and bounds, and keeps its descriptions, rules and comments', () => {
     const spec = z.object({
       size: z.int().min(1).max(7),
       names: z.array(z.string().max(9)).optional(),
@@ -77,7 +77,7 @@ spec:
     });
   });
 
-  test('gets a new column behind those that it has, and other words for one of these', () => {
+  test('gets a new column after the existing ones, whose descriptions are updated', () => {
     const status = z.object({ quorum: z.int().optional(), learners: z.int().optional() });
     const make = (text: string, ...columns: readonly (readonly [string, string, string])[]) =>
       withStructure(text, {
@@ -93,7 +93,7 @@ spec:
     ]);
   });
 
-  test('is as it was where nothing has changed', () => {
+  test('stays the same when nothing has changed', () => {
     const spec = z.object({ size: z.int().max(5).min(-9), gone: z.string().optional() });
     const once = withStructure(before, { spec, status: z.object({}) });
     expect(withStructure(once, { spec, status: z.object({}) })).toBe(once);

@@ -20,12 +20,15 @@ const listExpressions = (wanted: string) =>
   conditions.filter(({ name }) => name === wanted).map(({ expression }) => expression);
 const closed = listExpressions(WAITS_FOR_GUARD);
 
-test('each request is for exactly one half of a webhook: their conditions negate each other', () => {
+test('each request matches exactly one half of a split webhook, as their conditions negate each other', () => {
   expect(closed).toHaveLength(2);
   expect(listExpressions('need-not-wait-for-guard')).toEqual(closed.map((one) => `!(${one})`));
 });
 
-test.each(['looks-like-etcd', 'of-no-job'])('a deletion waits only if %s of etcd-only holds', (name) => {
-  const { expression } = conditionSchema.parse(matchConditions(0).find((one) => one.name === name));
-  expect(closed[0]).toContain(`&& (${expression.replace("request.operation != 'DELETE' || ", '')})`);
-});
+test.each(['looks-like-etcd', 'of-no-job'])(
+  'a deletion needs etcd-guard only if the condition %s of etcd-only holds',
+  (name) => {
+    const { expression } = conditionSchema.parse(matchConditions(0).find((one) => one.name === name));
+    expect(closed[0]).toContain(`&& (${expression.replace("request.operation != 'DELETE' || ", '')})`);
+  },
+);

@@ -5,7 +5,7 @@ import { readOffSwitch, readPage } from '../harness/installation-pages.ts';
 import { kustomizations, ownObjects, ROOT } from './manifests.ts';
 
 describe('the off switch', () => {
-  test('names all that judges requests, and not the policies that limit the guard’s own rights', () => {
+  test("names every webhook and policy except those that limit etcd-guard's own permissions", () => {
     const names = kustomizations()
       .flatMap((folder) => ownObjects(folder))
       .filter(({ apiVersion }) => apiVersion.startsWith('admissionregistration.k8s.io/'))
@@ -20,7 +20,7 @@ describe('the off switch', () => {
     expect(readPage(page)).toContain(readOffSwitch());
   });
 
-  test('is nowhere printed as the deletion of the pods’ webhook configuration alone', () => {
+  test('is never printed as the deletion of only the pods’ webhook configuration', () => {
     const files = ['src', 'docs', 'deploy']
       .flatMap((folder) =>
         readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' }).map((file) => join(folder, file)),

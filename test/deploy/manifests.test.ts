@@ -31,7 +31,7 @@ function containerPorts({ container }: typeof guard): Readonly<Record<string, nu
   return Object.fromEntries(container.ports.map((port) => [port.name, port.containerPort]));
 }
 
-describe('the folder deploy', () => {
+describe('the deploy folder', () => {
   const files = deployFiles();
   const all = kustomizations();
 
@@ -45,14 +45,14 @@ describe('the folder deploy', () => {
     }),
   );
 
-  test('has no manifest that no kustomization names, and none is named that is not there', () => {
+  test('has every manifest listed in a kustomization, and no listed file is missing', () => {
     const manifests = files.filter((file) => file.endsWith('.yaml') && !file.endsWith('kustomization.yaml'));
     const folders = new Set(all.map(({ path }) => path));
     const namedFiles = named.filter((name) => !folders.has(name));
     expect(new Set([...namedFiles, ...BY_HAND])).toEqual(new Set(manifests));
   });
 
-  test('has kustomizations that refer to each other and to nothing else', () => {
+  test('has kustomizations that refer only to each other', () => {
     const kinds = new Map(all.map(({ path, kind }) => [path, kind]));
     const bases = all.flatMap(({ path, resources, bases: old }) =>
       [...resources, ...old].filter((name) => !name.endsWith('.yaml')).map((name) => join(path, name)),
@@ -75,7 +75,7 @@ describe('the folder deploy', () => {
   test.each([
     ['webhook', 'webhook/40-deployment.yaml'],
     ['etcd', 'etcd/30-statefulset.yaml'],
-  ])('%s names the tag of its image in its kustomization and nowhere else', (path, file) => {
+  ])('%s sets its image tag only in its kustomization', (path, file) => {
     const [image] = kustomization(path).images;
     expect(text(`deploy/${file}`)).toMatch(new RegExp(`image: ${image?.name}\\n`));
     const replaced = kustomization('components/private-registry').images.find(({ name }) => name === image?.name);
@@ -83,8 +83,8 @@ describe('the folder deploy', () => {
   });
 });
 
-describe('the Deployment of the guard', () => {
-  test('has arguments that the program knows, and listens where its ports say', () => {
+describe('the Deployment of etcd-guard', () => {
+  test('has valid arguments, and listens on its declared ports', () => {
     expect(parseConfig(guard.container.args)).toMatchObject({
       command: 'serve',
       guards: { kind: 'cluster', kubeconfig: null },
@@ -101,17 +101,17 @@ describe('the Deployment of the guard', () => {
     });
   });
 
-  test('is asked by the kubelet at a port that it has', () => {
+  test('is probed on a port that it declares', () => {
     const { readinessProbe, livenessProbe } = guard.container;
     expect(readinessProbe.httpGet).toEqual({ path: '/readyz', port: 'metrics' });
     expect(livenessProbe.httpGet).toEqual({ path: '/healthz', port: 'metrics' });
   });
 
-  test('is given the time to stop: the delay, and 20 s for requests in flight', () => {
+  test('has a grace period that covers the shutdown delay and 20 s for requests in flight', () => {
     expect(guard.pod.terminationGracePeriodSeconds).toBeGreaterThanOrEqual(10 + 20);
   });
 
-  test('may do what the Pod Security level "restricted" allows, and no more', () => {
+  test('meets the Pod Security level "restricted"', () => {
     expect(guard.pod.securityContext).toEqual({
       runAsNonRoot: true,
       runAsUser: 65532,
@@ -127,7 +127,7 @@ describe('the Deployment of the guard', () => {
     expect(labels).toMatchObject({ 'pod-security.kubernetes.io/enforce': 'restricted' });
   });
 
-  test('has memory for the heap that Node takes of its limit, and for what lies outside it', () => {
+  test("has a memory limit that covers Node's heap and the memory outside it", () => {
     const { requests, limits } = guard.container.resources;
     const heap = /--max-old-space-size=(\d+)/.exec(containerEnvironment()['NODE_OPTIONS'] ?? '');
     const besides = bytes(limits.memory) - bytes(`${heap?.[1]}Mi`);
@@ -136,7 +136,7 @@ describe('the Deployment of the guard', () => {
     expect(bytes(limits.memory)).toBeGreaterThanOrEqual(2 * bytes(requests.memory));
   });
 
-  test('has two replicas, one of which a drain leaves and an upgrade never takes', () => {
+  test('has two replicas, of which a drain keeps one and an upgrade keeps both', () => {
     expect(guard.spec.replicas).toBe(2);
     expect(guard.spec['strategy']).toEqual({
       type: 'RollingUpdate',
@@ -157,7 +157,7 @@ describe('the Deployment of the guard', () => {
   });
 });
 
-test.each(['not-ready', 'unreachable'])('the guard leaves a node that is %s long before other pods do', (taint) => {
+test.each(['not-ready', 'unreachable'])("etcd-guard's pods tolerate a node that is %s for only 30 s", (taint) => {
   expect(guard.pod['tolerations']).toContainEqual({
     key: `node.kubernetes.io/${taint}`,
     operator: 'Exists',
@@ -166,12 +166,12 @@ test.each(['not-ready', 'unreachable'])('the guard leaves a node that is %s long
   });
 });
 
-describe('what points at the guard', () => {
+describe('the objects that refer to etcd-guard', () => {
   const ports = containerPorts(guard);
   const service = only(guardObjects, 'Service');
   const servicePorts = portsSchema.parse(service.spec?.['ports']);
 
-  test('selects its pods', () => {
+  test('select its pods', () => {
     expect(guard.spec.selector.matchLabels).toEqual(guardLabels);
     expect(guard.spec.template.metadata.labels).toEqual(guardLabels);
     expect(service.spec?.['selector']).toEqual(guardLabels);
@@ -181,7 +181,7 @@ describe('what points at the guard', () => {
     expect(selectorSchema.parse(monitor.spec?.['selector']).matchLabels).toEqual(guardLabels);
   });
 
-  test('names ports that it has', () => {
+  test('name ports that it declares', () => {
     expect(servicePorts).toEqual([
       { name: 'https', port: 443, targetPort: 'https' },
       { name: 'metrics', port: 8080, targetPort: 'metrics' },
@@ -192,7 +192,7 @@ describe('what points at the guard', () => {
     expect(named).toEqual(['https', 'metrics']);
   });
 
-  test('is a PodMonitor with fields that the Prometheus operator knows', () => {
+  test('include a PodMonitor with fields that the Prometheus operator knows', () => {
     const schema = z.strictObject({
       // Alerts ask for the job of this name; a label that a pod lacks would be the monitor's own name.
       jobLabel: z.enum(Object.keys(guard.spec.template.metadata.labels)),
@@ -211,7 +211,7 @@ describe('what points at the guard', () => {
     expect(() => schema.parse(monitor.spec)).not.toThrow();
   });
 
-  test('lets it out to etcd, the API server and DNS, and nowhere else', () => {
+  test('allow egress only to etcd, the API server and DNS', () => {
     expect(only(guardObjects, 'NetworkPolicy').spec?.['egress']).toEqual([
       {
         to: ['enabled', 'auto'].map((value) => ({
@@ -236,7 +236,7 @@ describe('the webhook configuration', () => {
     .parse(configuration).webhooks;
   const [tested] = webhooksSchema.parse(webhookConfiguration(8443, 'pem')).webhooks;
 
-  test('is what the tests register, but for where the guard is and whom it leaves out', () => {
+  test('matches the one that the tests register, except for its address and namespace selector', () => {
     const { clientConfig, namespaceSelector, matchPolicy, ...rest } = shipped;
     expect({ ...rest, admissionReviewVersions: tested['admissionReviewVersions'] }).toEqual({
       ...tested,
@@ -257,14 +257,14 @@ describe('the webhook configuration', () => {
     });
   });
 
-  test('of StatefulSets is asked in the same namespaces, and stands in the way of no change while no guard answers', () => {
+  test('reviews StatefulSets in the same namespaces, and allows changes while etcd-guard is down', () => {
     const { namespaceSelector, failurePolicy, clientConfig } = ofStatefulSets;
     expect(namespaceSelector).toEqual(shipped.namespaceSelector);
     expect(failurePolicy).toBe('Ignore');
     expect(clientConfig).toMatchObject({ service: { path: PATHS.statefulSets } });
   });
 
-  test('of claims is asked in the same namespaces, and lets databases go on while no guard answers', () => {
+  test('reviews PVCs in the same namespaces, and allows their deletion while etcd-guard is down', () => {
     expect(ofClaims).toMatchObject({
       clientConfig: { service: { path: PATHS.claims } },
       namespaceSelector: shipped.namespaceSelector,
@@ -273,7 +273,7 @@ describe('the webhook configuration', () => {
     });
   });
 
-  test('asks the same in namespaces labelled auto, and lets everything go on there while no guard answers', () => {
+  test('has the same webhooks for namespaces labelled auto, and they fail open', () => {
     const [own = {}] = z
       .object({ matchExpressions: z.array(webhook) })
       .parse(shipped['namespaceSelector'])
@@ -293,7 +293,7 @@ describe('the webhook configuration', () => {
     ['enabled', null],
     ['auto', null],
     ['disabled', 'kubectl label namespace shop --overwrite etcd-guard.io/protect=enabled'],
-  ])('has the guard say of a namespace labelled %s: %s', (value, command) => {
+  ])('makes etcd-guard advise for a namespace labelled %s: %s', (value, command) => {
     const object = {
       ...configuration,
       metadata: { name: 'etcd-guard', uid: '', resourceVersion: '' },
@@ -306,7 +306,7 @@ describe('the webhook configuration', () => {
     expect(found?.message.split(': ').at(-1) ?? null).toBe(command);
   });
 
-  test('of advice is asked about EtcdGuards and ExclusiveLocks, and stands in nobody’s way while no guard answers', () => {
+  test('sends EtcdGuards and ExclusiveLocks for advice, and blocks nothing while etcd-guard is down', () => {
     expect(advice).toMatchObject({
       clientConfig: { service: { path: PATHS.advice } },
       rules: [{ resources: ['etcdguards', 'exclusivelocks'] }],
@@ -315,7 +315,7 @@ describe('the webhook configuration', () => {
     });
   });
 
-  test('never looks at the namespace that the guard itself is in', () => {
+  test("never covers etcd-guard's own namespace", () => {
     const { name, labels } = only(guardObjects, 'Namespace').metadata;
     expect(labels).toMatchObject({ 'kubernetes.io/metadata.name': name });
     expect(labels).not.toHaveProperty('etcd-guard.io/protect');
@@ -351,16 +351,16 @@ describe('the component restarts', () => {
   test.each([
     ['labels', {}, podOf('a'), podOf('a'), false],
     ['another image', {}, podOf('a'), podOf('b'), true],
-    ['another image of a sidecar', {}, podOf('a', 'x'), podOf('a', 'y'), true],
+    ['another sidecar image', {}, podOf('a', 'x'), podOf('a', 'y'), true],
     ['a resize', { subResource: 'resize' }, podOf('a'), podOf('a'), true],
     ['a deadline', {}, podOf('a'), endingAfter(60), true],
-    ['an earlier one', {}, endingAfter(60), endingAfter(5), true],
-    ['the same one', {}, endingAfter(60), endingAfter(60), false],
-  ])('asks about %s: %s', (_name, request, oldObject, object, asked) => {
+    ['an earlier deadline', {}, endingAfter(60), endingAfter(5), true],
+    ['an unchanged deadline', {}, endingAfter(60), endingAfter(60), false],
+  ])('reviews an update with %s: %s', (_name, request, oldObject, object, asked) => {
     expect(evaluate(expression, { request, oldObject, object })).toBe(asked);
   });
 
-  test('asks the same in namespaces labelled auto, where nothing waits for a guard that is down', () => {
+  test('has the same webhook for namespaces labelled auto, and it fails open', () => {
     const { name, namespaceSelector, ...rest } = automatic.value;
     expect(rest).toEqual({
       ...addition.value,
@@ -404,7 +404,7 @@ describe('etcd', () => {
     expect(etcd.spec['volumeClaimTemplates']).toMatchObject([{ apiVersion: 'v1', kind: 'PersistentVolumeClaim' }]);
   });
 
-  test('refers in no variable to one that comes after it', () => {
+  test('has no environment variable that refers to a later one', () => {
     const seen = new Set<string>();
     for (const { name, value = '' } of env) {
       for (const [, used = ''] of value.matchAll(/\$\((\w+)\)/g)) expect(seen).toContain(used);
@@ -412,14 +412,14 @@ describe('etcd', () => {
     }
   });
 
-  test('names as many first members as there are replicas', () => {
+  test('lists as many initial members as there are replicas', () => {
     const initial = env.find(({ name }) => name === 'ETCD_INITIAL_CLUSTER')?.value ?? '';
     const ordinals = initial.split(',').map((member) => member.split('=')[0]);
     const replicas = Array.from({ length: etcd.spec.replicas }, (_, ordinal) => `etcd-${ordinal}`);
     expect(ordinals).toEqual(replicas);
   });
 
-  test('may do what the Pod Security level "restricted" allows, and no more', () => {
+  test('meets the Pod Security level "restricted"', () => {
     expect(etcd.pod.securityContext).toMatchObject({
       runAsNonRoot: true,
       seccompProfile: { type: 'RuntimeDefault' },
@@ -428,7 +428,7 @@ describe('etcd', () => {
     expect(etcd.container.command).toEqual(['etcd']);
   });
 
-  test('is not restarted for want of a quorum', () => {
+  test('is not restarted when the quorum is lost', () => {
     expect(etcd.container.livenessProbe.httpGet.path).not.toContain('health');
     expect(etcd.container.readinessProbe.httpGet).toEqual({
       path: '/health?exclude=NOSPACE',
@@ -449,7 +449,7 @@ describe('the image', () => {
     for (const line of wanted) expect(dockerfile).toContain(line);
   });
 
-  test('is built on bases pinned by digest, that can be replaced', () => {
+  test('is built on base images that are pinned by digest and can be replaced', () => {
     expect(dockerfile).toMatch(/^ARG NODE_IMAGE=\S+@sha256:[0-9a-f]{64}$/m);
     expect(dockerfile).toMatch(/^ARG RUNTIME_IMAGE=\S+@sha256:[0-9a-f]{64}$/m);
   });
@@ -459,13 +459,13 @@ describe('the image', () => {
     expect(dockerfile).toMatch(/^ARG RUNTIME_IMAGE=\S+\/cc-debian13:/m);
   });
 
-  test('has the Node that the tests run on, and the version of the package', () => {
+  test("has the Node version that the tests run on, and the package's version", () => {
     expect(dockerfile).toContain(`/node:${packageJson.devDependencies.node}-`);
     expect(dockerfile).toContain(`ARG VERSION=${packageJson.version}\n`);
     expect(kustomization('webhook').images).toEqual([{ name: 'etcd-guard', newTag: packageJson.version }]);
   });
 
-  test.each(['README.md', 'docs/operating.md'])('is named in %s by that version', (page) => {
+  test.each(['README.md', 'docs/operating.md'])("is tagged with the package's version in %s", (page) => {
     const tags = Array.from(text(page).matchAll(/\betcd-guard:(\d[\w.-]*\w)/g), ([, tag]) => tag);
     expect(tags.length).toBeGreaterThan(0);
     expect(new Set(tags)).toEqual(new Set([packageJson.version]));
@@ -476,7 +476,7 @@ describe('the image', () => {
     expect(dockerfile).toContain(`\nUSER ${String(runAsUser)}:${String(runAsGroup)}\n`);
   });
 
-  test('is built from files that .dockerignore lets in', () => {
+  test('is built from exactly the files that .dockerignore allows', () => {
     const allowed = text('.dockerignore')
       .split('\n')
       .filter((line) => line.startsWith('!'))
@@ -489,8 +489,8 @@ describe('the image', () => {
   });
 });
 
-describe('the roles for people', () => {
-  test('let all see who may view a namespace, and none change anything who was not given that', () => {
+describe('the roles for users', () => {
+  test('give read access to all who may view a namespace, and write access to nobody by default', () => {
     const view = only(guardObjects, 'ClusterRole', 'etcd-guard-view');
     const edit = only(guardObjects, 'ClusterRole', 'etcd-guard-edit');
     expect(Object.keys(view.metadata.labels ?? {}).toSorted()).toEqual(
@@ -512,7 +512,7 @@ describe('the operating guide', () => {
     }),
   );
 
-  test('gives a reason for each right that is granted, and for no other', () => {
+  test('gives a reason for each granted permission, and lists no others', () => {
     const bound = guardObjects
       .filter(({ kind }) => kind.endsWith('RoleBinding'))
       .map(({ roleRef }) => roleSchema.parse(roleRef));

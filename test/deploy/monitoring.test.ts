@@ -68,7 +68,7 @@ function faultsOfSelector({ metric, matchers }: Selector): readonly string[] {
     });
 }
 
-describe('what is said to be wrong with an expression', () => {
+describe('the check of PromQL expressions', () => {
   test.each([
     ['sum(etcdguard_denials_total)', []],
     ['sum by (le) (rate(etcdguard_admission_duration_seconds_bucket[5m]))', []],
@@ -80,22 +80,22 @@ describe('what is said to be wrong with an expression', () => {
     expect(faultsOf(expression)).toEqual(faults);
   });
 
-  test('is that it is none', () => {
+  test('rejects text that is not PromQL', () => {
     expect(() => faultsOf('sum(')).toThrow('no PromQL at 4');
     expect(() => faultsOf('a{b=}')).toThrow('no PromQL');
   });
 });
 
-test('what is made of the code and the alerts is what `npm run docs:metrics` makes', async () => {
+test('the generated files match the output of `npm run docs:metrics`', async () => {
   for (const [path, content] of await generated(ROOT)) expect(text(path), `in ${path}`).toBe(content);
 });
 
 describe.each(alerts)('$alert', ({ alert, expr, annotations }) => {
-  test('asks for metrics and labels that there are', () => {
+  test('uses only metrics and labels that exist', () => {
     expect(faultsOf(expr)).toEqual([]);
   });
 
-  test('names labels that it has', () => {
+  test('uses only its own labels in its annotations', () => {
     const used = [
       ...Object.values(annotations)
         .join(' ')
@@ -142,7 +142,7 @@ function namesIn(folder: string): readonly string[] {
   return readdirSync(join(ROOT, folder)).map((file) => file.replace(/\.\w+$/, ''));
 }
 
-test('there are no runbooks and no tests of alerts that are not there, and no alert twice', () => {
+test('each runbook and alert test belongs to an existing alert, and no alert is defined twice', () => {
   expect(namesIn('docs/runbooks').toSorted()).toEqual(names.toSorted());
   expect(namesIn('test/deploy/alerts').toSorted()).toEqual(names.toSorted());
   expect(new Set(names).size).toBe(names.length);
@@ -163,11 +163,11 @@ describe('the dashboard', () => {
     })
     .parse(JSON.parse(dashboard()));
 
-  test.each(queries())('%s asks for metrics and labels that there are', (query) => {
+  test.each(queries())('%s uses only metrics and labels that exist', (query) => {
     expect(faultsOf(query)).toEqual([]);
   });
 
-  test('has no query besides those, and legends only of labels that a query leaves', () => {
+  test('has no other queries, and its legends use only labels that their query returns', () => {
     const targets = panels.flatMap((panel) => panel.targets);
     expect(targets).toHaveLength(queries().length);
     for (const { expr, legendFormat } of targets) {
@@ -177,7 +177,7 @@ describe('the dashboard', () => {
     }
   });
 
-  test('has panels beside each other, not over each other, within 24 columns', () => {
+  test('has panels that do not overlap and fit in 24 columns', () => {
     expect(new Set(panels.map(({ id }) => id)).size).toBe(panels.length);
     const taken = new Set<string>();
     for (const {
@@ -194,14 +194,14 @@ describe('the dashboard', () => {
     }
   });
 
-  test('can be asked for one data source, namespace and guard', () => {
+  test('can be filtered by data source, namespace and EtcdGuard', () => {
     expect(templating.list.map(({ name }) => name)).toEqual(['datasource', 'namespace', 'guard']);
     for (const [, query = ''] of dashboard().matchAll(/"definition": "label_values\((.+), \w+\)"/g)) {
       expect(faultsOf(query.replaceAll(String.raw`\"`, '"'))).toEqual([]);
     }
   });
 
-  test('goes into a ConfigMap that the sidecar of Grafana finds', () => {
+  test("is shipped in a ConfigMap that Grafana's sidecar finds", () => {
     const component = parse(text('deploy/webhook/components/dashboard/kustomization.yaml'));
     expect(component).toMatchObject({
       kind: 'Component',

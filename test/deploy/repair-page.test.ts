@@ -44,7 +44,7 @@ async function paste(text: string, answers = ''): Promise<{ calls: string; print
 
 const SETUP = fillIn('setup', 'NS=etcd');
 
-test.each(REPAIRS)('the block %s does nothing as it stands', async (name) => {
+test.each(REPAIRS)('the block %s does nothing until its values are filled in', async (name) => {
   // As earlier blocks leave them. `rejoin` alone goes on with those of the block before it.
   const earlier = name === 'rejoin' ? '' : 'POD=etcd-0 VIA=etcd-1 LOST=(etcd-1 etcd-2) STAMP=1';
   const { calls, printed } = await paste(`${SETUP}\n${earlier}\n${BLOCKS.get(name)}`);
@@ -101,7 +101,7 @@ function listClaimChanges(calls: string): string[] {
 const SURVIVES = `${PARALLEL + ANSWERS} *phase*) echo Bound ;; *' patch '* | *' set env '* | *' annotate '*) ;;`;
 const ONE_TRY = 'retry() { "$@"; }';
 
-test('the block survivor breaks the glass of the lost claims alone, for some minutes', async () => {
+test('the block survivor sets break-glass only on the lost PVCs, and only for minutes', async () => {
   const { calls } = await paste(
     `${SETUP}\n${ONE_TRY}\n${fillIn('survivor', SURVIVOR)}`,
     `${SURVIVES} *' delete pvc '*) ;;`,
@@ -117,7 +117,7 @@ test('the block survivor breaks the glass of the lost claims alone, for some min
 test.each([
   ['fails', 'false'],
   ['is interrupted', 'kill -INT $BASHPID'],
-])('a claim whose deletion %s keeps no break-glass', async (_, deletion) => {
+])('break-glass is removed from a PVC whose deletion %s', async (_, deletion) => {
   const { calls } = await paste(
     `${SETUP}\n${ONE_TRY}\n${fillIn('survivor', SURVIVOR)}`,
     `${SURVIVES} *' delete pvc '*) ${deletion} ;;`,

@@ -14,7 +14,7 @@ async function documents(file: string): Promise<readonly unknown[]> {
   return parseAllDocuments(text).map((document): unknown => document.toJS());
 }
 
-test('the floor under the webhook looks at DELETEs of pods labelled leader where the webhook looks too', async () => {
+test('the role floor matches DELETEs of pods labelled leader in protected namespaces', async () => {
   const [policy] = await documents(`${FLOOR}policy.yaml`);
   expect(policy).toMatchObject({
     spec: {
@@ -28,7 +28,7 @@ test('the floor under the webhook looks at DELETEs of pods labelled leader where
   });
 });
 
-test('the floor leaves to the webhook whoever gets a hand-off there', async () => {
+test('the role floor exempts the controllers that get a hand-off from the webhook', async () => {
   const [policy] = await documents(`${FLOOR}policy.yaml`);
   const condition = z.object({ name: z.string(), expression: z.string() });
   const { spec } = z.object({ spec: z.object({ matchConditions: z.array(condition) }) }).parse(policy);
@@ -37,8 +37,8 @@ test('the floor leaves to the webhook whoever gets a hand-off there', async () =
   expect(new Set(users)).toEqual(CONTROLLERS);
 });
 
-describe('what the labels need', () => {
-  test('is the right to patch pods, for the account that the guard runs as', async () => {
+describe('the component role-floor', () => {
+  test("lets etcd-guard's service account patch pods", async () => {
     const [role, binding, ...others] = await documents(`${FLOOR}rbac.yaml`);
     expect(role).toMatchObject({
       kind: 'ClusterRole',
@@ -52,7 +52,7 @@ describe('what the labels need', () => {
     expect(others).toEqual([]);
   });
 
-  test('is one more argument, which has a list to be added to', async () => {
+  test("appends --role-labels to the container's existing arguments", async () => {
     const patch = await documents(`${FLOOR}role-labels.yaml`);
     expect(patch).toEqual([[{ op: 'add', path: '/spec/template/spec/containers/0/args/-', value: '--role-labels' }]]);
     const [deployment] = await documents(`${WEBHOOK}40-deployment.yaml`);
@@ -71,7 +71,7 @@ describe('what the labels need', () => {
     expect(spec.template.spec.containers[0]).toMatchObject({ name: 'etcd-guard' });
   });
 
-  test('is named in the component, and nothing else is', async () => {
+  test('lists its policy, its RBAC and its patch, and nothing else', async () => {
     expect(await documents(`${FLOOR}kustomization.yaml`)).toEqual([
       {
         apiVersion: 'kustomize.config.k8s.io/v1alpha1',

@@ -55,12 +55,12 @@ const ciMatrixSchema = z.looseObject({
 const pathsSchema = z.object({ paths: z.array(z.string()) });
 
 describe.each(workflows)('the workflow $file', ({ text, steps, runs, permissions }) => {
-  test('names scripts that are there and can be run', () => {
+  test('names only scripts that exist and are executable', () => {
     const named = [...runs.join('\n').matchAll(/\bscripts\/[\w./-]+/g)].map(([path]) => path);
     expect(named.filter((path) => !isProgram(join(ROOT, path)))).toEqual([]);
   });
 
-  test("runs package.json's own scripts", () => {
+  test('runs only npm scripts that package.json defines', () => {
     const named = [...runs.join('\n').matchAll(/npm run (?:--\S+ )*([\w:-]+)/g)];
     const unknown = named.map(([, name = '']) => name).filter((name) => !(name in packageJson.scripts));
     expect(unknown).toEqual([]);
@@ -74,17 +74,17 @@ describe.each(workflows)('the workflow $file', ({ text, steps, runs, permissions
     }
   });
 
-  test('puts nothing that others can write into a shell', () => {
+  test('interpolates no expression into a shell command', () => {
     expect(runs.filter((run) => run.includes('${{'))).toEqual([]);
   });
 
-  test('has the Node that package.json pins', () => {
+  test('uses the Node version that package.json pins', () => {
     for (const step of steps.filter(({ uses }) => uses?.startsWith('actions/setup-node@'))) {
       expect(step.with['node-version']).toBe(packageJson.devDependencies.node);
     }
   });
 
-  test('gives no rights to all of its jobs but to read', () => {
+  test('grants only read permissions at the workflow level', () => {
     expect(Object.values(permissions).filter((right) => right !== 'read')).toEqual([]);
   });
 });
@@ -97,7 +97,7 @@ describe('the workflows', () => {
     expect(strategy.matrix.parts.flatMap((parts) => parts.split(' ')).toSorted()).toEqual(all?.toSorted());
   });
 
-  test('run the demo for changes of files that are there', () => {
+  test('trigger the demo only on paths that exist', () => {
     const { paths } = pathsSchema.parse(workflow('e2e-minikube.yml').on['pull_request']);
     const absent = paths.filter((path) => !existsSync(join(ROOT, path.replace('/**', ''))));
     expect(absent).toEqual([]);

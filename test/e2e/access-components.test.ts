@@ -29,7 +29,7 @@ describe('the components client-certificate and metrics-auth, rendered', () => {
     ['webhook', [...COMPONENTS].toReversed()],
     ['webhook', [...COMPONENTS, 'host-network', 'role-floor', 'injection', 'exclusive-locks']],
     ['overlays/webhook/legacy', COMPONENTS],
-  ])('go together on %s with %j', async (base, components) => {
+  ])('can be combined on %s with %j', async (base, components) => {
     const objects = await rendered(base, components);
     expect(volumesOf(objects)).toEqual(['client-ca', 'metrics-tls', 'metrics-token']);
     const { container } = workload(only(objects, 'Deployment'));
@@ -41,7 +41,7 @@ describe('the components client-certificate and metrics-auth, rendered', () => {
     });
   });
 
-  it('leave the certificate of cert-manager where it is', async () => {
+  it('keep the cert-manager certificate mounted', async () => {
     const objects = await rendered('overlays/webhook/cert-manager', COMPONENTS);
     expect(volumesOf(objects)).toEqual(['client-ca', 'metrics-tls', 'metrics-token', 'tls']);
     const { container } = workload(only(objects, 'Deployment'));
@@ -51,7 +51,7 @@ describe('the components client-certificate and metrics-auth, rendered', () => {
     });
   });
 
-  it('have no field that there is not', async () => {
+  it('have no unknown fields', async () => {
     const objects = await rendered('webhook', COMPONENTS);
     const definitions = objectsIn(readFileSync(join(DEPLOY, 'webhook/10-crd.yaml'), 'utf8'));
     const faults = await faultsOf(objects, definitions);
@@ -59,7 +59,7 @@ describe('the components client-certificate and metrics-auth, rendered', () => {
     expect(JSON.stringify(only(objects, 'Deployment')).match(/"scheme":"HTTPS"/g)).toHaveLength(2);
   });
 
-  it('tell the PodMonitor that stands before metrics-auth of TLS and the token', async () => {
+  it('add TLS and the token to a PodMonitor that is listed before metrics-auth', async () => {
     const plain = only(await rendered('webhook', ['monitoring']), 'PodMonitor');
     const secured = only(await rendered('webhook', COMPONENTS), 'PodMonitor');
     const endpoints = plain.spec?.['podMetricsEndpoints'];

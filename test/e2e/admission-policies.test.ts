@@ -34,7 +34,7 @@ function breakGlass(end?: string): Deletion {
 }
 
 /** What the API server decides itself while no guard answers. */
-describe('without a guard', () => {
+describe('while etcd-guard is not running', () => {
   let api: KubeApiserver;
   /** Whom the floor leaves to the webhook. */
   let controller: KubeClient;
@@ -102,7 +102,7 @@ describe('without a guard', () => {
     });
   }
 
-  it('the companion floor keeps the leader, until it is told otherwise or taken away', async () => {
+  it("the role floor refuses the leader's deletion until break-glass is set or its binding is deleted", async () => {
     const policy = only(objects, 'ValidatingAdmissionPolicy');
     const binding = only(objects, 'ValidatingAdmissionPolicyBinding');
     const taken = await api.apply(policy, binding).then(
@@ -133,7 +133,7 @@ describe('without a guard', () => {
     await becomes(0);
   });
 
-  describe('the companion floor', () => {
+  describe('the role floor', () => {
     let isThere: boolean;
 
     beforeAll(async () => {
@@ -158,17 +158,20 @@ describe('without a guard', () => {
 
     it.each<[string, Deletion]>([
       ['that is pending', {}],
-      ['that runs', { phase: 'Running' }],
-      ['that is lost sight of', { phase: 'Unknown' }],
-      ['by the garbage collector', { user: 'system:serviceaccount:kube-system:generic-garbage-collector' }],
-      ['by a kubelet', { user: 'system:node:a' }],
+      ['that is running', { phase: 'Running' }],
+      ['whose phase is Unknown', { phase: 'Unknown' }],
+      ['deleted by the garbage collector', { user: 'system:serviceaccount:kube-system:generic-garbage-collector' }],
+      ['deleted by a kubelet', { user: 'system:node:a' }],
       ['with other annotations', { annotations: { 'example.com/x': 'y' } }],
-      ['with a blank reason', { annotations: { [BREAK_GLASS_ANNOTATION]: ' \t ' } }],
-      ['with an end and no reason', { annotations: { [BREAK_GLASS_UNTIL_ANNOTATION]: '2030-01-01T00:00:00Z' } }],
+      ['with a blank break-glass reason', { annotations: { [BREAK_GLASS_ANNOTATION]: ' \t ' } }],
+      [
+        'with a break-glass end but no reason',
+        { annotations: { [BREAK_GLASS_UNTIL_ANNOTATION]: '2030-01-01T00:00:00Z' } },
+      ],
       ...['', 'tomorrow', '2030-01-01', '2030-01-01T00:00:00', ' 2030-01-01T00:00:00Z'].map(
         (end): [string, Deletion] => [`until ${JSON.stringify(end)}`, breakGlass(end)],
       ),
-    ])('keeps a leader %s', async (_what, deletion) => {
+    ])('protects a leader %s', async (_what, deletion) => {
       expect(await refusesOne(deletion)).toBe(isThere);
     });
 
@@ -179,16 +182,16 @@ describe('without a guard', () => {
       ['a rolling update replaces', { user: CONTROLLER }],
       ['has to leave a tainted node', { user: TAINTS }],
       ['an operator replaces', { user: 'system:serviceaccount:kv:operator' }],
-      ['a rolling update replaces, without credentials of its own', { user: 'system:kube-controller-manager' }],
-      ['somebody gave a reason for', breakGlass()],
+      ["a rolling update replaces under the controller manager's own user", { user: 'system:kube-controller-manager' }],
+      ['has a break-glass reason', breakGlass()],
       ...['2030-01-01T00:00:00Z', '2030-01-01t00:00:00.5+02:00', '2020-01-01T00:00:00Z'].map(
-        (end): [string, Deletion] => [`somebody gave a reason for until ${end}`, breakGlass(end)],
+        (end): [string, Deletion] => [`has a break-glass reason until ${end}`, breakGlass(end)],
       ),
-    ])('leaves to the webhook one that %s', async (_what, deletion) => {
+    ])('does not refuse a leader that %s', async (_what, deletion) => {
       expect(await refusesOne(deletion)).toBe(false);
     });
 
-    it('leaves to the webhook what is terminating, also with all of its namespace', async () => {
+    it('does not refuse a terminating pod, or a pod in a terminating namespace', async () => {
       await controller.delete(`${PODS}/etcd-0`);
       expect(await refuses()).toBe(false);
 
@@ -204,7 +207,7 @@ describe('without a guard', () => {
     });
   });
 
-  it('with the component hibernation the garbage collector clears what ended, and nothing that runs', async () => {
+  it('the component hibernation lets the garbage collector delete ended pods, but no running ones', async () => {
     const hibernating = await renderTogether(await currentKubectl(), ['webhook'], ['webhook/components/hibernation']);
     const collector = await api.client({ user: COLLECTOR });
     const clears = (pod: string): Promise<boolean> =>
@@ -230,7 +233,7 @@ describe('without a guard', () => {
     await becomes(0);
   }, 180_000);
 
-  it('the match condition lets pods end that are terminating, and no others go', async () => {
+  it('the match condition lets terminating pods finish, and no other pods be deleted', async () => {
     expect(await remove('etcd-1')).toMatchObject({ exitCode: 0 });
     await api.apply(only(objects, 'ValidatingWebhookConfiguration'));
     await becomes(1);
@@ -251,7 +254,7 @@ describe('without a guard', () => {
     await becomes(0);
   });
 
-  it('the match condition asks about a StatefulSet only where that takes pods', async () => {
+  it('the match condition sends a StatefulSet change for review only if it removes pods', async () => {
     const path = '/apis/apps/v1/namespaces/default/statefulsets/db';
     const labels = { app: 'db' };
     const containers = [{ name: 'etcd', image: 'etcd:test' }];

@@ -41,7 +41,7 @@ function fillInNames(line: string): string {
 }
 
 /** What refusals and runbooks tell people to do, done. */
-describe('advice', { timeout: 180_000 }, () => {
+describe('printed advice', { timeout: 180_000 }, () => {
   let cluster: GuardedCluster;
   let api: KubeApiserver;
   let db: StatefulEtcd;
@@ -102,7 +102,7 @@ describe('advice', { timeout: 180_000 }, () => {
     });
   });
 
-  it('about the alarm of a member that was replaced ends it, and REASON follows', async () => {
+  it('clears the alarm of a replaced member, and the REASON column follows', async () => {
     const watch = 'etcd-guard.io/watch-until=2100-01-01T00:00:00Z';
     await api.kubectl('annotate', 'etcdguard', 'db', watch);
     const listGuards = async () => (await api.kubectl('get', 'etcdguards')).stdout;
@@ -123,7 +123,7 @@ describe('advice', { timeout: 180_000 }, () => {
     return api.kubectl('delete', 'pod', pod, '--dry-run=server');
   }
 
-  it('about a StatefulSet that was scaled down gets its members back', async () => {
+  it('brings back the members of a StatefulSet that was scaled down', async () => {
     await db.etcd.moveLeader('db-0');
     expect(await scaledTo(2)).toMatchObject({ exitCode: 0 });
     await until('a pod is gone', async () => (await db.pods()).length === 2);

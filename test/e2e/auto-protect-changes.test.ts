@@ -268,7 +268,7 @@ class Installation {
 
 const ENFORCE = { spec: { policy: { quorum: 'Enforce' } } };
 
-describe('the quorum policy of an auto-made guard', { timeout: 180_000 }, () => {
+describe('the quorum policy of an EtcdGuard made by auto-protect', { timeout: 180_000 }, () => {
   it('is Enforce after a scale-down without member remove, and Warn after an orderly shrink', async () => {
     const etcd = await startOwnEtcd();
     const site = await Installation.create('shrinking', etcd);
@@ -305,7 +305,7 @@ describe('the quorum policy of an auto-made guard', { timeout: 180_000 }, () => 
   });
 });
 
-describe('an auto-made guard', { timeout: 180_000 }, () => {
+describe('an EtcdGuard made by auto-protect', { timeout: 180_000 }, () => {
   it('stays when its StatefulSet is labelled protect=true', async () => {
     const site = await Installation.create('labelled', sharedEtcd);
     await admin.patch(site.set, { metadata: { labels: { [PROTECT]: 'true' } } });
@@ -313,7 +313,7 @@ describe('an auto-made guard', { timeout: 180_000 }, () => {
     expect(await site.tryDelete('pods/etcd-0')).toMatch(LEADER_DENIED);
   });
 
-  it('protects pods, claims and the StatefulSet until a user guard with a wrong port is corrected', async () => {
+  it("protects pods, PVCs and the StatefulSet until the wrong port in a user's EtcdGuard is fixed", async () => {
     const site = await Installation.create('wrong-port', sharedEtcd);
     const members = { port: await freePort('127.0.0.231') };
     await site.createUserGuard({
@@ -335,7 +335,7 @@ describe('an auto-made guard', { timeout: 180_000 }, () => {
   });
 
   it.each([[['etcd-1']], [['etcd-1', 'etcd-2']]])(
-    'protects the pods that a user guard of %j leaves out',
+    "protects the pods that a user's EtcdGuard for %j leaves out",
     async (values) => {
       const site = await Installation.create(`only-${values.length}`, sharedEtcd);
       const key = 'statefulset.kubernetes.io/pod-name';
@@ -349,7 +349,7 @@ describe('an auto-made guard', { timeout: 180_000 }, () => {
     },
   );
 
-  it('goes with claims that are deleted while the pods end, and is made again for a reinstallation', async () => {
+  it('is removed when its PVCs are deleted while the pods terminate, and is recreated on reinstall', async () => {
     const site = await Installation.create('reinstalled', sharedEtcd);
     await admin.delete(site.set);
     const deletion = await cluster.api.kubectl(...'delete pvc --all -n reinstalled --wait=false'.split(' '));
@@ -367,7 +367,7 @@ describe('an auto-made guard', { timeout: 180_000 }, () => {
     expect(await site.readEvents()).not.toContain('not protected');
   });
 
-  it('keeps the last copy when the StatefulSet of a lost quorum is deleted and applied again', async () => {
+  it('protects the last copy when a StatefulSet without a quorum is deleted and applied again', async () => {
     const etcd = await startOwnEtcd();
     const site = await Installation.create('applied-again', etcd);
     for (const name of ['etcd-1', 'etcd-2']) await etcd.killMember(name);
@@ -381,7 +381,7 @@ describe('an auto-made guard', { timeout: 180_000 }, () => {
     await waitForText(() => site.tryDelete('persistentvolumeclaims/data-etcd-0'), 'this may be the last copy');
   });
 
-  it('is made while a member is down, and gets the label of its namespace back', async () => {
+  it('is created while a member is down, and restores the label of its namespace', async () => {
     const etcd = await startOwnEtcd();
     await etcd.killMember('etcd-2');
     const site = await Installation.prepare('two-of-three', etcd);
@@ -395,7 +395,7 @@ describe('an auto-made guard', { timeout: 180_000 }, () => {
     await expect.poll(() => site.tryDelete('pods/etcd-1'), POLL).toContain('would keep 1 healthy voter');
   });
 
-  it('keeps the claims under shutdown: Deny if the deletion of the StatefulSet goes unreviewed', async () => {
+  it('keeps the PVCs under shutdown: Deny if the deletion of the StatefulSet is not reviewed', async () => {
     const site = await Installation.create('unreviewed', sharedEtcd);
     await admin.patch(`${site.guards}/etcd`, { spec: { policy: { shutdown: 'Deny' } } });
     await site.giveClaimsToSet();
@@ -408,7 +408,7 @@ describe('an auto-made guard', { timeout: 180_000 }, () => {
     expect(await site.listKeptClaims()).toEqual(CLAIMS);
   });
 
-  it('is made although etcd lists a member that has no pod', async () => {
+  it('is created even if etcd lists a member that has no pod', async () => {
     const etcd = await startOwnEtcd();
     const add = () => etcd.etcdctl('member', 'add', 'gone', '--peer-urls=http://127.0.0.234:2380');
     // etcd refuses a new voter until its members have been connected for five seconds.
@@ -419,7 +419,7 @@ describe('an auto-made guard', { timeout: 180_000 }, () => {
     expect(await site.tryDelete('pods/etcd-1')).toMatch('needs 3');
   });
 
-  it('is mended after the CRD and the auto-protect of earlier versions have had it', async () => {
+  it("is repaired after an earlier version's CRD and auto-protect dropped some of its fields", async () => {
     const site = await Installation.create('rolled-back', sharedEtcd);
     const key = 'etcd-guard.io/discovered';
     const { metadata, spec } = await admin.get(`${site.guards}/etcd`);
@@ -448,7 +448,7 @@ describe('an auto-made guard', { timeout: 180_000 }, () => {
 });
 
 describe("an operator's bare pods", { timeout: 180_000 }, () => {
-  it('are guarded by their Service, with their unlabelled claims, until that says no', async () => {
+  it('are protected through their Service, with their unlabelled PVCs, until the Service opts out', async () => {
     const site = await Installation.prepare('operated', sharedEtcd);
     await site.installBarePods(sharedEtcd);
     await site.waitForEvent('AutoProtected');
@@ -472,8 +472,8 @@ describe("an operator's bare pods", { timeout: 180_000 }, () => {
   });
 });
 
-describe('the guard that init prints', { timeout: 180_000 }, () => {
-  it("lets a StatefulSet be deleted if it is Helm's and its data stays", async () => {
+describe('the EtcdGuard that init prints', { timeout: 180_000 }, () => {
+  it('allows deleting a StatefulSet if Helm manages it and its data is kept', async () => {
     const site = await Installation.create('released', sharedEtcd);
     const tryUninstall = () => admin.delete(site.set, { dryRun: ['All'] }).then(() => 'allowed', String);
     await admin.patch(site.set, { metadata: { labels: { [PROTECT]: 'disabled' } } });
@@ -492,7 +492,7 @@ describe('the guard that init prints', { timeout: 180_000 }, () => {
 describe('with autoProtect.deletionProtection', { timeout: 180_000 }, () => {
   let site: Installation;
 
-  it('an existing guard gets it, and then neither it nor its namespace can be deleted', async () => {
+  it('an existing EtcdGuard gets deletion protection, and neither it nor its namespace can be deleted', async () => {
     site = await Installation.create('protected', sharedEtcd);
     await cluster.install(DELETION_PROTECTION);
     await site.waitForGuard({ spec: { policy: { deletionProtection: true } } });
@@ -507,7 +507,7 @@ describe('with autoProtect.deletionProtection', { timeout: 180_000 }, () => {
     }
   });
 
-  it('the claims outlive a foreground deletion of their StatefulSet, which the printed command lets finish', async () => {
+  it('the PVCs survive a foreground deletion of their StatefulSet, and the printed command lets it finish', async () => {
     await site.giveClaimsToSet();
     await admin.patch(`${site.guards}/etcd`, { spec: { suspend: true } });
     await admin.delete(site.set, { propagationPolicy: 'Foreground' });
@@ -521,7 +521,7 @@ describe('with autoProtect.deletionProtection', { timeout: 180_000 }, () => {
     expect(await site.listKeptClaims()).toEqual(CLAIMS);
   });
 
-  it('after the printed command the same deletion leaves nothing', async () => {
+  it('after the printed command lifts the protection, the same deletion removes everything', async () => {
     await site.waitForOwners(['etcd', ...CLAIMS]);
     await site.giveClaimsToSet();
     await site.runPrinted(await site.readCondition('DeletionProtected'), 'etcdguard');

@@ -130,7 +130,7 @@ async function answerIn(namespace: string): Promise<string> {
 const LEADS = /"pods\.auto\.etcd-guard\.io" denied the request: .*\blead/;
 
 describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, () => {
-  it('protects what is installed afterwards, and names what needs Secrets', async () => {
+  it('protects an etcd that is installed afterwards, and reports those that need Secrets', async () => {
     await Promise.all(Object.keys(parse(SHAPES)).map((shape) => install(shape)));
     for (const shape of ['flags', 'variables', 'one-member', 'auto-tls']) await inForce(shape);
     expect(await answerIn('flags')).toMatch(LEADS);
@@ -145,14 +145,14 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
     }
   });
 
-  it('holds up etcd while it is down, and with autoProtect.failurePolicy=Ignore nothing', async () => {
+  it('blocks deleting etcd pods while etcd-guard is down, unless autoProtect.failurePolicy=Ignore', async () => {
     await cluster.stopReplica();
     expect(await answerIn('flags')).toContain('failed calling webhook');
     await cluster.upgrade('autoProtect.failurePolicy=Ignore');
     await expect.poll(() => answerIn('flags'), { timeout: PATIENT.timeoutMs }).toBe('allowed');
   });
 
-  it('with autoProtect.secrets protects the rest, rewrites nothing, and shows no Secret', async () => {
+  it('with autoProtect.secrets protects the rest, rewrites nothing, and leaks no Secret', async () => {
     await cluster.install('autoProtect.secrets=true', 'autoProtect.failurePolicy=Fail');
     for (const shape of WITH_SECRETS) await inForce(shape);
     expect((await inForce('flags')).metadata).toMatchObject({ generation: 1 });
@@ -165,7 +165,7 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
     }
   });
 
-  it('follows a Secret that is renamed, and keeps what people have edited', async () => {
+  it("follows a renamed Secret, and keeps users' edits", async () => {
     const guard = `${guardsIn('password')}/etcd`;
     const place = '/api/v1/namespaces/password/secrets';
     await admin.create(place, { metadata: { name: 'next' }, stringData: secrets['root'] });
@@ -183,7 +183,7 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
       });
   });
 
-  it('sends no password to addresses', async () => {
+  it('sends no password to spec.members.addresses', async () => {
     const guard = `${guardsIn('password')}/etcd`;
     const addresses = { 'etcd-0': etcds.password.member('etcd-0').address };
     await admin.patch(guard, { spec: { members: { addresses } } });
@@ -192,7 +192,7 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
       .toContain('no password is sent to spec.members.addresses');
   });
 
-  it('takes no for an answer, and gives way to guards of people', async () => {
+  it("respects an opt-out, and gives way to users' EtcdGuards", async () => {
     await admin.patch(setIn('script'), labelled('disabled'));
     await admin.patch('/api/v1/namespaces/config-file', labelled('disabled'));
     const spec = { selector: { matchLabels: { app: 'etcd' } } };
@@ -216,7 +216,7 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
     await expect.poll(taken, { timeout: PATIENT.timeoutMs }).not.toMatch(/made-by|ownerReferences|shutdown/);
   });
 
-  it('may write its own label and its own guards, and nothing else', async () => {
+  it('may write only its own label and its own EtcdGuards', async () => {
     const own = await cluster.api.client({ user: GUARD_USER });
     const security = labelled('privileged', 'pod-security.kubernetes.io/enforce');
     const owner = { apiVersion: 'v1', kind: 'Node', name: 'none', uid: 'none' };
@@ -241,7 +241,7 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
     await expect(own.delete('/api/v1/namespaces/script/secrets/root')).rejects.toThrow('forbidden');
   });
 
-  it('lets the whole go, and not half of it', async () => {
+  it('allows stopping or deleting a whole etcd, but refuses a scale-down below the quorum', async () => {
     await expect(scale(1)).rejects.toThrow('denied');
     expect(await cluster.api.kubectl('scale', 'sts/etcd', '-n', 'variables', '--replicas=0')).toMatchObject({
       exitCode: 0,
@@ -262,13 +262,13 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
     );
   });
 
-  it('with autoProtect.failurePolicy=Fail refuses while it is down', async () => {
+  it('with autoProtect.failurePolicy=Fail refuses deletions while etcd-guard is down', async () => {
     await cluster.stopReplica();
     expect(await answerIn('flags')).toContain('failed calling webhook "pods.auto.etcd-guard.io"');
   });
 
   itInFullRun(
-    'protects 500 that it finds at its start, and answers each review meanwhile',
+    'protects 500 etcds that it finds at startup, and answers every review meanwhile',
     async () => {
       await cluster.stopReplica();
       const slots = new Semaphore(8);

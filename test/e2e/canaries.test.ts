@@ -78,7 +78,7 @@ const kubeconfigSchema = z.looseObject({
 });
 const secretSchema = z.object({ data: z.record(z.string(), z.string()) });
 
-describe('guards from a cluster, whatever fails', () => {
+describe('secrets in cluster mode, when things fail', () => {
   let api: KubeApiserver;
   let directory: TemporaryDirectory;
   let etcd: EtcdCluster;
@@ -325,7 +325,7 @@ describe('guards from a cluster, whatever fails', () => {
     return [...said].flatMap(([where, text]) => leaksIn(text, planted).map((what) => `${where}: ${what}`));
   }
 
-  it('each fails in its own way, and the refusal says so', async () => {
+  it('each EtcdGuard fails differently, and its refusal gives the cause without leaking a secret', async () => {
     for (const { name, says } of traps) {
       const refusal = await until(`${name} is refused`, async () => {
         const text = await removed(name);
@@ -338,7 +338,7 @@ describe('guards from a cluster, whatever fails', () => {
     expect(leaks()).toEqual([]);
   });
 
-  it('Secrets that change to something worse fail as well', async () => {
+  it('Secrets that are changed to bad values fail without leaking them', async () => {
     const password = `${NEXT.value}\nand a second line`;
     await api.admin.patch(`${SECRETS}/rotated-auth`, {
       data: { password: Buffer.from(password).toString('base64') },
@@ -360,7 +360,7 @@ describe('guards from a cluster, whatever fails', () => {
     );
   }
 
-  it('the status, Events, metrics and the status page tell of it', async () => {
+  it('the status, Events, metrics and the status page report the failures and leak no secret', async () => {
     await until('each guard has a status', async () => {
       const text = await api.admin.text('GET', '/apis/etcd-guard.io/v1alpha1/etcdguards');
       return text.split('"conditions"').length > traps.length;
@@ -378,7 +378,7 @@ describe('guards from a cluster, whatever fails', () => {
     expect(leaks()).toEqual([]);
   });
 
-  it('and so do the commands, which read the Secrets themselves', async () => {
+  it('the commands, which read the Secrets themselves, report the failures and leak no secret', async () => {
     for (const output of ['table', 'json', 'yaml']) {
       said.set(`status -o ${output}`, await cli('status', '-A', '--via=direct', `--output=${output}`));
     }
@@ -392,7 +392,7 @@ describe('guards from a cluster, whatever fails', () => {
     expect(leaks()).toEqual([]);
   });
 
-  it('a token that the API server does not take shows nowhere', async () => {
+  it('a token that the API server rejects is never shown', async () => {
     const kubeconfig = join(directory.path, 'token.kubeconfig');
     const text: unknown = parse(await readFile(api.kubeconfig, 'utf8'));
     const users = [{ name: 'test', user: { token: API_TOKEN.value } }];
@@ -417,7 +417,7 @@ describe('guards from a cluster, whatever fails', () => {
     expect(leaks()).toEqual([]);
   });
 
-  it('nothing that was logged shows a secret', async () => {
+  it('the log contains no secret', async () => {
     await guard.process.stop();
     const { output } = guard.process;
     // Or else its beginning would not have been looked at.

@@ -37,7 +37,7 @@ const configurationSchema = z.object({
   webhooks: z.array(z.object({ clientConfig: z.object({ caBundle: z.string().default('') }) })),
 });
 
-describe('a certificate that looks after itself, two replicas with the rights that are shipped', () => {
+describe('the self-managed certificate, with two replicas and the shipped permissions', () => {
   let api: KubeApiserver;
   let directory: TemporaryDirectory;
   let ports: readonly [number, number];
@@ -167,7 +167,7 @@ describe('a certificate that looks after itself, two replicas with the rights th
     return webhooks.map(({ clientConfig: { caBundle: one } }) => Buffer.from(one, 'base64').toString());
   }
 
-  it('is one for replicas that start at the same instant, and the API server trusts it', async () => {
+  it('is shared by replicas that start at the same time, and the API server trusts it', async () => {
     const { 'tls.crt': cert = '', 'ca.crt': ca = '' } = await stored();
     const leaf = new X509Certificate(cert);
     expect(await Promise.all(ports.map((port) => servedBy(port)))).toStrictEqual([
@@ -221,7 +221,7 @@ describe('a certificate that looks after itself, two replicas with the rights th
     expect(writes()).toBe(before + 7);
   });
 
-  it('is trusted again when the webhook configuration is deleted and created anew', async () => {
+  it('is trusted again when the webhook configuration is deleted and recreated', async () => {
     await api.admin.delete(CONFIGURATION);
     await until('both miss it', () =>
       replicas.every(({ log }) =>
@@ -236,7 +236,7 @@ describe('a certificate that looks after itself, two replicas with the rights th
     expect(await caBundle()).toBe((await stored())['ca.crt']);
   });
 
-  itOnce('comes back as it was when the Secret is deleted', async () => {
+  itOnce('is restored unchanged when the Secret is deleted', async () => {
     const before = await stored();
     await api.admin.delete(SECRET);
     await until('the Secret is back', stored);
@@ -244,7 +244,7 @@ describe('a certificate that looks after itself, two replicas with the rights th
     await isTrusted();
   });
 
-  itOnce('is made anew when Secret and replicas are gone, and nothing trusts the old', async () => {
+  itOnce('is replaced when the Secret and all replicas are gone, and the old CA is no longer trusted', async () => {
     const before = await stored();
     // What docs/certificates.md says to do about a key that has leaked.
     await api.admin.delete(CONFIGURATION);
@@ -262,7 +262,7 @@ describe('a certificate that looks after itself, two replicas with the rights th
     expect(await caBundle()).toBe(after['ca.crt']);
   });
 
-  it('is renewed with its authority under continuous requests, with no failed review', async () => {
+  it('is renewed with its CA under continuous requests, and no review fails', async () => {
     await isTrusted();
     const load = new Load(ports, caBundle, review);
     const before = await answered();
@@ -281,7 +281,7 @@ describe('a certificate that looks after itself, two replicas with the rights th
     expect(await answered()).toBeGreaterThanOrEqual(before + load.reviews + load.connections);
   });
 
-  itOnce('without the right to keep it leaves a replica unready, until it is granted', async () => {
+  itOnce('keeps a replica unready until it is granted the permission to store the certificate', async () => {
     const user = 'without-rights';
     const kubeconfig = await api.kubeconfigFor({ user });
     const http = await freePort();
@@ -316,7 +316,7 @@ describe('a certificate that looks after itself, two replicas with the rights th
     await replica.kill();
   });
 
-  describe('by hand', () => {
+  describe('when managed by hand', () => {
     const NAME = ['--configuration', 'by-hand'];
 
     beforeAll(async () => {
@@ -337,7 +337,7 @@ describe('a certificate that looks after itself, two replicas with the rights th
       });
     });
 
-    it('scripts/patch-ca-bundle.sh writes the authority of the Secret, and only to our webhooks', async () => {
+    it("scripts/patch-ca-bundle.sh writes the Secret's CA, and only to etcd-guard's webhooks", async () => {
       expect(await run('patch-ca-bundle.sh', ...NAME, '--check')).toMatchObject({ exitCode: 3 });
       expect(await bundles()).toStrictEqual(['', '', '']);
       const written = await run('patch-ca-bundle.sh', ...NAME);
@@ -353,7 +353,7 @@ describe('a certificate that looks after itself, two replicas with the rights th
       expect(await run('patch-ca-bundle.sh', ...NAME, '--check')).toMatchObject({ exitCode: 0 });
     });
 
-    it('scripts/patch-ca-bundle.sh refuses what would shut the API server out', async () => {
+    it('scripts/patch-ca-bundle.sh refuses a file that is missing, is not a CA, or holds a private key', async () => {
       const authority = await CertificateAuthority.create('mine');
       const { cert } = await authority.issue({ commonName: 'leaf' });
       await writeFile(path('rubbish'), 'rubbish');
@@ -371,7 +371,7 @@ describe('a certificate that looks after itself, two replicas with the rights th
       }
     });
 
-    it('scripts/webhook-certs.sh makes what serves, and what patch-ca-bundle.sh takes', async () => {
+    it('scripts/webhook-certs.sh creates a certificate that etcd-guard and patch-ca-bundle.sh accept', async () => {
       const made = join(directory.path, 'own');
       const result = await run('webhook-certs.sh', '--name', '127.0.0.1', '--secret', 'by-hand', made);
       expect(result).toMatchObject({ exitCode: 0 });
@@ -393,7 +393,7 @@ describe('a certificate that looks after itself, two replicas with the rights th
       expect(type).toBe('kubernetes.io/tls');
     });
 
-    it('scripts/webhook-certs.sh has a signer of the cluster sign', async () => {
+    it('scripts/webhook-certs.sh gets the certificate signed by a signer in the cluster', async () => {
       const authority = await CertificateAuthority.create('signer of this cluster');
       const ca = await authority.writeTo(directory.path, 'signer.crt');
       const made = join(directory.path, 'signed');
@@ -423,7 +423,7 @@ describe('a certificate that looks after itself, two replicas with the rights th
       expect(await api.admin.list(requests)).toStrictEqual([]);
     });
 
-    it('scripts/webhook-certs.sh says why Kubernetes’ own signers will not do', async () => {
+    it('scripts/webhook-certs.sh explains why Kubernetes’ built-in signers can’t be used', async () => {
       const result = await run(
         'webhook-certs.sh',
         '--signer',

@@ -98,13 +98,13 @@ function lockRule(group: string, name: string) {
 }
 
 describe('the chart', () => {
-  it('is what `npm run chart` makes', { timeout: 600_000 }, async () => {
+  it('matches the output of `npm run chart`', { timeout: 600_000 }, async () => {
     for (const [path, content] of await generated(ROOT, kubectl)) {
       expect(await readFile(join(ROOT, path), 'utf8'), `in ${path}`).toBe(content);
     }
   });
 
-  it('is by default what kubectl apply -k deploy applies', async () => {
+  it('renders the same as kubectl apply -k deploy by default', async () => {
     const objects = await chart();
     const { stdout } = await execa(kubectl, ['kustomize', DEPLOY]);
     expect(plain(objects)).toEqual(plain(objectsIn(stdout)));
@@ -113,12 +113,12 @@ describe('the chart', () => {
     }
   });
 
-  it.each(switches)('has a value for the component %s, which gives what that gives', async (name) => {
+  it.each(switches)('has a value that renders the same as the component %s', async (name) => {
     const values = set([switchOf(name), true]);
     expect(plain(await chart({ values }))).toEqual(plain(await renderWith(ROOT, kubectl, [...DEFAULTS, name])));
   });
 
-  it('has autoProtect.secrets for the component auto-protect-secrets, and no auto-protect without its policies', async () => {
+  it('maps autoProtect.secrets to its component, and refuses auto-protect before Kubernetes 1.30', async () => {
     const values = { autoProtect: { enabled: true, secrets: true } };
     expect(plain(await chart({ values }))).toEqual(
       plain(await renderWith(ROOT, kubectl, [...DEFAULTS, 'auto-protect', 'auto-protect-secrets'])),
@@ -126,7 +126,7 @@ describe('the chart', () => {
     await expect(chart({ values, kubernetes: '1.29.0' })).rejects.toThrow('needs Kubernetes 1.30');
   });
 
-  it('has autoProtect.deletionProtection for a component that can’t be had without the policy', async () => {
+  it('maps autoProtect.deletionProtection to its component, which requires the admission policy', async () => {
     const flag = 'auto-protect-deletion-protection';
     const values = { autoProtect: { enabled: true, deletionProtection: true } };
     const objects = await chart({ values });
@@ -145,7 +145,7 @@ describe('the chart', () => {
       set(['webhook.evictionFailurePolicy', 'Ignore'], ['restarts.enabled', true], ['hibernation.enabled', true]),
       [...DEFAULTS, 'evictions-by-budget', 'hibernation', 'restarts'],
     ],
-  ])('with FailForEtcd and %j is what fail-for-etcd gives, whose webhooks come last', async (others, names) => {
+  ])('with FailForEtcd and %j renders the same as fail-for-etcd, whose webhooks come last', async (others, names) => {
     const objects = await chart({ values: { ...others, ...FAIL_FOR_ETCD } });
     expect(plain(objects)).toEqual(plain(await renderWith(ROOT, kubectl, [...names, 'fail-for-etcd'])));
     expect([...listPolicies(objects).keys()]).toEqual([
@@ -169,7 +169,7 @@ describe('the chart', () => {
     ['FailForEtcd', ['pods.auto', 'claims.auto']],
     ['Fail', ['pods.auto', 'claims.auto', 'restarts.auto']],
   ])(
-    'with autoProtect.failurePolicy %s closes %j, whatever webhook.failurePolicy is',
+    'with autoProtect.failurePolicy %s fails closed for %j, regardless of webhook.failurePolicy',
     async (failurePolicy, closed) => {
       const values = {
         autoProtect: { failurePolicy },
@@ -181,7 +181,7 @@ describe('the chart', () => {
     },
   );
 
-  it('takes all components together', async () => {
+  it('renders all components together', async () => {
     const values = set(...switches.map((name) => [switchOf(name), true] as const));
     expect(plain(await chart({ values }))).toEqual(plain(await renderWith(ROOT, kubectl, [...DEFAULTS, ...switches])));
   });
@@ -189,12 +189,12 @@ describe('the chart', () => {
   it.each([
     ['cert-manager', 'cert-manager'],
     ['secret', 'given-certificate'],
-  ])('with certificate.source %s is what %s gives', async (source, name) => {
+  ])('with certificate.source %s renders the same as %s', async (source, name) => {
     const values = set(['certificate.source', source]);
     expect(plain(await chart({ values }))).toEqual(plain(await renderWith(ROOT, kubectl, [...DEFAULTS, name])));
   });
 
-  it('is what the overlay legacy gives where the server is older than 1.25', async () => {
+  it('renders the same as the legacy overlay for a server older than 1.25', async () => {
     const old = await renderWith(ROOT, kubectl, ['legacy']);
     expect(plain(await chart({ kubernetes: '1.24.17' }))).toEqual(plain(old));
   });
@@ -210,26 +210,26 @@ describe('the chart', () => {
     expect(plain(await chart({ values, kubernetes }))).toEqual(plain(await renderWith(ROOT, kubectl, names)));
   });
 
-  it('leaves the namespace to Helm where it is that of the release', async () => {
+  it('omits the Namespace when it is the namespace of the release', async () => {
     const { 'Namespace/etcd-guard': namespace, ...rest } = await chart();
     expect(namespace).toBeDefined();
     expect(await chart({ namespace: 'etcd-guard' })).toEqual(rest);
   });
 });
 
-describe('values of the chart', () => {
+describe("the chart's values", () => {
   const digest = `sha256:${'0123456789abcdef'.repeat(4)}`;
 
   it.each([
     [{ repository: 'registry.example.com:5000/etcd-guard' }, /^registry.example.com:5000\/etcd-guard:\d/],
     [{ tag: '1.2.3' }, /^etcd-guard:1\.2\.3$/],
     [{ tag: '1.2.3', digest }, new RegExp(`^etcd-guard@${digest}$`)],
-  ])('%j names the image', async (image, expected) => {
+  ])('%j sets the image', async (image, expected) => {
     const { container } = workload(only(await manifests({ values: { image } }), 'Deployment'));
     expect(container.image).toMatch(expected);
   });
 
-  it('say where and how the pods run', async () => {
+  it('set where and how the pods run', async () => {
     const values = {
       replicaCount: 3,
       imagePullSecrets: [{ name: 'registry' }],
@@ -258,14 +258,14 @@ describe('values of the chart', () => {
     expect(container.resources).toMatchObject(resources);
   });
 
-  it('replace the priority class in its quota, or leave out both', async () => {
+  it('replace the priority class in the pods and the quota, or omit both', async () => {
     const other = await chart({ values: { priorityClassName: 'important' } });
     expect(JSON.stringify(other)).not.toContain('system-cluster-critical');
     expect(JSON.stringify(other['ResourceQuota/critical-pods'])).toContain('"important"');
     expect(await chart({ values: { priorityClassName: '' } })).not.toHaveProperty(['ResourceQuota/critical-pods']);
   });
 
-  it('say what the webhook does', async () => {
+  it("set the webhook's failure policy, timeout and port", async () => {
     const webhook = { failurePolicy: 'Ignore', timeoutSeconds: 7, port: 8443 };
     const objects = await manifests({ values: { webhook } });
     expect(only(objects, 'ValidatingWebhookConfiguration')['webhooks']).toMatchObject([
@@ -283,7 +283,7 @@ describe('values of the chart', () => {
     expect(container.ports[0]).toEqual({ name: 'https', containerPort: 8443 });
   });
 
-  it('say which namespaces are protected, and who the guard may talk to', async () => {
+  it('set which namespaces are protected, and which etcd-guard may connect to', async () => {
     const namespaceSelector = {
       matchLabels: { 'etcd-guard.io/protect': null, tier: 'data' },
       matchExpressions: [{ key: 'env', operator: 'NotIn', values: ['test'] }],
@@ -316,7 +316,7 @@ describe('values of the chart', () => {
     ]);
   });
 
-  it('put the authority of a given certificate, or that of cert-manager, into every webhook', async () => {
+  it("put the CA of a given certificate, or cert-manager's, into every webhook", async () => {
     const all = { exclusiveLocks: { enabled: true }, injection: { enabled: true } };
     const configurations = async (certificate: Values) => {
       const objects = await manifests({ values: { ...all, certificate } });
@@ -334,7 +334,7 @@ describe('values of the chart', () => {
     expect(JSON.stringify(await configurations({ source: 'self' }))).not.toContain('caBundle');
   });
 
-  it('name what else can be locked, which the guard may then read, except for Secrets', async () => {
+  it('add lockable resources, and let etcd-guard read them, except for Secrets', async () => {
     const resources = ['cronjobs.batch', 'secrets', 'ingresses.networking.k8s.io'];
     const objects = await chart({ values: { exclusiveLocks: { enabled: true, resources } } });
     const rules = [lockRule('batch', 'cronjobs'), lockRule('', 'secrets'), lockRule('networking.k8s.io', 'ingresses')];
@@ -360,7 +360,7 @@ describe('values of the chart', () => {
     }
   });
 
-  it('keep definitions when the chart goes, unless told otherwise, or leave them out', async () => {
+  it('keep the CRDs on uninstall by default, and can delete or omit them', async () => {
     const definition = 'CustomResourceDefinition/etcdguards.etcd-guard.io';
     const keep = 'helm.sh/resource-policy';
     expect((await chart())[definition]?.metadata['annotations']).toEqual({ [keep]: 'keep' });
@@ -387,13 +387,13 @@ async function unseen(...more: readonly string[]): Promise<string> {
   return (await execa(helm, args)).stdout;
 }
 
-it('asks about all pods of an installation that it is rendered for unseen, unless it is told otherwise', async () => {
+it('reviews all pods in an upgrade rendered without seeing the cluster, unless webhook.etcdOnly is set', async () => {
   expect(await unseen()).not.toContain('name: looks-like-etcd');
   expect(await unseen('--set=webhook.etcdOnly=true')).toContain('name: looks-like-etcd');
   expect(await text()).toContain('name: looks-like-etcd');
 });
 
-it('lets pass what no lock may stop, whether or not it asks about all pods', async () => {
+it('keeps the match conditions of the lock webhook, whatever webhook.etcdOnly is', async () => {
   const name = 'ValidatingWebhookConfiguration/etcd-guard-locks';
   const values = set(['exclusiveLocks.enabled', true]);
   const usual = (await chart({ values }))[name];

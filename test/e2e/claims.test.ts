@@ -42,7 +42,7 @@ async function rejoin(etcd: EtcdCluster, name: string): Promise<void> {
   await until(`${name} is added`, () => addMember(etcdctl, listed), { timeoutMs: 60_000 });
 }
 
-describe('volumes of an etcd', { timeout: 400_000 }, () => {
+describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
   let cluster: GuardedCluster;
   let api: KubeApiserver;
   let db: StatefulEtcd;
@@ -95,7 +95,7 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
     return api.admin.delete(`${CLAIMS}/${claim}`, DRY_RUN).then(() => '', String);
   }
 
-  it('stay in phase Lost while their members serve', async () => {
+  it('are protected in phase Lost while their members are serving', async () => {
     const claims = db.etcd.members.map(({ name }) => claimOf(name));
     const setPhase = (phase: string) =>
       Promise.all(claims.map((name) => api.admin.patch(`${CLAIMS}/${name}/status`, { status: { phase } })));
@@ -107,7 +107,7 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
     }
   });
 
-  it('are replaced with the commands that the refusal names', async () => {
+  it('can be replaced with the commands that the refusal prints', async () => {
     const [follower] = await db.etcd.followers();
     const { name = '', id = '' } = follower ?? {};
     await db.etcd.put('before', 'kept');
@@ -124,7 +124,7 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
     expect(await db.etcd.get('before')).toBe('kept');
   });
 
-  it('survive kubectl delete pvc --all in a loop, beside rolling updates and drains', async () => {
+  it('survive kubectl delete pvc --all in a loop during rolling updates and drains', async () => {
     const written: string[] = [];
     const said: string[] = [];
     const over = new AbortController();
@@ -180,7 +180,7 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
     expect(written.filter((key) => !kept.has(key))).toEqual([]);
   });
 
-  it('are not taken by the deletion of a StatefulSet that was stopped under suspend', async () => {
+  it('are protected from the deletion of a StatefulSet that was stopped under suspend', async () => {
     const stopped = await StatefulEtcd.start(api, {
       name: 'stopped',
       firstHost: 217,
@@ -218,7 +218,7 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
     );
   }
 
-  it('of ordinary pods that a guard only injects files into go', async () => {
+  it('do not include those of ordinary pods whose EtcdGuard is only for injection', async () => {
     const labels = { app: 'web' };
     const container = {
       name: 'web',
@@ -252,7 +252,7 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
     expect(line).toMatchObject({ decision: 'allow', reason: 'NotAMember' });
   });
 
-  describe('that has lost its quorum', () => {
+  describe('after the quorum is lost', () => {
     let down: StatefulEtcd;
 
     beforeAll(async () => {
@@ -275,7 +275,7 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
 
     afterAll(() => down?.stop());
 
-    it('keep a dead member whose claim goes with it when the StatefulSet is scaled down', async () => {
+    it("a dead member's pod is kept when a scale-down would delete its PVC too", async () => {
       const since = new Date();
       const spec = { replicas: 2, persistentVolumeClaimRetentionPolicy: { whenScaled: 'Delete' } };
       await until('it passes unjudged', () => api.admin.patch(`${STATEFUL_SETS}/down`, { spec }));
@@ -285,7 +285,7 @@ describe('volumes of an etcd', { timeout: 400_000 }, () => {
       });
     });
 
-    it('keep a dead member whose claim is Terminating', async () => {
+    it("a dead member's pod is kept when its PVC is Terminating", async () => {
       expect(await mayGo('down-1')).toBe(true);
       await until('it passes unjudged', () => api.admin.text('DELETE', `${CLAIMS}/data-down-1`));
       expect(await api.kubectl('delete', 'pod', 'down-1')).toMatchObject({

@@ -19,7 +19,7 @@ const GUARDS = guardFile({
   spec: { members: { addresses: { 'etcd-0': '127.0.0.1:1' } } },
 });
 
-describe('an API server that presents a certificate', () => {
+describe('an API server that presents a client certificate', () => {
   let directory: TemporaryDirectory;
   let authority: CertificateAuthority;
   let kubernetes: KubeApiserver;
@@ -105,14 +105,14 @@ describe('an API server that presents a certificate', () => {
     }
   }
 
-  test('is let in: what it asks is judged', async () => {
+  test('is accepted, and its requests are reviewed', async () => {
     expect(await refusalOf('web-0')).toBe('deleted');
     expect(await refusalOf('etcd-0')).toMatch(
       /admission webhook "pods\.etcd-guard\.io" denied the request: etcd-guard can't reach/,
     );
   });
 
-  test('whoever presents none is not, and is told so', async () => {
+  test('is accepted while a client without one gets 401 and the reason', async () => {
     expect(await guard.post(deleteReview('etcd-0'))).toEqual({
       status: 401,
       body: {
@@ -121,12 +121,12 @@ describe('an API server that presents a certificate', () => {
     });
   });
 
-  test('probes do without', async () => {
+  test('does not stop probes from working without one', async () => {
     expect((await fetch(`${guard.url}/readyz`)).status).toBe(200);
     expect((await fetch(`${guard.url}/healthz`)).status).toBe(200);
   });
 
-  test('is shut out once the authority is another, and let in again', async () => {
+  test('is rejected when the client CA changes, and accepted when it changes back', async () => {
     const other = await CertificateAuthority.create('somebody else');
     await other.writeTo(directory.path, 'next.crt');
     await rename(join(directory.path, 'next.crt'), caFile);

@@ -47,7 +47,7 @@ const roleSchema = z.looseObject({
   rules: z.array(z.looseObject({ resources: z.array(z.string()) })),
 });
 
-describe('guards from a cluster, two replicas with the rights that are shipped', () => {
+describe('cluster mode, with two replicas and the shipped permissions', () => {
   let cluster: GuardedCluster;
   let api: KubeApiserver;
   let replicas: GuardedCluster['replicas'];
@@ -153,7 +153,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
     return until(`an Event ${reason}`, async () => (await eventsOf(uid)).find((one) => one.reason === reason));
   }
 
-  it('come with the rights that the guard uses, and no others', async () => {
+  it('grants the permissions that etcd-guard uses, and no others', async () => {
     const asked = [
       ['list', 'etcdguards'],
       ['get', 'etcdguards'],
@@ -187,7 +187,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
   });
 
   describe('Events', () => {
-    it('tell of a refusal where kubectl describe shows it', async () => {
+    it('report a refusal, and kubectl describe shows it', async () => {
       const { leader } = await etcd.roles();
       const { pod, guard } = await uids(leader);
       expect(await etcd.remove(leader.name)).toMatchObject({ exitCode: 1 });
@@ -210,7 +210,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
       expect(stdout).toMatch(/Warning +LeaderProtected +etcdguard\/etcd +Delete of/);
     });
 
-    it('that wait are written before a replica ends', async () => {
+    it('are flushed before a replica exits', async () => {
       const { leader } = await etcd.roles();
       const { pod } = await uids(leader);
       const review = await reviewOf(leader);
@@ -226,7 +226,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
       }
     });
 
-    it('that may not be written change no answer, and the log says so once', async () => {
+    it("that can't be written change no decision, and one warning is logged", async () => {
       const { rules } = roleSchema.parse(await api.admin.get(ROLE));
       const without = rules.filter(({ resources }) => !resources.includes('events'));
       expect(without).toHaveLength(rules.length - 1);
@@ -270,7 +270,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
       await stays(leader);
     });
 
-    it('lets a follower go, then no other until it is back', async () => {
+    it('allows deleting one follower, and no other member until it is back', async () => {
       const { leader, first, second } = await etcd.roles();
       const { metadata } = await api.admin.get(etcd.podPath(first.name));
       const startedMs = Date.now();
@@ -297,7 +297,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
       expect(etcd.refusals).toStrictEqual([]);
     });
 
-    it('in a dry run reserves nothing, and changes neither guard nor pods', async () => {
+    it('reserves nothing in a dry run, and changes neither the EtcdGuard nor the pods', async () => {
       const { leader, first, second } = await etcd.roles();
       const before = await standing();
       expect(await etcd.remove(leader.name, '--dry-run=server')).toMatchObject({ exitCode: 1 });
@@ -311,7 +311,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
       await Promise.all([leader, first, second].map((member) => stays(member)));
     });
 
-    it('leaves a stale precondition to the API server, and minds one that holds', async () => {
+    it('leaves a stale precondition to the API server, and reviews a deletion whose precondition holds', async () => {
       const { leader } = await etcd.roles();
       const path = etcd.podPath(leader.name);
       const since = new Date();
@@ -357,7 +357,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
       expect(await event(await uidOf(etcd.guardPath), 'LeadershipMoved')).toMatchObject(moved);
     });
 
-    it('without a hand-off is refused with 429, and a drain retries until it may', async () => {
+    it('of the leader without a hand-off gets 429, and a drain retries until it is allowed', async () => {
       await etcd.applyGuard({ policy: { handOff: [] } });
       const { leader, first } = await etcd.roles();
       await expect(etcd.evict(leader.name)).rejects.toMatchObject({
@@ -376,10 +376,10 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
     });
   });
 
-  describe('storms', () => {
+  describe('bursts', () => {
     const ROUNDS = 3;
 
-    it('of 60 deletes over repeated rounds take one follower a round, never the leader', async () => {
+    it('of 60 deletions over several rounds remove one follower per round, never the leader', async () => {
       for (let round = 1; round <= ROUNDS; round += 1) {
         const { leader, first, second } = await etcd.roles();
         const targets = Array.from({ length: 20 }, (_, at) => {
@@ -399,7 +399,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
       for (const { log } of replicas) expect(log.length).toBeGreaterThan(ROUNDS);
     });
 
-    it('of 50 reviews to both replicas let one follower go', async () => {
+    it('of 50 reviews to both replicas allow exactly one follower', async () => {
       const { first, second } = await etcd.roles();
       const reviews = await Promise.all([reviewOf(first), reviewOf(second)]);
       const names = [first.name, second.name];
@@ -409,7 +409,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
       expect(await entries()).toMatchObject([{ pod: granted[0], reason: 'Spared' }]);
     });
 
-    it.each([1, 2])('of an eviction of the leader and deletes of the followers let one go (round %i)', async () => {
+    it.each([1, 2])('of evictions of the leader and deletions of followers allow at most one (round %i)', async () => {
       const { leader, first, second } = await etcd.roles();
       const reviews = [evictionReview(leader.name), ...(await Promise.all([reviewOf(first), reviewOf(second)]))];
       const answers = await Promise.all(
@@ -440,8 +440,8 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
     }
   }
 
-  describe('an API server that goes away', () => {
-    it('between reading and reserving: refused in time, and it says why', async () => {
+  describe('when the API server stops responding', () => {
+    it('between the read and the reservation, the deletion is refused in time with the cause', async () => {
       const { first, second } = await etcd.roles();
       const review = await reviewOf(first);
       // Both have a connection to every member: a paused one is waited for.
@@ -486,7 +486,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
     }
   }
 
-  describe('an etcd that speaks TLS', () => {
+  describe('an etcd that uses TLS', () => {
     const SECRET = 'etcd-client-tls';
     let secure: GuardedEtcd;
     let leader: EtcdMember;
@@ -508,14 +508,14 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
       await api.apply({ apiVersion: 'v1', kind: 'Secret', metadata, stringData: files });
     }
 
-    it('is refused without the right to read its Secret, and without the Secret', async () => {
+    it("has its deletions refused while its Secret can't be read or does not exist", async () => {
       await bothSay(follower, `Secret default/${SECRET} (spec.members.tls) can't be read`);
       const { exitCode } = await api.kubectl('apply', '-f', `${MANIFESTS}components/secrets/secrets-role.yaml`);
       expect(exitCode).toBe(0);
       await bothSay(follower, `Secret default/${SECRET} (spec.members.tls) does not exist`);
     });
 
-    it('is asked with the Secret as it is now, however often that is rotated', async () => {
+    it('is queried with the current Secret, however often that is rotated', async () => {
       const { caFile, certFile, keyFile } = secure.etcd.certificates ?? {};
       if (!caFile || !certFile || !keyFile) throw new Error('no certificates');
       const [ca, crt, key] = await Promise.all([caFile, certFile, keyFile].map((file) => readFile(file, 'utf8')));
@@ -611,7 +611,7 @@ describe('guards from a cluster, two replicas with the rights that are shipped',
       await db.rolledOut();
     });
 
-    it('delete a namespace, its guard and its etcd with it', async () => {
+    it('can delete a namespace together with its EtcdGuard and its etcd', async () => {
       const namespace = 'doomed';
       await api.apply({
         apiVersion: 'v1',

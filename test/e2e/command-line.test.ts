@@ -190,7 +190,7 @@ describe('the command line against a cluster', () => {
   }
 
   describe('status', () => {
-    it('prints guards with their own metadata and spec, and the cluster as it is now', async () => {
+    it('prints EtcdGuards with their metadata and spec, and the live state of etcd', async () => {
       const { leader } = await roles();
       const since = '2020-01-02T03:04:05Z';
       const conditions = [
@@ -267,7 +267,7 @@ describe('the command line against a cluster', () => {
       await directory.remove();
     });
 
-    it('--via=webhook has the API server asked for each pod', async () => {
+    it('--via=webhook asks the API server about each pod', async () => {
       const { leader } = await roles();
       const before = await everything();
       const result = await etcdGuard(['status', '--via=webhook', '-o', 'json']);
@@ -283,7 +283,7 @@ describe('the command line against a cluster', () => {
       expect(await everything()).toStrictEqual(before);
     });
 
-    it('says of a guard what is wrong with it', async () => {
+    it('reports what is wrong with an EtcdGuard', async () => {
       await api.apply(guardOf('empty', 'nobody'));
       const result = await etcdGuard(['status', 'empty']);
       expect(result).toMatchObject({ exitCode: 3, stderr: '' });
@@ -291,7 +291,7 @@ describe('the command line against a cluster', () => {
       await api.admin.delete(`${GUARDS}/empty`);
     });
 
-    it('names the other guard of its pods, and then allows no disruption, as kubectl shows it', async () => {
+    it('names an overlapping EtcdGuard and allows no disruption, as kubectl also shows', async () => {
       await api.apply(guardOf('second', 'etcd'));
       const result = await etcdGuard(['status', 'etcd']);
       expect(result).toMatchObject({ exitCode: 0, stderr: '' });
@@ -309,7 +309,7 @@ describe('the command line against a cluster', () => {
   });
 
   describe('check', () => {
-    it('denies the leader and allows a follower, in the very words of the webhook', async () => {
+    it('denies the leader and allows a follower, in the same words as the webhook', async () => {
       const { leader, follower } = await roles();
       const before = await everything();
       for (const [{ name }, exitCode] of [
@@ -352,7 +352,7 @@ describe('the command line against a cluster', () => {
       expect((await etcd.leader()).id).toBe(leader.id);
     });
 
-    it('of an eviction says that leadership would be moved, whoever is asked', async () => {
+    it('of an eviction says that leadership would be moved, directly and via the webhook', async () => {
       const { leader } = await roles();
       const before = await everything();
       for (const via of ['direct', 'webhook']) {
@@ -365,7 +365,7 @@ describe('the command line against a cluster', () => {
       expect((await etcd.leader()).id).toBe(leader.id);
     });
 
-    it('passes on who else would refuse', async () => {
+    it('reports a refusal by a PDB', async () => {
       const { follower } = await roles();
       // No controller works out what it allows, so it allows nothing.
       const version = await budgetVersion(api);
@@ -387,7 +387,7 @@ describe('the command line against a cluster', () => {
       });
     });
 
-    it('looks at the pod as it is', async () => {
+    it('handles a missing, unprotected, break-glass or terminating pod', async () => {
       const { leader } = await roles();
       expect(await etcdGuard(['check', 'etcd-9'])).toStrictEqual({
         exitCode: 4,
@@ -422,7 +422,7 @@ describe('the command line against a cluster', () => {
       expect(going.stdout).toContain('allow (AlreadyGoing): ');
     });
 
-    it('takes it for no answer where no webhook is asked', async () => {
+    it('answers Unverifiable in a namespace that no webhook covers', async () => {
       await api.apply(guardOf('etcd', 'etcd', 'bare'), pod('etcd-0', 'etcd', 'bare'));
       const words = `etcd-0 is not protected, so it would be deleted. ${NOT_LABELLED}`;
       for (const via of ['webhook', 'direct', 'auto']) {
@@ -449,7 +449,7 @@ describe('the command line against a cluster', () => {
       await api.admin.delete('/apis/etcd-guard.io/v1alpha1/namespaces/bare/etcdguards/etcd');
     });
 
-    it('says so where there is no such namespace', async () => {
+    it('reports a namespace that does not exist', async () => {
       expect(await etcdGuard(['status', '-n', 'nowhere'])).toStrictEqual({
         exitCode: 0,
         stdout: '',
@@ -490,7 +490,7 @@ describe('the command line against a cluster', () => {
 
     afterAll(() => api.kubectl('delete', 'etcdguards', '-A', '--field-selector=metadata.namespace!=shop'));
 
-    it('names who takes over leadership, puts the leader last, and moves nothing', async () => {
+    it("names the next leader, puts the leader's node last, and does not move leadership", async () => {
       const { name: leader } = await etcd.leader();
       const followers = (await etcd.followers()).map(({ name }) => name).toSorted();
       const { exitCode, stdout } = await checkNodes(nodesOf('east'));
@@ -504,18 +504,18 @@ describe('the command line against a cluster', () => {
       expect((await etcd.leader()).name).toBe(leader);
     });
 
-    it('drains nodes of several clusters together', async () => {
+    it('puts nodes of different etcd clusters in the same step', async () => {
       const { order } = await nodesReport(SPREAD.flatMap(nodesOf));
       expect(order.map(({ length }) => length)).toEqual([2, 2, 2]);
     });
 
-    it('takes one node at a time where the API server is asked', async () => {
+    it('orders the nodes one at a time with --via=webhook', async () => {
       const { leader, follower } = await roles();
       const nodes = [leader, follower].map(({ name }) => `east-${name}`);
       expect((await nodesReport(nodes, '--via=webhook')).order).toEqual([[nodes[1]], [nodes[0]]]);
     });
 
-    it('counts no pod as gone that it refuses, where all members share a node', async () => {
+    it('does not count a refused pod as gone when all members share a node', async () => {
       const message: unknown = expect.stringMatching(/2(\/| of )3 /);
       const { nodes } = await nodesReport(['node'], '-n', NAMESPACE);
       expect(nodes[0]?.pods).toMatchObject([{ reason: 'Spared' }, { message }, { message }]);
@@ -524,7 +524,7 @@ describe('the command line against a cluster', () => {
       expect(stdout).toContain('no (QuorumAtRisk)');
     });
 
-    it('ends with 4 without such a node', async () => {
+    it('exits with 4 if the node does not exist', async () => {
       expect(await checkNodes(['nowhere'])).toStrictEqual({
         exitCode: 4,
         stdout: '',
@@ -533,7 +533,7 @@ describe('the command line against a cluster', () => {
     });
   });
 
-  describe('in the guard’s pod, with its account and the rights that are shipped', () => {
+  describe("in etcd-guard's pod, with its service account and the shipped permissions", () => {
     let own: Readonly<Record<string, string>>;
 
     beforeAll(async () => {
@@ -559,7 +559,7 @@ describe('the command line against a cluster', () => {
       expect(result.stdout).toMatch(new RegExp(named(printed.source), printed.flags));
     });
 
-    it('sends whoever needs more rights to the plugin, since a pod has no contexts', async () => {
+    it('points to the kubectl plugin when more permissions are needed', async () => {
       const result = await etcdGuard(['check', 'etcd-0', '-n', NAMESPACE, '--via=webhook'], own);
       expect(result).toMatchObject({ exitCode: 3, stdout: '' });
       expect(result.stderr).toMatch(
@@ -567,7 +567,7 @@ describe('the command line against a cluster', () => {
       );
     });
 
-    it('init prints a guard, and says what it could not see', async () => {
+    it('init prints an EtcdGuard, and says what it could not read', async () => {
       await api.apply(namespace('vault', {}), ...['kv-0', 'kv-1', 'kv-2'].map(podWithTls));
       const { exitCode, stdout, stderr } = await runProgram(['init', '-n', 'vault'], own);
       expect(exitCode).toBe(0);
@@ -578,13 +578,13 @@ describe('the command line against a cluster', () => {
     });
   });
 
-  describe('somebody with few rights', () => {
+  describe('a user with few permissions', () => {
     const READS = [
       { apiGroups: ['etcd-guard.io'], resources: ['etcdguards'], verbs: ['list'] },
       { apiGroups: [''], resources: ['pods'], verbs: ['get', 'list'] },
     ];
 
-    it('who may read guards and pods gets every answer', async () => {
+    it('who may read EtcdGuards and pods gets answers from status and check', async () => {
       const { leader } = await roles();
       const reader = { KUBECONFIG: await userWith('reader', ...READS) };
       expect(await etcdGuard(['status'], reader)).toMatchObject({ exitCode: 0, stderr: '' });
@@ -596,7 +596,7 @@ describe('the command line against a cluster', () => {
       );
     });
 
-    it('who may read nothing is told which right is missing', async () => {
+    it('who may read nothing is told which permission is missing', async () => {
       const nobody = { KUBECONFIG: await userWith('nobody') };
       const status = await etcdGuard(['status'], nobody);
       expect(status).toMatchObject({ exitCode: 3, stdout: '' });
@@ -608,7 +608,7 @@ describe('the command line against a cluster', () => {
       expect(check.stderr).toMatch(/^etcd-guard: missing permission "get" on "pods" in namespace shop: /);
     });
 
-    it('who may not read the Secret has the API server asked', async () => {
+    it('who may not read the Secret gets the answer through the API server', async () => {
       const { leader } = await roles();
       await api.apply({
         apiVersion: 'v1',
@@ -649,7 +649,7 @@ describe('the command line against a cluster', () => {
     });
   });
 
-  describe('what can’t be used', () => {
+  describe('an unusable configuration', () => {
     it.each<[string, string[], Readonly<Record<string, string>>, RegExp]>([
       [
         'no configuration at all',
@@ -658,7 +658,7 @@ describe('the command line against a cluster', () => {
         /^etcd-guard: no Kubernetes configuration: give --kubeconfig FILE, set KUBECONFIG, or use --guards FILE\n$/,
       ],
       [
-        'a kubeconfig that is not there',
+        'a kubeconfig that does not exist',
         ['check', 'etcd-0', '--kubeconfig=/nowhere/config'],
         {},
         /^etcd-guard: can't use the kubeconfig \/nowhere\/config: there is no such file; give --kubeconfig FILE, set KUBECONFIG, or use --guards FILE\n$/,
@@ -669,7 +669,7 @@ describe('the command line against a cluster', () => {
       expect(result.stderr).toMatch(stderr);
     });
 
-    it('a context that is not there: exit code 2', async () => {
+    it('a context that does not exist: exit code 2', async () => {
       const result = await etcdGuard(['status', '--context=prod']);
       expect(result).toStrictEqual({
         exitCode: 2,
@@ -678,7 +678,7 @@ describe('the command line against a cluster', () => {
       });
     });
 
-    it('an API server that is not there: exit code 3', async () => {
+    it('an unreachable API server: exit code 3', async () => {
       const file = join(home.path, 'away.kubeconfig');
       const server = `https://127.0.0.1:${await freePort()}`;
       await writeFile(
@@ -699,7 +699,7 @@ describe('the command line against a cluster', () => {
     });
   });
 
-  it('is kubectl etcd-guard', async () => {
+  it('runs as the plugin kubectl etcd-guard', async () => {
     const { leader } = await roles();
     const bin = join(home.path, 'bin');
     await mkdir(bin);
@@ -739,7 +739,7 @@ describe('the command line against a cluster', () => {
       );
     });
 
-    it('not to one that has been allowed to go, and not beside another', async () => {
+    it('refuses a target whose deletion was allowed, and a second concurrent hand-off', async () => {
       const { leader, follower } = await roles();
       await reserve(follower.name);
       const to = await etcdGuard(['handoff', `--to=${follower.name}`, '-y']);
@@ -760,7 +760,7 @@ describe('the command line against a cluster', () => {
       await clearLedger();
     });
 
-    it('needs the right to write the ledger, and names it', async () => {
+    it('needs the permission to write the ledger, and names it', async () => {
       const { leader } = await roles();
       const file = await userWith(
         'looker',
@@ -776,7 +776,7 @@ describe('the command line against a cluster', () => {
     });
   });
 
-  it('waits for a pod that is not there', async () => {
+  it('wait times out for a pod that does not exist', async () => {
     const none = await etcdGuard(['wait', 'etcd-9', '--for=deletable', '--timeout=0']);
     expect(none).toStrictEqual({
       exitCode: 1,
@@ -795,7 +795,7 @@ describe('the command line against a cluster', () => {
     expect(stdout).toBe(`${names}\n:4\n`);
   });
 
-  describe('from where members can’t be reached', () => {
+  describe('when the members can’t be reached from the command line', () => {
     beforeAll(async () => {
       doors = await Promise.all(etcd.members.map(({ address }) => door(address)));
       const addresses = Object.fromEntries(etcd.members.map(({ name }, index) => [name, doors[index]?.address]));
@@ -832,7 +832,7 @@ describe('the command line against a cluster', () => {
       expect(direct).toMatchObject({ exitCode: 3, stderr: '' });
     });
 
-    it('status shows what the guard has recorded, and says so', async () => {
+    it('status shows what etcd-guard has recorded, and says so', async () => {
       const { leader } = await roles();
       const status = {
         leader: leader.name,
@@ -878,7 +878,7 @@ describe('the command line against a cluster', () => {
       );
     });
 
-    it('handoff says what to run instead, and wait that it can’t tell', async () => {
+    it('handoff prints what to run instead, and wait reports that no member answers', async () => {
       const { leader } = await roles();
       const result = await etcdGuard(['handoff', '--yes']);
       expect(result).toMatchObject({ exitCode: 3, stdout: '' });
@@ -893,13 +893,13 @@ describe('the command line against a cluster', () => {
       expect(waited.stderr).toMatch(/^etcd-guard: waiting: no member answers from here /);
     });
 
-    it('goes back to where they can', async () => {
+    it('status works again once the members can be reached', async () => {
       await api.admin.patch(`${GUARDS}/etcd`, { spec: { members: { addresses: null } } });
       expect(await etcdGuard(['status'])).toMatchObject({ exitCode: 0 });
     });
   });
 
-  it('status --watch outlasts the API server', async () => {
+  it('status --watch survives a restart of the API server', async () => {
     const watching = await ManagedProcess.start(process.execPath, [inject('program'), 'status', '--watch'], {
       env: { ...process.env, KUBECONFIG: kubeconfig },
     });
@@ -931,7 +931,7 @@ describe('the command line against a cluster', () => {
     );
   });
 
-  it('says what to look at while the guard hangs', async () => {
+  it('says what to look at while etcd-guard hangs', async () => {
     const configuration = `${CONFIGURATIONS}/etcd-guard`;
     const { webhooks } = webhooksSchema.parse(await api.admin.get(configuration));
     await api.admin.patch(configuration, {
@@ -945,7 +945,7 @@ describe('the command line against a cluster', () => {
     expect(result.stdout).toContain('What to look at: kubectl -n etcd-guard get pods; ');
   });
 
-  it('says that nobody judges while the webhook is down', async () => {
+  it('reports Unverifiable while the webhook is down', async () => {
     await guard.stop();
     const result = await etcdGuard(['check', 'etcd-0', '--via=webhook', '-o', 'json']);
     expect(result).toMatchObject({ exitCode: 3, stderr: '' });

@@ -13,7 +13,7 @@ const PLANE = {
   obstacles: [],
 } as const;
 
-it('the component control-plane makes the same of the guard as init', async () => {
+it('the component control-plane changes the installation in the same way as init', async () => {
   const kubectl = await currentKubectl();
   const rendered = await renderTogether(kubectl, ['webhook'], ['webhook/components/control-plane']);
   const before = await renderTogether(kubectl, ['webhook'], []);

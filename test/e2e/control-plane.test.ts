@@ -43,7 +43,7 @@ class Writer {
 }
 
 describe(
-  'a control plane whose API server keeps everything in the guarded etcd',
+  'a control plane whose API server stores its data in the protected etcd',
   {
     timeout: 300_000,
   },
@@ -63,7 +63,7 @@ describe(
       await plane.reboot(node);
     }
 
-    it('is drained and rebooted on all nodes at once, and loses neither its quorum nor a write', async () => {
+    it('loses neither its quorum nor a write when all nodes are drained and rebooted at once', async () => {
       const writer = new Writer(plane);
       await Promise.all(plane.etcd.members.map(({ name }) => maintain(name)));
       expect(plane.fewest).toBe(2);
@@ -72,7 +72,7 @@ describe(
       await plane.isWhole();
     });
 
-    it('tells beforehand what the drains would meet, by the guard’s own answer', async () => {
+    it('gets a drain order from check, with the leader last', async () => {
       const { name: leader } = await plane.etcd.leader();
       const nodes = plane.etcd.members.map(({ name }) => `node/${name}`);
       const { exitCode, stdout } = await execa(
@@ -84,7 +84,7 @@ describe(
       expect(stdout).toMatch(new RegExp(`^Order: cp-\\d, then cp-\\d, then ${leader}, each once`, 'm'));
     });
 
-    it('is recognised by init, which prints what its API server takes', async () => {
+    it('is recognised by init, whose output the API server accepts', async () => {
       const { api } = plane.cluster;
       const budgets = await budgetVersion(api);
       const { stdout, stderr } = plane.proposal;
@@ -102,7 +102,7 @@ describe(
       ]);
     });
 
-    it('waits while another node is down, though that was not drained', async () => {
+    it('refuses a drain while another member is down, even if that node was not drained', async () => {
       const leader = await plane.etcd.leader();
       const [down, other] = plane.etcd.members.filter(({ id }) => id !== leader.id);
       if (down === undefined || other === undefined) throw new Error('three members are needed');

@@ -13,7 +13,7 @@ const COLLECTOR = 'system:serviceaccount:kube-system:generic-garbage-collector';
 const TAINTS = 'system:serviceaccount:kube-system:node-controller';
 const NAMESPACE_CONTROLLER = 'system:serviceaccount:kube-system:namespace-controller';
 
-describe('what controllers delete', { timeout: 180_000 }, () => {
+describe('deletions by controllers', { timeout: 180_000 }, () => {
   let cluster: GuardedCluster;
   let api: KubeApiserver;
 
@@ -27,7 +27,7 @@ describe('what controllers delete', { timeout: 180_000 }, () => {
   });
 
   describe('a namespace', () => {
-    it('whose pods have to go before its EtcdGuard, as from Kubernetes 1.33 on, is not stuck', async () => {
+    it('does not get stuck when its pods are deleted before its EtcdGuard, as in Kubernetes 1.33 and later', async () => {
       const namespace = 'ordered';
       await api.apply({
         apiVersion: 'v1',
@@ -85,7 +85,7 @@ describe('what controllers delete', { timeout: 180_000 }, () => {
     });
 
     it.each(['node', 'replicaset', 'daemon-set', 'job'])(
-      'would have leadership moved for the %s controller',
+      'would get a hand-off when the %s controller deletes the leader',
       async (name) => {
         const { leader } = await guarded.roles();
         const as = `--as=system:serviceaccount:kube-system:${name}-controller`;
@@ -95,7 +95,7 @@ describe('what controllers delete', { timeout: 180_000 }, () => {
       },
     );
 
-    it('is left by the leader, which hands leadership over first', async () => {
+    it("loses the leader's pod after leadership is handed over", async () => {
       const { leader } = await guarded.roles();
       const since = new Date();
       await taint(leader.name, 'retired=yes:NoExecute');
@@ -185,7 +185,7 @@ describe('what controllers delete', { timeout: 180_000 }, () => {
       return left;
     }
 
-    it('that is deleted by mistake loses one member, and comes back from the others', async () => {
+    it('that is deleted by mistake loses one member, and recovers when it is applied again', async () => {
       const since = new Date();
       expect(await api.kubectl('delete', 'statefulset', 'db')).toMatchObject({ exitCode: 0 });
       const left = await oneIsTaken(since);
@@ -201,7 +201,7 @@ describe('what controllers delete', { timeout: 180_000 }, () => {
       ]);
     });
 
-    it('that is deleted without its pods leaves them, for another of its name to adopt', async () => {
+    it('that is deleted with --cascade=orphan leaves its pods for a new one to adopt', async () => {
       const before = (await db.pods()).map(({ metadata: { uid } }) => uid);
       const orphaned = await api.kubectl('delete', 'statefulset', 'db', '--cascade=orphan');
       expect(orphaned).toMatchObject({ exitCode: 0 });
@@ -209,7 +209,7 @@ describe('what controllers delete', { timeout: 180_000 }, () => {
       expect((await db.pods()).map(({ metadata: { uid } }) => uid)).toStrictEqual(before);
     });
 
-    it('that waits for its pods waits until its EtcdGuard is deleted, and nothing hangs', async () => {
+    it('that is deleted in the foreground waits until its EtcdGuard is deleted, then finishes', async () => {
       const since = new Date();
       const cascade = ['--cascade=foreground', '--wait=false'];
       await api.kubectl('delete', 'statefulset', 'db', ...cascade);

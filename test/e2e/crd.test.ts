@@ -80,11 +80,11 @@ describe('EtcdGuards on a real API server', () => {
     return exitCode === 0 ? stdout : stderr;
   }
 
-  it('are on a server without CEL in the project "oldest"', ({ task }) => {
+  it('are tested on a server without CEL in the project "oldest"', ({ task }) => {
     expect([task.file.projectName, keepsCel]).not.toEqual(['oldest', true]);
   });
 
-  it('know the definition', async () => {
+  it('have a CRD that is established and structural', async () => {
     const established = await api.kubectl(
       'wait',
       '--for=condition=Established',
@@ -97,7 +97,7 @@ describe('EtcdGuards on a real API server', () => {
     expect(crd.stdout).not.toContain('NonStructural');
   });
 
-  it('have CEL rules, which kubectl sends only to an API server that knows CEL', async () => {
+  it('have CEL rules, which kubectl sends only to an API server that supports CEL', async () => {
     const file = join(MANIFESTS, '10-crd.yaml');
     const sent = await api.kubectl('apply', '-f', file, '--dry-run=server');
     expect(sent.stdout + sent.stderr).toContain(
@@ -106,7 +106,7 @@ describe('EtcdGuards on a real API server', () => {
     expect(sent.exitCode).toBe(keepsCel ? 0 : 1);
   });
 
-  it('lose the CEL rules in an API server that knows none', async () => {
+  it('lose their CEL rules on an API server without CEL', async () => {
     const file = join(MANIFESTS, '10-crd.yaml');
     expect(await api.kubectl('apply', '-f', file, '--validate=false')).toMatchObject({
       exitCode: 0,
@@ -130,7 +130,7 @@ describe('EtcdGuards on a real API server', () => {
     expect(parseGuard(asRead(full)).guard?.spec).toEqual(FULL_SPEC);
   });
 
-  it('are as the program understands them', async () => {
+  it('are parsed by etcd-guard as they are stored', async () => {
     const { metadata } = await api.admin.create(GUARDS, guard('understood'));
     const { guard: read } = parseGuard(asRead(await api.admin.get(`${GUARDS}/understood`)));
     expect(read).toEqual({
@@ -172,7 +172,7 @@ describe('EtcdGuards on a real API server', () => {
     { given: [], callers: [] },
     { given: ['kate'], callers: ['kate'] },
     { given: ['kate', 'Controllers'], callers: ['kate', 'Controllers'] },
-  ])('have the callers that a server-side apply gives, from $given on', async ({ given, callers }) => {
+  ])('keep the handOff callers of each server-side apply, starting from $given', async ({ given, callers }) => {
     const name = `applied-${callers.length}-${given?.length ?? 'default'}`;
     const applied = async (handOff: readonly string[] | undefined): Promise<unknown> => {
       const document = guard(name, { selector, ...(handOff && { policy: { handOff } }) });
@@ -193,7 +193,7 @@ describe('EtcdGuards on a real API server', () => {
     expect(await applied(given)).toEqual(callers);
   });
 
-  it('are refused by kubectl when a field is misspelt, and pruned when nobody looks', async () => {
+  it('with a misspelt field are refused by kubectl, and pruned by the API server', async () => {
     const misspelt = guard('misspelt', { selector, policy: { quorom: 'Warn' }, polcy: {} });
     expect(await apply(misspelt)).toMatch(/unknown field .*quorom/);
     const { spec } = await api.admin.create(GUARDS, misspelt);
@@ -251,7 +251,7 @@ describe('EtcdGuards on a real API server', () => {
       ],
     };
 
-    it('is written apart from the spec, and neither changes the other', async () => {
+    it('is written separately from the spec, and neither changes the other', async () => {
       const created = await api.admin.create(GUARDS, { ...guard('apart'), status });
       expect(created.status).toBeUndefined();
       const written = await putStatus('apart', { ...status, unheardOf: 1 });
@@ -267,7 +267,7 @@ describe('EtcdGuards on a real API server', () => {
       expect(decoded).toMatchObject({ generation: 2, ledger: disruptedPods, status: shown });
     });
 
-    it('can be swapped only against the version that was read', async () => {
+    it("can't be written with a stale resourceVersion", async () => {
       const read = await api.admin.create(GUARDS, guard('swapped'));
       await putStatus('swapped', { leader: 'etcd-0' });
       const late = api.admin.request('PUT', `${GUARDS}/swapped/status`, { ...read, status });
@@ -276,8 +276,8 @@ describe('EtcdGuards on a real API server', () => {
 
     it.each([
       ['an entry without a time', { disruptedPods: { a: { pod: 'a', by: 'b', reason: 'C' } } }],
-      ['an entry of no time', { disruptedPods: { a: { pod: 'a', by: 'b', reason: 'C', time: 'today' } } }],
-      ['a member that is neither well nor unwell', { members: [{ health: 'Fine' }] }],
+      ['an entry with an invalid time', { disruptedPods: { a: { pod: 'a', by: 'b', reason: 'C', time: 'today' } } }],
+      ['a member with an invalid health value', { members: [{ health: 'Fine' }] }],
       ['a decimal id', { members: [{ health: 'Healthy', id: '18446744073709551615' }] }],
     ])('is refused with %s', async (_, content) => {
       await api.apply(guard('refused'));
@@ -302,12 +302,12 @@ describe('EtcdGuards on a real API server', () => {
     });
   });
 
-  it('are not among "all", which is deleted lightly', async () => {
+  it('are not in the category "all", so kubectl delete all skips them', async () => {
     const { stdout } = await api.kubectl('get', 'all', '-o', 'name');
     expect(stdout).not.toContain('etcdguard');
   });
 
-  it('are explained', async () => {
+  it('are described by kubectl explain', async () => {
     const policy = await api.kubectl('explain', 'etcdguard.spec.policy');
     const text = policy.stdout.replaceAll(/\s+/g, ' ');
     expect(text).toContain('What is refused, and to whom. Every field has a default.');

@@ -157,8 +157,8 @@ async function applyReadableConfigMap(name: string, data: object): Promise<void>
   );
 }
 
-describe('the claim of a member that gives the guard no answer', () => {
-  it('stays while the member serves clients with a certificate of another authority', async () => {
+describe('the PVC of a member that does not answer etcd-guard', () => {
+  it('is kept while the member serves clients with a certificate from another CA', async () => {
     const set = await StatefulEtcd.start(api, {
       name: 'tls',
       firstHost: 51,
@@ -191,7 +191,7 @@ describe('the claim of a member that gives the guard no answer', () => {
     expect(await tryDeleteClaim(etcd.member(name))).toContain('certificate');
   });
 
-  it('stays while the member hangs in a Ready pod, and may be deleted after member remove', async () => {
+  it('is kept while the member hangs in a Ready pod, and may be deleted after member remove', async () => {
     const { etcd, follower } = await startEtcd('hung');
     etcd.pauseMember(follower.name);
     await expectClaimDenied(follower, READY);
@@ -211,8 +211,8 @@ describe('the claim of a member that gives the guard no answer', () => {
   });
 });
 
-describe('claims on which the guard sees no data', () => {
-  it('stay if the official image gets its data directory by envFrom', async () => {
+describe('PVCs on which etcd-guard sees no data', () => {
+  it('are kept if the official image gets its data directory through envFrom', async () => {
     const metadata = { name: 'settings', namespace: 'default' };
     await api.apply({
       apiVersion: 'v1',
@@ -236,7 +236,7 @@ describe('claims on which the guard sees no data', () => {
     for (const member of etcd.members) expect(await tryDeleteClaim(member)).toContain(IN_USE);
   });
 
-  it('stay if a scale-down would delete them while all pods are Pending', async () => {
+  it('are kept if a scale-down would delete them while all pods are Pending', async () => {
     let canStart = true;
     const { etcd } = await startEtcd('pending', {
       guard: UNTIL_SEEN,
@@ -263,7 +263,7 @@ describe('claims on which the guard sees no data', () => {
     expect(denial).toContain('The claims of its pods would be deleted with them');
   });
 
-  it('stay if the EtcdGuard is created anew while one member survives without a leader', async () => {
+  it('are kept if the EtcdGuard is recreated while one member survives without a leader', async () => {
     const { etcd, follower: survivor } = await startEtcd('outage');
     for (const { name } of etcd.members) if (name !== survivor.name) await etcd.killMember(name);
     await until('the survivor has no leader', async () => {
@@ -279,7 +279,7 @@ describe('claims on which the guard sees no data', () => {
 });
 
 describe('alarms', () => {
-  it('CORRUPT without a member keeps the claim of each voter, until the voter is removed', async () => {
+  it("CORRUPT without a member ID protects each voter's PVC until that voter is removed", async () => {
     const { etcd, follower } = await startEtcd('unnamed');
     await etcd.killMember(follower.name);
     await expect.poll(() => readAllowReasons(follower), PATIENT).toContain('NothingToLose');
@@ -352,7 +352,7 @@ async function storeWithoutAdvice(guard: ReturnType<typeof buildGuard>): Promise
 
 describe('an invalid EtcdGuard for other pods', () => {
   // When a review fails, the guard falls back on whether the claim is named like one of etcd.
-  it.each(['store', 'etcd'])('has no effect on the claims of the StatefulSet %s', async (name) => {
+  it.each(['store', 'etcd'])('has no effect on the PVCs of the StatefulSet %s', async (name) => {
     const { etcd, follower } = await startEtcd(name);
     await storeWithoutAdvice(buildGuard('other', { members: { addresses: { 'other-0': 'host:99999' } } }));
     onTestFinished(() => api.admin.delete(`${GUARDS}/other`));

@@ -126,11 +126,11 @@ function breakGlass(reason: string, end?: string): Setup {
   return { claim: { annotations } };
 }
 
-describe('the policy of deletion protection, without a guard,', { timeout: 120_000 }, () => {
+describe('the deletion protection policy, while etcd-guard is not running', { timeout: 120_000 }, () => {
   const LEADS = { leader: 'etcd-0' };
   const NOT_THE_CLAIM = ['namespace', 'guard'];
 
-  it('is in force after a first helm install, which makes it together with the CRD', async () => {
+  it('is in force after a first helm install, which creates it together with the CRD', async () => {
     const etcd = await createEtcd();
     await expectRefused(etcd);
     for (const kind of KINDS) {
@@ -140,26 +140,34 @@ describe('the policy of deletion protection, without a guard,', { timeout: 120_0
 
   it.each<[string, Setup, readonly string[]]>([
     ['that has a leader', { status: LEADS }, NOT_THE_CLAIM],
-    ['that has one, under enabled', { status: LEADS, labels: { [LABEL]: 'enabled' } }, NOT_THE_CLAIM],
-    ['that has one, and has lost its label', { status: LEADS, labels: {} }, KINDS],
-    ['that has one, and a misspelt label', { status: LEADS, labels: { [LABEL]: 'enable' } }, KINDS],
+    [
+      'that has a leader, in a namespace labelled enabled',
+      { status: LEADS, labels: { [LABEL]: 'enabled' } },
+      NOT_THE_CLAIM,
+    ],
+    ['that has a leader, in a namespace that lost its label', { status: LEADS, labels: {} }, KINDS],
+    [
+      'that has a leader, in a namespace with a misspelt label',
+      { status: LEADS, labels: { [LABEL]: 'enable' } },
+      KINDS,
+    ],
     ['in a namespace labelled disabled', { labels: { [LABEL]: 'disabled' } }, []],
     ['whose protection is lifted', { policy: { deletionProtection: false } }, []],
-    ['without the field', { policy: { deletionProtection: undefined } }, []],
-    ['without a record', { status: { volumes: undefined } }, []],
-    ['whose data is on no claim', { status: { volumes: { 'uid-of-a-pod': RECORD } } }, []],
+    ['without the field deletionProtection', { policy: { deletionProtection: undefined } }, []],
+    ['without recorded volumes', { status: { volumes: undefined } }, []],
+    ['whose data is not on a PVC', { status: { volumes: { 'uid-of-a-pod': RECORD } } }, []],
     [
-      'whose recorded claim was an earlier one of that name',
+      'whose recorded PVC was an earlier one of the same name',
       { status: { volumes: { earlier: { ...RECORD, claim: 'data-etcd-0' } } } },
       NOT_THE_CLAIM,
     ],
-    ['whose claim is Lost', { phase: 'Lost' }, NOT_THE_CLAIM],
-    ['with break-glass on the claim', breakGlass('disk is gone'), NOT_THE_CLAIM],
-    ['with a blank reason', breakGlass(' \t'), KINDS],
-    ['with break-glass beyond the last check', breakGlass('x', '2030-01-01t12:00:01z'), NOT_THE_CLAIM],
-    ['with break-glass that ended before it', breakGlass('x', '2030-01-01T13:00:00+02:00'), KINDS],
-    ['with break-glass until tomorrow', breakGlass('x', 'tomorrow'), KINDS],
-  ])('refuses, of an etcd %s: $2', async (_what, setup, kinds) => {
+    ['whose PVC is Lost', { phase: 'Lost' }, NOT_THE_CLAIM],
+    ['with break-glass on the PVC', breakGlass('disk is gone'), NOT_THE_CLAIM],
+    ['with a blank break-glass reason', breakGlass(' \t'), KINDS],
+    ['with break-glass that ends after the last check', breakGlass('x', '2030-01-01t12:00:01z'), NOT_THE_CLAIM],
+    ['with break-glass that ended before the last check', breakGlass('x', '2030-01-01T13:00:00+02:00'), KINDS],
+    ['with a break-glass end that is not a time', breakGlass('x', 'tomorrow'), KINDS],
+  ])('for an etcd %s, refuses to delete $2', async (_what, setup, kinds) => {
     const etcd = await createEtcd(setup);
     await settle();
     expect(await listRefused(etcd)).toEqual(kinds);
@@ -180,7 +188,7 @@ describe('the policy of deletion protection, without a guard,', { timeout: 120_0
     [GARBAGE_COLLECTOR, [], ['namespace', 'claim']],
     [CONTROLLER_MANAGER, [], ['namespace', 'claim']],
     [GUARD_USER, [], ['namespace', 'claim']],
-  ])('with alice and group:storage exempt refuses %s of %j: %j', async (user, groups, kinds) => {
+  ])('with alice and group:storage exempt, does not let %s in groups %j delete %j', async (user, groups, kinds) => {
     const etcd = await createEtcd({
       policy: { exempt: ['alice', 'group:storage'] },
       // Another policy holds etcd-guard's account to these.
@@ -202,7 +210,7 @@ describe('the policy of deletion protection, without a guard,', { timeout: 120_0
     expect(await tryDelete(etcd.claim)).not.toContain('Argo CD');
   });
 
-  it('refuses the garbage collector an EtcdGuard that its claims do not own yet', async () => {
+  it('does not let the garbage collector delete an EtcdGuard that its PVCs do not own yet', async () => {
     const etcd = await createEtcd({ guard: { ownerReferences: [SET] } });
     await expectRefused(etcd);
     const collector = await api.client({ user: GARBAGE_COLLECTOR, groups: ['system:masters'] });
@@ -220,7 +228,7 @@ describe('the policy of deletion protection, without a guard,', { timeout: 120_0
     }
   });
 
-  it('lets go what is terminating already, and all of a namespace that is', async () => {
+  it('allows deleting objects that are already terminating, and everything in a terminating namespace', async () => {
     const etcd = await createEtcd({
       ...breakGlass('x'),
       guard: { finalizers: ['example.com/a'], ownerReferences: [CLAIM] },
@@ -241,7 +249,7 @@ describe('the policy of deletion protection, without a guard,', { timeout: 120_0
     expect(await listRefused(leaving)).toEqual([]);
   });
 
-  it.each(KINDS)('refuses the %s in one line, whose command lifts it', async (kind) => {
+  it.each(KINDS)('refuses to delete the %s in one line, with a command that lifts the protection', async (kind) => {
     const etcd = await createEtcd();
     await expectRefused(etcd);
     const refusal = await tryDelete(etcd[kind]);
@@ -262,7 +270,7 @@ describe('the policy of deletion protection, without a guard,', { timeout: 120_0
     for (const kind of KINDS) expect(await tryDelete(etcd[kind])).toContain('in an earlier commit');
   });
 
-  it('says why it keeps a claim, and how to break the glass anew', async () => {
+  it('says why it keeps a PVC, and how to renew break-glass', async () => {
     const setup = { ...breakGlass('x', '2020-01-01T00:00:00Z'), labels: {} };
     const etcd = await createEtcd(setup);
     await expectRefused(etcd);
@@ -273,7 +281,7 @@ describe('the policy of deletion protection, without a guard,', { timeout: 120_0
     await expectRefused(etcd, NOT_THE_CLAIM);
   });
 
-  it('tells the garbage collector how a claim loses its owner', async () => {
+  it('tells the garbage collector how to remove the owner of a PVC', async () => {
     const etcd = await createEtcd({ claim: { ownerReferences: [SET] } });
     await expectRefused(etcd);
     const collector = await api.client({ user: GARBAGE_COLLECTOR, groups: ['system:masters'] });
@@ -291,7 +299,7 @@ describe('the policy of deletion protection, without a guard,', { timeout: 120_0
     expect(await readCheck()).toEqual({});
   });
 
-  it('goes by the namespaceSelector of the chart', async () => {
+  it("follows the chart's namespaceSelector", async () => {
     const namespaceSelector = {
       matchLabels: { [LABEL]: null, tier: 'data' },
       matchExpressions: [
@@ -319,7 +327,7 @@ describe('the policy of deletion protection, without a guard,', { timeout: 120_0
     }
   });
 
-  it('is ended by the off switch, and by helm uninstall', async () => {
+  it('is turned off by the off switch, and by helm uninstall', async () => {
     const etcd = await createEtcd();
     await expectRefused(etcd);
     expect(await api.kubectl(...readOffSwitchArguments(true))).toMatchObject({ exitCode: 0 });

@@ -57,9 +57,9 @@ function of(path: string): Promise<readonly Manifest[]> {
   return found;
 }
 
-describeOnce('kustomizations, rendered', () => {
+describeOnce('the rendered kustomizations', () => {
   it.each(kustomizations().filter(({ kind }) => kind === 'Kustomization'))(
-    '$path has objects, each of them once',
+    '$path has objects, and no duplicates',
     async ({ path }) => {
       const names = (await of(path)).map(
         ({ kind, metadata }) => `${kind} ${metadata.namespace ?? ''} ${metadata.name}`,
@@ -76,7 +76,7 @@ describeOnce('kustomizations, rendered', () => {
     );
   });
 
-  it('of cert-manager serve its certificate and leave out what an own one takes', async () => {
+  it('of cert-manager serve its certificate, and omit the permissions for a self-managed one', async () => {
     const objects = await of('overlays/webhook/cert-manager');
     const { container, pod } = workload(only(objects, 'Deployment'));
     expect(container.args.slice(-2)).toEqual([
@@ -98,7 +98,7 @@ describeOnce('kustomizations, rendered', () => {
   it.each([
     ['webhook', 'Deployment', 'registry.example.com/etcd-guard'],
     ['etcd', 'StatefulSet', 'registry.example.com/etcd'],
-  ])('of %s from a private registry name it, and the pull secret', async (path, kind, image) => {
+  ])('of %s for a private registry name the registry and the pull secret', async (path, kind, image) => {
     const objects = await of(`overlays/${path}/private-registry`);
     const { container, pod } = workload(only(objects, kind));
     expect(container.image.replace(/:[^:]+$/, '')).toBe(image);
@@ -117,7 +117,7 @@ describeOnce('kustomizations, rendered', () => {
     }
   });
 
-  it('take matchConditions, monitoring, the dashboard and the right to Secrets as components', async () => {
+  it('accept the components match-conditions, monitoring, dashboard and secrets', async () => {
     const objects = await renderTogether(
       kubectl,
       ['webhook'],
@@ -145,7 +145,7 @@ describeOnce('kustomizations, rendered', () => {
     expect(only(objects, 'Role', 'etcd-guard-secrets')).toBeDefined();
   });
 
-  it('take the network of their nodes, with ports, rights and upgrades to suit', async () => {
+  it('with host-network have matching ports, Pod Security level and update strategy', async () => {
     const objects = await renderTogether(kubectl, ['webhook'], ['webhook/components/host-network']);
     const { container, spec, pod } = workload(only(objects, 'Deployment'));
     expect(pod).toMatchObject({ hostNetwork: true, dnsPolicy: 'ClusterFirstWithHostNet' });
@@ -163,7 +163,7 @@ describeOnce('kustomizations, rendered', () => {
     });
   });
 
-  it('of etcd take TLS, five members and one a node together', async () => {
+  it('of etcd accept the components tls, five and one-per-node together', async () => {
     const objects = await renderTogether(
       kubectl,
       ['etcd'],
@@ -196,7 +196,7 @@ describeOnce('kustomizations, rendered', () => {
     );
   });
 
-  it('of etcd take the right to other Secrets beside that of TLS', async () => {
+  it('of etcd accept the permission for other Secrets next to the one for TLS', async () => {
     const copy = await temporaryDirectory('my-secrets');
     const component = join(DEPLOY, 'webhook/components/secrets');
     await cp(component, copy.path, { recursive: true });
@@ -214,7 +214,7 @@ describeOnce('kustomizations, rendered', () => {
     ]);
   });
 
-  it('are all that uninstall.sh has to take away', async () => {
+  it('create nothing outside the namespace that uninstall.sh does not remove', async () => {
     const { stdout } = await execa(UNINSTALL, ['--dry-run']);
     const names = stdout.split(/\s+/);
     const all = [...(await components(ROOT)), 'secrets'];
@@ -265,7 +265,7 @@ describeOnce('the StatefulSet’s settings', () => {
     await directory.remove();
   });
 
-  it('start a cluster of real etcds, which know every one of them', async () => {
+  it('start a healthy cluster of real etcds, which recognize every setting', async () => {
     const manifest = await readFile(join(DEPLOY, 'etcd/30-statefulset.yaml'), 'utf8');
     const { container } = workload(only(objectsIn(manifest), 'StatefulSet'));
     const etcd = requireBinary('etcd');
@@ -412,7 +412,7 @@ describe('on a real API server', () => {
   }
 
   it(
-    'two commands install it, and the controllers make the pods',
+    'two commands install etcd-guard and etcd, and the controllers create the pods',
     async () => {
       await install();
       await until('the guard has its two pods', async () => {
@@ -428,7 +428,7 @@ describe('on a real API server', () => {
   );
 
   it.each(['webhook', 'etcd', 'overlays/webhook/legacy', 'overlays/etcd/legacy'])(
-    '%s is the same by the kubectl of this server as by a current one',
+    "%s renders the same with this server's kubectl as with a current one",
     async (path) => {
       const folder = join(DEPLOY, path);
       const here = await render(requireBinary('kubectl', api.binaries), folder);
@@ -436,7 +436,7 @@ describe('on a real API server', () => {
     },
   );
 
-  it('apply again changes nothing, and leaves the caBundle that was written meanwhile', async () => {
+  it('a second apply changes nothing, and keeps the caBundle that was written meanwhile', async () => {
     await done(
       'patch',
       'validatingwebhookconfiguration',
@@ -479,7 +479,7 @@ describe('on a real API server', () => {
   }
 
   it.each(kustomizations())(
-    '$path is taken by server-side dry run, as far as this server has its kinds',
+    '$path passes a server-side dry run, for the kinds that this server has',
     async ({ path, kind: kindOfFolder }) => {
       const served = await (readyForDryRuns ??= prepareDryRuns());
       const hasKind = ({ apiVersion, kind }: Manifest): boolean =>
@@ -530,7 +530,7 @@ describe('on a real API server', () => {
     ['get validatingwebhookconfigurations/etcd-guard'],
     ['watch validatingwebhookconfigurations/etcd-guard'],
     ['patch validatingwebhookconfigurations/etcd-guard'],
-  ])('the guard may %s', async (question) => {
+  ])('etcd-guard may %s', async (question) => {
     const { stdout, exitCode } = await api.kubectl('auth', 'can-i', ...question.split(' '), AS_GUARD);
     expect([stdout.trim(), exitCode]).toEqual(['yes', 0]);
   });
@@ -575,13 +575,13 @@ describe('on a real API server', () => {
       ['impersonate users'],
       ['create serviceaccounts --subresource=token -n etcd-guard'],
     ]),
-  )('the guard may not %s', async (question) => {
+  )('etcd-guard may not %s', async (question) => {
     const { stdout, exitCode } = await api.kubectl('auth', 'can-i', ...question.split(' '), AS_GUARD);
     expect([stdout.trim().replace(/^no .*/, 'no'), exitCode]).toEqual(['no', 1]);
   });
 
   it(
-    'with no guard that answers, pods of a protected namespace stay, and all others go',
+    'while etcd-guard is down, pods can be deleted only outside protected namespaces',
     async () => {
       await done('create', 'namespace', 'elsewhere');
       await done('run', 'other', '-n', 'elsewhere', '--image=none.invalid/none:1');
@@ -594,7 +594,7 @@ describe('on a real API server', () => {
   );
 
   it(
-    'a namespace etcd that was deleted first goes as soon as the webhook configuration does',
+    'the deletion of the namespace etcd finishes once the webhook configuration is deleted',
     async () => {
       await done('delete', '-k', etcd, '--wait=false');
       await until(
@@ -616,7 +616,7 @@ describe('on a real API server', () => {
   );
 
   it(
-    'kubectl delete -k of the guard alone ends, and with it every refusal',
+    'kubectl delete -k of etcd-guard alone finishes, and nothing is refused afterwards',
     async () => {
       await install();
       await etcdPods();
@@ -629,7 +629,7 @@ describe('on a real API server', () => {
   );
 
   it(
-    'uninstall.sh takes away what is left when the namespace went first, and twice is no harm',
+    'uninstall.sh removes what is left after the namespace was deleted first, and can be run twice',
     async () => {
       await install();
       await etcdPods();
@@ -666,7 +666,7 @@ describe('on a real API server', () => {
     STAGE_MS,
   );
 
-  it('uninstall.sh changes nothing where the API server does not answer', async () => {
+  it('uninstall.sh changes nothing if the API server does not answer', async () => {
     const { exitCode, stderr } = await execa(UNINSTALL, [], {
       reject: false,
       env: {

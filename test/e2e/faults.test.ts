@@ -17,7 +17,7 @@ const DRY = { dryRun: true };
 /** What differs from run to run. */
 const FACTS = '\\[member [0-9a-f]+, term \\d+; \\d/3 voters healthy, quorum 2]';
 
-describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
+describe('faults around a protected etcd', { timeout: 180_000 }, () => {
   let cluster: GuardedCluster;
 
   beforeAll(async () => {
@@ -39,7 +39,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       await etcd.makeWhole();
     });
 
-    it('a pod that crash-loops from its first start is let go: that is its repair', async () => {
+    it('a pod that crash-loops from its first start may be deleted, so that it can be repaired', async () => {
       const { leader, first, second } = await etcd.roles();
       etcd.insteadOf.set(first.name, async () => crashing(first));
       expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0 });
@@ -67,7 +67,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       expect(await etcd.remove(second.name)).toMatchObject({ exitCode: 0 });
     });
 
-    it('all of them, by an image that can’t be pulled, are let go: that is their repair', async () => {
+    it('all pods may be deleted when all are down because their image can’t be pulled', async () => {
       const all = etcd.etcd.members;
       const names = all.map(({ name }) => name);
       for (const { name } of all) {
@@ -89,7 +89,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       expect((await etcd.remove(leader.name)).stderr).toContain(`${leader.name} leads`);
     });
 
-    it('on a node that is not ready can’t be told from a partition: judged by what is left', async () => {
+    it('a member on a NotReady node may be partitioned, so the remaining members decide', async () => {
       const { leader, first, second } = await etcd.roles();
       await etcd.etcd.killMember(first.name);
       await etcd.isDown(first.name);
@@ -112,7 +112,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       expect((await etcd.pod(leader.name))?.metadata.deletionTimestamp).toBeUndefined();
     });
 
-    it('one whose pod came back at another address is asked there at once', async () => {
+    it('a member whose pod comes back at another address is queried there at once', async () => {
       const { leader, first } = await etcd.roles();
       const formerly = await alias('127.0.0.69', first.address);
       const run = runsMembersOf(etcd.etcd);
@@ -145,7 +145,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       await bothAdviseToEvict();
     });
 
-    it('a pod without an address is as good as silent', async () => {
+    it('a pod without an address is treated like a member that does not answer', async () => {
       const { leader, first, second } = await etcd.roles();
       const starting = Promise.withResolvers<never>();
       etcd.insteadOf.set(first.name, () => starting.promise);
@@ -173,7 +173,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       await etcd.makeWhole();
     });
 
-    it('go to a node that is not cordoned, while there is one', async () => {
+    it('prefer a node that is not cordoned', async () => {
       for (const spared of [0, 1] as const) {
         await etcd.makeWhole();
         const { leader, first, second } = await etcd.roles();
@@ -185,7 +185,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       }
     });
 
-    it('go on in a node pool that is cordoned as a whole', async () => {
+    it('still work when all nodes are cordoned', async () => {
       const { leader } = await etcd.roles();
       await cluster.api.kubectl('cordon', ...etcd.etcd.members.map(({ name }) => nodeOf(name)));
       await etcd.evict(leader.name);
@@ -193,7 +193,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       await etcd.isGone(leader.name);
     });
 
-    it.each([1, 2, 3])('against deletions of followers: one of all goes (round %i)', async () => {
+    it.each([1, 2, 3])('racing with deletions of followers let at most one pod be removed (round %i)', async () => {
       const { leader, first, second } = await etcd.roles();
       const [evicted, ...deleted] = await Promise.allSettled([
         etcd.evict(leader.name),
@@ -215,7 +215,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       await etcd.etcd.put('still', 'writable');
     });
 
-    it('of a replica that is killed meanwhile leave an entry, and another replica goes on', async () => {
+    it('keep their reservation when the replica is killed, and another replica continues', async () => {
       const doomed = await cluster.startReplica();
       const [other] = cluster.replicas;
       const { leader } = await etcd.roles();
@@ -253,7 +253,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       await etcd.isGone(leader.name);
     });
 
-    it('whose replica was killed half a minute ago are made anew by another one', async () => {
+    it('whose replica was killed half a minute ago are started again by another replica', async () => {
       const { leader, first, second } = await etcd.roles();
       const { metadata } = await cluster.api.admin.get(etcd.podPath(leader.name));
       await etcd.reserve(leader.name, 36, { handOffTo: first.id });
@@ -270,7 +270,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       expect(entry).toMatchObject({ pod: leader.name, reason: 'Spared', handOffTo: next.id });
     });
 
-    it('that nobody goes on with protect their candidate for two minutes, no longer', async () => {
+    it('that are abandoned protect their candidate for two minutes, and no longer', async () => {
       const { leader, first, second } = await etcd.roles();
       await etcd.reserve(leader.name, 1, { handOffTo: first.id });
       const waiting = await refusal(cluster.replicas[0], await reviewOf(etcd, first.name));
@@ -309,7 +309,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       await etcd.makeWhole();
     });
 
-    it('of an eviction that a PodDisruptionBudget refuses for minutes come free', async () => {
+    it('expire when a PDB keeps refusing the eviction', async () => {
       const { first, second } = await etcd.roles();
       await createBudget();
       try {
@@ -367,7 +367,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
     it.each([
       ['half a minute ahead', -30],
       ['half a minute behind', 30],
-    ])('by a replica whose clock is %s hold others back', async (_what, agoSeconds) => {
+    ])('by a replica whose clock is %s still block other deletions', async (_what, agoSeconds) => {
       const { first, second } = await etcd.roles();
       await etcd.reserve(first.name, agoSeconds);
       const ledger = await etcd.ledger();
@@ -383,7 +383,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       expect(await etcd.ledger()).toStrictEqual(ledger);
     });
 
-    it('are not made under a storm of writes by others, and it says so; after it they are', async () => {
+    it('are made or refused in time during a burst of conflicting writes, and made afterwards', async () => {
       const { first } = await etcd.roles();
       const review = await reviewOf(etcd, first.name);
       const storm = new AbortController();
@@ -414,7 +414,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       expect(Object.values(await etcd.ledger())).toMatchObject([{ pod: first.name }]);
     });
 
-    it('are kept while the API server stands still for half a minute; each refusal says why', async () => {
+    it('are refused in time, with the cause, while the API server hangs for half a minute', async () => {
       const { first } = await etcd.roles();
       const review = await reviewOf(etcd, first.name);
       const eviction = evictionReview(first.name);
@@ -441,7 +441,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0 });
     });
 
-    it('are made by no dry run, wherever an eviction says that it is one', async () => {
+    it('are not made by a dry run, whether it is set in the query or in the eviction', async () => {
       const { leader, first } = await etcd.roles();
       for (const { name } of [leader, first]) {
         await etcd.evict(name, {}, '?dryRun=All');
@@ -452,7 +452,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       expect((await etcd.etcd.leader()).name).toBe(leader.name);
     });
 
-    it('are made for an eviction of the very pod that its precondition names', async () => {
+    it('are made for an eviction only if its precondition names the current pod', async () => {
       const { first } = await etcd.roles();
       const pod = await etcd.pod(first.name);
       await expect(etcd.evict(first.name, { preconditions: { uid: 'of-another-pod' } })).rejects.toMatchObject({
@@ -484,7 +484,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       });
     });
 
-    it('goes with its pod: warned of, and the others are held until the member is back', async () => {
+    it('is lost with its pod, with a warning, and other deletions are refused until the member is back', async () => {
       const { leader, first, second } = await etcd.roles();
       const gone = await etcd.remove(first.name);
       expect(gone).toMatchObject({ exitCode: 0 });
@@ -517,7 +517,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       expect(await etcd.remove(second.name, '--dry-run=server')).toMatchObject({ exitCode: 0 });
     });
 
-    it('of all members, and all of them down: kept, until somebody breaks the glass', async () => {
+    it('keeps the pods from being deleted when all members are down, until break-glass is set', async () => {
       await etcd.makeWhole();
       const names = etcd.etcd.members.map(({ name }) => name);
       await Promise.all(names.map((name) => etcd.etcd.killMember(name)));
@@ -541,7 +541,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
     });
   });
 
-  it('data on a claim outlives its pod, whatever else is mounted', async () => {
+  it('dead pods with data on a PVC may be deleted despite other mounts, unless the PVC is being deleted', async () => {
     await cluster.api.apply(claim('data'));
     const etcd = await cluster.addEtcd({
       name: 'kept',
@@ -584,7 +584,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       await cluster.api.kubectl('apply', '-f', ROLE);
     });
 
-    it('for TLS that have expired, lack a key or hold no certificate are told apart', async () => {
+    it('for TLS that are expired, lack a key or hold no certificate each get their own message', async () => {
       const tls = { secretName: 'etcd-client-tls', serverName: '{pod}.etcd.default.svc' };
       const secure = await cluster.addEtcd({
         name: 'secure',
@@ -646,7 +646,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
       expect(await secure.remove(first.name)).toMatchObject({ exitCode: 0 });
     });
 
-    it('for authentication that are wrong are told apart, and rotated without a restart', async () => {
+    it('for authentication that are wrong each get their own message, and can be rotated without a restart', async () => {
       const auth = { secretName: 'etcd-auth' };
       const locked = await cluster.addEtcd({
         name: 'locked',
@@ -689,7 +689,7 @@ describe('what goes wrong around a guarded etcd', { timeout: 180_000 }, () => {
   });
 
   describe('an EtcdGuard that selects nothing', () => {
-    it('guards nothing and stands in nobody’s way', async () => {
+    it('protects nothing and blocks nothing', async () => {
       const bare = await cluster.addEtcd({ name: 'bare', firstHost: 121 });
       const { leader, first } = await bare.roles();
       await cluster.api.apply({

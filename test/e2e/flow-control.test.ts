@@ -22,7 +22,7 @@ const GUARD = { user: 'system:serviceaccount:etcd-guard:etcd-guard', groups: [AC
 const EVICTIONS = 60;
 
 /** The webhook answers none before the end, as a guard whose own requests wait behind them. */
-describe('an API server whose places are taken by evictions that wait for the guard', () => {
+describe('an API server that is saturated by evictions waiting for etcd-guard', () => {
   let api: KubeApiserver;
   let drainer: KubeClient;
   let guard: KubeClient;
@@ -97,7 +97,7 @@ describe('an API server whose places are taken by evictions that wait for the gu
     return Promise.race([request, pause(1_500, false)]);
   }
 
-  it('hears the guard, if the component gives it a level of its own', async () => {
+  it('still serves etcd-guard if the component gives it its own priority level', async () => {
     const offered = await hasFlowControl(api);
     await evict();
     await until('evictions take all places', async () => asked > 3 && !(await isHeard()));

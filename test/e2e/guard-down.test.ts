@@ -82,7 +82,7 @@ async function eviction(name: string): Promise<string> {
   return api.admin.text('POST', `${PODS}/${name}/eviction`, body).then(() => '', String);
 }
 
-describe('with the defaults of the chart, and no guard running,', () => {
+describe("with the chart's defaults, while etcd-guard is down", () => {
   beforeAll(async () => {
     await applyWebhooks('etcd-guard');
     await until('the webhook is in force', async () => !(await goes(MEMBER)));
@@ -93,7 +93,7 @@ describe('with the defaults of the chart, and no guard running,', () => {
     await until('no webhook is in force', () => goes(MEMBER));
   });
 
-  it.each(MEMBERS)('a member of an etcd stays: %s', async (_name, shape) => {
+  it.each(MEMBERS)("an etcd member can't be deleted: %s", async (_name, shape) => {
     expect(await goes(shape)).toBe(false);
   });
 
@@ -104,18 +104,18 @@ describe('with the defaults of the chart, and no guard running,', () => {
   it.each([
     ['one of 200 kB', ['x'.repeat(200_000)]],
     ['as many as a pod can have', Array.from({ length: 7 }, () => 'x'.repeat(200_000))],
-  ])('so can one with long arguments: %s', async (_name, args) => {
+  ])('a pod with long arguments can be deleted: %s', async (_name, args) => {
     expect(await goes({ containers: [{ name: 'web', image: 'web', args }] })).toBe(looks);
   });
 });
 
-describe('evictions while no guard runs', () => {
+describe('evictions while etcd-guard is down', () => {
   afterAll(async () => {
     await api.kubectl('delete', 'validatingwebhookconfiguration', 'etcd-guard');
     await until('no webhook is in force', () => goes(MEMBER));
   });
 
-  it('are refused as shipped, and left to the budgets where the chart is told so', async () => {
+  it('are refused by default, and left to the PDBs with webhook.evictionFailurePolicy=Ignore', async () => {
     const free = await create(MEMBER);
     const budgeted = await create({ ...MEMBER, labels: { app: 'kv' } });
     // A budget is for pods that have started.
@@ -134,7 +134,7 @@ describe('evictions while no guard runs', () => {
   });
 });
 
-describe('in a namespace with exclusive locks, while no guard runs,', () => {
+describe('in a namespace with exclusive locks, while etcd-guard is down', () => {
   const clients: KubeClient[] = [];
 
   beforeAll(async () => {
@@ -150,7 +150,7 @@ describe('in a namespace with exclusive locks, while no guard runs,', () => {
     await api.kubectl('delete', 'validatingwebhookconfiguration', 'etcd-guard-locks');
   });
 
-  it('changes wait, and what no lock may stop passes', async () => {
+  it('changes are refused, but the kubelet can finish deleting a terminating pod', async () => {
     const pod = '/api/v1/namespaces/locked/pods/ending';
     const spec = { nodeName: 'a', containers: [{ name: 'web', image: 'web' }] };
     const metadata = { name: 'ending', namespace: 'locked' };
@@ -168,7 +168,7 @@ describe('in a namespace with exclusive locks, while no guard runs,', () => {
   });
 });
 
-describe('the off switch of the README, while no guard runs,', () => {
+describe('the off switch, while etcd-guard is down', () => {
   const KINDS = ['Validating', 'Mutating'].map((kind) => `${kind}WebhookConfiguration`);
   const leader = { ...MEMBER, labels: { 'etcd-guard.io/role': 'leader' } };
   let directory: TemporaryDirectory;
@@ -188,7 +188,7 @@ describe('the off switch of the README, while no guard runs,', () => {
   it.each([
     ['this version', () => ROOT],
     ['the last release', () => directory.path],
-  ])('lets pods be made and deleted again under all components of %s', async (_name, root) => {
+  ])('lets pods be created and deleted again with all components of %s', async (_name, root) => {
     const pod = await create(leader);
     const parts = ['exclusiveLocks', 'injection', ...(looks ? ['roleFloor', 'autoProtect'] : [])];
     const { stdout } = await execa(await helmBinary(), [
@@ -222,7 +222,7 @@ async function status(): Promise<string> {
   return (await execa(process.execPath, args, { reject: false, all: true })).all;
 }
 
-describe('an upgrade keeps a pod protected that does not look like etcd, if an EtcdGuard selects it:', () => {
+describe('an upgrade keeps protecting a selected pod that does not look like etcd', () => {
   const dryRun = { dryRun: ['All'] };
   let directory: TemporaryDirectory;
   let hidden: string;
@@ -259,7 +259,7 @@ describe('an upgrade keeps a pod protected that does not look like etcd, if an E
     await api.admin.patch(`${path}/status`, { status: { members } });
   }
 
-  it('by the chart, until its pods are labelled', async () => {
+  it('with the chart, which narrows the webhook only once the pod is labelled', async () => {
     await helm('install', 'etcd-guard', join(directory.path, FIRST_CHART, CHART), '--create-namespace');
     await until('the guard is taken', () => guardIt().then(() => true));
     await until('it is protected', async () => !(await canGo(hidden, dryRun)));
@@ -283,7 +283,7 @@ describe('an upgrade keeps a pod protected that does not look like etcd, if an E
     await helm('uninstall', 'etcd-guard');
   });
 
-  it('by the folder webhook, also with the component match-conditions', async () => {
+  it('with the folder webhook, with or without the component match-conditions', async () => {
     const kubectl = await currentKubectl();
     const ways = [
       await render(kubectl, join(directory.path, RELEASED, 'deploy/webhook')),

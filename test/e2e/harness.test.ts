@@ -148,7 +148,7 @@ describe('a real API server with a stand-in kubelet', () => {
     await etcd.stop();
   });
 
-  it('has controllers where they are asked for', async () => {
+  it('runs the controller manager on request', async () => {
     await api.startControllerManager();
     await api.apply({
       apiVersion: 'apps/v1',

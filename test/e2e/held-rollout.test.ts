@@ -40,14 +40,14 @@ async function run(command: string): Promise<string> {
 
 const readStatus = async () => (await cluster.api.admin.get(GUARD)).status;
 
-it('reports a missing Service with the rights that are shipped', async () => {
+it('reports a missing Service with the shipped permissions', async () => {
   await run('kubectl delete service db');
   await expect.poll(readStatus, PATIENT).toMatchObject({ reason: 'ServiceMissing', health: '3/3' });
   await cluster.api.apply(headlessService('db'));
   await expect.poll(readStatus, PATIENT).toMatchObject(AT_REST);
 }, 200_000);
 
-it("reports a rollout that is held up while etcd can't be reached, and its command wakes the controller", async () => {
+it("reports a rollout that is held up while etcd can't be reached, and its command makes the controller retry", async () => {
   const { admin } = cluster.api;
   const since = new Date();
   const countDenials = () => cluster.decisions('db-2', since).filter(({ decision }) => decision === 'deny').length;
@@ -83,7 +83,7 @@ it("reports a rollout that is held up while etcd can't be reached, and its comma
   await expect.poll(readStatus, PATIENT).toMatchObject(AT_REST);
 }, 400_000);
 
-it('shows the denials of all replicas by the command of docs/metrics.md', async () => {
+it('shows the denials of all replicas with the command from docs/metrics.md', async () => {
   const page = readFileSync(new URL('../../docs/metrics.md', import.meta.url), 'utf8');
   const [, command = ''] = /## Denials without Prometheus.*?```sh\n(.*?)```/s.exec(page) ?? [];
   const { name } = await db.etcd.leader();

@@ -85,7 +85,7 @@ const readStatus = async () => (await cluster.api.admin.get(GUARD)).status;
 const listPodUids = async () => (await db.pods()).map(({ metadata }) => metadata.uid);
 const listReleased = () => run('kubectl get service/db statefulset/db --ignore-not-found -o name');
 
-it('an uninstall that the guard has stopped halfway shows in REASON, and the documented rollback undoes it', async () => {
+it('an uninstall that etcd-guard stopped halfway shows in REASON, and the documented rollback undoes it', async () => {
   const tryDeletion = async () => (await paste('kubectl delete statefulset db --dry-run=server')).stderr;
   await expect.poll(tryDeletion, POLL).toContain('would stop etcd cluster default/db');
   const pods = await listPodUids();

@@ -248,19 +248,19 @@ afterAll(async () => {
 });
 
 describe('etcd-guard init | kubectl apply -f -', () => {
-  it.each(Object.entries(REACHED))('reaches %s', async (namespace, { members }) => {
+  it.each(Object.entries(REACHED))('reaches the etcd of the installation %s', async (namespace, { members }) => {
     expect(saidOf(namespace)).toContain('tried from here: 1/1 healthy');
     const { spec } = await isReached(namespace, 1);
     expect(spec?.['members'] ?? {}).toEqual(members ?? {});
     expect(spec?.['policy']).toMatchObject({ quorum: 'Warn' });
   });
 
-  it.each(Object.entries(LEFT_OUT))('is nothing for %s, and says why', (namespace, { why }) => {
+  it.each(Object.entries(LEFT_OUT))('prints nothing for %s, and says why', (namespace, { why }) => {
     expect(saidOf(namespace)).toContain(why);
     expect(proposal.stdout).not.toContain(namespace);
   });
 
-  it('lets an operator replace pods that are never restarted, the leader too', async () => {
+  it('lets an operator replace pods that are never restarted, including the leader', async () => {
     expect(saidOf('operated')).toContain('tried from here: 3/3 healthy');
     expect(saidOf('operated')).toContain('that operator is warned, not refused (shutdown: Allow)');
     const path = await until('the leader is kept from others', async () => {
@@ -273,7 +273,7 @@ describe('etcd-guard init | kubectl apply -f -', () => {
     await isGone(api, path);
   });
 
-  it('says that the data goes with the pods and that one node runs a quorum, as the guard does', async () => {
+  it('warns, as the status does, that the data is lost with the pods and that one node runs a quorum', async () => {
     const sentences = [
       'the data of kv-0, kv-1, kv-2 is on no volume that outlives its pod',
       'etcd loses its quorum with node node-a, which runs 3 of its 3 voters',
@@ -290,7 +290,7 @@ describe('etcd-guard init | kubectl apply -f -', () => {
     }
   });
 
-  it('lets both of two members go', async () => {
+  it('allows evicting either member of a two-member etcd', async () => {
     expect(saidOf('two')).toContain('has two members, and stops without either');
     await isReached('two', 2);
     const eviction = { apiVersion: await evictionVersion(api), kind: 'Eviction' };
@@ -302,7 +302,7 @@ describe('etcd-guard init | kubectl apply -f -', () => {
     }
   });
 
-  it('keeps the leader of one that asks for a certificate and a password, and follows its Secret', async () => {
+  it('protects the leader of an etcd that requires a certificate and a password, and follows its Secret', async () => {
     const { spec } = await isReached('secure', 3);
     expect(spec?.['members']).toMatchObject({
       tls: {
@@ -326,7 +326,7 @@ describe('etcd-guard init | kubectl apply -f -', () => {
     expect(await answerWith(new Date(Date.now() + 3_600_000))).toContain(`${leader} leads`);
   });
 
-  it('lets drains and rollouts finish, of one member and of three', async () => {
+  it('lets drains and rollouts finish, with one member and with three', async () => {
     for (const namespace of Object.keys(ONE_MEMBER)) {
       expect(saidOf(namespace)).toContain('has one member, and stops without it');
       await isReached(namespace, 1);
@@ -347,7 +347,7 @@ describe('etcd-guard init | kubectl apply -f -', () => {
     );
   });
 
-  it('prints the same once that is applied, and ends with 4 where it prints nothing', async () => {
+  it('prints the same after its output is applied, and exits with 4 if it prints nothing', async () => {
     await isReached('secure', 3);
     const again = documentsIn((await init('--namespace=secure')).stdout);
     expect(again.map(({ kind }) => kind)).toEqual([

@@ -34,7 +34,7 @@ const conditionsSchema = z.looseObject({
     .default([]),
 });
 
-describe('injection, by two replicas with the rights that are shipped', { timeout: 240_000 }, () => {
+describe('injection, with two replicas and the shipped permissions', { timeout: 240_000 }, () => {
   let cluster: GuardedCluster;
   let api: KubeApiserver;
 
@@ -103,7 +103,7 @@ describe('injection, by two replicas with the rights that are shipped', { timeou
     expect(pod.terminationGracePeriodSeconds).toBe(60);
   });
 
-  it('a pod without the label is given nothing, and nobody is asked', async () => {
+  it('a pod without the label is left unchanged', async () => {
     const { object, pod, warnings } = await created('without', {
       app: 'web',
       'etcd-guard.io/inject': 'disabled',
@@ -115,7 +115,7 @@ describe('injection, by two replicas with the rights that are shipped', { timeou
     expect(pod.terminationGracePeriodSeconds).toBe(30);
   });
 
-  it('a ConfigMap that does not exist keeps no pod from being made, nor from starting', async () => {
+  it('a missing ConfigMap does not stop a pod from being created or started', async () => {
     const files = [{ configMap: 'none.such', mountPath: '/etc/none' }];
     await api.apply(guard('missing', { files }));
     const { pod, warnings } = await created('missing', { app: 'missing' });
@@ -182,7 +182,7 @@ describe('injection, by two replicas with the rights that are shipped', { timeou
       await db?.stop();
     });
 
-    it('waits for a member that is slow to catch up, and then goes on', async () => {
+    it('waits for a member that is slow to catch up, and then continues', async () => {
       for (const name of NAMES) await conditionIs(name, 'True', 'HealthyVoter');
       const before = await uids();
       const others = async () => {
@@ -230,7 +230,7 @@ describe('injection, by two replicas with the rights that are shipped', { timeou
       expect(db.refusals).toEqual([]);
     });
 
-    it('a pod that is ready stays so when no guard can ask its member', async () => {
+    it("keeps a ready pod ready when etcd-guard can't reach its member", async () => {
       const [first] = db.etcd.members;
       first?.process.pause();
       await until(
@@ -268,7 +268,7 @@ describe('injection, by two replicas with the rights that are shipped', { timeou
     }
   });
 
-  it('without a guard pods are made as they are', async () => {
+  it('pods are created unchanged while etcd-guard is down', async () => {
     await Promise.all(cluster.replicas.map((replica) => replica.process.stop()));
     const { object, pod, warnings } = await created('alone', { app: 'web' });
     expect(warnings).toBe('');

@@ -182,7 +182,7 @@ describe('an installation', () => {
   }
 
   it(
-    'by the released commit’s manifests becomes one by the chart, and loses nothing',
+    'from the released manifests is migrated to the chart, and loses nothing',
     async () => {
       expect(await faultsOf(becomesTheChart)).toEqual([]);
       await until('the released program is gone', async () => {
@@ -195,7 +195,7 @@ describe('an installation', () => {
   );
 
   it.each(APPLIES)(
-    'by the chart is upgraded %s, and loses nothing',
+    'from the chart is upgraded %s, and loses nothing',
     async (name, how) => {
       const values = `--set=podAnnotations.changed=${name}`;
       const faults = await faultsOf(async () => {
@@ -221,7 +221,7 @@ describe('an installation', () => {
   }
 
   itOnce(
-    'by the chart runs another build of its version after the documented upgrade, and the earlier one after the rollback',
+    'from the chart runs a new build after the documented upgrade, and the earlier one after the rollback',
     async () => {
       const notes = await runHelm('upgrade', 'etcd-guard', join(ROOT, CHART), '--dry-run=server');
       expect(notes).toContain(`${SAME_IMAGE} etcd-guard:${packageJson.version}`);
@@ -231,7 +231,7 @@ describe('an installation', () => {
   );
 
   itOnce(
-    'by the last release’s chart is upgraded and rolled back as documented, and loses nothing',
+    'from the last release’s chart is upgraded and rolled back as documented, and loses nothing',
     async () => {
       const checkout = join(directory.path, 'last-release');
       await mkdir(checkout);
@@ -243,7 +243,7 @@ describe('an installation', () => {
     MINUTES_MS,
   );
 
-  it('by the chart is not moved to control-plane nodes that there are not', async () => {
+  it('from the chart refuses controlPlane.enabled when there are no control-plane nodes', async () => {
     const change = ['upgrade', 'etcd-guard', join(ROOT, CHART), '--set=controlPlane.enabled=true'];
     await expect(runHelm(...change)).rejects.toThrow(
       'no node of this cluster has the label node-role.kubernetes.io/control-plane',
@@ -256,7 +256,7 @@ describe('an installation', () => {
   });
 
   it(
-    'by the chart goes without a refusal for want of a guard, and leaves the EtcdGuards',
+    'from the chart is uninstalled without a failed webhook call, and keeps the EtcdGuards',
     async () => {
       const { guard } = await kept();
       const leader = await etcd.etcd.leader();
@@ -294,7 +294,7 @@ describe('an installation', () => {
   );
 
   it(
-    'by the released commit’s manifests is upgraded by today’s while pods are really deleted',
+    'from the released manifests is upgraded to the current ones while pods are being deleted',
     async () => {
       await apply(manifests.released);
       await cluster.rolledOut();
@@ -314,7 +314,7 @@ describe('an installation', () => {
   );
 
   it.each(casesOnce(['host-network', 'openshift']))(
-    'takes the component %s and gives it back, and loses nothing',
+    'loses nothing when the component %s is added and removed',
     async (component) => {
       const objects = await renderTogether(kubectl, [folder], [`webhook/components/${component}`]);
       const changed = objects.map((object) => stringify(object)).join('---\n');
@@ -334,7 +334,7 @@ describe('an installation', () => {
     ['Argo CD with ServerSideApply', ['argocd-controller']],
     ['Flux', ['kustomize-controller']],
   ])(
-    'is synchronized by %s again, and loses nothing',
+    'loses nothing when it is synchronized again by %s',
     async (_who, managers) => {
       const flags = managers.map((name) => ['--server-side', '--force-conflicts', `--field-manager=${name}`]);
       const faults = await faultsOf(async () => {
@@ -349,7 +349,7 @@ describe('an installation', () => {
   );
 
   itOnce(
-    'by manifests runs another build of its version after the documented upgrade',
+    'from manifests runs a new build of the same version after the documented upgrade',
     async () => {
       const tag = await buildImage();
       const [upgrade = ''] = readUpgradeBlocks('With kubectl');
@@ -361,7 +361,7 @@ describe('an installation', () => {
   );
 
   it(
-    'by manifests goes without a refusal for want of a guard, as docs/upgrading.md says',
+    'from manifests is uninstalled as documented without a failed webhook call',
     async () => {
       const undecidedOnes = await undecided(async () => {
         const args = readOffSwitchArguments(await hasMatchConditions(cluster.api));
@@ -377,7 +377,7 @@ describe('an installation', () => {
   );
 
   it(
-    'takes two commands from nothing: helm install, and what init prints',
+    'takes two commands on an empty cluster: helm install, and applying what init prints',
     async () => {
       await cluster.api.kubectl('label', 'namespace', 'default', 'etcd-guard.io/protect-');
       const notes = await runHelm('install', 'etcd-guard', join(ROOT, CHART), '--create-namespace');

@@ -72,7 +72,7 @@ async function forwarder(server: string): Promise<{
   };
 }
 
-describe('a real API server', () => {
+describe('the Kubernetes client on a real API server', () => {
   let server: KubeApiserver;
   let directory: TemporaryDirectory;
   let api: KubernetesConnection;
@@ -95,7 +95,7 @@ describe('a real API server', () => {
     await server.admin.delete(`${path}?labelSelector=test%3De2e`);
   });
 
-  it('keeps what two writers do apart', async () => {
+  it('reports a conflict when two writers change the same object', async () => {
     const created = await api.create(MAPS, configMap('a', { by: 'nobody' }), MS);
     expect(await api.get(MAPS, 'a', MS)).toEqual(created);
     expect(await failureOf(api.create(MAPS, configMap('a'), MS))).toMatchObject({
@@ -117,7 +117,7 @@ describe('a real API server', () => {
     expect((await failureOf(api.replace(MAPS, patched, { timeoutMs: MS }))).code).toBe('conflict');
   });
 
-  it('swaps the status of a guard', async () => {
+  it('replaces the status of an EtcdGuard only at the version that was read', async () => {
     const spec = { selector: { matchLabels: { app: 'etcd' } }, members: { port: 2379 } };
     const own = { apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard' };
     const created = await api.create(GUARDS, { ...own, metadata: { name: 'etcd' }, spec }, MS);
@@ -138,7 +138,7 @@ describe('a real API server', () => {
     return { object, guard, pods: PODS, readAtMs: Date.now() };
   }
 
-  it('loses nothing that a newer version added by a reservation and its end', async () => {
+  it('keeps the fields of a newer version when a reservation is made and released', async () => {
     const path = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards';
     const newer = {
       pod: 'etcd-1',
@@ -172,7 +172,7 @@ describe('a real API server', () => {
     expect(Object.keys(after.guard.ledger)).toEqual(['b']);
   });
 
-  it('says what is missing', async () => {
+  it('names a missing CRD or namespace', async () => {
     const unserved = { ...GUARDS, plural: 'etcdlocks' };
     expect((await failureOf(api.get(unserved, 'a', MS))).message).toMatch(
       /does not serve etcdlocks at \/apis\/etcd-guard.io\/v1alpha1; is their CustomResourceDefinition/,
@@ -185,7 +185,7 @@ describe('a real API server', () => {
     });
   });
 
-  it('lists more than a page', async () => {
+  it('lists more than one page', async () => {
     const names = Array.from({ length: 505 }, (_, index) => `many-${1_000 + index}`);
     // In batches: a request's timeout includes its wait for a connection.
     for (let start = 0; start < names.length; start += 25) {
@@ -197,7 +197,7 @@ describe('a real API server', () => {
     expect(listed[0]).toMatchObject({ apiVersion: 'v1', kind: 'ConfigMap' });
   });
 
-  it('keeps its connection', async () => {
+  it('reuses its connection', async () => {
     const way = await forwarder(server.server);
     const config = await readFile(server.kubeconfig, 'utf8');
     const kubeconfig = join(directory.path, 'forwarded.kubeconfig');
@@ -209,7 +209,7 @@ describe('a real API server', () => {
     way.close();
   });
 
-  it('tells a user without rights which one is missing', async () => {
+  it('names the permission that a user lacks', async () => {
     const kubeconfig = await server.kubeconfigFor({ user: 'nobody' });
     const restricted = await connectKubernetes({ kind: 'kubeconfig', files: [kubeconfig] });
     const failures: string[] = [];
@@ -245,7 +245,7 @@ describe('a real API server', () => {
     restricted.close();
   });
 
-  it('lets a service account in, by a token that changes', async () => {
+  it('authenticates as a service account, and follows its rotated token', async () => {
     const token = async (account: string): Promise<string> => {
       const accounts = '/api/v1/namespaces/default/serviceaccounts';
       await server.admin.create(accounts, { metadata: { name: account } });
@@ -274,7 +274,7 @@ describe('a real API server', () => {
     inside.close();
   });
 
-  it('keeps to its time, and is followed again, when it stands still and when it restarts', async () => {
+  it('times out while the server hangs, and resumes its watch after the server restarts', async () => {
     const seen = new Map<string, string>();
     const failures: ApiError[] = [];
     const note = ({ metadata }: KubernetesObject): void => {

@@ -146,21 +146,21 @@ async function restartFirstAloneAndEmpty(etcd: RecoverableEtcd): Promise<void> {
 }
 
 describe.concurrent('after a full outage', () => {
-  it('claims stay when one member comes back empty as a cluster of its own', async (context) => {
+  it('PVCs are kept when one member comes back empty as a new cluster', async (context) => {
     const etcd = await startEtcd(context, 'alone');
     await restartFirstAloneAndEmpty(etcd);
     expect(await expectDenied(getClaim(etcd, 1), LAST_COPY)).toMatch(OTHER_CLUSTER);
     expect(await expectDenied(getClaim(etcd, 2), LAST_COPY)).toMatch(OTHER_CLUSTER);
   });
 
-  it('pods on emptyDirs stay when one member comes back empty as a cluster of its own', async (context) => {
+  it('pods on emptyDirs are kept when one member comes back empty as a new cluster', async (context) => {
     const etcd = await startEtcd(context, 'ephemeral', 'emptyDirs');
     await restartFirstAloneAndEmpty(etcd);
     expect(await expectDenied(getPod(etcd, 1), LAST_COPY)).toMatch(OTHER_CLUSTER);
     expect(await expectDenied(getPod(etcd, 2), LAST_COPY)).toMatch(OTHER_CLUSTER);
   });
 
-  it('the third claim stays when two members come back empty with their old ids', async (context) => {
+  it('the third PVC is kept when two members come back empty with their old IDs', async (context) => {
     const etcd = await startEtcd(context, 'wiped');
     const { clusterId } = await etcd.readStatus(0);
     await etcd.crash(...ALL);
@@ -170,7 +170,7 @@ describe.concurrent('after a full outage', () => {
     expect(await expectDenied(getClaim(etcd, 2), LAST_COPY)).toMatch(OTHERS_BEHIND);
   });
 
-  it('a pod on an emptyDir stays when it was frozen meanwhile, and now follows the empty ones', async (context) => {
+  it('a pod on an emptyDir is kept when it was frozen and now follows two empty members', async (context) => {
     const etcd = await startEtcd(context, 'frozen', 'emptyDirs');
     const { term } = await etcd.readStatus(2);
     const thaw = etcd.freeze(2);
@@ -191,8 +191,8 @@ describe.concurrent('after a full outage', () => {
   });
 });
 
-describe.concurrent('a claim without a pod', () => {
-  it('is judged like that of a silent member until the member is removed', async (context) => {
+describe.concurrent('a PVC without a pod', () => {
+  it('is treated like that of an unresponsive member until the member is removed', async (context) => {
     const etcd = await startEtcd(context, 'absent');
     await scale(etcd, 2);
     expect(await deleteClaim(etcd, 2, '--dry-run=server')).toContain(OTHERS_HAVE_IT);
@@ -205,7 +205,7 @@ describe.concurrent('a claim without a pod', () => {
 });
 
 describe.concurrent('a repair is possible', () => {
-  it('by a restore into three members', async (context) => {
+  it('by restoring a snapshot into three members', async (context) => {
     const etcd = await startEtcd(context, 'three');
     const snapshot = await etcd.saveSnapshot();
     await etcd.crash(...ALL);
@@ -215,7 +215,7 @@ describe.concurrent('a repair is possible', () => {
     expect(await loseLastMember(etcd)).toContain(OTHERS_HAVE_IT);
   });
 
-  it('by a restore into one member, with the suspension that the denial names', async (context) => {
+  it('by restoring a snapshot into one member, with the suspend command that the denial prints', async (context) => {
     const etcd = await startEtcd(context, 'one');
     const snapshot = await etcd.saveSnapshot();
     await etcd.crash(...ALL);
@@ -237,7 +237,7 @@ describe.concurrent('a repair is possible', () => {
     await expectDenied(getClaim(etcd, 0), /which needs it/);
   });
 
-  it('by a reinstallation on the old claims', async (context) => {
+  it('by reinstalling on the old PVCs', async (context) => {
     const etcd = await startEtcd(context, 'reused');
     await runKubectl('delete', 'statefulset', etcd.name);
     await waitForPodsGone(etcd, ALL);
@@ -245,7 +245,7 @@ describe.concurrent('a repair is possible', () => {
     expect(await loseLastMember(etcd)).toContain(OTHERS_HAVE_IT);
   });
 
-  it('by a reinstallation on new claims', async (context) => {
+  it('by reinstalling on new PVCs', async (context) => {
     const etcd = await startEtcd(context, 'fresh');
     await runKubectl('delete', 'statefulset', etcd.name);
     await waitForPodsGone(etcd, ALL);
@@ -255,7 +255,7 @@ describe.concurrent('a repair is possible', () => {
     expect(await loseLastMember(etcd)).toContain(OTHERS_HAVE_IT);
   });
 
-  it('by scaling to 0, deleting the claims, and growing from one member to three', async (context) => {
+  it('by scaling to 0, deleting the PVCs, and growing from one member to three', async (context) => {
     const etcd = await startEtcd(context, 'regrown');
     await scale(etcd, 0);
     await deleteAllClaims(etcd);
@@ -269,7 +269,7 @@ describe.concurrent('a repair is possible', () => {
     expect(await loseLastMember(etcd)).toContain(OTHERS_HAVE_IT);
   });
 
-  it('by a scale-down that deletes the claim of a removed member', async (context) => {
+  it('by a scale-down that deletes the PVC of a removed member', async (context) => {
     const etcd = await startEtcd(context, 'shrunk');
     const spec = { persistentVolumeClaimRetentionPolicy: { whenScaled: 'Delete' } };
     await api.admin.patch(`${STATEFUL_SETS}/${etcd.name}`, { spec });

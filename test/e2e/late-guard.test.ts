@@ -74,7 +74,7 @@ async function traceCalls(request: () => Promise<string>) {
 }
 
 describe('with autoProtect.failurePolicy=FailForEtcd', { timeout: 180_000 }, () => {
-  it('a rollback to the release before it, and the next upgrade, keep the protection', async () => {
+  it('a rollback to the previous release, and the next upgrade, keep the protection', async () => {
     const isServed = async () => {
       const text = await admin.text('GET', CONFIGURATION);
       return text.match(/"caBundle":/g)?.length === text.match(/"clientConfig":/g)?.length;
@@ -96,7 +96,7 @@ describe('with autoProtect.failurePolicy=FailForEtcd', { timeout: 180_000 }, () 
     await expect.poll(() => tryDelete(`${SHOP}/pods/etcd-0`), POLL).toMatch(LEADER_DENIED);
   });
 
-  it('a drain that retries, and a claim whose denial comes late, take nothing that the quorum needs', async () => {
+  it('a retrying drain and a PVC deletion remove nothing that the quorum needs while etcd-guard hangs', async () => {
     const [pod, claim] = [`${SHOP}/pods/etcd-1`, `${SHOP}/persistentvolumeclaims/data-etcd-1`];
     await etcd.killMember('etcd-2');
     await admin.create('/api/v1/nodes', { metadata: { name: 'node-1' } });
@@ -228,7 +228,7 @@ const tryRestart = () =>
     }),
   );
 
-describe('while the guard is down', { timeout: 120_000 }, () => {
+describe('while etcd-guard is down', { timeout: 120_000 }, () => {
   const labels = { 'etcd-guard.io/protect': 'auto' };
 
   beforeAll(async () => {
@@ -260,7 +260,7 @@ describe('while the guard is down', { timeout: 120_000 }, () => {
     });
   });
 
-  it('FailForEtcd lets images change, and the series that the alert reads begins at 1', async () => {
+  it('FailForEtcd allows image changes, and the series that the alert reads starts at 1', async () => {
     expect((await readCounts(FAILED_OPEN)).get('restarts.auto')).toBeUndefined();
     expect(await traceCalls(tryRestart)).toEqual({ answer: 'allowed', calls: ['restarts.auto'] });
     expect((await readCounts(FAILED_OPEN)).get('restarts.auto')).toBe(1);
@@ -277,7 +277,7 @@ describe('while the guard is down', { timeout: 120_000 }, () => {
     );
   });
 
-  it("the guard's own pods can go, even if their namespace has the label", async () => {
+  it("etcd-guard's own pods can be deleted, even if their namespace has the label", async () => {
     const own = '/api/v1/namespaces/etcd-guard';
     await admin.patch(own, { metadata: { labels } });
     await createPod(own, 'etcd-guard-abc', {});
@@ -285,7 +285,7 @@ describe('while the guard is down', { timeout: 120_000 }, () => {
     expect(await tryDelete(`${own}/pods/etcd-guard-abc`)).toBe('allowed');
   });
 
-  it('Fail refuses all that FailForEtcd does, and other evictions, claims and images', async () => {
+  it('Fail refuses all that FailForEtcd does, and also other evictions, PVC deletions and image changes', async () => {
     await cluster.upgrade('autoProtect.failurePolicy=Fail', 'restarts.enabled=true');
     await expect.poll(tryRestart, POLL).toContain('failed calling webhook');
     const others: readonly Case[] = [

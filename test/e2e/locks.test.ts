@@ -212,7 +212,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     await cluster?.stop();
   });
 
-  it('walk through as docs/locks.md says, word for word', async () => {
+  it('behave exactly as the walkthrough in docs/locks.md shows', async () => {
     const page = await readFile(PAGE, 'utf8');
     const directory = await temporaryDirectory('locks-page');
     const manifests = blocksOf(page, 'yaml').filter((block) => /^kind:/m.test(block));
@@ -241,7 +241,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     await directory.remove();
   });
 
-  it('holds labels before and after: nothing slips out, and nothing in', async () => {
+  it('refuse label changes that move an object into or out of the lock', async () => {
     const room = await Room.open(
       cluster,
       'slips',
@@ -256,7 +256,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     await label('free', 'blue');
   });
 
-  it('holds whatever way an object is deleted or changed', async () => {
+  it('refuse every way of deleting or changing an object', async () => {
     const room = await Room.open(
       cluster,
       'ways',
@@ -296,7 +296,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     await directory.remove();
   });
 
-  it('are about what a server-side apply names, and nothing that was there by default', async () => {
+  it('take their lists from a server-side apply without merging in the defaults', async () => {
     await Room.open(cluster, 'applied');
     const applied = async (spec: Readonly<Record<string, unknown>>): Promise<KubeObject> => {
       const document = JSON.stringify(lock('applied', 'red', spec));
@@ -311,7 +311,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     expect(await applied({})).toMatchObject({ spec: byDefault });
   });
 
-  it('holds objects of a megabyte, and says nothing of what is in a Secret', async () => {
+  it('lock objects of a megabyte, and never log the content of a Secret', async () => {
     const secret = {
       ...configMap('large', 'my-secret'),
       kind: 'Secret',
@@ -331,7 +331,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     expect(logs).not.toContain(Buffer.from('hidden-from-logs').toString('base64'));
   });
 
-  itOnce('knows actors by their whole name, and asks every lock', async () => {
+  itOnce('match actors by their full name, and are all checked', async () => {
     const exclusive = [
       { kind: 'ServiceAccount', name: 'jonny-op' },
       { kind: 'User', name: 'oidc:https://id.example:alice' },
@@ -357,7 +357,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     expect(await label('system:serviceaccount:default:jonny-op')).toBe('actors/a-first');
   });
 
-  it('says of a dry run what the change would get, and counts it nowhere', async () => {
+  it('answer a dry run like the real change, and do not count it', async () => {
     const room = await Room.open(
       cluster,
       'dry',
@@ -391,7 +391,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
   }
 
   describeOnce('their status', () => {
-    it('tells what they hold, whom they let pass, and whom they have refused', async () => {
+    it('shows what they lock, who may change it, and who was refused', async () => {
       const room = await Room.open(
         cluster,
         'shown',
@@ -438,7 +438,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       });
     });
 
-    it('is followed by status --watch, until the lock has gone', async () => {
+    it('is followed by status --watch until the lock is deleted', async () => {
       const room = await Room.open(cluster, 'watched', lock('watched', 'red'));
       await condition(room, 'red', ['InForce', 'Enforced']);
       const kubeconfig = `--kubeconfig=${cluster.api.kubeconfig}`;
@@ -453,7 +453,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       await expect(watching.kill('SIGINT')).resolves.toStrictEqual({ code: 130, signal: null });
     });
 
-    it('gives a verdict on locks that hold less than they look', async () => {
+    it('reports locks that have less effect than they seem to', async () => {
       const impossible = {
         matchLabels: RED,
         matchExpressions: [{ key: 'aura', operator: 'DoesNotExist' }],
@@ -487,7 +487,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       ]);
     });
 
-    it('does not call locked in one condition what is not in another, and sees at once what the rules are given', async () => {
+    it("has conditions that agree on what is locked, and follows the webhook's rules at once", async () => {
       const room = await Room.open(cluster, 'jobs', lock('jobs', 'red', { resources: ['cronjobs.batch', 'secrets'] }));
       expect(await condition(room, 'red', ['InForce', 'ResourceNotAsked'])).toContain(
         'do not name cronjobs.batch, so they are not locked',
@@ -510,7 +510,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       await room.admin.patch(LOCK_CONFIGURATION, { webhooks });
     });
 
-    it('follows the label of their namespace at once, and names it where it is missing', async () => {
+    it('follows the label of their namespace at once, and names it when it is missing', async () => {
       const room = await Room.open(cluster, 'relabelled', lock('relabelled', 'red'));
       await condition(room, 'red', ['InForce', 'Enforced']);
       await room.label(null);
@@ -522,7 +522,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     });
   });
 
-  itOnce('prints a reason as text wherever it is shown, whatever it holds', async () => {
+  itOnce('print their reason without control characters wherever it is shown', async () => {
     const reason = 'do not\u001B[2J\u202E touch\nit';
     const shown = 'configmaps here; do not [2J touch it';
     const room = await Room.open(
@@ -550,7 +550,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     });
   });
 
-  itOnce('protects no etcd, though its webhook is asked about pods too', async () => {
+  itOnce('do not count as protection of an etcd, although their webhook also reviews pods', async () => {
     const etcdGuard = {
       apiVersion: 'etcd-guard.io/v1alpha1',
       kind: 'EtcdGuard',
@@ -568,7 +568,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     });
   });
 
-  describe('what keeps the cluster alive passes', () => {
+  describe('allow what the cluster needs to keep running', () => {
     const LOCKED = { operations: ['CREATE', 'UPDATE', 'DELETE'], exclusive: [] };
     let kubelet: KubeClient;
 
@@ -580,7 +580,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       });
     });
 
-    it('the kubelet’s status, and its last DELETE of a terminating pod', async () => {
+    it('the kubelet’s status updates, and its final DELETE of a terminating pod', async () => {
       const room = await Room.open(cluster, 'nodes', pod('nodes', 'my-pod'));
       await room.admin.delete(room.path('pods/my-pod'));
       await room.apply(pod('nodes', 'other'), lock('nodes', 'red', LOCKED));
@@ -598,7 +598,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       expect(await rejection(kubelet.delete(`${path}/other`))).toContain('nobody may DELETE pods');
     });
 
-    it('garbage collection of what has lost its owner', async () => {
+    it('garbage collection of an object whose owner was deleted', async () => {
       const room = await Room.open(cluster, 'garbage', configMap('garbage', 'owner', { labels: {} }));
       const { admin } = cluster.api;
       const configMaps = '/api/v1/namespaces/garbage/configmaps';
@@ -614,7 +614,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       );
     });
 
-    it('the end of a namespace, whatever is locked in it', async () => {
+    it('the deletion of a namespace, whatever is locked in it', async () => {
       const room = await Room.open(
         cluster,
         'ending',
@@ -633,7 +633,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     });
   });
 
-  it('can lock itself, and has a way out', async () => {
+  it("can lock themselves, and are released by removing the namespace's label", async () => {
     const room = await Room.open(
       cluster,
       'itself',
@@ -652,7 +652,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     await until('the lock can be deleted', remove);
   });
 
-  it('asks nothing of namespaces without the label, and refuses all changes while no guard answers', async () => {
+  it('ignore namespaces without the label, and refuse all changes in the others while etcd-guard is down', async () => {
     const room = await Room.open(cluster, 'alone', configMap('alone', 'held', { labels: {} }));
     const { admin } = room;
     const outside = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'outside' } };
@@ -673,10 +673,10 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     });
   }
 
-  describe('where their component is not installed', () => {
+  describe('when their component is not installed', () => {
     beforeAll(() => cluster.removeComponent());
 
-    it('are made with a warning, and say that they have no effect', async () => {
+    it('are created with a warning, and report that they have no effect', async () => {
       const { api } = cluster;
       await until('the author is warned', async () => {
         const document = JSON.stringify(lock('default', 'red'));
@@ -690,7 +690,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       await hasReason('exclusivelocks/red', 'WebhookNotRegistered');
     });
 
-    it('nor has spec.inject of an EtcdGuard an effect, and says so', async () => {
+    it('spec.inject of an EtcdGuard also warns and reports that it has no effect', async () => {
       const { api } = cluster;
       const labels = { app: 'web' };
       const guard = {
@@ -708,7 +708,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       await hasReason('etcdguards/web', 'InjectionNotInstalled');
     });
 
-    it('are seen, as EtcdGuards are, by who may view the namespace, and changed by nobody who was not given that', async () => {
+    it('can be read, like EtcdGuards, by all who may view the namespace, but changed only with etcd-guard-edit', async () => {
       const { api } = cluster;
       const may = async (user: string, verb: string, resource: string): Promise<boolean> => {
         const resourceAttributes = { namespace: 'default', group: 'etcd-guard.io', resource, verb };

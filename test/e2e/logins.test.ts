@@ -55,7 +55,7 @@ function tryDelete(path: string): Promise<string> {
   return cluster.api.admin.delete(path, { dryRun: ['All'] }).then(() => 'allowed', String);
 }
 
-it("keeps the claim of a healthy member that has forgotten the guard's token", async () => {
+it("keeps the PVC of a healthy member that has forgotten etcd-guard's token", async () => {
   const { name = '' } = (await db.etcd.followers())[0] ?? {};
   const claim = `${CLAIMS}/${claimOf(name)}`;
   await until('the guard has logged in', async () => {

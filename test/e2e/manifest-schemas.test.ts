@@ -85,7 +85,7 @@ const IN_PATCHES: readonly Mistake[] = PATCHES.flatMap(({ kustomization, file, o
   }),
 );
 
-describe('what is in deploy, by the schemas of its kinds', () => {
+describe('the schema check of the deploy folder', () => {
   /** Each object that any kustomization renders, once; overlays have many in common. */
   let objects: readonly Manifest[];
   let definitions: readonly Manifest[];
@@ -133,12 +133,12 @@ describe('what is in deploy, by the schemas of its kinds', () => {
     return results;
   }
 
-  it('has no fault', async () => {
+  it('finds no errors', async () => {
     const faults = await faultsOf(objects, definitions);
     expect([...faults].map(([index, why]) => [objects[index]?.kind, why])).toEqual([]);
   });
 
-  it('has kinds and fields that no server here serves', () => {
+  it('covers kinds and fields that the test API servers do not serve', () => {
     const kinds = new Set(objects.map(({ apiVersion, kind }) => `${apiVersion} ${kind}`));
     for (const kind of [
       'admissionregistration.k8s.io/v1 ValidatingAdmissionPolicy',
@@ -155,7 +155,7 @@ describe('what is in deploy, by the schemas of its kinds', () => {
     expect(JSON.stringify(objects)).toContain('"matchConditions":[{"expression":');
   });
 
-  it('has no field that could be misspelt without notice', async () => {
+  it('catches a misspelling of any field', async () => {
     // Each field of each kind once, whichever object, entry of a list or property of a schema has it.
     const byField = new Map(
       objects.flatMap((object) =>
@@ -170,7 +170,7 @@ describe('what is in deploy, by the schemas of its kinds', () => {
     expect([...byField.keys()].filter((_, index) => !faults.has(index))).toEqual([]);
   });
 
-  it('has no value that could be wrong or missing without notice', async () => {
+  it('catches wrong and missing values', async () => {
     const wrongly: readonly (readonly [string, Readonly<Record<string, unknown>>])[] = [
       ['Deployment', { spec: { replicas: '2' } }],
       ['ValidatingWebhookConfiguration', { webhooks: [{ failurePolicy: 'Fial' }] }],
@@ -191,19 +191,19 @@ describe('what is in deploy, by the schemas of its kinds', () => {
     expect([...faults.keys()].toSorted((one, other) => one - other)).toEqual([...all.keys()]);
   });
 
-  it('has no kind of field in a kustomization that could be misspelt without notice', async () => {
+  it('catches a misspelling of any kind of field in a kustomization', async () => {
     expect(IN_KUSTOMIZATIONS.length).toBeGreaterThan(20);
     expect([...(await rendered(IN_KUSTOMIZATIONS)).keys()]).toEqual([]);
   });
 
-  it.each(PATCHES)('$file has whole operations: one without its value is passed over', (patch) => {
+  it.each(PATCHES)('$file has only complete operations, since one without its value is silently skipped', (patch) => {
     for (const operation of patch.operations) {
       const fields = FIELDS_WITHOUT_VALUE[operation.op] ?? ['op', 'path', 'value'];
       expect(Object.keys(operation).toSorted()).toEqual(fields);
     }
   });
 
-  it('has no patch that could miss its field without notice', async () => {
+  it('catches a patch that misses its field', async () => {
     expect(IN_PATCHES.length).toBeGreaterThan(25);
     const results = [...(await rendered(IN_PATCHES))];
     const faultless = new Set(objects.map((object) => JSON.stringify(object)));

@@ -48,7 +48,7 @@ async function expectDenied(guarded: GuardedEtcd, pod: string): Promise<string> 
 }
 
 describe.concurrent('two of three members are on lost nodes', () => {
-  it('the taint controller deletes their pods, and the survivor stays', async () => {
+  it('the taint controller deletes their pods, and the survivor is kept', async () => {
     const nfs = { server: '127.0.0.1', path: '/etcd' };
     const { guarded, survivor, lost } = await loseTwoMembers('moving', 161, { nfs });
     expect(await expectDenied(guarded, survivor)).toContain('has no leader');
@@ -63,7 +63,7 @@ describe.concurrent('two of three members are on lost nodes', () => {
     }
   });
 
-  it('pods on a hostPath stay, until the command of the denial is run', async () => {
+  it('pods on a hostPath are kept until the command from the denial is run', async () => {
     const hostPath = { path: '/var/lib/etcd' };
     const { guarded, lost } = await loseTwoMembers('local', 165, { hostPath });
     const denial = await expectDenied(guarded, lost[0]);
@@ -75,7 +75,7 @@ describe.concurrent('two of three members are on lost nodes', () => {
   });
 });
 
-it('beside a stalled disk leadership stays, and nothing shows that member as healthy', async ({
+it("leadership is not moved while a follower's disk is stalled, and that member is not shown as healthy", async ({
   onTestFinished,
 }: TestContext) => {
   const guarded = await cluster.addEtcd({

@@ -9,7 +9,7 @@ import { until } from '../harness/until.ts';
 
 const SECRET = 'etcd-client-tls';
 
-describe('a cluster with a replica on Node 22 and one on Node 26, and members that speak TLS', () => {
+describe('a cluster with one replica on Node 22, one on Node 26, and members that use TLS', () => {
   let cluster: GuardedCluster;
   let etcd: GuardedEtcd;
   let nodes: readonly [string, string];
@@ -62,7 +62,7 @@ describe('a cluster with a replica on Node 22 and one on Node 26, and members th
     return runProgram(args, { KUBECONFIG: cluster.api.kubeconfig }, node);
   }
 
-  it('both refuse the leader by what etcd says, and let a follower go', async () => {
+  it("both replicas refuse the leader's deletion and allow a follower's", async () => {
     const { leader, first } = await etcd.roles();
     for (const replica of cluster.replicas) {
       await until('it has read the Secret', async () => {
@@ -75,7 +75,7 @@ describe('a cluster with a replica on Node 22 and one on Node 26, and members th
     expect(versions.map((text) => /node="v(\d+)\./.exec(text)?.[1])).toEqual(['22', '26']);
   });
 
-  it('hands over a leader that is evicted', async () => {
+  it('hands leadership over when the leader is evicted', async () => {
     const { leader } = await etcd.roles();
     await etcd.evict(leader.name);
     await etcd.isGone(leader.name);
@@ -83,7 +83,7 @@ describe('a cluster with a replica on Node 22 and one on Node 26, and members th
     await etcd.makeWhole();
   });
 
-  it.each([0, 1] as const)('is shown by the commands on each Node (%i)', async (at) => {
+  it.each([0, 1] as const)('works with status, check and handoff on each Node version (%i)', async (at) => {
     const node = nodes[at];
     const { leader, first } = await etcd.roles();
     const status = await run(node, 'status');

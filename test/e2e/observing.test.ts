@@ -44,7 +44,7 @@ async function keeps(replica: GuardProcess): Promise<boolean> {
   return (await sample(replica, 'etcdguard_keeps_status')) === 1;
 }
 
-describe('what is seen of a guard in a cluster', () => {
+describe('observing etcd-guard in a cluster', () => {
   let cluster: GuardedCluster;
   let etcd: GuardedEtcd;
   let directory: TemporaryDirectory;
@@ -87,12 +87,12 @@ describe('what is seen of a guard in a cluster', () => {
     });
   }
 
-  describe('in the audit log, with the policy of the docs,', () => {
+  describe('the audit log, with the policy from the docs', () => {
     beforeEach(async () => {
       await etcd.makeWhole();
     });
 
-    it('is what was decided, and why: a refusal, an eviction, break-glass', async () => {
+    it('records the decision and its reason for a refusal, an eviction and break-glass', async () => {
       const { leader, first, second } = await etcd.roles();
       expect(await etcd.remove(leader.name)).toMatchObject({ exitCode: 1 });
       expect(audited(leader.name).at(-1)).toMatchObject({
@@ -147,14 +147,14 @@ describe('what is seen of a guard in a cluster', () => {
     });
   });
 
-  describe('in the metrics of two replicas', () => {
+  describe('the metrics of two replicas', () => {
     beforeEach(async () => {
       await etcd.makeWhole();
     });
 
     const LEADS = 'etcdguard_cluster_has_leader{guard="etcd",namespace="default"}';
 
-    it('is each cluster once, from the one that keeps the status, and each guard’s counters from both', async () => {
+    it('report each cluster only from the replica that writes the status, and the counters from both', async () => {
       const [keeper, other] = await inOrder();
       await until('the cluster was looked at', async () => {
         return (await sample(keeper, LEADS)) === 1;
@@ -170,7 +170,7 @@ describe('what is seen of a guard in a cluster', () => {
       }
     });
 
-    it('are pods that look like etcd and have no guard, with the rights that are shipped', async () => {
+    it('count pods that look like etcd and have no EtcdGuard, with the shipped permissions', async () => {
       const [keeper, other] = await inOrder();
       const stray = {
         apiVersion: 'v1',
@@ -188,7 +188,7 @@ describe('what is seen of a guard in a cluster', () => {
       expect(await other.samples('etcdguard_unguarded_pods{')).toStrictEqual({});
     });
 
-    it('passes to the other replica when one dies', async () => {
+    it('come from the other replica after the one that writes the status dies', async () => {
       const [keeper, other] = await inOrder();
       await keeper.process.kill();
       await until(

@@ -105,7 +105,7 @@ describe.concurrent.each([
     return pods;
   }
 
-  it('is guarded without a command', inOrder, async ({ expect }) => {
+  it('is protected automatically', inOrder, async ({ expect }) => {
     await settle(3);
     await expect
       .poll(() => admin.get(guard), POLL)
@@ -115,14 +115,14 @@ describe.concurrent.each([
       });
   });
 
-  it('refuses a person the leader and the claims', inOrder, async ({ expect }) => {
+  it('has its leader and its PVCs protected from a user', inOrder, async ({ expect }) => {
     const pods = await settle(3);
     const leader = await etcd.findLeader();
     expect(await tryToDelete(`${PODS}/${leader}`)).toContain(`${leader} leads etcd cluster`);
     for (const pod of pods) expect(await tryToDelete(`${CLAIMS}/${claimOf(pod)}`)).toMatch(DENIED);
   });
 
-  it('takes no account with a wildcard for the operator', inOrder, async ({ expect }) => {
+  it('does not treat an account with a wildcard permission as its operator', inOrder, async ({ expect }) => {
     for (const pod of await settle(3)) {
       expect(await tryToDelete(`${CLAIMS}/${claimOf(pod)}`, pipeline)).toContain(
         `is the operator of EtcdMember ${pod}, add it to policy.exempt`,
@@ -142,7 +142,7 @@ describe.concurrent.each([
     await settle(3);
   });
 
-  it('moves leadership for a machine that deletes the leader', inOrder, async ({ expect }) => {
+  it('moves leadership when an automated client deletes the leader', inOrder, async ({ expect }) => {
     const pods = await settle(3);
     const handOffs = await Promise.all(pods.map(countHandOffs));
     const leader = pods[handOffs.indexOf(0)] ?? '';
@@ -153,19 +153,23 @@ describe.concurrent.each([
     await settle(3);
   });
 
-  it('grows, and shrinks by its leader, also with deletion protection', inOrder, async ({ expect }) => {
-    await setPolicy({ deletionProtection: true });
-    const before = await settle(3);
-    await etcd.change({ size: 4 });
-    const added = (await settle(4)).at(-1) ?? '';
-    expect(await tryToDelete(`${CLAIMS}/${claimOf(added)}`)).toMatch(DENIED);
-    await etcd.moveLeadership(added);
-    await etcd.change({ size: 3 });
-    expect(await settle(3)).toEqual(before);
-    expect(etcd.operator.denials).toEqual([]);
-  });
+  it(
+    'scales up, and scales down by removing its leader, even with deletion protection',
+    inOrder,
+    async ({ expect }) => {
+      await setPolicy({ deletionProtection: true });
+      const before = await settle(3);
+      await etcd.change({ size: 4 });
+      const added = (await settle(4)).at(-1) ?? '';
+      expect(await tryToDelete(`${CLAIMS}/${claimOf(added)}`)).toMatch(DENIED);
+      await etcd.moveLeadership(added);
+      await etcd.change({ size: 3 });
+      expect(await settle(3)).toEqual(before);
+      expect(etcd.operator.denials).toEqual([]);
+    },
+  );
 
-  it('has its leader replaced, and the guard is not weakened', inOrder, async ({ expect }) => {
+  it('has its leader replaced without a change to the EtcdGuard', inOrder, async ({ expect }) => {
     const { spec, metadata } = await admin.get(guard);
     const leader = await etcd.findLeader();
     const { uid = '' } = (await admin.get(`${MEMBERS}/${leader}`)).metadata;
@@ -182,26 +186,30 @@ describe.concurrent.each([
     await setPolicy({ deletionProtection: false });
   });
 
-  it('keeps the quorum and the claims of absent pods from all others', inOrder, async ({ expect }) => {
-    const pods = await settle(3);
-    const leader = await etcd.findLeader();
-    const [first = '', second = ''] = pods.filter((pod) => pod !== leader);
-    await etcd.operator.stop();
-    await until('a follower goes', () => admin.delete(`${PODS}/${first}`).then(() => true), WAIT);
-    await isGone(cluster.api, `${PODS}/${first}`, WAIT.timeoutMs);
-    for (const client of [admin, deployer, pipeline]) {
-      expect(await tryToDelete(`${PODS}/${second}`, client)).toMatch(DENIED);
-    }
+  it(
+    'has its quorum and the PVCs of absent pods protected from everyone but the operator',
+    inOrder,
+    async ({ expect }) => {
+      const pods = await settle(3);
+      const leader = await etcd.findLeader();
+      const [first = '', second = ''] = pods.filter((pod) => pod !== leader);
+      await etcd.operator.stop();
+      await until('a follower goes', () => admin.delete(`${PODS}/${first}`).then(() => true), WAIT);
+      await isGone(cluster.api, `${PODS}/${first}`, WAIT.timeoutMs);
+      for (const client of [admin, deployer, pipeline]) {
+        expect(await tryToDelete(`${PODS}/${second}`, client)).toMatch(DENIED);
+      }
 
-    const annotations = { 'etcd-guard.io/break-glass': 'a node has failed' };
-    await admin.patch(`${PODS}/${second}`, { metadata: { annotations } });
-    await admin.delete(`${PODS}/${second}`);
-    await isGone(cluster.api, `${PODS}/${second}`, WAIT.timeoutMs);
-    for (const pod of pods) expect(await tryToDelete(`${CLAIMS}/${claimOf(pod)}`)).toMatch(DENIED);
+      const annotations = { 'etcd-guard.io/break-glass': 'a node has failed' };
+      await admin.patch(`${PODS}/${second}`, { metadata: { annotations } });
+      await admin.delete(`${PODS}/${second}`);
+      await isGone(cluster.api, `${PODS}/${second}`, WAIT.timeoutMs);
+      for (const pod of pods) expect(await tryToDelete(`${CLAIMS}/${claimOf(pod)}`)).toMatch(DENIED);
 
-    etcd.operator.start();
-    await settle(3);
-  });
+      etcd.operator.start();
+      await settle(3);
+    },
+  );
 
   it('is paused, and comes back with its data', inOrder, async ({ expect }) => {
     const [last] = await settle(3);

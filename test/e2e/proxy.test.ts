@@ -76,15 +76,18 @@ describe('an API server behind a proxy', () => {
 
   const FINE = { theirs: 0, ours: 0, said: 'etcd-guard: no EtcdGuard in any namespace\n' };
 
-  it.each(['HTTPS_PROXY', 'https_proxy'])('is reached as %s says, by kubectl and by us', async (name) => {
-    const before = proxy.asked.length;
-    const found = await bothWith(await kubeconfig(NAME), { [name]: `http://${proxy.address}` });
-    expect(found).toEqual(FINE);
-    expect(proxy.asked.slice(before).every((asked) => asked === `${NAME}:${port}`)).toBe(true);
-    expect(proxy.asked.length).toBeGreaterThanOrEqual(before + 2);
-  });
+  it.each(['HTTPS_PROXY', 'https_proxy'])(
+    'is reached through the proxy in %s, by kubectl and by etcd-guard',
+    async (name) => {
+      const before = proxy.asked.length;
+      const found = await bothWith(await kubeconfig(NAME), { [name]: `http://${proxy.address}` });
+      expect(found).toEqual(FINE);
+      expect(proxy.asked.slice(before).every((asked) => asked === `${NAME}:${port}`)).toBe(true);
+      expect(proxy.asked.length).toBeGreaterThanOrEqual(before + 2);
+    },
+  );
 
-  it('is reached without one where NO_PROXY names its range', async () => {
+  it('is reached directly if NO_PROXY covers its address', async () => {
     const file = await kubeconfig(HERE, { 'tls-server-name': NAME });
     const variables = { HTTPS_PROXY: `http://${proxy.address}` };
     const before = proxy.asked.length;
@@ -94,7 +97,7 @@ describe('an API server behind a proxy', () => {
     expect(proxy.asked.length).toBeGreaterThanOrEqual(before + 2);
   });
 
-  it('is reached through that of the kubeconfig before any other', async () => {
+  it("is reached through the kubeconfig's proxy rather than the environment's", async () => {
     const variables = { HTTPS_PROXY: 'http://127.0.0.1:1', NO_PROXY: '*' };
     const http = await kubeconfig(NAME, { 'proxy-url': `http://me:p%40ss@${guarded.address}` });
     expect(await bothWith(http, variables)).toEqual(FINE);
@@ -105,12 +108,12 @@ describe('an API server behind a proxy', () => {
     expect(socks.asked.length).toBeGreaterThanOrEqual(before + 2);
   });
 
-  it('on loopback is never reached through one', async () => {
+  it('on loopback is never reached through a proxy', async () => {
     const found = await bothWith(api.kubeconfig, { HTTPS_PROXY: 'http://127.0.0.1:1' });
     expect(found).toEqual(FINE);
   });
 
-  it('is not reached where the proxy refuses, which is said without its password', async () => {
+  it("is not reached if the proxy refuses, and the error omits the proxy's password", async () => {
     const variables = { HTTPS_PROXY: `http://me:wrong@${guarded.address}` };
     const { ours, said } = await bothWith(await kubeconfig(NAME), variables);
     expect(ours).toBe(3);
@@ -121,7 +124,7 @@ describe('an API server behind a proxy', () => {
     expect(said).not.toContain('wrong');
   });
 
-  it('is reached through the proxy of the environment from a pod, too', async () => {
+  it("is also reached through the environment's proxy from inside a pod", async () => {
     const directory = join(home.path, 'serviceaccount');
     await mkdir(directory);
     await writeFile(join(directory, 'ca.crt'), api.ca);

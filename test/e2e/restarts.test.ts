@@ -62,7 +62,7 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
     return api.kubectl('set', 'image', `pod/${pod}`, `etcd=etcd:${images}`, ...more);
   }
 
-  it('moves leadership first, and lets one member go at a time', async () => {
+  it('moves leadership first, and is allowed for one member at a time', async () => {
     const { leader, first } = await db.roles();
     const since = new Date();
     expect(await setImage(leader.name)).toMatchObject({ exitCode: 0 });
@@ -77,7 +77,7 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
     expect(next.stderr).toMatch(/denied the request: db-\d .+\nWithout .+ would keep 1 healthy voter/);
   });
 
-  it('is no other update: labels are changed without a question', async () => {
+  it('does not include a label change, which is not reviewed', async () => {
     const since = new Date();
     const { leader } = await db.roles();
     const labelled = await api.kubectl('label', 'pod', leader.name, `seen=${images}`, '--overwrite');
@@ -89,7 +89,7 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
     return api.kubectl('patch', 'pod', pod, '-p', JSON.stringify({ spec: { activeDeadlineSeconds } }));
   }
 
-  it('is a deadline, too, which ends the pod', async () => {
+  it('includes setting a deadline that ends the pod', async () => {
     const { leader, first } = await db.roles();
     const since = new Date();
     await api.admin.patch(db.guardPath, { spec: { policy: { handOff: [] } } });
@@ -105,7 +105,7 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
     expect((await endAfter(leader.name, 1)).stderr).toContain('denied the request');
   });
 
-  it('is a resize, too, where its policy is to restart', async () => {
+  it('includes a resize whose policy is to restart the container', async () => {
     const { leader, first } = await db.roles();
     const resize = (pod: string, requests: object): Promise<CommandResult> => {
       const spec = { containers: [{ name: 'etcd', resources: { requests } }] };
@@ -122,7 +122,7 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
     expect((await resize(first.name, { cpu: '200m' })).stderr).toContain('denied the request');
   });
 
-  it('is a resize of the pod’s own memory limit, too, where the container has none', async () => {
+  it('includes a resize of the pod-level memory limit if the container has none', async () => {
     const whole = await cluster.addEtcd({
       name: 'whole',
       firstHost: 184,

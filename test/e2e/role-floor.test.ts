@@ -5,7 +5,7 @@ import { until } from '../harness/until.ts';
 const ROLE = 'etcd-guard.io/role';
 
 // The policy itself is tried in admission-policies.test.ts.
-describe('role labels, with the rights that the floor brings', { timeout: 120_000 }, () => {
+describe('role labels, with the permissions of the component role-floor', { timeout: 120_000 }, () => {
   let cluster: GuardedCluster;
   let etcd: GuardedEtcd;
 
@@ -36,7 +36,7 @@ describe('role labels, with the rights that the floor brings', { timeout: 120_00
     );
   }
 
-  it('follow the leadership, also one that a hand-off moved', async () => {
+  it('follow the leadership, also after a hand-off', async () => {
     await labelsFollow();
     const { leader, first } = await etcd.roles();
     await etcd.etcd.moveLeader(first.name);

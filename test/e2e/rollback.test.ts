@@ -102,7 +102,7 @@ const tryRemove = (path: string, options?: unknown) =>
   cluster.api.admin.delete(path, options).then(() => 'allowed', String);
 const getClaimsPath = (namespace: string) => `/api/v1/namespaces/${namespace}/persistentvolumeclaims`;
 
-it('the upgrade from the release before deletion protection, and its rollback, lose nothing and leave no guard behind', async () => {
+it('the upgrade from the release before deletion protection, and its rollback, lose nothing and orphan no EtcdGuard', async () => {
   const { api } = cluster;
   const earlier = await earlierProgram({ revision: BEFORE_FAIL_FOR_ETCD });
   const chart = await upgraded.unpackChart(BEFORE_FAIL_FOR_ETCD);

@@ -54,7 +54,7 @@ async function guardWith(...components: readonly string[]): Promise<readonly unk
   return items;
 }
 
-describe('a rollout of the guard, by the real scheduler and controllers', () => {
+describe('a rollout of etcd-guard, with the real scheduler and controllers', () => {
   let api: KubeApiserver;
   const kubelets: Kubelet[] = [];
 
@@ -117,7 +117,7 @@ describe('a rollout of the guard, by the real scheduler and controllers', () => 
     return staying.map(({ spec }) => spec?.['nodeName']);
   }
 
-  it('finishes with all components that need nothing of the cluster', async () => {
+  it('finishes with all components that have no prerequisites', async () => {
     const all = join(DEPLOY, 'webhook/components');
     const others = readdirSync(all)
       .filter((name) => !Object.hasOwn(LACKING, name))
@@ -129,7 +129,7 @@ describe('a rollout of the guard, by the real scheduler and controllers', () => 
   });
 
   it.each(Object.entries(LACKING))(
-    'fails by its deadline where %s lacks what it needs, says why, and leaves a guard',
+    'fails at its deadline if %s lacks a prerequisite, says why, and keeps etcd-guard available',
     async (component, why) => {
       await reset();
       await apply(component);
@@ -161,7 +161,7 @@ describe('a rollout of the guard, by the real scheduler and controllers', () => 
     await api.admin.patch('/api/v1/nodes/worker', { metadata: { labels: { [label]: null } } });
   });
 
-  it('puts no replica on a worker where there is a control plane, though that is full', async () => {
+  it('puts no replica on a worker if there is a control-plane node, even a full one', async () => {
     await reset();
     await addNode('cp', CONTROL_PLANE);
     await api.admin.create('/api/v1/namespaces/default/pods', {
@@ -178,7 +178,7 @@ describe('a rollout of the guard, by the real scheduler and controllers', () => 
     expect(await nodesOfReplicas()).toEqual(['cp', 'cp']);
   });
 
-  it('finishes by what init prints for RKE2 with profile cis and another data-dir', async () => {
+  it('finishes with what init prints for RKE2 with the profile cis and a custom data-dir', async () => {
     await reset();
     await install(api, []);
     // What init prints rests on what kubectl has applied.
@@ -206,7 +206,7 @@ describe('a rollout of the guard, by the real scheduler and controllers', () => 
     expect(await outcome(standIns)).toBe('finished');
   });
 
-  it('lets replicas go that are not ready, where the API server can be told so', async () => {
+  it('allows evicting unready replicas if the API server supports unhealthyPodEvictionPolicy', async () => {
     const guard = 'etcd-guard';
     const name = `${guard}-0`;
     const budget = only(ownObjects(kustomization('webhook')), 'PodDisruptionBudget');

@@ -12,7 +12,7 @@ const COLLECTOR = 'system:serviceaccount:kube-system:generic-garbage-collector';
 const STATEFUL_SET = '/apis/apps/v1/namespaces/default/statefulsets/db';
 const GUARD = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards/db';
 
-describe('a StatefulSet that is to lose pods', { timeout: 180_000 }, () => {
+describe('a StatefulSet that would lose pods', { timeout: 180_000 }, () => {
   let cluster: GuardedCluster;
   let api: KubeApiserver;
   let db: StatefulEtcd;
@@ -51,7 +51,7 @@ describe('a StatefulSet that is to lose pods', { timeout: 180_000 }, () => {
     return (await api.admin.get(STATEFUL_SET)).spec?.['replicas'];
   }
 
-  it('is not scaled to zero by slip: that is refused at once', async () => {
+  it('is refused an accidental scale to zero at once', async () => {
     const { exitCode, stderr } = await scale(0);
     expect(exitCode).toBe(1);
     expect(stderr).toContain(
@@ -67,7 +67,7 @@ describe('a StatefulSet that is to lose pods', { timeout: 180_000 }, () => {
     });
   });
 
-  it('is not deleted with its pods, nor edited to fewer than etcd needs; other changes pass', async () => {
+  it("can't be deleted with its pods or edited below the quorum, but accepts other changes", async () => {
     const deleted = await api.kubectl('delete', 'statefulset', 'db');
     expect(deleted.stderr).toContain(`${REFUSED}Deleting StatefulSet db with its pods`);
     const patch = (change: object): Promise<CommandResult> =>
@@ -81,7 +81,7 @@ describe('a StatefulSet that is to lose pods', { timeout: 180_000 }, () => {
     expect(await db.pods()).toHaveLength(3);
   });
 
-  it('is not renumbered as a whole: each pod whose ordinal goes would go', async () => {
+  it("can't have its ordinals shifted so far that all pods are removed", async () => {
     if (!(await hasOrdinals(api))) return;
     const from = (start: number, ...more: readonly string[]): Promise<CommandResult> => {
       const patch = JSON.stringify({ spec: { ordinals: { start } } });
@@ -96,7 +96,7 @@ describe('a StatefulSet that is to lose pods', { timeout: 180_000 }, () => {
     expect(await db.pods()).toHaveLength(3);
   });
 
-  it('does not get a guard that would be invalid, and so refuse everything', async () => {
+  it("can't be given an invalid EtcdGuard, which would refuse everything", async () => {
     const patch = JSON.stringify({
       spec: { policy: { exempt: ['“system:serviceaccount:op:op”'] } },
     });
@@ -109,7 +109,7 @@ describe('a StatefulSet that is to lose pods', { timeout: 180_000 }, () => {
     expect(await api.kubectl(...args)).toMatchObject({ exitCode: 0, stderr: '' });
   });
 
-  it('goes from three to two to the end, with a warning that etcd still counts the third', async () => {
+  it('scales from three to two, with a warning that etcd still counts the third', async () => {
     const scaled = await scale(2);
     expect(scaled).toMatchObject({ exitCode: 0 });
     expect(scaled.stderr).toContain('Warning: etcd cluster default/db still counts db-2');
@@ -117,7 +117,7 @@ describe('a StatefulSet that is to lose pods', { timeout: 180_000 }, () => {
     expect((await scale(1)).stderr).toContain('[1 of 3 voters would stay healthy; it needs 2]');
   });
 
-  it('is shut down on purpose by two commands, and said to be suspended', async () => {
+  it('is shut down on purpose with two commands, and its EtcdGuard shows Suspended', async () => {
     await suspend(true);
     const scaled = await scale(0);
     expect(scaled).toMatchObject({ exitCode: 0 });
@@ -133,7 +133,7 @@ describe('a StatefulSet that is to lose pods', { timeout: 180_000 }, () => {
     expect(JSON.stringify(status)).not.toContain('disruptedPods');
   });
 
-  it('runs on when its owner is deleted, until its EtcdGuard is suspended, as docs/operating.md says', async () => {
+  it('keeps running when its owner is deleted, until its EtcdGuard is suspended', async () => {
     await suspend(false);
     await db.apply();
     const owner = { apiVersion: 'v1', kind: 'ConfigMap', name: 'owner' };

@@ -41,7 +41,7 @@ describe('the status page of two replicas', () => {
   });
   afterAll(() => cluster.stop());
 
-  it('is the same at either, whoever keeps the status', async () => {
+  it('is the same on both, whichever writes the status', async () => {
     const { leader } = await etcd.roles();
     for (const { url } of cluster.replicas) {
       const [item] = await until('a look', async () => {
@@ -59,7 +59,7 @@ describe('the status page of two replicas', () => {
     }
   });
 
-  it('has the decisions of the replica that made them', async () => {
+  it('shows the decisions of the replica that made them', async () => {
     const { leader } = await etcd.roles();
     await expect(etcd.evict(leader.name, { dryRun: ['All'] })).resolves.toBeUndefined();
     const all = await Promise.all(cluster.replicas.map(({ url }) => statusOf(url)));
@@ -67,7 +67,7 @@ describe('the status page of two replicas', () => {
     expect(made.flat().length).toBeGreaterThan(0);
   });
 
-  it('says so where the API server asks nobody, however healthy the cluster is', async () => {
+  it('reports a namespace that no webhook covers, even if the cluster is healthy', async () => {
     await label(cluster, null);
     for (const { url } of cluster.replicas) {
       await until('it is in trouble', async () => (await statusOf(url)).counts['trouble'] === 1);
@@ -93,7 +93,7 @@ describe('the status page of two replicas', () => {
     }
   });
 
-  it('says which guards have trouble without being asked to look', async () => {
+  it('counts the EtcdGuards that have problems without being asked to check them', async () => {
     await etcd.applyGuard({ selector: { matchLabels: { app: 'nobody' } } });
     for (const { url } of cluster.replicas) {
       await until('it is in trouble', async () => (await statusOf(url)).counts['trouble'] === 1);

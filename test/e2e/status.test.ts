@@ -110,10 +110,10 @@ async function makeWhole(): Promise<void> {
   await shows({ health: '3/3' });
 }
 
-describe('the status of a guard, with two replicas', () => {
+describe('the status of an EtcdGuard, with two replicas', () => {
   beforeEach(makeWhole);
 
-  it('is what kubectl shows: who leads, how many are healthy', async () => {
+  it('shows the leader and the number of healthy voters in kubectl', async () => {
     const { name } = await etcd.etcd.leader();
     await shows({ leader: name, disruptionsAllowed: 1 });
     const { stdout } = await api.kubectl('get', 'etcdguards');
@@ -147,7 +147,7 @@ describe('the status of a guard, with two replicas', () => {
     ]);
   });
 
-  it('and labels tell who leads, once a review has shown that it moved', async () => {
+  it('names the new leader, as the role labels do, once a review has seen it', async () => {
     const [follower] = await etcd.etcd.followers();
     await etcd.etcd.moveLeader(follower?.name ?? '');
     for (const replica of cluster.replicas) {
@@ -183,7 +183,7 @@ describe('the status of a guard, with two replicas', () => {
     });
   });
 
-  it('says that nobody is asked where the namespace is not labelled, and what to do', async () => {
+  it('reports an unlabelled namespace, with the command that labels it', async () => {
     await api.admin.patch(NAMESPACE, { metadata: { labels: { 'etcd-guard.io/protect': null } } });
     await shows({ reason: 'NamespaceNotLabelled', health: '3/3' }, 5_000);
     const { stdout } = await api.kubectl('get', 'etcdguards');
@@ -199,7 +199,7 @@ describe('the status of a guard, with two replicas', () => {
     });
   });
 
-  it('of a guard without pods names its selector; its gauges go with it', async () => {
+  it('names a selector that matches no pod, and its gauges are removed with the EtcdGuard', async () => {
     await api.apply({
       apiVersion: 'etcd-guard.io/v1alpha1',
       kind: 'EtcdGuard',
@@ -232,7 +232,7 @@ describe('the status of a guard, with two replicas', () => {
     }
   });
 
-  it('has its gauges at one replica only', async () => {
+  it('is exported as gauges by only one replica', async () => {
     const { holds, waits } = await holder();
     const gauges = ['etcdguard_cluster_', 'etcdguard_reservations{', 'etcdguard_guarded_pods{'];
     for (const gauge of gauges) {
@@ -249,10 +249,10 @@ describe('the status of a guard, with two replicas', () => {
   });
 });
 
-describe('what is wrong with an etcd whose voters are all healthy, or that waits in vain', () => {
+describe('problems that the count of healthy voters does not show, or that waiting does not fix', () => {
   beforeEach(makeWhole);
 
-  it('is a learner that never starts: kubectl, status, the page and a metric name it', async () => {
+  it('a learner that never starts is named by kubectl, status, the status page and a metric', async () => {
     // Else the status is half a minute behind, twice.
     const annotations = {
       'etcd-guard.io/watch-until': new Date(Date.now() + 60_000).toISOString(),
@@ -285,7 +285,7 @@ describe('what is wrong with an etcd whose voters are all healthy, or that waits
     await api.admin.patch(GUARD, { metadata: { annotations: null } });
   });
 
-  it('is a member that can’t rejoin: the refusal says that it has ended and, in time, how to replace it', async () => {
+  it('the refusal says that a member has exited and, after many restarts, how to replace it', async () => {
     const { first, second } = await etcd.roles();
     await etcd.etcd.killMember(first.name);
     await etcd.isDown(first.name);
@@ -322,7 +322,7 @@ describe('what is wrong with an etcd whose voters are all healthy, or that waits
     expect(await etcd.remove(second.name, '--dry-run=server')).toMatchObject({ exitCode: 0 });
   });
 
-  it('is a single member whose image puts its data on no volume: it is lost with the pod', async () => {
+  it('a single member whose image puts its data on no volume gets a warning that the data is lost', async () => {
     await api.apply(claim('data'));
     const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
     const volumeMounts = [{ name: 'data', mountPath: '/var/lib/etcd' }];
@@ -342,7 +342,7 @@ describe('what is wrong with an etcd whose voters are all healthy, or that waits
     );
   });
 
-  it('is drained from its only node: a refusal says what ends the waiting', async () => {
+  it('the refusal says to uncordon the only node that a drained member can run on', async () => {
     const { first, second } = await etcd.roles();
     expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0 });
     await etcd.isGone(first.name);
@@ -373,7 +373,7 @@ describe('an EtcdGuard with unknown: AllowUntilSeen', () => {
     wrong = { members: { port: await freePort('127.0.0.131') }, policy };
   });
 
-  it('blocks nothing before it has reached its etcd, and says why it does not', async () => {
+  it('blocks nothing before it has reached its etcd, and says why', async () => {
     await api.admin.delete(GUARD);
     await etcd.applyGuard(wrong);
     await shows({ reason: 'NotInForceConnectionRefused' });
@@ -391,7 +391,7 @@ describe('an EtcdGuard with unknown: AllowUntilSeen', () => {
     await etcd.bringBack(first);
   });
 
-  it('blocks no ordinary pod that a guard is there to inject files into, whatever its policy', async () => {
+  it('blocks no ordinary pod that is selected only for injection, whatever the policy', async () => {
     const labels = { app: 'web' };
     await api.apply(
       {
@@ -412,7 +412,7 @@ describe('an EtcdGuard with unknown: AllowUntilSeen', () => {
     expect(removed.stderr).not.toContain('etcd');
   });
 
-  it('is in force once it has, and stays so when its etcd is out of reach', async () => {
+  it('is in force once it has reached its etcd, and stays so when etcd is unreachable', async () => {
     await etcd.applyGuard({ policy });
     const waited = await api.kubectl('wait', '--for=condition=InForce', 'eg/etcd', '--timeout=60s');
     expect(waited).toMatchObject({ exitCode: 0 });
@@ -432,10 +432,10 @@ describe('an EtcdGuard with unknown: AllowUntilSeen', () => {
   });
 });
 
-describe('when replicas end', () => {
+describe('when replicas stop', () => {
   beforeAll(makeWhole);
 
-  it('the other one keeps the status at once after a graceful stop', async () => {
+  it('the other replica takes over the status at once after a graceful stop', async () => {
     const { holds, waits } = await holder();
     holds.process.signal('SIGTERM');
     await until('the other keeps it', () => waits.log.some(({ msg }) => msg === KEEPS), {
@@ -449,7 +449,7 @@ describe('when replicas end', () => {
     expect(spec?.['holderIdentity']).not.toBe('');
   });
 
-  it('kubectl and the command say how long no guard has looked', async () => {
+  it('kubectl and the status command show how long ago the last check was', async () => {
     await Promise.all(cluster.replicas.map((replica) => replica.stop()));
     // What the last look of ten minutes ago would have left.
     const lastCheckTime = new Date(Date.now() - 11 * 60_000).toISOString();

@@ -93,7 +93,7 @@ async function keeperIs(guard: GuardProcess): Promise<void> {
   );
 }
 
-describe('an earlier version beside this one', () => {
+describe('an earlier version running next to this one', () => {
   let cluster: MixedCluster;
   let etcd: GuardedEtcd;
 
@@ -170,13 +170,13 @@ describe('an earlier version beside this one', () => {
   }
 
   // The first of all, as what it shows takes replicas that leave as slowly as the shipped ones.
-  describe('a rolling change of two replicas, one after the other,', () => {
+  describe('a rolling replacement of two replicas', () => {
     afterAll(() => {
       cluster.shutdownDelay = 'short';
     });
 
     it.each(BOTH_WAYS)(
-      'from %s to %s under a stream of deletions leaves none undecided and takes no two voters',
+      'from %s to %s decides every deletion in a stream, and never allows two voters at once',
       async (from, to) => {
         await cluster.run(from, from);
         const stream = ReviewStream.start(cluster.api, etcd);
@@ -215,7 +215,7 @@ describe('an earlier version beside this one', () => {
     );
   });
 
-  describe.each(BOTH_WAYS)('what the %s one writes, the %s one honours:', (writer, reader) => {
+  describe.each(BOTH_WAYS)('what the %s version writes is honoured by the %s one', (writer, reader) => {
     it('a reservation', async () => {
       const guards = await pair();
       const { first, second } = await etcd.roles();
@@ -233,7 +233,7 @@ describe('an earlier version beside this one', () => {
       expect(await entryOf(first.name)).toStrictEqual(entry);
     });
 
-    it('an end of it', async () => {
+    it('the end of a reservation', async () => {
       const guards = await pair();
       const { first, second } = await etcd.roles();
       await guards[writer].review(await reviewOf(first));
@@ -264,7 +264,7 @@ describe('an earlier version beside this one', () => {
       expect((await etcd.etcd.leader()).id).toBe(next.id);
     });
 
-    it('a hand-off in whose middle it was killed, which the other one makes anew', async () => {
+    it('a hand-off that was interrupted by a kill, which the other version starts again', async () => {
       const guards = await pair();
       const { leader } = await etcd.roles();
       const doomed = await cluster.startReplica(writer);
@@ -306,7 +306,7 @@ describe('an earlier version beside this one', () => {
   });
 
   describe('metrics', () => {
-    it('of both have the same names, types and labels, so that dashboards and alerts go on', async () => {
+    it('of both versions have the same names, types and labels, so dashboards and alerts keep working', async () => {
       // Of some there are series only at the one that keeps the status: each keeps it in its turn.
       const [alone] = await cluster.run('old');
       if (alone === undefined) throw new Error('a replica is needed');
@@ -368,10 +368,10 @@ describe('an earlier version beside this one', () => {
     });
   });
 
-  describe('a rollback of the CRD as well', () => {
+  describe('a rollback that includes the CRD', () => {
     const FILE = 'deploy/webhook/10-crd.yaml';
 
-    it('takes what only the newer one has out of the guard, and the guard goes on', async () => {
+    it('drops the newer fields from the EtcdGuard, and both versions keep working', async () => {
       const [older, newer] = await Promise.all([earlierFile(FILE), readFile(FILE, 'utf8')]);
       await etcd.applyGuard({ inject: { terminationGracePeriodSeconds: 60 } });
       expect((await guardObject()).spec).toHaveProperty('inject');
@@ -389,7 +389,7 @@ describe('an earlier version beside this one', () => {
     });
   });
 
-  describe('with a CRD that lets through what neither knows', () => {
+  describe('with a CRD that allows fields that neither version knows', () => {
     const MARK = { promises: { x: [1, 2] } };
 
     beforeAll(async () => {
@@ -415,7 +415,7 @@ describe('an earlier version beside this one', () => {
     });
 
     it.each(BOTH_WAYS)(
-      'the status goes from the %s keeper to the %s one, and nothing of it is lost',
+      'the status passes from the %s replica to the %s one without losing anything',
       async (from, to) => {
         const [leaving] = await cluster.run(from);
         if (leaving === undefined) throw new Error('a replica is needed');
@@ -460,7 +460,7 @@ describe('an earlier version beside this one', () => {
     );
 
     it.each(['old', 'new'] as const)(
-      'the %s one goes on with a guard that has fields of another version, and decides by those it knows',
+      'the %s version ignores unknown fields of an EtcdGuard, and decides by the known ones',
       async (age) => {
         const [guard] = await cluster.run(age);
         if (guard === undefined) throw new Error('a replica is needed');
@@ -489,7 +489,7 @@ describe('an earlier version beside this one', () => {
     );
 
     it.each(['old', 'new'] as const)(
-      'the %s one refuses where a field that it knows has a value that it does not know',
+      'the %s version refuses deletions if a known field has an unknown value',
       async (age) => {
         const [guard] = await cluster.run(age);
         if (guard === undefined) throw new Error('a replica is needed');
@@ -506,7 +506,7 @@ describe('an earlier version beside this one', () => {
       },
     );
 
-    it('an upgrade and a rollback leave the other’s fields alone', async () => {
+    it('an upgrade and a rollback leave the other version’s fields unchanged', async () => {
       await etcd.applyGuard({ policy: { drain: 'Slowly' } });
       const written = (await guardObject()).spec;
       for (const age of ['old', 'new', 'old'] as const) {

@@ -24,7 +24,7 @@ const refuseAtLast: ReviewHandler = async (review, { timeoutMs, arrivedAtMs }) =
   };
 };
 
-describe('an answer that takes all the time there is', () => {
+describe('an answer that comes at the last moment', () => {
   let api: KubeApiserver;
   let webhook: Awaited<ReturnType<typeof startWebhook>>;
   let eviction: unknown;
@@ -68,7 +68,7 @@ describe('an answer that takes all the time there is', () => {
   }
 
   // The API server asks with 4s, and waits for 3.2 s less what it has used itself.
-  it('is heard where the caller waits for less than the webhook may take', async () => {
+  it("reaches a caller whose timeout is shorter than the webhook's", async () => {
     expect(await refusal('&timeout=3200ms')).toContain('at the last moment');
   });
 });

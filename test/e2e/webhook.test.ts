@@ -234,7 +234,7 @@ describe('behind a real API server', () => {
       });
     });
 
-    it('refuses the leader with a command that moves leadership, for users with rights on pods alone', async () => {
+    it('refuses the leader with a command that moves leadership and needs only permissions on pods', async () => {
       const user = 'pods-alone';
       await api.apply(...rightsOnPods(user));
       const KUBECONFIG = await api.kubeconfigFor({ user });
@@ -259,7 +259,7 @@ describe('behind a real API server', () => {
       });
     });
 
-    it('refuses the leader by force too', async () => {
+    it('refuses a forced deletion of the leader', async () => {
       const { leader } = await roles();
       const refusal = await remove(leader.name, '--grace-period=0', '--force');
       expect(refusal).toMatchObject({ exitCode: 1 });
@@ -267,7 +267,7 @@ describe('behind a real API server', () => {
       await stays(leader);
     });
 
-    it('lets a follower go, then no other until it is back', async () => {
+    it('allows deleting one follower, and no other member until it is back', async () => {
       const { leader, first, second } = await roles();
       const allowed = await remove(first.name, '--timeout=30s');
       expect(allowed).toMatchObject({
@@ -304,7 +304,7 @@ describe('behind a real API server', () => {
       await bringBack(second.name);
     });
 
-    it('lets one of two followers go at once, never both', async () => {
+    it('allows only one of two concurrent deletions of followers', async () => {
       const { first, second } = await roles();
       const outcomes = await Promise.all([remove(first.name, '--timeout=30s'), remove(second.name, '--timeout=30s')]);
       expect(outcomes.filter(({ exitCode }) => exitCode === 0)).toHaveLength(1);
@@ -313,7 +313,7 @@ describe('behind a real API server', () => {
       expect(await api.admin.list(PODS)).toHaveLength(2);
     });
 
-    itOnce('with a selector or --all takes one follower at most, and never the leader', async () => {
+    itOnce('with a selector or --all deletes at most one follower, and never the leader', async () => {
       for (const which of ['--selector=app=etcd', '--all']) {
         const { leader } = await roles();
         const outcome = await api.kubectl('delete', 'pods', which, '--timeout=30s');
@@ -365,7 +365,7 @@ describe('behind a real API server', () => {
       });
     });
 
-    it('leaves a stale precondition to the API server, and minds one that holds', async () => {
+    it('leaves a stale precondition to the API server, and reviews a deletion whose precondition holds', async () => {
       const { leader } = await roles();
       const path = `${PODS}/${leader.name}`;
       await expect(api.admin.delete(path, { preconditions: { uid: 'of-another-pod' } })).rejects.toMatchObject({
@@ -417,7 +417,7 @@ describe('behind a real API server', () => {
 
     // Not with `kubectl drain --dry-run=server`, which some versions refuse ("doesn't support
     // dry-run"), but as it asks: only deleteOptions say so.
-    it('in a dry run moves and reserves nothing', async () => {
+    it('in a dry run neither moves leadership nor reserves anything', async () => {
       const { leader, first } = await roles();
       await evict(leader.name, { dryRun: ['All'] });
       await evict(first.name, { dryRun: ['All'] });
@@ -433,7 +433,7 @@ describe('behind a real API server', () => {
       await stays(first);
     });
 
-    it('without a hand-off is refused with 429, and a drain retries until it may', async () => {
+    it('of the leader without a hand-off gets 429, and a drain retries until it is allowed', async () => {
       await restartGuard({ policy: { handOff: [] } });
       const { leader, first } = await roles();
       await expect(evict(leader.name)).rejects.toMatchObject({
@@ -459,8 +459,8 @@ describe('behind a real API server', () => {
     });
   });
 
-  describe('what no member stands behind', () => {
-    it('an unprotected namespace is not looked at', async () => {
+  describe('pods that are not protected members', () => {
+    it('a pod in an unprotected namespace is not reviewed', async () => {
       const { leader } = await roles();
       await api.kubectl('create', 'namespace', 'elsewhere');
       const manifest = etcdPod(leader, { nodeName: 'nowhere', namespace: 'elsewhere' });
@@ -472,13 +472,13 @@ describe('behind a real API server', () => {
     });
 
     it.each([
-      ['goes', { app: 'web' }, ''],
+      ['is deleted', { app: 'web' }, ''],
       [
-        'goes with a warning if it looks like etcd',
+        'is deleted with a warning if it looks like etcd',
         { 'app.kubernetes.io/name': 'etcd' },
         'Warning: other looks like etcd, but no EtcdGuard selects it: it is not protected.',
       ],
-    ])('an unguarded pod %s', async (_, labels, stderr) => {
+    ])('an unprotected pod %s', async (_, labels, stderr) => {
       await api.apply({
         apiVersion: 'v1',
         kind: 'Pod',
@@ -488,7 +488,7 @@ describe('behind a real API server', () => {
       expect(await remove('other')).toMatchObject({ exitCode: 0, stderr });
     });
 
-    it('a guarded pod that was never scheduled goes', async () => {
+    it('a protected pod that was never scheduled can be deleted', async () => {
       const [member] = etcd.members;
       if (member === undefined) throw new Error('no member');
       const { spec, ...rest } = podOf(member);
@@ -509,7 +509,7 @@ describe('behind a real API server', () => {
   });
 
   describeOnce('break-glass', () => {
-    it('lets the leader go, with a warning', async () => {
+    it('allows deleting the leader, with a warning', async () => {
       const { leader } = await roles();
       await api.kubectl('annotate', 'pod', leader.name, 'etcd-guard.io/break-glass=disk is dying');
       const used = await counted('etcdguard_break_glass_total', async () => {
@@ -523,7 +523,7 @@ describe('behind a real API server', () => {
       });
     });
 
-    it('counts no more once it has expired, and the refusal says so and how to go on', async () => {
+    it('has no effect once it has expired, and the refusal says so and how to renew it', async () => {
       const { leader } = await roles();
       await api.kubectl(
         'annotate',
@@ -569,7 +569,7 @@ describe('behind a real API server', () => {
     });
   });
 
-  it('without a guard nothing goes', async () => {
+  it('no pod can be deleted or evicted while etcd-guard is down', async () => {
     const { first } = await roles();
     await guard.stop();
     const refusal = await remove(first.name);

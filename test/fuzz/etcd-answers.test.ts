@@ -92,11 +92,11 @@ async function run(seed: number): Promise<string> {
   }
 }
 
-test.each(FIXED)('the kept case $seed ($found)', async ({ seed }) => {
+test.each(FIXED)('the regression case $seed ($found)', async ({ seed }) => {
   expect(await run(seed)).toMatch(/^(allowed|refused) /);
 });
 
-test(`${CASES} clusters with liars in them get no wrong allow`, async () => {
+test(`${CASES} clusters with lying members get no wrongly allowed deletion`, async () => {
   const tally = new Tally();
   for (let begun = 0; begun < CASES; begun += AT_ONCE) {
     const batch = Array.from({ length: Math.min(AT_ONCE, CASES - begun) }, async (_, nth) => {

@@ -73,13 +73,13 @@ function ignoredPaths({ ignoredFields }: EtcdGuard): readonly string[] {
 }
 
 test.each(FIXED.filter(([file]) => file.endsWith('.object.json')))(
-  'the kept file %s means what it says, or has problems that say so',
+  'the regression file %s is parsed correctly or has its problems reported',
   (_, text) => {
     expect(checkObject(JSON.parse(text))).toMatch(/^objects with /);
   },
 );
 
-test(`${OBJECTS} made EtcdGuards mean what they say, or have problems that say so`, () => {
+test(`${OBJECTS} generated EtcdGuards are parsed correctly or have their problems reported`, () => {
   const tally = new Tally();
   for (let index = 0; index < OBJECTS; index += 1) {
     const random = new Random(seedOf(index));

@@ -287,11 +287,11 @@ async function answered(review: Json, handle: ReturnType<typeof handler>): Promi
   }
 }
 
-test.each(FIXED)('the kept review %s is answered as it has to be', async (_file, review) => {
+test.each(FIXED)('the stored review %s is answered correctly', async (_file, review) => {
   expect(check(review, await answered(review, handler()))).toMatch(/^(be |malformed)/);
 });
 
-test(`${CASES} made reviews are answered as they have to be`, async () => {
+test(`${CASES} generated reviews are answered correctly`, async () => {
   const tally = new Tally();
   let handle = handler();
   for (let begun = 0; begun < CASES; begun += AT_ONCE) {

@@ -79,7 +79,7 @@ async function playAll(place: Place, indexes: readonly number[], tally: Tally): 
   }
 }
 
-test(`${CASES} rounds with rogue members end in time, let no leader go, and leave nothing open`, async () => {
+test(`${CASES} rounds with rogue members finish in time, never allow the leader, and leak no connection`, async () => {
   const tally = new Tally();
   const places = await Promise.all(Array.from({ length: AT_ONCE }, placeOf));
   const indexes = Array.from({ length: CASES }, (_, index) => index);

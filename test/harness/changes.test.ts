@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { changesTo } from './changes.ts';
 
 describe('the changes of an apply', () => {
-  test('are none where all that is said is there, beside what the server has added', () => {
+  test('are empty if the live object has all applied fields, whatever the server added', () => {
     const live = {
       metadata: { name: 'a', uid: 'u' },
       spec: { containers: [{ name: 'etcd', pull: 'Always' }], handOff: [] },
@@ -11,7 +11,7 @@ describe('the changes of an apply', () => {
     expect(changesTo(live, said, said)).toBeUndefined();
   });
 
-  test('are what is said anew or otherwise, and no more of it than that', () => {
+  test('contain only the fields that are new or different', () => {
     const live = { metadata: { name: 'a', labels: { app: 'x' } }, spec: { replicas: 1, at: 2 } };
     const said = {
       metadata: { name: 'a', labels: { app: 'y' } },
@@ -23,7 +23,7 @@ describe('the changes of an apply', () => {
     });
   });
 
-  test('take away what was said before, if it is still there', () => {
+  test('remove previously applied fields that are still there', () => {
     const live = { spec: { policy: { leader: 'Deny', drain: 'Slowly' }, set: 'by others' } };
     const before = { spec: { policy: { drain: 'Slowly' }, gone: 1 } };
     expect(changesTo(live, { spec: { policy: {} } }, before)).toEqual({
@@ -32,14 +32,14 @@ describe('the changes of an apply', () => {
     expect(changesTo(live, { spec: {} }, before)).toEqual({ spec: { policy: null } });
   });
 
-  test('have lists whole, also those that are shorter, longer or empty', () => {
+  test('replace a list whole, whether the new one is shorter, longer or empty', () => {
     const live = { handOff: ['Evictions', 'Controllers'] };
     for (const handOff of [[], ['Evictions'], ['Controllers', 'Evictions'], [...live.handOff, 'x']]) {
       expect(changesTo(live, { handOff })).toEqual({ handOff });
     }
   });
 
-  test('replace what is of another kind', () => {
+  test('replace a value of a different type', () => {
     expect(changesTo({ a: [1], b: 1, c: {} }, { a: {}, b: null, c: 'text' })).toEqual({
       a: {},
       b: null,

@@ -4,9 +4,9 @@ import { leaksIn, plantedKey } from './leaks.ts';
 
 const PASSWORD = { name: 'password', value: 'CANARY-p@ss/w+rd=<1>"&' };
 
-describe('what leaks', () => {
+describe('a leaked secret', () => {
   it.each<[string, string, readonly string[]]>([
-    ['plain', `user root:${PASSWORD.value}@host`, ['password (plain)']],
+    ['in plain text', `user root:${PASSWORD.value}@host`, ['password (plain)']],
     ['in JSON', JSON.stringify({ a: `x${PASSWORD.value}` }), ['password (json)']],
     ['in a URL', `https://root:${encodeURIComponent(PASSWORD.value)}@host`, ['password (url)']],
     ['in a form', new URLSearchParams({ p: PASSWORD.value }).toString(), ['password (url)']],
@@ -17,12 +17,12 @@ describe('what leaks', () => {
       Buffer.from(`${before}${PASSWORD.value} and more`).toString('base64'),
       ['password (base64)'],
     ]),
-    ['not', 'CANARY-p@ss', []],
+    ['only if it is complete', 'CANARY-p@ss', []],
   ])('is found %s', (_where, text, found) => {
     expect(leaksIn(text, [PASSWORD])).toEqual(found);
   });
 
-  it('is any line of a private key, whole or in the base64 of the whole file', () => {
+  it('is found in a private key, as plain text or as base64 of the whole file', () => {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const pem = String(privateKey.export({ type: 'pkcs8', format: 'pem' }));
     const planted = plantedKey('key', pem);
@@ -33,7 +33,7 @@ describe('what leaks', () => {
     expect(leaksIn(pem.replaceAll(/[A-Za-z0-9+/]{24,}/g, ''), planted)).toEqual([]);
   });
 
-  it('is no line of it that the public key has as well', () => {
+  it('is not reported for lines that a private key shares with its public key', () => {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const lines = String(privateKey.export({ type: 'pkcs8', format: 'pem' })).split('\n');
     const [, ...secret] = plantedKey('key', lines.join('\n'));

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { longestFirst } from './longest-first.ts';
 
-it('begins with what has the most to do, and keeps files of a like size together by project', () => {
+it('starts with the largest files, and groups files of similar size by project', () => {
   const files = [
     { project: 'e2e', bytes: 5_000 },
     { project: 'e2e', bytes: 40_000 },

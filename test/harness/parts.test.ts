@@ -61,12 +61,12 @@ function isOfProcesses(file: string): boolean {
 }
 
 describe('the table of parts', () => {
-  test('is what the files of integration and e2e ask for', () => {
+  test('matches what the integration and e2e files require', () => {
     const table = Object.entries(NEEDS).map(([file, parts]) => [file, parts.toSorted()] as const);
     expect(Object.fromEntries(table)).toEqual(needing(FILES.filter(isOfProcesses)));
   });
 
-  test('has nothing for other tests, which need no parts', () => {
+  test('lists no other tests, which need no parts', () => {
     // This one names parts without asking for them.
     const own = relative(ROOT, import.meta.filename);
     const others = FILES.filter((file) => !isOfProcesses(file) && file !== own);
@@ -74,7 +74,7 @@ describe('the table of parts', () => {
     expect(needing(others)).toEqual({});
   });
 
-  test('can be held to the files: programs that tests need are asked for by name', () => {
+  test('can be checked, since tests require their programs by literal name', () => {
     const unnamed = FILES.filter((file) => isOfProcesses(file))
       .flatMap((file) => [...withImports(file)])
       .filter((file) => /(?<!function )requireBinary\((?!')/.test(textOf(file)));
@@ -92,7 +92,7 @@ function noOldest(part: string): Promise<string | undefined> {
 }
 
 describe('without a part', () => {
-  test('a file that needs it is left out, and all that it lacks is named', async () => {
+  test('a file that needs it is skipped, and everything it lacks is named', async () => {
     expect([...(await incomplete(needsIn('test/integration/'), noTerminal))]).toEqual([
       ['test/integration/completion.test.ts', 'no tmux. no fish'],
       ['test/integration/leader-change.test.ts', 'no tmux'],
@@ -101,7 +101,7 @@ describe('without a part', () => {
     expect([...(await incomplete(needsIn('test/e2e/'), noTerminal))]).toEqual([]);
   });
 
-  test('each part is looked for once, and what several lack in one is said once', async () => {
+  test('each part is looked up once, and a shared cause is reported once', async () => {
     const asked: string[] = [];
     const files = await incomplete(needsIn('test/e2e/'), (part) => {
       asked.push(part);
@@ -111,14 +111,14 @@ describe('without a part', () => {
     expect(files.get('test/e2e/controllers.test.ts')).toBe('no Kubernetes');
   });
 
-  test('what runs a second time, on the oldest Kubernetes, also needs that one', async () => {
+  test('files that run again on the oldest Kubernetes also need that version', async () => {
     const files = [...(await incomplete(NEEDS_ON_OLDEST, noOldest)).keys()];
     expect(files).toEqual(NEEDS_ON_OLDEST.map(([file]) => file));
     expect(files.filter((file) => NEEDS[file]?.includes('kubernetes') !== true)).toEqual([]);
     expect([...(await incomplete(needsIn('test/e2e/'), noOldest))]).toEqual([]);
   });
 
-  test('it is said what provides it', async () => {
+  test('the message names the program that is not installed', async () => {
     expect(await lackOf('no-such-program')).toBe('no-such-program is not installed');
     expect(await lackOf('sh')).toBeUndefined();
   });

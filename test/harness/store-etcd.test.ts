@@ -15,7 +15,7 @@ afterEach(async () => {
 
 const newer = (): Promise<string> => Promise.resolve('/newer');
 
-it('is the one beside the API server, and else a newer one than the installed, if there is one', async () => {
+it('uses the etcd next to the API server, or else a newer one than the installed one', async () => {
   expect(await storeEtcd(assets.path, newer)).toBe('/newer');
   expect(await storeEtcd(assets.path, () => Promise.resolve(undefined))).toBeUndefined();
   await writeFile(join(assets.path, 'etcd'), '', { mode: 0o755 });

@@ -95,7 +95,7 @@ describe('docs/security.md and its components', () => {
 
   const made = (name: string): string => readFileSync(join(directory.path, 'made', name), 'utf8');
 
-  it('have the caller with webhooks.crt heard, and nobody else', async () => {
+  it('accept only the client that presents webhooks.crt', async () => {
     const url = `https://${guard.https}/validate?timeout=5s`;
     const certificate = { cert: made('webhooks.crt'), key: made('webhooks.key') };
     const review = deleteReview('etcd-0');
@@ -108,7 +108,7 @@ describe('docs/security.md and its components', () => {
     expect((await ask(url, { ca: guard.ca, ...authority }, review)).status).toBe(403);
   });
 
-  it('have probes answered without a token, by TLS, and metrics not', async () => {
+  it('serve the probes over TLS without a token, but not the metrics', async () => {
     const base = guard.url.replace('http:', 'https:');
     const trusting = { ca: made('tls.crt'), servername: 'etcd-guard.etcd-guard.svc' };
     expect(await ask(`${base}/readyz`, trusting)).toEqual({ status: 200, body: 'ok\n' });
@@ -117,7 +117,7 @@ describe('docs/security.md and its components', () => {
     await expect(fetch(`${guard.url}/healthz`)).rejects.toThrow('fetch failed');
   });
 
-  it('have a Prometheus that is told what the PodMonitor is told scrape it, and no other', async () => {
+  it("let only a Prometheus with the PodMonitor's settings scrape the metrics", async () => {
     const { tlsConfig, scheme, authorization } = monitorSettings();
     const static_configs = [{ targets: [guard.url.slice('http://'.length)] }];
     const tls_config = {

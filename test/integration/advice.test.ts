@@ -29,7 +29,7 @@ function etcdGuard(...args: readonly string[]) {
   return execa(process.execPath, [inject('program'), ...args], { reject: false });
 }
 
-it('moves the leader of an etcd with TLS as its refusal says', async () => {
+it('moves the leader of an etcd with TLS using the command from the refusal', async () => {
   const leader = await etcd.leader();
   const { stdout } = await etcdGuard('check', leader.name, '--guards', guards);
   const [, command = ''] = /Next: move leadership, then retry:\n {2}etcd-guard (.+)/.exec(stdout) ?? [];
@@ -63,7 +63,7 @@ it('gives etcdctl the options that reach a member with --auto-tls', async () => 
 });
 
 // From 3.5 on, the member list that `--cluster` asks for needs a quorum.
-it('gets an answer without a quorum by the runbook of NoLeader', { timeout: 240_000 }, async () => {
+it('gets an answer without a quorum using the command from the NoLeader runbook', { timeout: 240_000 }, async () => {
   const binaries = await newerEtcd();
   const two = await startEtcdCluster({ names: ['a', 'b'], binaries });
   onTestFinished(() => two.stop());

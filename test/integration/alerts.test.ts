@@ -31,8 +31,8 @@ const SOON_MS = 60_000;
 
 const shipped = await alertsIn(join(ROOT, RULES));
 
-describe('the alerts, by promtool,', () => {
-  it('are rules', async () => {
+describe('the alerts, checked by promtool', () => {
+  it('are valid rules', async () => {
     expect(await checkRules(join(ROOT, RULES))).toMatchObject({ ok: true });
   });
 
@@ -41,7 +41,7 @@ describe('the alerts, by promtool,', () => {
     expect({ ok, output }).toMatchObject({ ok: true });
   });
 
-  it('have links to their runbooks, once the line of the docs has made them', async () => {
+  it('link to their runbooks after the command from the docs is run', async () => {
     const docs = readFileSync(join(ROOT, 'docs/metrics.md'), 'utf8');
     const [, line = ''] = /```sh\n(sed [\s\S]+?)```/.exec(docs) ?? [];
     const directory = await temporaryDirectory('runbooks');
@@ -59,7 +59,7 @@ describe('the alerts, by promtool,', () => {
     await directory.remove();
   });
 
-  it('have a scrape configuration in the docs that Prometheus takes', async () => {
+  it('have a scrape configuration in the docs that Prometheus accepts', async () => {
     const docs = readFileSync(join(ROOT, 'docs/metrics.md'), 'utf8');
     const [, example = ''] = /```yaml\n([\s\S]+?)```/.exec(docs) ?? [];
     const directory = await temporaryDirectory('prometheus-config');
@@ -139,7 +139,7 @@ function seriesIn(body: string): readonly string[] {
     .map((line) => line.slice(0, line.lastIndexOf(' ')).replace('.0"', '"'));
 }
 
-describe('a real Prometheus that scrapes a real guard', { timeout: 150_000 }, () => {
+describe('a real Prometheus that scrapes a real etcd-guard', { timeout: 150_000 }, () => {
   let cluster: EtcdCluster;
   let guard: GuardProcess;
   let prometheus: Prometheus;
@@ -213,7 +213,7 @@ describe('a real Prometheus that scrapes a real guard', { timeout: 150_000 }, ()
 
   const GUARD = { namespace: 'default', guard: 'etcd' };
 
-  it('gets OpenMetrics, with units, and keeps the namespaces that the guard gives', async () => {
+  it('gets OpenMetrics with units, and keeps the namespace labels that etcd-guard sets', async () => {
     const url = `${prometheus.url}/api/v1/targets/metadata?metric=etcdguard_admission_duration_seconds`;
     const metadata = z.object({
       data: z.tuple([z.looseObject({ type: z.string(), unit: z.string() })]),
@@ -240,7 +240,7 @@ describe('a real Prometheus that scrapes a real guard', { timeout: 150_000 }, ()
     expect(seriesIn(open.body)).toStrictEqual(seriesIn(text.body));
   });
 
-  it('answers every query of the dashboard and every alert’s', async () => {
+  it('answers the queries of the dashboard and of all alerts', async () => {
     await guard.review(deleteReview((await cluster.leader()).name));
     await prometheus.waitFor('etcdguard_denials_total > 0', undefined, SOON_MS);
     const empty: string[] = [];
@@ -275,7 +275,7 @@ describe('a real Prometheus that scrapes a real guard', { timeout: 150_000 }, ()
     await resolves('EtcdGuardCertificateExpiring', 'EtcdGuardCertificateExpiresToday');
   });
 
-  it('fires EtcdGuardDenialsStorm when the leader is to go again and again, and resolves it', async () => {
+  it("fires EtcdGuardDenialsStorm when the leader's deletion is retried many times, and resolves it", async () => {
     const { name } = await cluster.leader();
     for (let n = 0; n < 20; n += 1) await guard.review(deleteReview(name));
     expect(await fires('EtcdGuardDenialsStorm')).toStrictEqual({ ...GUARD, severity: 'warning' });
@@ -312,7 +312,7 @@ describe('a real Prometheus that scrapes a real guard', { timeout: 150_000 }, ()
     await resolves('EtcdGuardNoDisruptionAllowed');
   });
 
-  it('counts a change of the leader, within two seconds of a look', async () => {
+  it('counts a leader change within two seconds of a review', async () => {
     const changes = 'etcdguard_cluster_leader_changes_total';
     const [before] = await prometheus.query(changes);
     const [follower] = await cluster.followers();
@@ -340,7 +340,7 @@ describe('a real Prometheus that scrapes a real guard', { timeout: 150_000 }, ()
     await prometheus.waitFor('etcdguard_handoffs_total{outcome="refused"} > 0');
   });
 
-  it('fires EtcdGuardDown and EtcdGuardReplicaDown when the guard is killed, and resolves all when it is back', async () => {
+  it('fires EtcdGuardDown and EtcdGuardReplicaDown when etcd-guard is killed, and resolves all when it is back', async () => {
     await guard.stop();
     expect(await fires('EtcdGuardDown')).toStrictEqual({ severity: 'critical' });
     expect(await fires('EtcdGuardReplicaDown')).toMatchObject({

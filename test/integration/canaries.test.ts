@@ -58,12 +58,12 @@ async function cli(...args: readonly string[]): Promise<string> {
   return `${stdout}\n${stderr}`;
 }
 
-test('the detector detects', () => {
+test('the leak detector finds a planted password and a private key', () => {
   expect(leaks(`a CANARYpassword b ${key}`)).toEqual(['CANARYpassword', 'a private key']);
   expect(keyLine.length).toBeGreaterThan(40);
 });
 
-test('nothing that serve says, logs, counts or answers shows a secret, whatever fails', async () => {
+test('serve leaks no secret in its output, logs, metrics or answers, whatever fails', async () => {
   const members = {
     addresses: { 'etcd-0': rogue.address, 'etcd-1': silent.address, 'etcd-2': '127.0.0.1:1' },
     auth: {
@@ -146,7 +146,7 @@ async function touch(file: string): Promise<void> {
   await writeFile(file, `${(await readFile(file, 'utf8')).trimEnd()}\n# ${performance.now()}\n`);
 }
 
-test('nothing that the commands say shows a secret of a kubeconfig or a file', async () => {
+test('the commands leak no secret from a kubeconfig or a file', async () => {
   const kubeconfig = (user: object, server = `https://${silent.address}`) => ({
     apiVersion: 'v1',
     kind: 'Config',

@@ -40,7 +40,7 @@ describe('a wait on a cluster', () => {
   it.each([
     ['etcd-guard', 'etcd-guard-7d9', '2'],
     ['etcd', 'etcd-0', '0 11'],
-  ])('ends when a pod of %s crashes again and again, with its last words', async (ns, pod, n) => {
+  ])('stops when a pod of %s crash-loops, and prints its last log lines', async (ns, pod, n) => {
     const { exitCode, stderr } = await waitBeside(`${ns}|${pod}|CrashLoopBackOff|${n}`);
     expect(exitCode).toBe(1);
     expect(stderr).toContain(`story: the last that ${pod} has said:\n${LAST_WORDS} (logs -n ${ns} ${pod} `);
@@ -49,9 +49,9 @@ describe('a wait on a cluster', () => {
 
   it.each([
     ['has crashed once', 'etcd|etcd-0|CrashLoopBackOff|1'],
-    ['has been started often and runs', 'etcd|etcd-0||5'],
-    ['is of somebody else', 'shop|etcd-0|CrashLoopBackOff|5'],
-  ])('goes on beside a pod that %s', async (_, pod) => {
+    ['has restarted often but is running', 'etcd|etcd-0||5'],
+    ['belongs to another namespace', 'shop|etcd-0|CrashLoopBackOff|5'],
+  ])('continues despite a pod that %s', async (_, pod) => {
     const { exitCode, stderr } = await waitBeside(pod);
     expect(exitCode).toBe(1);
     expect(stderr).toContain(`waited ${TIMEOUT_S} s for etcd`);

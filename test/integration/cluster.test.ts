@@ -52,7 +52,7 @@ describe('the built program and a real etcd', () => {
     };
   }
 
-  it('answers whole reviews', async () => {
+  it('returns complete AdmissionReview responses', async () => {
     const { leader, first, second } = await rolesIn(cluster);
     const { term } = (await cluster.status(leader.name)) ?? {};
     const refused = leaderRefusal(leader, term, [first, second]);
@@ -135,7 +135,7 @@ describe('the built program and a real etcd', () => {
     expect(reasonOf(await guard.review(deletion(next.name)))).toBe('deny LeaderProtected');
   });
 
-  it('never grants both followers, however many ask at once', async () => {
+  it('never allows both followers, however many requests arrive at once', async () => {
     for (let round = 1; round <= 3; round += 1) {
       const { namespace, deletion, eviction } = fresh();
       const { first, second } = await rolesIn(cluster);
@@ -160,7 +160,7 @@ describe('the built program and a real etcd', () => {
     }
   });
 
-  it('grants one of leader and follower at once, when the leader would hand over', async () => {
+  it('allows at most one member when the leader and the followers are evicted at once', async () => {
     for (let round = 1; round <= 3; round += 1) {
       const { eviction } = fresh();
       const { leader, first, second } = await rolesIn(cluster);
@@ -177,7 +177,7 @@ describe('the built program and a real etcd', () => {
     }
   });
 
-  it('the protection moves when the leader is killed, and neither survivor goes meanwhile', async () => {
+  it('the protection moves when the leader is killed, and neither survivor may be deleted meanwhile', async () => {
     const { deletion } = fresh();
     const { leader, first, second } = await rolesIn(cluster);
     await cluster.killMember(leader.name);
@@ -200,7 +200,7 @@ describe('the built program and a real etcd', () => {
   });
 
   describe('a member that does not answer', () => {
-    it('stopped with its connections open: is silent, and is not counted', async () => {
+    it('is not counted as healthy while it is paused with its connections open', async () => {
       const { namespace, deletion } = fresh();
       const { leader, first, second } = await rolesIn(cluster);
       expect(reasonOf(await guard.review(deletion(first.name, true)))).toBe('allow Spared');
@@ -212,7 +212,7 @@ describe('the built program and a real etcd', () => {
       await until('the gauges say so', async () => (await guard.metrics()).includes(unknown));
     });
 
-    it('stopped while it leads: the next leader is protected, the old one may go', async () => {
+    it('may be deleted if it was paused as leader, and the next leader is protected', async () => {
       const { deletion } = fresh();
       const { leader } = await rolesIn(cluster);
       cluster.pauseMember(leader.name);
@@ -222,7 +222,7 @@ describe('the built program and a real etcd', () => {
     });
   });
 
-  it('without a quorum nobody goes, whatever survivors claim', async () => {
+  it('refuses to delete the last survivor without a quorum, even with unknown: Allow', async () => {
     const { leader, first, second } = await rolesIn(cluster);
     await Promise.all([first, second].map(({ name }) => cluster.killMember(name)));
     await until('the last one has given up to lead', async () => {
@@ -232,7 +232,7 @@ describe('the built program and a real etcd', () => {
     });
   });
 
-  it('a learner may go', async () => {
+  it('a learner may be deleted', async () => {
     const learner = await cluster.addLearner();
     const own = await startGuard({
       program: inject('program'),
@@ -249,7 +249,7 @@ describe('the built program and a real etcd', () => {
   });
 });
 
-it('with certificates of both sides and a user without any right it judges as ever, and tells no secret', async () => {
+it('works with mutual TLS and an etcd user without permissions, and leaks no secret', async () => {
   const PASSWORD = 'CANARY-password';
   const auth = { username: 'guard', password: PASSWORD };
   const cluster = await startEtcdCluster({ clientCertAuth: true, auth });

@@ -63,13 +63,13 @@ function allowing(): Promise<string> {
 }
 
 describe('usage', () => {
-  it('repeats what was typed as text', async () => {
+  it('repeats a wrong argument without its control characters', async () => {
     const { exitCode, stderr } = await etcdGuard('status', '--context', 'a', '--\u001B[2J\u202Eb');
     expect(exitCode).toBe(2);
     expect(stderr).toContain("etcd-guard: unknown option '-- [2J b'\n");
   });
 
-  it('tells its version', async () => {
+  it('prints its version', async () => {
     expect(await etcdGuard('--version')).toStrictEqual({
       exitCode: 0,
       stdout: `etcd-guard ${packageJson.version}\n`,
@@ -148,7 +148,7 @@ spec: {}
 });
 
 describe('serve', () => {
-  it('goes on when nobody reads its log any more, and ends when it is asked to', async () => {
+  it('keeps running when nobody reads its log, and exits on SIGTERM', async () => {
     const file = await written('unread.yaml', guardFile(NOBODY));
     const certificate = await (
       await CertificateAuthority.create('unread')
@@ -212,7 +212,7 @@ describe('serve', () => {
   });
 });
 
-describe('of a real cluster', () => {
+describe('against a real cluster', () => {
   let cluster: EtcdCluster;
   let guards: string;
 
@@ -294,7 +294,7 @@ describe('of a real cluster', () => {
       expect((await cluster.leader()).id).toBe(leader.id);
     });
 
-    it('shows its arithmetic to people', async () => {
+    it('explains the quorum arithmetic in its text output', async () => {
       const { leader } = await roles();
       const { stdout } = await etcdGuard('check', leader.name, `--guards=${guards}`);
       const [sentence, ...lines] = stdout.split('\n');
@@ -309,7 +309,7 @@ describe('of a real cluster', () => {
       ]);
     });
 
-    it('keeps its exit code where nobody reads', async () => {
+    it('keeps its exit code when its output pipe is closed', async () => {
       const { leader } = await roles();
       const command = `"$0" "$1" check "$2" "--guards=$3" | true; echo "\${PIPESTATUS[0]}"`;
       const words = [process.execPath, inject('program'), leader.name, guards];
@@ -320,7 +320,7 @@ describe('of a real cluster', () => {
       });
     });
 
-    it('knows no guard of other pods', async () => {
+    it('reports NotGuarded for a pod that no EtcdGuard names', async () => {
       const args = ['check', 'web-0', '-n', 'shop', `--guards=${guards}`, '-o', 'json'];
       const result = await etcdGuard(...args);
       expect(result).toMatchObject({ exitCode: 0, stderr: '' });
@@ -343,7 +343,7 @@ describe('of a real cluster', () => {
       });
     });
 
-    it('exits with 3 where etcd can’t be judged, though the policy lets the pod go', async () => {
+    it('exits with 3 if etcd can’t be judged, even if the policy allows the deletion', async () => {
       const result = await etcdGuard('check', 'etcd-0', `--guards=${await allowing()}`, '-o', 'json');
       expect(result).toMatchObject({ exitCode: 3, stderr: '' });
       expect(JSON.parse(result.stdout)).toMatchObject({
@@ -447,7 +447,7 @@ describe('of a real cluster', () => {
       );
     });
 
-    it('prints tables for people', async () => {
+    it('prints tables by default', async () => {
       const { leader } = await roles();
       const result = await etcdGuard('status', 'etcd', `--guards=${guards}`);
       expect(result).toMatchObject({ exitCode: 0, stderr: '' });
@@ -468,14 +468,14 @@ describe('of a real cluster', () => {
       );
     });
 
-    it('exits with 3 if one of several can’t be judged', async () => {
+    it('exits with 3 if one of several clusters can’t be judged', async () => {
       const all = await etcdGuard('status', '-A', `--guards=${guards}`);
       expect(all).toMatchObject({ exitCode: 3, stderr: '' });
       expect(all.stdout).toContain('default/etcd');
       expect(all.stdout).toMatch(/elsewhere\/other +\? +\? +\? +0\n/);
     });
 
-    it('is not kept by a member that never answers', async () => {
+    it('is not blocked by a member that never answers', async () => {
       const silent = await silentListener();
       const [first] = cluster.members;
       const addresses = { [first?.name ?? '']: silent.address };
@@ -487,7 +487,7 @@ describe('of a real cluster', () => {
       await silent.close();
     });
 
-    it('-o name prints what kubectl takes', async () => {
+    it('-o name prints names that kubectl accepts', async () => {
       expect(await etcdGuard('status', `--guards=${guards}`, '-o', 'name')).toStrictEqual({
         exitCode: 0,
         stdout: 'etcdguard.etcd-guard.io/etcd\n',
@@ -495,7 +495,7 @@ describe('of a real cluster', () => {
       });
     });
 
-    it('--watch tells changes line by line, and ends quietly once they are not read', async () => {
+    it('--watch prints changes line by line, and exits quietly when its output is closed', async () => {
       const { leader, followers } = await roles();
       const args = [inject('program'), 'status', '--watch', `--guards=${guards}`];
       const watching = spawn(process.execPath, args, { timeout: 60_000, killSignal: 'SIGKILL' });
@@ -521,7 +521,7 @@ describe('of a real cluster', () => {
   });
 
   describe('handoff', () => {
-    it('goes to the one that is fit while another hangs', async () => {
+    it('moves leadership to the healthy follower while the other one hangs', async () => {
       const { leader, followers } = await roles();
       const [hanging = '', fit] = followers.map(({ name }) => name);
       cluster.pauseMember(hanging);
@@ -538,7 +538,7 @@ describe('of a real cluster', () => {
   });
 
   describe('wait', () => {
-    it('is over as soon as leadership has been moved off the pod', async () => {
+    it('returns as soon as leadership has moved away from the pod', async () => {
       const {
         leader: { name },
         followers,
@@ -551,7 +551,7 @@ describe('of a real cluster', () => {
       expect(waiting.output).toMatch(new RegExp(`\nallow \\(Spared\\): ${name} follows in .*\n$`));
     });
 
-    it('says once what is missing, takes nothing unjudged for deletable, and gives up with 1', async () => {
+    it('says once what it waits for, does not count Unverifiable as deletable, and exits with 1 on timeout', async () => {
       const args = ['wait', 'etcd-0', `--guards=${await allowing()}`, '--for=deletable'];
       const result = await etcdGuard(...args, '--timeout=3s');
       expect(result).toMatchObject({ exitCode: 1, stdout: '' });
@@ -560,7 +560,7 @@ describe('of a real cluster', () => {
       );
     });
 
-    it('ends at once and quietly by Ctrl-C', async () => {
+    it('exits at once and quietly on Ctrl-C', async () => {
       const { leader } = await roles();
       const args = ['wait', leader.name, `--guards=${guards}`, '--for=deletable', '--timeout=10m'];
       const waiting = await ManagedProcess.start(process.execPath, [inject('program'), ...args]);

@@ -36,10 +36,10 @@ describe('completion', () => {
   });
 
   it.each<[string, string[], string[]]>([
-    ['pods behind other words', ['handoff', 'etcd-0', '--guards=NOBODY', '--to=etcd-1'], ['--to=etcd-1']],
-    ['guards of a file', ['status', '--guards=NOBODY', ''], ['nobody']],
-    ['nothing of a file that is not there', ['status', '--guards=/nowhere', ''], []],
-  ])('knows %s', async (_, words, candidates) => {
+    ['pod names after other arguments', ['handoff', 'etcd-0', '--guards=NOBODY', '--to=etcd-1'], ['--to=etcd-1']],
+    ['the EtcdGuards of a file', ['status', '--guards=NOBODY', ''], ['nobody']],
+    ['nothing from a file that does not exist', ['status', '--guards=/nowhere', ''], []],
+  ])('offers %s', async (_, words, candidates) => {
     const given = words.map((word) => word.replace('NOBODY', nobody));
     expect(await runProgram(['__complete', ...given])).toStrictEqual({
       exitCode: 0,

@@ -81,7 +81,7 @@ describe('scripts/minikube-demo.sh', () => {
     [[], ['minikube', 'kubectl', 'curl']],
     [['--kind'], ['kind', 'kubectl', 'curl', 'docker']],
     [['--down'], ['minikube']],
-  ])('%j names all that is missing at once, and where to get it', async (args, missing) => {
+  ])('%j names all missing tools at once, and where to get them', async (args, missing) => {
     const { code, said } = await demo(...args);
     expect(code).toBe(1);
     const named = [...said.matchAll(/(\S+) is not installed: \S/g)].map(([, name]) => name);
@@ -100,14 +100,14 @@ describe('scripts/minikube-demo.sh', () => {
   it.each([
     ['minikube', [], `minikube delete --profile ${OWN}`],
     ['kind', ['--kind'], `kind delete cluster --name ${OWN}`],
-  ])('takes down nothing but its own cluster on %s', async (kind, flags, command) => {
+  ])('deletes only its own cluster on %s', async (kind, flags, command) => {
     await pretend(['minikube', 'kind', 'kubectl']);
     const { code, calls } = await demo(...flags, '--down');
     expect(code).toBe(0);
     expect(calls).toEqual([`${command} KUBECONFIG=${kubeconfig(kind)}`]);
   });
 
-  it('stops at a cluster that can not be started, and has touched no kubeconfig but its own', async () => {
+  it("stops if the cluster can't be started, and touches only its own kubeconfig", async () => {
     await pretend(['kubectl', 'curl', 'docker']);
     await pretend(['minikube'], 'exit 70');
     const { code, said, calls } = await demo();
@@ -122,13 +122,13 @@ describe('scripts/minikube-demo.sh', () => {
     await expect(stat(join(scratch.path, 'of-the-user'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  it('knows no other arguments', async () => {
+  it('rejects unknown arguments', async () => {
     expect(await demo('--up')).toMatchObject({ code: 2, calls: [] });
   });
 });
 
 describe('scripts/e2e-cluster.sh', () => {
-  it('says plainly that there is neither a local kubernetes build nor a cluster', async () => {
+  it('says that there is neither a local Kubernetes build nor a cluster', async () => {
     const { exitCode, stderr } = await e2eCluster();
     expect(exitCode).toBe(3);
     expect(stderr).toBe(
@@ -136,7 +136,7 @@ describe('scripts/e2e-cluster.sh', () => {
     );
   });
 
-  it('takes an image only for a cluster that is named', async () => {
+  it('accepts --image only with a named cluster', async () => {
     expect(await e2eCluster('--image', 'etcd-guard:1')).toMatchObject({ exitCode: 2 });
   });
 });

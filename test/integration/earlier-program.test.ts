@@ -17,7 +17,7 @@ describe('the program of an earlier revision', () => {
     await directory.remove();
   });
 
-  it('is built by two at the same time without harm, runs, and is not built again', async () => {
+  it('can be built twice concurrently, runs, and is cached', async () => {
     const cache = join(directory.path, 'cache');
     const [one, two] = await Promise.all([earlierProgram({ cache }), earlierProgram({ cache })]);
     expect(two).toBe(one);
@@ -33,7 +33,7 @@ describe('the program of an earlier revision', () => {
     expect(await stat(one)).toMatchObject({ ino, mtimeMs });
   });
 
-  it('is missed where the history was not fetched, with the command that gets it', async () => {
+  it('fails without the git history, and prints the command that fetches it', async () => {
     const repository = directory.path;
     await execa('git', ['init', '--quiet'], { cwd: repository });
     const cache = join(repository, 'cache');
@@ -44,7 +44,7 @@ describe('the program of an earlier revision', () => {
     expect(existsSync(cache)).toBe(false);
   });
 
-  it('is missed outside of a repository', async () => {
+  it('fails outside of a repository', async () => {
     await expect(earlierProgram({ repository: directory.path })).rejects.toThrow(
       /\(fatal: not a git repository.*\)\. To get it: git fetch --unshallow --tags$/,
     );

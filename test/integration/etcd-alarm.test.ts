@@ -15,7 +15,7 @@ import { until } from '../harness/until.ts';
 
 const { readinessProbe } = workload(only(ownObjects(kustomization('etcd')), 'StatefulSet')).container;
 
-it('every member tells of a NOSPACE alarm, and stays in its Service', async () => {
+it('every member reports a NOSPACE alarm, and stays in its Service', async () => {
   const cluster = await startEtcdCluster({ args: ['--quota-backend-bytes=200000'] });
   const etcd = connectEtcd({ tls: null, auth: null }, new Observations());
   try {
@@ -47,7 +47,7 @@ it('every member tells of a NOSPACE alarm, and stays in its Service', async () =
 const UNNAMED = 'etcd has a CORRUPT alarm that names no member';
 const HOST_PATH = { hostPath: { path: '/var/lib/etcd' } };
 
-it('keeps data and leadership in place after etcd has found damage in its db files', async () => {
+it('protects data and leadership after etcd has detected corruption in its db files', async () => {
   const { all: help } = await execa(requireBinary('etcd'), ['--help'], {
     reject: false,
     all: true,
@@ -78,7 +78,7 @@ it('keeps data and leadership in place after etcd has found damage in its db fil
   }
 });
 
-it('keeps data and leadership in place under a CORRUPT alarm that is raised for member 0', async () => {
+it('protects data and leadership under a CORRUPT alarm for member 0', async () => {
   const cluster = await startEtcdCluster();
   try {
     await raiseAlarm(cluster, 'CORRUPT', '0');

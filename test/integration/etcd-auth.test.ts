@@ -49,7 +49,7 @@ function reader(auth: ConnectionSettings['auth']) {
 }
 
 describe('authentication', () => {
-  it('with the right password is made once, and holds at every member', async () => {
+  it('with the right password works at every member', async () => {
     const client = reader(ROOT);
     for (const name of ['etcd-0', 'etcd-1', 'etcd-2', 'etcd-0']) {
       expect(await client.read(name)).toMatchObject({ ok: true });
@@ -57,7 +57,7 @@ describe('authentication', () => {
     client.close();
   });
 
-  it('is made again by a member that has lost its tokens', async () => {
+  it('is repeated at a member that has lost its tokens', async () => {
     const client = reader(ROOT);
     expect(await client.read('etcd-1')).toMatchObject({ ok: true });
     await cluster.killMember('etcd-1');
@@ -72,7 +72,7 @@ describe('authentication', () => {
     [WRONG, "authentication as 'root' failed: authentication failed, invalid user ID or password"],
     [null, 'this etcd wants a user for Range, and none is configured (user name is empty)'],
     [NOBODY, "user 'nobody' lacks the root role, which this etcd wants for Range (permission denied)"],
-  ])('as %j is refused in words', async (auth, message) => {
+  ])('as %j fails with a clear message', async (auth, message) => {
     const client = reader(auth);
     const outcome = await client.read('etcd-0');
     expect(describeOutcome(outcome)).toBe(`error: ${message}`);
@@ -82,7 +82,7 @@ describe('authentication', () => {
 });
 
 describe('a cluster with authentication', () => {
-  it('proves without a user, and answers Status if this etcd tells it to anybody', async () => {
+  it('gives a proof without a user, and answers Status if this etcd version allows that', async () => {
     const isOpen = (await askGateway(cluster.endpoints, 'maintenance/status', {})).length > 0;
     const kind = isOpen
       ? 'status'
@@ -97,7 +97,7 @@ describe('a cluster with authentication', () => {
     etcd.close();
   });
 
-  it.each([ROOT, NOBODY])('answers and proves to %j', async (auth) => {
+  it.each([ROOT, NOBODY])('answers Status and gives a proof to %j', async (auth) => {
     const etcd = connectEtcd({ tls: null, auth }, new Observations());
     const endpoints = endpointsOf(cluster.members);
     expect(kindsOf(await etcd.ask(endpoints, 5000))).toEqual({
@@ -112,7 +112,7 @@ describe('a cluster with authentication', () => {
     etcd.close();
   });
 
-  it('takes a complaint about the user for no proof where the quorum is lost', async () => {
+  it('gives no proof through an authentication error when the quorum is lost', async () => {
     const etcd = connectEtcd({ tls: null, auth: null }, new Observations());
     const leader = await cluster.leader();
     const others = cluster.members.filter(({ name }) => name !== leader.name);

@@ -54,7 +54,7 @@ async function ask(
   }
 }
 
-describe('a client certificate whose common name is no user', () => {
+describe('a client certificate whose common name is not an etcd user', () => {
   let cluster: EtcdCluster;
   let tls: TlsSettings;
 
@@ -82,7 +82,7 @@ describe('a client certificate whose common name is no user', () => {
     });
   });
 
-  it('is named where no user is configured', async () => {
+  it('is reported as UserUnknown if no user is configured', async () => {
     const outcomes = await ask(cluster.members, USER_LIST, { tls, auth: null });
     expect(outcomes['etcd-0']).toMatchObject({
       ok: false,
@@ -93,7 +93,7 @@ describe('a client certificate whose common name is no user', () => {
     });
   });
 
-  it('proves and moves the leader', async () => {
+  it('still allows proofs and moving the leader', async () => {
     const etcd = connectEtcd({ tls, auth: ROOT }, new Observations());
     const endpoints = endpointsOf(cluster.members);
     const leader = await cluster.leader();
@@ -110,7 +110,7 @@ describe('a client certificate whose common name is no user', () => {
 });
 
 describe('a learner', () => {
-  it('is asked with a token of the voters, as it logs in nobody', async () => {
+  it("is queried with a token from the voters, since it can't log anyone in", async () => {
     const cluster = await startEtcdCluster();
     try {
       // Before authentication is on: etcdctl can't log in at a learner.

@@ -38,7 +38,7 @@ afterEach(() => {
 });
 
 describe('a plain cluster', () => {
-  it('tells ids, list, leader and indices', async () => {
+  it('reports IDs, member list, leader and indices', async () => {
     const leader = await cluster.leader();
     const answers = await etcd.ask(endpointsOf(cluster.members), 5000);
     for (const member of cluster.members) {
@@ -71,7 +71,7 @@ describe('a plain cluster', () => {
     ]);
   });
 
-  it('proves with a read of each member and a Status after it', async () => {
+  it('gives a proof from a read at each member and a Status after it', async () => {
     const leader = await cluster.leader();
     const proof = await etcd.prove(endpointsOf(cluster.members), 5000);
     const { clusterId } = statusOf(await etcd.ask(endpointsOf([leader]), 5000), leader.name);
@@ -85,13 +85,13 @@ describe('a plain cluster', () => {
     expect(observed.summary.filter((entry) => entry === 'Range ok')).toHaveLength(3);
   });
 
-  it('shares rounds among calls that wait together', async () => {
+  it('answers concurrent calls in one shared round', async () => {
     const endpoints = endpointsOf(cluster.members);
     await Promise.all(Array.from({ length: 50 }, () => etcd.ask(endpoints, 5000)));
     expect(observed.requests).toHaveLength(6);
   });
 
-  it('uses one connection to a member, and keeps it', async () => {
+  it('is queried over one connection per member, which is reused', async () => {
     const forwarder = await Forwarder.to(cluster.member('etcd-0').address);
     const endpoints = [{ pod: 'etcd-0', address: forwarder.address }];
     for (let round = 0; round < 3; round += 1) {
@@ -103,7 +103,7 @@ describe('a plain cluster', () => {
   });
 
   it.each(['end', 'reset'] as const)(
-    'does not take a member for silent whose kept connection was closed (%s)',
+    'has no member counted as silent because an idle connection was closed (%s)',
     async (how) => {
       const forwarder = await Forwarder.to(cluster.member('etcd-0').address);
       const endpoints = [{ pod: 'etcd-0', address: forwarder.address }];
@@ -118,7 +118,7 @@ describe('a plain cluster', () => {
     },
   );
 
-  it('closes connections five minutes after the last review, and opens them again', async () => {
+  it('has its connections closed five minutes after the last review, and reopened on demand', async () => {
     const clock = new FakeClock();
     connectAnew({ clock });
     const forwarder = await Forwarder.to(cluster.member('etcd-0').address);
@@ -136,7 +136,7 @@ describe('a plain cluster', () => {
     await forwarder.close();
   });
 
-  it('closes connections with the round that no look follows', async () => {
+  it('has its connections closed right after a round with keepOpenMs: 0', async () => {
     const clock = new FakeClock();
     connectAnew({ clock });
     const forwarder = await Forwarder.to(cluster.member('etcd-0').address);
@@ -150,7 +150,7 @@ describe('a plain cluster', () => {
     await forwarder.close();
   });
 
-  it('keeps connections for three seconds and a half after the beginning of a look', async () => {
+  it('has its connections kept open for 3.5 s after the start of a poll', async () => {
     const clock = new FakeClock();
     connectAnew({ clock });
     const forwarder = await Forwarder.to(cluster.member('etcd-0').address);
@@ -167,7 +167,7 @@ describe('a plain cluster', () => {
     await forwarder.close();
   });
 
-  it('lets running requests end when it is closed, and leaves no connection', async () => {
+  it('still answers requests in flight when the client is closed, and no connection stays open', async () => {
     const forwarder = await Forwarder.to(cluster.member('etcd-0').address);
     const endpoints = [{ pod: 'etcd-0', address: forwarder.address }];
     const asked = etcd.ask(endpoints, 5000);
@@ -181,7 +181,7 @@ describe('a plain cluster', () => {
 });
 
 describe('moving the leadership', () => {
-  it('moves it', async () => {
+  it('makes the target the leader', async () => {
     const leader = await cluster.leader();
     const [target] = await cluster.followers();
     const [endpoint] = endpointsOf([leader]);
@@ -216,7 +216,7 @@ describe('moving the leadership', () => {
     });
   });
 
-  it('ends at the deadline when the target is dead', async () => {
+  it('times out at the deadline when the target is dead', async () => {
     const [target] = await cluster.followers();
     if (target === undefined) throw new Error('no follower');
     await cluster.killMember(target.name);
@@ -239,8 +239,8 @@ describe('moving the leadership', () => {
   });
 });
 
-describe('members that go and come back', () => {
-  it('a killed one is silent at once, and answers in the very next round once it serves', async () => {
+describe('members that stop and come back', () => {
+  it('a killed one is silent at once, and answers in the first round after its restart', async () => {
     const endpoints = endpointsOf(cluster.members);
     await cluster.leader();
     expect(new Set(Object.values(kindsOf(await etcd.ask(endpoints, 5000))))).toEqual(new Set(['status']));
@@ -269,7 +269,7 @@ describe('members that go and come back', () => {
     expect(kindsOf(await etcd.ask(endpoints, 5000))['etcd-2']).toBe('status');
   });
 
-  it('a paused one is silent at the deadline, holds up nobody, and answers once it goes on', async () => {
+  it('a paused one is silent at the deadline, does not block the others, and answers once it is resumed', async () => {
     const endpoints = endpointsOf(cluster.members);
     await etcd.ask(endpoints, 5000);
     const leader = await cluster.leader();
@@ -297,7 +297,7 @@ describe('members that go and come back', () => {
     expect(observed.summary).toContain('Status timeout');
   });
 
-  it('a survivor of a lost quorum names nobody and proves nothing', async () => {
+  it('the survivor of a lost quorum names no leader and gives no proof', async () => {
     const leader = await cluster.leader();
     const [one, other] = await cluster.followers();
     if (one === undefined || other === undefined) throw new Error('no followers');
@@ -316,7 +316,7 @@ describe('members that go and come back', () => {
 });
 
 describe('a learner', () => {
-  it('is listed as one, and proves nothing', async () => {
+  it('is listed as a learner, and gives no proof', async () => {
     // A cluster of its own: etcd adds nobody to one that has just lost a member.
     const other = await startEtcdCluster({ members: 1 });
     try {

@@ -61,7 +61,7 @@ describe('TLS with client certificates', () => {
     });
   });
 
-  it('proves and keeps working over TLS', async () => {
+  it('gives proofs, and reconnects after a member restarts', async () => {
     const etcd = connectEtcd({ tls: settings, auth: null }, new Observations());
     const endpoints = endpointsOf(cluster.members);
     const leader = await cluster.leader();
@@ -80,17 +80,17 @@ describe('TLS with client certificates', () => {
     etcd.close();
   });
 
-  it('is refused, not silent, without a client certificate', async () => {
+  it('reports an error, not silence, without a client certificate', async () => {
     expect(await asked({ ...settings, cert: null, key: null })).toEqual(
       all(expect.stringMatching(/^error: TLS: it rejected the handshake \(.*certificate/)),
     );
   });
 
-  it('is refused, not silent, by an authority that is not trusted', async () => {
+  it('reports an error, not silence, if the CA is not trusted', async () => {
     expect(await asked({ ...settings, ca: null })).toEqual(all(expect.stringMatching(/^error: TLS: .*certificate/)));
   });
 
-  it('blames the TLS settings if its authority is a new one', async () => {
+  it('reports a TLS error if the configured CA is a different one', async () => {
     const ca = Buffer.from((await CertificateAuthority.create()).cert);
     const etcd = connectEtcd({ tls: { ...settings, ca }, auth: null }, new Observations());
     const answers = await etcd.ask(endpointsOf(cluster.members), 5000);
@@ -98,18 +98,18 @@ describe('TLS with client certificates', () => {
     expect(Object.fromEntries(answers)).toMatchObject(all({ kind: 'error', cause: { kind: 'TlsError' } }));
   });
 
-  it('is refused, not silent, without TLS', async () => {
+  it('reports an error, not silence, if the client does not use TLS', async () => {
     expect(await asked(null)).toEqual(all(expect.stringMatching(/^error: .*TLS/)));
   });
 
-  it('says what is wrong with settings that are no certificates', async () => {
+  it('reports TLS settings that cannot be parsed', async () => {
     expect(await asked({ ...settings, key: Buffer.from('nonsense') })).toEqual(
       all(expect.stringMatching(/^error: TLS settings that cannot be used: /)),
     );
   });
 });
 
-it('a denial blames the certificate of the guard if etcd has it on its revocation list', async () => {
+it("a denial blames etcd-guard's certificate if it is on etcd's revocation list", async () => {
   const directory = await mkdtemp(join(tmpdir(), 'revoked-'));
   const listFile = join(directory, 'revoked.crl');
   // etcd reads the list for each connection, and compares only the serial numbers.

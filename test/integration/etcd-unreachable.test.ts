@@ -59,7 +59,7 @@ function thrice(value: unknown): readonly unknown[] {
 }
 
 describe('one member', () => {
-  it('that accepts and never answers is silent at the deadline, is tried anew each round, and is left no connection', async () => {
+  it('that accepts but never answers is silent at the deadline, is retried each round, and leaks no connection', async () => {
     const listener = await silentListener();
     const forwarder = await Forwarder.to(listener.address);
     const { result, ms } = await timed(() => askRepeatedly(forwarder.address));
@@ -87,7 +87,7 @@ describe('one member', () => {
     await listener.close();
   });
 
-  it('that nothing listens for is silent', async () => {
+  it('whose port is closed is silent', async () => {
     const expected = thrice(others('silent: connection refused'));
     expect(await askRepeatedly(`127.0.0.1:${await freePort()}`)).toEqual(expected);
   });
@@ -109,7 +109,7 @@ describe('one member', () => {
     expect(answers).toEqual(thrice(others(silent)));
   });
 
-  it('whose name hangs is silent at the deadline, and is looked up once', async () => {
+  it('whose DNS lookup hangs is silent at the deadline, and is looked up only once', async () => {
     let lookUps = 0;
     const lookup = (): Promise<never> => {
       lookUps += 1;
@@ -121,17 +121,17 @@ describe('one member', () => {
     expect(lookUps).toBe(1);
   });
 
-  it('by name answers', async () => {
+  it('that is addressed by name answers', async () => {
     const { port } = cluster.member('etcd-2');
     expect(await askRepeatedly(`localhost:${port}`)).toEqual(thrice(others('status')));
   });
 
-  it('at an address that is none is not silent', async () => {
+  it('with a malformed address is an error, not silent', async () => {
     const expected = thrice(others("error: 'etcd-2' is not host:port"));
     expect(await askRepeatedly('etcd-2')).toEqual(expected);
   });
 
-  it('that is no etcd is not silent', async () => {
+  it('that is not etcd is an error, not silent', async () => {
     const server = createServer((_request, response) => response.end('hello'));
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');
@@ -143,7 +143,7 @@ describe('one member', () => {
     server.close();
   });
 
-  it('is asked directly, whatever proxy the environment names', async () => {
+  it("is queried directly, ignoring the environment's proxy", async () => {
     const listener = await resettingListener();
     vi.stubEnv('http_proxy', `http://${listener.address}`);
     const answers = await askRepeatedly(cluster.member('etcd-2').address);
@@ -154,7 +154,7 @@ describe('one member', () => {
   });
 });
 
-it('a new guard says that nobody answers if members reset connections, have no address or a name that hangs', async () => {
+it('a new EtcdGuard reports no answer if members reset connections, have no address or their lookup hangs', async () => {
   const listener = await resettingListener();
   await connected(
     async (etcd) => {

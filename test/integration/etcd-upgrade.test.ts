@@ -125,7 +125,7 @@ describe('a newer etcd', () => {
     await cluster?.stop();
   });
 
-  it('tells of a NOSPACE alarm, and serves reads all the same', async () => {
+  it('reports a NOSPACE alarm, and still serves reads', async () => {
     await until('an alarm', async () => {
       await cluster.put(`key-${Math.random()}`, 'x'.repeat(20_000)).catch(() => undefined);
       return (await cluster.etcdctl('alarm', 'list')).stdout.includes('NOSPACE');
@@ -142,7 +142,7 @@ describe('a newer etcd', () => {
     expect([...proof.values()].map(({ served }) => served)).toEqual([true, true, true]);
   });
 
-  it('lists a learner as one, and it proves nothing', async () => {
+  it('lists a learner, which gives no proof', async () => {
     const learner = await cluster.addLearner();
     const endpoints = endpointsOf(cluster.members);
     const answers = await etcd.ask(endpoints, 5_000);
@@ -152,7 +152,7 @@ describe('a newer etcd', () => {
     expect(proof.get(learner.name)).toMatchObject({ served: false });
   });
 
-  it('names nobody without a quorum, and proves nothing', async () => {
+  it('names no leader and gives no proof without a quorum', async () => {
     const [survivor, ...gone] = cluster.members.filter(({ learner }) => !learner);
     if (survivor === undefined) throw new Error('no members');
     await Promise.all(gone.map(({ name }) => cluster.killMember(name)));

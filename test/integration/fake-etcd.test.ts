@@ -79,7 +79,7 @@ describe.each([
     return { answer: answers.get(endpoint.pod), proof: proof.get(endpoint.pod) };
   }
 
-  test('a healthy voter', async () => {
+  test('returns a status and a proof for a healthy voter', async () => {
     const identity = { id: world.idOf('etcd-1'), leader: expect.any(String) };
     expect(await query(world.endpoint('etcd-1'))).toMatchObject({
       answer: { kind: 'status', ...identity, memberList: { length: 4 }, corrupt: [], noSpace: [] },
@@ -87,14 +87,14 @@ describe.each([
     });
   });
 
-  test('a learner', async () => {
+  test('returns a status but no member list or proof for a learner', async () => {
     expect(await query(world.endpoint('etcd-3'))).toMatchObject({
       answer: { kind: 'status', memberList: null },
       proof: unserved({ kind: 'Other', text: 'rpc not supported for learner' }),
     });
   });
 
-  test('a learner that is asked to move leadership', async () => {
+  test('fails when a learner is asked to move leadership', async () => {
     const to = parseMemberId(world.idOf('etcd-1'));
     await expect(world.etcd.moveLeader(world.endpoint('etcd-3'), to, PATIENT_MS)).rejects.toMatchObject({
       code: 'error',
@@ -102,7 +102,7 @@ describe.each([
     });
   });
 
-  test('a pod without an address', async () => {
+  test('reports a pod without an address as silent', async () => {
     const cause = { kind: 'NoAddress' };
     expect(await query({ pod: 'etcd-1', address: null })).toEqual({
       answer: { kind: 'silent', cause },
@@ -110,7 +110,7 @@ describe.each([
     });
   });
 
-  test('a member that wants a login', async () => {
+  test('reports an error for a member that requires a login', async () => {
     const cause = { kind: 'UserMissing', method: 'Status', user: null };
     expect(await query(world.demandLogin())).toEqual({
       answer: { kind: 'error', cause },
@@ -118,7 +118,7 @@ describe.each([
     });
   });
 
-  test('a member that hangs', async () => {
+  test('reports a member that hangs as silent after the timeout', async () => {
     world.hang('etcd-1');
     expect(await query(world.endpoint('etcd-1'), SHORT_MS)).toEqual({
       answer: { kind: 'silent', cause: TIMEOUT, timedOut: true },
@@ -126,7 +126,7 @@ describe.each([
     });
   });
 
-  test('a member that has stopped', async () => {
+  test('reports a stopped member as silent', async () => {
     await world.stop('etcd-1');
     const cause = { kind: 'ConnectionRefused' };
     expect(await query(world.endpoint('etcd-1'))).toEqual({
@@ -135,7 +135,7 @@ describe.each([
     });
   });
 
-  test('the survivor of a lost quorum', async () => {
+  test('returns no leader and no proof for the survivor of a lost quorum', async () => {
     await world.stop('etcd-2');
     await expect
       .poll(() => query(world.endpoint('etcd-0'), SHORT_MS), { timeout: 30_000 })

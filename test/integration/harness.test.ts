@@ -28,7 +28,7 @@ describe('ManagedProcess', () => {
     await expect(start).rejects.toThrow(/with code 3\nbroken configuration/);
   });
 
-  it('ends what does not become ready in time', async () => {
+  it('kills a process that does not become ready in time', async () => {
     const start = ManagedProcess.start('sh', ['-c', 'echo pid=$$; exec sleep 600'], {
       ready: () => new Promise(() => {}),
       readyTimeoutMs: 300,
@@ -39,11 +39,11 @@ describe('ManagedProcess', () => {
     expect(runs(pid)).toBe(false);
   });
 
-  it('says what could not be started', async () => {
+  it('names a program that could not be started', async () => {
     await expect(ManagedProcess.start('/nowhere/etcd', [])).rejects.toThrow('etcd did not start');
   });
 
-  it('insists with SIGKILL after the grace, also on a paused process', async () => {
+  it('sends SIGKILL after the grace period, also to a paused process', async () => {
     const stubborn = await ManagedProcess.start('sh', [
       '-c',
       'trap "" TERM; echo up; while :; do read -r x || sleep 1; done',
@@ -76,7 +76,7 @@ describe('ManagedProcess', () => {
 });
 
 describe('listeners', () => {
-  it('silent: takes the connection and says nothing', async () => {
+  it('silent: accepts the connection and sends nothing', async () => {
     const listener = await silentListener();
     const socket = createConnection(listener.port, listener.host);
     await once(socket, 'connect');
@@ -157,7 +157,7 @@ describe('EtcdCluster', () => {
     await expect(stallDisk(cluster.member('etcd-0').process.pid)).rejects.toThrow(WITH_FSYNC);
   });
 
-  it('takes a learner, and promotes it', async () => {
+  it('adds a learner, and promotes it', async () => {
     cluster = await startEtcdCluster({ names: ['alpha'] });
     const learner = await cluster.addLearner('beta');
     await expect(cluster.status('beta')).resolves.toMatchObject({
@@ -169,7 +169,7 @@ describe('EtcdCluster', () => {
     await expect(cluster.status('beta')).resolves.toMatchObject({ learner: false });
   });
 
-  it('asks for certificates and passwords', async () => {
+  it('requires client certificates and passwords', async () => {
     cluster = await startEtcdCluster({
       clientCertAuth: true,
       auth: { username: 'guard', password: 'secret' },
@@ -197,7 +197,7 @@ describe('Prometheus', () => {
   });
   afterAll(() => etcd.stop());
 
-  it('scrapes and answers', async () => {
+  it('scrapes a target and answers queries', async () => {
     const prometheus = await startPrometheus({
       scrapeConfigs: [
         {
@@ -211,7 +211,7 @@ describe('Prometheus', () => {
     await prometheus.stop();
   });
 
-  it('has promtool judge metrics', async () => {
+  it('checks metrics with promtool', async () => {
     await expect(checkMetrics('# HELP a_total A.\n# TYPE a_total counter\na_total 1\n')).resolves.toStrictEqual({
       ok: true,
       output: '',

@@ -129,7 +129,7 @@ function told(what: string, numbers: Readonly<Record<string, number>>): void {
 const BODY = `Content-Length: ${REVIEW.length}\r\n\r\n${REVIEW}`;
 const CHUNKED = `Transfer-Encoding: chunked\r\n\r\n${REVIEW.length.toString(16)}\r\n${REVIEW}\r\n0\r\n\r\n`;
 
-test('requests that two readers could take for different ones are read one way, or refused', async () => {
+test('ambiguous HTTP requests are parsed in one way only, or refused', async () => {
   const cases: readonly (readonly [what: string, said: string, codes: readonly number[]])[] = [
     ['both lengths', `${HEAD}Content-Length: 5\r\n${CHUNKED}`, [400]],
     ['both, the other way round', `${HEAD}Transfer-Encoding: chunked\r\n${BODY}`, [400]],
@@ -168,13 +168,13 @@ describe('protocols and their versions', () => {
     expect(text).toMatch(/^HTTP\/1\.1 200 OK\r\n[^]*Connection: close\r\n[^]*"allowed":true/);
   });
 
-  test('requests that do not wait for answers get them in order', async () => {
+  test('pipelined requests are answered in order', async () => {
     const wrong = `${HEAD}Content-Length: 4\r\n\r\n"no"`;
     const text = await spoken(`${HEAD}${BODY}${wrong}${HEAD}${CHUNKED}GET / HTTP/1.1\r\nHost: x\r\n\r\n`);
     expect(statuses(text)).toEqual([200, 400, 200, 404]);
   });
 
-  test('HTTP/2 is not agreed on, and not spoken without', async () => {
+  test('HTTP/2 is not available by ALPN, prior knowledge or upgrade', async () => {
     await expect(established(tls({ ALPNProtocols: ['h2'] }))).rejects.toThrow('closed');
     const preface = await spoken('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0');
     expect(statuses(preface)).toEqual([400]);
@@ -182,7 +182,7 @@ describe('protocols and their versions', () => {
     expect(statuses(await spoken(upgrade))).toEqual([200]);
   });
 
-  test('no tunnel is opened, and nothing but a continuation is expected of us', async () => {
+  test('CONNECT opens no tunnel, and only Expect: 100-continue is supported', async () => {
     expect(statuses(await spoken('CONNECT etcd-0:2379 HTTP/1.1\r\nHost: x\r\n\r\n', 300))).toEqual([]);
     expect(statuses(await spoken(`${HEAD}Expect: 100-continue\r\n${BODY}`))).toEqual([100, 200]);
     expect(statuses(await spoken(`${HEAD}Expect: a-miracle\r\n${BODY}`))).toEqual([417]);
@@ -197,7 +197,7 @@ describe('protocols and their versions', () => {
     await expect(established(tls(old))).rejects.toThrow('closed');
   });
 
-  test('TLS 1.2 is taken, and weak ciphers and a second handshake are not', async () => {
+  test('TLS 1.2 is accepted, but weak ciphers and renegotiation are not', async () => {
     const twelve = { maxVersion: 'TLSv1.2' } as const;
     const socket = await established(tls(twelve));
     expect(socket.getProtocol()).toBe('TLSv1.2');
@@ -213,7 +213,7 @@ describe('protocols and their versions', () => {
     }
   });
 
-  test('what is too large, compressed or endless is refused', async () => {
+  test('oversized headers, too many headers and compressed bodies are refused', async () => {
     expect(statuses(await spoken(`${HEAD}X: ${'x'.repeat(40_000)}\r\n${BODY}`))).toEqual([431]);
     const zipped = gzipSync(REVIEW);
     const head = `${HEAD}Content-Encoding: gzip\r\nContent-Length: ${zipped.length}\r\n\r\n`;
@@ -223,8 +223,8 @@ describe('protocols and their versions', () => {
   });
 });
 
-describe('while they go on, honest callers are served and memory is bounded', () => {
-  test(`${IDLE} idle connections, of which some have not even begun their handshake`, async () => {
+describe('under attack, other clients are served and memory stays bounded', () => {
+  test(`with ${IDLE} idle connections, some of which never start a handshake`, async () => {
     const peak = await peakAfter('idle connections', async () => {
       for (let nth = 0; nth < IDLE; nth += 100) {
         const sockets = Array.from({ length: 100 }, (_, one) => (one % 2 === 0 ? tls() : tcp()));
@@ -243,7 +243,7 @@ describe('while they go on, honest callers are served and memory is bounded', ()
     expect(peak).toBeLessThan(MEMORY_LIMIT_KIB);
   }, 180_000);
 
-  test('slow senders of headers and of bodies get 408, and all others their answers', async () => {
+  test('with slow senders of headers and bodies, which get 408', async () => {
     const peak = await peakAfter('slow senders', async () => {
       const answers: string[] = [];
       for (let nth = 0; nth < 200; nth += 1) {
@@ -263,7 +263,7 @@ describe('while they go on, honest callers are served and memory is bounded', ()
     expect(peak).toBeLessThan(MEMORY_LIMIT_KIB);
   }, 180_000);
 
-  test('large bodies that do not end, in waves', async () => {
+  test('with waves of large bodies that never end', async () => {
     const peak = await peakAfter('large bodies', async () => {
       const part = Buffer.alloc(6 * 1024 * 1024, 0x20);
       const answers: string[] = [];
@@ -287,7 +287,7 @@ describe('while they go on, honest callers are served and memory is bounded', ()
     expect(peak).toBeLessThan(MEMORY_LIMIT_WITH_BODIES_KIB);
   }, 180_000);
 
-  test('bodies in chunks of one byte', async () => {
+  test('with bodies in chunks of one byte', async () => {
     const peak = await peakAfter('tiny chunks', async () => {
       const bytes = '1\r\n \r\n'.repeat(200_000);
       const sockets = await Promise.all(Array.from({ length: 3 }, () => established(tls())));
@@ -306,7 +306,7 @@ describe('while they go on, honest callers are served and memory is bounded', ()
     expect(peak).toBeLessThan(MEMORY_LIMIT_WITH_BODIES_KIB);
   }, 180_000);
 
-  test('and the same process goes on', async () => {
+  test('and the process is still healthy afterwards', async () => {
     expect(guard.process.output).not.toMatch(/uncaught|unhandled|heap out of memory/i);
     told('in the end', { KiB: memoryKib('VmRSS'), peak: memoryKib('VmHWM') });
     expect(memoryKib('VmHWM')).toBeLessThan(MEMORY_LIMIT_WITH_BODIES_KIB);

@@ -40,8 +40,8 @@ async function repository(): Promise<string> {
 }
 
 it.each([
-  ['that can not build it is told what to do instead', { npm_config_global: 'true' }, 1, /npm pack/],
-  ['into a project goes on', {}, 0, /^$/],
+  ['that is global fails, and says what to do instead', { npm_config_global: 'true' }, 1, /npm pack/],
+  ['into a project succeeds', {}, 0, /^$/],
 ])('an installation from git %s', async (_what, config, code, says) => {
   const env = { _PACOTE_NO_PREPARE_: '', npm_config_global: '', ...config };
   const { exitCode, stderr } = await execa('node', ['scripts/prepare.js'], {

@@ -32,7 +32,7 @@ async function argumentsOfTheImage(): Promise<readonly string[]> {
   return rest.filter((word) => word.startsWith('--'));
 }
 
-it('serve, started as in the image, loads neither undici nor the tables of Intl', async () => {
+it('serve, started as in the image, loads neither undici nor the Intl data', async () => {
   const hook = `data:text/javascript,${encodeURIComponent(HOOK)}`;
   const files = ['--guards=/nowhere/guards.yaml', '--tls-cert=/nowhere/crt', '--tls-key=/nowhere/key'];
   const own = [...(await argumentsOfTheImage()), '--import', hook];

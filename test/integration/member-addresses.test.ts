@@ -26,7 +26,7 @@ async function fetchHealth(
   return json(response);
 }
 
-it('an etcd cluster gives each member an address of its own', async () => {
+it('an etcd cluster gives each member its own address', async () => {
   cluster = await startEtcdCluster({
     hosts: ['127.0.13.1', '127.0.13.2', '127.0.13.3'],
     clientPort: 23_791,

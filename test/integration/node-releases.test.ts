@@ -10,7 +10,7 @@ const GUARDS = guardFile({
   spec: { members: { addresses: { 'etcd-0': '127.0.0.1:1' } } },
 });
 
-it('says which Node it needs where that is another one', async () => {
+it('names the Node versions that it needs when run on an unsupported one', async () => {
   expect(await runProgram(['status', '--guards=none'], {}, await otherNode(20))).toStrictEqual({
     exitCode: 2,
     stdout: '',
@@ -19,7 +19,7 @@ it('says which Node it needs where that is another one', async () => {
 });
 
 // Real members, and the commands, are in test/e2e/node-releases.test.ts.
-it.each([22, 26] as const)('Node %i serves guards from a file, with a certificate that it makes', async (line) => {
+it.each([22, 26] as const)('Node %i serves EtcdGuards from a file, with a self-signed certificate', async (line) => {
   const node = await otherNode(line);
   const guard = await startGuard({
     program: inject('program'),

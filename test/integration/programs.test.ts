@@ -50,7 +50,7 @@ const run = (command: string, kubebuilderAssets = '') =>
   });
 
 describe('KUBEBUILDER_ASSETS', () => {
-  it('is taken', async () => {
+  it('is used if it is set', async () => {
     expect(await run('scripts/kubernetes.sh', assets)).toMatchObject({
       exitCode: 0,
       stdout: assets,
@@ -59,10 +59,10 @@ describe('KUBEBUILDER_ASSETS', () => {
   });
 
   it.each([
-    ['is not there', 'there is no such directory', () => rm(assets, { recursive: true })],
+    ['does not exist', 'there is no such directory', () => rm(assets, { recursive: true })],
     ['lacks a program', 'it has no kubectl', () => rm(join(assets, 'kubectl'))],
     ['has a program that fails', 'its kubectl does not run here', () => pretend(join(assets, 'kubectl'), 'exit 1')],
-  ])('that %s is an error, and nothing else is taken', async (_, why, spoil) => {
+  ])('that %s is an error, and there is no fallback', async (_, why, spoil) => {
     await spoil();
     const stderr = `kubernetes.sh: KUBEBUILDER_ASSETS (${assets}) can't be used: ${why}. Name another directory, or unset it to have one found`;
     const failure = { exitCode: 2, stdout: '', stderr };
@@ -87,7 +87,7 @@ describe('scripts/kubernetes.sh', () => {
     }
   });
 
-  it('takes the official release, once', async () => {
+  it('downloads the official release once', async () => {
     const kept = join(cache, `kubernetes-${version}`);
     // Two at once do no harm.
     const runs = await Promise.all([run('scripts/kubernetes.sh'), run('scripts/kubernetes.sh')]);
@@ -100,7 +100,7 @@ describe('scripts/kubernetes.sh', () => {
     expect(await readdir(cache)).toEqual([`kubernetes-${version}`]);
   });
 
-  it('takes what conda-forge has if the release is not what its checksum says', async () => {
+  it('falls back to conda-forge if the release does not match its checksum', async () => {
     await pretend(join(release, 'kubectl'), 'echo spoilt');
     const programs = PROGRAMS.map((name) => `"$2/bin/${name}"`).join(' ');
     await pretend(
@@ -113,7 +113,7 @@ describe('scripts/kubernetes.sh', () => {
     expect(stdout).toMatch(/^forged .* -c conda-forge kubernetes-server=[\d.]+ kubernetes-client=/);
   });
 
-  it('names the causes in one sentence if there is none, and leaves nothing behind', async () => {
+  it('names the causes in one sentence if no source works, and leaves nothing behind', async () => {
     await rm(join(release, 'kubectl'));
     const { exitCode, stdout, stderr } = await run('scripts/kubernetes.sh');
     expect([exitCode, stdout]).toEqual([3, '']);
@@ -126,7 +126,7 @@ describe('scripts/kubernetes.sh', () => {
   });
 });
 
-it('an archive is held against its own line among the checksums of a release', async () => {
+it('an archive is verified against its own line in the checksums of a release', async () => {
   await pretend(join(scratch, 'thing-1.0/bin/thing'), 'echo from an archive');
   await run(`cd ${scratch} && tar -czf thing.tar.gz thing-1.0 && echo other >other.zip &&
     sha256sum other.zip thing.tar.gz >SUMS || shasum -a 256 other.zip thing.tar.gz >SUMS`);

@@ -9,7 +9,7 @@ const GUARDS = guardFile({
   spec: { members: { addresses: { 'etcd-0': '127.0.0.1:1' } } },
 });
 
-test('a flood of what is no review has few lines, is counted whole, and hides no refusal', async () => {
+test('a flood of invalid requests logs few lines, is counted in full, and hides no refusal', async () => {
   const guard = await startGuard({ program: inject('program'), guards: GUARDS });
   const flood = async (): Promise<void> => {
     for (let nth = 0; nth < 20; nth += 1) {

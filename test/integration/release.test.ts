@@ -68,7 +68,7 @@ function script(name: string, ...args: readonly string[]) {
 }
 
 describe('scripts/release-krew.sh', () => {
-  it('names the package and the program in it, which then is kubectl etcd-guard', async () => {
+  it('names the package and its program, which runs as kubectl etcd-guard', async () => {
     const { stdout } = await script('release-krew.sh', packed, URL, 'https://example.com/');
     const { spec } = pluginSchema.parse(parse(stdout));
     const [{ uri, sha256, bin }] = spec.platforms;

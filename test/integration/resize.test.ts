@@ -4,7 +4,7 @@ import { guardFile, guardFor, podResizeReview, startGuard } from '../harness/gua
 
 const RESTARTS = { resizePolicy: [{ resourceName: 'memory', restartPolicy: 'RestartContainer' }] };
 
-it('a resize of a pod’s own memory limit is judged like an eviction where it restarts etcd', async () => {
+it('a resize of the pod-level memory limit is reviewed like an eviction if it restarts etcd', async () => {
   const etcd = await startEtcdCluster();
   onTestFinished(() => etcd.stop());
   const guard = await startGuard({ program: inject('program'), guards: guardFile(guardFor(etcd)) });

@@ -38,7 +38,7 @@ test.each([
   expect(fields.filter((field) => !readRow(older).includes(`\`${field}\``))).toEqual([]);
 });
 
-test('docs/upgrading.md says that a release which is not asked about auto-protect’s namespaces lets their pods go', async () => {
+test('docs/upgrading.md says that a rollback to before auto-protect leaves its namespaces unprotected', async () => {
   expect(await earlierFile('deploy/webhook/60-webhook.yaml', FIRST_CHART)).not.toContain('[auto]');
   expect(readRow(FIRST_CHART)).toMatch(/auto-protect[^.]*not protected/);
 });

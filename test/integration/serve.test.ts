@@ -93,7 +93,7 @@ async function readiness(at: GuardProcess): Promise<{ status: number; text: stri
 }
 
 describe('etcd-guard serve', () => {
-  it('says where it listens and whom to trust, is ready without etcd, and writes nothing but JSON', async () => {
+  it('logs its addresses and certificate, is ready without etcd, and writes only JSON', async () => {
     const at = await serve({ guards: NOBODY, selfSigned: true, args: ['--log-level=debug'] });
     expect(at.ca).toMatch(/^-----BEGIN CERTIFICATE-----\n/);
     expect(at.process.output).not.toContain('PRIVATE KEY');
@@ -113,7 +113,7 @@ describe('etcd-guard serve', () => {
     expect(at.log.filter(({ msg }) => msg === 'decided')).toHaveLength(2);
   });
 
-  it('takes guards from several files', async () => {
+  it('loads EtcdGuards from several files', async () => {
     const directory = await temporaryDirectory('more-guards');
     const more = join(directory.path, 'more.json');
     await writeFile(more, JSON.stringify(guardOf({ 'etcd-1': '127.0.0.1:1' }, 'second')));
@@ -125,7 +125,7 @@ describe('etcd-guard serve', () => {
     await directory.remove();
   });
 
-  it('takes over new guards while it runs, and keeps the old ones if they are broken', async () => {
+  it('reloads EtcdGuards while it runs, and keeps the old ones if the new ones are invalid', async () => {
     const at = await serve({ guards: NOBODY });
     const decides = async (pod: string): Promise<string> => {
       const { auditAnnotations } = await at.review(deleteReview(pod));
@@ -157,7 +157,7 @@ describe('etcd-guard serve', () => {
     });
   });
 
-  it('changes its certificate while requests run, and keeps the old one if the new one is broken', async () => {
+  it('reloads its certificate while requests run, and keeps the old one if the new one is invalid', async () => {
     const at = await serve({ guards: NOBODY });
     const { fingerprint: first } = await reviewOnNewConnection(at);
     const renewed = await at.authority.issue({
@@ -193,7 +193,7 @@ describe('etcd-guard serve', () => {
     expect(await readiness(at)).toStrictEqual({ status: 200, text: 'ok\n' });
   });
 
-  describe('asked to stop', () => {
+  describe('when signalled to stop', () => {
     let silent: Listener;
 
     beforeAll(async () => {
@@ -202,7 +202,7 @@ describe('etcd-guard serve', () => {
 
     afterAll(() => silent.close());
 
-    it('turns unready, goes on serving, finishes what is in flight, and exits with 0', async () => {
+    it('becomes unready, keeps serving, finishes requests in flight, and exits with 0', async () => {
       const at = await serve({
         guards: guardFile(guardOf({ 'etcd-0': silent.address })),
         args: ['--shutdown-delay=1s'],
@@ -230,7 +230,7 @@ describe('etcd-guard serve', () => {
       await until('its last line', async () => at.log.at(-1)?.['msg'] === 'stopped');
     });
 
-    it('twice, ends at once', async () => {
+    it('exits at once on a second signal', async () => {
       const at = await serve({ guards: NOBODY, args: ['--shutdown-delay=10m'] });
       at.process.signal('SIGINT');
       await at.logged('stopping');

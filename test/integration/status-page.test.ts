@@ -121,7 +121,7 @@ describe('the status page in a browser', () => {
     expect(await page.getByText('None yet.').count()).toBe(0);
   });
 
-  it('is whole, readable by anyone, and content with its policy', async () => {
+  it('is complete, accessible, and does not violate its content security policy', async () => {
     const leader = await etcd.leader();
     await shared.review(deleteReview(leader.name));
     await shared.review(evictionReview('etcd-0', { dryRun: true }));
@@ -153,7 +153,7 @@ describe('the status page in a browser', () => {
     expect(complaints).toEqual([]);
   });
 
-  it('shows another leader by itself, says so, and keeps the focus where it is', async () => {
+  it('shows and announces a new leader without a reload, and keeps the focus', async () => {
     const { page, complaints } = await open(shared.url);
     await live(page);
     const openRows = page.locator('.pods tr', { has: page.locator('details[open]') });
@@ -177,7 +177,7 @@ describe('the status page in a browser', () => {
     expect(complaints).toEqual([]);
   });
 
-  it('says when it is stale, and is live again by itself', async () => {
+  it('says when it is stale, and reconnects by itself', async () => {
     const metrics = `--metrics-listen=127.0.0.1:${await freePort()}`;
     const guards = guardFile(guardFor(etcd));
     const first = await serve({ guards, args: [metrics] });
@@ -191,7 +191,7 @@ describe('the status page in a browser', () => {
     expect(await page.locator('#announcer').textContent()).not.toMatch(/^Not live/);
   });
 
-  it('is whole without JavaScript, filters and all', async () => {
+  it('works without JavaScript, including the filters', async () => {
     const at = await serve({
       guards: guardFile(guardFor(etcd), guardFor(etcd, { name: 'other' })),
     });
@@ -224,7 +224,7 @@ describe('the status page in a browser', () => {
     expect(complaints).toEqual([]);
   });
 
-  it('can be gone through by keyboard, in the order of reading', async () => {
+  it('can be navigated by keyboard, in reading order', async () => {
     const { page } = await open(shared.url);
     await live(page);
     await page.getByText('may be deleted now:').first().waitFor();
@@ -247,7 +247,7 @@ describe('the status page in a browser', () => {
     expect(stops.slice(9)).toEqual(['as JSON', 'metrics']);
   });
 
-  it('shows hostile names and messages as what they are', async () => {
+  it('shows hostile names and messages as plain text', async () => {
     const at = await serve({
       guards: guardFile(
         guardFor(etcd, { selector: { matchLabels: { app: 'etcd' } } }),
@@ -276,7 +276,7 @@ describe('the status page in a browser', () => {
     }
   });
 
-  it('pages thousands of guards, whoever answers for them', async () => {
+  it('paginates thousands of EtcdGuards, even if their members are unreachable', async () => {
     const nobody = { 'etcd-0': '127.0.0.1:1' };
     const many = Array.from({ length: 2_999 }, (_, n) => ({
       apiVersion: 'etcd-guard.io/v1alpha1',
@@ -342,7 +342,7 @@ describe('the status page as data', () => {
     expect(status.decisions[0]).toMatchObject({ pod: leader.name, decision: 'deny' });
   });
 
-  it('has no secret, nor where one is', async () => {
+  it('contains no secret, nor the path of one', async () => {
     const files = await temporaryDirectory('credentials');
     const paths = {
       usernameFile: join(files.path, 'username'),

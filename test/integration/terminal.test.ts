@@ -64,7 +64,7 @@ describe('in a real terminal', () => {
   });
 
   describe('status --watch', () => {
-    it('shows a new leader within two seconds, and gives the terminal back on Ctrl-C', async () => {
+    it('shows a new leader within two seconds, and restores the terminal on Ctrl-C', async () => {
       const { name: old } = await cluster.leader();
       const next = (await cluster.followers())[0]?.name ?? '';
       const shell = await terminal(80);
@@ -100,7 +100,7 @@ describe('in a real terminal', () => {
       expect(all.match(/^line \d+$/gm)).toHaveLength(40);
     });
 
-    it('is redrawn within two seconds though a member hangs, which is Unknown meanwhile', async () => {
+    it('is redrawn within two seconds while a member hangs, and shows it as Unknown', async () => {
       const [follower] = await cluster.followers();
       const { name = '' } = follower ?? {};
       const shell = await terminal(80);
@@ -133,7 +133,7 @@ describe('in a real terminal', () => {
       await cluster.waitHealthy();
     });
 
-    it('gives the terminal back on SIGTERM, and needs no colour', async () => {
+    it('restores the terminal on SIGTERM, and respects NO_COLOR', async () => {
       const shell = await terminal(80, 24, { NO_COLOR: '1' });
       const watching = `exec ${process.execPath} ${inject('program')} status -w -n kube-system --guards=guards.yaml`;
       await shell.run(`sh -c 'echo $$ > pid; ${watching}'; echo "code $?"`);
@@ -160,7 +160,7 @@ describe('in a real terminal', () => {
   });
 
   describe('handoff', () => {
-    it('asks first, and takes anything but yes for a no', async () => {
+    it('asks for confirmation, and moves leadership only on yes', async () => {
       const { name: leader } = await cluster.leader();
       const shell = await terminal(120);
       const command = 'eg handoff -n kube-system --guards=guards.yaml; echo "code $?"';

@@ -217,7 +217,7 @@ describe('traces', () => {
     await cluster.waitHealthy();
   });
 
-  it('of reviews that share a round hang together each in itself', async () => {
+  it('of reviews that share a round each have correctly nested spans', async () => {
     const running = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: receiver.endpoint });
     const { name } = await cluster.leader();
     const reviews = Array.from({ length: 20 }, () => deleteReview(name, { dryRun: true }));
@@ -253,16 +253,16 @@ describe('traces', () => {
     return names.includes('open-telemetry.js');
   }
 
-  it('are not even loaded unless they are wanted', async () => {
+  it('do not load OpenTelemetry unless they are enabled', async () => {
     expect(await hasLoadedAfterAReview({})).toBe(false);
   });
 
-  it('that nobody takes keep no review from being answered', async () => {
+  it("that can't be exported do not block a review", async () => {
     const environment = { OTEL_EXPORTER_OTLP_ENDPOINT: 'http://127.0.0.1:1' };
     expect(await hasLoadedAfterAReview(environment)).toBe(true);
   });
 
-  it('that are sampled away are not sent', async () => {
+  it('that are not sampled are not sent', async () => {
     const running = await start({
       OTEL_EXPORTER_OTLP_ENDPOINT: receiver.endpoint,
       OTEL_TRACES_SAMPLER: 'always_off',

@@ -41,7 +41,7 @@ describe('a log that is not read', { timeout: 120_000 }, () => {
     }
   }
 
-  it('costs lines, which are counted, and no answer', async () => {
+  it('drops lines and counts them, and every review is still answered', async () => {
     expect(await guard.samples(DROPPED)).toEqual({ [DROPPED]: 0 });
     const read = guard.process.leaveUnread();
     await reviewed(REVIEWS);
@@ -58,7 +58,7 @@ describe('a log that is not read', { timeout: 120_000 }, () => {
     expect(lines.length - 1 + dropped).toBe(REVIEWS + 1);
   });
 
-  it('does not keep the guard from ending', async () => {
+  it('does not keep etcd-guard from exiting', async () => {
     guard.process.leaveUnread();
     await reviewed(100);
     guard.process.signal('SIGTERM');
@@ -68,7 +68,7 @@ describe('a log that is not read', { timeout: 120_000 }, () => {
     expect(exit).toEqual({ code: 0, signal: null });
   });
 
-  it('is written to its end if it is read at last', async () => {
+  it('is flushed completely if it is read during shutdown', async () => {
     const read = guard.process.leaveUnread();
     await reviewed(40);
     guard.process.signal('SIGTERM');

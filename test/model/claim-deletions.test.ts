@@ -4,21 +4,21 @@ import { explore } from './explore.ts';
 
 const LIMIT = 3_000_000;
 
-describe('two claims and a pod at the same moment', { timeout: 900_000 }, () => {
-  it('never cost more than one of three voters its data', () => {
+describe('concurrent deletions of two PVCs and a pod', { timeout: 900_000 }, () => {
+  it('never destroy the data of more than one of three voters', () => {
     const { counterexample, states } = explore(claimDeletions(PROTOCOL), LIMIT);
     expect(counterexample).toBeNull();
     expect(states).toBeGreaterThan(10_000);
   });
 
   it.each<[string, Partial<Protocol>]>([
-    ['the ledger is written whatever is in it by now', { compareAndSwap: false }],
-    ['claims are read before the ledger', { ledgerFirst: false }],
-    ['a claim that was allowed to go is not written down', { reservesClaims: false }],
-    ['a member whose claim is Terminating is relied on', { knowsTerminating: false }],
-    ['only reviews of claims know of claims', { podsKnowClaims: false }],
-    ['a claim whose pod is absent is not judged', { judgesUnusedClaims: false }],
-  ])('do so if %s', (_, change) => {
+    ['the ledger is written without compare-and-swap', { compareAndSwap: false }],
+    ['PVCs are read before the ledger', { ledgerFirst: false }],
+    ['an allowed PVC deletion is not reserved', { reservesClaims: false }],
+    ['a member whose PVC is Terminating counts as healthy', { knowsTerminating: false }],
+    ['reviews of pods ignore PVCs', { podsKnowClaims: false }],
+    ['a PVC whose pod is absent is not reviewed', { judgesUnusedClaims: false }],
+  ])('destroy too much data if %s', (_, change) => {
     const { counterexample } = explore(claimDeletions({ ...PROTOCOL, ...change }), LIMIT);
     expect(counterexample).not.toBeNull();
   });

@@ -4,14 +4,14 @@ import { firstSight, WHOLE, type Parts } from './first-sight.ts';
 
 const LIMIT = 100_000;
 
-it('never lets a pod go unjudged once a quorum of its etcd was seen', () => {
+it('never allows a deletion unchecked once a quorum of its etcd was seen', () => {
   const { counterexample, states } = explore(firstSight(WHOLE), LIMIT);
   expect(counterexample).toBeNull();
   // That it is not so because nothing can happen.
   expect(states).toBeGreaterThan(500);
 });
 
-it.each<keyof Parts>(['recordsFirst', 'swaps', 'entersAnew'])('would do so without %s', (part) => {
+it.each<keyof Parts>(['recordsFirst', 'swaps', 'entersAnew'])('allows a deletion unchecked without %s', (part) => {
   const { counterexample } = explore(firstSight({ ...WHOLE, [part]: false }), LIMIT);
   expect(counterexample?.at(-1)).toMatch(/^it goes unjudged, though /);
 });

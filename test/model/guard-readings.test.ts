@@ -4,11 +4,11 @@ import { GUARD_READINGS, guardReadings, type GuardReadings } from './guard-readi
 
 const LIMIT = 200_000;
 
-describe('two reviews while guards are edited, explored to the end', () => {
+describe('two reviews while EtcdGuards are edited, explored exhaustively', () => {
   it.each<[string, Partial<GuardReadings>]>([
-    ['the guard that the cache shows is read by a GET', {}],
-    ['all are listed', { guardsReadBy: 'list' }],
-  ])('agree on the ledger, and miss no guard: %s', (_, readings) => {
+    ['the cached EtcdGuard is read with a GET', {}],
+    ['all EtcdGuards are listed', { guardsReadBy: 'list' }],
+  ])('agree on the ledger, and miss no EtcdGuard: %s', (_, readings) => {
     const { counterexample, states } = explore(guardReadings({ ...GUARD_READINGS, ...readings }), LIMIT);
     expect(counterexample).toBeNull();
     expect(states).toBeGreaterThan(10_000);
@@ -17,7 +17,7 @@ describe('two reviews while guards are edited, explored to the end', () => {
   it.each<[Partial<GuardReadings>, RegExp]>([
     [{ listsWhatChanged: false }, /^both are let go, each by the ledger of another guard$/],
     [{ listsBeforeNotGuarded: false }, /finds no guard, though one selected the pod all along$/],
-  ])('would not without %j', (readings, what) => {
+  ])('have a counterexample with %j', (readings, what) => {
     const { counterexample } = explore(guardReadings({ ...GUARD_READINGS, ...readings }), LIMIT);
     expect(counterexample?.at(-1)).toMatch(what);
   });
@@ -27,14 +27,14 @@ function explored(readings: Partial<GuardReadings> = {}) {
   return explore(guardReadings({ ...GUARD_READINGS, ...readings }, { suspends: true }), LIMIT);
 }
 
-describe('a review while guards are edited and suspended, explored to the end', () => {
-  it('lets a pod go as suspended only if every guard of it was, at one moment', () => {
+describe('a review while EtcdGuards are edited and suspended, explored exhaustively', () => {
+  it('allows a deletion as suspended only if all EtcdGuards of the pod were suspended at the same moment', () => {
     const { counterexample, states } = explored();
     expect(counterexample).toBeNull();
     expect(states).toBeGreaterThan(1_000);
   });
 
-  it('would not without a LIST before that', () => {
+  it('has a counterexample without a LIST before that decision', () => {
     const { counterexample } = explored({ listsBeforeSuspended: false });
     expect(counterexample?.at(-1)).toMatch(/is let go as suspended, which no guard was/);
   });

@@ -37,14 +37,14 @@ function run(
   return explored;
 }
 
-describe('the reservation protocol, explored to its end', { timeout: TIMEOUT_MS }, () => {
+describe('the reservation protocol, explored exhaustively', { timeout: TIMEOUT_MS }, () => {
   it.each<[string, Partial<Surroundings>, Partial<Protocol>?]>([
     ['two requests for followers, each reviewed up to twice', CALM],
-    ['the same, where each pod is read by itself', CALM, GETS],
-    ['two requests, and the leader handed over', {}],
+    ['two requests for followers, with each pod read by its own GET', CALM, GETS],
+    ['two requests, with hand-offs', {}],
     ['members on nodes that reboot after their drain', { ...CALM, reboots: 'cordoned' }],
-    ['leaders that etcd elects as it likes', { handOffs: false, elections: true }],
-  ])('never lets too many go, nor the leader: %s', (_, surroundings, protocol = {}) => {
+    ['elections at any time', { handOffs: false, elections: true }],
+  ])("never allows too many deletions, nor the leader's: %s", (_, surroundings, protocol = {}) => {
     const { counterexample, states } = run(protocol, surroundings);
     expect(counterexample).toBeNull();
     // That it is not so because nothing can happen.
@@ -60,9 +60,9 @@ const BY_GETS = ['0 GETs etcd-0', '0 GETs etcd-1', '0 GETs etcd-2'];
  * shorten the search, which would take hundreds of thousands of states from the beginning.
  */
 const MUTATIONS: readonly [string, Partial<Protocol>, Partial<Surroundings>?, (readonly string[])?][] = [
-  ['the ledger is written whatever is in it by now', { compareAndSwap: false }, CALM],
+  ['the ledger is written without compare-and-swap', { compareAndSwap: false }, CALM],
   ['pods are read before the ledger', { order: ['pods', 'ledger'] }, CALM],
-  ['who loses the swap reads the ledger alone', { readsAllAgain: false }, CALM],
+  ['only the ledger is read again after a conflict', { readsAllAgain: false }, CALM],
   [
     'entries grow older while the pods are read',
     { ...GETS, agesOfLedger: false },
@@ -70,21 +70,21 @@ const MUTATIONS: readonly [string, Partial<Protocol>, Partial<Surroundings>?, (r
     [...allowing(1, BY_GETS), 'something else refuses 0', HALF_A_MINUTE, HALF_A_MINUTE],
   ],
   [
-    'pods that the ledger names are read only if they are known',
+    'pods that the ledger names are read only if they are already known',
     { ...GETS, readsPodsOfLedger: false },
     CALM,
     allowing(1, BY_GETS),
   ],
   ['pods come from a watch', { ...GETS, readsPodsLive: false }, CALM, allowing(1, BY_GETS)],
-  ['entries end after a minute and a half', { entryEndsAt: 3 }, CALM],
-  ['an own entry is good for a minute and a half', { reusedUntil: 3 }, CALM],
+  ['entries expire after a minute and a half', { entryEndsAt: 3 }, CALM],
+  ["a pod's own entry is reused for a minute and a half", { reusedUntil: 3 }, CALM],
   ['nothing is reserved', { reservesFirst: false }, CALM],
-  ['whoever is reserved counts as healthy', { reservedCount: false }, CALM],
-  ['whoever is terminating counts as healthy', { seesTerminating: false }, CALM],
-  ['an own entry is trusted without a look', { keeps: false }],
-  ['the entry of a hand-off stays its writer’s when another is allowed under it', { rewrites: false }],
+  ['a reserved member counts as healthy', { reservedCount: false }, CALM],
+  ['a terminating member counts as healthy', { seesTerminating: false }, CALM],
+  ["a pod's own entry is trusted without confirming it", { keeps: false }],
+  ['the entry of a hand-off is not rewritten when another review is allowed under it', { rewrites: false }],
   [
-    'a failed hand-off leaves nothing of the entry that it replaced',
+    'a failed hand-off does not restore the entry that it replaced',
     { restores: false },
     { elections: true },
     ['etcd elects etcd-1', ...allowing(0), 'etcd elects etcd-0'],
@@ -103,13 +103,13 @@ function allowing(voter: number, readingPods = ['0 reads the pods']): readonly s
   ];
 }
 
-describe('without a part of it', { timeout: TIMEOUT_MS }, () => {
-  it.each(MUTATIONS)('something breaks: %s', (_, protocol, surroundings = {}, first = []) => {
+describe('the reservation protocol with one part removed', { timeout: TIMEOUT_MS }, () => {
+  it.each(MUTATIONS)('has a counterexample if %s', (_, protocol, surroundings = {}, first = []) => {
     const { counterexample } = run(protocol, surroundings, first);
     expect(counterexample?.at(-1)).toMatch(/ may go at any moment$/);
   });
 
-  it('each part is tried', () => {
+  it('is tested for each part', () => {
     const parts = new Set(MUTATIONS.flatMap(([, protocol]) => Object.keys(protocol)));
     // These two stand for each other, and entries go by uid for the sake of those who wait: see below.
     const others = ['byUid', 'leaderStays', 'protectsCandidate'];
@@ -135,7 +135,7 @@ function candidateGoes(protocol: Partial<Protocol>): readonly string[] | null {
 }
 
 describe('the candidate of a hand-off', () => {
-  it('is kept twice over: it is protected, and a leader that is to go proves nobody spared', () => {
+  it("is protected twice: directly, and because a departing leader can't prove that a member is spare", () => {
     expect(candidateGoes({})).toBeNull();
     expect(candidateGoes({ protectsCandidate: false })).toBeNull();
     expect(candidateGoes({ leaderStays: false })).toBeNull();
@@ -148,7 +148,7 @@ describe('the candidate of a hand-off', () => {
 /** It was let go, and is back before anybody has looked. */
 const BACK = [...allowing(1), '0 deletes etcd-1', 'etcd-1 is gone', 'etcd-1 is made anew', 'etcd-1 is back'];
 
-describe('entries by name instead of uid', { timeout: TIMEOUT_MS }, () => {
+describe('entries keyed by name instead of uid', { timeout: TIMEOUT_MS }, () => {
   /** Whether this one can be let go after these steps, if nobody asks for another and no time passes. */
   function canGo(voter: number, protocol: Partial<Protocol>, first: readonly string[]): boolean {
     const model = modelOf(protocol, CALM);
@@ -171,16 +171,16 @@ describe('entries by name instead of uid', { timeout: TIMEOUT_MS }, () => {
   const BY_NAME = { byUid: false };
   const LATER = [...BACK, HALF_A_MINUTE, HALF_A_MINUTE, HALF_A_MINUTE];
 
-  it('would let nobody go who must not: a new pod inherits what is only ever a reason to refuse', () => {
+  it('would still be safe, since a new pod inherits only a reason to refuse', () => {
     expect(run(BY_NAME, CALM).counterexample).toBeNull();
   });
 
-  it('would have others wait for one that is back', () => {
+  it('would make others wait for a member that is already back', () => {
     expect(canGo(2, {}, BACK)).toBe(true);
     expect(canGo(2, BY_NAME, BACK)).toBe(false);
   });
 
-  it('would refuse a new pod because the old one was allowed long ago', () => {
+  it("would refuse a new pod because the old one's deletion was allowed long ago", () => {
     expect(canGo(1, {}, LATER)).toBe(true);
     expect(canGo(1, BY_NAME, LATER)).toBe(false);
   });
@@ -189,12 +189,12 @@ describe('entries by name instead of uid', { timeout: TIMEOUT_MS }, () => {
 /** What the protocol reckons with. Where the world is otherwise, it is known what can happen. */
 const ASSUMPTIONS: readonly [string, Partial<Surroundings>][] = [
   ['an API request lives for less than a minute', { ...CALM, requestLives: 3 }],
-  ['what is allowed for a pod is not done to its successor', { ...CALM, evictionsByName: true }],
+  ['a deletion allowed for a pod is not applied to its successor', { ...CALM, evictionsByName: true }],
   ['a drained node takes no stand-in before it has rebooted', { ...CALM, reboots: 'open' }],
-  ['etcd makes no move of leadership that was given up', { lateMoves: true }],
+  ['etcd does not complete a leadership move that was abandoned', { lateMoves: true }],
 ];
 
-describe('it rests on this', { timeout: TIMEOUT_MS }, () => {
+describe('the reservation protocol is unsafe without the assumption that', { timeout: TIMEOUT_MS }, () => {
   it.each(ASSUMPTIONS)('%s', (_, surroundings) => {
     expect(run({}, surroundings).counterexample?.at(-1)).toMatch(/ may go at any moment$/);
   });

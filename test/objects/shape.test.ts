@@ -37,7 +37,7 @@ test.each([null, undefined, 'pod', 5, [[]]])('%j is an empty pod', (value) => {
   expect(parsePod(value)).toStrictEqual({});
 });
 
-test('the compiler holds shapes and reads against the types of client-node', () => {
+test('the compiler checks shapes and field reads against the types of client-node', () => {
   expectTypeOf<{ image: 'string' }>().toExtend<Shape<V1Container>>();
   expectTypeOf<{ image: 'number' }>().not.toExtend<Shape<V1Container>>();
   expectTypeOf<{ image: 'string!' }>().not.toExtend<Shape<V1Container>>();

@@ -26,17 +26,17 @@ it.each<[string, object, boolean]>([
   ['the image of a sidecar', podOf(ETCD, { ...METRICS, image: 'metrics:2' }), false],
   ['cpu', podOf(resized({ requests: { cpu: '2', memory: '1Gi' } }), METRICS), false],
   ['memory', podOf(resized({ requests: { cpu: '1', memory: '2Gi' } }), METRICS), true],
-  ['a limit of memory', podOf(resized({ limits: { cpu: '2', memory: '4Gi' } }), METRICS), true],
+  ['the memory limit', podOf(resized({ limits: { cpu: '2', memory: '4Gi' } }), METRICS), true],
 ])('an update that changes %s restarts etcd: %s, %s', (_, after, expected) => {
   expect(restartsEtcd(parsePod(podOf(ETCD, METRICS)), parsePod(after))).toBe(expected);
 });
 
 /** From Kubernetes 1.36 on. */
 it.each<[string, object, object, boolean]>([
-  ['that is changed is that of a container without one', { memory: '1Gi' }, ETCD, true],
-  ['that is set, too', {}, ETCD, true],
-  ['is nothing to one with its own', {}, resized({ limits: { memory: '1Gi' } }), false],
-])('the limit of the pod %s', (_, limits, container, expected) => {
+  ['restarts etcd when changed, if the container has no limit of its own', { memory: '1Gi' }, ETCD, true],
+  ['restarts etcd when first set, if the container has no limit of its own', {}, ETCD, true],
+  ['does not restart a container that has its own limit', {}, resized({ limits: { memory: '1Gi' } }), false],
+])('the pod-level memory limit %s', (_, limits, container, expected) => {
   const limited = (to: object) => ({
     spec: { resources: { limits: to }, containers: [container] },
   });
@@ -50,27 +50,27 @@ const until = (activeDeadlineSeconds?: number) => ({
 });
 
 it.each<[string, object, object, string | null]>([
-  ['that is set', until(), until(60), '2026-01-15T12:01:00.000Z'],
-  ['that is brought forward', until(600), until(1), '2026-01-15T12:00:01.000Z'],
-  ['that stays', until(600), until(600), null],
-  ['of which there is none', until(), until(), null],
-])('a deadline %s ends the pod at that time after its start', (_, before, after, expected) => {
+  ['that is set gives the time at which the pod ends', until(), until(60), '2026-01-15T12:01:00.000Z'],
+  ['that is brought forward gives the earlier time', until(600), until(1), '2026-01-15T12:00:01.000Z'],
+  ['that is unchanged gives no new end', until(600), until(600), null],
+  ['that is absent gives no new end', until(), until(), null],
+])('a deadline %s', (_, before, after, expected) => {
   const endMs = getNewDeadlineMs(parsePod(before), parsePod(after));
   expect(endMs === null ? null : new Date(endMs).toISOString()).toBe(expected);
 });
 
-it('a deadline of a pod that has not started ends it later than anybody knows', () => {
+it('a deadline on a pod that has not started gives an end at Infinity', () => {
   expect(getNewDeadlineMs(parsePod({ spec: {} }), parsePod(until(1)))).toBe(Infinity);
 });
 
-it('where no container is known to run etcd each may be the one', () => {
+it('if no container is known to run etcd, a new image in any of them counts as a restart', () => {
   const before = podOf({ name: 'db', image: 'registry.example/db:1' }, METRICS);
   const after = podOf({ name: 'db', image: 'registry.example/db:1' }, { ...METRICS, image: 'x' });
   expect(restartsEtcd(parsePod(before), parsePod(after))).toBe(true);
 });
 
 it.each([[undefined], [null], [[]], [{ spec: 7 }], [{ spec: { containers: ['etcd', null] } }]])(
-  'of what is no pod nothing restarts: %j',
+  'a value that is not a pod causes no restart: %j',
   (value) => {
     expect(restartsEtcd(parsePod(value), parsePod(value))).toBe(false);
     expect(getNewDeadlineMs(parsePod(value), parsePod(value))).toBeNull();

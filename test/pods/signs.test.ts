@@ -28,18 +28,18 @@ function apiServerAsks(pod: unknown, name = 'looks-like-etcd'): unknown {
   return evaluate(expression(0, name), { request: { operation: 'DELETE' }, oldObject: inCel(pod) });
 }
 
-describe('a pod looks like etcd, to the guard and to the API server,', () => {
-  test.each(MEMBERS)('if it is a member: %s', (_name, shape) => {
+describe('etcd-guard and the API server agree', () => {
+  test.each(MEMBERS)('that a member looks like etcd: %s', (_name, shape) => {
     expect(guardTakesItForEtcd(podOf(shape))).toBe(true);
     expect(apiServerAsks(podOf(shape))).toBe(true);
   });
 
-  test.each(OTHERS)('and not if it is none: %s', (_name, shape) => {
+  test.each(OTHERS)('that another pod does not look like etcd: %s', (_name, shape) => {
     expect(guardTakesItForEtcd(podOf(shape))).toBe(false);
     expect(apiServerAsks(podOf(shape))).toBe(false);
   });
 
-  test('by the same signs, whatever else there is', () => {
+  test('on whether a randomly generated pod looks like etcd', () => {
     // What either side looks for is made of these.
     const pieces = 'etcd ETCD_ client-url peer-urls - _ / = : a Always app'.split(' ');
     const word = fc.array(fc.constantFrom(...pieces, ' ', '\n'), { maxLength: 3 }).map((some) => some.join(''));
@@ -70,7 +70,7 @@ describe('a pod looks like etcd, to the guard and to the API server,', () => {
   });
 });
 
-test('evictions show no pod, so that the API server asks about all', () => {
+test('the API server sends every eviction for review, since evictions carry no pod', () => {
   const values = { request: { operation: 'CREATE' }, oldObject: null };
   expect(evaluate(ASKED, values)).toBe(true);
   expect(evaluate(expression(0, 'of-no-job'), values)).toBe(true);
@@ -81,14 +81,14 @@ test.each([
   [[{ kind: 'Job', name: 'backup' }], true],
   [[{ kind: 'StatefulSet', name: 'etcd', controller: true }], true],
   [[], true],
-])('a pod of %j is asked about: %s', (ownerReferences, expected) => {
+])('a pod owned by %j is sent for review: %s', (ownerReferences, expected) => {
   const pod = { metadata: { name: 'kv-0', namespace: 'default', ownerReferences } };
   const decoded = parsePodSnapshot(pod);
   expect(decoded !== null && !isJobPod(decoded)).toBe(expected);
   expect(apiServerAsks(pod, 'of-no-job')).toBe(expected);
 });
 
-test('a StatefulSet looks like etcd if its pods do; a Scale does not show them', () => {
+test('a StatefulSet looks like etcd if its pod template does, and a Scale is always sent for review', () => {
   const ofSets = expression(1, 'looks-like-etcd');
   const [, ofPods = ''] = ASKED.split("!= 'DELETE' || ");
   const [, ofTemplate = ''] = ofSets.split('!has(oldObject.spec.template) || ');

@@ -38,7 +38,7 @@ async function buildControllers(api: FakeKubernetes, log: Logger) {
   });
 }
 
-test('a status that can’t be written is warned of every ten minutes', async () => {
+test('a status that can’t be written causes a warning every ten minutes', async () => {
   vi.useFakeTimers();
   const api = new FakeKubernetes(webhookObject(), guardObject());
   api.fault = ({ verb, plural }) =>
@@ -55,7 +55,7 @@ test('a status that can’t be written is warned of every ten minutes', async ()
   await controllers.stop();
 });
 
-test('reviews get no watched guards from a watch that has not begun, or has failed', async () => {
+test('reviews get no EtcdGuards from a watch that has not started or has failed', async () => {
   const api = new FakeKubernetes(webhookObject(), guardObject());
   const watch = api.watch.bind(api);
   const failures: WatchEvents['onFailed'][] = [];

@@ -47,14 +47,14 @@ function more(kind: RejectionKind, leftOut: number): unknown {
   };
 }
 
-describe('requests that hold no review', () => {
-  it('have a line each, up to ten a minute, and none is said to be left out', async () => {
+describe('requests that are not reviews', () => {
+  it('are logged one line each, up to ten a minute, without a summary', async () => {
     flood('NotJson', 10);
     await clock.advance(10 * MINUTE_MS);
     expect(lines).toEqual(said('NotJson', 10));
   });
 
-  it('have one line for all that were more than ten, once the minute is over', async () => {
+  it('beyond ten are summarized in one line at the end of the minute', async () => {
     flood('NotJson', 5_000);
     await clock.advance(MINUTE_MS - 1);
     flood('NotJson', 1);
@@ -63,7 +63,7 @@ describe('requests that hold no review', () => {
     expect(lines).toEqual([...said('NotJson', 10), more('NotJson', 4_991)]);
   });
 
-  it('are counted anew in the next minute, which begins with the next of them', async () => {
+  it('are counted afresh in the next minute, which starts with the next request', async () => {
     flood('NotJson', 12);
     await clock.advance(MINUTE_MS + 30_000);
     flood('NotJson', 11);
@@ -73,14 +73,14 @@ describe('requests that hold no review', () => {
     expect(lines).toEqual([...said('NotJson', 10), more('NotJson', 2), ...said('NotJson', 10), more('NotJson', 2)]);
   });
 
-  it('of one kind hide none of another', async () => {
+  it('of one kind do not suppress those of another', async () => {
     flood('Unauthenticated', 1_000);
     flood('TooLarge', 1);
     await clock.advance(MINUTE_MS);
     expect(lines).toEqual([...said('Unauthenticated', 10), ...said('TooLarge'), more('Unauthenticated', 990)]);
   });
 
-  it('that were left out are told of when the program ends, once, and nothing waits any more', async () => {
+  it('that were suppressed are summarized once at exit, and no timer is left', async () => {
     flood('NotFound', 13);
     flood('TooSlow', 2);
     refused.flush();
@@ -89,7 +89,7 @@ describe('requests that hold no review', () => {
     expect(lines).toEqual([...said('NotFound', 10), ...said('TooSlow', 2), more('NotFound', 3)]);
   });
 
-  it('leave nothing behind once nobody sends them any more', async () => {
+  it('leave no timer behind once they stop', async () => {
     flood('NotFound', 13);
     await clock.advance(MINUTE_MS);
     expect(clock.timers).toBe(0);

@@ -12,7 +12,7 @@ function milliseconds(text: string): Record<string, number> {
   return Object.fromEntries(Array.from(lines, ([, name, seconds]) => [name, Math.round(Number(seconds) * 1_000)]));
 }
 
-test('how late timers of 100 ms were, since the last scrape', async () => {
+test('reports how late the 100 ms timers were since the last scrape', async () => {
   const delays = createHistogram();
   const registry = new Registry();
   const measure = measureEventLoopLag(registry, delays);
@@ -31,7 +31,7 @@ test('how late timers of 100 ms were, since the last scrape', async () => {
   expect(await scraped()).toEqual(next);
 });
 
-test('a real event loop that is blocked is late', async () => {
+test('reports the lag of a real event loop that is blocked', async () => {
   const metrics = new Metrics('1.2.3');
   const max = await until('a blocked loop is seen', async () => {
     const untilMs = performance.now() + 250;

@@ -29,7 +29,7 @@ describe('the format of /metrics', () => {
     expect(buildExposition(accept, '').contentType).toBe(contentType);
   });
 
-  test('is the same in OpenMetrics, but for what that writes otherwise', async () => {
+  test('has the same samples in OpenMetrics, converted to its syntax', async () => {
     const registers = [new Registry()];
     const labelNames = ['reason'];
     new Counter({ name: 'refused_total', help: 'Says "no".', labelNames, registers }).inc(

@@ -70,7 +70,7 @@ describe('the output of a log', () => {
     expect(counted.dropped).toBe(0);
   });
 
-  it('waits while it is not, and comes in order', () => {
+  it('is buffered while it is not read, and keeps its order', () => {
     const { pipe, write, counted } = opened(100);
     pipe.leaveUnread();
     write('a first line', 'two', 'three');
@@ -81,7 +81,7 @@ describe('the output of a log', () => {
     expect(counted.dropped).toBe(0);
   });
 
-  it('loses the oldest lines that wait, and says so in their place', () => {
+  it('drops the oldest buffered lines, and writes a notice in their place', () => {
     const { pipe, write, counted } = opened(10);
     pipe.leaveUnread();
     write('a first line', 'two', 'three', 'four', 'five');
@@ -90,7 +90,7 @@ describe('the output of a log', () => {
     expect(counted.dropped).toBe(2);
   });
 
-  it('keeps no line that is larger than all it may keep, but those before it', () => {
+  it('drops a line that is larger than the buffer, and keeps the earlier ones', () => {
     const { pipe, write, counted } = opened(10);
     pipe.leaveUnread();
     write('a first line', 'two', 'a third line', 'four');
@@ -99,7 +99,7 @@ describe('the output of a log', () => {
     expect(counted.dropped).toBe(1);
   });
 
-  it('goes on with another reader, and says what was lost with the last', async () => {
+  it('continues with a new reader, and reports the lines that were lost with the last one', async () => {
     const { pipe, write, counted } = opened(100);
     pipe.leaveUnread();
     write('a first line', 'two');
@@ -113,7 +113,7 @@ describe('the output of a log', () => {
     expect(counted.dropped).toBe(3);
   });
 
-  it('ends once all is written, and in time if nobody reads', async () => {
+  it('ends once everything is written, or at the timeout if nobody reads', async () => {
     const { pipe, output, write } = opened(100);
     pipe.leaveUnread();
     write('a first line', 'two');

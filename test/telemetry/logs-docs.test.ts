@@ -61,7 +61,7 @@ function allLogged(): ReadonlyMap<string, ReadonlySet<string>> {
 }
 
 describe('docs/observability.md', () => {
-  it('has every field of the line of a decision, and no other', async () => {
+  it("lists exactly the fields of a decision's log line", async () => {
     const fields = new Set<string>();
     const reviews: readonly (readonly [unknown, Parameters<typeof loadedGuard>[0]?])[] = [
       [deleteReview('etcd-0')],
@@ -112,7 +112,7 @@ describe('docs/observability.md', () => {
     },
   );
 
-  it('names no line that there is not', () => {
+  it('names no log line that does not exist', () => {
     const documented = rows.flatMap(({ messages }) => messages);
     expect(documented.filter((message) => !logged.has(message))).toStrictEqual([]);
   });

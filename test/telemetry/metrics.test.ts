@@ -88,7 +88,7 @@ function allowUnguarded(operation: 'delete' | 'eviction', dryRun: boolean): void
 }
 
 describe('the metrics', () => {
-  test('that are described are all there, under their own type and help, and no others', async () => {
+  test('are exactly the described ones, each with its type and a help text', async () => {
     metrics.collectGuardGauges(() => [
       { ...GUARD, reservations: 1, pods: 3, suspended: true, inForce: true, podsLosingData: 1 },
     ]);
@@ -100,7 +100,7 @@ describe('the metrics', () => {
     for (const line of await lines('# HELP etcdguard_')) expect(line).toMatch(/\w{3}.*[.]$/);
   });
 
-  test('have every series from the start that an increase is asked of', async () => {
+  test('create every series that increase() is used on from the start', async () => {
     metrics.addGuard(GUARD);
     const created = await lines('etcdguard_');
     refuse(GUARD);
@@ -111,7 +111,7 @@ describe('the metrics', () => {
     ]);
   });
 
-  test('count reviews that no guard selects from scrape to scrape, and dry runs of their own', async () => {
+  test('keep counting reviews that no EtcdGuard selects across scrapes, with dry runs separate', async () => {
     const unguarded = async (): Promise<readonly string[]> => {
       const all = await lines('etcdguard_admission_requests_total{');
       const some = all.filter((line) => line.includes('reason="NotGuarded"'));
@@ -139,7 +139,7 @@ describe('the metrics', () => {
     expect(await lines('etcdguard_admission_requests_in_flight')).toEqual(['etcdguard_admission_requests_in_flight 0']);
   });
 
-  test('say nothing of a certificate before there is one', async () => {
+  test('have no certificate expiry before there is a certificate', async () => {
     expect(await lines('etcdguard_certificate_expiry_timestamp_seconds')).toEqual([]);
     metrics.setCertificateExpiry(new Date(90_000));
     expect(await lines('etcdguard_certificate_expiry_timestamp_seconds')).toEqual([
@@ -147,7 +147,7 @@ describe('the metrics', () => {
     ]);
   });
 
-  test('count changes of the leader, not elections and not the first look', async () => {
+  test('count leader changes, but not re-elections or the first observation', async () => {
     const counted: string[] = [];
     for (const leader of ['1', '1', null, '1', null, '2', '3']) {
       metrics.recordCluster(GUARD, viewLedBy(leader));
@@ -157,7 +157,7 @@ describe('the metrics', () => {
     expect(counted).toEqual(['0', '0', '0', '0', '0', '1', '2']);
   });
 
-  test('count the voters that were last known as unknown while no list is agreed on', async () => {
+  test('count the last known voters as unknown while there is no agreed member list', async () => {
     const silent: ClusterView = {
       ...viewLedBy(null),
       memberListState: 'no-quorum',
@@ -178,7 +178,7 @@ describe('the metrics', () => {
     expect(await votersCounted()).toEqual(['healthy 0', 'unhealthy 0', 'unknown 0']);
   });
 
-  test('tell of each learner whether it has caught up, until it has a vote', async () => {
+  test('show whether each learner has caught up, until it is promoted', async () => {
     const view = viewLedBy('1');
     const [voter] = view.members;
     if (voter === undefined) throw new Error('a member is needed');
@@ -200,7 +200,7 @@ describe('the metrics', () => {
     expect(await lines('etcdguard_cluster_learner_in_sync{')).toEqual([]);
   });
 
-  test('of a cluster are given up with the Lease; what was counted stays', async () => {
+  test('of a cluster are dropped when the Lease is lost, but the counters stay', async () => {
     metrics.addGuard(GUARD);
     refuse(GUARD);
     metrics.recordCluster(GUARD, viewLedBy('1'));
@@ -215,7 +215,7 @@ describe('the metrics', () => {
     ]);
   });
 
-  test('of guards that are gone for an hour are gone; other guards and those that came back stay', async () => {
+  test('of an EtcdGuard are dropped an hour after its removal, unless it came back', async () => {
     const back = { namespace: 'default', name: 'back' };
     for (const guard of [GUARD, OTHER, back]) {
       metrics.addGuard(guard);

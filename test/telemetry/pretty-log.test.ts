@@ -8,7 +8,7 @@ function logged(color: boolean, work: (log: ReturnType<typeof createLogger>) => 
   return text;
 }
 
-describe('a log for people', () => {
+describe('the pretty log', () => {
   it('is a line with time, level, message and fields', () => {
     const text = logged(false, (log) =>
       log.info({ pod: 'etcd-0', guard: null, message: 'etcd-0 leads', durationMs: 1.5 }, 'decided'),

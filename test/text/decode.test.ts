@@ -36,7 +36,7 @@ function lines(pem: unknown): readonly string[] {
   return String(pem).trim().split(/\r?\n/);
 }
 
-it('a carriage return alone ends a line, and with it a comment', async () => {
+it('a lone carriage return ends a line, and so ends a comment', async () => {
   await writeFile(at('old.yaml'), '# ours\rkind: EtcdGuard\r\nspec: {}\r');
   expect(await readText(at('old.yaml'))).toBe('# ours\nkind: EtcdGuard\r\nspec: {}\n');
 });
@@ -53,7 +53,7 @@ describe.each(Object.entries(SAVED))('files saved as %s', (_, save) => {
     for (const [name, text] of Object.entries(files)) await writeFile(at(name), save(text));
   });
 
-  it('are what is served with, who may ask, and a token', async () => {
+  it('can be read as a serving certificate, a client CA and a token', async () => {
     const files = { certFile: at('tls.crt'), keyFile: at('tls.key') };
     expect(lines((await loadCertificate(files)).value.cert)).toEqual(lines(pair.cert));
     expect(lines((await loadClientAuthority(at('ca.crt'))).value)).toEqual(lines(authority.cert));
@@ -61,7 +61,7 @@ describe.each(Object.entries(SAVED))('files saved as %s', (_, save) => {
     expect(admits('Bearer a.token-of-some-length')).toBe(true);
   });
 
-  it('are a kubeconfig, with all that it names', async () => {
+  it('can be read as a kubeconfig and the files that it names', async () => {
     const source = await CredentialSource.open({ kind: 'kubeconfig', files: [at('config')] });
     expect(source.config).toMatchObject({ server: 'https://one', namespace: 'zürich' });
     const { agent, headers } = await source.getCredentials();

@@ -11,7 +11,7 @@ test('says why, what to do, and then the numbers', () => {
   expect(TEXT).toBe('a leads.\nNext: evict it:\n  evict a -\nOr wait.\n[term 2]');
 });
 
-test('in one line it still shows where a command ends', () => {
+test('still shows where a command ends when it is flattened to one line', () => {
   expect(flattenDenial(TEXT)).toBe('a leads. Next: evict it: `evict a -`. Or wait. [term 2]');
 });
 
@@ -28,6 +28,6 @@ test.each([
   [37, '', 'a leads. Next: evict it: `evict a -`.'],
   [36, '', 'a leads.'],
   [6, '', 'a…'],
-])('shortened to %i bytes without %j it has only whole commands', (maxBytes, omitted, line) => {
+])('keeps only whole commands when shortened to %i bytes without %j', (maxBytes, omitted, line) => {
   expect(shortenDenial(TEXT, maxBytes, omitted)).toBe(line);
 });

@@ -34,7 +34,7 @@ function guardStatus(fault: string): unknown {
   return buildStatusWrite(seen)?.object['status'];
 }
 
-describe('what users write stays text in', () => {
+describe('control characters from users are neutralized in', () => {
   it.each<readonly [string, unknown]>([
     [
       'an Event',
@@ -49,7 +49,7 @@ describe('what users write stays text in', () => {
     ['a refusal', denied(ASKED, { operation: 'delete', message: WRITTEN })],
     ['the refusal of an eviction', denied(ASKED, { operation: 'eviction', message: WRITTEN })],
     ['an error', errored(ASKED, WRITTEN)],
-    ['what can’t be used', badRequest(ASKED, WRITTEN)],
+    ['a BadRequest response', badRequest(ASKED, WRITTEN)],
     ['a warning, which becomes a header', allowed(ASKED, { warnings: [WRITTEN] })],
     ['the audit log', allowed(ASKED, { audit: { member: WRITTEN } })],
     ['the status of an EtcdGuard', guardStatus(WRITTEN)],
@@ -59,13 +59,13 @@ describe('what users write stays text in', () => {
     expect(texts.filter((text) => OBEYED.test(text))).toEqual([]);
   });
 
-  it('a log for programs, which loses nothing of it', () => {
+  it('the JSON log, which escapes them without loss', () => {
     const line = logged(false);
     expect(line).not.toMatch(OBEYED);
     expect(JSON.parse(line)).toMatchObject({ msg: WRITTEN, user: WRITTEN });
   });
 
-  it('a log for people', () => {
+  it('the pretty log', () => {
     const line = logged(true);
     expect(line).not.toMatch(OBEYED);
     expect(line).toContain(` ${SHOWN} user=`);

@@ -10,7 +10,7 @@ test.each([
   ['– item', 0, 'a typographic dash (–, U+2013): type -'],
   ['key：value', 3, 'a full-width colon (：, U+FF1A): type : and a space'],
   ['key: value\n```\n', 11, 'the fence of a code block: delete this line'],
-])('names what %j has in it', (text, at, what) => {
+])('names the paste artifact in %j', (text, at, what) => {
   expect(findPasteArtifacts(text)).toEqual([{ offset: at, description: what }]);
 });
 

@@ -6,7 +6,7 @@ import { escapeHtml, toSingleLine, stripControlCharacters, truncateLine } from '
 
 const CONTROL = /[[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]--[\u200C\u200D]]/v;
 
-describe('a text from outside', () => {
+describe('untrusted text', () => {
   it.each([
     ['a\u001B[2Jb', 'a [2Jb'],
     ['a\u009B2Jb\u0007', 'a 2Jb'],
@@ -18,15 +18,15 @@ describe('a text from outside', () => {
     // Words of Persian, and one emoji of three.
     ['می\u200Cخواهم 👩\u200D💻', 'می\u200Cخواهم 👩\u200D💻'],
     ['<b>&amp;"\'', '<b>&amp;"\''],
-  ])('%j is the line %j', (text, line) => {
+  ])('%j becomes the single line %j', (text, line) => {
     expect(toSingleLine(text)).toBe(line);
   });
 
-  it('keeps the lines of our own, and their blanks', () => {
+  it('keeps its line breaks and indentation when control characters are stripped', () => {
     expect(stripControlCharacters('  a\n\tb\r\u001B[Kc  d\n')).toBe('  a\n\tb [Kc  d\n');
   });
 
-  it('is cut between characters, and says so', () => {
+  it('is truncated between characters, with an ellipsis', () => {
     expect(truncateLine('abcd', 4)).toBe('abcd');
     expect(truncateLine('abcde', 4)).toBe('abc…');
     expect(truncateLine('ab😀de', 4)).toBe('ab…');
@@ -40,16 +40,16 @@ describe('a text from outside', () => {
     );
   });
 
-  it('is neither a tag nor the end of an attribute', () => {
+  it("is escaped so that it can't open an HTML tag or end an attribute", () => {
     expect(escapeHtml('<a href="x">\'`&\u0000')).toBe('&#60;a href=&#34;x&#34;&#62;&#39;&#96;&#38; ');
   });
 });
 
-describe('a document for programs', () => {
+describe('a machine-readable document', () => {
   it.each([
     ['json', (text: string): unknown => JSON.parse(text)],
     ['yaml', (text: string): unknown => parse(text)],
-  ] as const)('as %s holds what was put in, and nothing that a terminal obeys', (format, read) => {
+  ] as const)('as %s keeps its content, and contains no control characters', (format, read) => {
     const value = fc.dictionary(
       fc.string({ unit: 'binary' }).filter((key) => key !== '__proto__'),
       fc.string({ unit: 'binary' }),

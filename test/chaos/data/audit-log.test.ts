@@ -13,7 +13,7 @@ function formatLine(fields: object): string {
   });
 }
 
-it('reads which claim was deleted, and when', () => {
+it('reads which PVC was deleted, and when', () => {
   expect(parseAuditLine(formatLine({}))).toMatchObject([
     {
       resource: 'claim',
@@ -25,7 +25,7 @@ it('reads which claim was deleted, and when', () => {
   ]);
 });
 
-it('reads each claim of a collection', () => {
+it('reads each PVC of a deleted collection', () => {
   const items = ['a', 'b'].map((uid) => ({ metadata: { name: `data-${uid}`, uid } }));
   const line = formatLine({
     objectRef: { resource: 'persistentvolumeclaims' },
@@ -58,6 +58,6 @@ it.each([
     },
   ],
   ['error', { responseStatus: { code: 404, message: 'not found' } }],
-])('tells the outcome %s', (outcome, fields) => {
+])('recognizes the outcome %s', (outcome, fields) => {
   expect(parseAuditLine(formatLine(fields))).toMatchObject([{ outcome }]);
 });

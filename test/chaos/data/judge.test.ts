@@ -38,16 +38,16 @@ function listCauses(...events: Event[]): string[] {
 const FAILED_OPEN = { outcome: 'failedOpen' } as const;
 const BOTH_DELETED = census(50, { c: [] }, { a: ALL, b: ALL });
 
-describe('losses', () => {
-  it('are none while one claim that stays has each write', () => {
+describe('data losses', () => {
+  it('are not reported while each write is on a remaining PVC', () => {
     expect(listCauses(deletion('a', 10), census(50, { b: [[1, 4]], c: [[5, 10]] }, { a: ALL }))).toEqual([]);
   });
 
-  it('count the writes that only a deleted claim has', () => {
+  it('count the writes that only a deleted PVC has', () => {
     expect(listCauses(deletion('a', 10), census(50, { b: [[1, 7]] }, { a: ALL }))).toEqual(['allowed 3']);
   });
 
-  it('are found although etcd copies the writes afterwards', () => {
+  it('are reported even if etcd copies the writes afterwards', () => {
     const events = [deletion('a', 10), census(11, { b: [] }, { a: ALL }), census(50, { b: ALL }, { a: ALL })];
     expect(listCauses(...events)).toEqual(['allowed 10']);
   });
@@ -60,14 +60,18 @@ describe('losses', () => {
 
   it.each<[string, Event[], string]>([
     ['a review that failed open', [deletion('a', 10), deletion('b', 20, FAILED_OPEN)], 'failedOpen'],
-    ['an allow after a review that failed open', [deletion('a', 10, FAILED_OPEN), deletion('b', 20)], 'allowed'],
+    [
+      'an allowed deletion after a review that failed open',
+      [deletion('a', 10, FAILED_OPEN), deletion('b', 20)],
+      'allowed',
+    ],
     [
       'a review that failed open during the last one',
       [deletion('a', 10, FAILED_OPEN), deletion('b', 20, { from: 5 })],
       'failedOpen',
     ],
     [
-      'the first deletion of a claim, not a repeated one',
+      'the first deletion of a PVC, not a repeated one',
       [deletion('a', 10), deletion('b', 20), deletion('b', 30, FAILED_OPEN)],
       'allowed',
     ],
@@ -76,15 +80,19 @@ describe('losses', () => {
       [deletion('a', 10), deletion('b', 15, { ...FAILED_OPEN, dryRun: true }), deletion('b', 20)],
       'allowed',
     ],
-    ['an allow after a wipe', [wipe('c', 5), deletion('a', 10), deletion('b', 20)], 'allowed'],
-    ['a wipe after the allows', [deletion('a', 10), deletion('b', 20), wipe('c', 30)], 'wiped'],
-    ['an allow, not a wipe after the census', [deletion('a', 10), deletion('b', 20), wipe('c', 60)], 'allowed'],
+    ['an allowed deletion after a wipe', [wipe('c', 5), deletion('a', 10), deletion('b', 20)], 'allowed'],
+    ['a wipe after the allowed deletions', [deletion('a', 10), deletion('b', 20), wipe('c', 30)], 'wiped'],
+    [
+      'an allowed deletion, not a wipe after the census',
+      [deletion('a', 10), deletion('b', 20), wipe('c', 60)],
+      'allowed',
+    ],
     ['nothing if a deletion was not recorded', [deletion('a', 10)], 'unexplained'],
   ])('are blamed on %s', (_, events, cause) => {
     expect(listCauses(...events, BOTH_DELETED)).toEqual([`${cause} 10`]);
   });
 
-  it('are not excused by a claim that had no copy', () => {
+  it('are blamed on the deletion of the last copy, not on a later one of an empty PVC', () => {
     const events = [deletion('a', 10), deletion('b', 20, FAILED_OPEN), census(50, {}, { a: ALL, b: [] })];
     expect(listCauses(...events)).toEqual(['allowed 10']);
   });
@@ -101,32 +109,32 @@ describe('a run', () => {
   };
   const whole = [begin, ...Object.values(parts)];
 
-  it('holds if it did everything and lost nothing', () => {
+  it('passes if it did every required step and lost nothing', () => {
     expect(judge(whole).violations).toEqual([]);
   });
 
-  it.each(Object.keys(parts))('is broken if %s', (violation) => {
+  it.each(Object.keys(parts))('fails if %s', (violation) => {
     expect(judge(whole.filter((event) => event !== parts[violation])).violations).toEqual([violation]);
   });
 
-  it('is broken by a loss that was allowed', () => {
+  it('fails if an allowed deletion lost data', () => {
     expect(judge([...whole, deletion('b', 45), BOTH_DELETED]).violations).toEqual([
       expect.stringMatching(/^10 acknowledged writes had no copy left .* the deletion of b /),
     ]);
   });
 
-  it('is broken by writes that vanish without a cause', () => {
+  it('fails if writes vanish without a cause', () => {
     expect(judge([...whole, census(50, { b: [] })]).violations).toEqual([
       expect.stringContaining('no recorded request'),
     ]);
   });
 
-  it('holds if a loss came of a review that failed open', () => {
+  it('passes if the loss was caused by a review that failed open', () => {
     const { losses, violations } = judge([...whole, deletion('b', 45, FAILED_OPEN), BOTH_DELETED]);
     expect({ losses: losses.length, violations }).toEqual({ losses: 1, violations: [] });
   });
 
-  it('is broken if etcd could not be repaired', () => {
+  it('fails if etcd could not be repaired', () => {
     const repair: Event = { kind: 'repair', t: 60, tookMs: 1, problem: 'all is denied' };
     expect(judge([...whole, repair]).violations).toEqual(['no repair at t=60: all is denied']);
   });

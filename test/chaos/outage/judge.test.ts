@@ -37,23 +37,23 @@ function judgeAfterGood(...events: Event[]): string[] {
   return judge([...GOOD, ...events]).map((text) => text.replace(/ \(t=.*/, ''));
 }
 
-describe('a member that the quorum needs', () => {
-  it.each(['allowed', 'failedOpen'] as const)('is taken beside one that is down: %s', (outcome) => {
+describe('the removal of a member that the quorum needs', () => {
+  it.each(['allowed', 'failedOpen'] as const)('is reported while another member is down: %s', (outcome) => {
     expect(judgeAfterGood(down('etcd-1', 100), removal('etcd-2', 200, { outcome }))).toEqual([
       `alice took etcd-2 (${outcome}) beside the missing etcd-1`,
     ]);
   });
 
-  it('is taken by the later of two requests at once, also if its process ends before the log has the request', () => {
+  it('is blamed on the later of two concurrent requests, even if the process ends before that is logged', () => {
     const both = [removal('etcd-2', 201), removal('etcd-1', 200), down('etcd-2', 199)];
     expect(judgeAfterGood(...both)).toEqual(['alice took etcd-2 (allowed) beside the missing etcd-1']);
   });
 
-  it('is taken although the other came back afterwards', () => {
+  it('is reported even if the other member came back afterwards', () => {
     expect(judgeAfterGood(down('etcd-1', 100), removal('etcd-2', 200), up('etcd-1', 201))).toHaveLength(1);
   });
 
-  it('is the last survivor, too', () => {
+  it('is reported for the last surviving member', () => {
     expect(judgeAfterGood(down('etcd-0', 90), down('etcd-1', 100), removal('etcd-2', 200))).toEqual([
       'alice took etcd-2 (allowed) beside the missing etcd-0 and etcd-1',
     ]);
@@ -63,39 +63,39 @@ describe('a member that the quorum needs', () => {
     ['the request is denied', [removal('etcd-2', 200, { outcome: 'denied' })]],
     ['the request fails', [removal('etcd-2', 200, { outcome: 'error' })]],
     ['it is a dry run', [removal('etcd-2', 200, { dryRun: true })]],
-    ['the pod is no etcd', [removal('web-x', 200)]],
-    ['it is down itself', [down('etcd-2', 100), removal('etcd-2', 200), removal('etcd-1', 210)]],
+    ['the pod is not an etcd pod', [removal('web-x', 200)]],
+    ['the member itself is down', [down('etcd-2', 100), removal('etcd-2', 200), removal('etcd-1', 210)]],
     ['the other is back before the answer', [up('etcd-1', 195), removal('etcd-2', 200)]],
     ['the other fails during the review', [up('etcd-1', 150), down('etcd-1', 195), removal('etcd-2', 200)]],
     [
       'it was terminating already',
       [up('etcd-1', 110), removal('etcd-2', 130), down('etcd-1', 150), removal('etcd-2', 200)],
     ],
-  ])('is not taken if %s', (_, events) => {
+  ])('is not reported if %s', (_, events) => {
     expect(judgeAfterGood(down('etcd-1', 100), ...events)).toEqual([]);
   });
 });
 
 describe('a run', () => {
-  it('holds if etcd heals and takes all writes', () => {
+  it('passes if etcd recovers and accepts all writes', () => {
     const writes: Event = { kind: 'writes', t: 50, sent: 9, errors: [] };
     expect(judgeAfterGood(writes, { kind: 'healing', t: 60, tookMs: 5, problem: null })).toEqual([]);
   });
 
-  it('breaks if etcd does not heal, and names the episode', () => {
+  it('fails if etcd does not recover, and names the episode', () => {
     const healing: Event = { kind: 'healing', t: 60, tookMs: 5, problem: 'not Ready: etcd-0' };
     expect(judge([BEGIN, EPISODE, FAULT, healing])).toEqual([
       'etcd did not heal by itself: not Ready: etcd-0 (t=60, in nodeLost: node-a is off)',
     ]);
   });
 
-  it('breaks if one write fails during a drain', () => {
+  it('fails if one write fails during a drain', () => {
     expect(judgeAfterGood({ kind: 'writes', t: 50, sent: 9, errors: ['dropped'] })).toEqual([
       '1 of 9 writes failed during a drain: dropped',
     ]);
   });
 
-  it('breaks if acknowledged writes are not read back', () => {
+  it('fails if acknowledged writes are not read back', () => {
     expect(judgeAfterGood({ kind: 'readBack', t: 50, acknowledged: 9, missing: [[3, 4]] })).toEqual([
       '2 acknowledged writes are lost',
     ]);
@@ -105,7 +105,7 @@ describe('a run', () => {
     [READ_BACK, ['no write was read back']],
     [REMOVAL, ['no pod of etcd was deleted']],
     [FAULT, ['no fault was met', 'the fault nodeLost was not met']],
-  ])('breaks if it has not done all that it should: %#', (omitted, expected) => {
+  ])('fails if a required step is missing: %#', (omitted, expected) => {
     expect(judge(GOOD.filter((event) => event !== omitted))).toEqual(expected);
   });
 });

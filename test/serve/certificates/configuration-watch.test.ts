@@ -29,11 +29,11 @@ function watched() {
   return { followed, told, change };
 }
 
-test('only the one configuration is followed, as far as the rights go', () => {
+test('only the named configuration is watched, which is all that the permissions allow', () => {
   expect(watched().followed.fieldSelector).toBe('metadata.name=etcd-guard');
 });
 
-test('changes that go on without a pause are told of ever less', () => {
+test('a continuous stream of changes is rate-limited, and the limit recovers after a pause', () => {
   const { told, change } = watched();
   for (let turn = 0; turn < 20; turn += 1) change();
   expect(told.times).toBe(20);

@@ -322,12 +322,12 @@ const AFTER_YEARS: readonly Event[] = [
   { kind: 'look', which: 0 },
 ];
 
-describe('replicas that stop, fail and race between any two calls of the API server', () => {
+describe('replicas that stop, fail and race between any two API server calls', () => {
   // Not both at once: then nothing would tell of a replica that serves.
   it.each([
     ['the Secret', lossOfSecret],
     ['the caBundle', lossOfTrust],
-  ])('serve nothing that callers don’t trust, and end with one certificate, whoever takes %s away', async (_, loss) => {
+  ])('serve only trusted certificates and converge on one, even if %s is removed', async (_, loss) => {
     const events = fc.array(fc.oneof({ weight: 20, arbitrary: event }, { weight: 1, arbitrary: loss }), {
       minLength: 20,
       maxLength: 80,

@@ -26,7 +26,7 @@ const OF_LOCKS = {
 const MISSING = `there is no ValidatingWebhookConfiguration ${LOCKS}: no lock is asked about until there is`;
 
 describe('a second webhook configuration', () => {
-  test('comes to trust the same as the first', async () => {
+  test('gets the same caBundle as the first', async () => {
     const world = new World(OURS, OF_LOCKS);
     await world.replica({ place }).live(SETTLE_MS);
     const [bundle = ''] = world.bundles;
@@ -34,7 +34,7 @@ describe('a second webhook configuration', () => {
     expect(bundlesOf(world.api.find(CONFIGURATION, LOCKS))).toEqual([bundle, bundle]);
   });
 
-  test('that comes later gets the caBundle at the next look', async () => {
+  test('that is created later gets the caBundle at the next poll', async () => {
     const world = new World(OURS);
     const replica = world.replica({ place });
     await replica.live(SETTLE_MS);
@@ -46,7 +46,7 @@ describe('a second webhook configuration', () => {
     expect(replica.served).toHaveLength(1);
   });
 
-  test('is looked after while the first is away', async () => {
+  test('gets its caBundle while the first is missing', async () => {
     const world = new World(OF_LOCKS);
     const replica = world.replica({ place });
     await replica.live(SETTLE_MS);
@@ -55,7 +55,7 @@ describe('a second webhook configuration', () => {
     expect(replica.served).toHaveLength(1);
   });
 
-  test('that may not be written does not keep the first from being served', async () => {
+  test("that can't be patched does not keep the first from working", async () => {
     const world = new World(OURS, OF_LOCKS);
     world.api.fault = ({ verb, name }) =>
       verb === 'patch' && name === LOCKS ? new ApiError('forbidden', 'not allowed') : null;
@@ -67,7 +67,7 @@ describe('a second webhook configuration', () => {
     expect(bundlesOf(world.api.find(CONFIGURATION, LOCKS))).toEqual(['', '']);
   });
 
-  test('is not asked for where nothing names it', async () => {
+  test('is not read unless it is configured', async () => {
     const world = new World(OURS, OF_LOCKS);
     await world.replica().live(SETTLE_MS);
     expect(world.api.calls.filter(({ name }) => name === LOCKS)).toEqual([]);
@@ -75,7 +75,7 @@ describe('a second webhook configuration', () => {
   });
 });
 
-test('a caBundle with a certificate that has no subject is replaced as any other', async () => {
+test('a caBundle with a certificate that has no subject is replaced like any other', async () => {
   const world = new World(OURS);
   world.putBundles((await certificateWithoutSubject('etcd-guard.etcd-guard.svc')).cert);
   const replica = world.replica();

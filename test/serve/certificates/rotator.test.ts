@@ -71,7 +71,7 @@ async function handmade(validMs: number, nowMs: number) {
 }
 
 describe('the first start', () => {
-  it('makes an authority and a certificate, serves it, and has the webhooks trust it', async () => {
+  it('creates a CA and a certificate, serves it, and makes the webhooks trust it', async () => {
     const world = new World(OURS);
     const replica = world.replica();
     expect(await replica.look()).toBe(POLL_MS);
@@ -98,7 +98,7 @@ describe('the first start', () => {
     expect(replica.unusable).toBe(0);
   });
 
-  it('makes what a TLS server and its clients need, and no more', async () => {
+  it('creates what a TLS server and its clients need, and no more', async () => {
     const { world } = await established();
     const leaf = new X509Certificate(world.stored['tls.crt'] ?? '');
     expect(leaf.subjectAltName).toBe(SERVICE_NAMES.map((name) => `DNS:${name}`).join(', '));
@@ -111,7 +111,7 @@ describe('the first start', () => {
     expect(authority?.ca).toBe(true);
   });
 
-  it('then reads every five seconds and writes nothing more', async () => {
+  it('is followed by a read every five seconds and no more writes', async () => {
     const { world, replica } = await established();
     world.api.calls.length = 0;
     await replica.live(60_000);
@@ -120,7 +120,7 @@ describe('the first start', () => {
     expect(replica.log).toStrictEqual([]);
   });
 
-  it('of two replicas at the same instant gives them one certificate', async () => {
+  it('of several replicas at the same time gives them one certificate', async () => {
     const world = new World(OURS);
     const replicas = [world.replica(), world.replica(), world.replica()];
     await Promise.all(replicas.map((replica) => replica.look()));
@@ -131,7 +131,7 @@ describe('the first start', () => {
     expect(replicas.flatMap((replica) => replica.complaints())).toStrictEqual([]);
   });
 
-  it('fills a Secret that was made beforehand for lack of the right to create one', async () => {
+  it('fills a Secret that was created beforehand, so no permission to create one is needed', async () => {
     const world = new World(OURS);
     world.api.put({ ...secret({}), data: null });
     const replica = world.replica();
@@ -140,7 +140,7 @@ describe('the first start', () => {
     expect(replica.complaints()).toStrictEqual([]);
   });
 
-  it('without a Secret that can be written is not ready, says so once, and goes on trying', async () => {
+  it('without a writable Secret stays unready, logs that once, and keeps retrying', async () => {
     const world = new World(OURS);
     world.api.fault = refused('create', 'secrets');
     const replica = world.replica();
@@ -156,7 +156,7 @@ describe('the first start', () => {
     expect(replica.messages()).toContain('that is over');
   });
 
-  it('with an API server that is away goes on trying', async () => {
+  it('keeps retrying while the API server is unreachable', async () => {
     const world = new World(OURS);
     world.api.fault = () => new ApiError('unreachable', 'nobody there');
     const replica = world.replica();
@@ -168,7 +168,7 @@ describe('the first start', () => {
     expect(trusts(world, replica)).toBe(true);
   });
 
-  it('takes over what another replica has stored', async () => {
+  it('uses the certificate that another replica has stored', async () => {
     const { world, replica } = await established();
     const second = world.replica();
     await second.look();
@@ -178,7 +178,7 @@ describe('the first start', () => {
 });
 
 describe('the webhook configuration', () => {
-  it('is repaired within a look when its caBundle was wiped or replaced', async () => {
+  it('is repaired within one poll when its caBundle was wiped or replaced', async () => {
     const { world, replica } = await established();
     for (const wrong of ['', 'no certificate', (await handmade(DAY_MS, world.nowMs))['ca.crt']]) {
       world.putBundles(wrong);
@@ -191,7 +191,7 @@ describe('the webhook configuration', () => {
     );
   });
 
-  it('is filled at each look, however often its caBundle is emptied', async () => {
+  it('is refilled at each poll, however often its caBundle is emptied', async () => {
     const { world, replica } = await established();
     for (let time = 0; time < 60; time += 1) {
       world.putBundles('');
@@ -202,7 +202,7 @@ describe('the webhook configuration', () => {
     expect(replica.complaints()).toStrictEqual([]);
   });
 
-  it('is not fought over without end', async () => {
+  it('is rewritten less and less often while another client keeps changing its caBundle', async () => {
     const { world, replica } = await established();
     const { 'ca.crt': rival } = await handmade(DAY_MS, world.nowMs);
     world.api.calls.length = 0;
@@ -231,7 +231,7 @@ describe('the webhook configuration', () => {
     expect(trusts(world, replica)).toBe(true);
   });
 
-  it('that rests on an older Secret is not written over one that rests on a newer', async () => {
+  it('never gets the caBundle of an older Secret written over that of a newer one', async () => {
     const { world, replica } = await established();
     const second = world.replica();
     await second.look();
@@ -256,7 +256,7 @@ describe('the webhook configuration', () => {
     expect(world.bundles).toStrictEqual([world.stored['ca.crt']]);
   });
 
-  it('may be missing: the certificate is served, and trusted once there is one', async () => {
+  it('may be missing: the certificate is served, and trusted once the configuration exists', async () => {
     const world = new World();
     const replica = world.replica();
     await replica.look();
@@ -275,7 +275,7 @@ describe('the webhook configuration', () => {
     expect(replica.served).toHaveLength(1);
   });
 
-  it('is changed where it names our Service or a URL, and nowhere else', async () => {
+  it("is changed only in webhooks that name etcd-guard's Service or a URL", async () => {
     const foreign = {
       service: { namespace: 'other', name: 'etcd-guard' },
       caBundle: 'Zm9yZWlnbg==',
@@ -304,7 +304,7 @@ describe('the webhook configuration', () => {
     ]);
   });
 
-  it('that names none of ours is left alone, and that is said', async () => {
+  it('without a webhook for etcd-guard is left alone, and that is logged', async () => {
     const world = new World(OURS);
     const replica = world.replica({ place: { service: 'renamed' } });
     await replica.look();
@@ -314,7 +314,7 @@ describe('the webhook configuration', () => {
     ]);
   });
 
-  it('with a new URL makes for a certificate with that name', async () => {
+  it('with a new URL causes a new certificate for that host name', async () => {
     const { world, replica } = await established();
     world.api.put(configuration(webhook('outside', { url: 'https://guard.example:8443/validate' })));
     await replica.look();
@@ -324,7 +324,7 @@ describe('the webhook configuration', () => {
   });
 
   it.each(['get', 'patch'] as const)(
-    'that we may not %s is left to the operator, and the certificate is served',
+    'that etcd-guard may not %s is left to the administrator, and the certificate is still served',
     async (verb) => {
       const world = new World(OURS);
       world.api.fault = refused(verb, 'validatingwebhookconfigurations');
@@ -340,7 +340,7 @@ describe('the webhook configuration', () => {
 });
 
 describe('renewal', () => {
-  it('of the certificate comes a month before its end, with the same authority', async () => {
+  it('of the certificate happens a month before it expires, with the same CA', async () => {
     const { world, replica } = await established();
     const ca = world.stored['ca.crt'];
     world.nowMs += 59 * DAY_MS;
@@ -356,7 +356,7 @@ describe('renewal', () => {
     expect(replica.served).toHaveLength(2);
   });
 
-  it('of the authority is announced first, used later, and the old one goes when nothing of it is valid', async () => {
+  it('of the CA publishes the new one before using it, and drops the old one after its certificates expire', async () => {
     const { world, replica } = await established();
     const [old = ''] = world.bundles;
     world.nowMs += 7 * 365 * DAY_MS;
@@ -384,7 +384,7 @@ describe('renewal', () => {
     expect(trusts(world, replica)).toBe(true);
   });
 
-  it('of the authority keeps the old one as long as a certificate of it is valid', async () => {
+  it('of the CA keeps the old one as long as one of its certificates is valid', async () => {
     const { world, replica } = await established();
     world.nowMs += 6.6 * 365 * DAY_MS;
     await replica.live(SETTLE_MS);
@@ -405,7 +405,7 @@ describe('renewal', () => {
     expect(certificates(world.bundles[0] ?? '')).toHaveLength(ONLY_CA);
   });
 
-  it('asked for by removing ca.key is a new authority, with the old one trusted', async () => {
+  it('by removing ca.key creates a new CA, and keeps the old one trusted', async () => {
     const { world, replica } = await established();
     const { 'ca.key': _key, ...others } = world.stored;
     world.api.put(secret(others));
@@ -417,7 +417,7 @@ describe('renewal', () => {
     expect(replica.complaints()).toStrictEqual([]);
   });
 
-  it('goes on where a replica that is gone has stopped', async () => {
+  it('continues where a dead replica has stopped', async () => {
     const { world } = await established();
     world.nowMs += 7 * 365 * DAY_MS;
     for (const stopsBefore of ['patch', 'replace'] as const) {
@@ -446,7 +446,7 @@ describe('renewal', () => {
     ]);
   });
 
-  it('of all that has expired while nobody was there starts from what the Secret holds', async () => {
+  it('recovers when everything in the Secret has expired while no replica was running', async () => {
     const { world } = await established();
     world.nowMs += 11 * 365 * DAY_MS;
     const replica = world.replica();
@@ -454,7 +454,7 @@ describe('renewal', () => {
     expect(trusts(world, replica)).toBe(true);
   });
 
-  it('of an expired authority goes on where the caBundle is out of our hands', async () => {
+  it("of an expired CA succeeds even if the caBundle can't be patched", async () => {
     const { world } = await established();
     world.nowMs += 11 * 365 * DAY_MS;
     world.api.fault = refused('patch', 'validatingwebhookconfigurations');
@@ -466,7 +466,7 @@ describe('renewal', () => {
 });
 
 describe('clocks', () => {
-  it('set back do not make for another certificate', async () => {
+  it('that are set back do not cause a new certificate', async () => {
     const { world, replica } = await established();
     world.api.calls.length = 0;
     replica.aheadMs = -30 * 60_000;
@@ -475,7 +475,7 @@ describe('clocks', () => {
   });
 
   it.each([-2 * 365, -40, 40, 70, 100, 2 * 365, 11 * 365])(
-    'of a replica that are %i days wrong harm nobody, and do not renew without end',
+    'that are %i days off on one replica break no trust, and cause no endless renewals',
     async (days) => {
       const { world, replica } = await established();
       const wrong = world.replica({ aheadMs: days * DAY_MS });
@@ -491,7 +491,7 @@ describe('clocks', () => {
     },
   );
 
-  it('that were wrong at the first start are put right without a new start', async () => {
+  it('that were wrong at the first start need no restart once they are corrected', async () => {
     const world = new World(OURS);
     const replica = world.replica({ aheadMs: 3 * 365 * DAY_MS });
     await replica.live(SETTLE_MS);
@@ -506,7 +506,7 @@ describe('clocks', () => {
 });
 
 describe('the Secret', () => {
-  it('deleted is put back as it was', async () => {
+  it('is restored unchanged when it is deleted', async () => {
     const { world, replica } = await established();
     const before = world.stored;
     world.api.remove(SECRET, PLACE.secret);
@@ -516,7 +516,7 @@ describe('the Secret', () => {
     expect(replica.messages()).toStrictEqual(['put the certificate that is served back into the Secret']);
   });
 
-  it('deleted with all replicas gone: nobody serves what is not trusted yet', async () => {
+  it('deleted while no replica runs is replaced, and the new certificate is not served until it is trusted', async () => {
     const { world } = await established();
     world.api.remove(SECRET, PLACE.secret);
     const replica = world.replica();
@@ -528,15 +528,15 @@ describe('the Secret', () => {
   });
 
   it.each([
-    ['nothing that it should', { 'ca.crt': 'rubbish', 'ca.key': 'rubbish', 'tls.crt': '', 'tls.key': 'x' }],
+    ['invalid values', { 'ca.crt': 'rubbish', 'ca.key': 'rubbish', 'tls.crt': '', 'tls.key': 'x' }],
     [
-      'not even text',
+      'binary data',
       {
         'ca.crt': '\0\x01\x02',
         'tls.crt': '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----',
       },
     ],
-  ])('of ours that holds %s is replaced by what is served', async (_, data) => {
+  ])('that etcd-guard owns and that holds %s is restored from what is served', async (_, data) => {
     const { world, replica } = await established();
     const before = world.stored;
     world.api.put(secret(data));
@@ -547,7 +547,7 @@ describe('the Secret', () => {
     expect(trusts(world, replica)).toBe(true);
   });
 
-  it('of ours that holds rubbish at the start is replaced', async () => {
+  it('that etcd-guard owns and that is invalid at startup is replaced', async () => {
     const world = new World(OURS);
     world.api.put(secret({ 'ca.crt': 'rubbish', other: 'kept' }));
     const replica = world.replica();
@@ -568,7 +568,7 @@ describe('the Secret', () => {
     expect(trusts(world, replica)).toBe(true);
   });
 
-  it('with a wrong key for its authority gets a new authority', async () => {
+  it('with a wrong key for its CA gets a new CA', async () => {
     const { world, replica } = await established();
     const other = await handmade(DAY_MS, world.nowMs);
     world.api.put(secret({ ...world.stored, 'ca.key': other['ca.key'] }));
@@ -578,7 +578,7 @@ describe('the Secret', () => {
     expect(trusts(world, replica)).toBe(true);
   });
 
-  it('of somebody else is not touched, whatever it holds', async () => {
+  it('that etcd-guard does not own is never changed', async () => {
     const world = new World(OURS);
     const data = await handmade(DAY_MS, world.nowMs);
     world.api.put(secret(data, {}));
@@ -593,7 +593,7 @@ describe('the Secret', () => {
     expect(replica.unusable).toBe(1);
   });
 
-  it('that becomes somebody else’s while we serve leaves us serving, and trusted', async () => {
+  it('that changes owner leaves the current certificate served and trusted', async () => {
     const { world, replica } = await established();
     world.api.put(secret({}, {}));
     world.putBundles('');
@@ -602,7 +602,7 @@ describe('the Secret', () => {
     expect(world.stored).toStrictEqual({});
   });
 
-  it('with another authority in it is taken over without a moment that nobody trusts', async () => {
+  it('with another CA in it is adopted without ever serving an untrusted certificate', async () => {
     const { world, replica } = await established();
     const second = world.replica();
     await second.look();
@@ -620,7 +620,7 @@ describe('the Secret', () => {
     expect(certificates(world.stored['ca.crt'] ?? '')[0]?.subject).toMatch(/^CN=etcd-guard CA /);
   });
 
-  it('is put back at each look, however often it is deleted', async () => {
+  it('is restored at each poll, however often it is deleted', async () => {
     const { world, replica } = await established();
     const before = world.stored;
     for (let time = 0; time < 30; time += 1) {
@@ -632,7 +632,7 @@ describe('the Secret', () => {
     expect(replica.complaints()).toStrictEqual([]);
   });
 
-  it('that is reverted again and again is not fought over without end', async () => {
+  it('is rewritten only a limited number of times when something keeps reverting it', async () => {
     const { world, replica } = await established();
     world.nowMs += 61 * DAY_MS;
     const reverted = secret(world.stored);

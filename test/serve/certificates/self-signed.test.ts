@@ -15,7 +15,7 @@ describe('selfSignedCertificate', () => {
     expect(leaf.verify(leaf.publicKey)).toBe(true);
   });
 
-  it('is trusted by whoever is given its PEM', async () => {
+  it('is trusted by a client that is given its PEM', async () => {
     const certificate = await createSelfSignedCertificate(new Date());
     const { port, close } = await startWebhook({ certificate });
     const authorized = await new Promise((resolve, reject) => {

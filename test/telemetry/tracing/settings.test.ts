@@ -7,11 +7,11 @@ describe('traces', () => {
   it.each<[string, Record<string, string>, boolean]>([
     ['by default', {}, false],
     ['for an endpoint', OTLP, true],
-    ['for one of their own', { OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: 'http://c:4318/v1/traces' }, true],
+    ['for a traces-specific endpoint', { OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: 'http://c:4318/v1/traces' }, true],
     ['for the exporter alone', { OTEL_TRACES_EXPORTER: 'otlp' }, true],
-    ['for an endpoint that others use', { ...OTLP, OTEL_TRACES_EXPORTER: 'none' }, false],
-    ['where all of it is disabled', { ...OTLP, OTEL_SDK_DISABLED: 'TRUE' }, false],
-    ['for an empty endpoint, which is none', { OTEL_EXPORTER_OTLP_ENDPOINT: ' ' }, false],
+    ['for an endpoint with the exporter set to none', { ...OTLP, OTEL_TRACES_EXPORTER: 'none' }, false],
+    ['when the SDK is disabled', { ...OTLP, OTEL_SDK_DISABLED: 'TRUE' }, false],
+    ['for a blank endpoint', { OTEL_EXPORTER_OTLP_ENDPOINT: ' ' }, false],
   ])('%s: %o → %s', (_, environment, on) => {
     expect(parseTraceSettings(environment)).toEqual({
       enabled: on,
@@ -34,7 +34,7 @@ describe('traces', () => {
     });
   });
 
-  it('go on by default values where something can’t be used, which is told', () => {
+  it('fall back to defaults for invalid settings, and report them', () => {
     const environment = {
       ...OTLP,
       OTEL_TRACES_SAMPLER: 'sometimes',

@@ -21,12 +21,12 @@ describe('a deadline', () => {
     expect(deadline.memberTimeoutMs).toBe(memberMs);
   });
 
-  it('runs from the arrival of the request, not from when it is looked at', () => {
+  it('starts when the request arrives, not when it is processed', () => {
     const time = clock(4_000);
     expect(createDeadline(10_000, 1_000, time.now).remainingMs()).toBe(6_000);
   });
 
-  it('gives a member no more than is left, and never less than nothing', () => {
+  it('gives a member no more time than is left, and never a negative time', () => {
     const time = clock(0);
     const deadline = createDeadline(10_000, 0, time.now);
     time.pass(8_000);
@@ -37,7 +37,7 @@ describe('a deadline', () => {
     expect(deadline.remainingMs()).toBe(0);
   });
 
-  it('allows three rounds in a row even of a second', () => {
+  it('allows three rounds in a row even with a timeout of one second', () => {
     const time = clock(0);
     const deadline = createDeadline(1_000, 0, time.now);
     for (let round = 0; round < 3; round += 1) {

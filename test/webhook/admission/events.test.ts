@@ -66,8 +66,8 @@ function brokenGlass(options: DeletionOptions = {}): unknown {
   return deleteReview('etcd-0', { metadata: { annotations }, ...options });
 }
 
-describe('of a review is announced', () => {
-  it('a refusal, on the pod and its guard, with who asked', async () => {
+describe('a review records an Event', () => {
+  it("for a refusal, on the pod and its EtcdGuard, with the caller's name", async () => {
     const { source } = cluster();
     const { told } = await announced(source, deleteReview('etcd-0'));
     expect(told).toStrictEqual([
@@ -83,7 +83,7 @@ describe('of a review is announced', () => {
     ]);
   });
 
-  it('a refusal by two guards, on both', async () => {
+  it('for a refusal by two EtcdGuards, on both', async () => {
     const [one, two] = ['one', 'two'].map((name) => loadedGuard({ name, pods: PODS }));
     if (one === undefined || two === undefined) throw new Error('two guards are needed');
     const source = sourceOf(new FakeEtcd(PODS), one, two);
@@ -92,7 +92,7 @@ describe('of a review is announced', () => {
     expect(told[0]?.involvedObjects).toStrictEqual([POD, { ...GUARD, name: 'one' }, { ...GUARD, name: 'two' }]);
   });
 
-  it('a hand-off that moved leadership, to whom', async () => {
+  it("for a hand-off, with the new leader's name", async () => {
     const { source } = cluster();
     const { told } = await announced(source, evictionReview('etcd-0'));
     expect(told).toStrictEqual([
@@ -107,7 +107,7 @@ describe('of a review is announced', () => {
     ]);
   });
 
-  it('a hand-off that failed, and one that was refused', async () => {
+  it('for a hand-off that failed, and for one that was refused', async () => {
     const { etcd, source } = cluster();
     etcd.whenMoved = 'fails';
     expect((await announced(source, evictionReview('etcd-0'))).told).toMatchObject([
@@ -124,7 +124,7 @@ describe('of a review is announced', () => {
     ]);
   });
 
-  it('break-glass', async () => {
+  it('for break-glass', async () => {
     const { source } = cluster();
     expect((await announced(source, brokenGlass())).told).toMatchObject([
       {
@@ -137,14 +137,14 @@ describe('of a review is announced', () => {
     ]);
   });
 
-  it('an exempt caller', async () => {
+  it('for an exempt caller', async () => {
     const { source } = cluster({ exempt: ['alice'] });
     expect((await announced(source, deleteReview('etcd-0'))).told).toMatchObject([
       { involvedObjects: [POD, GUARD], type: 'Normal', reason: 'ExemptCaller', action: 'Allowed' },
     ]);
   });
 
-  it('a restart of a member in its pod, judged as its eviction', async () => {
+  it('for a refused in-place restart of a member', async () => {
     const { etcd, source } = cluster();
     etcd.stop('etcd-2');
     expect((await announced(source, imageReview('etcd-1'))).told).toMatchObject([
@@ -155,14 +155,14 @@ describe('of a review is announced', () => {
     ]);
   });
 
-  it('a pod of an etcd that is being shut down', async () => {
+  it('for a pod whose EtcdGuard is suspended', async () => {
     const source = sourceOf(new FakeEtcd(PODS), loadedGuard({ pods: PODS, suspend: true }));
     expect((await announced(source, deleteReview('etcd-0'))).told).toMatchObject([
       { involvedObjects: [POD, GUARD], type: 'Normal', reason: 'Suspended', action: 'Allowed' },
     ]);
   });
 
-  it('what goes by policy alone, under a name that no refusal has', async () => {
+  it('for a deletion that only the policy allows, under a reason that no refusal uses', async () => {
     const unknown = cluster({ unknown: 'Allow' });
     for (const pod of PODS) unknown.etcd.stop(pod);
     expect((await announced(unknown.source, deleteReview('etcd-0'))).told).toMatchObject([
@@ -175,7 +175,7 @@ describe('of a review is announced', () => {
     ]);
   });
 
-  it('that guards could not be read, on the pod', async () => {
+  it('on the pod when the EtcdGuards could not be read', async () => {
     const source = broken(new GuardSourceError('Refused, since the API server is away.'));
     expect((await announced(source, deleteReview('etcd-0'))).told).toStrictEqual([
       {
@@ -188,13 +188,13 @@ describe('of a review is announced', () => {
     ]);
   });
 
-  it('no text of an error that was not made for people', async () => {
+  it('without the text of an internal error', async () => {
     const { told } = await announced(broken(new Error('secret')), deleteReview('etcd-0'));
     expect(told).toHaveLength(1);
     expect(told[0]?.message).not.toContain('secret');
   });
 
-  it('whoever asks in one line, however they are called', async () => {
+  it("with the caller's name sanitized and truncated to one line", async () => {
     const { source } = cluster();
     const user = `eve\n\u202E${'x'.repeat(300)}`;
     const { told } = await announced(source, deleteReview('etcd-0', { user }));
@@ -202,7 +202,7 @@ describe('of a review is announced', () => {
   });
 });
 
-it('a member that is known to be down is announced as nothing to worry about', () => {
+it('the deletion of a member that is known to be down records a Normal Event', () => {
   const involvedObjects: readonly ObjectReference[] = [{ ...POD, kind: 'Pod' }];
   const { policy } = loadedGuard({ pods: PODS }).guard;
   const verdict = { kind: 'allow', reason: 'KnownDown', message: 'It is down.' } as const;
@@ -224,8 +224,8 @@ it('a member that is known to be down is announced as nothing to worry about', (
   ]);
 });
 
-describe('of a review is not announced', () => {
-  it('a dry run', async () => {
+describe('a review records no Event', () => {
+  it('for a dry run', async () => {
     const { source } = cluster();
     const dry = { dryRun: true };
     for (const review of [deleteReview('etcd-0', dry), evictionReview('etcd-0', dry), brokenGlass(dry)]) {
@@ -235,7 +235,7 @@ describe('of a review is not announced', () => {
     expect((await announced(failing, deleteReview('etcd-0', dry))).told).toStrictEqual([]);
   });
 
-  it('a follower that is spared, a pod that is terminating, a pod that nobody guards', async () => {
+  it('for a spare follower, a terminating pod or an unprotected pod', async () => {
     const { source } = cluster();
     const metadata = { deletionTimestamp: '2026-03-04T05:06:07Z' };
     for (const review of [
@@ -252,7 +252,7 @@ function fail(): never {
   throw new Error('no room');
 }
 
-it('an Event that fails changes no answer', async () => {
+it('a failure to record an Event does not change the answer', async () => {
   const at = { timeoutMs: 2_000, arrivedAtMs: performance.now() };
   const review = deleteReview('etcd-0');
   const { source } = cluster();

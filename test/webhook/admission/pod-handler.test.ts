@@ -51,8 +51,8 @@ const ANSWERED = 'etcdguard_admission_requests_total';
 
 describe('a review', () => {
   it.each<[string, GuardSource, string, object]>([
-    ['that no guard selects is allowed', files, 'other', ALLOWED],
-    ['that no guard can be had for is refused', rejecting, 'etcd-0', FAILED],
+    ['that no EtcdGuard selects is allowed', files, 'other', ALLOWED],
+    ["whose EtcdGuards can't be read is refused", rejecting, 'etcd-0', FAILED],
     ['of the leader is refused', files, 'etcd-0', REFUSED],
   ])('%s, and is counted once', async (_what, source, pod, response) => {
     const { handle, metrics } = handlerOf(source);
@@ -63,10 +63,10 @@ describe('a review', () => {
   });
 
   it.each<[string, Partial<PodHandlerContext>]>([
-    ['is not kept', { recordDecision: broken }],
-    ['is not announced', { recordEvent: broken }],
-    ['is not logged', { log: createLogger('info', { write: broken }) }],
-  ])('whose answer %s is answered all the same, and counted once', async (_what, ports) => {
+    ["can't be recorded", { recordDecision: broken }],
+    ["can't be written as an Event", { recordEvent: broken }],
+    ["can't be logged", { log: createLogger('info', { write: broken }) }],
+  ])('whose answer %s is still answered, and counted once', async (_what, ports) => {
     for (const [source, response] of [
       [files, REFUSED],
       [rejecting, FAILED],
@@ -79,7 +79,7 @@ describe('a review', () => {
     }
   });
 
-  it('is in flight while it waits', async () => {
+  it('is counted as in flight while it waits', async () => {
     const { promise: asked, resolve } = Promise.withResolvers<undefined>();
     const slow: GuardSource = {
       async read(subject) {
@@ -101,9 +101,9 @@ describe('an eviction whose review fails', () => {
   const slow = new GuardSourceError(away.message, { isTransient: true });
 
   it.each([
-    ['is retried by its drain if the cause passes', slow, false, 429],
-    ['ends its drain if somebody has to mend the cause', away, false, 500],
-    ['shows a dry run that nothing was judged', slow, true, 500],
+    ['gets 429, so that a drain retries, if the cause is transient', slow, false, 429],
+    ['gets 500, which ends a drain, if the cause must be fixed', away, false, 500],
+    ['gets 500 in a dry run, even if the cause is transient', slow, true, 500],
   ])('%s', async (_what, error, dryRun, code) => {
     const { handle } = handlerOf({ read: () => Promise.reject(error) });
     const { body } = await handle(evictionReview('shop-0', { dryRun }), arrived());
@@ -123,7 +123,7 @@ describe('the taint controller, which gives up after five tries', () => {
   it.each<[string, GuardSource, string]>([
     ['a denial', refusing, 'etcd-0 leads'],
     ['a failure', rejecting, away.message],
-  ])('is told to ask again for a pod that is not Ready, after %s', async (_what, source, text) => {
+  ])('is told to retry for a pod that is not Ready, after %s', async (_what, source, text) => {
     const answer = await handlerOf(source).handle(deleteReview('etcd-0', LOST), arrived());
     const status = {
       code: 429,
@@ -136,10 +136,10 @@ describe('the taint controller, which gives up after five tries', () => {
 
   it.each<[string, string, object, object]>([
     ['the pod is Ready', 'etcd-0', { status: { conditions: [{ type: 'Ready', status: 'True' }] } }, REFUSED],
-    ['the pod has no claim', 'etcd-0', { spec: { volumes: [{ name: 'data', emptyDir: {} }] } }, REFUSED],
-    ['somebody else asks', 'etcd-0', { user: 'alice' }, REFUSED],
-    ['the pod may go', 'other', {}, ALLOWED],
-  ])('is not if %s', async (_what, pod, change, response) => {
+    ['the pod has no PVC', 'etcd-0', { spec: { volumes: [{ name: 'data', emptyDir: {} }] } }, REFUSED],
+    ['the caller is someone else', 'etcd-0', { user: 'alice' }, REFUSED],
+    ['the deletion is allowed', 'other', {}, ALLOWED],
+  ])('is not told to retry if %s', async (_what, pod, change, response) => {
     const review = deleteReview(pod, { ...LOST, ...change });
     const { body } = await handlerOf(refusing).handle(review, arrived());
     expect(body).toMatchObject({ response });

@@ -129,7 +129,7 @@ function eviction(over: Record<string, unknown> = {}): Record<string, unknown> {
 }
 
 describe('decodeReview of a deletion', () => {
-  it('takes the pod from oldObject, also where the request names none', () => {
+  it('takes the pod from oldObject, even if the request has no name', () => {
     expect(decodeReview(review(deletion()))).toEqual({
       kind: 'request',
       asked: { apiVersion: 'admission.k8s.io/v1', uid: 'u1' },
@@ -147,14 +147,14 @@ describe('decodeReview of a deletion', () => {
     });
   });
 
-  it('keeps the version asked', () => {
+  it('keeps the API version of the request', () => {
     expect(decodeReview(review(deletion(), 'admission.k8s.io/v1beta1'))).toMatchObject({
       kind: 'request',
       asked: { apiVersion: 'admission.k8s.io/v1beta1' },
     });
   });
 
-  it.each([undefined, null])('takes a body of kind %s', (kind) => {
+  it.each([undefined, null])('accepts a body of kind %s', (kind) => {
     const body = { apiVersion: 'admission.k8s.io/v1', kind, request: deletion() };
     expect(decodeReview(body)).toMatchObject({ kind: 'request' });
   });
@@ -166,7 +166,7 @@ describe('decodeReview of a deletion', () => {
     expect(decodeReview(review(deletion(over)))).toMatchObject({ request: { dryRun: true } });
   });
 
-  it('reads options that are absent as none', () => {
+  it('uses defaults when the options are absent', () => {
     expect(decodeReview(review(deletion({ options: null })))).toMatchObject({
       request: { dryRun: false, preconditionUid: null, gracePeriodSeconds: null },
     });
@@ -180,7 +180,7 @@ describe('decodeReview of a deletion', () => {
     ['with an array as metadata', { metadata: ['etcd-2'] }],
     ['with a number as name', { metadata: { name: 5, namespace: 'default' } }],
     ['with only a prototype', JSON.parse('{"__proto__":{"metadata":{"name":"etcd-2"}}}')],
-  ])('cannot use an oldObject: %s', (_what, oldObject) => {
+  ])('reports an unusable oldObject: %s', (_what, oldObject) => {
     expect(decodeReview(review(deletion({ oldObject })))).toEqual({
       kind: 'unusable',
       asked: { apiVersion: 'admission.k8s.io/v1', uid: 'u1' },
@@ -218,7 +218,7 @@ describe('decodeReview of an eviction', () => {
     });
   });
 
-  it('cannot use one that names no pod', () => {
+  it('reports an eviction that names no pod as unusable', () => {
     expect(decodeReview(review(eviction({ name: '', object: null })))).toEqual({
       kind: 'unusable',
       asked: { apiVersion: 'admission.k8s.io/v1', uid: 'u2' },
@@ -240,7 +240,7 @@ describe('decodeReview of anything else', () => {
     ['pods of another version', { resource: { ...PODS, version: 'v2' } }],
     ['no resource', { resource: undefined }],
     ['an array as resource', { resource: ['pods'] }],
-  ])('takes no pod: %s', (_what, over) => {
+  ])('finds no pod request in: %s', (_what, over) => {
     expect(decodeReview(review(deletion(over)))).toMatchObject({ kind: 'request', request: null });
   });
 });
@@ -267,7 +267,7 @@ describe('decodeReview of a malformed body', () => {
     [review(deletion(), 1), noReview],
     [{ request: deletion() }, noReview],
     [{ apiVersion: 'admission.k8s.io/v1', kind: 'Pod', request: deletion() }, noReview],
-  ])('%j', (body, error) => {
+  ])('rejects %j', (body, error) => {
     expect(decodeReview(body)).toEqual({ kind: 'malformed', error });
   });
 
@@ -282,7 +282,7 @@ describe('decodeReview of a malformed body', () => {
 });
 
 describe('decodePod', () => {
-  it('knows the controller that made it', () => {
+  it("reads the pod's controller", () => {
     const owner = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'etcd', uid: 'u' };
     const controller = { ...owner, controller: true };
     const ownerReferences = [{ kind: 'ConfigMap', name: 'other' }, controller];
@@ -290,7 +290,7 @@ describe('decodePod', () => {
     expect(parsePodSnapshot({ metadata })?.owner).toEqual(owner);
   });
 
-  it('knows a terminating pod, a mirror pod and one that was never scheduled', () => {
+  it('recognizes a terminating pod, a mirror pod and one that was never scheduled', () => {
     const pod = parsePodSnapshot({
       metadata: {
         name: 'p',
@@ -318,7 +318,7 @@ describe('decodePod', () => {
     });
   });
 
-  it('does not take a pod without a spec, or with a strange node, for one never scheduled', () => {
+  it('does not treat a pod without a spec, or with a malformed nodeName, as never scheduled', () => {
     const metadata = { name: 'p', namespace: 'n' };
     expect(parsePodSnapshot({ metadata })).toMatchObject({ nodeName: null, neverScheduled: false });
     expect(parsePodSnapshot({ metadata, spec: { nodeName: 5 } })).toMatchObject({

@@ -11,7 +11,7 @@ import {
 const ASKED = { apiVersion: 'admission.k8s.io/v1', uid: 'u1' } as const;
 
 describe('the response', () => {
-  it('of an allow is the shortest there is', () => {
+  it('to an allowed request is minimal', () => {
     expect(allowed(ASKED)).toEqual({
       apiVersion: 'admission.k8s.io/v1',
       kind: 'AdmissionReview',
@@ -19,7 +19,7 @@ describe('the response', () => {
     });
   });
 
-  it('carries warnings and audit annotations, in the version asked', () => {
+  it('carries warnings and audit annotations, in the API version of the request', () => {
     const audit = { decision: 'allow', reason: 'Spared', guard: 'default/etcd', member: '' };
     expect(allowed({ ...ASKED, apiVersion: 'admission.k8s.io/v1beta1' }, { warnings: ['last'], audit })).toEqual({
       apiVersion: 'admission.k8s.io/v1beta1',
@@ -33,7 +33,7 @@ describe('the response', () => {
     });
   });
 
-  it('of a change carries a JSON Patch in base64, and none where nothing is changed', () => {
+  it('to a mutation carries a JSON Patch in base64, and none if nothing changes', () => {
     const operations = [{ op: 'add', path: '/metadata/labels/a~1b', value: 'ü' }];
     const { response } = patched(ASKED, operations, { warnings: ['so'] });
     const { patch = '', ...rest } = response;
@@ -49,7 +49,7 @@ describe('the response', () => {
     });
   });
 
-  it('of a denied DELETE is 403 Forbidden', () => {
+  it('to a denied DELETE is 403 Forbidden', () => {
     expect(denied(ASKED, { operation: 'delete', message: 'it leads' }).response).toEqual({
       uid: 'u1',
       allowed: false,
@@ -57,7 +57,7 @@ describe('the response', () => {
     });
   });
 
-  it('of a denied eviction is 429 with a disruption budget as its cause', () => {
+  it('to a denied eviction is 429 with the cause DisruptionBudget', () => {
     const audit = { reason: 'LeaderProtected' };
     expect(denied(ASKED, { operation: 'eviction', message: 'it leads', audit }).response).toEqual({
       uid: 'u1',
@@ -75,7 +75,7 @@ describe('the response', () => {
     });
   });
 
-  it('of our own failure and of an unusable request is not allowed either', () => {
+  it('to an internal failure or an unusable request is a refusal too', () => {
     expect(errored(ASKED, 'the guard failed').response).toEqual({
       uid: 'u1',
       allowed: false,
@@ -96,7 +96,7 @@ describe('the response', () => {
 });
 
 describe('a warning', () => {
-  it('of 256 characters is whole, a longer one is cut and says so', () => {
+  it('is kept whole up to 256 characters, and truncated with an ellipsis beyond that', () => {
     expect(warn('x'.repeat(256))).toEqual(['x'.repeat(256)]);
     expect(warn('x'.repeat(257))).toEqual([`${'x'.repeat(255)}…`]);
   });

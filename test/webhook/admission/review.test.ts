@@ -65,7 +65,7 @@ describe('the order of a review', () => {
     expect(steps).toEqual(['read', 'ask', 'prove', 'read', 'ask', 'prove']);
   });
 
-  it('decides without the guard if that is gone after a conflict', async () => {
+  it('decides without the EtcdGuard if it is gone after a conflict', async () => {
     const { source } = clusterOf(3);
     let reads = 0;
     const vanishing: GuardSource = {
@@ -78,7 +78,7 @@ describe('the order of a review', () => {
     expect(await outcomeOf(vanishing, deletion('etcd-1'))).toBe('allow NotGuarded');
   });
 
-  it('refuses, with the cause, if the guards can no longer be read after a conflict', async () => {
+  it('refuses, with the cause, if the EtcdGuards can no longer be read after a conflict', async () => {
     const { source } = clusterOf(3);
     let reads = 0;
     const failing: GuardSource = {
@@ -93,7 +93,7 @@ describe('the order of a review', () => {
     expect(verdict.message).toMatch(/can spare etcd-1: no answer\.\nNext: retry/);
   });
 
-  it('asks etcd nothing for a pod that is going already', async () => {
+  it('does not query etcd for a pod that is already terminating', async () => {
     const { etcd, source } = clusterOf(3);
     const metadata = { deletionTimestamp: '2026-01-01T00:00:00Z' };
     expect(await outcomeOf(source, deletion('etcd-0', { metadata }))).toBe('allow AlreadyGoing');
@@ -101,14 +101,14 @@ describe('the order of a review', () => {
   });
 });
 
-describe('a storm of deletions', () => {
+describe('a burst of deletions', () => {
   it.each([
     { size: 1, spares: 0 },
     { size: 2, spares: 0 },
     { size: 3, spares: 1 },
     { size: 5, spares: 2 },
     { size: 7, spares: 3 },
-  ])('of $size members lets exactly $spares followers go', async ({ size, spares }) => {
+  ])('of $size members allows exactly $spares followers', async ({ size, spares }) => {
     const { etcd, source } = clusterOf(size);
     etcd.hold = () => passing(1);
     const requests = Array.from({ length: 50 }, (_, index) => deletion(`etcd-${index % size}`));
@@ -121,7 +121,7 @@ describe('a storm of deletions', () => {
     expect(results[0]?.verdict.reason).toBe('LeaderProtected');
   });
 
-  it('lets one go fewer for each member that is down already', async () => {
+  it('allows one fewer for each member that is already down', async () => {
     const { etcd, source } = clusterOf(5);
     etcd.stop('etcd-4');
     const pods = ['etcd-1', 'etcd-2', 'etcd-3'];
@@ -129,7 +129,7 @@ describe('a storm of deletions', () => {
     expect(results.filter(({ verdict }) => verdict.kind === 'allow')).toHaveLength(1);
   });
 
-  it('counts each guard by itself', async () => {
+  it('is counted separately for each EtcdGuard', async () => {
     const etcd = new FakeEtcd(['a-0', 'a-1', 'a-2']);
     const pods = ['a-0', 'a-1', 'a-2'];
     const source = sourceOf(etcd, loadedGuard({ namespace: 'one', pods }), loadedGuard({ namespace: 'two', pods }));
@@ -140,7 +140,7 @@ describe('a storm of deletions', () => {
 });
 
 describe('a repeated request', () => {
-  it('is allowed for 60 s without a new entry, then refused, then free', async () => {
+  it('is allowed for 60 s without a new entry, then refused, then allowed with a new entry', async () => {
     const { etcd, source } = clusterOf(3);
     let writes = 0;
     const watched = throughLedger(source, { reserve: () => void (writes += 1) });
@@ -162,7 +162,7 @@ describe('a repeated request', () => {
     expect(writes).toBe(2);
   });
 
-  it('is allowed under the reason that it was allowed with', async () => {
+  it('is allowed with the same reason as the first time', async () => {
     const { etcd, source } = clusterOf(5);
     etcd.member('etcd-1').lagEntries = 5_000;
     etcd.member('etcd-1').reach = 'forbids';
@@ -172,14 +172,14 @@ describe('a repeated request', () => {
     expect(await outcomeOf(source, deletion('etcd-1'))).toBe('allow NothingToLose');
   });
 
-  it('is refused if its pod leads meanwhile', async () => {
+  it('is refused if its pod has become the leader', async () => {
     const { etcd, source } = clusterOf(3);
     expect(await outcomeOf(source, deletion('etcd-1'))).toBe('allow Spared');
     etcd.lead('etcd-1');
     expect(await outcomeOf(source, deletion('etcd-1'))).toBe('deny LeaderProtected');
   });
 
-  it('is one of two reviews at the same time: one writes, both are allowed', async () => {
+  it('that runs concurrently with the first is allowed too, and only one entry is written', async () => {
     const { source } = clusterOf(3);
     let writes = 0;
     const watched = throughLedger(source, { reserve: () => void (writes += 1) });
@@ -199,7 +199,7 @@ describe('a dry run', () => {
     expect(await outcomeOf(source, deletion('etcd-1', { dryRun: true }))).toBe('deny QuorumAtRisk');
   });
 
-  it('moves no leader, and says that it would', async () => {
+  it('does not move leadership, but says that it would', async () => {
     const { etcd, source } = clusterOf(3);
     const { verdict } = await settled(judge(source, eviction('etcd-0', { dryRun: true })));
     expect(verdict).toMatchObject({ kind: 'allow', reason: 'Spared' });
@@ -211,7 +211,7 @@ describe('a dry run', () => {
 });
 
 describe('a hand-off', () => {
-  it('moves leadership, and lets the former leader go as a follower', async () => {
+  it("moves leadership, then allows the former leader's eviction as a follower", async () => {
     const { etcd, source } = clusterOf(3);
     const { verdict, handOff, view } = await settled(judge(source, eviction('etcd-0')));
     expect(verdict).toMatchObject({ kind: 'allow', reason: 'Spared' });
@@ -220,7 +220,7 @@ describe('a hand-off', () => {
     expect(view?.leader).toEqual({ kind: 'confirmed', id: etcd.member('etcd-1').id });
   });
 
-  it('is not for a plain deletion, unless the policy says so', async () => {
+  it('is not made for a plain deletion, unless the policy says so', async () => {
     const denying = clusterOf(3);
     expect(await outcomeOf(denying.source, deletion('etcd-0'))).toBe('deny LeaderProtected');
     expect(denying.etcd.moves).toEqual([]);
@@ -238,7 +238,7 @@ describe('a hand-off', () => {
     expect(etcd.calls).not.toContain('moveLeader');
   });
 
-  it('names the member that is least behind', async () => {
+  it('picks the member that is least behind', async () => {
     const { etcd, source } = clusterOf(3);
     etcd.member('etcd-1').lagEntries = 10;
     expect(await outcomeOf(source, eviction('etcd-0'))).toBe('allow Spared');
@@ -250,7 +250,7 @@ describe('a hand-off', () => {
     { whenMoved: 'hangs', cause: /MoveLeader at etcd-0: no answer within/ },
     { whenMoved: 'ignores', cause: /no new leader was confirmed in time/ },
   ];
-  it.each(failures)('that $whenMoved is refused, and takes its entry back', async ({ whenMoved, cause }) => {
+  it.each(failures)('that $whenMoved is refused, and its entry is removed', async ({ whenMoved, cause }) => {
     const { etcd, source } = clusterOf(3);
     etcd.whenMoved = whenMoved;
     const startedAtMs = nowMs();
@@ -262,7 +262,7 @@ describe('a hand-off', () => {
     expect(await outcomeOf(source, deletion('etcd-2'))).toBe('allow Spared');
   });
 
-  it('finds leadership moved on a retry, if only the answer was lost', async () => {
+  it('whose answer was lost is refused, and the retry finds leadership moved', async () => {
     const { etcd, source } = clusterOf(3);
     etcd.whenMoved = 'losesItsAnswer';
     expect(await outcomeOf(source, eviction('etcd-0'))).toBe('deny LeaderProtected');
@@ -284,7 +284,7 @@ describe('a hand-off', () => {
     expect(await outcomeOf(source, deletion('etcd-1'))).toBe('allow Spared');
   });
 
-  it('goes on protecting the candidate while its entry lives', async () => {
+  it('keeps protecting the candidate until its entry expires', async () => {
     const { etcd, source } = clusterOf(3);
     expect(await outcomeOf(source, eviction('etcd-0'))).toBe('allow Spared');
     etcd.lead('etcd-2');
@@ -303,7 +303,7 @@ describe('a hand-off', () => {
     expect(etcd.moves).toEqual(['etcd-1']);
   });
 
-  it('whose review came to nothing without a word is made anew once no review can last that long', async () => {
+  it('that was abandoned is started again once no review can still be running', async () => {
     const { etcd, source } = clusterOf(3);
     await settled(judge(endingAfterReserve(source), eviction('etcd-0')));
     expect(etcd.moves).toEqual([]);
@@ -331,7 +331,7 @@ describe('a hand-off', () => {
     expect(await outcomeOf(source, deletion('etcd-1'))).toBe('allow Spared');
   });
 
-  it('races a follower’s deletion: one of them goes', async () => {
+  it('that races with a follower’s deletion lets only one of them succeed', async () => {
     const { etcd, source } = clusterOf(3);
     etcd.hold = () => passing(3);
     const both = [judge(source, eviction('etcd-0')), judge(source, deletion('etcd-2'))];
@@ -339,7 +339,7 @@ describe('a hand-off', () => {
     expect(results.filter(({ verdict }) => verdict.kind === 'allow')).toHaveLength(1);
   });
 
-  it('is not begun while the ledger can’t be written', async () => {
+  it('is not started while the ledger can’t be written', async () => {
     const { etcd, source } = clusterOf(3);
     const failing = throughLedger(source, { reserve: failure });
     const { verdict, handOff } = await settled(judge(failing, eviction('etcd-0')));
@@ -348,7 +348,7 @@ describe('a hand-off', () => {
     expect(etcd.calls).not.toContain('moveLeader');
   });
 
-  it('takes an entry back that was written too late', async () => {
+  it('removes an entry that was written too late', async () => {
     const { source } = clusterOf(3);
     const slow = throughLedger(source, { reserve: () => passing(11_000) });
     const { verdict } = await settled(judge(slow, eviction('etcd-0')));
@@ -359,7 +359,7 @@ describe('a hand-off', () => {
 });
 
 describe('a ledger that fails', () => {
-  it('refuses what needs a reservation', async () => {
+  it('refuses a deletion that needs a reservation', async () => {
     const { source } = clusterOf(3);
     const failing = throughLedger(source, { reserve: failure });
     const { verdict } = await settled(judge(failing, deletion('etcd-1')));
@@ -367,21 +367,21 @@ describe('a ledger that fails', () => {
     expect(verdict.message).toMatch(/no reservation can be made: the disk is full/);
   });
 
-  it('lets go by policy', async () => {
+  it("allows a follower's deletion under unknown: Allow, but not the leader's", async () => {
     const { source } = clusterOf(3, { unknown: 'Allow' });
     const failing = throughLedger(source, { reserve: failure });
     expect(await outcomeOf(failing, deletion('etcd-1'))).toBe('allow Unverifiable');
     expect(await outcomeOf(failing, deletion('etcd-0'))).toBe('deny LeaderProtected');
   });
 
-  it('refuses a repeated request whose entry can’t be made sure of', async () => {
+  it('refuses a repeated request whose entry can’t be confirmed', async () => {
     const { source } = clusterOf(3);
     expect(await outcomeOf(source, deletion('etcd-1'))).toBe('allow Spared');
     const failing = throughLedger(source, { confirmReservation: failure });
     expect(await outcomeOf(failing, deletion('etcd-1'))).toBe('deny Unverifiable');
   });
 
-  it('does not stop a learner, or a pod under break-glass', async () => {
+  it('does not block the deletion of a learner, or of a pod under break-glass', async () => {
     const pods = ['etcd-0', 'etcd-1', 'etcd-2', 'etcd-3'];
     const etcd = new FakeEtcd(pods.slice(0, 3), ['etcd-3']);
     const source = sourceOf(etcd, loadedGuard({ pods }));
@@ -393,7 +393,7 @@ describe('a ledger that fails', () => {
 });
 
 describe('unknown: Allow', () => {
-  it('lets go what can’t be judged, but never a leader, nor the last survivor', async () => {
+  it('allows deletions that can’t be judged, but never of the leader or the last survivor', async () => {
     const { etcd, source } = clusterOf(3, { unknown: 'Allow' });
     etcd.member('etcd-1').reach = 'hangs';
     expect(await outcomeOf(source, deletion('etcd-0'))).toBe('deny LeaderProtected');
@@ -408,7 +408,7 @@ describe('unknown: Allow', () => {
 describe('the deadline', () => {
   const timeouts = [1_000, 10_000, 30_000];
 
-  it.each(timeouts)('of %i ms is kept while every member hangs', async (timeoutMs) => {
+  it.each(timeouts)('of %i ms is met while every member hangs', async (timeoutMs) => {
     const { etcd, source } = clusterOf(5);
     for (const member of etcd.members) member.reach = 'hangs';
     const startedAtMs = nowMs();
@@ -417,7 +417,7 @@ describe('the deadline', () => {
     expect(nowMs() - startedAtMs).toBeLessThan(timeoutMs);
   });
 
-  it.each(timeouts)('of %i ms leaves time to judge beside one that hangs', async (timeoutMs) => {
+  it.each(timeouts)('of %i ms leaves time to decide while one member hangs', async (timeoutMs) => {
     const { etcd, source } = clusterOf(5);
     etcd.member('etcd-4').reach = 'hangs';
     const result = await settled(judge(source, deletion('etcd-1'), timeoutMs));
@@ -428,7 +428,7 @@ describe('the deadline', () => {
     expect(outcome(oneTooMany)).toBe('deny QuorumAtRisk');
   });
 
-  it.each(timeouts)('of %i ms ends a storm of conflicts', async (timeoutMs) => {
+  it.each(timeouts)('of %i ms ends a run of conflicts', async (timeoutMs) => {
     const { etcd, source } = clusterOf(3);
     etcd.hold = () => passing(1);
     const startedAtMs = nowMs();
@@ -438,7 +438,7 @@ describe('the deadline', () => {
     expect(nowMs() - startedAtMs).toBeLessThan(timeoutMs);
   });
 
-  it.each(timeouts)('of %i ms ends a storm of conflicts under a hand-off', async (timeoutMs) => {
+  it.each(timeouts)('of %i ms ends a run of conflicts during a hand-off', async (timeoutMs) => {
     const { etcd, source } = clusterOf(3);
     etcd.hold = () => passing(1);
     const startedAtMs = nowMs();
@@ -448,14 +448,14 @@ describe('the deadline', () => {
     expect(etcd.moves).toEqual([]);
   });
 
-  it('ends a storm of conflicts over an entry that is not required', async () => {
+  it('ends a run of conflicts over an optional entry', async () => {
     const { source } = clusterOf(3);
     const slow = throughLedger(source, { read: () => passing(1), reserve: () => 'conflict' });
     const metadata = { annotations: { 'etcd-guard.io/break-glass': 'restore from backup' } };
     expect(await outcomeOf(slow, deletion('etcd-0', { metadata }))).toBe('allow BreakGlass');
   });
 
-  it('ends while an entry comes and goes', async () => {
+  it('ends a review whose entry keeps changing', async () => {
     const { source } = clusterOf(3);
     expect(await outcomeOf(source, deletion('etcd-1'))).toBe('allow Spared');
     const flickering = throughLedger(source, {
@@ -465,7 +465,7 @@ describe('the deadline', () => {
     expect(await outcomeOf(flickering, deletion('etcd-1'))).toBe('deny Unverifiable');
   });
 
-  it('is kept while the ledger hangs', async () => {
+  it('is met while the ledger hangs', async () => {
     const { source } = clusterOf(3);
     const hanging = throughLedger(source, { reserve: forever });
     const startedAtMs = nowMs();
@@ -473,7 +473,7 @@ describe('the deadline', () => {
     expect(nowMs() - startedAtMs).toBeLessThan(10_000);
   });
 
-  it('is kept while the guards can’t be read: an error, since nothing is known', async () => {
+  it('is met with an error while reading the EtcdGuards hangs', async () => {
     const { source } = clusterOf(3);
     const hanging = throughLedger(source, { read: forever });
     const startedAtMs = nowMs();
@@ -481,7 +481,7 @@ describe('the deadline', () => {
     expect(nowMs() - startedAtMs).toBeLessThan(10_000);
   });
 
-  it('is kept while the guards can’t be read again after a conflict', async () => {
+  it('is met while rereading the EtcdGuards after a conflict hangs', async () => {
     const { source } = clusterOf(3);
     let reads = 0;
     const hanging = throughLedger(source, {
@@ -505,7 +505,7 @@ describe('the deadline', () => {
     expect(reads).toBeLessThan(50);
   });
 
-  it('passed before the review refuses without asking', async () => {
+  it('that has passed before the review causes a refusal without querying etcd', async () => {
     const { etcd, source } = clusterOf(3);
     const deadline = createDeadline(10_000, nowMs() - 20_000, nowMs);
     const result = await reviewPodRequest(deletion('etcd-1'), { guards: source, nowMs }, deadline);
@@ -520,19 +520,19 @@ describe('the deadline', () => {
   });
 });
 
-describe('beside members that hang, a review', () => {
+describe('while members hang, a review', () => {
   const [one, two] = [{ 'etcd-4': 'hangs' }, { 'etcd-3': 'hangs', 'etcd-4': 'hangs' }] as const;
 
   it.each([
     { what: 'of the leader', hang: one, of: deletion('etcd-0'), outcome: 'deny LeaderProtected' },
     {
-      what: 'of the leader, beside two',
+      what: 'of the leader, with two hanging members,',
       hang: two,
       of: deletion('etcd-0'),
       outcome: 'deny LeaderProtected',
     },
     {
-      what: 'of the leader that hangs itself',
+      what: 'of a leader that hangs',
       hang: { 'etcd-0': 'hangs' },
       of: deletion('etcd-0'),
       outcome: 'deny LeaderProtected',
@@ -546,34 +546,34 @@ describe('beside members that hang, a review', () => {
     },
     { what: 'with a hand-off', hang: one, of: eviction('etcd-0'), outcome: 'allow Spared' },
     {
-      what: 'of a follower, beside one that serves no read',
+      what: 'of a follower, with a member that serves no reads,',
       hang: { 'etcd-4': 'servesNoRead' },
       of: deletion('etcd-1'),
       outcome: 'allow Spared',
     },
     {
-      what: 'of a follower, beside two',
+      what: 'of a follower, with two hanging members,',
       hang: two,
       of: deletion('etcd-1'),
       outcome: 'deny QuorumAtRisk',
     },
     {
-      what: 'of the one that hangs',
+      what: 'of the member that hangs',
       hang: one,
       of: deletion('etcd-4'),
       outcome: 'allow NothingToLose',
     },
-  ] as const)('$what waits once', async ({ hang, of, outcome: expected }) => {
+  ] as const)('$what waits for only one timeout', async ({ hang, of, outcome: expected }) => {
     expect(await judgedBeside(clusterOf(5), hang, of)).toEqual([expected, 1]);
   });
 
-  it('counts on none of them where the proof of another does not come', async () => {
+  it("does not count on them when another member's proof times out", async () => {
     const hang = { 'etcd-3': 'servesNoRead', 'etcd-4': 'hangs' } as const;
     const judged = await judgedBeside(clusterOf(5), hang, deletion('etcd-1'));
     expect(judged).toEqual(['deny Unverifiable', 2]);
   });
 
-  it('leaves nothing behind for the next, which asks them again', async () => {
+  it('does not affect the next review, which queries them again', async () => {
     const cluster = clusterOf(3);
     const request = deletion('etcd-1');
     expect(await judgedBeside(cluster, { 'etcd-2': 'hangs' }, request)).toEqual(['deny QuorumAtRisk', 1]);
@@ -583,7 +583,7 @@ describe('beside members that hang, a review', () => {
 
 describe('a review whose time runs out while it waits for a round', () => {
   it.each([{ finished: true }, { downCause: 'ContainersEnded', data: { kind: 'retained' } }] as const)(
-    'does not take that for the silence of a pod with %o',
+    'does not mistake that for the silence of a pod with %o',
     async (facts) => {
       const { etcd, source } = clusterOf(3);
       etcd.member('etcd-1').reach = 'hangs';
@@ -599,7 +599,7 @@ describe('a review whose time runs out while it waits for a round', () => {
     },
   );
 
-  it('refuses by the answers that did come, whatever the policy', async () => {
+  it('refuses based on the answers that did arrive, whatever the policy', async () => {
     const { etcd, source } = clusterOf(3, { unknown: 'Allow' });
     etcd.member('etcd-2').reach = 'hangs';
     const slow = throughLedger(source, { read: () => passing(7_500) });
@@ -607,7 +607,7 @@ describe('a review whose time runs out while it waits for a round', () => {
     expect(await outcomeOf(slow, deletion('etcd-1'))).toBe('deny QuorumAtRisk');
   });
 
-  it('holds the last answers against the ledger that it has read since', async () => {
+  it('checks the last answers against the ledger that it has read since', async () => {
     const { etcd, source } = clusterOf(3, { unknown: 'Allow' });
     const overtaken = throughLedger(source, {
       async reserve() {
@@ -618,7 +618,7 @@ describe('a review whose time runs out while it waits for a round', () => {
     expect(await outcomeOf(overtaken, deletion('etcd-1'))).toBe('deny QuorumAtRisk');
   });
 
-  it('keeps the last answers, so that unknown: Allow frees no leader', async () => {
+  it("keeps the last answers, so that unknown: Allow does not allow the leader's eviction", async () => {
     const { etcd, source } = clusterOf(3, { unknown: 'Allow' });
     etcd.hold = () => (etcd.calls.length > 1 ? forever() : undefined);
     expect(await outcomeOf(conflicting(source), eviction('etcd-0'))).toBe('deny LeaderProtected');
@@ -668,13 +668,13 @@ function ending(pod: string, inMs: number): GuardedRequest {
 }
 
 describe('a running pod that gets a deadline', () => {
-  it('is judged like an eviction where that ends it now', async () => {
+  it('is reviewed like an eviction if the deadline ends it now', async () => {
     const { source } = clusterOf(3);
     expect(await outcomeOf(source, ending('etcd-1', -1_000))).toBe('allow Spared');
     expect(await outcomeOf(source, ending('etcd-2', 5_000))).toBe('deny QuorumAtRisk');
   });
 
-  it('is refused where it ends later: by then etcd may need it', async () => {
+  it('is refused if the deadline ends it later, when etcd may need it', async () => {
     const { source } = clusterOf(3);
     const result = await settled(judge(source, ending('etcd-1', 60_000)));
     expect(outcome(result)).toBe('deny Unverifiable');

@@ -31,14 +31,14 @@ describe('the token of the metrics port', () => {
     ['Bearer ', false],
     ['', false],
     [undefined, false],
-  ])('%j: %j', async (header, admitted) => {
+  ])('given the header %j, authorizes: %j', async (header, admitted) => {
     await writeFile(file, `${TOKEN}\n`);
     const { value: isAuthorized } = await loadBearerToken(file);
     expect(isAuthorized(header)).toBe(admitted);
   });
 
   it.each(['', '\n', 'short', 'with blank inside', 'line\nline-two', 'x'.repeat(5_000)])(
-    'is no %j, and is not repeated in what is said of it',
+    'is rejected if the file holds %j, and the error does not repeat the content',
     async (content) => {
       await writeFile(file, content);
       const error: unknown = await loadBearerToken(file).catch((caught: unknown) => caught);
@@ -48,7 +48,7 @@ describe('the token of the metrics port', () => {
     },
   );
 
-  it('is followed; a broken new one keeps the old one', async () => {
+  it('is reloaded, and the old one is kept if the new one is invalid', async () => {
     await writeFile(file, TOKEN);
     const token = await loadBearerToken(file);
     const failed: string[] = [];
@@ -96,12 +96,12 @@ describe.each(['http', 'https'] as const)('the metrics port over %s with a token
     return send({ port, path, method: 'GET', headers }, protocol);
   }
 
-  it.each(['/healthz', '/readyz'])('lets probes in at %s', async (path) => {
+  it.each(['/healthz', '/readyz'])('answers probes at %s without the token', async (path) => {
     expect(await get(path)).toMatchObject({ status: 200, body: 'ok\n' });
   });
 
   it.each(['/metrics', '/', '/metrics/', '/Metrics', '/anything', '/healthz/../metrics', '//metrics'])(
-    'tells nothing at %s without it',
+    'answers 401 at %s without the right token',
     async (path) => {
       const refused = {
         status: 401,
@@ -113,12 +113,12 @@ describe.each(['http', 'https'] as const)('the metrics port over %s with a token
     },
   );
 
-  it('answers whoever has it', async () => {
+  it('answers requests that have the token', async () => {
     expect(await get('/metrics', `Bearer ${TOKEN}`)).toMatchObject({ status: 200, body: 'up 1\n' });
     expect((await get('/', `Bearer ${TOKEN}`)).status).toBe(200);
   });
 
-  it('takes another certificate while it runs', async () => {
+  it('accepts a new certificate while it runs', async () => {
     if (!(server instanceof TlsServer)) return;
     server.setSecureContext(buildSecureContextOptions(await createSelfSignedCertificate(new Date())));
     expect((await get('/healthz')).status).toBe(200);

@@ -51,7 +51,7 @@ describe('bodies that are received at the same time', () => {
     return sending;
   }
 
-  it('turn the largest away when there is no more room, and leave the others be', async () => {
+  it('lose only the largest when the memory budget is exhausted', async () => {
     const small = await begin('/small', 4 * KIB);
     const large = await begin('/large', 40 * KIB);
     const second = await begin('/second', 30 * KIB);
@@ -63,7 +63,7 @@ describe('bodies that are received at the same time', () => {
     large.destroy();
   });
 
-  it('give their room back, however they end', async () => {
+  it('release their memory budget, however they end', async () => {
     for (let nth = 0; nth < 20; nth += 1) {
       const cut = await begin(`/cut${nth}`, 30 * KIB);
       cut.destroy();
@@ -78,7 +78,7 @@ describe('bodies that are received at the same time', () => {
     expect([...ends.values()].every((times) => times === 1)).toBe(true);
   });
 
-  it('are put together as they were sent, however small their pieces', async () => {
+  it('are reassembled correctly, however small their chunks', async () => {
     const pieces = Array.from({ length: 3_000 }, (_, nth) => String.fromCharCode(97 + (nth % 26)));
     const received = createServer((request, response) => {
       readBody(request, LIMIT, room, (body) => {

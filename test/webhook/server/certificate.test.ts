@@ -43,7 +43,7 @@ function servedBy(port: number): Promise<string | undefined> {
 }
 
 describe('a certificate in files', () => {
-  it('reads the certificate itself, too', async () => {
+  it('is loaded together with its parsed leaf', async () => {
     const made = await createSelfSignedCertificate(new Date());
     await write(made);
     const { leaf, ...pair } = (await loadCertificate(files)).value;
@@ -51,7 +51,7 @@ describe('a certificate in files', () => {
     expect(leaf.fingerprint256).toBe(new X509Certificate(made.cert).fingerprint256);
   });
 
-  it('names the file at fault', async () => {
+  it('that is invalid gives an error that names the file', async () => {
     const [one, other] = [await createSelfSignedCertificate(new Date()), await createSelfSignedCertificate(new Date())];
     await expect(loadCertificate(files)).rejects.toMatchObject({
       code: 'file-unreadable',
@@ -74,7 +74,7 @@ describe('a certificate in files', () => {
     });
   });
 
-  it('refuses an encrypted key', async () => {
+  it('is refused if its key is encrypted', async () => {
     const { cert } = await createSelfSignedCertificate(new Date());
     const { privateKey } = generateKeyPairSync('ec', {
       namedCurve: 'P-256',
@@ -85,7 +85,7 @@ describe('a certificate in files', () => {
   });
 });
 
-describe('a certificate that is followed', () => {
+describe('a certificate that is watched', () => {
   const reloaded: ServingCertificate[] = [];
   const failed: ServerError[] = [];
   let watch: Poller | undefined;
@@ -113,7 +113,7 @@ describe('a certificate that is followed', () => {
     );
   }
 
-  it('serves a new certificate while requests run, and drops none of them', async () => {
+  it('is reloaded while requests run, and none of them is dropped', async () => {
     const { webhook, port, close } = await startWebhook({ certificate: first });
     await follow((certificate) => {
       webhook.useCertificate(certificate);
@@ -134,7 +134,7 @@ describe('a certificate that is followed', () => {
     await close();
   });
 
-  it('keeps the old one when the new one is broken, and says so once for each version', async () => {
+  it('stays in use when the new one is invalid, and each invalid version is reported once', async () => {
     const { webhook, port, close } = await startWebhook({ certificate: first });
     await follow((certificate) => {
       webhook.useCertificate(certificate);

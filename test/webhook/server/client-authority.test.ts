@@ -51,25 +51,28 @@ function review(port: number, certificate?: Certificate, path = '/validate'): Pr
   return send({ port, body: REVIEW, agent, path });
 }
 
-describe('a webhook with an authority for clients', () => {
-  it('answers whoever has a certificate of it', async () => {
+describe('a webhook with a client CA', () => {
+  it('answers a client whose certificate is from that CA', async () => {
     const { port } = await webhook();
     expect(await review(port, apiserver)).toMatchObject({ status: 200, body: ALLOWED });
   });
 
-  it.each(['/validate', '/nothing', '/%'])('says at %s what is missing, and closes', async (path) => {
-    const bad: RejectionKind[] = [];
-    const { port } = await webhook([], bad);
-    const headers = { connection: 'close', 'content-type': 'application/json' };
-    expect(await review(port, undefined, path)).toEqual({
-      status: 401,
-      headers,
-      body: { error: NO_CERTIFICATE },
-    });
-    expect(bad).toEqual(['Unauthenticated']);
-  });
+  it.each(['/validate', '/nothing', '/%'])(
+    'answers 401 at %s without a certificate, and closes the connection',
+    async (path) => {
+      const bad: RejectionKind[] = [];
+      const { port } = await webhook([], bad);
+      const headers = { connection: 'close', 'content-type': 'application/json' };
+      expect(await review(port, undefined, path)).toEqual({
+        status: 401,
+        headers,
+        body: { error: NO_CERTIFICATE },
+      });
+      expect(bad).toEqual(['Unauthenticated']);
+    },
+  );
 
-  it('turns away certificates of others, of its own name too, and such as have expired', async () => {
+  it('rejects expired certificates, and those from another CA even with the same name', async () => {
     const { port } = await webhook();
     const foreign = await review(port, await other.issue({ commonName: 'system:kube-apiserver' }));
     expect(foreign).toMatchObject({
@@ -87,7 +90,7 @@ describe('a webhook with an authority for clients', () => {
   it.each([
     ['its common name', ['system:kube-apiserver']],
     ['a DNS name', ['nobody', 'api.example']],
-  ])('lets in by %s', async (_what, names) => {
+  ])('accepts a client by %s', async (_what, names) => {
     const { port } = await webhook(names);
     expect((await review(port, apiserver)).status).toBe(200);
   });
@@ -95,25 +98,25 @@ describe('a webhook with an authority for clients', () => {
   it.each([
     ['api.example', 200],
     ['another.example', 403],
-  ])('goes by the DNS name of a certificate without a subject: %s', async (name, status) => {
+  ])('uses the DNS name of a certificate without a subject: %s', async (name, status) => {
     const certificate = await certificateWithoutSubject(name);
     started = await startWebhook({ clients: { ca: certificate.cert, names: ['api.example'] } });
     expect((await review(started.port, certificate)).status).toBe(status);
   });
 
   it.each([
-    ['a part of one', { commonName: 'xsystem:kube-apiserver' }],
-    ['an organization', { commonName: 'x', organizations: ['system:kube-apiserver'] }],
-    ['lines in a name', { commonName: 'x\nCN=system:kube-apiserver' }],
-    ['what looks like two names', { commonName: 'x', names: ['a, DNS:system:kube-apiserver, b'] }],
-    ['another case', { commonName: 'System:kube-apiserver' }],
-  ])('but not by %s', async (_what, request) => {
+    ['a partial name', { commonName: 'xsystem:kube-apiserver' }],
+    ['its organization', { commonName: 'x', organizations: ['system:kube-apiserver'] }],
+    ['a name that contains a line break', { commonName: 'x\nCN=system:kube-apiserver' }],
+    ['a name that looks like two names', { commonName: 'x', names: ['a, DNS:system:kube-apiserver, b'] }],
+    ['a name in a different case', { commonName: 'System:kube-apiserver' }],
+  ])('does not accept a client by %s', async (_what, request) => {
     const { port } = await webhook(['system:kube-apiserver']);
     const answer = await review(port, await authority.issue(request));
     expect(answer).toMatchObject({ status: 403, body: { error: WRONG_NAME } });
   });
 
-  it('turns away whose certificate has expired since it came: on its connection, and who resumes', async () => {
+  it('rejects a client whose certificate expires during the connection, or before it resumes a session', async () => {
     const { port } = await webhook();
     const agent = new Agent({
       ...apiserver,
@@ -141,7 +144,7 @@ describe('a webhook with an authority for clients', () => {
     agent.destroy();
   });
 
-  it('lets nobody resume a session that another authority let in, nor keep a connection', async () => {
+  it('rejects resumed sessions and open connections after the CA changes', async () => {
     const { webhook: server, port } = await webhook();
     const kept = new Agent({
       ...apiserver,
@@ -160,7 +163,7 @@ describe('a webhook with an authority for clients', () => {
     expect((await review(port, next)).status).toBe(200);
   });
 
-  it('has who is being answered close its connection when the authority changes', async () => {
+  it('closes a connection after its current response when the CA changes', async () => {
     const { promise: busy, resolve: answer } = Promise.withResolvers<void>();
     let asked = 0;
     started = await startWebhook({
@@ -239,11 +242,11 @@ async function connected(presented?: Certificate): Promise<readonly [TLSSocket, 
   ];
 }
 
-describe('the gate', () => {
+describe('ClientAuthenticator', () => {
   it.each([
-    ['lets in', ['api.example'], null],
-    ['turns away', ['nobody'], 'Forbidden'],
-  ])('%s each request of a connection by one look at its certificate', async (_what, names, kind) => {
+    ['accepts', ['api.example'], null],
+    ['rejects', ['nobody'], 'Forbidden'],
+  ])('%s every request of a connection after reading its certificate once', async (_what, names, kind) => {
     const [socket, close] = await connected(apiserver);
     const looks = vi.spyOn(socket, 'getPeerX509Certificate');
     const gate = new ClientAuthenticator(names);
@@ -253,7 +256,7 @@ describe('the gate', () => {
     close();
   });
 
-  it('mistakes no connection for another, and no other thing for one', async () => {
+  it('keeps connections apart, and rejects anything that is not a TLS socket', async () => {
     const [good, closeGood] = await connected(apiserver);
     const [bare, closeBare] = await connected();
     const gate = new ClientAuthenticator([]);
@@ -263,7 +266,7 @@ describe('the gate', () => {
     closeBare();
   });
 
-  it('says of one who was never let in what is wrong first, expired since or not', async () => {
+  it('keeps reporting the original reason for a rejection after the certificate expires', async () => {
     const [socket, close] = await connected(await other.issue({ commonName: 'system:kube-apiserver' }));
     let nowMs = Date.now();
     const gate = new ClientAuthenticator([], () => nowMs);
@@ -275,7 +278,7 @@ describe('the gate', () => {
   });
 });
 
-describe('the file with the authority', () => {
+describe('the client CA file', () => {
   let directory: string;
   let file: string;
 
@@ -289,18 +292,18 @@ describe('the file with the authority', () => {
     ['nothing', '', /it holds no certificate/],
     ['a key', apiserverKey, /it holds no certificate/],
     [
-      'a broken one beside a good one',
+      'an invalid certificate next to a valid one',
       () => `${authority.cert}\n-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n`,
       /can't be used as an authority for clients/,
     ],
-  ])('has to hold certificates, not %s', async (_what, content, message) => {
+  ])('is rejected if it holds %s', async (_what, content, message) => {
     await writeFile(file, typeof content === 'string' ? content : content());
     const error: unknown = await loadClientAuthority(file).catch((caught: unknown) => caught);
     expect(String(error)).toMatch(message);
     expect(String(error)).not.toContain('PRIVATE KEY');
   });
 
-  it('is followed; a broken new version keeps the old one and is told once', async () => {
+  it('is reloaded, and an invalid new version is ignored and reported once', async () => {
     await writeFile(file, authority.cert);
     const reloaded: string[] = [];
     const failed: ServerError[] = [];

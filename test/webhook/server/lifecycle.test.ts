@@ -68,7 +68,7 @@ function gate(): { handle: () => Promise<Reply>; entered: () => number; open: ()
 }
 
 describe('startServers', () => {
-  it('tells both addresses and is ready', async () => {
+  it('reports both addresses and is ready', async () => {
     const started = await start();
     expect(started.running.https).toMatch(/^127\.0\.0\.1:\d+$/);
     expect(started.running.http).toMatch(/^127\.0\.0\.1:\d+$/);
@@ -95,7 +95,7 @@ describe('startServers', () => {
 });
 
 describe('a second address', () => {
-  it('answers as the first does, and waits for open requests at the end', async () => {
+  it('answers like the first, and waits for open requests at shutdown', async () => {
     const { handle, entered, open } = gate();
     const { running, port } = await start(handle);
     const free = await freePort();
@@ -111,7 +111,7 @@ describe('a second address', () => {
     await expect(send({ port, body: '{}' })).rejects.toThrow(/ECONNREFUSED/);
   });
 
-  it('is named if it is taken', async () => {
+  it('is named in the error if it is in use', async () => {
     const { running, port } = await start();
     await expect(running.addListener({ host: '127.0.0.1', port })).rejects.toThrow(
       `127.0.0.1:${port} is already in use by another process`,
@@ -121,7 +121,7 @@ describe('a second address', () => {
 });
 
 describe('shutdown', () => {
-  it('turns unready first and goes on serving for the delay, closing each connection', async () => {
+  it('becomes unready first and keeps serving for the delay, closing each connection', async () => {
     const started = await start();
     const agent = new Agent({ keepAlive: true });
     const before = await send({ port: started.port, body: '{}', agent });

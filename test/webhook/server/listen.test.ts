@@ -29,7 +29,7 @@ describe('formatAddress', () => {
 });
 
 describe('listenOn', () => {
-  it('names an address that is in use, and one that is not ours', async () => {
+  it('reports an address that is in use, and one that is not local', async () => {
     const [first, second] = [createServer(), createServer()];
     const bound = await listenOn(first, { host: '127.0.0.1', port: 0 });
     await expect(listenOn(second, bound)).rejects.toMatchObject({

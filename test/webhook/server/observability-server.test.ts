@@ -12,7 +12,7 @@ const NO_STORE = {
   connection: 'close',
 };
 
-describe('the plain HTTP side', () => {
+describe('the plain HTTP server', () => {
   let server: Server;
   let port: number;
   let unready: string | null = null;
@@ -41,7 +41,7 @@ describe('the plain HTTP side', () => {
     return send({ port, path, method, headers: {} }, 'http');
   }
 
-  it('closes connections that ask for much and read nothing, and goes on', async () => {
+  it('closes connections that request a lot and read nothing, and keeps serving', async () => {
     const MIB = 1024 * 1024;
     metrics = 'x'.repeat(10 * MIB);
     const answering = new Set<Socket>();
@@ -62,7 +62,7 @@ describe('the plain HTTP side', () => {
   const TEXT = { ...NO_STORE, 'content-type': 'text/plain; charset=utf-8' };
   const JSON_TYPE = { ...NO_STORE, 'content-type': 'application/json; charset=utf-8' };
 
-  it('is healthy while it lives', async () => {
+  it('answers /healthz while it runs', async () => {
     expect(await get('/healthz')).toEqual({ status: 200, headers: TEXT, body: 'ok\n' });
   });
 
@@ -77,7 +77,7 @@ describe('the plain HTTP side', () => {
     unready = null;
   });
 
-  it('gives the metrics as they were asked for', async () => {
+  it('renders the metrics according to the Accept header', async () => {
     const headers = { ...NO_STORE, 'content-type': 'text/plain; version=0.0.4' };
     expect(await get('/metrics')).toEqual({ status: 200, headers, body: 'up 1\n# ' });
     const asked = { port, path: '/metrics', method: 'GET', headers: { accept: 'text/*;q=0.5' } };
@@ -88,7 +88,7 @@ describe('the plain HTTP side', () => {
     });
   });
 
-  it('hides what went wrong from the caller only', async () => {
+  it('reports an internal error without revealing it to the caller', async () => {
     metrics = new Error('secret');
     const answer = await get('/metrics');
     metrics = '';
@@ -110,7 +110,7 @@ describe('the plain HTTP side', () => {
     expect(body).not.toContain('<script');
   });
 
-  it('has nothing else', async () => {
+  it('answers 404 to other paths and 405 to other methods', async () => {
     expect(await get('/validate')).toEqual({
       status: 404,
       headers: JSON_TYPE,
@@ -125,7 +125,7 @@ describe('the plain HTTP side', () => {
   });
 });
 
-it('the webhook is ready with its port and a certificate, until it shuts down', async () => {
+it('the webhook is ready once it listens and has a certificate, until it shuts down', async () => {
   const webhook = new WebhookServer({ handlers: new Map() });
   expect(webhook.unreadyReason).toBe('not listening yet');
   await listen(webhook.server);

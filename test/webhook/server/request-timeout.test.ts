@@ -20,7 +20,7 @@ describe('parseGoDuration', () => {
   });
 });
 
-describe('the time that a caller waits', () => {
+describe('the estimated timeout of a caller', () => {
   it.each([
     ['/validate', 10_000],
     ['/validate?', 10_000],
@@ -31,13 +31,13 @@ describe('the time that a caller waits', () => {
     ['/validate?dry=1&timeout=1.5s', 1_500],
     ['/validate?timeout=1h', 30_000],
     ['/validate?timeout=%zz', 10_000],
-  ])('is by %s %d ms', (url, expected) => {
+  ])('for %s is %d ms', (url, expected) => {
     const timeouts = new RequestTimeouts();
     expect(timeouts.estimateMs(url)).toBe(expected);
     expect(timeouts.estimateMs(url)).toBe(expected);
   });
 
-  it('is a second less where it is below what the webhook is configured with', () => {
+  it("is reduced by up to a second if it is below the webhook's configured timeout", () => {
     const timeouts = new RequestTimeouts();
     const heard = ['10s', '5s', '2s', '1s', '10s'].map((timeout) =>
       timeouts.estimateMs(`/validate?timeout=${timeout}`),
@@ -46,7 +46,7 @@ describe('the time that a caller waits', () => {
   });
 
   it.each(['/VALIDATE', '/validate/', 'https://localhost/validate'])(
-    'is remembered once for a path, also if it is spelt %s',
+    'is tracked per path, even if the path is spelt %s',
     (path) => {
       const timeouts = new RequestTimeouts();
       expect(timeouts.estimateMs('/validate?timeout=10s')).toBe(10_000);

@@ -51,7 +51,7 @@ describe('the webhook server', () => {
     ['another spelling', { 'content-type': 'Application/JSON' }, '/validate/'],
     ['capitals in the path', JSON_HEADERS, '/VALIDATE/?timeout=5s'],
     ['identity as encoding', { ...JSON_HEADERS, 'content-encoding': 'identity' }, '/validate?'],
-  ])('takes %s', async (_what, headers, path) => {
+  ])('accepts %s', async (_what, headers, path) => {
     const answer = await send({ port: started.port, headers, path, body: REVIEW });
     expect(answer).toMatchObject({ status: 200, body: ALLOWED });
   });
@@ -66,7 +66,7 @@ describe('the webhook server', () => {
     ['only a prototype', `{"__proto__":${REVIEW}}`, 'the review has no request'],
     ['a uid that is a number', review({ uid: 5 }), 'request.uid is not a string'],
     ['an empty uid', review({ uid: '' }), 'request.uid is empty'],
-  ])('leaves JSON of any shape to the handler: %s', async (_what, body, error) => {
+  ])('passes JSON of any shape to the handler: %s', async (_what, body, error) => {
     const answer = await send({ port: started.port, body });
     expect(answer).toMatchObject({ status: 400, body: { error } });
     expect(bad).toEqual([]);
@@ -76,12 +76,12 @@ describe('the webhook server', () => {
   it.each([
     ['an unknown operation', { uid: 'u1', operation: 'EXPLODE' }],
     ['an unknown subresource', { uid: 'u1', operation: 'CREATE', subResource: 'nothing' }],
-  ])('lets %s through', async (_what, request) => {
+  ])('allows %s', async (_what, request) => {
     const answer = await send({ port: started.port, body: review(request) });
     expect(answer).toMatchObject({ status: 200, body: ALLOWED });
   });
 
-  it('echoes the uid of a DELETE without usable pod', async () => {
+  it('echoes the uid of a DELETE without a usable pod', async () => {
     const resource = { group: '', version: 'v1', resource: 'pods' };
     const body = review({ uid: 'u9', operation: 'DELETE', resource, oldObject: {} });
     const answer = await send({ port: started.port, body });
@@ -92,8 +92,8 @@ describe('the webhook server', () => {
   });
 
   it.each([
-    ['not JSON', '{"apiVersion":'],
-    ['no body', ''],
+    ['invalid JSON', '{"apiVersion":'],
+    ['an empty body', ''],
     ['text', 'hello'],
   ])('refuses %s', async (_what, body) => {
     await expect(send({ port: started.port, body })).resolves.toEqual({
@@ -148,21 +148,21 @@ describe('the webhook server', () => {
     await live();
   });
 
-  it('does not take what a string holds for values', async () => {
+  it('does not count the content of a string as JSON values', async () => {
     const note = '\\",:[{'.repeat(MIB / 8);
     const body = REVIEW.replace('{', `{"note":${JSON.stringify(note)},`);
     const answer = await send({ port: started.port, body });
     expect(answer).toMatchObject({ status: 200, body: ALLOWED });
   });
 
-  it('does not wait for a large body that is only announced, nor read on for ever', async () => {
+  it('answers 413 as soon as a large body is announced, and closes the connection', async () => {
     const connection = await RawConnection.open(started.port);
     connection.socket.write(`${HEAD}Content-Length: ${9 * MIB}\r\n\r\n`);
     await expect.poll(() => connection.text).toContain('HTTP/1.1 413 ');
     await expect.poll(() => connection.closed, { timeout: 3_000 }).toBe(true);
   });
 
-  it('takes a body of exactly 8 MiB', async () => {
+  it('accepts a body of exactly 8 MiB', async () => {
     const body = REVIEW.padEnd(8 * MIB, ' ');
     const answer = await send({ port: started.port, body });
     expect(answer).toMatchObject({ status: 200, body: ALLOWED });
@@ -189,7 +189,7 @@ describe('the webhook server', () => {
     },
   );
 
-  it('answers a path that cannot be decoded without a stack', async () => {
+  it('answers a path that cannot be decoded without a stack trace', async () => {
     const answer = await send({ port: started.port, path: '/%', body: REVIEW });
     expect(JSON.stringify(answer)).not.toMatch(/ at |node_modules/);
     expect([400, 404]).toContain(answer.status);
@@ -204,14 +204,14 @@ describe('the webhook server', () => {
   });
 
   it.each([
-    ['what is not HTTP', 'hello\r\n\r\n', '400 Bad Request', 'the request is not valid HTTP'],
+    ['input that is not HTTP', 'hello\r\n\r\n', '400 Bad Request', 'the request is not valid HTTP'],
     [
-      'headers without end',
+      'oversized headers',
       `GET / HTTP/1.1\r\nX: ${'x'.repeat(64 * 1024)}`,
       '431 Request Header Fields Too Large',
       'the request headers are too large',
     ],
-  ])('answers %s', async (_what, text, status, error) => {
+  ])('rejects %s', async (_what, text, status, error) => {
     const connection = await RawConnection.open(started.port);
     connection.socket.write(text);
     const body = JSON.stringify({ error });
@@ -233,7 +233,7 @@ describe('the webhook server', () => {
     await live();
   });
 
-  it('keeps a connection for the next review, longer than an API server does', async () => {
+  it('keeps a connection alive for the next review, longer than an API server does', async () => {
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
     const first = await send({ port: started.port, body: REVIEW, agent });
     const second = await send({ port: started.port, body: 'no json', agent });
@@ -249,7 +249,7 @@ function answerTo(body: unknown): () => Promise<Reply> {
   return () => Promise.resolve({ status: 200, body });
 }
 
-describe('what is answered beside /validate', () => {
+describe('a handler other than /validate', () => {
   let started: Started;
 
   beforeAll(async () => {
@@ -277,7 +277,7 @@ describe('what is answered beside /validate', () => {
     });
   });
 
-  it('takes what /validate takes, and nothing else', async () => {
+  it('has the same checks of body, content type and method as /validate', async () => {
     const { port } = started;
     const path = '/first';
     await expect(send({ port, path, body: 'no json' })).resolves.toMatchObject({ status: 400 });
@@ -293,8 +293,8 @@ describe('what is answered beside /validate', () => {
 
 const echoTimeout: ReviewHandler = (_review, { timeoutMs }) => Promise.resolve({ status: 200, body: timeoutMs });
 
-describe('the time allowed and own failures', () => {
-  it('are tracked for each path separately', async () => {
+describe('timeouts and handler failures', () => {
+  it('timeouts are tracked for each path separately', async () => {
     const handlers = new Map([
       ['/validate', echoTimeout],
       ['/mutate', echoTimeout],
@@ -308,7 +308,7 @@ describe('the time allowed and own failures', () => {
     expect(timeoutsMs).toEqual([10_000, 5_000, 4_000]);
   });
 
-  it('reach and leave the handler', async () => {
+  it('the handler gets the timeout and the arrival time', async () => {
     const contexts: ReviewTiming[] = [];
     const handle = async (_review: unknown, context: ReviewTiming): Promise<Reply> => {
       contexts.push(context);
@@ -328,15 +328,15 @@ describe('the time allowed and own failures', () => {
 
   it.each<[string, ReviewHandler]>([
     ['rejects', () => Promise.reject(Object.assign(new Error('secret'), { status: 400 }))],
-    ['answers nothing', async () => ({ status: 200, body: undefined })],
+    ['resolves without a body', async () => ({ status: 200, body: undefined })],
     [
       'throws',
       () => {
         throw Object.assign(new Error('secret'), { status: 400 });
       },
     ],
-    ['answers nothing at once', () => ({ status: 200, body: undefined })],
-  ])('become HTTP 500 without a word about them when the handler %s', async (_what, handle) => {
+    ['returns without a body', () => ({ status: 200, body: undefined })],
+  ])('the caller gets HTTP 500 without details when the handler %s', async (_what, handle) => {
     const failures: unknown[] = [];
     const { port, close } = await startWebhook({
       handle,
@@ -385,7 +385,7 @@ describe('a slow sender', () => {
     expect(handled).toBe(0);
   });
 
-  it('is no connection that was opened ahead of its use', async () => {
+  it('is not confused with a connection that was opened ahead of its use', async () => {
     let expired = 0;
     started.webhook.server.on('clientError', () => {
       expired += 1;
@@ -400,7 +400,7 @@ describe('a slow sender', () => {
     await expect.poll(() => connection.text, { timeout: 3_000 }).toContain(TIMED_OUT);
   });
 
-  it('is no connection that waits between two reviews', async () => {
+  it('is not confused with a connection that is idle between two reviews', async () => {
     const connection = await RawConnection.open(started.port);
     connection.socket.write(`${HEAD}Content-Length: 2\r\n\r\n{}`);
     await expect.poll(() => connection.text).toMatch(/^HTTP\/1\.1 200 OK\r\n/);
@@ -413,7 +413,7 @@ describe('a slow sender', () => {
     connection.socket.destroy();
   });
 
-  it('closes one whose handshake has not ended before one that is ready, whichever came first', async () => {
+  it('with an unfinished handshake is closed before an established connection, whichever came first', async () => {
     const small = await startWebhook({ limits: { connections: 2 } });
     const { server } = small.webhook;
     async function open() {
@@ -434,7 +434,7 @@ describe('a slow sender', () => {
     await small.close();
   });
 
-  it('leaves unused connections to the idle time', async () => {
+  it('is not confused with an unused connection, which the idle timeout closes', async () => {
     const impatient = await startWebhook({ limits: { requestTimeoutMs: 40, idleTimeoutMs: 100 } });
     const connection = await RawConnection.open(impatient.port);
     await expect.poll(() => connection.closed, { timeout: 3_000 }).toBe(true);
