@@ -16,7 +16,7 @@ describe('the off switch', () => {
     );
   });
 
-  test.each(['docs/operating.md', 'docs/refused.md', 'deploy/webhook/60-webhook.yaml'])('is the same in %s', (page) => {
+  test.each(['docs/refused.md', 'deploy/webhook/60-webhook.yaml'])('is the same in %s', (page) => {
     expect(readPage(page)).toContain(readOffSwitch());
   });
 

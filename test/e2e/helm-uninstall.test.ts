@@ -18,7 +18,7 @@ const NAMES: Readonly<Record<string, string>> = {
   RELEASE: 'db',
   REVISION: '1',
 };
-const [UNINSTALL = '', UNDO = ''] = readBlocks('docs/protect-your-etcd.md', 'Uninstalling the etcd').map((block) =>
+const [UNINSTALL = '', UNDO = ''] = readBlocks('docs/operating.md', 'Remove an etcd that Helm installed').map((block) =>
   block.replaceAll(/\b[A-Z]+\b/g, (name) => NAMES[name] ?? name),
 );
 

@@ -7,11 +7,9 @@ export function readPage(path: string): string {
   return readFileSync(join(ROOT, path), 'utf8');
 }
 
-/** Returns the command that the README gives to switch the guard off. */
+/** Returns the command that the docs give to switch etcd-guard off. */
 export function readOffSwitch(): string {
-  const [, command] = /switch all of it off.*?(kubectl delete [^`\n]+)/s.exec(readPage('README.md')) ?? [];
-  if (command === undefined) throw new Error('README.md has no off switch');
-  return command;
+  return readBlocks('docs/operating.md', 'Allow deletions meanwhile').join('').trim();
 }
 
 /** Returns kubectl's arguments for the off switch. A server without admission policies gets all but the last two. */

@@ -6,10 +6,14 @@ import { readPage } from '../harness/installation-pages.ts';
 
 const CRDS = ['10-crd.yaml', 'components/exclusive-locks/crd.yaml'];
 
-/** Returns the row of docs/upgrading.md that says what a rollback to this revision loses. */
-function readRow(revision: string): string {
-  const rows = readPage('docs/upgrading.md').split('\n');
-  return rows.find((row) => row.startsWith(`| \`${revision.slice(0, 7)}\``)) ?? '';
+/** What docs/upgrading.md calls each released revision. */
+const VERSIONS = { [BEFORE_FAIL_FOR_ETCD]: '0.2', [LAST_RELEASE]: '0.1', [FIRST_CHART]: 'an early 0.1' };
+
+/** Returns the paragraph of docs/upgrading.md that says what a rollback to this revision loses. */
+function readParagraph(revision: keyof typeof VERSIONS): string {
+  const paragraphs = readPage('docs/upgrading.md').split('\n\n');
+  const found = paragraphs.find((text) => text.startsWith(`**Back to ${VERSIONS[revision]}**`)) ?? '';
+  return found.replaceAll('\n', ' ');
 }
 
 /** Returns the outermost fields that one CRD has and an older one lacks. */
@@ -29,16 +33,16 @@ test.each([
   [BEFORE_FAIL_FOR_ETCD, null],
   [LAST_RELEASE, BEFORE_FAIL_FOR_ETCD],
   [FIRST_CHART, LAST_RELEASE],
-])('docs/upgrading.md names each field that a rollback to %s removes', async (older, newer) => {
+] as const)('docs/upgrading.md names each field that a rollback to %s removes', async (older, newer) => {
   const lists = await Promise.all(
     CRDS.map(async (file) => listAddedFields(await readCrd(file, newer), await readCrd(file, older))),
   );
   const fields = lists.flat();
   expect(fields).not.toEqual([]);
-  expect(fields.filter((field) => !readRow(older).includes(`\`${field}\``))).toEqual([]);
+  expect(fields.filter((field) => !readParagraph(older).includes(`\`${field}\``))).toEqual([]);
 });
 
 test('docs/upgrading.md says that a rollback to before auto-protect leaves its namespaces unprotected', async () => {
   expect(await earlierFile('deploy/webhook/60-webhook.yaml', FIRST_CHART)).not.toContain('[auto]');
-  expect(readRow(FIRST_CHART)).toMatch(/auto-protect[^.]*not protected/);
+  expect(readParagraph(FIRST_CHART)).toMatch(/auto-protect[^.]*not protected/);
 });
