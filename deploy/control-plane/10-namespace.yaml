@@ -1,4 +1,4 @@
-# One of its own: kube-system must never wait for a guard. A static pod's mirror there is deleted and made anew
+# One of its own: kube-system must never wait for etcd-guard. A static pod's mirror there is deleted and made anew
 # whenever its manifest changes.
 apiVersion: v1
 kind: Namespace

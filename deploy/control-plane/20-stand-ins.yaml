@@ -1,4 +1,4 @@
-# A pod for each etcd member of the control plane, on its node: what a drain evicts, and the guard is asked about. A
+# A pod for each etcd member of the control plane, on its node: what a drain evicts, and etcd-guard is asked about. A
 # Deployment, since drains leave the pods of DaemonSets alone.
 apiVersion: apps/v1
 kind: Deployment

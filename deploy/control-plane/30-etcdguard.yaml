@@ -15,5 +15,5 @@ spec:
   policy:
     # Also for the Deployment, when it replaces its pods.
     leader: HandOff
-    # Drains go through, with a warning, until the guard has reached this etcd once.
+    # Drains go through, with a warning, until etcd-guard has reached this etcd once.
     unknown: AllowUntilSeen

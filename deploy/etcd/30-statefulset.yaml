@@ -167,7 +167,7 @@ spec:
           requests:
             storage: 4Gi
 ---
-# Counts pods and so can't tell the leader from the others, but it also holds while no guard answers.
+# Counts pods and so can't tell the leader from the others, but it also holds while etcd-guard is down.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

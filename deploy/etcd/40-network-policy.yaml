@@ -1,4 +1,4 @@
-# Who reaches etcd: its members each other, the guard, this namespace, and pods anywhere that are
+# Who reaches etcd: its members each other, etcd-guard, this namespace, and pods anywhere that are
 # labelled etcd-client: "true". Without a network plugin that enforces policies this changes nothing.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -49,15 +49,15 @@ spec:
           type: string
           description: The most severe problem; empty when all is well.
           jsonPath: .status.reason
-        # Of this moment are the columns above only if a guard has looked lately.
+        # The columns above are current only if the last check is recent.
         - name: Last Check
           type: date
-          description: Time since the last check. Over ten minutes means no guard runs.
+          description: Time since the last check. Over ten minutes means etcd-guard is down.
           jsonPath: .status.lastCheckTime
         - name: Deletion Protection
           type: boolean
           priority: 1
-          description: Whether the claims are kept even if etcd is stopped or deleted.
+          description: Whether the PVCs are kept even if etcd is stopped or deleted.
           jsonPath: .spec.policy.deletionProtection
       schema:
         openAPIV3Schema:
@@ -294,9 +294,9 @@ spec:
                         fromNode:
                           type: boolean
                           description: >-
-                            Take the CA and the client certificate from the files of the node on which the
-                            guard runs (serve --control-plane-cert). Only for EtcdGuards in the namespace
-                            etcd-control-plane.
+                            Take the CA and the client certificate from the files of the node on which
+                            etcd-guard runs (serve --control-plane-cert). Only for EtcdGuards in the
+                            namespace etcd-control-plane.
                         insecureSkipVerify:
                           type: boolean
                           description: >-
@@ -314,7 +314,7 @@ spec:
                     auth:
                       type: object
                       description: >-
-                        Log in to etcd. If unset, the guard does not log in, which is enough where etcd's
+                        Log in to etcd. If unset, etcd-guard does not log in, which is enough where etcd's
                         authentication is off or the client certificate names the user.
                       x-kubernetes-validations:
                         - rule: '!has(self.secretName) || !(has(self.username) || has(self.user) || has(self.password))'
@@ -457,14 +457,14 @@ spec:
                         What happens when a StatefulSet of this etcd is deleted, scaled to 0, or updated
                         with the strategy Recreate. Deny, the default, refuses changes that would break the
                         quorum; Allow allows the change and the deletion of all its pods, unchecked and with
-                        a warning. With Allow, the operator of the custom resource that owns a pod or a
-                        claim is also warned instead of refused.
+                        a warning. With Allow, the operator of the custom resource that owns a pod or a PVC
+                        is also warned instead of refused.
                       enum: [Deny, Allow]
                     deletionProtection:
                       type: boolean
                       description: >-
-                        Keeps the claims in status.volumes even if etcd is stopped or deleted, or this
-                        EtcdGuard is suspended. While it has such claims, neither this EtcdGuard nor its
+                        Keeps the PVCs in status.volumes even if etcd is stopped or deleted, or this
+                        EtcdGuard is suspended. While it has such PVCs, neither this EtcdGuard nor its
                         namespace can be deleted (from Kubernetes 1.30 on). Set it to false to delete the
                         data. Off if it is not set.
                     maxRaftLag:
@@ -520,7 +520,7 @@ spec:
                         Whether pods are ready only once their member is a healthy voter that has caught up,
                         so that a rolling update waits for that: the readiness gate etcd-guard.io/InSync.
                         Needs podManagementPolicy Parallel, and peers that find each other before they are
-                        ready. While no guard runs, no new pod becomes ready.
+                        ready. While etcd-guard is down, no new pod becomes ready.
                       default: false
                     terminationGracePeriodSeconds:
                       type: integer
@@ -547,7 +547,7 @@ spec:
                     The reason of the most severe condition that is not True, or absent: first DataKept,
                     then Accepted, InForce, Writable, Progressing, Reachable, Healthy without a leader,
                     ServiceFound, Healthy, Resilient and Injects. Until a quorum has been seen, Injects
-                    comes right after InForce: the guard may exist only to inject.
+                    comes right after InForce: the EtcdGuard may exist only to inject.
                   minLength: 1
                   maxLength: 1024
                   pattern: '^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$'
@@ -591,7 +591,7 @@ spec:
                   minimum: 0
                 members:
                   type: array
-                  description: The members of the cluster and the guarded pods, as far as they are known.
+                  description: The members of the cluster and the selected pods, as far as they are known.
                   x-kubernetes-list-type: atomic
                   items:
                     type: object
@@ -661,14 +661,14 @@ spec:
                       claim:
                         type: string
                         description: >-
-                          Set if the allowed deletion is of this claim, which holds the pod's data, and not
-                          of the pod. The key is then the claim's uid.
+                          Set if the allowed deletion is of this PVC, which holds the pod's data, and not of
+                          the pod. The key is then the PVC's uid.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                 volumes:
                   type: object
                   description: >-
-                    What each volume held when its pod last answered, by the uid of its claim, or of the pod
+                    What each volume held when its pod last answered, by the uid of its PVC, or of the pod
                     if it has none. Its data is not deleted while the other voters have another cluster id
                     or a lower raft index. Renewed with the rest of the status.
                   additionalProperties:
@@ -703,28 +703,28 @@ spec:
                   type: string
                   format: date-time
                   description: >-
-                    When etcd-guard last checked the cluster. While a guard runs, it is at most two minutes
+                    When etcd-guard last checked the cluster. While it runs, this is at most two minutes
                     old, or more with many EtcdGuards: five minutes with a thousand. If it is older than ten
-                    minutes, no guard is running, and the rest of the status is just as old.
+                    minutes, etcd-guard is down, and the rest of the status is just as old.
                 quorumSeenTime:
                   type: string
                   format: date-time
                   description: >-
                     When etcd-guard first saw a quorum of this etcd. It is never cleared: with
-                    policy.unknown AllowUntilSeen the guard is in force from then on.
+                    policy.unknown AllowUntilSeen the EtcdGuard is in force from then on.
                 conditions:
                   type: array
                   description: >-
                     Reachable: enough members answer to judge the cluster. Healthy: there is a leader and
-                    all voters are healthy. Accepted: the spec is valid, no other guard selects its pods,
-                    and the webhook is asked about them. Resilient: there are enough voters to lose one, no
-                    learner is behind, and neither a quorum on one node nor data that goes with its pod is
-                    known. InForce, only with policy.unknown AllowUntilSeen: a quorum has been seen, so what
-                    can't be judged is refused. Injects, present only when False: spec.inject has no effect,
-                    as the component injection is not installed. DataKept, present only when False: some
-                    members lose their data with their pods, as their claims are being deleted, or the owner
-                    of their claims is. DeletionProtected, only with policy.deletionProtection: there are
-                    claims that it keeps. The rest are also present only when False. Writable: etcd has an
+                    all voters are healthy. Accepted: the spec is valid, no other EtcdGuard selects its
+                    pods, and the webhook is asked about them. Resilient: there are enough voters to lose
+                    one, no learner is behind, and neither a quorum on one node nor data that goes with its
+                    pod is known. InForce, only with policy.unknown AllowUntilSeen: a quorum has been seen,
+                    so what can't be judged is refused. Injects, present only when False: spec.inject has no
+                    effect, as the component injection is not installed. DataKept, present only when False:
+                    some members lose their data with their pods, as their PVCs are being deleted, or the
+                    owner of their PVCs is. DeletionProtected, only with policy.deletionProtection: there
+                    are PVCs that it keeps. The rest are also present only when False. Writable: etcd has an
                     alarm. Progressing: etcd-guard holds up a rollout. ServiceFound: the headless Service of
                     the pods does not exist.
                   x-kubernetes-list-type: map

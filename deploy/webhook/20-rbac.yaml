@@ -1,5 +1,5 @@
 # What etcd-guard may do, and nothing beyond. It needs no Secrets but those that EtcdGuards name:
-# grant these by name, in the namespace of each guard, as components/secrets does.
+# grant these by name, in the namespace of each EtcdGuard, as components/secrets does.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -7,7 +7,7 @@ metadata:
   labels:
     # Servers from 1.21 on set this one themselves; the webhook leaves this namespace out by it.
     kubernetes.io/metadata.name: etcd-guard
-    # No pod here may do more than the guard itself needs, which is next to nothing.
+    # No pod here may do more than etcd-guard itself needs, which is next to nothing.
     pod-security.kubernetes.io/enforce: restricted
     pod-security.kubernetes.io/warn: restricted
 ---
@@ -22,15 +22,15 @@ kind: ClusterRole
 metadata:
   name: etcd-guard
 rules:
-  # list: at each review, which guards of the pod's namespace select the pod.
+  # list: at each review, which EtcdGuards of the pod's namespace select the pod.
   # get: whether a reservation still stands, before a repeated request is allowed under it or the
   # reservation is taken back.
-  # watch: which guards there are, for their metrics and their status; no decision rests on it.
+  # watch: which EtcdGuards there are, for their metrics and their status; no decision rests on it.
   - apiGroups: [etcd-guard.io]
     resources: [etcdguards]
     verbs: [get, list, watch]
   # update: reservations, written to status.disruptedPods by compare-and-swap, and what the cluster
-  # looks like. The spec stays out of reach: a guard can't change whom it protects.
+  # looks like. The spec stays out of reach: etcd-guard can't change what it protects.
   - apiGroups: [etcd-guard.io]
     resources: [etcdguards/status]
     verbs: [update]
@@ -42,10 +42,10 @@ rules:
   - apiGroups: [etcd-guard.io]
     resources: [exclusivelocks/status]
     verbs: [update]
-  # list: the pods that a guard selects: their addresses, and which of them are terminating or gone.
+  # list: the pods that an EtcdGuard selects: their addresses, and which of them are terminating or gone.
   # get: the pod of an eviction, which the review names but does not bring along.
-  # watch: in namespaces that have guards, so that their status follows at once; and those that are
-  # labelled as etcd, in all namespaces, to count the ones that have no guard.
+  # watch: in namespaces that have EtcdGuards, so that their status follows at once; and those that are
+  # labelled as etcd, in all namespaces, to count the ones that have no EtcdGuard.
   - apiGroups: ['']
     resources: [pods]
     verbs: [get, list, watch]
@@ -69,7 +69,7 @@ rules:
   - apiGroups: ['']
     resources: [services]
     verbs: [get]
-  # get, list: whether the claims that members keep their data on are being deleted, since that data then
+  # get, list: whether the PVCs that members keep their data on are being deleted, since that data then
   # goes with their pods. Without it volumes are taken to outlive their pods.
   - apiGroups: ['']
     resources: [persistentvolumeclaims]
@@ -145,7 +145,7 @@ kind: ClusterRole
 metadata:
   name: etcd-guard-certificate
 rules:
-  # get: whether its caBundle is still the one that this guard's certificate needs; and in which
+  # get: whether its caBundle is still the one that etcd-guard's certificate needs; and in which
   # namespaces it has the API server ask, for the status of EtcdGuards. Without it the label is
   # taken to be the one that is shipped.
   # list, watch: of that one alone, to write the caBundle at once where it was emptied.
@@ -168,7 +168,7 @@ subjects:
     name: etcd-guard
     namespace: etcd-guard
 ---
-# For the Lease that says which replica keeps the status, in the guard's own namespace.
+# For the Lease that says which replica keeps the status, in etcd-guard's own namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

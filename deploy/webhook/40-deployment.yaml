@@ -29,7 +29,7 @@ spec:
       # ask for that keep this class to kube-system.
       priorityClassName: system-cluster-critical
       # Other pods leave a lost node after 300 s. By then a replica has to run elsewhere: the taint controller gives up
-      # on etcd's pods if no guard answers.
+      # on etcd's pods if no replica answers.
       tolerations:
         - key: node.kubernetes.io/not-ready
           operator: Exists
@@ -123,7 +123,7 @@ spec:
             capabilities:
               drop: [ALL]
 ---
-# A drain takes one replica at a time. Replicas that are not ready may always go: otherwise a guard that is
+# A drain takes one replica at a time. Replicas that are not ready may always go: otherwise a replica that is
 # broken would hold up the drains of its own nodes.
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -1,5 +1,6 @@
-# Without a guard that answers, pods in namespaces labelled protect: enabled can't be deleted or evicted; nothing else
-# is affected. To lift that, and all else that the guard refuses (before Kubernetes 1.30 leave out the last two arguments):
+# While no replica answers, pods in namespaces labelled protect: enabled can't be deleted or evicted; nothing else
+# is affected. To lift that, and all else that etcd-guard refuses (before Kubernetes 1.30 leave out the last two
+# arguments):
 # kubectl delete --ignore-not-found validatingwebhookconfiguration/etcd-guard validatingwebhookconfiguration/etcd-guard-locks mutatingwebhookconfiguration/etcd-guard-injection validatingadmissionpolicybinding/leader-floor.etcd-guard.io validatingadmissionpolicybinding/deletion-protection.etcd-guard.io
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
@@ -34,7 +35,7 @@ webhooks:
         - key: etcd-guard.io/protect
           operator: In
           values: [enabled]
-        # Never the guard's own pods, whatever labels their namespace is given.
+        # Never etcd-guard's own pods, whatever labels their namespace is given.
         - key: kubernetes.io/metadata.name
           operator: NotIn
           values: [etcd-guard]
@@ -44,7 +45,7 @@ webhooks:
     # An allow is written down in the EtcdGuard; a dry run writes nothing.
     sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
-  # Changes of a StatefulSet that take several pods at once. Ignore: while no guard answers, StatefulSets can be
+  # Changes of a StatefulSet that take several pods at once. Ignore: while no replica answers, StatefulSets can be
   # changed, and each of their pods is still protected by the webhook above.
   - name: statefulsets.etcd-guard.io
     clientConfig:
@@ -78,8 +79,8 @@ webhooks:
     # A refusal is told in an Event, but not that of a dry run.
     sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
-  # The volumes that members keep their data on. Ignore: databases beside etcd have claims as well, and are not to wait
-  # for a guard that does not answer. What is deleted meanwhile is known to the webhook of pods.
+  # The volumes that members keep their data on. Ignore: databases beside etcd have PVCs as well, and must not wait
+  # while etcd-guard does not answer. What is deleted meanwhile is known to the webhook of pods.
   - name: claims.etcd-guard.io
     clientConfig:
       service:
@@ -127,8 +128,8 @@ webhooks:
     timeoutSeconds: 2
     sideEffects: None
     admissionReviewVersions: [v1]
-  # The same three for namespaces that a guard has labelled by itself (components/auto-protect). Nobody there has asked
-  # for one, so while none answers nothing waits for it; components/fail-for-etcd changes that.
+  # The same three for namespaces that etcd-guard has labelled by itself (components/auto-protect). Nobody there has
+  # asked for protection, so nothing is refused while no replica answers; components/fail-for-etcd changes that.
   - name: pods.auto.etcd-guard.io
     clientConfig:
       service:

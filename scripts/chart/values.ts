@@ -153,7 +153,7 @@ export const VALUES: readonly Value[] = [
   {
     name: 'webhook.etcdOnly',
     description:
-      'Whether the API server asks about pods that look like etcd only, so that others can be deleted while no replica answers. If null: as `matchConditions.enabled`, unless a guarded pod does not look like it.',
+      'Whether the API server asks about pods that look like etcd only, so that others can be deleted while no replica answers. If null: as `matchConditions.enabled`, unless a protected pod does not look like it.',
     schema: CHOICE,
     fallback: null,
   },
@@ -204,7 +204,7 @@ export const VALUES: readonly Value[] = [
   },
   {
     name: 'networkPolicy.enabled',
-    description: 'A NetworkPolicy for connections to the guard and from it.',
+    description: 'A NetworkPolicy for connections to etcd-guard and from it.',
     schema: SWITCH,
     fallback: true,
   },
@@ -240,14 +240,14 @@ export const OF_COMPONENTS: readonly Value[] = [
   {
     name: 'autoProtect.secrets',
     description:
-      'Lets the guard read the Secrets of all namespaces, to protect etcds that ask for a certificate or a password.',
+      'Lets etcd-guard read the Secrets of all namespaces, to protect etcds that ask for a certificate or a password.',
     schema: SWITCH,
     fallback: false,
   },
   {
     name: 'autoProtect.failurePolicy',
     description:
-      'What happens to deletions and evictions in the namespaces that it has labelled while no replica answers in time: `Ignore` lets them through, `FailForEtcd` refuses those of etcd, `Fail` also other evictions and claims.',
+      'What happens to deletions and evictions in the namespaces that it has labelled while no replica answers in time: `Ignore` lets them through, `FailForEtcd` refuses those of etcd, `Fail` also other evictions and PVC deletions.',
     schema: { enum: ['Fail', 'FailForEtcd', 'Ignore'] },
     ofWebhooks: ['pods', 'claims', 'restarts'].map((name) => `${name}.auto.etcd-guard.io failurePolicy`),
     // Kubernetes has no FailForEtcd. What that closes is in the component fail-for-etcd.
@@ -257,7 +257,7 @@ export const OF_COMPONENTS: readonly Value[] = [
   {
     name: 'autoProtect.deletionProtection',
     description:
-      'Gives its EtcdGuards deletion protection: their claims and namespaces can be deleted only after it is lifted. Leave it off where automation removes etcds.',
+      'Gives its EtcdGuards deletion protection: their PVCs and namespaces can be deleted only after it is lifted. Leave it off where automation removes etcds.',
     schema: SWITCH,
     fallback: false,
   },

@@ -21,7 +21,7 @@ export async function showCounters(
   prometheus: Prometheus | null,
   refusals: Refusals,
 ): Promise<void> {
-  chapter(prometheus === null ? 'What the guard has counted' : 'What Prometheus has counted');
+  chapter(prometheus === null ? 'What etcd-guard has counted' : 'What Prometheus has counted');
   let denials: Counts = new Map();
   for (const question of [HAND_OFFS, DENIALS]) {
     denials = await countsAt(guard, question);

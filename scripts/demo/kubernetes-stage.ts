@@ -142,7 +142,7 @@ export class KubernetesStage implements Stage {
     for (const pod of pods) await this.#becomesReady(pod);
     await etcd.waitHealthy();
     await this.#statusSays((await etcd.leader()).name, `${pods.length}/${pods.length}`);
-    remark('etcd runs again, on the claims that it had');
+    remark('etcd runs again, on the PVCs that it had');
   }
 
   async drain(pod: string): Promise<Attempt> {

@@ -65,7 +65,7 @@ async function setUp(kubernetes: boolean, signal: AbortSignal): Promise<Everythi
   const { path: directory } = await temporaryDirectory('etcd-guard-demo');
   // Says on stderr why there is none, and what would get one.
   const binaries = kubernetes ? await kubernetesBinaries('--quick') : undefined;
-  plain(`Starting etcd, the guard${binaries === undefined ? '' : ', kube-apiserver'} ...`);
+  plain(`Starting etcd, etcd-guard${binaries === undefined ? '' : ', kube-apiserver'} ...`);
   const [etcd, api] = await Promise.all([
     startEtcdCluster(binaries === undefined ? {} : await ownAddresses()),
     binaries === undefined ? null : startKubeApiserver(),
@@ -146,7 +146,7 @@ async function keepRunning(everything: Everything, stop: AbortSignal): Promise<v
     plain(`  # ${shows}\n  ${line}`);
   }
   for (const address of stage.guard.metricsAddresses) {
-    plain(`  # the guard's counters; its status page is http://${address}/`);
+    plain(`  # etcd-guard's counters; its status page is http://${address}/`);
     plain(`  curl -s http://${address}/metrics | grep ^etcdguard_`);
   }
   if (prometheus !== null) plain(`  # Prometheus, in a browser\n  ${prometheus.url}`);
@@ -162,7 +162,7 @@ async function podsOf(etcd: EtcdCluster): Promise<Pods> {
 
 function reportFailure(error: unknown, { log }: Guard): void {
   process.stderr.write(
-    `\n${describeError(error)}\n\nThe end of the guard's log:\n${log}\n\n` +
+    `\n${describeError(error)}\n\nThe end of etcd-guard's log:\n${log}\n\n` +
       'To look around when it fails: scripts/demo.sh --keep\n',
   );
 }

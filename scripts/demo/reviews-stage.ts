@@ -97,7 +97,7 @@ export class ReviewsStage implements Stage {
   async showEvents(): Promise<void> {}
 
   async showDeletionProtection(): Promise<void> {
-    plain('\nDeletion protection is not shown: it keeps claims, which only Kubernetes has.');
+    plain('\nDeletion protection is not shown: it keeps PVCs, which only Kubernetes has.');
   }
 
   async drain(pod: string): Promise<Attempt> {
@@ -164,7 +164,7 @@ export class ReviewsStage implements Stage {
 
   /** Waits until it holds no reservation any more: who was allowed to go has come back. */
   async #holdsNothing(): Promise<void> {
-    await until('the guard holds no reservation', async () => {
+    await until('etcd-guard holds no reservation', async () => {
       const reservations = await this.guard.metric('etcdguard_reservations');
       return reservations.length > 0 && reservations.every(({ value }) => value === 0);
     });

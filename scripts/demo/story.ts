@@ -100,7 +100,7 @@ async function theLeaderIsHandedOff(scene: Scene): Promise<void> {
   const moved = (await stage.guard.metric('etcdguard_handoffs_total')).find(
     ({ labels }) => labels['outcome'] === 'moved',
   );
-  check(moved?.value === 1, `the guard counts ${String(moved?.value)} hand-offs`);
+  check(moved?.value === 1, `etcd-guard counts ${String(moved?.value)} hand-offs`);
   remark(`${attempt.outcome}; ${before.name} handed over to ${after.name}, and is gone`);
   await stage.showCluster(after.name, { voters: VOTERS, healthy: VOTERS - 1 });
   await comesBack(scene, before.name);

@@ -112,7 +112,7 @@ const ROWS: readonly Row[] = [
         queries: [{ expr: latest('etcdguard_reservations'), legend: GUARD_NAME }],
       },
       {
-        title: 'Pods: guarded, and like etcd without a guard',
+        title: 'Pods: protected, and like etcd without an EtcdGuard',
         description: 'Unguarded are those labelled as etcd that no EtcdGuard selects.',
         kind: 'timeseries',
         unit: 'none',
@@ -145,7 +145,7 @@ const ROWS: readonly Row[] = [
       },
       {
         title: 'Reviews by answer',
-        description: 'Deletions and evictions of guarded pods, dry runs left out.',
+        description: 'Deletions and evictions of protected pods, dry runs left out.',
         kind: 'timeseries',
         unit: 'none',
         width: 12,

@@ -52,7 +52,7 @@ export function defineCommand<Config, Resources extends { close(): void }>(
   };
 }
 
-const PERMISSIONS_HINT = 'docs/command-line.md lists the rights that you need; --context selects another user.';
+const PERMISSIONS_HINT = 'docs/command-line.md lists the permissions that you need; --context selects another user.';
 const HINTS: Readonly<Partial<Record<ApiError['code'], string>>> = {
   forbidden: PERMISSIONS_HINT,
   unauthorized: PERMISSIONS_HINT,
@@ -64,7 +64,7 @@ const HINTS: Readonly<Partial<Record<ApiError['code'], string>>> = {
 /** Matches the RBAC error under `kubectl exec` in etcd-guard's pod, where `--context` would not help. */
 const SERVICE_ACCOUNT_FORBIDDEN = /is forbidden: User "system:serviceaccount:/;
 const OWN_PERMISSIONS_HINT =
-  'Run it with your own rights (the plugin: kubectl etcd-guard); docs/command-line.md lists the rights that you need.';
+  'Run it with your own permissions (the plugin: kubectl etcd-guard); docs/command-line.md lists the permissions that you need.';
 
 /** Returns the message to print for an error, with a hint if there is one. */
 export function describeError(error: unknown): string {

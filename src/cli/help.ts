@@ -23,7 +23,7 @@ Run:
   etcd-guard --version
   etcd-guard help COMMAND    options, examples and exit codes
 
-Guards are the EtcdGuards of a cluster, or, with --guards FILE (repeatable), documents in files.
+EtcdGuards are read from the cluster or, with --guards FILE (repeatable), from files.
 Installed as kubectl-etcd_guard, it also runs as kubectl etcd-guard ...
 NO_COLOR=1 turns colours off.
 `;

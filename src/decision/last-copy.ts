@@ -83,7 +83,7 @@ function buildNewerDataAdvice(guard: Guard, isProtected = false): readonly Advic
   return [
     restore,
     [
-      'if you restored etcd or created it anew on purpose, suspend its guard, retry, then resume it',
+      'if you restored etcd or created it anew on purpose, suspend its EtcdGuard, retry, then resume it',
       formatSuspendCommand(guard),
     ],
   ];

@@ -57,7 +57,7 @@ function withMissedNames(
 ): AcceptedCondition {
   const pods = livePods.map(({ name }) => name);
   const claims = livePods.flatMap((pod) => getClaimNames(pod, getMemberPort(spec, pod)));
-  const missed = Object.entries({ evict: pods, 'delete the claims': claims }).flatMap(([action, names]) => {
+  const missed = Object.entries({ evict: pods, 'delete the PVCs': claims }).flatMap(([action, names]) => {
     const others = names.filter((name) => !name.includes('etcd'));
     return others.length === 0 ? [] : [`${action} ${formatNames(others)}`];
   });
@@ -115,7 +115,7 @@ function checkSpecWarnings(guard: EtcdGuard, snapshot: ClusterSnapshot): Accepte
     return buildTrueCondition('FieldsIgnored', message);
   }
   if (guard.spec.members.tls?.insecureSkipVerify === true) {
-    const message = `guards ${snapshot.livePods.length} pods, whose certificates are not checked (spec.members.tls.insecureSkipVerify)`;
+    const message = `protects ${snapshot.livePods.length} pods, whose certificates are not checked (spec.members.tls.insecureSkipVerify)`;
     return buildTrueCondition('CertificatesNotChecked', message);
   }
   return buildGuardingCondition(snapshot.livePods.length);
@@ -141,7 +141,7 @@ export function buildSuspendedCondition(): AcceptedCondition {
 
 /** Builds the Accepted=True condition of a guard without problems. */
 export function buildGuardingCondition(podCount: number): AcceptedCondition {
-  return buildTrueCondition('Accepted', `guards ${podCount} pods`);
+  return buildTrueCondition('Accepted', `protects ${podCount} pods`);
 }
 
 /** Builds the message that a selector matches no pod. `selector` is in `kubectl get -l` syntax. */

@@ -28,7 +28,7 @@ export async function readDeletedOwnerCondition(snapshot: Snapshot): Promise<Con
   );
   const names = (await Promise.all(checks)).flat();
   if (names.length === 0) return null;
-  const message = `the owner of ${formatNames(names)} is deleted, and the garbage collector keeps trying to delete these claims. To keep them, and let the owner's deletion finish, take the owner off: \`${formatRemoveOwnersCommand(guard.namespace, names)}\``;
+  const message = `the owner of ${formatNames(names)} is deleted, and the garbage collector keeps trying to delete these PVCs. To keep them, and let the owner's deletion finish, remove their owner references: \`${formatRemoveOwnersCommand(guard.namespace, names)}\``;
   return buildFalseCondition('ClaimOwnerDeleted', message);
 }
 

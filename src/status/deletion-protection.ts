@@ -18,7 +18,7 @@ export function buildDeletionProtectedCondition(guard: KubernetesObject): Condit
   if (claims.length === 0) {
     return buildFalseCondition(
       'NoClaimRecorded',
-      'deletion protection is on, but keeps nothing: no member has answered whose data is on a claim',
+      'deletion protection is on, but keeps nothing: no member with data on a PVC has answered',
     );
   }
   const [step, command] = buildUnprotectAdvice(toDeletionProtector(guard));

@@ -100,7 +100,7 @@ export function overrideIfUnprotected(
     return { ...result, warnings: [...result.warnings, explanation] };
   }
   const hypotheticalVerdict =
-    reason === 'Unverifiable' ? [] : [`The guard, if it were asked, would ${decision} it (${reason}): ${message}`];
+    reason === 'Unverifiable' ? [] : [`If etcd-guard were asked, it would ${decision} it (${reason}): ${message}`];
   const unprotectedMessage = `${pod} is not protected, so it would be deleted. ${explanation}`;
   return {
     ...result,

@@ -54,7 +54,7 @@ export const METRICS = {
   denials: {
     name: 'etcdguard_denials_total',
     type: 'counter',
-    summary: 'Reviews of deletions and evictions of guarded pods that were refused; dry runs are not counted.',
+    summary: 'Reviews of deletions and evictions of protected pods that were refused; dry runs are not counted.',
     absent: 'Absent while there is no EtcdGuard.',
     labels: { operation: OPERATIONS, reason: DENIAL_REASONS, ...GUARD_LABELS },
   },
@@ -138,7 +138,7 @@ export const METRICS = {
     type: 'gauge',
     summary:
       'Running pods with label app or app.kubernetes.io/name "etcd" that no EtcdGuard selects (in protected namespaces only), plus selected pods that show no sign of etcd. Series with a reason label are a separate count: the etcd pods, in any namespace, that auto-protect does not protect.',
-    absent: 'Absent where there are none, on other replicas, and with guards from files.',
+    absent: 'Absent where there are none, on other replicas, and with EtcdGuards from files.',
     labels: {
       namespace: 'namespaces that have such pods',
       reason: 'why auto-protect leaves them out; absent otherwise',
@@ -195,7 +195,7 @@ export const METRICS = {
     name: 'etcdguard_cluster_disruptions_allowed',
     type: 'gauge',
     summary:
-      'Healthy voters beyond the quorum when last asked, without those whose claims are being deleted; 0 while no leader is confirmed.',
+      'Healthy voters beyond the quorum when last asked, without those whose PVCs are being deleted; 0 while no leader is confirmed.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
     exportedBy: STATUS_REPLICA,
@@ -204,7 +204,7 @@ export const METRICS = {
     name: 'etcdguard_keeps_status',
     type: 'gauge',
     summary:
-      '1 on the replica that checks the clusters, writes their status and exports the etcdguard_cluster metrics, else 0. With guards from files always 1.',
+      '1 on the replica that checks the clusters, writes their status and exports the etcdguard_cluster metrics, else 0. With EtcdGuards from files always 1.',
     labels: {},
   },
   ready: {

@@ -211,7 +211,7 @@ function downCause(words: Words): DownCause | null {
 }
 
 function dataOf(words: Words): DataRetention {
-  const on = 'on claim data, which';
+  const on = 'on PVC data, which';
   if (words.has('claimGoes')) return { kind: 'lost', where: `${on} is being deleted`, viaClaimDeletion: true };
   if (words.has('claimUnread')) {
     return { kind: 'unknown', why: `it is ${on} can't be read`, viaClaimDeletion: true };
@@ -256,7 +256,7 @@ function podOf(words: Words, name: string): PodFacts {
     terminating: words.lists('terminating', name),
     ...getSuccessorFacts(words, name),
     ...(words.lists('pending', name) && { pending: true as const }),
-    ...(words.lists('losing', name) && { dataAtRisk: 'on its claim, which is being deleted' }),
+    ...(words.lists('losing', name) && { dataAtRisk: 'on its PVC, which is being deleted' }),
     ...(words.lists('ready', name) && { ready: true as const }),
     ...(words.lists('recorded', name) && { dataRecord: buildRecord(words, name) }),
     setup: {

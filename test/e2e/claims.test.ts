@@ -290,7 +290,7 @@ describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
       await until('it passes unjudged', () => api.admin.text('DELETE', `${CLAIMS}/data-down-1`));
       expect(await api.kubectl('delete', 'pod', 'down-1')).toMatchObject({
         exitCode: 1,
-        stderr: expect.stringContaining('claim data-down-1'),
+        stderr: expect.stringContaining('PVC data-down-1'),
       });
     });
   });

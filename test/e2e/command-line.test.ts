@@ -23,7 +23,7 @@ const PODS = `/api/v1/namespaces/${NAMESPACE}/pods`;
 const GUARDS = `/apis/etcd-guard.io/v1alpha1/namespaces/${NAMESPACE}/etcdguards`;
 const CONFIGURATIONS = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations';
 const NOT_LABELLED =
-  'Namespace bare is not labelled etcd-guard.io/protect=enabled, so the API server does not ask the guard about its pods: kubectl label namespace bare etcd-guard.io/protect=enabled.';
+  'Namespace bare is not labelled etcd-guard.io/protect=enabled, so the API server does not ask etcd-guard about its pods: kubectl label namespace bare etcd-guard.io/protect=enabled.';
 
 const reportSchema = z.looseObject({
   decision: z.string(),
@@ -236,7 +236,7 @@ describe('the command line against a cluster', () => {
         type: 'Accepted',
         status: 'True',
         reason: 'Accepted',
-        message: 'guards 3 pods',
+        message: 'protects 3 pods',
       });
     });
 
@@ -563,7 +563,7 @@ describe('the command line against a cluster', () => {
       const result = await etcdGuard(['check', 'etcd-0', '-n', NAMESPACE, '--via=webhook'], own);
       expect(result).toMatchObject({ exitCode: 3, stdout: '' });
       expect(result.stderr).toMatch(
-        /^etcd-guard: missing permission "delete" .*"\. Run it with your own rights \(the plugin: kubectl etcd-guard\); /,
+        /^etcd-guard: missing permission "delete" .*"\. Run it with your own permissions \(the plugin: kubectl etcd-guard\); /,
       );
     });
 
@@ -573,7 +573,7 @@ describe('the command line against a cluster', () => {
       expect(exitCode).toBe(0);
       expect(parseAllDocuments(stdout).map((one) => one.get('kind'))).toContain('EtcdGuard');
       expect(stderr).toContain(
-        'etcd-guard: no right to read secrets, so references to certificates and passwords are taken from the pods, and not tested\n',
+        'etcd-guard: no permission to read secrets, so references to certificates and passwords are taken from the pods, and not tested\n',
       );
     });
   });
@@ -627,7 +627,7 @@ describe('the command line against a cluster', () => {
       // Nor may the guard read it here: so its own answer is the same.
       expect(check.exitCode).toBe(3);
       expect(check.stderr).toBe(
-        "etcd-guard: it can't be judged from here, and the guard, asked through the API server, says the same:\n",
+        "etcd-guard: it can't be judged from here, and the webhook, asked through the API server, says the same:\n",
       );
       expect(report(check)).toMatchObject({
         reason: 'Unverifiable',
@@ -854,7 +854,7 @@ describe('the command line against a cluster', () => {
       expect(shown.stdout).toMatch(new RegExp(`^shop/etcd +${leader.name} +3/3 +2 +1$`, 'm'));
       expect(shown.stdout).toMatch(new RegExp(`^${leader.name} +Leader +Healthy +\\S+ +\\?$`, 'm'));
       expect(shown.stdout).toMatch(
-        /\nshop\/etcd: No member answers from here \(etcd-0: .+\)\. This is what the guard has recorded, \d+ s ago\.\n/,
+        /\nshop\/etcd: No member answers from here \(etcd-0: .+\)\. This is what etcd-guard has recorded, \d+ s ago\.\n/,
       );
       expect(shown.stdout).toContain('etcd-guard status --via=webhook');
       const asJson = await etcdGuard(['status', '-o', 'json']);

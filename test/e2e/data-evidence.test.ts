@@ -260,7 +260,7 @@ describe('PVCs on which etcd-guard sees no data', () => {
     await setRetention('Delete');
     const denial = await tryScaleDown();
     expect(denial).toContain("etcd cluster default/pending can't be judged");
-    expect(denial).toContain('The claims of its pods would be deleted with them');
+    expect(denial).toContain('The PVCs of its pods would be deleted with them');
   });
 
   it('are kept if the EtcdGuard is recreated while one member survives without a leader', async () => {

@@ -206,7 +206,7 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     const user = 'system:serviceaccount:argocd:argocd-application-controller';
     const client = await api.client({ user, groups: ['system:masters'] });
     const refusal = await tryDelete(etcd.claim, client).finally(() => client.close());
-    expect(refusal).toMatch(/sync once without pruning.* To delete only this claim/);
+    expect(refusal).toMatch(/sync once without pruning.* To delete only this PVC/);
     expect(await tryDelete(etcd.claim)).not.toContain('Argo CD');
   });
 

@@ -330,7 +330,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
           message: expect.stringMatching(
             new RegExp(
               `^${escaped(REFUSED)}The deletion of ${first.name} was allowed 7\\d s ago, but ` +
-                'a PodDisruptionBudget or another webhook refused it\\.\nNext: look at the budgets, and retry in 4\\d s:\n  kubectl get pdb -n default\n',
+                'a PodDisruptionBudget or another webhook refused it\\.\nNext: look at the PDBs, and retry in 4\\d s:\n  kubectl get pdb -n default\n',
             ),
           ),
         });
@@ -573,7 +573,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
     for (const name of dead) {
       const { exitCode, stderr } = await etcd.remove(name, '--dry-run=server');
       expect(exitCode).toBe(1);
-      expect(stderr).toContain('It is down, but its data would go with it (on claim data, which is being deleted).');
+      expect(stderr).toContain('It is down, but its data would go with it (on PVC data, which is being deleted).');
     }
   });
 

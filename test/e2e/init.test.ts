@@ -179,7 +179,7 @@ const LEFT_OUT: Readonly<Record<string, Installation & { readonly why: string }>
   },
   'kube-system': {
     container: { command: ['etcd', CLIENT, ADVERTISED] },
-    why: 'kube-system must not be protected: while no guard answers',
+    why: 'kube-system must not be protected: while etcd-guard does not answer',
   },
 };
 

@@ -405,7 +405,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
         'True Enforced: changes by others are refused',
       );
       expect(await condition(room, 'red', ['Counted', 'NotCounted'])).toBe(
-        'False NotCounted: matched leaves out secrets (no right to list them); these are locked, too',
+        'False NotCounted: matched leaves out secrets (no permission to list them); these are locked, too',
       );
       const kubeconfig = `--kubeconfig=${cluster.api.kubeconfig}`;
       const args = [inject('program'), 'status', kubeconfig, '--namespace=shown'];
@@ -493,7 +493,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
         'do not name cronjobs.batch, so they are not locked',
       );
       expect(await condition(room, 'red', ['Counted', 'NotCounted'])).toBe(
-        'False NotCounted: matched leaves out secrets (no right to list them); these are locked, too',
+        'False NotCounted: matched leaves out secrets (no permission to list them); these are locked, too',
       );
       const rule = {
         apiGroups: ['batch'],

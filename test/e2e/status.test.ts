@@ -455,6 +455,6 @@ describe('when replicas stop', () => {
     const lastCheckTime = new Date(Date.now() - 11 * 60_000).toISOString();
     await api.admin.patch(`${GUARD}/status`, { status: { lastCheckTime, health: '2/3' } });
     expect(await row()).toMatch(/^etcd +etcd-\d +2\/3 +2 +1 +\S+ +11m *$/);
-    expect(await printed()).toContain('default/etcd: No guard has checked it for 11 min: ');
+    expect(await printed()).toContain('default/etcd: It has not been checked for 11 min: ');
   });
 });

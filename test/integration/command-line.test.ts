@@ -332,7 +332,7 @@ describe('against a real cluster', () => {
         decision: 'allow',
         reason: 'NotGuarded',
         message: expect.stringMatching(
-          /^No guard names a pod web-0 in namespace shop, so it is not protected\. Pods that are named: .*etcd-0/,
+          /^No EtcdGuard names a pod web-0 in namespace shop, so it is not protected\. Pods that are named: .*etcd-0/,
         ),
         warnings: [],
         leader: null,
@@ -410,7 +410,7 @@ describe('against a real cluster', () => {
                   type: 'Accepted',
                   status: 'True',
                   reason: 'Accepted',
-                  message: 'guards 3 pods',
+                  message: 'protects 3 pods',
                   lastTransitionTime: CONDITION_TIME,
                 },
                 {

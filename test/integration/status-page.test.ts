@@ -210,7 +210,7 @@ describe('the status page in a browser', () => {
     await follow('button', 'Find');
     await page.getByRole('article', { name: 'default/other' }).waitFor();
     expect(await page.getByRole('article').count()).toBe(1);
-    await follow('link', 'All guards');
+    await follow('link', 'All EtcdGuards');
     await page.getByRole('combobox', { name: 'Decision' }).selectOption('deny');
     await follow('button', 'Show');
     // Two guards of the same pods: each refuses.
@@ -236,7 +236,7 @@ describe('the status page in a browser', () => {
       stops.push(stop.name);
     }
     expect(stops.slice(0, 6)).toEqual([
-      'To the guards',
+      'To the EtcdGuards',
       'etcd-guard',
       'Namespace or name',
       'Find',

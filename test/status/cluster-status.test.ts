@@ -65,7 +65,7 @@ test('Reachable says why there is no member list, in the same words as a refusal
 });
 
 test('reports a terminating PVC first, even while the EtcdGuard is suspended', () => {
-  const losing = 'on claim data-etcd-0, which is being deleted';
+  const losing = 'on PVC data-etcd-0, which is being deleted';
   const pods = [{ name: 'etcd-0', dataAtRisk: losing }, { name: 'etcd-1' }];
   const suspended = { status: 'False', reason: 'Suspended', message: '' } as const;
   const now = '2030-01-31T12:00:00Z';

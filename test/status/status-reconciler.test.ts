@@ -294,7 +294,7 @@ describe('the status of an EtcdGuard', () => {
           type: 'Accepted',
           status: 'True',
           reason: 'Accepted',
-          message: 'guards 3 pods',
+          message: 'protects 3 pods',
         },
         {
           ...condition,
@@ -958,8 +958,8 @@ function addPodOnClaim(pod: string, claim: string): void {
 describe('names without "etcd", when the webhook fails closed only for names with it,', () => {
   test.each([
     ['kv-3', 'data-etcd-3', 'request to evict kv-3, since'],
-    ['etcd-3', 'data-3', 'request to delete the claims data-3, since'],
-    ['kv-3', 'data-3', 'request to evict kv-3 or to delete the claims data-3, since'],
+    ['etcd-3', 'data-3', 'request to delete the PVCs data-3, since'],
+    ['kv-3', 'data-3', 'request to evict kv-3 or to delete the PVCs data-3, since'],
   ])('are reported in a condition, but not in REASON: pod %s on %s', async (pod, claim, message) => {
     closeByName('enabled');
     addPodOnClaim(pod, claim);

@@ -28,7 +28,7 @@ describe('when the API server does not call etcd-guard', () => {
       ...finding({}),
       decision: 'allow',
       reason: 'Unverifiable',
-      message: `etcd-0 is not protected, so it would be deleted. ${SENTENCE} The guard, if it were asked, would deny it (LeaderProtected): etcd-0 leads.`,
+      message: `etcd-0 is not protected, so it would be deleted. ${SENTENCE} If etcd-guard were asked, it would deny it (LeaderProtected): etcd-0 leads.`,
     });
     const silent = finding({ reason: 'Unverifiable', via: 'webhook', decision: 'allow' });
     expect(overrideIfUnprotected(silent, 'etcd-0', UNPROTECTED).message).toBe(

@@ -72,7 +72,7 @@ export async function keepsDataOn(claim: string, { pod, spec, api, remainingMs }
   const port = getMemberPort(spec, pod);
   if (!getClaimNames(pod, port).includes(claim)) return false;
   // Assume that only this claim is deleted, and check whether the data would be lost with it.
-  const claimStates = new Map([[claim, { outlivesPod: false, description: `claim ${claim}` }]]);
+  const claimStates = new Map([[claim, { outlivesPod: false, description: `PVC ${claim}` }]]);
   const data = await readCurrentDataRetention(pod, { spec, port, downCause: null, claimStates }, api, remainingMs);
   return data.kind !== 'retained' && data.viaClaimDeletion === true;
 }

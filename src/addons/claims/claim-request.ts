@@ -28,7 +28,7 @@ export function parseClaimRequest(uid: string, request: Json): ClaimRequest | st
   // request.name is empty for each object of a delete-collection.
   const { name = '' } = metadata;
   const namespace = metadata.namespace || toText(request['namespace']);
-  if (name === '' || namespace === '') return 'the DELETE carries no usable claim';
+  if (name === '' || namespace === '') return 'the DELETE carries no usable PVC';
   const customOwner = toCustomResourceOwner(metadata.ownerReferences?.find(({ controller }) => controller));
   return {
     uid,

@@ -81,7 +81,7 @@ const DATA_LOSS_REASONS: ReadonlySet<ClaimReason> = new Set([
 ]);
 
 const MESSAGES: Readonly<Record<ClaimReason, (evaluation: ClaimEvaluation) => string | DenialParts>> = {
-  NotGuarded: (evaluation) => `${formatClaim(evaluation)} holds no data of a guarded etcd.`,
+  NotGuarded: (evaluation) => `${formatClaim(evaluation)} holds no data of a protected etcd.`,
   AlreadyGoing: (evaluation) => `${describeClaimData(evaluation)}. That data is already being deleted.`,
   NotRunningHere: (evaluation) =>
     evaluation.situation.claim.hasNoVolume
@@ -176,7 +176,7 @@ function describeProtection(evaluation: ClaimEvaluation, rowReason?: ClaimReason
   const keep: readonly Advice[] = mayBeGarbageCollector(request.user)
     ? [
         [
-          'its owner is deleted; to keep the claim, take the owner off',
+          'its owner is deleted; to keep the PVC, remove its owner reference',
           formatRemoveOwnersCommand(claim.namespace, [claim.name]),
         ],
       ]
@@ -215,7 +215,7 @@ function describeShutdown(evaluation: ClaimEvaluation): DenialParts | null {
 function describePausedEtcd(evaluation: ClaimEvaluation): DenialParts | null {
   const { shutDown, customOwner } = evaluation.situation.claim;
   if (shutDown !== true || customOwner === undefined) return null;
-  const why = `${describeClaimData(evaluation)}, and the others may not have all of it: etcd has no pods, and ${customOwner.kind} ${customOwner.name} may need the claim again.`;
+  const why = `${describeClaimData(evaluation)}, and the others may not have all of it: etcd has no pods, and ${customOwner.kind} ${customOwner.name} may need the PVC again.`;
   return {
     why: [why],
     next: [["to delete etcd with its data, delete the operator's resource for it"], buildOverrideAdvice(evaluation)],
@@ -265,7 +265,7 @@ function buildRepairAdvice(evaluation: ClaimEvaluation): readonly Advice[] {
   if (surplus !== null) return surplus.next;
   const unread = evaluation.situation.pods.filter(({ isClaimUnread }) => isClaimUnread);
   if (unread.length > 0)
-    return [[`retry once etcd-guard can read the claims of ${formatNames(unread.map(({ name }) => name))}`]];
+    return [[`retry once etcd-guard can read the PVCs of ${formatNames(unread.map(({ name }) => name))}`]];
   return buildVoterAdvice(others, evaluation);
 }
 
@@ -296,7 +296,7 @@ function buildVoterAdvice(others: readonly MemberView[], { view, situation }: Cl
 function buildOverrideAdvice({ situation: { claim } }: ClaimEvaluation): Advice {
   const overwrite = claim.breakGlass === null ? '' : ' --overwrite';
   return [
-    'override (its data is lost): annotate the claim, then delete it again',
+    'override (its data is lost): annotate the PVC, then delete it again',
     `kubectl annotate${overwrite} pvc ${claim.name} -n ${claim.namespace} ${BREAK_GLASS_ANNOTATION}="REASON"`,
   ];
 }

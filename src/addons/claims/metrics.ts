@@ -6,7 +6,7 @@ export const metricDescriptions = {
     name: 'etcdguard_claim_reviews_total',
     type: 'counter',
     summary:
-      'Reviews of deletions of PersistentVolumeClaims that hold data of a guarded etcd; dry runs are not counted.',
+      'Reviews of deletions of PersistentVolumeClaims that hold data of a protected etcd; dry runs are not counted.',
     absent: 'Each series is absent until its first review.',
     labels: {
       decision: DECISIONS,

@@ -121,7 +121,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'AlreadyGoing',
-    when: 'it is being deleted already, or another claim of the same member is',
+    when: 'it is being deleted already, or another PVC of the same member is',
     kind: 'allow',
     applies: ({ situation: { claim } }) => claim.terminating || claim.dataAlreadyLost,
   },
@@ -140,7 +140,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'BreakGlass',
-    when: 'a person annotated the claim itself with a reason, and the annotation has not expired',
+    when: 'a person annotated the PVC itself with a reason, and the annotation has not expired',
     kind: 'allow',
     applies: ({ situation: { claim, nowMs } }) => isBreakGlassActive(claim.breakGlass, nowMs),
   },
@@ -158,7 +158,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'NotAMember',
-    when: 'its pods show no sign of etcd, no pod of its EtcdGuard answers, the guard has never seen a quorum, and it is not protected',
+    when: 'its pods show no sign of etcd, no pod of its EtcdGuard answers, that EtcdGuard has never seen a quorum, and it is not protected',
     kind: 'allow',
     reserves: true,
     applies: (evaluation) =>
@@ -174,7 +174,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'Unverifiable',
-    when: 'etcd can’t be judged: time ran out, its members don’t agree on a member list, or no quorum names a leader. Or the claim may hold the [last good copy](#the-last-good-copy)',
+    when: 'etcd can’t be judged: time ran out, its members don’t agree on a member list, or no quorum names a leader. Or the PVC may hold the [last good copy](#the-last-good-copy)',
     kind: 'deny',
     applies: (evaluation) => evaluation.lastCopyRisk !== null || isUnverifiable(evaluation),
   },
@@ -192,7 +192,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'QuorumLost',
-    when: 'voters answer, but none reports a leader: the claim may hold the last copy',
+    when: 'voters answer, but none reports a leader: the PVC may hold the last copy',
     kind: 'deny',
     applies: ({ view }) => view?.leader.kind === 'leaderless',
   },
@@ -409,7 +409,7 @@ function buildRuleContext(evaluation: ClaimEvaluation, memberId: MemberId | null
       request: { ...situation.request, operation: 'delete', preconditionUid: null },
       target: {
         ...buildFactsFromName(namespace, pod),
-        data: { kind: 'lost', where: `on claim ${name}`, viaClaimDeletion: true },
+        data: { kind: 'lost', where: `on PVC ${name}`, viaClaimDeletion: true },
       },
       handOff: { kind: 'not-attempted' },
     },

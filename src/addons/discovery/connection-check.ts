@@ -88,7 +88,7 @@ export function classifyAnswers(
       message: `${pod} can't be queried: ${describeCause(answer.cause)}`,
     };
   }
-  const message = `${describeNoAnswers(answers)}; kubectl get etcdguards shows whether the guard reaches them`;
+  const message = `${describeNoAnswers(answers)}; kubectl get etcdguards shows whether etcd-guard reaches them`;
   return { kind: 'inconclusive', message };
 }
 

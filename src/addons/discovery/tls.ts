@@ -36,7 +36,7 @@ export type TlsFragment = SpecFragment<NonNullable<MembersSpec['tls']>>;
 
 const SELF_SIGNED: TlsFragment = buildFragment(
   { insecureSkipVerify: true },
-  'each member signs its own certificate, so the guard has no CA to verify it',
+  'each member signs its own certificate, so etcd-guard has no CA to verify it',
 );
 
 /** Derives `spec.members.tls` from the pod of a member that serves TLS. */
@@ -172,7 +172,7 @@ function deriveServerTrust(member: Member, namespaceData: NamespaceData): TlsFra
 }
 
 function buildCaFragment(ca: KeySource, namespaceData: NamespaceData): TlsFragment {
-  const note = `Secret ${ca.name} also holds the CA's private key, which the guard could then read: put only the certificate into another Secret, and run init again`;
+  const note = `Secret ${ca.name} also holds the CA's private key, which etcd-guard could then read: put only the certificate into another Secret, and run init again`;
   return buildFragment({ ca: toReference(ca) }, ...(holdsCaPrivateKey(ca, namespaceData) ? [note] : []));
 }
 

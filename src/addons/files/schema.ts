@@ -58,7 +58,7 @@ export const guardDocument = z.strictObject({
         ),
         deletionProtection: policy.shape.deletionProtection.refine(
           (value) => value !== true,
-          'is for EtcdGuards in a cluster, whose status records the claims: leave it out',
+          'is for EtcdGuards in a cluster, whose status records the PVCs: leave it out',
         ),
         unknown: policy.shape.unknown.refine(
           (value) => value !== 'AllowUntilSeen',
@@ -70,7 +70,7 @@ export const guardDocument = z.strictObject({
       .unknown()
       .refine(
         (value) => value === undefined,
-        'is for EtcdGuards in a cluster: a guard from a file changes no pod, so leave it out',
+        'is for EtcdGuards in a cluster: one from a file changes no pod, so leave it out',
       )
       .optional(),
   }),

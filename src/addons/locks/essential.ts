@@ -63,7 +63,7 @@ export const ESSENTIAL_REQUESTS: readonly EssentialRequest[] = [
   },
   {
     id: 'volume',
-    why: 'the volume controller binds a claim to a volume, and the scheduler chooses a node for the claim; otherwise the pod that uses the claim never starts',
+    why: 'the volume controller binds a PVC to a volume, and the scheduler chooses a node for the PVC; otherwise the pod that uses the PVC never starts',
     applies: (change) =>
       (isController(change, 'persistent-volume-binder') || change.user.name === SCHEDULER) &&
       formatResourceName(change.location) === 'persistentvolumeclaims' &&

@@ -87,7 +87,7 @@ function renderRow(entry: LoggedDecision): Html {
       <bdi>${entry.namespace}</bdi>/<bdi>${entry.pod}</bdi>${
         entry.guard !== null &&
         html`<span class="by"
-          >guard <a href="${formatGuardQuery(entry.guard)}"><bdi>${entry.guard}</bdi></a></span
+          >EtcdGuard <a href="${formatGuardQuery(entry.guard)}"><bdi>${entry.guard}</bdi></a></span
         >`
       }
     </th>

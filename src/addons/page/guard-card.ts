@@ -84,7 +84,7 @@ function buildContent(guard: ListedGuard, lastResult: ObservationResult | null):
   if (observation !== null) return buildObservedContent(observation);
   // With neither an observation nor a failure, the guard has been deleted.
   return failure === null
-    ? { health: 'unknown', stateText: 'This guard no longer exists.' }
+    ? { health: 'unknown', stateText: 'This EtcdGuard no longer exists.' }
     : { health: 'trouble', stateText: `Its state can't be read: ${failure}` };
 }
 

@@ -9,14 +9,14 @@ import type { PodRow } from './rows.ts';
 
 /** The status page's short explanation of each verdict reason, for readers who are new to etcd. */
 export const SHORT_REASONS: Readonly<Record<Reason, string>> = {
-  NotGuarded: 'No guard selects it.',
+  NotGuarded: 'No EtcdGuard selects it.',
   AlreadyGoing: 'It is being deleted already.',
   Suspended: 'Its etcd is being shut down (spec.suspend or policy.shutdown), so nothing is checked.',
   NotRunningHere: 'No etcd member runs in it.',
   PreconditionStale: 'The request is for an earlier pod of that name.',
   BreakGlass: 'It has the break-glass annotation, so nothing is checked.',
   ExemptCaller: 'The caller is exempt, so nothing is checked.',
-  AmbiguousGuard: 'More than one guard selects it: only one may.',
+  AmbiguousGuard: 'More than one EtcdGuard selects it: only one may.',
   KnownDown: 'Its container is down already: deleting it can only help.',
   Unverifiable: 'It is not known whether the others work without it.',
   NotAMember: 'It is not a member of this cluster.',
@@ -34,7 +34,7 @@ export function describeReason(
   { protectionGap }: Pick<Observation, 'protectionGap'>,
 ): string {
   if (protectionGap !== null && reason === 'Unverifiable')
-    return 'The guard is not asked about it, so it would be deleted even if etcd needs it.';
+    return 'etcd-guard is not asked about it, so it would be deleted even if etcd needs it.';
   if (decision === 'allow' && reserved && !terminating)
     return 'Its deletion was allowed a moment ago. The others are judged as if it were gone.';
   return SHORT_REASONS[reason];

@@ -52,7 +52,7 @@ function renderNodesSection(nodes: readonly NodeDrainVerdict[]): Html {
   return html`<section aria-labelledby="nodes-title">
     <h2 id="nodes-title">Nodes</h2>
     <p class="aside">
-      Covers the guards above. Each node is judged alone: to check draining several nodes in order, see
+      Covers the EtcdGuards above. Each node is judged alone: to check draining several nodes in order, see
       <code>${formatGuardCommand('check node/NAME node/NAME')}</code>.
     </p>
     <div class="scrolls" role="region" aria-labelledby="nodes-title" tabindex="0">
@@ -66,7 +66,7 @@ function renderRow(node: string, { guard, pod, decision, reason, message }: PodD
   return html`<tr role="row">
     <th scope="row" role="rowheader"><bdi>${node}</bdi></th>
     <td role="cell">
-      <bdi>${pod}</bdi> <span class="by">guard <bdi>${guard}</bdi></span>
+      <bdi>${pod}</bdi> <span class="by">EtcdGuard <bdi>${guard}</bdi></span>
     </td>
     <td role="cell">${renderVerdictBadge(decision, reason)}</td>
     <td role="cell" class="message" dir="auto">${message}</td>

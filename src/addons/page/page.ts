@@ -55,7 +55,7 @@ export function renderPage(
         ${STYLE_ELEMENT}
       </head>
       <body>
-        <a class="skip" href="#guards-title">To the guards</a>
+        <a class="skip" href="#guards-title">To the EtcdGuards</a>
         <header class="top">
           <div>
             <h1><a href="./">etcd-guard</a> <small>${version}</small></h1>
@@ -76,7 +76,7 @@ export function renderPage(
           ${summary}
           <section aria-labelledby="guards-title">
             <div class="section-head">
-              <h2 id="guards-title" tabindex="-1">Guards</h2>
+              <h2 id="guards-title" tabindex="-1">EtcdGuards</h2>
               ${renderSearchForm(query)}
             </div>
             ${EXPLANATION} ${guards}
@@ -88,7 +88,7 @@ export function renderPage(
               ${renderDecisionForm(query)}
             </div>
             <p class="aside">
-              The last ${MAX_DECISIONS} that this replica (<bdi>${replica}</bdi>) made about guarded pods since it
+              The last ${MAX_DECISIONS} that this replica (<bdi>${replica}</bdi>) made about protected pods since it
               started; other replicas have their own. What all of them decided is in their logs and metrics.
             </p>
             ${decisions}
@@ -142,7 +142,7 @@ function renderSearchForm(query: PageQuery): Html {
         dir="auto"
     /></label>
     <button>Find</button>
-    ${(search || guard) !== '' && html`<a href="${buildPageUrl(clearedQuery)}">All guards</a>`}
+    ${(search || guard) !== '' && html`<a href="${buildPageUrl(clearedQuery)}">All EtcdGuards</a>`}
   </form>`;
 }
 
@@ -188,15 +188,15 @@ export function renderGuardList(
 
 function describeEmptyList({ counts: { trouble, unknown, fine } }: GuardPage, query: PageQuery): string {
   return trouble + unknown + fine > 0
-    ? `No guard is called “${query.guard || query.search}”.`
-    : 'There are no guards yet: nothing is protected. An EtcdGuard names the pods to protect.';
+    ? `No EtcdGuard is called “${query.guard || query.search}”.`
+    : 'There are no EtcdGuards yet: nothing is protected. An EtcdGuard names the pods to protect.';
 }
 
 function renderPagination({ page: current, pages: last }: GuardPage, query: PageQuery): Html | null {
   if (last === 1) return null;
   const renderLink = (page: number, label: string): Html =>
     html`<a href="${buildPageUrl({ ...query, page })}#guards-title">${label}</a>`;
-  return html`<nav class="pages" aria-label="Pages of guards">
+  return html`<nav class="pages" aria-label="Pages of EtcdGuards">
     ${current > 1 && html`${renderLink(1, 'First')}${renderLink(current - 1, 'Previous')}`}
     <span>Page ${current} of ${last}</span>
     ${current < last && html`${renderLink(current + 1, 'Next')}${renderLink(last, 'Last')}`}
@@ -206,8 +206,8 @@ function renderPagination({ page: current, pages: last }: GuardPage, query: Page
 /** Renders the number of guards in each state of health. */
 export function renderGuardSummary({ counts: { trouble, unknown, fine } }: GuardPage): Html {
   const total = trouble + unknown + fine;
-  return html`<ul class="summary" id="summary" aria-label="All guards">
-    <li><strong>${total}</strong> ${total === 1 ? 'guard' : 'guards'}</li>
+  return html`<ul class="summary" id="summary" aria-label="All EtcdGuards">
+    <li><strong>${total}</strong> ${total === 1 ? 'EtcdGuard' : 'EtcdGuards'}</li>
     <li class="${trouble > 0 ? 'trouble' : 'none'}">
       <span class="mark" aria-hidden="true">!</span><strong>${trouble}</strong> need${trouble === 1 && 's'} attention
     </li>

@@ -94,7 +94,7 @@ class StatusPage {
     const query = parseQuery(parameters);
     const { guard } = query;
     if (guard !== '' && !this.#listGuards().some((listed) => toObjectKey(listed) === guard)) {
-      return { status: 404, body: { error: `no guard ${guard}` } };
+      return { status: 404, body: { error: `no EtcdGuard ${guard}` } };
     }
     return { status: 200, body: await this.#buildStatus(query) };
   }

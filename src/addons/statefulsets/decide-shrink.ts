@@ -89,7 +89,7 @@ function allowShutdown(shrink: Shrink): ShrinkVerdict | null {
   }
   if (isShutdown(shrink) && shrink.guards.every(({ policy }) => policy.shutdown === 'Allow')) {
     const dataLossNote =
-      shrink.deletesClaims && shrink.protectedBy === undefined ? ', and its data is deleted with its claims' : '';
+      shrink.deletesClaims && shrink.protectedBy === undefined ? ', and its data is deleted with its PVCs' : '';
     return allowWithWarning(
       shrink,
       'Suspended',
@@ -103,7 +103,7 @@ function decideByCallerAndGuards(shrink: Shrink): ShrinkVerdict | null {
   if (isExempt(shrink.user, shrink.guards)) {
     const note =
       shrink.operation === 'recreate'
-        ? ". The controller's deletions are still judged: suspend the guard, or they stop halfway"
+        ? ". The controller's deletions are still judged: suspend the EtcdGuard, or they stop halfway"
         : '';
     return allowWithWarning(shrink, 'ExemptCaller', `unchecked: policy.exempt names the caller${note}`);
   }
@@ -139,12 +139,12 @@ function denyProtectedScaleDown(shrink: Shrink, protector: DeletionProtector): S
   const removeMembers: Advice = [`for fewer members, remove them from a healthy etcd first: see ${REMOVAL_LINK}`];
   return deny('DeletionProtected', {
     why: [
-      `${describeShrink(shrink)} would delete claims of etcd cluster ${toObjectKey(protector)}, which has deletion protection (whenScaled: Delete).`,
+      `${describeShrink(shrink)} would delete PVCs of etcd cluster ${toObjectKey(protector)}, which has deletion protection (whenScaled: Delete).`,
     ],
     next: [
       ...(shrink.to === 0 ? [] : [removeMembers]),
       [
-        'to keep the claims, change the retention policy, then retry',
+        'to keep the PVCs, change the retention policy, then retry',
         `kubectl patch statefulset ${shrink.name} -n ${protector.namespace} --type=merge -p '${policy}'`,
       ],
       buildUnprotectAdvice(protector),
@@ -199,7 +199,7 @@ function decideByVoters(
     const dataLossNote =
       losingData.length === 0
         ? ''
-        : ` besides ${formatNames(losingData.map(getMemberName))}, whose ${hasUnreadClaim ? "claims can't all be read" : 'data is about to be deleted'}`;
+        : ` besides ${formatNames(losingData.map(getMemberName))}, whose ${hasUnreadClaim ? "PVCs can't all be read" : 'data is about to be deleted'}`;
     const voterSummary = `${remainingCount} of ${view.voters} voters would stay healthy${dataLossNote}; it needs ${requiredCount}`;
     return decideTooFewVoters(shrink, view, { removedCount: removedVoters.length, remainingCount }, voterSummary);
   }
@@ -240,10 +240,10 @@ function denyClaimsOfStoppedSet(shrink: Shrink): ShrinkVerdict {
   const { name, guards } = shrink;
   return deny('Unverifiable', {
     why: [
-      `Deleting StatefulSet ${name} is refused: it has no replicas, but its claims would be deleted with it (persistentVolumeClaimRetentionPolicy).`,
+      `Deleting StatefulSet ${name} is refused: it has no replicas, but its PVCs would be deleted with it (persistentVolumeClaimRetentionPolicy).`,
       `They may hold the only data of etcd cluster ${toObjectKey(guards[0])}.`,
     ],
-    next: [['to keep the claims, add --cascade=orphan'], buildSuspendAdvice(shrink, 'delete the data')],
+    next: [['to keep the PVCs, add --cascade=orphan'], buildSuspendAdvice(shrink, 'delete the data')],
   });
 }
 
@@ -305,7 +305,7 @@ function describeDataLoss(shrink: Shrink): string {
   const { deletesClaims, dataLoss } = shrink;
   if (dataLoss?.isTotal) return `All of its data would be lost: ${describeLocation(dataLoss)}.`;
   return deletesClaims
-    ? 'The claims of its pods would be deleted with them (persistentVolumeClaimRetentionPolicy).'
+    ? 'The PVCs of its pods would be deleted with them (persistentVolumeClaimRetentionPolicy).'
     : describeLossByRecreation(shrink);
 }
 
@@ -340,7 +340,7 @@ function buildSuspendAdvice({ guards: [guard], guardManagedBy }: Shrink, intent:
     guardManagedBy === undefined
       ? ''
       : ` (${guardManagedBy} manages the EtcdGuard: set spec.suspend there, in an earlier commit)`;
-  return [`if you mean to ${intent}, suspend its guard, then retry${how}`, formatSuspendCommand(guard)];
+  return [`if you mean to ${intent}, suspend its EtcdGuard, then retry${how}`, formatSuspendCommand(guard)];
 }
 
 /** Builds a verdict that allows the request and shows the reason to the caller as a warning. */
@@ -360,7 +360,7 @@ function allowWithWarning(shrink: Shrink, reason: Reason, why: string): ShrinkVe
 function describeKeptClaims({ protectedBy, operation }: Shrink): string {
   if (protectedBy === undefined || operation !== 'delete') return '';
   const { name, namespace } = protectedBy;
-  return `Deletion protection keeps its claims. To keep them for good, or to delete them: kubectl describe etcdguard ${name} -n ${namespace}`;
+  return `Deletion protection keeps its PVCs. To keep them for good, or to delete them: kubectl describe etcdguard ${name} -n ${namespace}`;
 }
 
 function allow(reason: Reason, message: string): ShrinkVerdict {

@@ -6,7 +6,7 @@ export const metricDescriptions = {
     name: 'etcdguard_statefulset_reviews_total',
     type: 'counter',
     summary:
-      'Reviews of changes that remove pods from a guarded StatefulSet: a scale-down, a deletion or `updateStrategy: Recreate`; dry runs are not counted.',
+      'Reviews of changes that remove pods from a protected StatefulSet: a scale-down, a deletion or `updateStrategy: Recreate`; dry runs are not counted.',
     absent: 'Each series is absent until its first review.',
     labels: {
       operation: ['scale', 'delete', 'recreate'],

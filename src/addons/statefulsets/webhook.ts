@@ -292,8 +292,8 @@ function addDataLossWarning(
   if (verdict.kind === 'deny' || podsLosingData.length === 0) return verdict;
   const podNames = formatNames(podsLosingData.map(({ name }) => name));
   const warning = podsLosingData.every(({ isClaimUnread }) => isClaimUnread)
-    ? `etcd-guard could not read the claims of ${podNames}, and has not checked that their data outlives the pods.`
-    : `The data of ${podNames} is lost with the pods, as its claims are being deleted: save a snapshot first (${formatRepairLink('save-a-snapshot')}).`;
+    ? `etcd-guard could not read the PVCs of ${podNames}, and has not checked that their data outlives the pods.`
+    : `The data of ${podNames} is lost with the pods, as its PVCs are being deleted: save a snapshot first (${formatRepairLink('save-a-snapshot')}).`;
   return { ...verdict, warnings: [...verdict.warnings, warning] };
 }
 

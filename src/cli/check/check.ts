@@ -92,7 +92,7 @@ export function explainQuorum(pod: string, view: ClusterView | null): readonly s
     `voters: ${view.voters}, so the quorum is ${view.quorum}${describeExpectedVoters(view)}`,
     `healthy now: ${healthy.length}${healthy.length === 0 ? '' : ` (${formatNames(healthy.map(formatMemberName), MAX_NAMES)})`}`,
     ...(unhealthy.length === 0 ? [] : [`not healthy: ${formatNames(unhealthy, MAX_NAMES)}`]),
-    ...(losingData.length === 0 ? [] : [`not counted, as their claims are being deleted: ${losingDataNames}`]),
+    ...(losingData.length === 0 ? [] : [`not counted, as their PVCs are being deleted: ${losingDataNames}`]),
     describeRemoval(pod, view),
   ];
 }

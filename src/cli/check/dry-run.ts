@@ -126,7 +126,7 @@ async function dryRunWithFallback(request: DryRunRequest, api: CommandApi): Prom
  */
 function describeFallback(direct: DryRunResult | Error, result: DryRunResult | null): string {
   if (!(direct instanceof Error) && result?.message === direct.message) {
-    return "etcd-guard: it can't be judged from here, and the guard, asked through the API server, says the same:\n";
+    return "etcd-guard: it can't be judged from here, and the webhook, asked through the API server, says the same:\n";
   }
   const why = direct instanceof Error ? describeError(direct) : describeInconclusive(direct);
   return `etcd-guard: it can't be judged from here: ${why}\netcd-guard: so the API server was asked, which says:\n`;
@@ -143,7 +143,7 @@ function describeInconclusive({ reason, message }: DryRunResult): string {
 /** Turns a verdict reached without any member's answer into Unverifiable. */
 function toUnverifiable(direct: DryRunResult): DryRunResult {
   if (direct.reason === 'Unverifiable') return direct;
-  const message = `Can't tell: no member answers from here. If the guard gets no answer either: ${direct.message}`;
+  const message = `Can't tell: no member answers from here. If the webhook gets no answer either: ${direct.message}`;
   return { ...direct, decision: 'deny', reason: 'Unverifiable', message };
 }
 
@@ -200,7 +200,7 @@ export function explainUnlistedPod(
   const subject = guardsWithSelector.length === 1 ? 'The EtcdGuard' : 'The EtcdGuards';
   const selectorNote = `${subject} ${guardsWithSelector.join(', ')} may still select it by its labels, which can't be checked from its name alone.`;
   const message = [
-    `No guard names a pod ${name} in namespace ${namespace}, so it is not protected. Pods that are named: ${formatNames(podNames, MAX_NAMES)}.`,
+    `No EtcdGuard names a pod ${name} in namespace ${namespace}, so it is not protected. Pods that are named: ${formatNames(podNames, MAX_NAMES)}.`,
     ...(guardsWithSelector.length > 0 ? [selectorNote] : []),
   ].join(' ');
   return { ...result, message };

@@ -23,7 +23,7 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   ],
   EtcdDeleted: [
     'changed',
-    'The etcd is deleted, and its claims are left. Its auto-made EtcdGuard stays until they are deleted, too, and raises no alert.',
+    'The etcd is deleted, and its PVCs are left. Its auto-made EtcdGuard stays until they are deleted, too, and raises no alert.',
     'Nothing. A new StatefulSet of the same name adopts the EtcdGuard.',
   ],
   LabelRestored: [
@@ -42,13 +42,13 @@ export const AUTO_PROTECT_REASONS: Explanations = {
   ],
   NotReached: [
     NOT_PROTECTED,
-    'It has an EtcdGuard, but the guard has not yet been able to contact a quorum of its members.',
+    'It has an EtcdGuard, but etcd-guard has not yet been able to contact a quorum of its members.',
     'See why: `kubectl describe etcdguard NAME -n NS`.',
-    'Let the guard through the NetworkPolicies of that namespace.',
+    'Let etcd-guard through the NetworkPolicies of that namespace.',
   ],
   NeedsSecrets: [
     NOT_PROTECTED,
-    'Connecting to it needs a Secret that the guard may not read.',
+    'Connecting to it needs a Secret that etcd-guard may not read.',
     `Turn on \`autoProtect.secrets\`, or protect it ${BY_HAND}, which grants access to that Secret only.`,
   ],
   UnknownConnection: [

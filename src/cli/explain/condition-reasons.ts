@@ -16,7 +16,7 @@ const RETRY_STEP = `Make the controller retry at once, instead of in up to 17 mi
 function explainHeldRollout(reason: string, cause: string): Explanations[string] {
   return [
     ROLLOUT_HELD,
-    `A StatefulSet has waited for over 30 s to delete its next pod, and the guard refuses that: ${cause}. The condition Progressing and an Event on the StatefulSet name the pod, and quote the refusal.`,
+    `A StatefulSet has waited for over 30 s to delete its next pod, and etcd-guard refuses that: ${cause}. The condition Progressing and an Event on the StatefulSet name the pod, and quote the refusal.`,
     `Remove the cause: see ${reason}.`,
     RETRY_STEP,
   ];
@@ -31,9 +31,9 @@ export const FAILURE_REASONS: Explanations = {
     `Save a snapshot now, then replace these members (${SEE_REPLACEMENT_STEPS}).`,
   ],
   ClaimOwnerDeleted: [
-    'the garbage collector is waiting to delete claims with data',
-    "The StatefulSet, pod or operator's object that owns them is deleted. The garbage collector retries for ever, and gets them as soon as nothing refuses it. Members that run on them again don't count towards the quorum when a pod is to be deleted.",
-    "To keep them, take the owner off by the command in the condition's message: `kubectl describe etcdguard NAME -n NS`.",
+    'the garbage collector is waiting to delete PVCs with data',
+    "The StatefulSet, pod or operator's object that owns these PVCs is deleted. The garbage collector keeps retrying, and deletes the PVCs as soon as nothing refuses that. Members that run on them again don't count towards the quorum when a pod is to be deleted.",
+    "To keep them, remove their owner references with the command in the condition's message: `kubectl describe etcdguard NAME -n NS`.",
     'To delete them, turn deletion protection off (docs/deletion-protection.md).',
   ],
   Suspended: [
@@ -43,17 +43,17 @@ export const FAILURE_REASONS: Explanations = {
   ],
   NamespaceNotLabelled: [
     'nothing is protected',
-    "The namespace lacks the label, so the API server does not call the guard for it. The other columns still show etcd's health, and how many members it could spare.",
+    "The namespace lacks the label, so the API server does not call etcd-guard for it. The other columns still show etcd's health, and how many members it could spare.",
     "Run the command in the condition's message: `kubectl describe etcdguard NAME -n NS`.",
   ],
   WebhookNotRegistered: [
     'nothing is protected',
-    "The guard's webhook configuration is missing, so the API server does not call the guard in any namespace.",
+    "etcd-guard's webhook configuration is missing, so the API server does not call it in any namespace.",
     'Restore it by an upgrade, even to the same version (docs/upgrading.md#upgrade).',
   ],
   NoSignOfEtcd: [
     'only evictions are judged',
-    "These pods don't look like etcd, so the API server does not ask the guard before it deletes them.",
+    "These pods don't look like etcd, so the API server does not ask etcd-guard before it deletes them.",
     "Run the command in the condition's message, which adds a label that marks them as etcd: `kubectl describe etcdguard NAME -n NS`.",
   ],
   Invalid: [
@@ -74,14 +74,14 @@ export const FAILURE_REASONS: Explanations = {
   ],
   PodsNotRead: [
     'its pods are not known',
-    "The guard can't list the pods.",
-    "Read the guard's log, which names the missing right.",
+    "etcd-guard can't list the pods.",
+    "Read etcd-guard's log, which names the missing permission.",
   ],
   NotInForceConnectionRefused: [
     NOT_IN_FORCE,
-    'Nothing listens at the address and port that the guard connects to.',
+    'Nothing listens at the address and port that etcd-guard connects to.',
     "Name etcd's client port in spec.members.port.",
-    "An etcd that is embedded in another program may listen on loopback only, whatever ports its pod declares. It can't be guarded: `kubectl label statefulset NAME -n NS etcd-guard.io/protect=disabled`, or delete an EtcdGuard that you wrote.",
+    "An etcd that is embedded in another program may listen on loopback only, whatever ports its pod declares. It can't be protected: `kubectl label statefulset NAME -n NS etcd-guard.io/protect=disabled`, or delete an EtcdGuard that you wrote.",
   ],
   NotInForceNoAnswer: [
     NOT_IN_FORCE,
@@ -91,7 +91,7 @@ export const FAILURE_REASONS: Explanations = {
   ],
   NotInForceTLS: [
     NOT_IN_FORCE,
-    'The members and the guard do not agree on TLS.',
+    'The members and etcd-guard do not agree on TLS.',
     `Name the CA, and the client certificate where etcd demands one, in spec.members.tls: \`${formatGuardCommand('init -n NS')}\` finds both.`,
   ],
   NotInForceLogin: [
@@ -101,9 +101,9 @@ export const FAILURE_REASONS: Explanations = {
   ],
   NotInForceNotAsked: [
     NOT_IN_FORCE,
-    "The guard can't log in to etcd: a Secret is missing, wrong, or may not be read.",
+    "etcd-guard can't log in to etcd: a Secret is missing, wrong, or may not be read.",
     'Correct the Secret that the message names.',
-    'The component deploy/webhook/components/secrets grants the right to read it.',
+    'The component deploy/webhook/components/secrets grants the permission to read it.',
   ],
   NotInForceNoQuorum: [
     NOT_IN_FORCE,
@@ -124,7 +124,7 @@ export const FAILURE_REASONS: Explanations = {
   ],
   RolloutHeldUnverifiable: explainHeldRollout(
     'Unverifiable',
-    "it can't judge etcd, for example after a change of its certificate authority",
+    "it can't judge etcd, for example after a change of its CA",
   ),
   RolloutHeldQuorumLost: explainHeldRollout('QuorumLost', 'etcd has no leader'),
   RolloutHeldQuorumAtRisk: explainHeldRollout('QuorumAtRisk', "etcd can't spare that member"),
@@ -132,15 +132,15 @@ export const FAILURE_REASONS: Explanations = {
   RolloutHeldAmbiguousGuard: explainHeldRollout('AmbiguousGuard', 'two EtcdGuards select the pod'),
   RolloutNotRetried: [
     ROLLOUT_HELD,
-    'The guard has held up a StatefulSet, and would now allow the deletion of its next pod. The controller doubles its wait after each refusal, and has not tried again yet.',
+    'etcd-guard has held up a StatefulSet, and would now allow the deletion of its next pod. The controller doubles its wait after each refusal, and has not tried again yet.',
     RETRY_STEP,
     'If the pod still stays, something else refuses its deletion: `kubectl describe statefulset NAME -n NS`.',
   ],
   NotAsked: [
     "deletions can't be judged",
-    "The guard can't log in to etcd: a Secret is missing, wrong, or may not be read. etcd itself may be healthy.",
+    "etcd-guard can't log in to etcd: a Secret is missing, wrong, or may not be read. etcd itself may be healthy.",
     'Correct the Secret that the message names.',
-    'The component deploy/webhook/components/secrets grants the right to read it.',
+    'The component deploy/webhook/components/secrets grants the permission to read it.',
   ],
   NoAgreedMemberList: [
     "deletions can't be judged",
@@ -166,7 +166,7 @@ export const FAILURE_REASONS: Explanations = {
   ],
   ServiceMissing: [
     'clients may fail, and a member that restarts may not rejoin',
-    'The headless Service that gives the pods their DNS names does not exist: the serviceName of their StatefulSet, or their spec.subdomain. Open connections keep working, and the guard asks members at their IPs, so the other columns may look healthy.',
+    'The headless Service that gives the pods their DNS names does not exist: the serviceName of their StatefulSet, or their spec.subdomain. Open connections keep working, and etcd-guard asks members at their IPs, so the other columns may look healthy.',
     'Apply the manifests of this etcd again. After a failed `helm uninstall`: `helm rollback RELEASE REVISION -n NS`, with the last revision of `helm history RELEASE -n NS`.',
     'If this etcd has never had that Service, create it with `clusterIP: None` and the selector of the pods.',
   ],
@@ -208,7 +208,7 @@ export const FAILURE_REASONS: Explanations = {
   ],
   QuorumOnOneNode: [
     'deletions are judged as usual',
-    'One node runs so many voters that the others are no quorum: etcd stops if that node is lost. Another node is Ready, not cordoned, and has no taint that this node lacks. The guard needs the right to list nodes to see that.',
+    'One node runs so many voters that the others do not make a quorum: etcd stops if that node is lost. Another node is Ready, not cordoned, and has no taint that this node lacks. etcd-guard needs the permission to list nodes to see that.',
     'Give the pods a podAntiAffinity or a topologySpreadConstraint on kubernetes.io/hostname. It takes three nodes to survive the loss of any one.',
     'A member on a local volume stays on its node: to move it, replace the member and its volume.',
   ],
@@ -228,23 +228,23 @@ const OTHER_REASONS: Explanations = {
   ],
   CertificatesNotChecked: [
     'accepted',
-    "The guard is valid, but accepts any certificate from the members, because spec.members.tls.insecureSkipVerify is set. A server that answers at a member's address can then lie about who leads.",
+    "The EtcdGuard is valid, but accepts any certificate from the members, because spec.members.tls.insecureSkipVerify is set. A server that answers at a member's address can then lie about who leads.",
     'Nothing, if the members use self-signed certificates (--auto-tls): there is no CA to verify them.',
     'Otherwise name the CA in spec.members.tls.ca and remove insecureSkipVerify.',
   ],
   NoEtcdInName: [
     'accepted',
-    'With autoProtect.failurePolicy=FailForEtcd, evictions and deletions of claims wait for a guard that is late or down only if "etcd" is in the name of the pod or claim. The message lists those that pass unchecked meanwhile. While the guard answers, they are protected like any other.',
-    'Set autoProtect.failurePolicy=Fail, with which all evictions and claims of these namespaces wait.',
+    'With autoProtect.failurePolicy=FailForEtcd, evictions and PVC deletions are refused while etcd-guard is late or down only if "etcd" is in the name of the pod or PVC. The message lists those that pass unchecked meanwhile. While etcd-guard answers, they are protected like any other.',
+    'Set autoProtect.failurePolicy=Fail, which refuses all evictions and PVC deletions in these namespaces meanwhile.',
     'Or give this etcd a PodDisruptionBudget, which keeps its quorum in drains.',
   ],
-  Accepted: ['all is well', 'The guard is valid, selects pods, and the API server asks about their deletions.'],
+  Accepted: ['all is well', 'The EtcdGuard is valid, selects pods, and the API server asks about their deletions.'],
   QuorumSeen: ['all is well', "A quorum of this etcd has been seen, so deletions that can't be judged are refused."],
-  ClaimsProtected: ['all is well', 'Deletion protection is on, and keeps the claims that the message names.'],
+  ClaimsProtected: ['all is well', 'Deletion protection is on, and keeps the PVCs that the message names.'],
   NoClaimRecorded: [
     'deletion protection keeps nothing',
-    'Deletion protection is on, but no member whose data is on a claim has answered yet.',
-    'If the data is on no claim, move it to one: only claims can be protected.',
+    'Deletion protection is on, but no member whose data is on a PVC has answered yet.',
+    'If the data is not on a PVC, move it to one: only PVCs can be protected.',
   ],
   QuorumAnswers: ['all is well', 'A quorum of voters answers with one member list.'],
   AllVotersHealthy: ['all is well', 'A leader is confirmed, and every voter is healthy.'],
@@ -367,8 +367,8 @@ export const LOCK_CONDITION_REASONS: Explanations = {
   Enforced: ['changes by others are refused', 'The lock is in force.'],
   NotCounted: [
     'locked, but not counted',
-    'MATCHED leaves out resources that etcd-guard has no right to list, such as Secrets (the right to list Secrets would also reveal their contents). While the lock is in force, these resources are locked too.',
+    'MATCHED leaves out resources that etcd-guard has no permission to list, such as Secrets (the permission to list Secrets would also reveal their contents). While the lock is in force, these resources are locked too.',
     'Nothing. To count resources of your own, grant list for them.',
   ],
-  Counted: ['MATCHED is right', 'It counts everything that the lock covers.'],
+  Counted: ['MATCHED is complete', 'It counts everything that the lock covers.'],
 };

@@ -41,19 +41,19 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
     ],
     [
       "… MEMBER doesn't answer",
-      'Another member is down, or the guard is cut off from it.',
+      'Another member is down, or etcd-guard is cut off from it.',
       'Check its pod, node and network: `kubectl describe pod MEMBER -n NS`. The pod of MEMBER may be deleted while the others are healthy.',
     ],
     [
       '… MEMBER is down',
       "Another member's container has exited, or its pod waits for a cordoned node.",
       'Uncordon that node, or read why it exited: `kubectl logs MEMBER -n NS`.',
-      'If a new template mends it, delete its pod: a rollout begins at the highest ordinal, and may not get that far.',
+      'If a new template fixes it, delete its pod: a rollout begins at the highest ordinal, and may not get that far.',
       `Only if the log says that it can't rejoin (its data is lost or broken, or it was removed), replace it (${SEE_REPLACEMENT_STEPS}).`,
     ],
     [
       '… MEMBER is not healthy',
-      'Another member answers, but lags, has a CORRUPT alarm, disagrees with the others, or refuses the guard.',
+      'Another member answers, but lags, has a CORRUPT alarm, disagrees with the others, or refuses etcd-guard.',
       `Lag resolves by itself. For the other causes: \`${formatGuardCommand('status -n NS')}\`.`,
       `If it keeps listing members that the others don't, as after an upgrade to etcd 3.6, replace it (${SEE_REPLACEMENT_STEPS}).`,
     ],
@@ -97,14 +97,14 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
     ],
     [
       '… a PodDisruptionBudget or another webhook refused it',
-      'The guard allowed this pod more than a minute ago, and it is still there. Other members get their turn now.',
+      'etcd-guard allowed this pod more than a minute ago, and it is still there. Meanwhile the pods of other members may be deleted instead.',
       'Look at `kubectl get pdb -n NS`, and retry when the message says.',
     ],
     [
       '… StatefulSet NAME … would stop etcd cluster NAME',
       'Or "would leave … too few voters". The change would remove more pods than etcd can spare: it scales, renumbers or deletes the StatefulSet, or sets a new template with updateStrategy Recreate.',
       'For fewer members, remove them from etcd first. To keep the pods of a StatefulSet that you delete, add --cascade=orphan. To replace them one at a time, set updateStrategy to RollingUpdate.',
-      `To stop etcd, suspend its guard, then retry: \`kubectl patch etcdguard GUARD -n NS --type=merge -p '{"spec":{"suspend":true}}'\`.`,
+      `To stop etcd, suspend its EtcdGuard, then retry: \`kubectl patch etcdguard GUARD -n NS --type=merge -p '{"spec":{"suspend":true}}'\`.`,
     ],
   ],
   QuorumLost: [
@@ -124,15 +124,15 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
   Unverifiable: [
     [
       "etcd-guard can't reach etcd cluster NAME",
-      "No member answers: etcd is down, or the guard's connection settings are wrong.",
+      "No member answers: etcd is down, or etcd-guard's connection settings are wrong.",
       'See whether the pods run: `kubectl get pods -n NS`.',
-      'If they run but none is Ready, read their logs. If a new pod would mend it, use break-glass on one pod: data on a claim stays.',
+      'If they run but none is Ready, read their logs. If a new pod would fix it, use break-glass on one pod: data on a PVC stays.',
       `If they are Ready, check NetworkPolicies, and compare spec.members with what \`${formatGuardCommand('init -n NS')}\` prints.`,
     ],
     [
       '… worked before …',
-      "Members reject the guard's certificate or login: a certificate has expired or is revoked, or the authority or the password has changed.",
-      "If the message says that etcd rejects the guard's client certificate, give the EtcdGuard another. etcd needs no restart for that.",
+      "Members reject etcd-guard's certificate or login: a certificate has expired or is revoked, or the CA or the password has changed.",
+      "If the message says that etcd rejects etcd-guard's client certificate, give the EtcdGuard another. etcd needs no restart for that.",
       `Otherwise follow ${formatRepairLink('the-certificate-authority-or-the-password-changes')}. If etcd has to restart, set spec.suspend of its EtcdGuard until it has restarted.`,
       'A controller that was refused waits up to 17 minutes. The message has the command that makes it retry at once.',
     ],
@@ -163,20 +163,20 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
   ],
   DataInUse: [
     [
-      'PersistentVolumeClaim CLAIM holds the data of POD',
+      'PersistentVolumeClaim PVC holds the data of POD',
       'A member that comes back empty under its old id exits at once, or votes and can lose acknowledged writes.',
       'If the message says that etcd needs or may need this copy, repair the other members first.',
       `If etcd is healthy, replace the member (${SEE_REPLACEMENT_STEPS}). The message has the commands filled in, if the pod shows how it starts.`,
       'If an operator runs the pods without a StatefulSet, have the operator replace the member.',
-      "If the message says that the guard can't talk to a member whose pod is Ready, check its certificate, the login and the network first.",
+      "If the message says that etcd-guard can't talk to a member whose pod is Ready, check its certificate, the login and the network first.",
       'To remove the whole etcd, first set spec.suspend of its EtcdGuard. If it is scaled to 0 already, retry once its pods are gone.',
     ],
   ],
   DeletionProtected: [
     [
       'which has deletion protection',
-      'Stopping etcd is allowed; deleting its data has to be said (docs/deletion-protection.md).',
-      'If this was a slip, apply etcd again: it starts on its claims.',
+      'You may stop etcd, but to delete its data you have to turn deletion protection off first (docs/deletion-protection.md).',
+      'If this was a mistake, apply etcd again: it starts on its PVCs.',
       `If you mean to delete the data: \`kubectl patch etcdguard NAME -n NS --type=merge -p '{"spec":{"policy":{"deletionProtection":false}}}'\`, then retry. Where Argo CD or Flux manages the EtcdGuard, set the field in an earlier commit.`,
     ],
   ],
@@ -190,7 +190,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
   InternalError: [
     [
       "Refused, since etcd-guard can't find out …",
-      'Or "ran out of time". The API server does not answer the guard, or a permission or the CRD is missing.',
+      'Or "ran out of time". The API server does not answer etcd-guard, or a permission or the CRD is missing.',
       'Retry. If it lasts: `kubectl logs -n etcd-guard deploy/etcd-guard`.',
     ],
   ],

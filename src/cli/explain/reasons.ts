@@ -13,7 +13,7 @@ const POD_DECISION_REASONS: Explanations<Reason> = {
   NotGuarded: [
     'allowed',
     'No EtcdGuard in its namespace selects the pod, so it is not protected. Pods of Jobs are not members, and are never protected.',
-    "If it is an etcd pod, look at the guard's spec.selector and the pod's labels: `kubectl get etcdguards -n NS -o yaml`, `kubectl get pod POD -n NS --show-labels`.",
+    "If it is an etcd pod, look at the EtcdGuard's spec.selector and the pod's labels: `kubectl get etcdguards -n NS -o yaml`, `kubectl get pod POD -n NS --show-labels`.",
   ],
   AlreadyGoing: [
     'allowed',
@@ -60,7 +60,7 @@ const POD_DECISION_REASONS: Explanations<Reason> = {
   ],
   Unverifiable: [
     'refused (with policy.unknown Allow: allowed with a warning)',
-    "etcd can't be judged, and without evidence the guard refuses. With policy.unknown AllowUntilSeen it does so only once it has seen a quorum of this etcd. With policy.quorum Warn, the hung member of a one-member etcd may be deleted if its data outlives its pod.",
+    "etcd can't be judged, and without evidence etcd-guard refuses. With policy.unknown AllowUntilSeen it does so only once it has seen a quorum of this etcd. With policy.quorum Warn, the hung member of a one-member etcd may be deleted if its data outlives its pod.",
     describeOverride('unchecked, etcd may stop'),
   ],
   NotAMember: [
@@ -81,7 +81,7 @@ const POD_DECISION_REASONS: Explanations<Reason> = {
   QuorumLost: [
     'refused',
     'Voters answer, but none reports a leader. They may hold the last copy of the data.',
-    describeOverride('data that is not on a claim may be lost: save a snapshot first'),
+    describeOverride('data that is not on a PVC may be lost: save a snapshot first'),
   ],
   NothingToLose: [
     'allowed',
@@ -108,13 +108,13 @@ const OTHER_REASONS: Explanations = {
   ],
   DataInUse: [
     'refused (PersistentVolumeClaim)',
-    'The claim holds the data of a member that is healthy, or whose pod is Ready. Once deleted, it would stay Terminating, and take the data with it when the pod ends.',
-    describeOverride('its data is lost', 'pvc CLAIM'),
+    'The PVC holds the data of a member that is healthy, or whose pod is Ready. Once deleted, it would stay Terminating, and take the data with it when the pod ends.',
+    describeOverride('its data is lost', 'pvc PVC'),
   ],
   DeletionProtected: [
     'refused (PersistentVolumeClaim, StatefulSet)',
-    'The EtcdGuard has policy.deletionProtection: true, and the request would delete a claim with data of its etcd. That holds while etcd is stopped or deleted, under spec.suspend, and for operators and the garbage collector, too.',
-    describeOverride('its data is lost', 'pvc CLAIM'),
+    'The EtcdGuard has policy.deletionProtection: true, and the request would delete a PVC with data of its etcd. That holds while etcd is stopped or deleted, under spec.suspend, and for operators and the garbage collector, too.',
+    describeOverride('its data is lost', 'pvc PVC'),
   ],
   InternalError: [
     'refused',
@@ -148,7 +148,7 @@ const OTHER_REASONS: Explanations = {
   ],
   RolloutHeld: [
     'a rollout or a scale-down is blocked (Event)',
-    'The StatefulSet has waited for over 30 s to delete its next pod, because the guard refuses the deletion, or refused it earlier. The message has the cause.',
+    'The StatefulSet has waited for over 30 s to delete its next pod, because etcd-guard refuses the deletion, or refused it earlier. The message has the cause.',
     'Remove the cause, then run the last command of the message, which makes the controller retry at once (docs/operating.md#a-rollout-is-held-up).',
   ],
   Locked: [

@@ -10,7 +10,7 @@ export const SEE_REPLACEMENT_STEPS = 'steps below';
 export const REPLACEMENT_STEPS: readonly string[] = [
   'If it leads, move leadership: `etcd-guard handoff POD -n NS --yes`.',
   'Remove the member: `etcdctl member remove ID`. Before that, `etcdctl member list` has its id and URL.',
-  'Delete its claim, which is removed once the pod is gone: `kubectl delete pvc CLAIM -n NS --wait=false`.',
+  'Delete its PVC, which is removed once the pod is gone: `kubectl delete pvc PVC -n NS --wait=false`.',
   "Add it under its old name and URL, unless the image's script does that, as Bitnami's does: `etcdctl member add POD --peer-urls=URL`.",
   'Have its next pod start with --initial-cluster-state=existing. If etcd is configured by environment variables: `kubectl set env statefulset/NAME -n NS ETCD_INITIAL_CLUSTER_STATE=existing`.',
   'Delete the pod: `kubectl delete pod POD -n NS`.',

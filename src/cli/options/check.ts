@@ -33,7 +33,7 @@ Examples:
   etcd-guard check node/worker-1 node/worker-2
 
 Exit codes: 0 allowed, 1 denied, 2 wrong usage, 3 etcd can't be judged or reached, or the pod is not
-protected (the API server does not ask the guard), 4 no such pod or node. The most severe wins.
+protected (the API server does not ask etcd-guard), 4 no such pod or node. The most severe wins.
 `,
   options: defineOptions({
     ...GUARDS_OPTIONS,

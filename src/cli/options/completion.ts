@@ -6,8 +6,8 @@ const SHELLS = ['bash', 'zsh', 'fish'] as const;
 export const COMPLETION = {
   help: `Usage: etcd-guard completion bash|zsh|fish
 
-Prints a script that completes commands, options and their values, and the names of guards and pods,
-which are looked up in the cluster or files that the preceding options select.
+Prints a script that completes commands, options and their values, and the names of EtcdGuards and
+pods, which are looked up in the cluster or files that the preceding options select.
 
 Examples:
   # bash: for this shell; for every shell, add it to ~/.bashrc

@@ -18,7 +18,7 @@ Ends once a quorum of voters confirms the new leader. Does nothing if POD does n
 
 Refused while the leader is not known, no other member can lead, or another hand-off is in progress.
 If etcd can't be reached from here, it prints the command to run instead. In a cluster it needs the
-right to update etcdguards/status, to reserve both pods.
+permission to update etcdguards/status, to reserve both pods.
 
 OPTIONS
 
@@ -27,7 +27,7 @@ Examples:
   etcd-guard handoff --guard etcd --to etcd-0 --yes
 
 Exit codes: 0 moved, or nothing to do, 1 refused or failed, 2 wrong usage, 3 the leader is not
-known, 4 no such guard or pod, 130 on Ctrl-C.
+known, 4 no such EtcdGuard or pod, 130 on Ctrl-C.
 `,
   options: defineOptions({
     ...GUARDS_OPTIONS,

@@ -23,13 +23,13 @@ status page over plain HTTP. Prints {"msg":"listening",...} once both are up.
 OPTIONS
 
 Examples:
-  # Guards from a file, on any free ports of this machine; generates its own certificate
+  # EtcdGuards from a file, on any free ports of this machine; generates its own certificate
   etcd-guard serve --guards guards.yaml --listen 127.0.0.1:0 --metrics-listen 127.0.0.1:0
 
-  # The guards of the cluster that the kubeconfig names
+  # The EtcdGuards of the cluster that the kubeconfig names
   etcd-guard serve --kubeconfig ~/.kube/config --tls-cert tls.crt --tls-key tls.key
 
-Exit codes: 0 stopped by a signal, 1 could not start, 2 wrong usage or invalid guards.
+Exit codes: 0 stopped by a signal, 1 could not start, 2 wrong usage or invalid EtcdGuards.
 `,
   options: defineOptions({
     '--guards FILE': [
@@ -62,7 +62,7 @@ Exit codes: 0 stopped by a signal, 1 could not start, 2 wrong usage or invalid g
     '-n, --namespace NS':
       'namespace of that Secret and Service (default: `POD_NAMESPACE`, that of the service account or kubeconfig, or etcd-guard); EtcdGuards are read from all namespaces',
     '--client-ca FILE':
-      'accept reviews only with a [client certificate](security.md#client-certificates-for-reviews) of this authority (PEM, reloaded when it changes); API servers must be set up to present one',
+      'accept reviews only with a [client certificate](security.md#client-certificates-for-reviews) of this CA (PEM, reloaded when it changes); API servers must be set up to present one',
     '--client-name NAME': ['accept only client certificates with this common name or DNS name', { repeatable: true }],
     '--metrics-tls-cert FILE':
       '[HTTPS on the metrics port](security.md#tls-and-a-token-for-the-metrics-port), reloaded when it changes',
@@ -85,7 +85,7 @@ Exit codes: 0 stopped by a signal, 1 could not start, 2 wrong usage or invalid g
     '--exclusive-locks':
       'also enforce [ExclusiveLocks](locks.md), at `/lock`; in a cluster only, and turned on by deploy/webhook/components/exclusive-locks',
     '--role-labels':
-      "label members' pods etcd-guard.io/role: leader, follower or learner, for [policies](fallback-policy.md) that can't ask etcd; needs the right to patch pods",
+      "label members' pods etcd-guard.io/role: leader, follower or learner, for [policies](fallback-policy.md) that can't ask etcd; needs the permission to patch pods",
     '--injection':
       'add to new pods what spec.inject names, at `/mutate`, and maintain their readiness gates; needs the component injection ([docs/injection.md](injection.md))',
     '--auto-protect':

@@ -27,7 +27,7 @@ Examples:
   # Who leads?
   etcd-guard status etcd -n shop -o json | jq -r '.items[].status.leader'
 
-Exit codes: 0 success, 2 wrong usage, 3 a cluster can't be judged or reached, 4 no such guard;
+Exit codes: 0 success, 2 wrong usage, 3 a cluster can't be judged or reached, 4 no such EtcdGuard;
 --watch exits with 130 on Ctrl-C, 143 on SIGTERM.
 `,
   options: defineOptions({

@@ -134,7 +134,7 @@ function buildRecordedReport(
   const voterNotes = reachable?.status === 'True' ? [] : describeLastKnownVoters(object, Date.now());
   const notes = hasRecordedStatus(snapshot)
     ? [describeRecordedStatus(object, why, Date.now()), ...voterNotes, ...describeWeaknesses(status)]
-    : [`${toSentence(why)} The guard has recorded nothing about the cluster yet, either.`];
+    : [`${toSentence(why)} etcd-guard has recorded nothing about the cluster yet, either.`];
   return {
     title: toObjectKey(snapshot.cluster.guard),
     item: {

@@ -30,11 +30,11 @@ export function describeRecordedStatus(object: StoredObject, reason: string, now
   const { lastCheckTime } = parseGuardStatus(object);
   if (lastCheckTime !== undefined) {
     const ago = formatAge(nowMs - Date.parse(lastCheckTime));
-    return `${capitalize(reason)}. This is what the guard has recorded, ${ago} ago.`;
+    return `${capitalize(reason)}. This is what etcd-guard has recorded, ${ago} ago.`;
   }
   const timestamp = getLastStatusWrite(object);
   const age = timestamp === null ? '' : `, last ${formatAge(nowMs - Date.parse(timestamp))} ago`;
-  return `${capitalize(reason)}. This is what the guard has recorded${age}; it records changes only.`;
+  return `${capitalize(reason)}. This is what etcd-guard has recorded${age}; it records changes only.`;
 }
 
 /**
@@ -52,7 +52,7 @@ export function describeStaleStatus(object: StoredObject, nowMs: number): readon
   const ageMs = lastCheckTime === undefined ? 0 : nowMs - Date.parse(lastCheckTime);
   if (ageMs < STALE_AFTER_MS) return [];
   return [
-    `No guard has checked it for ${formatAge(ageMs)}: most likely the guard is down, and deletions of its pods are not judged (kubectl get pods -n etcd-guard).`,
+    `It has not been checked for ${formatAge(ageMs)}: most likely etcd-guard is down, and deletions of its pods are not judged (kubectl get pods -n etcd-guard).`,
   ];
 }
 

@@ -88,8 +88,8 @@ export async function checkPodHealth(
   const [snapshot] = matches;
   const where = `in namespace ${guards.namespace}`;
   if (snapshot === undefined)
-    return notReached(`no guard ${where} has a pod ${pod} now${describeUnreadableGuards(snapshots)}`);
-  if (matches.length > 1) return notReached(`${matches.length} guards ${where} select ${pod}`);
+    return notReached(`no EtcdGuard ${where} has a pod ${pod} now${describeUnreadableGuards(snapshots)}`);
+  if (matches.length > 1) return notReached(`${matches.length} EtcdGuards ${where} select ${pod}`);
   return checkMemberHealth(pod, snapshot);
 }
 

@@ -11,7 +11,7 @@ export function describeLostNode(context: RuleContext): Pick<DenialParts, 'why' 
   if (node === undefined) return { why: [], next: [] };
   if (isNodeUnread === true && context.answer?.kind === 'silent') {
     const why = `Its node ${node} could not be read, so etcd-guard can't tell whether the pod is down.`;
-    return { why: [why], next: [["retry; if this lasts, check etcd-guard's right to get nodes"]] };
+    return { why: [why], next: [["retry; if this lasts, check etcd-guard's permission to get nodes"]] };
   }
   const reason = isSilentOnLostNode(context) ? findReasonToStay(context) : null;
   if (reason === null) return { why: [], next: [] };

@@ -64,7 +64,7 @@ function describeStalledRecreate(members: readonly MemberView[], { guard }: Rule
     ],
     next: [
       ['replace one pod at a time', `kubectl patch statefulset ${set.name} -n ${guard.namespace} -p ${patch}`],
-      ['if you mean to stop etcd, suspend its guard until all pods are new', formatSuspendCommand(guard)],
+      ['if you mean to stop etcd, suspend its EtcdGuard until all pods are new', formatSuspendCommand(guard)],
     ],
     isTransient: false,
   };
@@ -211,7 +211,7 @@ function describeMemberLosingData(member: MemberView, { guard, situation }: Rule
   const pod = situation.pods.find((candidate) => candidate.name === name);
   if (pod?.isClaimUnread === true)
     return {
-      cause: `the claim of ${name} can't be read`,
+      cause: `the PVC of ${name} can't be read`,
       next: [['retry once etcd-guard can read it']],
     };
   const advice: Advice =
@@ -239,7 +239,7 @@ function describeDownMember(member: MemberView, context: RuleContext): MissingVo
   const cause = `${name} is down (${describeHealthProblem(member)})`;
   if (problem?.kind === 'NodeCordoned' && context.guard !== null) {
     const uncordon = ['uncordon that node; waiting does not help', 'kubectl uncordon NODE'] as const;
-    const suspend = 'override (etcd stops until the node is back): suspend the guard';
+    const suspend = 'override (etcd stops until the node is back): suspend the EtcdGuard';
     return { cause, next: [uncordon, [suspend, formatSuspendCommand(context.guard)]] };
   }
   if (problem?.kind !== 'ContainerEnded') return null;

@@ -30,7 +30,7 @@ export function describeChangedCredentials(
     why: 'The login worked before, so the user or the password has changed, in etcd or in the Secret.',
     next: [
       [`make spec.members.auth of EtcdGuard ${formatGuardName(context)} and etcd agree (see ${REPAIR_LINK})`],
-      ['if that takes a restart of etcd, suspend its guard until that is done', formatSuspendCommand(guard)],
+      ['if that takes a restart of etcd, suspend its EtcdGuard until that is done', formatSuspendCommand(guard)],
       retry,
     ],
   };
@@ -42,23 +42,23 @@ function describeChangedTls(
 ): { readonly why: string; readonly next: readonly Advice[] } {
   if ([...(context.situation.answers?.values() ?? [])].some(rejectsOwnCertificate)) {
     return {
-      why: "TLS worked before, but etcd now rejects etcd-guard's client certificate: it has expired, is revoked, or is of another authority.",
+      why: "TLS worked before, but etcd now rejects etcd-guard's client certificate: it has expired, is revoked, or is from another CA.",
       next: [
         [
           `put a certificate that etcd accepts into spec.members.tls of EtcdGuard ${formatGuardName(context)}, or into the Secret named there`,
         ],
         [
-          `only if etcd has to restart for a new authority, suspend its guard until that is done (see ${REPAIR_LINK})`,
+          `only if etcd has to restart for a new CA, suspend its EtcdGuard until that is done (see ${REPAIR_LINK})`,
           formatSuspendCommand(guard),
         ],
       ],
     };
   }
   return {
-    why: 'TLS worked before, so the certificate authority has changed, a certificate has expired, or spec.members.tls was edited.',
+    why: 'TLS worked before, so the CA has changed, a certificate has expired, or spec.members.tls was edited.',
     next: [
       [
-        `to restart etcd with new ones, suspend its guard until that is done (see ${REPAIR_LINK})`,
+        `to restart etcd with new ones, suspend its EtcdGuard until that is done (see ${REPAIR_LINK})`,
         formatSuspendCommand(guard),
       ],
     ],
@@ -70,10 +70,10 @@ export function buildCertificateAdvice(pod: string, { guard, situation }: RuleCo
   if (guard?.usesTls !== true || getRejectedSetting(situation.answers?.get(pod)) !== 'tls') return null;
   if (rejectsOwnCertificate(situation.answers?.get(pod))) {
     return [
-      `give etcd-guard a client certificate that ${pod} accepts, or restart ${pod} if it has the old authority: see ${REPAIR_LINK}`,
+      `give etcd-guard a client certificate that ${pod} accepts, or restart ${pod} if it has the old CA: see ${REPAIR_LINK}`,
     ];
   }
-  return [`renew the certificates of ${pod}, or restart it if it has the old authority: see ${REPAIR_LINK}`];
+  return [`renew the certificates of ${pod}, or restart it if it has the old CA: see ${REPAIR_LINK}`];
 }
 
 function getRejectedSetting(answer: Answer | undefined) {

@@ -70,7 +70,7 @@ export function buildOutdatedPodAdvice(pod: string, { guard }: RuleContext): Adv
     `delete pod ${pod}`,
   ];
   return [
-    `if the new template mends ${pod}, delete that pod: it has the old one, and the rollout does not get to it`,
+    `if the new template fixes ${pod}, delete that pod: it has the old one, and the rollout does not get to it`,
     commands.map((args) => `kubectl ${args} -n ${guard.namespace}`).join(' && '),
   ];
 }

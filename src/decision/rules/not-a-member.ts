@@ -8,7 +8,7 @@ import { allow, type Rule, type RuleMessages } from './rule.ts';
 export const noSignOfEtcd: Rule = {
   id: 'no-sign-of-etcd',
   reason: 'NotAMember',
-  description: 'it shows no sign of etcd, no pod of its guard answers, and the guard has never seen a quorum',
+  description: 'it shows no sign of etcd, no pod of its EtcdGuard answers, and that EtcdGuard has never seen a quorum',
   applies: (context) => {
     const { target, obstacle, answers } = context.situation;
     // If the members run on the nodes, the guard selects stand-in pods, which never show any sign of etcd.

@@ -16,7 +16,7 @@ export const finished: Rule = {
   id: 'finished',
   reason: 'NotRunningHere',
   description:
-    'Succeeded or Failed, while its member does not answer and no voter names it leader; and the claim with its data is kept',
+    'Succeeded or Failed, while its member does not answer and no voter names it leader; and the PVC with its data is kept',
   applies: (context) => isFinishedMemberPod(context) && evaluateAfterQuery(context, isSilentAndNotLeader),
   outcome: () => allow('NotRunningHere', { reserve: 'ifPossible' }),
 };

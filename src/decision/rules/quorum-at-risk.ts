@@ -107,7 +107,7 @@ function describeUnusedReservation(context: RuleContext, reservation: Reservatio
       : `${getTargetName(context)} was to hand over leadership and go ${formatReservationAge(reservation)}, but that was cut short, or`;
   return {
     why: [`${history} a PodDisruptionBudget or another webhook refused it.`],
-    next: [[`look at the budgets, and ${retry}`, `kubectl get pdb -n ${target.namespace}`]],
+    next: [[`look at the PDBs, and ${retry}`, `kubectl get pdb -n ${target.namespace}`]],
   };
 }
 

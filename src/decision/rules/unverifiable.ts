@@ -203,7 +203,7 @@ function describeUnreachable(context: RuleContext): PodDenial | null {
 
 function buildHangingAdvice(context: RuleContext): Advice {
   const text =
-    'no pod is Ready, so the fault is in etcd. If a new pod would mend it, use the override on one pod. To see the log';
+    'no pod is Ready, so the fault is in etcd. If a new pod would fix it, use the override on one pod. To see the log';
   return buildLogAdvice(text, getTargetName(context), context);
 }
 

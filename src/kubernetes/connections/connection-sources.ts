@@ -146,7 +146,7 @@ export function createNodeFilesReader({ caFile, certFile, keyFile }: NodeFiles):
 /** The reader for CLI commands, and for a webhook that has no access to the node's files. Always rejects. */
 export function rejectNodeFiles(): Promise<never> {
   const message =
-    'only a guard that runs on the control plane has them (the component control-plane); use --via=webhook to ask that guard';
+    'etcd-guard has them only when it runs on the control plane (the component control-plane); use --via=webhook to ask it there';
   return Promise.reject(new ApiError('invalid', message));
 }
 
@@ -155,8 +155,8 @@ export function rejectNodeFiles(): Promise<never> {
  * Kubernetes distribution keeps the certificates.
  */
 const LIKELY_CAUSES: Readonly<Record<string, string>> = {
-  ENOENT: "etcd's certificates are not in the node directory that the guard's Deployment mounts",
-  EACCES: 'the file is not owned by root, or SELinux denies the guard access (its pod needs the type spc_t)',
+  ENOENT: "etcd's certificates are not in the node directory that etcd-guard's Deployment mounts",
+  EACCES: 'the file is not owned by root, or SELinux denies etcd-guard access (its pod needs the type spc_t)',
 };
 
 /**

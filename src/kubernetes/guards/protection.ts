@@ -218,7 +218,7 @@ export function findNamespaceGap(scope: WebhookScope, namespace: NamespaceLabels
 
 /** The API server sets this label, and users can't change it. */
 const NAME_LABEL = 'kubernetes.io/metadata.name';
-const NOT_CALLED_CONSEQUENCE = 'so the API server does not ask the guard about its pods';
+const NOT_CALLED_CONSEQUENCE = 'so the API server does not ask etcd-guard about its pods';
 
 /** Describes why a webhook's selector excludes a namespace, the consequence, and the fix. */
 export function describeExcludedNamespace(

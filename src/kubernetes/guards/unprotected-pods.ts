@@ -56,7 +56,7 @@ function findProtectionGap(
   );
   const templateAdvice =
     owners.size === 0 ? '' : `, and add the same label to the pod template of ${[...owners].join(', ')}`;
-  const message = `${names.join(', ')} don't look like etcd, so the API server does not ask the guard before it deletes them: kubectl label pod -n ${namespace.name} ${names.join(' ')} ${SUGGESTED_LABEL}${templateAdvice}`;
+  const message = `${names.join(', ')} don't look like etcd, so the API server does not ask etcd-guard before it deletes them: kubectl label pod -n ${namespace.name} ${names.join(' ')} ${SUGGESTED_LABEL}${templateAdvice}`;
   return { reason: 'NoSignOfEtcd', message, pods: names };
 }
 

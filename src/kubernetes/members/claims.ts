@@ -125,12 +125,12 @@ export async function readClaimStates(
       const reason = await readClaimLossReason(claim, api, remainingMs);
       if (reason === null) return [name, null];
       const { clause, mayBeKept } = CLAIM_LOSSES[reason];
-      return [name, { outlivesPod: false, description: `claim ${name}, ${clause}`, mayBeKept }];
+      return [name, { outlivesPod: false, description: `PVC ${name}, ${clause}`, mayBeKept }];
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
       // The RBAC role of an older release can't read claims. Assume that the claim outlives the pod.
       if (error.code === 'forbidden') return [name, null];
-      return [name, { outlivesPod: null, description: `claim ${name}, which can't be read` }];
+      return [name, { outlivesPod: null, description: `PVC ${name}, which can't be read` }];
     }
   });
   return new Map(await Promise.all(entries));

@@ -128,7 +128,7 @@ export async function readDataAtRisk(
       // Null if the claim does not exist, and undefined if it can't be read.
       const currentClaim = await claimCache.get(claimsIn(namespace), claim, remainingMs()).catch(() => undefined);
       const isRemoved = currentClaim === null || (currentClaim !== undefined && currentClaim.metadata.uid !== uid);
-      return isRemoved ? [] : [[pod, { dataAtRisk: `on claim ${claim}, whose deletion was allowed` }]];
+      return isRemoved ? [] : [[pod, { dataAtRisk: `on PVC ${claim}, whose deletion was allowed` }]];
     },
   );
   return new Map((await Promise.all([...lossesByReservation, ...lossesByClaimState])).flat());

@@ -125,7 +125,7 @@ function appendAuthorities(stored: SecretContent, others: readonly X509Certifica
 function findReissueReason({ stored, names, nowMs }: RotationState, signer: X509Certificate): string | null {
   const { serving } = stored;
   if (serving === null) return 'there is none';
-  if (!isSameCertificate(serving.issuer, signer)) return 'its authority is being replaced';
+  if (!isSameCertificate(serving.issuer, signer)) return 'its CA is being replaced';
   const missingName = names.find((name) => !coversName(serving.leaf, name));
   if (missingName !== undefined) return `it is not for ${missingName}`;
   return findRenewalReason(serving.leaf, SERVING_LIFETIME_MS, nowMs);

@@ -102,7 +102,7 @@ function parseServingCertificate(
     const certificate = checkCertificate(cert, key, { certFile: 'tls.crt', keyFile: 'tls.key' });
     const issuer = authorities.find((authority) => hasSigned(authority, certificate.leaf));
     if (issuer !== undefined) return { ...certificate, issuer };
-    problems.push('no authority of ca.crt has signed tls.crt');
+    problems.push('no CA of ca.crt has signed tls.crt');
   } catch (error) {
     problems.push(getErrorMessage(error));
   }

@@ -117,7 +117,7 @@ class PodReview implements PodReviewKind {
   read(): Promise<GuardedTarget> {
     const timeoutMs = this.#deadline.remainingMs();
     const pendingRead = this.#context.guards.read(this.#request, timeoutMs, this.#readBy);
-    return withDeadline(this.#deadline, pendingRead, 'the guards were not read');
+    return withDeadline(this.#deadline, pendingRead, 'the EtcdGuards were not read');
   }
 
   buildSituation({ target, clusters }: GuardedTarget, evidence: Evidence): Situation {

@@ -11,7 +11,7 @@ import type { HttpRejection } from './rejection.ts';
  */
 export function loadClientAuthority(file: string): Promise<ReloadableFiles<string>> {
   return loadFiles([file], ([ca = '']) => {
-    wrapCertificateError(`${file} can't be used as an authority for clients`, () => validateCaBundle(ca));
+    wrapCertificateError(`${file} can't be used as a CA for clients`, () => validateCaBundle(ca));
     return ca;
   });
 }

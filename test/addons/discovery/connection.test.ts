@@ -119,7 +119,7 @@ volumes:
     const { spec, notes } = connection(TWO_SECRETS, secrets);
     expect(spec).toMatchObject({ tls: { ca: secret('authority', 'tls.crt') } });
     expect(notes[0]).toBe(
-      "Secret authority also holds the CA's private key, which the guard could then read: put only the certificate into another Secret, and run init again",
+      "Secret authority also holds the CA's private key, which etcd-guard could then read: put only the certificate into another Secret, and run init again",
     );
     const copied = connection(TWO_SECRETS, { ...secrets, other: { 'ca.crt': ca.cert } });
     expect(copied.spec).toMatchObject({ tls: { ca: secret('other', 'ca.crt') } });

@@ -185,12 +185,12 @@ describe('a card', () => {
     expect(textOf(card)).toContain(`Any of them can be deleted: ${unasked} `);
     expect(card).toContain('class="card trouble"');
     const verdicts = [['allow', 'Unverifiable']] as const;
-    expect(textOf(cardOf({ unasked, verdicts }))).toContain('The guard is not asked about it, so it would be deleted');
+    expect(textOf(cardOf({ unasked, verdicts }))).toContain('etcd-guard is not asked about it, so it would be deleted');
   });
 
   it('explains why when there is no observation to show', () => {
     const gone = renderGuardCard(GUARD, { observation: null, failure: null, atMs: 0 });
-    expect(textOf(gone.toString())).toContain('This guard no longer exists.');
+    expect(textOf(gone.toString())).toContain('This EtcdGuard no longer exists.');
     const failed = renderGuardCard(GUARD, { observation: null, failure: 'forbidden', atMs: 0 });
     expect(textOf(failed.toString())).toContain("Its state can't be read: forbidden");
     expect(textOf(renderGuardCard(GUARD, null).toString())).toContain('is being asked');

@@ -86,10 +86,10 @@ describe('the page', () => {
   });
 
   it('says when there are no EtcdGuards, or none matches the search', async () => {
-    expect((await ask('/')).body).toContain('There are no guards yet');
+    expect((await ask('/')).body).toContain('There are no EtcdGuards yet');
     put(guardLook());
     await until('the order is a second old', async () =>
-      String((await ask('/?q=nothing')).body).includes('No guard is called “nothing”.'),
+      String((await ask('/?q=nothing')).body).includes('No EtcdGuard is called “nothing”.'),
     );
   });
 
@@ -145,7 +145,7 @@ describe('/api/status', () => {
     ['page=abc', 400, 'page must be a number from 1'],
     ['page=0', 400, 'page must be a number from 1'],
     ['guard=nope', 400, 'guard must be NAMESPACE/NAME'],
-    ['guard=default/nope', 404, 'no guard default/nope'],
+    ['guard=default/nope', 404, 'no EtcdGuard default/nope'],
   ])('refuses %s', async (query, status, error) => {
     put(guardLook());
     const answer = await ask(`/api/status?${query}`);
@@ -157,7 +157,7 @@ describe('/api/status', () => {
 
   it('escapes characters that a terminal would act on', async () => {
     const answer = await fetch(`http://127.0.0.1:${port}/api/status?guard=a/%E2%80%AEb`);
-    expect(await answer.text()).toBe(String.raw`{"error":"no guard a/\u202eb"}` + '\n');
+    expect(await answer.text()).toBe(String.raw`{"error":"no EtcdGuard a/\u202eb"}` + '\n');
   });
 
   it('returns the same data as the page', async () => {
@@ -301,7 +301,7 @@ describe('/events', () => {
     expect(Object.keys(news)).not.toContain('decisions');
     expect(news['guards']).toMatch(/\sdata-announcement="default\/etcd: etcd-0 leads\. 2 of 3 voters/);
     guards.clear();
-    await follower.hears(({ guards: list }) => /There are no guards yet/.test(list ?? ''));
+    await follower.hears(({ guards: list }) => /There are no EtcdGuards yet/.test(list ?? ''));
     const count = follower.updates.length;
     const quiet = await until('two more', () => {
       const more = follower.updates.slice(count);

@@ -84,7 +84,7 @@ describe('a scale-down', () => {
     expect(scaled('delete target=a voters=(a*,b,c)', 0).message).toBe(
       [
         'Scaling StatefulSet etcd from 3 to 0 would stop etcd cluster default/etcd.',
-        'Next: if you mean to stop etcd, suspend its guard, then retry:',
+        'Next: if you mean to stop etcd, suspend its EtcdGuard, then retry:',
         '  kubectl patch etcdguard etcd -n default --type=merge -p \'{"spec":{"suspend":true}}\'',
         '[0 of 3 voters would stay healthy; it needs 2]',
       ].join('\n'),
@@ -113,7 +113,7 @@ describe('a scale-down', () => {
     expect(scaled(`delete target=a ${cluster}`, 0).kind).toBe('allow');
     const { kind, message } = scaled(`delete target=a ${cluster}`, 0, { deletesClaims: true });
     expect(kind).toBe('deny');
-    expect(message).toMatch(/\nThe claims of its pods would be deleted with them \(persistentVolume/);
+    expect(message).toMatch(/\nThe PVCs of its pods would be deleted with them \(persistentVolume/);
     expect(play(parse(`delete target=a ${cluster} claimGoes`))).toMatch(/^deny /);
     const unseen = 'voters=(a*,b,c) silent=(a,b,c) unknown=Allow';
     expect(scaled(`delete target=a ${unseen}`, 0, { deletesClaims: true }).kind).toBe('deny');

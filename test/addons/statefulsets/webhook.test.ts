@@ -265,7 +265,7 @@ it('does not say that PVCs are deleted when they can’t be read', async () => {
   const answer = await answerTo(scaling(0));
   expect([answer[0], answer.at(-1)]).toEqual([
     'allowed',
-    'etcd-guard could not read the claims of etcd-0, etcd-1, etcd-2, and has not checked that their data outlives the pods.',
+    'etcd-guard could not read the PVCs of etcd-0, etcd-1, etcd-2, and has not checked that their data outlives the pods.',
   ]);
 });
 
@@ -356,10 +356,10 @@ describe('deleting a StatefulSet without replicas that owns its PVCs', () => {
   it('is refused, and the refusal names both ways to proceed', async () => {
     expect(await answerTo(request)).toEqual(['Unverifiable']);
     expect(denial?.split('\n')).toEqual([
-      'Deleting StatefulSet etcd is refused: it has no replicas, but its claims would be deleted with it (persistentVolumeClaimRetentionPolicy).',
+      'Deleting StatefulSet etcd is refused: it has no replicas, but its PVCs would be deleted with it (persistentVolumeClaimRetentionPolicy).',
       'They may hold the only data of etcd cluster default/etcd.',
-      'Next: to keep the claims, add --cascade=orphan.',
-      'If you mean to delete the data, suspend its guard, then retry:',
+      'Next: to keep the PVCs, add --cascade=orphan.',
+      'If you mean to delete the data, suspend its EtcdGuard, then retry:',
       `  kubectl patch etcdguard etcd -n default --type=merge -p '{"spec":{"suspend":true}}'`,
     ]);
     const orphaning = deleting({ propagationPolicy: 'Orphan' }, stoppedSet('Delete'));
@@ -384,7 +384,7 @@ describe('deleting a StatefulSet without replicas that owns its PVCs', () => {
     api.put(policyOf({ shutdown: 'Allow' }));
     expect(await answerTo(deleting({}, stoppedSet('Retain')))).toEqual([
       'allowed',
-      expect.stringContaining('its data is deleted with its claims'),
+      expect.stringContaining('its data is deleted with its PVCs'),
     ]);
   });
 
@@ -462,7 +462,7 @@ describe('updateStrategy: Recreate', () => {
     expect(denial?.split('\n')).toEqual([
       'Updating StatefulSet etcd with updateStrategy Recreate would stop etcd cluster default/etcd.',
       'Next: to replace one pod at a time, set updateStrategy to RollingUpdate.',
-      'If you mean to stop etcd, suspend its guard, then retry:',
+      'If you mean to stop etcd, suspend its EtcdGuard, then retry:',
       `  kubectl patch etcdguard etcd -n default --type=merge -p '{"spec":{"suspend":true}}'`,
       '[0 of 3 voters would stay healthy; it needs 2]',
     ]);
@@ -531,7 +531,7 @@ describe('updateStrategy: Recreate', () => {
           spec: { ...claimingSpec('etcd-1'), volumes: [{ name: 'data', emptyDir: {} }] },
         }),
     ],
-    ['on claim data-etcd-1, which is being deleted', () => api.put(claimObject('data-etcd-1', { terminating: true }))],
+    ['on PVC data-etcd-1, which is being deleted', () => api.put(claimObject('data-etcd-1', { terminating: true }))],
   ])('is not allowed by shutdown: Allow when the data of one pod is %s', async (where, arrange) => {
     api.put(policyOf({ shutdown: 'Allow' }));
     arrange();
@@ -586,7 +586,7 @@ describe('updateStrategy: Recreate', () => {
     api.put(policyOf({}));
     for (const pod of PODS) etcd.stop(pod);
     expect(await answerTo(NEW_TEMPLATE)).toEqual(['Unverifiable']);
-    expect(denial).toContain('suspend its guard, then retry');
+    expect(denial).toContain('suspend its EtcdGuard, then retry');
     for (const pod of PODS) putPod(pod, 'old', { status: { containerStatuses: WAITS } });
     expect(await answerTo(NEW_TEMPLATE)).toEqual(['allowed']);
     for (const pod of PODS) putPod(pod);
@@ -687,7 +687,7 @@ describe('with deletion protection', () => {
     expect(await answerTo(deleting({}, setOf(DELETES_CLAIMS)))).toEqual([
       'allowed',
       expect.stringMatching(/etcd stops\.$/),
-      expect.stringContaining('Deletion protection keeps its claims'),
+      expect.stringContaining('Deletion protection keeps its PVCs'),
     ]);
   });
 });

@@ -29,7 +29,7 @@ describe('checking a pod against EtcdGuards from files', () => {
     expect(explainUnlistedPod(NOT_GUARDED, ZZZ, guards)).toStrictEqual({
       ...NOT_GUARDED,
       message:
-        'No guard names a pod zzz in namespace default, so it is not protected. Pods that are named: etcd-0, etcd-1, shop/db-0.',
+        'No EtcdGuard names a pod zzz in namespace default, so it is not protected. Pods that are named: etcd-0, etcd-1, shop/db-0.',
     });
   });
 

@@ -112,7 +112,7 @@ describe('every reason', () => {
     const failing = commands.filter(
       (command) =>
         command.startsWith('etcd-guard') ||
-        (/\b(POD|MEMBER|NAME|GUARD|CLAIM|LOCK)\b/.test(command) && !command.includes(' -n NS')),
+        (/\b(POD|MEMBER|NAME|GUARD|PVC|LOCK)\b/.test(command) && !command.includes(' -n NS')),
     );
     expect(failing).toEqual([]);
   });

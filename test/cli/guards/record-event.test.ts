@@ -51,5 +51,5 @@ it('writes an Event on each object', async () => {
 
 it('returns the cause when the Event can’t be written', async () => {
   server.handle = answers(403, status(403, 'Forbidden', { message: 'may not' }));
-  expect(await guards.recordEvent(MOVED)).toContain('docs/command-line.md lists the rights');
+  expect(await guards.recordEvent(MOVED)).toContain('docs/command-line.md lists the permissions');
 });

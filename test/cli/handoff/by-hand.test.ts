@@ -28,7 +28,7 @@ it('names no successor whose PVC is being deleted', () => {
   const pods = one.cluster.pods.map((pod) => ({
     ...pod,
     name: 'etcd-1',
-    dataAtRisk: 'on a claim',
+    dataAtRisk: 'on a PVC',
   }));
   expect(describeEtcdctlFallback({ ...one, cluster: { ...one.cluster, pods } })).toContain(
     'move-leader a3, which moves leadership to etcd-2.',

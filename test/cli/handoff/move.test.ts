@@ -113,7 +113,7 @@ describe('planning a hand-off', () => {
 
   it('does not choose a member whose PVC is being deleted', async () => {
     const { read, plan } = setUp();
-    const dataAtRisk = 'on its claim, which is being deleted';
+    const dataAtRisk = 'on its PVC, which is being deleted';
     const pods = read().pods.map((pod) => (pod.name === 'etcd-1' ? { ...pod, dataAtRisk } : pod));
     const cluster = { ...read(), pods };
     expect(await plan(ANYBODY, cluster)).toMatchObject({ to: { pod: 'etcd-2' } });

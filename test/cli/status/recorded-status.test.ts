@@ -34,13 +34,13 @@ describe('a recorded status', () => {
     ['2026-03-04T12:00:09Z', '0 s'],
   ])('written at %s is %s old', (time, age) => {
     expect(describeRecordedStatus(written([time, 'f:status']), 'no member answers', NOW)).toBe(
-      `No member answers. This is what the guard has recorded, last ${age} ago; it records changes only.`,
+      `No member answers. This is what etcd-guard has recorded, last ${age} ago; it records changes only.`,
     );
   });
 
   it('has no age when the API server keeps no time', () => {
     expect(describeRecordedStatus(written(), 'no member answers', NOW)).toBe(
-      'No member answers. This is what the guard has recorded; it records changes only.',
+      'No member answers. This is what etcd-guard has recorded; it records changes only.',
     );
   });
 });
@@ -53,13 +53,13 @@ describe('lastCheckTime', () => {
   it('gives the age of a recorded status, whenever that was written', () => {
     const object = withShown({ lastCheckTime: '2026-03-04T11:59:15Z' });
     expect(describeRecordedStatus(object, 'no member answers', NOW)).toBe(
-      'No member answers. This is what the guard has recorded, 45 s ago.',
+      'No member answers. This is what etcd-guard has recorded, 45 s ago.',
     );
   });
 
   it('shows after ten minutes that etcd-guard is probably down', () => {
     expect(describeStaleStatus(withShown({ lastCheckTime: '2026-03-04T11:48:00Z' }), NOW)).toEqual([
-      'No guard has checked it for 12 min: most likely the guard is down, and deletions of its pods are not judged (kubectl get pods -n etcd-guard).',
+      'It has not been checked for 12 min: most likely etcd-guard is down, and deletions of its pods are not judged (kubectl get pods -n etcd-guard).',
     ]);
     expect(describeStaleStatus(withShown({ lastCheckTime: '2026-03-04T11:55:00Z' }), NOW)).toEqual([]);
     // One of an earlier version says nothing of it.

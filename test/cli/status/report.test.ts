@@ -19,8 +19,8 @@ it('groups pods with the same message, and leaves out those that have a verdict'
 });
 
 it('says why a pod has no verdict', () => {
-  const failed = { decision: null, reason: null, message: 'no right to delete pods' };
-  expect(describePodsWithoutVerdict([pod('etcd-0', failed)])).toEqual(['etcd-0: no right to delete pods']);
+  const failed = { decision: null, reason: null, message: 'no permission to delete pods' };
+  expect(describePodsWithoutVerdict([pod('etcd-0', failed)])).toEqual(['etcd-0: no permission to delete pods']);
 });
 
 it('prints at most three messages, and counts the rest', () => {

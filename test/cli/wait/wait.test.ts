@@ -50,7 +50,7 @@ describe('waiting for a healthy member', () => {
     const { clusters } = setUp();
     expect(await checkPodHealth(clusters, 'web-0')).toEqual({
       reached: false,
-      message: 'no guard in namespace default has a pod web-0 now',
+      message: 'no EtcdGuard in namespace default has a pod web-0 now',
     });
   });
 
@@ -59,7 +59,7 @@ describe('waiting for a healthy member', () => {
     expect(await checkPodHealth(clusters, 'etcd-1')).toEqual({
       reached: false,
       message:
-        "no guard in namespace default has a pod etcd-1 now, as far as is known (etcd: its pods can't be read: forbidden)",
+        "no EtcdGuard in namespace default has a pod etcd-1 now, as far as is known (etcd: its pods can't be read: forbidden)",
     });
   });
 });

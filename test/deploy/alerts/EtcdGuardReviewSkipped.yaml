@@ -20,7 +20,7 @@ tests:
           - exp_labels: { severity: warning, name: pods.auto.etcd-guard.io }
             exp_annotations:
               summary: 'The API server let a request pass unreviewed, since the webhook pods.auto.etcd-guard.io failed.'
-              description: 'etcd-guard was late or could not be called in the last 15 minutes. The API server does not count whether the request was about etcd: check that each etcd has a leader, its members and its claims.'
+              description: 'etcd-guard was late or could not be called in the last 15 minutes. The API server does not count whether the request was about etcd: check that each etcd has a leader, its members and its PVCs.'
               runbook: docs/runbooks/EtcdGuardReviewSkipped.md
       - alertname: EtcdGuardReviewSkipped
         eval_time: 34m
@@ -28,7 +28,7 @@ tests:
           - exp_labels: { severity: warning, name: pods.auto.etcd-guard.io }
             exp_annotations:
               summary: 'The API server let a request pass unreviewed, since the webhook pods.auto.etcd-guard.io failed.'
-              description: 'etcd-guard was late or could not be called in the last 15 minutes. The API server does not count whether the request was about etcd: check that each etcd has a leader, its members and its claims.'
+              description: 'etcd-guard was late or could not be called in the last 15 minutes. The API server does not count whether the request was about etcd: check that each etcd has a leader, its members and its PVCs.'
               runbook: docs/runbooks/EtcdGuardReviewSkipped.md
       - alertname: EtcdGuardReviewSkipped
         eval_time: 36m
@@ -52,7 +52,7 @@ tests:
           - exp_labels: { severity: warning, name: claims.etcd-guard.io }
             exp_annotations:
               summary: 'The API server let a request pass unreviewed, since the webhook claims.etcd-guard.io failed.'
-              description: 'etcd-guard was late or could not be called in the last 15 minutes. The API server does not count whether the request was about etcd: check that each etcd has a leader, its members and its claims.'
+              description: 'etcd-guard was late or could not be called in the last 15 minutes. The API server does not count whether the request was about etcd: check that each etcd has a leader, its members and its PVCs.'
               runbook: docs/runbooks/EtcdGuardReviewSkipped.md
       - alertname: EtcdGuardReviewSkipped
         eval_time: 37m
@@ -76,7 +76,7 @@ tests:
           - exp_labels: { severity: warning, name: other-pods.auto.etcd-guard.io }
             exp_annotations:
               summary: 'The API server let a request pass unreviewed, since the webhook other-pods.auto.etcd-guard.io failed.'
-              description: 'etcd-guard was late or could not be called in the last 15 minutes. The API server does not count whether the request was about etcd: check that each etcd has a leader, its members and its claims.'
+              description: 'etcd-guard was late or could not be called in the last 15 minutes. The API server does not count whether the request was about etcd: check that each etcd has a leader, its members and its PVCs.'
               runbook: docs/runbooks/EtcdGuardReviewSkipped.md
       - alertname: EtcdGuardReviewSkipped
         eval_time: 42m

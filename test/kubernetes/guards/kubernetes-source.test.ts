@@ -1085,13 +1085,13 @@ describe('the advice of a denial', () => {
       etcd.stop('etcd-0');
       const refusal = await refusalOf(deleting('etcd-2'));
       expect(refusal).toMatch(/^deny QuorumAtRisk: .*ImagePullBackOff/);
-      expect(/Next: if the new template mends etcd-0.*\n {2}(.*)/.exec(refusal)?.[1]).toBe(command);
+      expect(/Next: if the new template fixes etcd-0.*\n {2}(.*)/.exec(refusal)?.[1]).toBe(command);
     },
   );
 
   test('is not to replace a member whose PVC could not be read', async () => {
     api.put(podObject('etcd-1', { spec: claimingSpec('etcd-1') }));
     failing('persistentvolumeclaims', 'get', new ApiError('timeout', 'late'));
-    expect(await refusalOf(deleting('etcd-2'))).toMatch(/the claim of etcd-1 can't be read\.\n.*\nNext: retry once/);
+    expect(await refusalOf(deleting('etcd-2'))).toMatch(/the PVC of etcd-1 can't be read\.\n.*\nNext: retry once/);
   });
 });

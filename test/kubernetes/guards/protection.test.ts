@@ -9,7 +9,7 @@ import {
 import { ApiError, type KubernetesObject } from '../../../src/kubernetes/api/api.ts';
 import { webhookObject } from '../../fakes/kubernetes-objects.ts';
 
-const SO = 'so the API server does not ask the guard about its pods';
+const SO = 'so the API server does not ask etcd-guard about its pods';
 
 function configuration(content: object): KubernetesObject {
   return { metadata: { name: 'etcd-guard', uid: 'u', resourceVersion: '1' }, ...content };

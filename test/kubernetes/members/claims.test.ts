@@ -133,16 +133,14 @@ test('allows deleting a healthy follower whose PVC is being deleted, with a warn
   api.put(claimObject('data-etcd-2', { terminating: true }));
   const { kind, reason, warnings } = await judge('etcd-2');
   expect([kind, reason]).toEqual(['allow', 'Spared']);
-  expect(warnings).toContain(
-    'etcd-2 keeps its data on claim data-etcd-2, which is being deleted: it goes with the pod.',
-  );
+  expect(warnings).toContain('etcd-2 keeps its data on PVC data-etcd-2, which is being deleted: it goes with the pod.');
 });
 
 test('does not count on a member whose PVC is being deleted, but allows deleting that member', async () => {
   api.put(claimObject('data-etcd-1', { terminating: true }));
   const { kind, message } = await judge('etcd-2');
   expect(kind).toBe('deny');
-  expect(message).toContain('etcd-1 would lose its data with its pod (on claim data-etcd-1, which is being deleted).');
+  expect(message).toContain('etcd-1 would lose its data with its pod (on PVC data-etcd-1, which is being deleted).');
   expect(await verdictOn('etcd-1')).toBe('allow Spared');
 });
 

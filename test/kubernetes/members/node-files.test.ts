@@ -78,7 +78,7 @@ describe('the client certificate of the node', () => {
   it('is reported with its path when it is missing', async () => {
     await rm(at('client.key'));
     expect((await connect()).failure).toBe(
-      `the node's etcd certificate set (spec.members.tls.fromNode) can't be read: ${at('client.key')}: ENOENT: etcd's certificates are not in the node directory that the guard's Deployment mounts; apply what etcd-guard init control-plane -n kube-system prints`,
+      `the node's etcd certificate set (spec.members.tls.fromNode) can't be read: ${at('client.key')}: ENOENT: etcd's certificates are not in the node directory that etcd-guard's Deployment mounts; apply what etcd-guard init control-plane -n kube-system prints`,
     );
   });
 });

@@ -294,7 +294,7 @@ describe('the client CA file', () => {
     [
       'an invalid certificate next to a valid one',
       () => `${authority.cert}\n-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n`,
-      /can't be used as an authority for clients/,
+      /can't be used as a CA for clients/,
     ],
   ])('is rejected if it holds %s', async (_what, content, message) => {
     await writeFile(file, typeof content === 'string' ? content : content());

@@ -3,7 +3,7 @@
 #
 #   etcd-peer-tls     what members show each other
 #   etcd-server-tls   what members show clients
-#   etcd-client-tls   what the guard shows members, and you with etcdctl
+#   etcd-client-tls   what etcd-guard shows members, and you with etcdctl
 #
 # make-certificates.sh beside this file makes them with openssl; certificates.yaml has cert-manager
 # make them (kubectl apply -f). For a new cluster: the members of an existing one can't change from

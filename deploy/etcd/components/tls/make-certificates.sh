@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# Makes an authority and the three Secrets that components/tls asks for, with openssl and kubectl.
-# Run again it renews the certificates under the same authority, which it keeps in DIR; etcd and the
-# guard take up the new ones without a restart.
+# Makes a CA and the three Secrets that components/tls asks for, with openssl and kubectl.
+# Run again it renews the certificates under the same CA, which it keeps in DIR; etcd and
+# etcd-guard take up the new ones without a restart.
 #
 #   deploy/etcd/components/tls/make-certificates.sh [DIR]
 #
-#   DIR          where the authority's key and the certificates are kept (default ./etcd-certificates);
+#   DIR          where the CA's key and the certificates are kept (default ./etcd-certificates);
 #                whoever reads ca.key in there can read and write all of etcd
 #   NAMESPACE    the namespace of etcd (default etcd); made if it does not exist
-#   DAYS         how long the certificates are valid (default 365); the authority: ten years
+#   DAYS         how long the certificates are valid (default 365); the CA: ten years
 #   DRY_RUN=1    only makes the files
 #   KUBECTL      which kubectl, with arguments if need be (default kubectl)
 set -euo pipefail
@@ -36,7 +36,7 @@ cd "$directory"
 new_key() { openssl ecparam -name prime256v1 -genkey -noout -out "$1.key"; }
 
 if [ ! -e ca.key ] || [ ! -e ca.crt ]; then
-  say "making an authority in $PWD"
+  say "making a CA in $PWD"
   new_key ca
   openssl req -x509 -new -key ca.key -subj "/CN=etcd-ca" -days 3650 -out ca.crt
 fi

@@ -1,4 +1,4 @@
-# The guard may read the one Secret that its EtcdGuard names. Not called as in deploy/webhook/components/secrets,
+# etcd-guard may read the one Secret that its EtcdGuard names. Not called as in deploy/webhook/components/secrets,
 # which a kustomization may have besides, such as for a password.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role

@@ -59,7 +59,7 @@
 - op: add
   path: /spec/template/spec/volumes
   value:
-    # fsGroup gives etcd's group the right to read the keys.
+    # fsGroup gives etcd's group the permission to read the keys.
     - name: server-tls
       secret:
         secretName: etcd-server-tls

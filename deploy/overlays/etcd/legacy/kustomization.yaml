@@ -1,4 +1,4 @@
-# For servers before Kubernetes 1.21, which have disruption budgets as policy/v1beta1 only; also with a
+# For servers before Kubernetes 1.21, which have PodDisruptionBudgets as policy/v1beta1 only; also with a
 # kubectl before 1.21.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

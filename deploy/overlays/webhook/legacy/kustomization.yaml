@@ -1,4 +1,4 @@
-# For servers before Kubernetes 1.25: disruption budgets as policy/v1beta1, and a CRD without CEL. The
+# For servers before Kubernetes 1.25: PodDisruptionBudgets as policy/v1beta1, and a CRD without CEL. The
 # oldest server it has been run on is 1.20. With a kubectl before 1.21 too, whose kustomize knows no
 # "components" and no "resources" that are folders; newer ones say that "bases" is deprecated.
 apiVersion: kustomize.config.k8s.io/v1beta1

@@ -1,7 +1,7 @@
 - op: add
   path: /spec/template/spec/containers/0/args/-
   value: --auto-protect-secrets
-# Commands that are run in the pod have the same rights, and don't see that flag.
+# Commands that are run in the pod have the same permissions, and don't see that flag.
 - op: add
   path: /spec/template/spec/containers/0/env/-
   value:

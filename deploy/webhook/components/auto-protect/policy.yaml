@@ -1,5 +1,5 @@
-# Holds the guard's account to its own label and its own EtcdGuards. Without this, the right to patch namespaces could
-# lift Pod Security.
+# Holds etcd-guard's account to its own label and its own EtcdGuards. Without this, the permission to patch namespaces
+# could lift Pod Security.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

@@ -1,5 +1,5 @@
 # Accepts reviews only from API servers that present a client certificate. It needs a ConfigMap etcd-guard-client-ca
-# with their authority as ca.crt, and API servers that are set up to present one: docs/security.md has both, in the
+# with their CA as ca.crt, and API servers that are set up to present one: docs/security.md has both, in the
 # order in which nothing is refused meanwhile.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component

@@ -1,4 +1,4 @@
-# For control planes by kubeadm (deploy/control-plane): the guard runs on control-plane nodes, as root, and asks their
+# For control planes by kubeadm (deploy/control-plane): etcd-guard runs on control-plane nodes, as root, and asks their
 # etcd with the client certificate that kubeadm has put there. It has no capabilities, but sees the files of that
 # folder, which open all of the cluster's data.
 #

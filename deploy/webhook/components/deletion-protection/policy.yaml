@@ -1,11 +1,11 @@
-# Tools retry a deletion for ever, so they find any moment in which the guard does not answer. The API server evaluates
+# Tools retry a deletion for ever, so they find any moment in which etcd-guard does not answer. The API server evaluates
 # this policy itself, once for each EtcdGuard (`params`) in the namespace of the request.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: deletion-protection.etcd-guard.io
 spec:
-  # Without the CRD of EtcdGuards, Fail would refuse to delete any namespace or claim of the cluster.
+  # Without the CRD of EtcdGuards, Fail would refuse to delete any namespace or PVC of the cluster.
   failurePolicy: Ignore
   paramKind:
     apiVersion: etcd-guard.io/v1alpha1
@@ -28,7 +28,7 @@ spec:
   matchConditions:
     - name: has-deletion-protection
       expression: params.spec.?policy.?deletionProtection.orValue(false) == true
-    # The other entries are those of pods whose data is on no claim.
+    # The other entries are those of pods whose data is not on a PVC.
     - name: has-recorded-a-claim
       expression: params.?status.?volumes.orValue({}).exists(uid, has(params.status.volumes[uid].claim))
     - name: not-terminating
@@ -63,7 +63,7 @@ spec:
       expression: >-
         request.userInfo.username in
         ['system:serviceaccount:kube-system:generic-garbage-collector', 'system:kube-controller-manager']
-    # CEL has no clock. An end before the guard's last check has surely passed; a later one counts as one to come.
+    # CEL has no clock. An end before etcd-guard's last check has surely passed; a later one counts as one to come.
     - name: hasBreakGlass
       expression: >-
         variables.annotations[?'etcd-guard.io/break-glass'].orValue('').trim() != '' &&
@@ -94,7 +94,7 @@ spec:
         'This namespace has the data of ' + variables.cluster + ', which has deletion protection.
         To delete the data, first ' + variables.lift
     # In a namespace that is Terminating nothing is kept, or it would hang. The garbage collector takes an EtcdGuard that
-    # claims own only after the last of them. Claims become owners some time after they are recorded.
+    # PVCs own only after the last of them. PVCs become owners some time after they are recorded.
     - expression: >-
         variables.target.metadata.uid != variables.guard.metadata.uid ||
         variables.isNamespaceTerminating ||
@@ -103,9 +103,9 @@ spec:
         request.userInfo.username == 'system:serviceaccount:etcd-guard:etcd-guard'
       reason: Forbidden
       messageExpression: >-
-        'This EtcdGuard keeps the claims of ' + variables.cluster + ', which has deletion protection.
+        'This EtcdGuard keeps the PVCs of ' + variables.cluster + ', which has deletion protection.
         To leave them unprotected, first ' + variables.lift
-    # The claims of an etcd that has a leader are left to the webhook, which lets a member be replaced.
+    # The PVCs of an etcd that has a leader are left to the webhook, which lets a member be replaced.
     - expression: >-
         !variables.guard.status.volumes[?variables.target.metadata.uid].?claim.hasValue() ||
         variables.isNamespaceTerminating ||
@@ -114,15 +114,15 @@ spec:
         has(variables.guard.status.leader) && variables.isReviewed
       reason: Forbidden
       messageExpression: >-
-        'This claim has data of ' + variables.cluster + ', which has deletion protection, and ' +
+        'This PVC has data of ' + variables.cluster + ', which has deletion protection, and ' +
         (has(variables.guard.status.leader) ? 'its namespace lacks the label by which etcd-guard is asked. ' :
         'is stopped or has no leader. ') +
         (request.userInfo.username.contains('argocd') ?
         'To start etcd on it again, sync once without pruning: Argo CD applies nothing while a prune is refused. ' : '') +
         (variables.isGarbageCollector && has(variables.target.metadata.ownerReferences) ?
-        'To keep the claim, take its owner off: kubectl patch ' + variables.claim +
+        'To keep the PVC, remove its owner reference: kubectl patch ' + variables.claim +
         ' --type=merge -p \'{"metadata":{"ownerReferences":null}}\' ; to' : 'To') +
-        ' delete only this claim, and lose its data: kubectl annotate --overwrite ' + variables.claim +
+        ' delete only this PVC, and lose its data: kubectl annotate --overwrite ' + variables.claim +
         ' etcd-guard.io/break-glass="REASON"' +
         ('etcd-guard.io/break-glass-until' in variables.annotations ? ' etcd-guard.io/break-glass-until-' : '') +
         ' ; to delete all data, first ' + variables.lift

@@ -1,5 +1,5 @@
-# Of what no lock may stop (docs/locks.md), all that would hang while no guard answers. Each condition is false for one
-# of these; a test holds them against the guard's own list.
+# Of what no lock may stop (docs/locks.md), all that would hang while no replica answers. Each condition is false for
+# one of these; a test holds them against etcd-guard's own list.
 - op: add
   path: /webhooks/0/matchConditions
   value:

@@ -1,4 +1,4 @@
-# Kubernetes 1.30 and newer: the API server itself allows what no lock may stop, so that it passes while the guard is
+# Kubernetes 1.30 and newer: the API server itself allows what no lock may stop, so that it passes while etcd-guard is
 # down. List it after exclusive-locks; without that component it changes nothing.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component

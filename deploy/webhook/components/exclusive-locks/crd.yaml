@@ -45,10 +45,10 @@ spec:
           type: string
           description: Why the lock is not fully in effect; empty when all is well.
           jsonPath: .status.reason
-        # Of this moment are the columns above only if a guard has looked lately.
+        # The columns above are current only if the last check is recent.
         - name: Last Check
           type: date
-          description: Time since the last check. Over ten minutes means no guard runs.
+          description: Time since the last check. Over ten minutes means etcd-guard is down.
           jsonPath: .status.lastCheckTime
         - name: Denials
           type: integer
@@ -259,8 +259,8 @@ spec:
                   type: string
                   format: date-time
                   description: >-
-                    When etcd-guard last checked the lock. If it is older than ten minutes, no guard is
-                    running, and the rest of the status is just as old.
+                    When etcd-guard last checked the lock. If it is older than ten minutes, etcd-guard is
+                    down, and the rest of the status is just as old.
                 conditions:
                   type: array
                   description: >-

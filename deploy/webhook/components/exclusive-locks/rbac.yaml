@@ -13,7 +13,7 @@ rules:
     resources: [exclusivelocks/status]
     verbs: [update]
   # list: how many objects a lock holds, for MATCHED in `kubectl get exclusivelocks`; names and labels
-  # are asked for and nothing else. Only Secrets are left out: RBAC knows no right to their labels
+  # are asked for and nothing else. Only Secrets are left out: RBAC has no permission for their labels
   # alone, and whoever may list them may read them all. They are locked all the same, since a review
   # brings its object along, and the lock's condition Counted says that they are not counted.
   # Verdicts do not need it.
@@ -43,7 +43,7 @@ kind: ClusterRole
 metadata:
   name: etcd-guard-locks-webhook
 rules:
-  # get: whether its caBundle is the one that the guard's certificate needs, and what it has the API
+  # get: whether its caBundle is the one that etcd-guard's certificate needs, and what it has the API
   # server ask, for the status of locks. list, watch, patch: to write the caBundle at once.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingwebhookconfigurations]

@@ -1,4 +1,4 @@
-# Without a guard that answers, nothing of what is named here can be changed in namespaces labelled
+# While no replica answers, nothing of what is named here can be changed in namespaces labelled
 # etcd-guard.io/lock: enabled, locked or not. To lift that, and all locks with it:
 # kubectl delete validatingwebhookconfiguration etcd-guard-locks
 apiVersion: admissionregistration.k8s.io/v1
@@ -41,7 +41,7 @@ webhooks:
         operations: [CREATE, UPDATE, DELETE]
         resources: [deployments, deployments/scale, statefulsets, statefulsets/scale]
         scope: Namespaced
-      # Not their status, which is the guard's own: it must not wait for itself.
+      # Not their status, which is etcd-guard's own: it must not wait for itself.
       - apiGroups: [etcd-guard.io]
         apiVersions: [v1alpha1]
         operations: [CREATE, UPDATE, DELETE]
@@ -53,7 +53,7 @@ webhooks:
         - key: etcd-guard.io/lock
           operator: In
           values: [enabled]
-        # Never the guard's own objects, whatever labels their namespace is given.
+        # Never etcd-guard's own objects, whatever labels their namespace is given.
         - key: kubernetes.io/metadata.name
           operator: NotIn
           values: [etcd-guard]
@@ -64,7 +64,7 @@ webhooks:
     # A refusal is counted in the lock's status; a dry run writes nothing.
     sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
-  # What kubelets and controllers report. Ignore: while no guard answers, nodes and controllers go on
+  # What kubelets and controllers report. Ignore: while no replica answers, nodes and controllers go on
   # reporting, which keeps the cluster alive; people's writes to status then pass as well.
   - name: status.locks.etcd-guard.io
     clientConfig:

@@ -1,4 +1,4 @@
-# Kubernetes 1.30 and newer: in namespaces that auto-protect has labelled, a guard that is late or down holds up etcd
+# Kubernetes 1.30 and newer: in namespaces that auto-protect has labelled, an outage of etcd-guard holds up etcd
 # and nothing else. docs/operating.md#the-guard-is-down has what is refused meanwhile.
 #
 # It needs the component match-conditions, and copies webhooks as the others have left them: list it after all of them,

@@ -4,7 +4,7 @@
 #
 # A copy is edited in the first place, where its index is known, and then moved to the end.
 #
-# With failurePolicy Fail an error in a condition refuses the request, even while the guard is up: each optional field
+# With failurePolicy Fail an error in a condition refuses the request, even while etcd-guard is up: each optional field
 # needs has().
 - op: test
   path: /webhooks/4/name
@@ -55,9 +55,10 @@
   value: Fail
 # An eviction shows only the pod's name. A deletion waits if the pod has a running container and looks like etcd, as in
 # etcd-only, except:
-# - with break-glass or protect=disabled: this etcd may be what keeps the guard from starting, as the network's own is;
+# - with break-glass or protect=disabled: this etcd may be what keeps etcd-guard from starting, as the network's own is;
 # - for the namespace controller and the pod garbage collector, which clean up what is gone already;
-# - for the node controller if the pod is not Ready. On a dead node a pod still shows a running container, the guard may
+# - for the node controller if the pod is not Ready. On a dead node a pod still shows a running container, etcd-guard
+# may
 #   have died with it, and that controller gives up after a refusal. Where controllers have no accounts of their own,
 #   it is system:kube-controller-manager.
 - op: add

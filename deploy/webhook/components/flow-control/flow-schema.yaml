@@ -1,5 +1,5 @@
-# A level of its own, not workload-high: a deletion keeps its place there while the guard is asked, and
-# enough of them would leave none for what the guard has to read before it can answer.
+# A level of its own, not workload-high: a deletion keeps its place there while etcd-guard is asked, and
+# enough of them would leave none for what etcd-guard has to read before it can answer.
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: PriorityLevelConfiguration
 metadata:

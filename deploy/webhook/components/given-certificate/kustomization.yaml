@@ -1,5 +1,5 @@
 # Serves a certificate that something else makes and renews, from the Secret etcd-guard-serving (tls.crt, tls.key).
-# The guard then has no right to write Secrets or the webhook configuration: its caBundle is yours to set.
+# etcd-guard then has no permission to write Secrets or the webhook configuration: its caBundle is yours to set.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

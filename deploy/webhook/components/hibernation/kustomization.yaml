@@ -1,9 +1,9 @@
-# Kubernetes 1.30 and newer: lets the pod garbage collector delete ended pods without asking the guard, for clusters
-# that are shut down with all their nodes. Without it the pods that the API server asks about stay as long as no guard
+# Kubernetes 1.30 and newer: lets the pod garbage collector delete ended pods without asking etcd-guard, for clusters
+# that are shut down with all their nodes. Without it the pods that the API server asks about stay as long as no replica
 # answers.
 #
 # The price: if a Node object is deleted by mistake, the collector marks its pods as Failed and deletes them, though
-# their machine runs on. The guard is not asked about etcd members among them.
+# their machine runs on. etcd-guard is not asked about etcd members among them.
 #
 # It includes the component match-conditions. If that is listed as well, list this one after it.
 apiVersion: kustomize.config.k8s.io/v1alpha1

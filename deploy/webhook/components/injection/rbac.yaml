@@ -15,7 +15,7 @@ rules:
   - apiGroups: ['']
     resources: [configmaps]
     verbs: [get]
-  # get: whether its caBundle is still the one that this guard's certificate needs. list, watch,
+  # get: whether its caBundle is still the one that etcd-guard's certificate needs. list, watch,
   # patch: to write it at once.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations]

@@ -1,4 +1,4 @@
-# Without a guard that answers, pods are made as they are: nothing is injected, and nobody waits.
+# While no replica answers, pods are made as they are: nothing is injected, and nobody waits.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:
@@ -25,7 +25,7 @@ webhooks:
         - key: etcd-guard.io/protect
           operator: In
           values: [enabled]
-        # Never the guard's own pods, whatever labels their namespace is given.
+        # Never etcd-guard's own pods, whatever labels their namespace is given.
         - key: kubernetes.io/metadata.name
           operator: NotIn
           values: [etcd-guard]

@@ -247,7 +247,7 @@ groups:
           summary: The API server let a request pass unreviewed, since the webhook {{ $labels.name }} failed.
           description: >-
             etcd-guard was late or could not be called in the last 15 minutes. The API server does not count whether
-            the request was about etcd: check that each etcd has a leader, its members and its claims.
+            the request was about etcd: check that each etcd has a leader, its members and its PVCs.
           runbook: docs/runbooks/EtcdGuardReviewSkipped.md
       - alert: EtcdGuardHandOffsFail
         expr: sum by (namespace, guard) (increase(etcdguard_handoffs_total{outcome="failed"}[15m])) > 2

@@ -19,5 +19,5 @@ spec:
     - port: metrics
       path: /metrics
       interval: 15s
-      # Or else the guard's label namespace would be renamed, since targets have one too.
+      # Or else etcd-guard's label namespace would be renamed, since targets have one too.
       honorLabels: true

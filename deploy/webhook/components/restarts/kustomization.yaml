@@ -2,7 +2,7 @@
 # These are another image (kubectl set image pod/NAME), a new activeDeadlineSeconds, and a resize of a container whose
 # resizePolicy is RestartContainer, also by the limits of its pod.
 #
-# Its conditions keep all other updates of pods from the guard. An older server drops them and asks about each update,
+# Its conditions keep all other updates of pods from etcd-guard. An older server drops them and asks about each update,
 # which then takes a little longer.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component

@@ -36,7 +36,7 @@
     timeoutSeconds: 10
     sideEffects: NoneOnDryRun
     admissionReviewVersions: [v1]
-# Nothing waits for a guard that does not answer in namespaces labelled protect: auto.
+# In namespaces labelled protect: auto, nothing is refused while no replica answers.
 - op: add
   path: /webhooks/-
   value:

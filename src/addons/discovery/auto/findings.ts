@@ -91,8 +91,7 @@ export function buildFindingEvent({ involvedObject, reason, why = '', error }: F
     return { ...event, type: 'Normal', message };
   }
   if (reason === 'EtcdDeleted') {
-    const message =
-      'Its etcd is deleted. This EtcdGuard stays until the claims in its status.volumes are deleted, too.';
+    const message = 'Its etcd is deleted. This EtcdGuard stays until the PVCs in its status.volumes are deleted, too.';
     return { ...event, type: 'Normal', message };
   }
   if (reason === 'NotReplaced') {

@@ -23,7 +23,7 @@ export async function proposeControlPlaneProtection(
   if (controlPlane.obstacles.length > 0) return { objects: null, notes: controlPlane.obstacles };
   const deployment = await reader.get(DEPLOYMENTS, INSTALL_NAME);
   if (deployment === null) {
-    const reason = `install etcd-guard first, and run init again with your own rights (the plugin: kubectl etcd-guard init): its Deployment ${INSTALL_NAME}/${INSTALL_NAME} can't be read`;
+    const reason = `install etcd-guard first, and run init again with your own permissions (the plugin: kubectl etcd-guard init): its Deployment ${INSTALL_NAME}/${INSTALL_NAME} can't be read`;
     return { objects: null, notes: [reason] };
   }
   const namespace = await reader.get(NAMESPACES, INSTALL_NAME);
@@ -40,8 +40,8 @@ export async function proposeControlPlaneProtection(
 function buildNotes({ distribution, addresses }: ControlPlane): readonly string[] {
   const addressList = Object.values(addresses).join(', ');
   return [
-    'gets a stand-in on each of these nodes; the guard moves there, and runs as root to read the client certificate of etcd',
-    addressList !== '' && `the guard connects to its members at ${addressList}: run init again when you add a node`,
+    'gets a stand-in on each of these nodes; etcd-guard moves there, and runs as root to read the client certificate of etcd',
+    addressList !== '' && `etcd-guard connects to its members at ${addressList}: run init again when you add a node`,
     distribution === 'k0s' && 'its etcd has to listen on the address of the node: see docs/control-plane.md',
   ].filter((note) => note !== false);
 }

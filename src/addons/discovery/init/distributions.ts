@@ -117,7 +117,7 @@ function findEtcdNodes(
 
 function describeDirectoryMismatch(directories: ReadonlyMap<string, readonly EtcdNode[]>): string {
   const locations = [...directories].map(([path, nodes]) => `${path} on ${nodes.map(({ name }) => name).join(', ')}`);
-  return `the guard can mount only one directory, but etcd's certificates are in ${locations.join('; ')}: use the same directory on all nodes`;
+  return `etcd-guard can mount only one directory, but etcd's certificates are in ${locations.join('; ')}: use the same directory on all nodes`;
 }
 
 function listNodeObstacles(etcdNode: EtcdNode, { nodeLabel }: NodeEtcdSettings): readonly string[] {

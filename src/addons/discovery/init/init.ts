@@ -158,6 +158,6 @@ const CONSEQUENCES: Readonly<Record<string, string>> = {
 
 function describeForbiddenReads({ forbidden }: OptionalReader): string {
   return [...Map.groupBy([...forbidden].toSorted(), (plural) => CONSEQUENCES[plural] ?? 'they are left out')]
-    .map(([consequence, plurals]) => `etcd-guard: no right to read ${plurals.join(', ')}, so ${consequence}\n`)
+    .map(([consequence, plurals]) => `etcd-guard: no permission to read ${plurals.join(', ')}, so ${consequence}\n`)
     .join('');
 }

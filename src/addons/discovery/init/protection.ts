@@ -89,7 +89,7 @@ async function describePlacement(
   return [describeEphemeralData(placement, size), describeCrowdedNode(placement, size)].filter((note) => note !== null);
 }
 
-const BUDGET_NOTE = 'gets a PodDisruptionBudget, which keeps its quorum in drains while no guard answers';
+const BUDGET_NOTE = 'gets a PodDisruptionBudget, which keeps its quorum in drains while etcd-guard does not answer';
 
 /** Returns why no EtcdGuard can protect the cluster, or null if one can. */
 function findObstacle({ members, selector }: DiscoveredCluster, namespace: EtcdNamespace): string | null {
@@ -98,10 +98,10 @@ function findObstacle({ members, selector }: DiscoveredCluster, namespace: EtcdN
   }
   if (namespace.name === 'kube-system') return describeExcludedNamespace(namespace);
   if (namespace.name === 'etcd-guard') {
-    return 'the guard is never asked about the pods of its own namespace: run this etcd in another namespace';
+    return 'etcd-guard is never asked about the pods of its own namespace: run this etcd in another namespace';
   }
   if (members.every(listensOnlyLocally)) {
-    return "it listens only on loopback or a Unix socket, so the guard can't reach it from outside its pod";
+    return "it listens only on loopback or a Unix socket, so etcd-guard can't reach it from outside its pod";
   }
   return selector === null
     ? 'other pods of the namespace have the same labels: give its pods a label of their own, so that an EtcdGuard can select them'
@@ -113,7 +113,7 @@ function describeExcludedNamespace({ name, object }: EtcdNamespace): string {
   const undo = isLabelled
     ? `; the namespace has the label now, so remove it: kubectl label namespace ${name} etcd-guard.io/protect-`
     : '';
-  return `${name} must not be protected: while no guard answers, its pods could not be evicted or even deleted, and the cluster could not repair itself. Run this etcd in a namespace of its own${undo}`;
+  return `${name} must not be protected: while etcd-guard does not answer, its pods could not be evicted or even deleted, and the cluster could not repair itself. Run this etcd in a namespace of its own${undo}`;
 }
 
 /**

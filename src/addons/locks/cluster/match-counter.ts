@@ -72,7 +72,7 @@ export class MatchCounter {
       return (await this.#context.api.list(resource, options, API_TIMEOUT_MS)).length;
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
-      return error.code === 'forbidden' ? 'no right to list them' : error.message;
+      return error.code === 'forbidden' ? 'no permission to list them' : error.message;
     }
   }
 

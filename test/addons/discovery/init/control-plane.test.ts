@@ -241,7 +241,7 @@ describe('the etcd of the control plane', () => {
           },
         },
       ]);
-      expect(err).toContain(`the guard connects to its members at ${Object.values(addresses).join(', ')}`);
+      expect(err).toContain(`etcd-guard connects to its members at ${Object.values(addresses).join(', ')}`);
     });
 
     it('are left out when they are the nodes’ own addresses', async () => {

@@ -107,7 +107,7 @@ describe('etcd-guard init', () => {
     expect(await run(kubernetes)).toStrictEqual({
       exitCode: 0,
       out: PROTECTION,
-      err: `default/etcd: etcd (etcd-0, etcd-1, etcd-2), plain HTTP\n  tried\n  ${NO_VOLUME}\n  gets a PodDisruptionBudget, which keeps its quorum in drains while no guard answers\n`,
+      err: `default/etcd: etcd (etcd-0, etcd-1, etcd-2), plain HTTP\n  tried\n  ${NO_VOLUME}\n  gets a PodDisruptionBudget, which keeps its quorum in drains while etcd-guard does not answer\n`,
     });
   });
 
@@ -151,7 +151,7 @@ describe('etcd-guard init', () => {
     };
     expect(await runWith(true)).toMatchObject({
       out: `${PROTECTION}    deletionProtection: true\n`,
-      err: expect.stringContaining('\n  EtcdGuard etcd protects its claims from deletion'),
+      err: expect.stringContaining('\n  EtcdGuard etcd protects its PVCs from deletion'),
     });
     expect(JSON.stringify(await runWith(false))).not.toContain('deletionProtection');
   });
@@ -380,7 +380,7 @@ spec:
       kubernetes.fault = ({ plural }) => (plural === 'services' ? new ApiError('forbidden', 'no') : null);
       const { out, err } = await run(kubernetes);
       expect(out).toContain('    shutdown: Allow\n');
-      expect(err).toContain("no right to read services, so the selector for an operator's pods");
+      expect(err).toContain("no permission to read services, so the selector for an operator's pods");
     });
   });
 
@@ -443,7 +443,9 @@ spec:
     const kubernetes = new FakeKubernetes(...podsOf(PLAIN_FLAGS));
     kubernetes.fault = ({ plural }) => (plural === 'pods' ? null : new ApiError('forbidden', `no ${plural}`));
     const out = PROTECTION.replace(BUDGET, '');
-    const err = expect.stringContaining('no right to read poddisruptionbudgets, so no PodDisruptionBudget is printed');
+    const err = expect.stringContaining(
+      'no permission to read poddisruptionbudgets, so no PodDisruptionBudget is printed',
+    );
     expect(await run(kubernetes)).toMatchObject({ exitCode: 0, out, err });
     kubernetes.fault = () => new ApiError('forbidden', 'no pods');
     await expect(run(kubernetes)).rejects.toThrow('no pods');

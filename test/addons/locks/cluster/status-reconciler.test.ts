@@ -49,7 +49,7 @@ describe('counting the objects of a lock', () => {
     expect(await count({}, { api })).toEqual({
       matched: 1,
       unknownResources: [],
-      uncountedResources: ['secrets (no right to list them)'],
+      uncountedResources: ['secrets (no permission to list them)'],
     });
   });
 

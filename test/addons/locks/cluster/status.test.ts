@@ -145,20 +145,20 @@ describe('the status of a lock', () => {
   });
 
   test('reports uncounted resources in a condition, without setting the reason', () => {
-    const found = status({}, { uncountedResources: ['secrets (no right to list them)'] });
+    const found = status({}, { uncountedResources: ['secrets (no permission to list them)'] });
     expect(found.reason).toBeUndefined();
     expect(found.conditions?.[2]).toMatchObject({
       status: 'False',
       reason: 'NotCounted',
-      message: 'matched leaves out secrets (no right to list them); these are locked, too',
+      message: 'matched leaves out secrets (no permission to list them); these are locked, too',
     });
   });
 
   test('calls uncounted resources locked only when they are', () => {
-    const uncountedResources = ['secrets (no right to list them)'];
+    const uncountedResources = ['secrets (no permission to list them)'];
     const counted = (reason: string) =>
       status({}, { uncountedResources, enforcementGap: buildFalseCondition(reason, 'm') }).conditions?.[2]?.message;
-    expect(counted('NamespaceNotLabelled')).toBe('matched leaves out secrets (no right to list them)');
+    expect(counted('NamespaceNotLabelled')).toBe('matched leaves out secrets (no permission to list them)');
     expect(counted('ResourceNotAsked')).toMatch(/; these are locked, too$/);
   });
 
