@@ -649,7 +649,7 @@ commands_run_in_the_pod() {
   in_guard 0 "$leader" wait "$leader" -n etcd --for=deletable
   in_guard 0 QuorumAtRisk explain QuorumAtRisk
   in_guard 0 'kind: EtcdGuard' init -n etcd
-  in_guard 0 'no right to read poddisruptionbudgets' init -A
+  in_guard 0 'no permission to read poddisruptionbudgets' init -A
   story_until 'the status to have the new leader' story_leads_another "$leader"
   story_until 'etcd to be steady' story_etcd_is_steady
 }
