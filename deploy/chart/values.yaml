@@ -60,7 +60,7 @@ webhook:
   timeoutSeconds: 10
   # Port of the pods for reviews. Control planes of private GKE clusters reach only 443 and 10250.
   port: 10250
-  # Whether the API server asks about pods that look like etcd only, so that others can be deleted while no replica answers. If null: as `matchConditions.enabled`, unless a guarded pod does not look like it.
+  # Whether the API server asks about pods that look like etcd only, so that others can be deleted while no replica answers. If null: as `matchConditions.enabled`, unless a protected pod does not look like it.
   etcdOnly: null
 
 matchConditions:
@@ -87,7 +87,7 @@ crds:
   keep: true
 
 networkPolicy:
-  # A NetworkPolicy for connections to the guard and from it.
+  # A NetworkPolicy for connections to etcd-guard and from it.
   enabled: true
 
 # More flags of `etcd-guard serve`, such as `[--log-level=debug]`.
@@ -112,11 +112,11 @@ monitoring:
 autoProtect:
   # Kubernetes 1.30 and newer: makes an EtcdGuard for each etcd of a StatefulSet or an operator that has none, and labels its namespace.
   enabled: false
-  # Lets the guard read the Secrets of all namespaces, to protect etcds that ask for a certificate or a password.
+  # Lets etcd-guard read the Secrets of all namespaces, to protect etcds that ask for a certificate or a password.
   secrets: false
-  # What happens to deletions and evictions in the namespaces that it has labelled while no replica answers in time: `Ignore` lets them through, `FailForEtcd` refuses those of etcd, `Fail` also other evictions and claims.
+  # What happens to deletions and evictions in the namespaces that it has labelled while no replica answers in time: `Ignore` lets them through, `FailForEtcd` refuses those of etcd, `Fail` also other evictions and PVC deletions.
   failurePolicy: Ignore
-  # Gives its EtcdGuards deletion protection: their claims and namespaces can be deleted only after it is lifted. Leave it off where automation removes etcds.
+  # Gives its EtcdGuards deletion protection: their PVCs and namespaces can be deleted only after it is lifted. Leave it off where automation removes etcds.
   deletionProtection: false
 
 clientCertificate:
@@ -124,7 +124,7 @@ clientCertificate:
   enabled: false
 
 controlPlane:
-  # For control planes by kubeadm (deploy/control-plane): the guard runs on control-plane nodes, as root, and asks their etcd with the client certificate that kubeadm has put there.
+  # For control planes by kubeadm (deploy/control-plane): etcd-guard runs on control-plane nodes, as root, and asks their etcd with the client certificate that kubeadm has put there.
   enabled: false
 
 dashboard:
@@ -138,11 +138,11 @@ exclusiveLocks:
   resources: []
 
 flowControl:
-  # Kubernetes 1.29 and newer: a priority level of its own for the guard's requests to the API server.
+  # Kubernetes 1.29 and newer: a priority level of its own for etcd-guard's requests to the API server.
   enabled: false
 
 hibernation:
-  # Kubernetes 1.30 and newer: lets the pod garbage collector delete ended pods without asking the guard, for clusters that are shut down with all their nodes.
+  # Kubernetes 1.30 and newer: lets the pod garbage collector delete ended pods without asking etcd-guard, for clusters that are shut down with all their nodes.
   enabled: false
 
 hostNetwork:
@@ -166,5 +166,5 @@ restarts:
   enabled: false
 
 roleFloor:
-  # Kubernetes 1.30 and newer: a policy in the API server that protects the leader while the guard is down.
+  # Kubernetes 1.30 and newer: a policy in the API server that protects the leader while etcd-guard is down.
   enabled: false

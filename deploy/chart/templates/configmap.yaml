@@ -421,7 +421,7 @@ data:
         {
           "id": 8,
           "type": "timeseries",
-          "title": "Pods: guarded, and like etcd without a guard",
+          "title": "Pods: protected, and like etcd without an EtcdGuard",
           "description": "Unguarded are those labelled as etcd that no EtcdGuard selects.",
           "datasource": {
             "type": "prometheus",
@@ -537,7 +537,7 @@ data:
           "id": 11,
           "type": "timeseries",
           "title": "Reviews by answer",
-          "description": "Deletions and evictions of guarded pods, dry runs left out.",
+          "description": "Deletions and evictions of protected pods, dry runs left out.",
           "datasource": {
             "type": "prometheus",
             "uid": "${datasource}"

@@ -48,11 +48,11 @@ spec:
           jsonPath: .status.reason
           type: string
         - name: Last Check
-          description: Time since the last check. Over ten minutes means no guard runs.
+          description: Time since the last check. Over ten minutes means etcd-guard is down.
           jsonPath: .status.lastCheckTime
           type: date
         - name: Deletion Protection
-          description: Whether the claims are kept even if etcd is stopped or deleted.
+          description: Whether the PVCs are kept even if etcd is stopped or deleted.
           jsonPath: .spec.policy.deletionProtection
           priority: 1
           type: boolean
@@ -104,7 +104,7 @@ spec:
                       x-kubernetes-list-type: map
                     readinessGate:
                       default: false
-                      description: 'Whether pods are ready only once their member is a healthy voter that has caught up, so that a rolling update waits for that: the readiness gate etcd-guard.io/InSync. Needs podManagementPolicy Parallel, and peers that find each other before they are ready. While no guard runs, no new pod becomes ready.'
+                      description: 'Whether pods are ready only once their member is a healthy voter that has caught up, so that a rolling update waits for that: the readiness gate etcd-guard.io/InSync. Needs podManagementPolicy Parallel, and peers that find each other before they are ready. While etcd-guard is down, no new pod becomes ready.'
                       type: boolean
                     terminationGracePeriodSeconds:
                       description: The minimum grace period of new pods, so that etcd can hand over leadership before it exits. A longer period is kept. If unset, the period is not changed.
@@ -131,7 +131,7 @@ spec:
                           rule: self.all(pod, size(pod) <= 253 && pod.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'))
                       {{- end }}
                     auth:
-                      description: Log in to etcd. If unset, the guard does not log in, which is enough where etcd's authentication is off or the client certificate names the user.
+                      description: Log in to etcd. If unset, etcd-guard does not log in, which is enough where etcd's authentication is off or the client certificate names the user.
                       properties:
                         password:
                           description: The user's password, in a Secret in this namespace.
@@ -290,7 +290,7 @@ spec:
                               rule: has(self.secret) != has(self.configMap)
                           {{- end }}
                         fromNode:
-                          description: Take the CA and the client certificate from the files of the node on which the guard runs (serve --control-plane-cert). Only for EtcdGuards in the namespace etcd-control-plane.
+                          description: Take the CA and the client certificate from the files of the node on which etcd-guard runs (serve --control-plane-cert). Only for EtcdGuards in the namespace etcd-control-plane.
                           type: boolean
                         insecureSkipVerify:
                           description: "Accept any server certificate: for etcd's --auto-tls, where certificates are self-signed. Any server that answers at a member's address is then trusted."
@@ -346,7 +346,7 @@ spec:
                   description: What is refused, and to whom. Every field has a default.
                   properties:
                     deletionProtection:
-                      description: Keeps the claims in status.volumes even if etcd is stopped or deleted, or this EtcdGuard is suspended. While it has such claims, neither this EtcdGuard nor its namespace can be deleted (from Kubernetes 1.30 on). Set it to false to delete the data. Off if it is not set.
+                      description: Keeps the PVCs in status.volumes even if etcd is stopped or deleted, or this EtcdGuard is suspended. While it has such PVCs, neither this EtcdGuard nor its namespace can be deleted (from Kubernetes 1.30 on). Set it to false to delete the data. Off if it is not set.
                       type: boolean
                     exempt:
                       description: 'Callers that may delete and evict every pod, unchecked and with a warning, such as an operator that looks after the quorum itself: user names, and group:NAME. Their deletions count when others are judged.'
@@ -407,7 +407,7 @@ spec:
                         - Warn
                       type: string
                     shutdown:
-                      description: What happens when a StatefulSet of this etcd is deleted, scaled to 0, or updated with the strategy Recreate. Deny, the default, refuses changes that would break the quorum; Allow allows the change and the deletion of all its pods, unchecked and with a warning. With Allow, the operator of the custom resource that owns a pod or a claim is also warned instead of refused.
+                      description: What happens when a StatefulSet of this etcd is deleted, scaled to 0, or updated with the strategy Recreate. Deny, the default, refuses changes that would break the quorum; Allow allows the change and the deletion of all its pods, unchecked and with a warning. With Allow, the operator of the custom resource that owns a pod or a PVC is also warned instead of refused.
                       enum:
                         - Deny
                         - Allow
@@ -486,7 +486,7 @@ spec:
               description: The cluster as etcd-guard last saw it. Decisions query etcd directly, and don't rely on it, except for disruptedPods.
               properties:
                 conditions:
-                  description: "Reachable: enough members answer to judge the cluster. Healthy: there is a leader and all voters are healthy. Accepted: the spec is valid, no other guard selects its pods, and the webhook is asked about them. Resilient: there are enough voters to lose one, no learner is behind, and neither a quorum on one node nor data that goes with its pod is known. InForce, only with policy.unknown AllowUntilSeen: a quorum has been seen, so what can't be judged is refused. Injects, present only when False: spec.inject has no effect, as the component injection is not installed. DataKept, present only when False: some members lose their data with their pods, as their claims are being deleted, or the owner of their claims is. DeletionProtected, only with policy.deletionProtection: there are claims that it keeps. The rest are also present only when False. Writable: etcd has an alarm. Progressing: etcd-guard holds up a rollout. ServiceFound: the headless Service of the pods does not exist."
+                  description: "Reachable: enough members answer to judge the cluster. Healthy: there is a leader and all voters are healthy. Accepted: the spec is valid, no other EtcdGuard selects its pods, and the webhook is asked about them. Resilient: there are enough voters to lose one, no learner is behind, and neither a quorum on one node nor data that goes with its pod is known. InForce, only with policy.unknown AllowUntilSeen: a quorum has been seen, so what can't be judged is refused. Injects, present only when False: spec.inject has no effect, as the component injection is not installed. DataKept, present only when False: some members lose their data with their pods, as their PVCs are being deleted, or the owner of their PVCs is. DeletionProtected, only with policy.deletionProtection: there are PVCs that it keeps. The rest are also present only when False. Writable: etcd has an alarm. Progressing: etcd-guard holds up a rollout. ServiceFound: the headless Service of the pods does not exist."
                   items:
                     properties:
                       lastTransitionTime:
@@ -538,7 +538,7 @@ spec:
                         description: The user whose request was allowed.
                         type: string
                       claim:
-                        description: Set if the allowed deletion is of this claim, which holds the pod's data, and not of the pod. The key is then the claim's uid.
+                        description: Set if the allowed deletion is of this PVC, which holds the pod's data, and not of the pod. The key is then the PVC's uid.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                         type: string
@@ -586,14 +586,14 @@ spec:
                   minimum: 0
                   type: integer
                 lastCheckTime:
-                  description: 'When etcd-guard last checked the cluster. While a guard runs, it is at most two minutes old, or more with many EtcdGuards: five minutes with a thousand. If it is older than ten minutes, no guard is running, and the rest of the status is just as old.'
+                  description: 'When etcd-guard last checked the cluster. While it runs, this is at most two minutes old, or more with many EtcdGuards: five minutes with a thousand. If it is older than ten minutes, etcd-guard is down, and the rest of the status is just as old.'
                   format: date-time
                   type: string
                 leader:
                   description: The pod whose member leads, as a quorum confirms it; absent if none does.
                   type: string
                 members:
-                  description: The members of the cluster and the guarded pods, as far as they are known.
+                  description: The members of the cluster and the selected pods, as far as they are known.
                   items:
                     properties:
                       name:
@@ -641,11 +641,11 @@ spec:
                   minimum: 0
                   type: integer
                 quorumSeenTime:
-                  description: 'When etcd-guard first saw a quorum of this etcd. It is never cleared: with policy.unknown AllowUntilSeen the guard is in force from then on.'
+                  description: 'When etcd-guard first saw a quorum of this etcd. It is never cleared: with policy.unknown AllowUntilSeen the EtcdGuard is in force from then on.'
                   format: date-time
                   type: string
                 reason:
-                  description: 'The reason of the most severe condition that is not True, or absent: first DataKept, then Accepted, InForce, Writable, Progressing, Reachable, Healthy without a leader, ServiceFound, Healthy, Resilient and Injects. Until a quorum has been seen, Injects comes right after InForce: the guard may exist only to inject.'
+                  description: 'The reason of the most severe condition that is not True, or absent: first DataKept, then Accepted, InForce, Writable, Progressing, Reachable, Healthy without a leader, ServiceFound, Healthy, Resilient and Injects. Until a quorum has been seen, Injects comes right after InForce: the EtcdGuard may exist only to inject.'
                   maxLength: 1024
                   minLength: 1
                   pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
@@ -679,7 +679,7 @@ spec:
                       - pod
                       - raftIndex
                     type: object
-                  description: What each volume held when its pod last answered, by the uid of its claim, or of the pod if it has none. Its data is not deleted while the other voters have another cluster id or a lower raft index. Renewed with the rest of the status.
+                  description: What each volume held when its pod last answered, by the uid of its PVC, or of the pod if it has none. Its data is not deleted while the other voters have another cluster id or a lower raft index. Renewed with the rest of the status.
                   type: object
                 voters:
                   description: Voting members in etcd's member list. A deleted pod's member stays in it. While Reachable is not True it is the number that was last known.
@@ -740,7 +740,7 @@ spec:
           jsonPath: .status.reason
           type: string
         - name: Last Check
-          description: Time since the last check. Over ten minutes means no guard runs.
+          description: Time since the last check. Over ten minutes means etcd-guard is down.
           jsonPath: .status.lastCheckTime
           type: date
         - name: Denials
@@ -960,7 +960,7 @@ spec:
                   description: Who may make changes, as text.
                   type: string
                 lastCheckTime:
-                  description: When etcd-guard last checked the lock. If it is older than ten minutes, no guard is running, and the rest of the status is just as old.
+                  description: When etcd-guard last checked the lock. If it is older than ten minutes, etcd-guard is down, and the rest of the status is just as old.
                   format: date-time
                   type: string
                 lastDenied:

@@ -211,7 +211,7 @@ spec:
             severity: warning
         - alert: EtcdGuardReviewSkipped
           annotations:
-            description: 'etcd-guard was late or could not be called in the last 15 minutes. The API server does not count whether the request was about etcd: check that each etcd has a leader, its members and its claims.'
+            description: 'etcd-guard was late or could not be called in the last 15 minutes. The API server does not count whether the request was about etcd: check that each etcd has a leader, its members and its PVCs.'
             runbook: docs/runbooks/EtcdGuardReviewSkipped.md
             summary: The API server let a request pass unreviewed, since the webhook {{ "{{" }} $labels.name }} failed.
           expr: |-
