@@ -1,36 +1,50 @@
 #!/usr/bin/env bash
-# What deploy/webhook and deploy/etcd promise, tried on a whole cluster (kubelet, StatefulSet controller,
-# disruption budgets, Services) with real etcd, unattended: it installs both, does what people and
-# controllers do, under writes to etcd and reviews without end, and takes everything away again.
+# Tests etcd-guard on a whole cluster with real etcd. It installs both, deletes, drains and restarts their pods under
+# constant writes and reviews, runs the commands of docs/repair.md and docs/tutorial.md, and removes everything again.
 #
-#   scripts/e2e-cluster.sh [--keep]                              on a local kubernetes build
-#   scripts/e2e-cluster.sh --context NAME [--image IMAGE] [--keep]   on a cluster of yours
+#   scripts/e2e-cluster.sh --context NAME [--image IMAGE] [--tutorial] [--keep]
+#   scripts/e2e-cluster.sh [--tutorial] [--keep]
 #
-#   --context NAME   of your kubeconfig. A throw-away cluster: members of etcd are drained and deleted.
-#                    It must have none of the namespaces etcd, etcd-guard and e2e-injection
-#   --image IMAGE    the guard's, with a tag or a digest, if the nodes don't have the one that
-#                    deploy/webhook names
-#   --keep           leave everything as it is at the end, also after a failure
+#   --context NAME   a context of your kubeconfig. Use a throwaway cluster, since nodes are drained. It must not have
+#                    the namespaces etcd, etcd-guard and e2e-injection
+#   --image IMAGE    etcd-guard's image, with a tag or a digest, if the nodes lack the one that deploy/webhook names
+#   --tutorial       run only the commands of docs/tutorial.md (Kubernetes 1.30 or newer)
+#   --keep           don't clean up at the end, or after a failure
 #   --help           this text
 #
-#   LOCAL_KUBERNETES   the folder of a local kubernetes build, with its programs `cluster` and
-#                      `image-from-host`; by default one is looked for beside this repository. It is
-#                      started if need be, and then also stopped. The guard's image is built there from
-#                      the Dockerfile by buildah on bases made of this machine's files; without buildah,
-#                      or without a way to npm's registry, from the same commands and files. The image of
-#                      etcd is this machine's etcd, under the name that deploy/etcd gives
+# To run it on kind:
 #
-# It needs kubectl, curl, openssl, Helm (scripts/helm.sh), and for a local build root. Exit code: 0 if everything came out as announced,
-# 1 if something did not, 2 for wrong usage, 3 if there is no cluster to run it on.
+#   kind create cluster --name e2e --wait 3m
+#   docker buildx build --load --provenance=false -t IMAGE_NAME .
+#   kind load docker-image IMAGE_NAME --name e2e
+#   scripts/e2e-cluster.sh --context kind-e2e
+#
+# To run it on minikube:
+#
+#   minikube start -p e2e --container-runtime=containerd --cpus=4 --memory=8g
+#   docker buildx build --load --provenance=false -t IMAGE_NAME .
+#   docker save IMAGE_NAME | minikube -p e2e image load -
+#   scripts/e2e-cluster.sh --context e2e
+#
+# Without --context it needs root and a local Kubernetes, which is for machines without a container engine and is not
+# part of this repository: a folder with the programs `cluster` and `image-from-host`, named by LOCAL_KUBERNETES
+# (default ../shared/kubernetes). That cluster is started and stopped as needed. The images of etcd, Prometheus and
+# busybox are then made from this machine's programs. That of etcd-guard is built from the Dockerfile by buildah or,
+# failing that, from the same commands and files.
+#
+# It needs kubectl, curl, openssl and Helm (scripts/helm.sh).
+# Exit code: 0 if all steps passed, 1 if one failed, 2 for wrong usage, 3 if there is no cluster to run on.
 set -euo pipefail
 
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)"
 
-usage() { sed -n '2,/^set -/{/^set -/d;s/^# \{0,1\}//;p;}' "${BASH_SOURCE[0]}"; }
+guard_image="etcd-guard:$(sed -n 's/^ *newTag: //p' "$root/deploy/webhook/kustomization.yaml")"
+
+usage() { sed -n "2,/^set -/{/^set -/d;s/^# \\{0,1\\}//;s/IMAGE_NAME/$guard_image/;p;}" "${BASH_SOURCE[0]}"; }
 say() { printf 'e2e-cluster.sh: %s\n' "$*" >&2; }
 die() { say "$*"; exit 1; }
 
-context='' image='' keep=''
+context='' image='' keep='' only_tutorial=''
 while [ $# -gt 0 ]; do
   case "$1" in
     --context | --image)
@@ -39,6 +53,7 @@ while [ $# -gt 0 ]; do
       shift
       ;;
     --keep) keep=1 ;;
+    --tutorial) only_tutorial=1 ;;
     -h | --help) usage; exit 0 ;;
     *) usage >&2; exit 2 ;;
   esac
@@ -56,7 +71,7 @@ esac
 
 # --- the end, however it comes ---------------------------------------------------------
 
-scratch='' overlay='' tls='' components='' installed='' started='' doing='getting ready' results=()
+scratch='' overlay='' tls='' components='' installed='' started='' starting='' doing='setup' results=()
 # Loops and port-forwards that run beside a step.
 running=()
 
@@ -68,6 +83,8 @@ finish() {
   # Of a command in a step it is a failure like any other.
   if [ "$code" -eq 3 ] && [ "${#results[@]}" -gt 0 ]; then code=1; fi
   stop_running
+  # A local cluster that is still starting can't be stopped cleanly.
+  [ -z "$starting" ] || wait "$starting"
   if [ -n "$keep" ]; then
     [ -z "$installed" ] || say "left as it is: ${kubectl[*]} …"
   else
@@ -109,8 +126,8 @@ trap finish EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 
-# step NAME FUNCTION [ARGUMENT]...: one line of the summary; what it found out is in found.
-step() {
+# run_step NAME FUNCTION [ARGUMENT]...: one line of the summary; what it found out is in found.
+run_step() {
   local begin=$SECONDS
   doing="$1"
   found=''
@@ -122,33 +139,51 @@ step() {
 # --- a local kubernetes build ------------------------------------------------------------
 
 local="${LOCAL_KUBERNETES:-$root/../shared/kubernetes}"
-guard_image="etcd-guard:$(sed -n 's/^ *newTag: //p' "$root/deploy/webhook/kustomization.yaml")"
 # With a shell and a few tools in it.
 hello_image='docker.io/library/busybox:1.37'
 etcd_image="gcr.io/etcd-development/etcd:$(sed -n 's/^ *newTag: //p' "$root/deploy/etcd/kustomization.yaml")"
 
-start_local() {
-  local kubeconfig
+prometheus_image="$(sed -n 's/^ *image: //p' "$root/deploy/example-prometheus.yaml")"
+
+# The cluster mostly waits while it starts, so the images are made meanwhile.
+start_local_cluster() {
+  local code=0
   if ! "$local/cluster" status >/dev/null 2>&1; then started=1; fi
-  kubeconfig="$("$local/cluster" up 2>"$scratch/log")" || { cat "$scratch/log" >&2; say 'no cluster: the local build could not be started'; exit 3; }
-  kubectl=("$("$root/scripts/kubernetes.sh" --oldest)/kubectl" --kubeconfig "$kubeconfig")
+  "$local/cluster" up >"$scratch/kubeconfig-path" 2>"$scratch/up.log" &
+  starting=$!
+  make_local_images
+  wait "$starting" || code=$?
+  starting=''
+  if [ "$code" -ne 0 ]; then
+    cat "$scratch/up.log" >&2
+    say 'no cluster: the local Kubernetes could not be started'
+    exit 3
+  fi
+  kubectl=("$("$root/scripts/kubernetes.sh" --oldest)/kubectl" --kubeconfig "$(cat "$scratch/kubeconfig-path")")
+  require_unused_cluster
+  run_quietly 'the images could not be loaded' "$local/cluster" load-image "$scratch"/{etcd,guard,hello,prometheus}.tar
 }
 
-load_local_images() {
+# run_quietly MESSAGE COMMAND...: if the command fails, prints its output and exits with the message.
+run_quietly() { "${@:2}" >"$scratch/log" 2>&1 || { cat "$scratch/log" >&2; die "$1"; }; }
+
+make_local_images() {
   local etcd
-  setup_etcd || die 'without etcd and etcdctl there is no image of etcd'
+  setup_etcd || die 'the image of etcd needs etcd and etcdctl'
+  setup_programs prometheus promtool || die 'the image of Prometheus needs prometheus and promtool'
   etcd="$(etcd --version | sed -n 's/^etcd Version: //p')"
   story_say "building $guard_image"
-  # Programs keep their paths, and these may be in a cache.
-  "$local/image-from-host" --user 65532:65532 --copy "$(command -v etcd):/usr/local/bin/etcd" \
-    --copy "$(command -v etcdctl):/usr/local/bin/etcdctl" "$etcd_image" "$scratch/etcd.tar" etcd etcdctl >"$scratch/log" 2>&1 ||
-    { cat "$scratch/log" >&2; die 'the image of etcd could not be made'; }
-  "$local/image-from-host" "$hello_image" "$scratch/hello.tar" sleep cat sh true rm mv >"$scratch/log" 2>&1 ||
-    { cat "$scratch/log" >&2; die 'the image of what is injected into could not be made'; }
+  # image-from-host keeps the paths of programs, and these two may be in a cache instead of the image's PATH.
+  run_quietly 'the image of etcd could not be made' "$local/image-from-host" --user 65532:65532 \
+    --copy "$(command -v etcd):/usr/local/bin/etcd" --copy "$(command -v etcdctl):/usr/local/bin/etcdctl" \
+    "$etcd_image" "$scratch/etcd.tar" etcd etcdctl
+  run_quietly 'the image of Prometheus could not be made' "$local/image-from-host" \
+    --copy "$(realpath "$(command -v promtool)"):/usr/local/bin/promtool" \
+    "docker.io/$prometheus_image" "$scratch/prometheus.tar" prometheus
+  run_quietly 'the image of busybox could not be made' "$local/image-from-host" \
+    "$hello_image" "$scratch/hello.tar" sleep cat sh true rm mv
   build_guard_image
-  "$local/cluster" load-image "$scratch/etcd.tar" "$scratch/guard.tar" "$scratch/hello.tar" >"$scratch/log" 2>&1 ||
-    { cat "$scratch/log" >&2; die 'the images could not be loaded'; }
-  found="the guard $built; etcd $etcd as $etcd_image"
+  found="etcd-guard $built; etcd $etcd as $etcd_image"
 }
 
 build_guard_image() {
@@ -204,10 +239,42 @@ build_of_same_files() {
     --cmd "$(sed -n 's/^CMD //p' "$root/Dockerfile")" "docker.io/library/$guard_image" "$scratch/guard.tar" "$node"
 }
 
+# --- kubectl and Helm, as a reader calls them ---
+
+# Writes a kubectl and a helm into $scratch/bin that use the cluster and the image of this run.
+write_wrappers() {
+  local current_kubectl helm options=("${kubectl[@]:1}") values
+  current_kubectl="$("$root/scripts/kubectl.sh")" || die 'there is no kubectl 1.21 or newer'
+  helm="$("$root/scripts/helm.sh")" || die 'there is no Helm'
+  [ -z "$context" ] || options=(--kube-context "$context")
+  case "${image##*/}" in
+    '') values='' ;;
+    *@sha256:*) values="image.repository=${image%@*},image.digest=${image#*@}" ;;
+    *) values="image.repository=${image%:*},image.tag=${image##*:}" ;;
+  esac
+  mkdir "$scratch/bin"
+  cat >"$scratch/bin/kubectl" <<END
+#!/usr/bin/env bash
+exec $(printf '%q ' "$current_kubectl" "${kubectl[@]:1}") "\$@"
+END
+  cat >"$scratch/bin/helm" <<END
+#!/usr/bin/env bash
+[ "\$1" = uninstall ] || set -- "\$@" ${values:+--set-string "$values"}
+exec $(printf '%q ' "$helm" "${options[@]}") "\$@"
+END
+  chmod 755 "$scratch/bin"/*
+}
+
+# run_helm ARGUMENT...: prints a Helm command and runs it in the checkout.
+run_helm() {
+  printf '$ helm %s\n' "$*"
+  (cd "$root" && "$scratch/bin/helm" "$@" >/dev/null) || story_fail "helm $1 failed"
+}
+
 # --- what is there, before and after -------------------------------------------------------
 
-# inventory FILE: every object by kind, namespace and name, but for what comes and goes by itself.
-inventory() {
+# write_inventory FILE: every object by kind, namespace and name, but for what comes and goes by itself.
+write_inventory() {
   local types
   types="$(story_ask api-resources --verbs=list -o name |
     grep -Ev '^(events|leases|componentstatuses)(\.|$)|\.metrics\.k8s\.io$' | paste -sd, -)"
@@ -218,12 +285,12 @@ inventory() {
 }
 
 nothing_is_left() {
-  inventory "$scratch/after" || return 1
+  write_inventory "$scratch/after" || return 1
   story_progress="still there: $(comm -13 "$scratch/before" "$scratch/after" | paste -sd, -)"
   [ -z "$(comm -13 "$scratch/before" "$scratch/after")" ]
 }
 
-is_thrown_away() {
+require_unused_cluster() {
   local there
   there="$(story_ask get namespace etcd etcd-guard e2e-injection --ignore-not-found -o name)" || die 'the API server does not answer'
   there="$there${there:+$'\n'}$(story_ask get validatingwebhookconfiguration etcd-guard --ignore-not-found -o name)"
@@ -231,8 +298,8 @@ is_thrown_away() {
   [ -z "$there" ] || die "this is for a throw-away cluster, and there is already: ${there//$'\n'/, }"
 }
 
-# folder_of webhook|etcd: what to apply; with --image, a folder that sets it.
-folder_of() {
+# prepare_folder webhook|etcd: what to apply; with --image, a folder that sets it.
+prepare_folder() {
   local folder name setting
   folder="$(story_folder "$1")"
   if [ "$1" = etcd ] || [ -z "$image" ]; then
@@ -280,7 +347,7 @@ start_writing() {
 has_written() { [ "$(wc -l <"$scratch/acknowledged")" -ge "$1" ]; }
 
 # Every acknowledged write is read back, by a read that a quorum has confirmed.
-no_write_is_lost() {
+check_no_write_is_lost() {
   local written lost
   # After all of it etcd still takes writes.
   story_until 'writes to go on' has_written $(($(wc -l <"$scratch/acknowledged") + 3))
@@ -302,7 +369,7 @@ longest_pause() { awk 'NR > 1 && $3 - last > most { most = $3 - last } { last = 
 restart_without_a_lost_write() {
   start_writing
   story_rolling_restart
-  no_write_is_lost
+  check_no_write_is_lost
 }
 
 drain_without_a_lost_write() {
@@ -311,7 +378,7 @@ drain_without_a_lost_write() {
   story_heading 'kubectl drain of every node with members on it'
   nodes="$(story_ask get pods -n etcd -l app.kubernetes.io/name=etcd -o 'jsonpath={range .items[*]}{.spec.nodeName}{"\n"}{end}' | sort -u)"
   for node in $nodes; do drain "$node"; done
-  no_write_is_lost
+  check_no_write_is_lost
 }
 
 # One node alone can't be drained to its end: what has been evicted would wait for a node, and the budget
@@ -551,7 +618,7 @@ with_components() {
   program="$("$root/scripts/kubectl.sh")" || die 'no kubectl here knows components of kustomize'
   [ -n "$components" ] || components="$(mktemp -d "$root/.release.XXXXXX")"
   {
-    printf 'resources: [../%s]\ncomponents:\n' "$(folder_of webhook)"
+    printf 'resources: [../%s]\ncomponents:\n' "$(prepare_folder webhook)"
     printf -- '- ../deploy/webhook/components/%s\n' "$@"
   } >"$components/kustomization.yaml"
   "$program" kustomize "$components" >"$scratch/components.yaml"
@@ -599,7 +666,8 @@ injected_file_is_read() {
   [ "$story_code" -ne 0 ] || story_fail 'a pod that does not ask has the file'
   case "$story_output" in *'No such file'*) ;; *) story_fail 'failed for another reason' ;; esac
   story_succeeds get pods -n e2e-injection -L etcd-guard.io/injected
-  story_succeeds delete namespace e2e-injection --timeout="${story_timeout}s"
+  # The next step checks that it has gone.
+  story_succeeds delete namespace e2e-injection --wait=false
 }
 
 is_injected() {
@@ -623,6 +691,7 @@ rolls_with_the_gate() {
       -o 'jsonpath={.spec.readinessGates[*].conditionType} {.status.conditions[?(@.type=="etcd-guard.io/InSync")].reason}'
     [ "$story_output" = 'etcd-guard.io/InSync HealthyVoter' ] || story_fail "$pod has not been held until it was in sync"
   done
+  story_until 'the namespace e2e-injection to go' has_none namespace e2e-injection --ignore-not-found
 }
 
 # --- the command line in the guard's pod ---------------------------------------------------------------
@@ -669,29 +738,12 @@ is_protected_again() {
   story_leader_is_refused
 }
 
-# run_helm ARGUMENT...: prints a command of Helm and runs it in the checkout, with the cluster and the image of this run.
-run_helm() {
-  local program options=("${kubectl[@]:1}")
-  program="$("$root/scripts/helm.sh")" || die 'there is no Helm'
-  [ -z "$context" ] || options=(--kube-context "$context")
-  case "${image##*/}" in
-    '') ;;
-    *@sha256:*) options+=(--set-string "image.repository=${image%@*},image.digest=${image#*@}") ;;
-    *) options+=(--set-string "image.repository=${image%:*},image.tag=${image##*:}") ;;
-  esac
-  printf '$ helm %s\n' "$*"
-  (cd "$root" && "$program" "$@" "${options[@]}" >/dev/null) || story_fail "helm $1 failed"
-}
-
-# The etcd with TLS. The uninstall has taken its EtcdGuard, its label and its Role.
+# The etcd with TLS. The uninstall has removed its EtcdGuard, its label and its Role.
 asks_for_secrets() {
-  local arguments
-  story_heading "After the README's command, an etcd without an EtcdGuard, a label or a Role is protected"
   has_none roles,rolebindings || story_fail "still there: $story_progress"
-  read -ra arguments < <(sed -n 's/^helm \(install etcd-guard deploy\/chart \)/\1/p' "$root/README.md") ||
-    die 'README.md has no helm install'
-  run_helm "${arguments[@]}"
-  story_until 'the Event that it needs Secrets' has_event NeedsSecrets
+  tutorial_install
+  story_heading 'An etcd without an EtcdGuard, a label or a Role is protected once etcd-guard may read Secrets'
+  story_until 'the Event NeedsSecrets' has_event NeedsSecrets
   run_helm upgrade etcd-guard deploy/chart -n etcd-guard --wait --reset-then-reuse-values --set autoProtect.secrets=true
 }
 
@@ -824,6 +876,10 @@ removed() {
   story_heading 'Nothing is left'
   uninstall
   story_succeeds delete namespace etcd --ignore-not-found
+  check_nothing_is_left
+}
+
+check_nothing_is_left() {
   story_until 'nothing to be left' nothing_is_left
   installed=''
   found="$(wc -l <"$scratch/after" | tr -d ' ') objects, all of them there before"
@@ -844,59 +900,81 @@ scratch="$(mktemp -d "${TMPDIR:-/tmp}/etcd-guard-e2e.XXXXXX")"
 # Kustomizations refer to others by relative paths only.
 if [ -n "$image" ]; then overlay="$(mktemp -d "$root/.release.XXXXXX")"; fi
 
+# shellcheck source=scripts/lib/tutorial.sh
+. "$root/scripts/lib/tutorial.sh"
+
 if [ -n "$context" ]; then
   command -v kubectl >/dev/null || die 'kubectl is not installed'
-  is_thrown_away
+  require_unused_cluster
 elif [ -x "$local/cluster" ] && [ -x "$local/image-from-host" ]; then
-  step 'the local build is up' start_local
-  is_thrown_away
-  step 'images' load_local_images
+  run_step 'the local cluster starts, and gets its images' start_local_cluster
 else
-  say "no cluster: there is no local kubernetes build in $local (LOCAL_KUBERNETES), and --context names none (--help)"
+  say 'no cluster: this test needs a throwaway Kubernetes cluster, named by --context.'
+  usage | sed -n '/^To run it on kind/,/--context e2e$/p' >&2
   exit 3
 fi
-story_say "Kubernetes $(story_ask version -o json | sed -n '/serverVersion/,$s/.*"gitVersion": "\(.*\)".*/\1/p'), $(story_ask get nodes -o name | wc -l | tr -d ' ') node(s)"
+version="$(story_ask version -o json | sed -n '/serverVersion/,$s/.*"gitVersion": "\(.*\)".*/\1/p')"
+nodes="$(story_ask get nodes -o name | wc -l | tr -d ' ')"
+story_say "Kubernetes $version, $nodes node(s)"
+has_one_node() { [ "$nodes" -eq 1 ]; }
 
-installing() {
-  story_install_guard "$(folder_of webhook)"
-  story_install_etcd "$(folder_of etcd)"
+# Auto-protect, deletion protection and the tutorial need admission policies, which came with Kubernetes 1.30.
+has_policies=''
+if story_ask get validatingadmissionpolicies.v1.admissionregistration.k8s.io >/dev/null 2>&1; then has_policies=1; fi
+[ -n "$has_policies" ] || [ -z "$only_tutorial" ] || die 'the tutorial needs Kubernetes 1.30 or newer'
+
+install_with_kustomize() {
+  story_install_guard "$(prepare_folder webhook)"
+  story_install_etcd "$(prepare_folder etcd)"
 }
 
-inventory "$scratch/before"
+write_inventory "$scratch/before"
+write_wrappers
 installed=1
-step 'two kubectl apply -k, and nothing else' installing
-step 'a write before all that' story_write
-step 'the leader is refused' story_leader_is_refused
-step 'a follower goes and is back, 3/3' story_follower_goes
-step 'of two followers at once, one goes' story_only_one_of_two_goes
-step 'an eviction of the leader moves leadership first' story_eviction_moves_leadership
-step 'drain' drain_without_a_lost_write
-step 'rolling restart of etcd' restart_without_a_lost_write
-step 'what was written is still there' story_is_still_there
-# Before the guard is restarted: counters are a process's own.
-step 'Events' story_events
-step 'counters' story_denials_are_counted
-step 'the commands, by kubectl exec' commands_run_in_the_pod
-step 'rolling restart of the guard' guard_restarts
-step 'an upgrade to an image that is not there' upgrade_without_image
-step 'renewal of the certificate' certificate_is_renewed
-step 'the guard scaled to 0, and back' guard_is_away
-step 'the component injection' with_injection
-step 'an injected file, read in its container' injected_file_is_read
-step 'a rolling update with the readiness gate' rolls_with_the_gate
-step 'etcd with TLS, in its namespace made anew' etcd_with_tls
-step 'uninstalled, and the leader can be deleted' nobody_is_locked_out
-if story_ask get validatingadmissionpolicies.v1.admissionregistration.k8s.io >/dev/null 2>&1; then
-  step "auto-protect by the README's command asks for Secrets" asks_for_secrets
-  step 'the repairs begin' start_repairs
-  step 'auto-protect with Secrets' protected_with_secrets
-  step 'auto-protect takes no for an answer' says_no
-  step 'auto-protect puts the label back' label_returns
-  step 'auto-protect lets etcd stop and start' goes_to_zero
-  step 'deletion protection keeps the data of a deleted etcd' data_outlives_statefulset
-  step 'after the printed command nothing of it is left' data_goes_on_request
-  step 'the rest of the repairs, with TLS and without' repairs_work
-else
-  results+=('left out     the repairs, auto-protect and deletion protection, which are tried from Kubernetes 1.30 on')
+if [ -n "$only_tutorial" ]; then
+  run_step 'tutorial: Helm installs etcd-guard' tutorial_install
+  run_rest_of_tutorial
+  exit 0
 fi
-step 'removed, with nothing left' removed
+
+run_step 'two kubectl apply -k install etcd-guard and etcd' install_with_kustomize
+run_step 'a key is written' story_write
+run_step 'deleting the leader is refused' story_leader_is_refused
+# The tutorial covers these three, and the drain of a single node.
+if [ -z "$has_policies" ]; then
+  run_step 'a follower is deleted and comes back' story_follower_goes
+  run_step 'only one of two followers is deleted' story_only_one_of_two_goes
+  run_step 'evicting the leader moves leadership first' story_eviction_moves_leadership
+fi
+if [ -z "$has_policies" ] || ! has_one_node; then run_step 'each node is drained' drain_without_a_lost_write; fi
+run_step 'rolling restart of etcd' restart_without_a_lost_write
+run_step 'the key is still there' story_is_still_there
+# Before etcd-guard is restarted, which resets its counters.
+run_step 'Events report the denial' story_events
+run_step 'metrics count the denial' story_denials_are_counted
+run_step 'the commands run by kubectl exec' commands_run_in_the_pod
+run_step 'rolling restart of etcd-guard' guard_restarts
+run_step 'an upgrade to a missing image' upgrade_without_image
+run_step 'renewal of the certificate' certificate_is_renewed
+run_step 'etcd-guard is scaled to 0 and back' guard_is_away
+run_step 'the component injection is added' with_injection
+run_step 'a container reads an injected file' injected_file_is_read
+run_step 'a rolling update waits for the readiness gate' rolls_with_the_gate
+run_step "etcd's namespace is deleted, and etcd comes back with TLS" etcd_with_tls
+run_step 'after the uninstall the leader can be deleted' nobody_is_locked_out
+if [ -n "$has_policies" ]; then
+  # The tutorial's installation also serves the next steps, which end with the namespace etcd deleted.
+  run_step "after the tutorial's helm install, auto-protect asks for Secrets" asks_for_secrets
+  run_step 'the repairs start in the background' start_repairs
+  run_step 'auto-protect protects an etcd with TLS' protected_with_secrets
+  run_step 'a StatefulSet opts out of auto-protect' says_no
+  run_step 'auto-protect puts the label back' label_returns
+  run_step 'auto-protect lets etcd stop and start' goes_to_zero
+  run_step 'deletion protection keeps the data of a deleted etcd' data_outlives_statefulset
+  run_step 'after the printed command the data can be deleted' data_goes_on_request
+  run_step 'the repairs finish, with TLS and without' repairs_work
+  run_rest_of_tutorial
+else
+  results+=('left out     the repairs, the tutorial, auto-protect and deletion protection: they need Kubernetes 1.30')
+  run_step 'removing it all leaves nothing behind' removed
+fi

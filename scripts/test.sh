@@ -16,7 +16,7 @@
 #   oldest         the e2e tests that depend on the API server's version, on the oldest supported one
 #   chaos          a short run of each setting of npm run chaos (test/chaos/README.md)
 #   demo           scripts/demo.sh, with Kubernetes and without
-#   cluster        scripts/e2e-cluster.sh on a local Kubernetes build; needs root
+#   cluster        scripts/e2e-cluster.sh on a local Kubernetes; its --help says how to use kind or minikube instead
 #
 #   --help         this text
 #
@@ -297,10 +297,10 @@ cluster_part() {
     0) passed=$((passed + 1)) ;;
     3)
       if runs cluster; then
-        lacking 'a local kubernetes build (scripts/e2e-cluster.sh --help)'
+        lacking 'a cluster (create one with the commands above)'
         leave_out 'whole cluster'
       else
-        printf 'NOTE not tried on a whole cluster: none is at hand\n'
+        printf 'NOTE not tested on a whole cluster: to do that, run the commands above\n'
       fi
       ;;
     *) failed=$((failed + 1)) ;;
@@ -317,7 +317,7 @@ if runs oldest; then
   fetching=$!
 fi
 if needs_processes; then setup_etcd || lacking 'etcd and etcdctl'; fi
-if runs integration || runs e2e || runs oldest || runs demo; then
+if runs integration || runs e2e || runs oldest || runs demo || runs cluster; then
   setup_programs prometheus promtool || lacking 'prometheus and promtool'
 fi
 if runs integration; then

@@ -13,10 +13,12 @@ on:
       - Dockerfile
       - deploy/**
       - docs/repair.md
+      - docs/tutorial.md
       - package-lock.json
       - scripts/e2e-cluster.sh
       - scripts/e2e-repairs.sh
       - scripts/lib/cluster-story.sh
+      - scripts/lib/tutorial.sh
       - scripts/minikube-demo.sh
       - scripts/uninstall.sh
       - src/**
