@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# Shows what etcd-guard does, on real parts: a three-member etcd, the guard over TLS and,
-# where there is one, a real kube-apiserver with real kubectl, watched by Prometheus.
-# Every claim that it prints has been checked; it takes about a minute.
+# Shows what etcd-guard does, with a real three-member etcd and, if they are available, a real kube-apiserver, kubectl
+# and Prometheus. It checks the outcome of each step, and takes about a minute.
 #
 #   scripts/demo.sh [--keep] [--no-kubernetes]
 #
@@ -9,9 +8,8 @@
 #   --no-kubernetes    posts the reviews that an API server would send, even if there is one
 #   --help             this text
 #
-# The first run installs npm packages, builds, and fetches etcd if there is none. Nothing
-# is left behind but those: processes and files of the demo go when it ends, however that
-# happens. Exit code: 0 if everything came out as announced, 1 if something did not.
+# The first run installs npm packages, builds, and fetches etcd if there is none. The demo's own processes and
+# files are removed when it ends, also after a failure. Exit code: 0 if all steps passed, 1 if one failed.
 set -euo pipefail
 
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)"
@@ -32,11 +30,11 @@ done
 . "$root/scripts/lib/etcd.sh"
 # shellcheck source=scripts/lib/build.sh
 . "$root/scripts/lib/build.sh"
-# npm would leave one in the temporary directory.
+# npm would leave a compile cache in the temporary directory.
 export NODE_DISABLE_COMPILE_CACHE=1
 setup_node
 setup_etcd
 setup_build
 
-# In place of this shell, so that Ctrl-C and other signals reach what has to clean up.
+# exec, so that Ctrl-C and other signals reach the process that cleans up.
 exec node "$root/scripts/demo/main.ts" "$@"

@@ -60,7 +60,7 @@ while [ $# -gt 0 ]; do
   shift
 done
 if [ -z "$context" ] && [ -n "$image" ]; then
-  say '--image is for --context: on a local build the image is made from this checkout'
+  say '--image needs --context: on a local Kubernetes the image is made from this checkout'
   exit 2
 fi
 
@@ -69,10 +69,10 @@ case "${image##*/}" in
   *) say "$image has neither a tag nor a digest"; exit 2 ;;
 esac
 
-# --- the end, however it comes ---------------------------------------------------------
+# --- cleanup and summary ---
 
 scratch='' overlay='' tls='' components='' installed='' started='' starting='' doing='setup' results=()
-# Loops and port-forwards that run beside a step.
+# The pids of what runs in the background of a step.
 running=()
 
 # shellcheck disable=SC2317  # reached by the trap
@@ -80,13 +80,13 @@ finish() {
   local code=$?
   trap - EXIT
   set +e
-  # Of a command in a step it is a failure like any other.
+  # Code 3 means "no cluster" only before the first step has passed.
   if [ "$code" -eq 3 ] && [ "${#results[@]}" -gt 0 ]; then code=1; fi
   stop_running
   # A local cluster that is still starting can't be stopped cleanly.
   [ -z "$starting" ] || wait "$starting"
   if [ -n "$keep" ]; then
-    [ -z "$installed" ] || say "left as it is: ${kubectl[*]} …"
+    [ -z "$installed" ] || say "not cleaned up: ${kubectl[*]} …"
   else
     if [ -n "$installed" ]; then
       say 'cleaning up'
@@ -94,10 +94,13 @@ finish() {
       story_ask delete namespace etcd e2e-injection --ignore-not-found >/dev/null 2>&1 || code=1
       story_ask delete pod e2e-elsewhere -n default --ignore-not-found --wait=false >/dev/null 2>&1
     fi
-    if [ -n "$started" ]; then "$local/cluster" down >/dev/null 2>&1 || { say 'the local build was not stopped'; [ "$code" -eq 3 ] || code=1; }; fi
+    if [ -n "$started" ] && ! "$local/cluster" down >/dev/null 2>&1; then
+      say 'the local cluster could not be stopped'
+      [ "$code" -eq 3 ] || code=1
+    fi
   fi
   rm -rf "$scratch" "$overlay" "$tls" "$components"
-  [ "$code" -eq 3 ] || summary "$code"
+  [ "$code" -eq 3 ] || print_summary "$code"
   exit "$code"
 }
 
@@ -112,12 +115,12 @@ stop_running() {
 }
 
 # shellcheck disable=SC2317  # reached by the trap
-summary() {
+print_summary() {
   local line
   printf '\n== summary\n'
   for line in ${results[@]+"${results[@]}"}; do printf '%s\n' "$line"; done
   if [ "$1" -eq 0 ]; then
-    printf 'all of it came out as announced, in %d s\n' "$SECONDS"
+    printf 'all steps passed in %d s\n' "$SECONDS"
   else
     printf 'FAIL %s (exit code %d, after %d s)\n' "$doing" "$1" "$SECONDS"
   fi
@@ -126,7 +129,7 @@ trap finish EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 
-# run_step NAME FUNCTION [ARGUMENT]...: one line of the summary; what it found out is in found.
+# run_step NAME FUNCTION [ARGUMENT]...: runs the function and adds a line to the summary, with what it left in `found`.
 run_step() {
   local begin=$SECONDS
   doing="$1"
@@ -136,10 +139,10 @@ run_step() {
   results+=("$(printf 'ok   %4d s  %s%s' $((SECONDS - begin)) "$doing" "${found:+: $found}")")
 }
 
-# --- a local kubernetes build ------------------------------------------------------------
+# --- a local Kubernetes ---
 
 local="${LOCAL_KUBERNETES:-$root/../shared/kubernetes}"
-# With a shell and a few tools in it.
+# An image with a shell and a few tools.
 hello_image='docker.io/library/busybox:1.37'
 etcd_image="gcr.io/etcd-development/etcd:$(sed -n 's/^ *newTag: //p' "$root/deploy/etcd/kustomization.yaml")"
 
@@ -187,21 +190,22 @@ make_local_images() {
 }
 
 build_guard_image() {
-  # The guard runs on this project's Node; the one in the PATH may be another.
-  setup_node || die 'without the Node of this project there is no image of the guard'
+  # etcd-guard runs on this project's Node, which may differ from the one in the PATH.
+  setup_node || die 'the image of etcd-guard needs the Node of this project'
   node="$(node -p process.execPath)"
-  built='by the Dockerfile, on local bases'
+  built='built by the Dockerfile, on local base images'
   if command -v buildah >/dev/null && build_by_dockerfile >"$scratch/build.log" 2>&1; then return; fi
   [ ! -s "$scratch/build.log" ] || tail -n 40 "$scratch/build.log" >&2
-  say 'the Dockerfile can not be built here: making an image of the same files instead'
-  build_of_same_files >"$scratch/log" 2>&1 || { tail -n 40 "$scratch/log" >&2; die 'nor do its commands run here'; }
-  built='of the Dockerfile'\''s files, without building it'
+  say 'the Dockerfile cannot be built here: making an image from the same files instead'
+  build_from_same_files >"$scratch/log" 2>&1 ||
+    { tail -n 40 "$scratch/log" >&2; die "the Dockerfile's commands failed"; }
+  built="made from the Dockerfile's files"
 }
 
-# The Dockerfile's own stages. Chained, as set -e means nothing to a function that is asked how it went.
+# The commands are chained because set -e has no effect in a function whose status is tested.
 build_by_dockerfile() {
   local npm librt settings
-  # What the bundler's native part is linked with, and node is not.
+  # The bundler's native module needs librt, which node itself does not bring into the image.
   librt="$(ldconfig -p | awk '/librt\.so\.1 / && !found++ { print $NF }')" &&
     npm="$(dirname "$(dirname "$(realpath "$(command -v npm)")")")" &&
     printf '#!/bin/sh\nexec node /usr/lib/node_modules/npm/bin/npm-cli.js "$@"\n' >"$scratch/npm" &&
@@ -215,20 +219,20 @@ build_by_dockerfile() {
   settings="$(npm config get userconfig 2>/dev/null)"
   if [ -s "$settings" ]; then cp "$settings" "$scratch/npmrc"; else : >"$scratch/npmrc"; fi
   (umask 077 && mkdir "$scratch/buildah") &&
-    local_buildah bud --isolation chroot --secret id=npmrc,src="$scratch/npmrc" \
+    run_buildah bud --isolation chroot --secret id=npmrc,src="$scratch/npmrc" \
       --build-arg NODE_IMAGE="docker-archive:$scratch/node-base.tar" \
       --build-arg RUNTIME_IMAGE="docker-archive:$scratch/runtime-base.tar" \
       --tag "localhost/$guard_image" "$root" &&
-    local_buildah push "localhost/$guard_image" \
+    run_buildah push "localhost/$guard_image" \
       "docker-archive:$scratch/guard.tar:docker.io/library/$guard_image"
 }
 
-# With storage of its own, so that nothing is left of it.
-local_buildah() {
+# Uses storage in the scratch folder, so that nothing is left behind.
+run_buildah() {
   buildah --root "$scratch/buildah/root" --runroot "$scratch/buildah/run" --storage-driver vfs "$@"
 }
 
-build_of_same_files() {
+build_from_same_files() {
   local entrypoint setting environment=()
   "$root/scripts/image-content.sh" "$scratch/content" || return
   entrypoint="$(sed -n 's/^ENTRYPOINT //p' "$root/Dockerfile")"
@@ -271,9 +275,9 @@ run_helm() {
   (cd "$root" && "$scratch/bin/helm" "$@" >/dev/null) || story_fail "helm $1 failed"
 }
 
-# --- what is there, before and after -------------------------------------------------------
+# --- the objects before and after ---
 
-# write_inventory FILE: every object by kind, namespace and name, but for what comes and goes by itself.
+# write_inventory FILE: lists every object by kind, namespace and name, except kinds that come and go by themselves.
 write_inventory() {
   local types
   types="$(story_ask api-resources --verbs=list -o name |
@@ -284,7 +288,7 @@ write_inventory() {
   [ -s "$1" ]
 }
 
-nothing_is_left() {
+is_nothing_left() {
   write_inventory "$scratch/after" || return 1
   story_progress="still there: $(comm -13 "$scratch/before" "$scratch/after" | paste -sd, -)"
   [ -z "$(comm -13 "$scratch/before" "$scratch/after")" ]
@@ -292,13 +296,14 @@ nothing_is_left() {
 
 require_unused_cluster() {
   local there
-  there="$(story_ask get namespace etcd etcd-guard e2e-injection --ignore-not-found -o name)" || die 'the API server does not answer'
+  there="$(story_ask get namespace etcd etcd-guard e2e-injection --ignore-not-found -o name)" ||
+    die 'the API server does not answer'
   there="$there${there:+$'\n'}$(story_ask get validatingwebhookconfiguration etcd-guard --ignore-not-found -o name)"
   there="${there%$'\n'}"
-  [ -z "$there" ] || die "this is for a throw-away cluster, and there is already: ${there//$'\n'/, }"
+  [ -z "$there" ] || die "this test needs a throwaway cluster, but this one already has: ${there//$'\n'/, }"
 }
 
-# prepare_folder webhook|etcd: what to apply; with --image, a folder that sets it.
+# prepare_folder webhook|etcd: prints the folder to apply. With --image, writes an overlay that sets the image.
 prepare_folder() {
   local folder name setting
   folder="$(story_folder "$1")"
@@ -316,11 +321,11 @@ prepare_folder() {
   printf '%s\n' "${overlay#"$root/"}"
 }
 
-# --- writes that go on -----------------------------------------------------------------------
+# --- constant writes ---
 
-# Numbered keys through the client Service, from inside whichever member can be reached; what etcd has
-# acknowledged is noted. Nobody writes a number twice: one that failed may be there or not.
-write_on() {
+# Writes numbered keys through the client Service, from any member that can be reached, and records which ones etcd
+# acknowledged. A failed write is not retried, since it may have been stored.
+keep_writing() {
   local number=0 member=0 key
   while [ ! -e "$scratch/stop" ]; do
     number=$((number + 1))
@@ -339,17 +344,17 @@ start_writing() {
   : >"$scratch/acknowledged"
   : >"$scratch/unacknowledged"
   rm -f "$scratch/stop"
-  write_on &
+  keep_writing &
   running+=($!)
   story_until 'the first write' has_written 1
 }
 
 has_written() { [ "$(wc -l <"$scratch/acknowledged")" -ge "$1" ]; }
 
-# Every acknowledged write is read back, by a read that a quorum has confirmed.
+# Stops the writes, and reads every acknowledged one back with a linearizable read.
 check_no_write_is_lost() {
   local written lost
-  # After all of it etcd still takes writes.
+  # etcd must still accept writes.
   story_until 'writes to go on' has_written $(($(wc -l <"$scratch/acknowledged") + 3))
   touch "$scratch/stop"
   wait "${running[@]}"
@@ -359,30 +364,34 @@ check_no_write_is_lost() {
   lost="$(comm -23 "$scratch/expected" "$scratch/stored")"
   written="$(wc -l <"$scratch/expected")"
   [ -z "$lost" ] || story_fail "acknowledged and lost: ${lost//$'\n'/, }"
-  found="$((written)) writes acknowledged, none lost; $(($(wc -l <"$scratch/unacknowledged"))) not acknowledged; longest pause $(longest_pause) s"
+  found="$((written)) writes acknowledged, none lost; $(($(wc -l <"$scratch/unacknowledged"))) not acknowledged"
+  found="$found; longest pause $(measure_longest_pause) s"
   story_say "$found"
   story_ask exec -n etcd etcd-0 -c etcd -- etcdctl del e2e/ --prefix >/dev/null
 }
 
-longest_pause() { awk 'NR > 1 && $3 - last > most { most = $3 - last } { last = $3 } END { print most + 0 }' "$scratch/acknowledged"; }
+measure_longest_pause() {
+  awk 'NR > 1 && $3 - last > most { most = $3 - last } { last = $3 } END { print most + 0 }' "$scratch/acknowledged"
+}
 
 restart_without_a_lost_write() {
   start_writing
-  story_rolling_restart
+  story_restart_etcd
   check_no_write_is_lost
 }
 
 drain_without_a_lost_write() {
   local node nodes
   start_writing
-  story_heading 'kubectl drain of every node with members on it'
-  nodes="$(story_ask get pods -n etcd -l app.kubernetes.io/name=etcd -o 'jsonpath={range .items[*]}{.spec.nodeName}{"\n"}{end}' | sort -u)"
+  story_announce 'kubectl drain of every node with members on it'
+  nodes="$(story_ask get pods -n etcd -l app.kubernetes.io/name=etcd \
+    -o 'jsonpath={range .items[*]}{.spec.nodeName}{"\n"}{end}' | sort -u)"
   for node in $nodes; do drain "$node"; done
   check_no_write_is_lost
 }
 
-# One node alone can't be drained to its end: what has been evicted would wait for a node, and the budget
-# for it. So the node is uncordoned as soon as the drain has cordoned it.
+# The drain of a single node never ends: an evicted member would wait for a node, and the PDB for that member.
+# So the node is uncordoned as soon as the drain has cordoned it.
 drain() {
   local before left
   before="$(story_ask get pods -n etcd -l app.kubernetes.io/name=etcd --field-selector="spec.nodeName=$1" \
@@ -390,11 +399,11 @@ drain() {
   story_say "$1 is uncordoned once it is cordoned, so that members can come back to it meanwhile"
   uncordon_once_cordoned "$1" &
   running+=($!)
-  story_succeeds drain "$1" --pod-selector=app.kubernetes.io/name=etcd --ignore-daemonsets --timeout="${story_timeout}s"
+  story_run drain "$1" --pod-selector=app.kubernetes.io/name=etcd --ignore-daemonsets --timeout="${story_timeout}s"
   story_until 'etcd to be steady' story_etcd_is_steady
-  left="$(comm -12 <(printf '%s\n' "$before") <(story_uids))"
+  left="$(comm -12 <(printf '%s\n' "$before") <(story_list_uids))"
   [ -z "$left" ] || story_fail "drained, but still there: $left"
-  story_say 'drained to the end, and nobody had to step in'
+  story_say 'the drain completed unattended'
 }
 
 uncordon_once_cordoned() {
@@ -405,10 +414,10 @@ uncordon_once_cordoned() {
   story_ask uncordon "$1" >/dev/null
 }
 
-# --- reviews that go on ------------------------------------------------------------------------
+# --- constant reviews ---
 
-# review_on POD EXPECTED: dry-run deletes, one after the other; every answer is judged.
-review_on() {
+# keep_reviewing POD EXPECTED: sends dry-run deletes in a loop, and records whether each answer has that text.
+keep_reviewing() {
   local answer
   while [ ! -e "$scratch/stop" ]; do
     answer="$(curl -sS --max-time 30 -X DELETE "$api/api/v1/namespaces/etcd/pods/$1?dryRun=All" 2>&1)" || true
@@ -419,26 +428,26 @@ review_on() {
   done
 }
 
-# Of the leader, each refused, and of a follower, each allowed.
+# Each deletion of the leader must be refused, and each deletion of a follower allowed.
 start_reviewing() {
   local leader follower
   : >"$scratch/reviews"
   rm -f "$scratch/stop"
-  # Here, since the background gets to it late: the port of an earlier proxy would be taken for this one's.
+  # Emptied before the proxy starts, or the port of an earlier proxy could be read from it.
   : >"$scratch/proxy.log"
   "${kubectl[@]}" proxy --port=0 >>"$scratch/proxy.log" 2>&1 &
   running+=($!)
-  story_until 'kubectl proxy' proxy_serves
-  leader="$(story_leader)"
-  read -r follower _ < <(story_followers; echo)
-  review_on "$leader" "denied the request: $leader leads" &
+  story_until 'kubectl proxy' is_proxy_serving
+  leader="$(story_get_leader)"
+  read -r follower _ < <(story_get_followers; echo)
+  keep_reviewing "$leader" "denied the request: $leader leads" &
   running+=($!)
-  review_on "$follower" '"kind": "Pod",' &
+  keep_reviewing "$follower" '"kind": "Pod",' &
   running+=($!)
   story_until 'the first reviews' has_reviewed 10
 }
 
-proxy_serves() {
+is_proxy_serving() {
   local port
   port="$(sed -n 's/^Starting to serve on 127\.0\.0\.1:\([0-9]*\).*/\1/p' "$scratch/proxy.log")"
   api="http://127.0.0.1:$port"
@@ -450,11 +459,11 @@ has_reviewed() {
   [ "$(wc -l <"$scratch/reviews")" -ge "$1" ]
 }
 
-no_review_failed() {
+check_no_review_failed() {
   local all failed
-  # What would only show later: connections that were kept to what is gone.
+  # Connections that are still open to a deleted replica would fail only now.
   story_until 'more reviews' has_reviewed $(($(wc -l <"$scratch/reviews") + 100))
-  # The loops first, to their end: without its proxy a review that is under way would count as failed.
+  # The loops end before the proxy, or a review in flight would count as failed.
   touch "$scratch/stop"
   wait "${running[@]:1}"
   stop_running
@@ -468,206 +477,207 @@ no_review_failed() {
   fi
 }
 
-guard_pods() {
+list_guard_pods() {
   story_ask get pods -n etcd-guard -l app.kubernetes.io/name=etcd-guard \
     -o 'jsonpath={range .items[*]}{.metadata.name}{"\n"}{end}' | sort
 }
 
 guard_is_replaced() {
-  story_progress="$(story_pods etcd-guard etcd-guard)"
-  [ -z "$(comm -12 <(printf '%s\n' "$1") <(guard_pods))" ]
+  story_progress="$(story_describe_pods etcd-guard etcd-guard)"
+  [ -z "$(comm -12 <(printf '%s\n' "$1") <(list_guard_pods))" ]
 }
 
-guard_restarts() {
+restart_guard() {
   local before
   start_reviewing
-  before="$(guard_pods)"
-  story_heading 'The guard is restarted, and every review is answered'
-  story_succeeds rollout restart -n etcd-guard deployment/etcd-guard
+  before="$(list_guard_pods)"
+  story_announce 'etcd-guard is restarted, and every review is answered'
+  story_run rollout restart -n etcd-guard deployment/etcd-guard
   story_until 'the new replicas' guard_is_replaced "$before"
-  story_until 'the guard' story_guard_is_ready
-  no_review_failed
+  story_until 'etcd-guard' story_guard_is_ready
+  check_no_review_failed
 }
 
-# --- an upgrade that can't be ---------------------------------------------------------------------
+# --- a failed upgrade ---
 
 image_is_missing() {
-  story_progress="$(story_pods etcd-guard etcd-guard)"
+  story_progress="$(story_describe_pods etcd-guard etcd-guard)"
   case "$story_progress" in *ErrImagePull* | *ImagePullBackOff*) ;; *) return 1 ;; esac
 }
 
 upgrade_without_image() {
   local before
   start_reviewing
-  before="$(guard_pods)"
-  story_heading 'An upgrade to an image that is not there says so, takes nothing away, and can be undone'
-  story_succeeds set image deployment/etcd-guard -n etcd-guard etcd-guard=registry.invalid/etcd-guard:none
-  story_until 'the new replica to say what it lacks' image_is_missing
-  story_say "$(story_pods etcd-guard etcd-guard)"
-  story_succeeds rollout undo -n etcd-guard deployment/etcd-guard
-  story_until 'the replicas that were there before, and no other' guard_pods_are "$before"
-  story_until 'the guard' story_guard_is_ready
-  no_review_failed
+  before="$(list_guard_pods)"
+  story_announce 'An upgrade to a missing image leaves the old replicas running, and can be undone'
+  story_run set image deployment/etcd-guard -n etcd-guard etcd-guard=registry.invalid/etcd-guard:none
+  story_until 'the new replica to report the missing image' image_is_missing
+  story_say "$(story_describe_pods etcd-guard etcd-guard)"
+  story_run rollout undo -n etcd-guard deployment/etcd-guard
+  story_until 'only the earlier replicas to be left' guard_pods_are "$before"
+  story_until 'etcd-guard' story_guard_is_ready
+  check_no_review_failed
 }
 
 guard_pods_are() {
-  story_progress="$(story_pods etcd-guard etcd-guard)"
-  [ "$(guard_pods)" = "$1" ]
+  story_progress="$(story_describe_pods etcd-guard etcd-guard)"
+  [ "$(list_guard_pods)" = "$1" ]
 }
 
-# --- a new authority ------------------------------------------------------------------------------
+# --- a new CA ---
 
-secret_field() { story_ask get secret etcd-guard-tls -n etcd-guard -o "jsonpath={.data.$1}"; }
+read_secret_field() { story_ask get secret etcd-guard-tls -n etcd-guard -o "jsonpath={.data.$1}"; }
 
-# served_until: when each replica's certificate ends, as a replica itself says.
-served_until() {
+# Prints when each replica's certificate expires, according to its metrics.
+list_certificate_expiries() {
   local pod
-  for pod in $(guard_pods); do
-    story_metrics_of "$pod" | awk '$1 == "etcdguard_certificate_expiry_timestamp_seconds" { print $2 }'
+  for pod in $(list_guard_pods); do
+    story_fetch_metrics "$pod" | awk '$1 == "etcdguard_certificate_expiry_timestamp_seconds" { print $2 }'
   done
 }
 
-authorities() {
+count_trusted_cas() {
   story_ask get validatingwebhookconfiguration etcd-guard -o 'jsonpath={.webhooks[0].clientConfig.caBundle}' |
     base64 -d | grep -c 'BEGIN CERTIFICATE' || true
 }
 
 certificate_is_new() {
   local served
-  story_progress='the Secret has no new authority'
-  [ -n "$(secret_field 'ca\.key')" ] && [ "$(secret_field 'tls\.crt')" != "$1" ] || return 1
-  served="$(served_until)"
+  story_progress='the Secret has no new CA'
+  [ -n "$(read_secret_field 'ca\.key')" ] && [ "$(read_secret_field 'tls\.crt')" != "$1" ] || return 1
+  served="$(list_certificate_expiries)"
   story_progress="served until ${served//$'\n'/ and }"
   [ "$(printf '%s\n' "$served" | wc -l)" -eq 2 ] && [ -z "$(comm -12 <(sort -u <<<"$2") <(sort -u <<<"$served"))" ]
 }
 
-certificate_is_renewed() {
+renew_certificate() {
   local certificate served begin
   start_reviewing
-  certificate="$(secret_field 'tls\.crt')"
-  served="$(served_until)"
-  story_heading 'A new authority and certificate, and every review is answered'
+  certificate="$(read_secret_field 'tls\.crt')"
+  served="$(list_certificate_expiries)"
+  story_announce 'The CA and the certificate are replaced, and every review is answered'
   begin=$SECONDS
-  story_succeeds patch secret etcd-guard-tls -n etcd-guard --type=json \
+  story_run patch secret etcd-guard-tls -n etcd-guard --type=json \
     --patch='[{"op": "remove", "path": "/data/ca.key"}]'
   story_until 'both replicas to serve a new certificate' certificate_is_new "$certificate" "$served"
-  story_say "both replicas serve it after $((SECONDS - begin)) s; $(authorities) authorities are trusted"
-  [ "$(authorities)" -eq 2 ] || story_fail 'not the old and the new authority are trusted'
-  no_review_failed
+  story_say "both replicas serve it after $((SECONDS - begin)) s; $(count_trusted_cas) CAs are trusted"
+  [ "$(count_trusted_cas)" -eq 2 ] || story_fail 'the caBundle does not have exactly the old and the new CA'
+  check_no_review_failed
 }
 
-# --- no guard at all --------------------------------------------------------------------------------
+# --- etcd-guard is down ---
 
 guard_is_gone() {
-  story_progress="$(story_pods etcd-guard etcd-guard)"
-  [ -z "$(guard_pods)" ]
+  story_progress="$(story_describe_pods etcd-guard etcd-guard)"
+  [ -z "$(list_guard_pods)" ]
 }
 
-guard_is_away() {
+scale_guard_to_zero() {
   local follower uid
-  read -r follower _ < <(story_followers; echo)
-  uid="$(story_uid "$follower")"
-  story_heading 'Without a guard nothing is deleted, and all else goes on'
-  story_succeeds scale deployment/etcd-guard -n etcd-guard --replicas=0
+  read -r follower _ < <(story_get_followers; echo)
+  uid="$(story_get_uid "$follower")"
+  story_announce 'While etcd-guard is down no member can be deleted, and everything else works'
+  story_run scale deployment/etcd-guard -n etcd-guard --replicas=0
   story_until 'no replica to be left' guard_is_gone
   story_show delete pod -n etcd "$follower"
-  [ "$story_code" -ne 0 ] || story_fail "$follower was let go"
-  case "$story_output" in *'failed calling webhook "pods.etcd-guard.io"'*) ;; *) story_fail 'refused for another reason' ;; esac
-  [ "$(story_uid "$follower")" = "$uid" ] || story_fail "$follower is not the pod that it was"
-  story_succeeds exec -n etcd "$follower" -c etcd -- etcdctl put story 'written without a guard'
-  story_succeeds run e2e-elsewhere -n default --image="${image:-$guard_image}" --restart=Never
-  story_succeeds delete pod -n default e2e-elsewhere --grace-period=1
+  [ "$story_code" -ne 0 ] || story_fail "$follower was deleted"
+  [[ "$story_output" = *'failed calling webhook "pods.etcd-guard.io"'* ]] || story_fail 'refused for another reason'
+  [ "$(story_get_uid "$follower")" = "$uid" ] || story_fail "$follower has been replaced"
+  story_run exec -n etcd "$follower" -c etcd -- etcdctl put story 'written without etcd-guard'
+  story_run run e2e-elsewhere -n default --image="${image:-$guard_image}" --restart=Never
+  story_run delete pod -n default e2e-elsewhere --grace-period=1
 
-  story_heading 'With the guard back, it goes on as before'
-  story_succeeds scale deployment/etcd-guard -n etcd-guard --replicas=2
-  story_until 'the guard' story_guard_is_ready
+  story_announce 'etcd-guard is back, and protects etcd as before'
+  story_run scale deployment/etcd-guard -n etcd-guard --replicas=2
+  story_until 'etcd-guard' story_guard_is_ready
   story_until 'etcd to be steady' story_etcd_is_steady
-  story_until 'API servers to ask the guard' story_is_asked
-  story_leader_is_refused
-  story_follower_goes
+  story_until 'API servers to call etcd-guard' story_is_asked
+  story_delete_leader
+  story_delete_follower
 }
 
-# --- TLS ------------------------------------------------------------------------------------------------
+# --- TLS ---
 
-# A namespace of etcd goes while a guard answers; then the same etcd, but with TLS.
-etcd_with_tls() {
+reinstall_etcd_with_tls() {
   local program
-  story_heading 'A namespace of etcd goes while the guard answers, and comes back with TLS'
-  story_succeeds delete namespace etcd --timeout="${story_timeout}s"
+  story_announce 'The namespace etcd is deleted while etcd-guard runs, and etcd is installed again with TLS'
+  story_run delete namespace etcd --timeout="${story_timeout}s"
   printf '$ deploy/etcd/components/tls/make-certificates.sh\n'
   KUBECTL="${kubectl[*]}" "$root/deploy/etcd/components/tls/make-certificates.sh" "$scratch/certificates" 2>&1 ||
     story_fail 'the certificates could not be made'
-  # The cluster's own kubectl may know no components.
-  program="$("$root/scripts/kubectl.sh")" || die 'no kubectl here knows components of kustomize'
+  # The cluster's own kubectl may not support components.
+  program="$("$root/scripts/kubectl.sh")" || die 'there is no kubectl 1.21 or newer'
   tls="$(mktemp -d "$root/.release.XXXXXX")"
-  printf 'resources: [../%s]\ncomponents: [../deploy/etcd/components/tls]\n' "$(story_folder etcd)" >"$tls/kustomization.yaml"
+  printf 'resources: [../%s]\ncomponents: [../deploy/etcd/components/tls]\n' "$(story_folder etcd)" \
+    >"$tls/kustomization.yaml"
   "$program" kustomize "$tls" >"$scratch/etcd-tls.yaml"
-  story_succeeds apply -f "$scratch/etcd-tls.yaml"
+  story_run apply -f "$scratch/etcd-tls.yaml"
   story_until 'etcd' story_etcd_is_steady
-  story_until 'API servers to ask the guard' story_is_asked
-  story_leader_is_refused
-  story_follower_goes
+  story_until 'API servers to call etcd-guard' story_is_asked
+  story_delete_leader
+  story_delete_follower
 }
 
-# --- injection ------------------------------------------------------------------------------------------
+# --- injection ---
 
-# with_components NAME...: the guard once more, with these. The cluster's own kubectl may know no components.
-with_components() {
+# add_components NAME...: applies etcd-guard again with these components, which an old kubectl can't render.
+add_components() {
   local program
-  story_heading "The guard is given: $*"
-  program="$("$root/scripts/kubectl.sh")" || die 'no kubectl here knows components of kustomize'
+  story_announce "etcd-guard gets the components: $*"
+  program="$("$root/scripts/kubectl.sh")" || die 'there is no kubectl 1.21 or newer'
   [ -n "$components" ] || components="$(mktemp -d "$root/.release.XXXXXX")"
   {
     printf 'resources: [../%s]\ncomponents:\n' "$(prepare_folder webhook)"
     printf -- '- ../deploy/webhook/components/%s\n' "$@"
   } >"$components/kustomization.yaml"
   "$program" kustomize "$components" >"$scratch/components.yaml"
-  story_succeeds apply -f "$scratch/components.yaml"
-  story_succeeds rollout status -n etcd-guard deployment/etcd-guard --timeout="${story_timeout}s"
+  story_run apply -f "$scratch/components.yaml"
+  story_run rollout status -n etcd-guard deployment/etcd-guard --timeout="${story_timeout}s"
 }
 
-with_injection() {
-  with_components injection
-  story_until 'the guard to be trusted by the new webhook' is_trusted_to_inject
+add_injection() {
+  add_components injection
+  story_until 'the caBundle of the new webhook' is_trusted_to_inject
 }
 
 is_trusted_to_inject() {
-  [ -n "$(story_ask get mutatingwebhookconfiguration etcd-guard-injection -o 'jsonpath={.webhooks[0].clientConfig.caBundle}')" ]
+  [ -n "$(story_ask get mutatingwebhookconfiguration etcd-guard-injection \
+    -o 'jsonpath={.webhooks[0].clientConfig.caBundle}')" ]
 }
 
-# hello_pod NAME ANSWER: a pod that asks for what its guard names, or does not.
-hello_pod() {
+# print_hello_pod NAME enabled|disabled: prints a pod with that value of the label etcd-guard.io/inject.
+print_hello_pod() {
   printf 'apiVersion: v1\nkind: Pod\nmetadata:\n  name: %s\n  namespace: e2e-injection\n' "$1"
   printf '  labels: {app: hello, etcd-guard.io/inject: %s}\nspec:\n  terminationGracePeriodSeconds: 1\n' "$2"
   printf '  containers:\n    - {name: main, image: "%s", command: [sleep, "86400"]}\n' "$hello_image"
 }
 
-injected_file_is_read() {
+read_injected_file() {
   local text='hello from a ConfigMap'
-  story_heading 'A pod that asks has the file, one that does not has none'
-  story_succeeds create namespace e2e-injection
-  story_succeeds label namespace e2e-injection etcd-guard.io/protect=enabled
-  story_succeeds create configmap hello -n e2e-injection --from-literal="hello.txt=$text"
+  story_announce 'Only a pod that asks for injection gets the file'
+  story_run create namespace e2e-injection
+  story_run label namespace e2e-injection etcd-guard.io/protect=enabled
+  story_run create configmap hello -n e2e-injection --from-literal="hello.txt=$text"
   {
     printf 'apiVersion: etcd-guard.io/v1alpha1\nkind: EtcdGuard\nmetadata: {name: hello, namespace: e2e-injection}\n'
     printf 'spec:\n  selector: {matchLabels: {app: hello}}\n'
     printf '  inject: {files: [{configMap: hello, mountPath: /etc/config}]}\n---\n'
-    hello_pod plain disabled
+    print_hello_pod plain disabled
   } >"$scratch/hello.yaml"
-  story_succeeds apply -f "$scratch/hello.yaml"
-  hello_pod asks enabled >"$scratch/asks.yaml"
-  # API servers follow their configurations with a delay, and what is missed is not refused.
+  story_run apply -f "$scratch/hello.yaml"
+  print_hello_pod asks enabled >"$scratch/asks.yaml"
+  # API servers see a new webhook configuration with a delay, and create pods without injection meanwhile.
   story_until 'API servers to ask for injection' is_injected
-  story_succeeds apply -f "$scratch/asks.yaml"
-  story_succeeds wait pod/asks pod/plain -n e2e-injection --for=condition=Ready --timeout="${story_timeout}s"
-  story_succeeds exec -n e2e-injection asks -- cat /etc/config/hello.txt
+  story_run apply -f "$scratch/asks.yaml"
+  story_run wait pod/asks pod/plain -n e2e-injection --for=condition=Ready --timeout="${story_timeout}s"
+  story_run exec -n e2e-injection asks -- cat /etc/config/hello.txt
   [ "$story_output" = "$text" ] || story_fail 'that is not what the ConfigMap has'
   story_show exec -n e2e-injection plain -- cat /etc/config/hello.txt
   [ "$story_code" -ne 0 ] || story_fail 'a pod that does not ask has the file'
   case "$story_output" in *'No such file'*) ;; *) story_fail 'failed for another reason' ;; esac
-  story_succeeds get pods -n e2e-injection -L etcd-guard.io/injected
+  story_run get pods -n e2e-injection -L etcd-guard.io/injected
   # The next step checks that it has gone.
-  story_succeeds delete namespace e2e-injection --wait=false
+  story_run delete namespace e2e-injection --wait=false
 }
 
 is_injected() {
@@ -677,163 +687,163 @@ is_injected() {
   esac
 }
 
-# The kubelet's part in it is real here: Ready only with the condition, and the controller waits for it.
-rolls_with_the_gate() {
-  local pod
-  story_heading 'A rolling update with the readiness gate'
-  story_succeeds patch etcdguard etcd -n etcd --type=merge --patch='{"spec": {"inject": {"readinessGate": true}}}'
-  story_succeeds patch statefulset etcd -n etcd --type=merge \
+# A real kubelet makes the pod Ready only once it has the condition, and the StatefulSet controller waits for that.
+roll_with_readiness_gate() {
+  local pod reason='{.status.conditions[?(@.type=="etcd-guard.io/InSync")].reason}'
+  story_announce 'A rolling update with the readiness gate'
+  story_run patch etcdguard etcd -n etcd --type=merge --patch='{"spec": {"inject": {"readinessGate": true}}}'
+  story_run patch statefulset etcd -n etcd --type=merge \
     --patch='{"spec": {"template": {"metadata": {"labels": {"etcd-guard.io/inject": "enabled"}}}}}'
-  story_succeeds rollout status -n etcd statefulset/etcd --timeout="${story_timeout}s"
+  story_run rollout status -n etcd statefulset/etcd --timeout="${story_timeout}s"
   story_until 'etcd to be steady' story_etcd_is_steady
   for pod in etcd-0 etcd-1 etcd-2; do
     story_show get pod "$pod" -n etcd \
-      -o 'jsonpath={.spec.readinessGates[*].conditionType} {.status.conditions[?(@.type=="etcd-guard.io/InSync")].reason}'
-    [ "$story_output" = 'etcd-guard.io/InSync HealthyVoter' ] || story_fail "$pod has not been held until it was in sync"
+      -o 'jsonpath={.spec.readinessGates[*].conditionType} '"$reason"
+    [ "$story_output" = 'etcd-guard.io/InSync HealthyVoter' ] || story_fail "$pod did not wait at the readiness gate"
   done
   story_until 'the namespace e2e-injection to go' has_none namespace e2e-injection --ignore-not-found
 }
 
-# --- the command line in the guard's pod ---------------------------------------------------------------
+# --- the command line in etcd-guard's pod ---
 
-# in_guard CODE TEXT ARGUMENT...: etcd-guard ends with that code there, and has printed that text.
-in_guard() {
+# expect_command CODE TEXT ARGUMENT...: runs etcd-guard in its pod, and checks the exit code and the output.
+expect_command() {
   story_show exec -n etcd-guard deploy/etcd-guard -- etcd-guard "${@:3}"
   [ "$story_code" -eq "$1" ] || story_fail "etcd-guard $3 ended with $story_code, not with $1"
   case "$story_output" in *"$2"*) ;; *) story_fail "etcd-guard $3 did not say: $2" ;; esac
 }
 
-commands_run_in_the_pod() {
+run_commands_in_pod() {
   local leader follower node
-  story_heading 'Each command runs by kubectl exec, with the rights of the guard'
-  leader="$(story_leader)"
-  read -r follower _ < <(story_followers; echo)
+  story_announce 'Each command runs by kubectl exec, with the permissions of etcd-guard'
+  leader="$(story_get_leader)"
+  read -r follower _ < <(story_get_followers; echo)
   node="$(story_ask get pod "$leader" -n etcd -o 'jsonpath={.spec.nodeName}')"
-  in_guard 0 3/3 status -A
-  in_guard 1 LeaderProtected check "$leader" -n etcd
-  in_guard 0 Spared check "$follower" -n etcd
+  expect_command 0 3/3 status -A
+  expect_command 1 LeaderProtected check "$leader" -n etcd
+  expect_command 0 Spared check "$follower" -n etcd
   story_show exec -n etcd-guard deploy/etcd-guard -- etcd-guard check "node/$node"
   [[ "$story_code" -le 1 && "$story_output" = *"$leader"* ]] || story_fail "$node was not judged"
-  in_guard 0 "$leader" handoff "$leader" -n etcd --yes
-  in_guard 0 "$leader" wait "$leader" -n etcd --for=deletable
-  in_guard 0 QuorumAtRisk explain QuorumAtRisk
-  in_guard 0 'kind: EtcdGuard' init -n etcd
-  in_guard 0 'no permission to read poddisruptionbudgets' init -A
-  story_until 'the status to have the new leader' story_leads_another "$leader"
+  expect_command 0 "$leader" handoff "$leader" -n etcd --yes
+  expect_command 0 "$leader" wait "$leader" -n etcd --for=deletable
+  expect_command 0 QuorumAtRisk explain QuorumAtRisk
+  expect_command 0 'kind: EtcdGuard' init -n etcd
+  expect_command 0 'no permission to read poddisruptionbudgets' init -A
+  story_until 'the status to have the new leader' story_has_other_leader "$leader"
   story_until 'etcd to be steady' story_etcd_is_steady
 }
 
-# --- auto-protect --------------------------------------------------------------------------------------
+# --- auto-protect ---
 
-# has_none ARGUMENT...: kubectl get finds nothing of that in the namespace etcd.
+# has_none ARGUMENT...: whether kubectl get finds no such object in the namespace etcd.
 has_none() {
   story_progress="$(story_ask get -n etcd -o name "$@")" && [ -z "$story_progress" ]
 }
 
 has_event() { [ -n "$(story_ask get events -n etcd -o name --field-selector="reason=$1")" ]; }
 
-is_protected_again() {
-  story_until 'etcd and its guard' story_etcd_is_steady
-  story_until 'API servers to ask the guard' story_is_asked
-  story_leader_is_refused
+wait_until_protected() {
+  story_until 'etcd and its EtcdGuard' story_etcd_is_steady
+  story_until 'API servers to call etcd-guard' story_is_asked
+  story_delete_leader
 }
 
 # The etcd with TLS. The uninstall has removed its EtcdGuard, its label and its Role.
-asks_for_secrets() {
+install_auto_protect() {
   has_none roles,rolebindings || story_fail "still there: $story_progress"
   tutorial_install
-  story_heading 'An etcd without an EtcdGuard, a label or a Role is protected once etcd-guard may read Secrets'
+  story_announce 'An etcd without an EtcdGuard, a label or a Role is protected once etcd-guard may read Secrets'
   story_until 'the Event NeedsSecrets' has_event NeedsSecrets
   run_helm upgrade etcd-guard deploy/chart -n etcd-guard --wait --reset-then-reuse-values --set autoProtect.secrets=true
 }
 
-protected_with_secrets() {
-  story_until 'the Event that it is protected' has_event AutoProtected
-  story_succeeds get events -n etcd --field-selector=source=etcd-guard,involvedObject.kind=StatefulSet
-  is_protected_again
-  story_follower_goes
+check_auto_protected() {
+  story_until 'the Event AutoProtected' has_event AutoProtected
+  story_run get events -n etcd --field-selector=source=etcd-guard,involvedObject.kind=StatefulSet
+  wait_until_protected
+  story_delete_follower
 }
 
-says_no() {
-  story_heading 'A StatefulSet says no, and takes that back'
-  story_succeeds label statefulset etcd -n etcd etcd-guard.io/protect=disabled
-  story_until 'its guard to go' has_none etcdguards
-  story_succeeds label statefulset etcd -n etcd etcd-guard.io/protect-
-  is_protected_again
+opt_out_and_in() {
+  story_announce 'A StatefulSet opts out, and opts in again'
+  story_run label statefulset etcd -n etcd etcd-guard.io/protect=disabled
+  story_until 'its EtcdGuard to go' has_none etcdguards
+  story_run label statefulset etcd -n etcd etcd-guard.io/protect-
+  wait_until_protected
 }
 
-label_returns() {
-  story_heading "The namespace's label is removed, and comes back"
-  story_succeeds label namespace etcd etcd-guard.io/protect-
+remove_namespace_label() {
+  story_announce "The namespace's label is removed, and comes back"
+  story_run label namespace etcd etcd-guard.io/protect-
   story_until 'the label' has_label
-  is_protected_again
+  wait_until_protected
 }
 
 has_label() { [ "$(story_ask get namespace etcd -o 'jsonpath={.metadata.labels.etcd-guard\.io/protect}')" = auto ]; }
 
-goes_to_zero() {
-  story_heading 'It is scaled to 0 and back'
-  story_succeeds scale statefulset etcd -n etcd --replicas=0
+scale_etcd_to_zero() {
+  story_announce 'etcd is scaled to 0 and back'
+  story_run scale statefulset etcd -n etcd --replicas=0
   story_until 'all pods to go' has_none pods
-  story_succeeds scale statefulset etcd -n etcd --replicas=3
-  is_protected_again
+  story_run scale statefulset etcd -n etcd --replicas=3
+  wait_until_protected
 }
 
-# --- deletion protection -------------------------------------------------------------------------------
+# --- deletion protection ---
 
-tls_etcdctl() {
+run_tls_etcdctl() {
   local folder=/etc/etcd/server
-  story_succeeds exec -n etcd etcd-0 -c etcd -- etcdctl --endpoints=https://127.0.0.1:2379 \
+  story_run exec -n etcd etcd-0 -c etcd -- etcdctl --endpoints=https://127.0.0.1:2379 \
     --cacert="$folder/ca.crt" --cert="$folder/tls.crt" --key="$folder/tls.key" "$@"
 }
 
 delete_statefulset() {
-  story_succeeds delete statefulset etcd -n etcd
+  story_run delete statefulset etcd -n etcd
   story_until 'its pods to go' has_none pods
 }
 
-# is_kept ARGUMENT...: kubectl delete is refused for deletion protection.
-is_kept() {
+# expect_protected ARGUMENT...: checks that deletion protection refuses this kubectl delete.
+expect_protected() {
   story_show delete "$@" --wait=false
   [[ "$story_code" -ne 0 && "$story_output" = *'has deletion protection'* ]] || story_fail "not refused: delete $*"
 }
 
-data_outlives_statefulset() {
+recreate_statefulset() {
   local key
-  story_heading 'Its StatefulSet is deleted: the guard stays, and keeps the data for the next one'
-  for key in 1 2 3; do tls_etcdctl put "kept/$key" "$key"; done
+  story_announce 'The StatefulSet is deleted: the EtcdGuard stays, and keeps the data for the next one'
+  for key in 1 2 3; do run_tls_etcdctl put "kept/$key" "$key"; done
   story_ask apply view-last-applied statefulset etcd -n etcd >"$scratch/statefulset.yaml"
   delete_statefulset
-  for key in 0 1 2; do is_kept pvc "data-etcd-$key" -n etcd; done
-  is_kept etcdguard etcd -n etcd
-  is_kept namespace etcd
-  story_succeeds apply -f "$scratch/statefulset.yaml"
-  is_protected_again
-  tls_etcdctl get kept/ --prefix --print-value-only
+  for key in 0 1 2; do expect_protected pvc "data-etcd-$key" -n etcd; done
+  expect_protected etcdguard etcd -n etcd
+  expect_protected namespace etcd
+  story_run apply -f "$scratch/statefulset.yaml"
+  wait_until_protected
+  run_tls_etcdctl get kept/ --prefix --print-value-only
   [ "$story_output" = $'1\n2\n3' ] || story_fail 'keys are lost'
 }
 
-data_goes_on_request() {
+delete_data() {
   local command
-  story_heading 'After the command of the refusal the claims go, and the guard with the last of them'
+  story_announce 'After the command in the refusal the PVCs can be deleted, and the EtcdGuard goes with them'
   delete_statefulset
-  is_kept namespace etcd
+  expect_protected namespace etcd
   command="$(grep -o "kubectl patch etcdguard .*'" <<<"$story_output")" || story_fail 'the refusal has no command'
-  eval "story_succeeds ${command#kubectl }"
+  eval "story_run ${command#kubectl }"
   story_until 'the protection to be lifted' may_delete pvc --all -n etcd
-  story_succeeds delete pvc --all -n etcd
-  story_until 'the guard to go' has_none pvc,etcdguards
-  story_succeeds delete namespace etcd
+  story_run delete pvc --all -n etcd
+  story_until 'the EtcdGuard to go' has_none pvc,etcdguards
+  story_run delete namespace etcd
 }
 
 may_delete() { story_progress="$(story_ask delete "$@" --dry-run=server 2>&1)"; }
 
-# --- repairs -------------------------------------------------------------------------------------------
+# --- repairs ---
 
-# They have namespaces of their own and mostly wait, so they run beside the steps that leave the guard's pods alone.
+# They have namespaces of their own and mostly wait, so they run beside the steps that don't restart etcd-guard.
 start_repairs() {
   local program tools etcd=''
-  program="$("$root/scripts/kubectl.sh")" || die 'no kubectl here knows components of kustomize'
+  program="$("$root/scripts/kubectl.sh")" || die 'there is no kubectl 1.21 or newer'
   if [ -z "$context" ]; then
     # A restore needs etcdutl, which came with etcd 3.5.
     tools="$(dirname "$(realpath "$(command -v etcd)")")"
@@ -843,50 +853,51 @@ start_repairs() {
       --copy "$tools/etcdutl:/usr/local/bin/etcdutl" "$etcd" "$scratch/repairs.tar" "$tools"/etcd{,ctl,utl}
     "$local/cluster" load-image "$scratch/repairs.tar"
   fi
-  # With nice, or their many kubectls would starve the members of a local build.
-  KUBECTL="$program ${kubectl[*]:1}" ETCD_IMAGE="$etcd" nice "$root/scripts/e2e-repairs.sh" >"$scratch/repairs.log" 2>&1 &
+  # With nice, or their many kubectls would starve the members on a local cluster.
+  KUBECTL="$program ${kubectl[*]:1}" ETCD_IMAGE="$etcd" nice "$root/scripts/e2e-repairs.sh" \
+    >"$scratch/repairs.log" 2>&1 &
   running=($!)
 }
 
-repairs_work() {
+wait_for_repairs() {
   local code=0
-  story_heading 'Each repair of docs/repair.md, by its commands'
+  story_announce 'Each repair of docs/repair.md, by its commands'
   wait "${running[0]}" || code=$?
   running=()
   cat "$scratch/repairs.log"
   [ "$code" -eq 0 ] || story_fail 'a repair failed'
 }
 
-# --- and away ------------------------------------------------------------------------------------------
+# --- removal ---
 
 uninstall() {
   printf '$ scripts/uninstall.sh\n'
   KUBECTL="${kubectl[*]}" "$root/scripts/uninstall.sh" || story_fail 'scripts/uninstall.sh failed'
 }
 
-nobody_is_locked_out() {
+uninstall_and_delete_leader() {
   local leader
-  leader="$(story_leader)"
-  story_heading 'Uninstalled: nobody is locked out'
+  leader="$(story_get_leader)"
+  story_announce 'After the uninstall the leader can be deleted'
   uninstall
-  story_succeeds delete pod -n etcd "$leader" --dry-run=server
+  story_run delete pod -n etcd "$leader" --dry-run=server
 }
 
-removed() {
-  story_heading 'Nothing is left'
+remove_all() {
+  story_announce 'Nothing is left'
   uninstall
-  story_succeeds delete namespace etcd --ignore-not-found
+  story_run delete namespace etcd --ignore-not-found
   check_nothing_is_left
 }
 
 check_nothing_is_left() {
-  story_until 'nothing to be left' nothing_is_left
+  story_until 'nothing to be left' is_nothing_left
   installed=''
   found="$(wc -l <"$scratch/after" | tr -d ' ') objects, all of them there before"
   story_say "$found"
 }
 
-# --- all of it -------------------------------------------------------------------------------------------
+# --- the run ---
 
 command -v curl >/dev/null || die 'curl is not installed'
 # shellcheck source=scripts/lib/setup.sh
@@ -939,42 +950,42 @@ fi
 
 run_step 'two kubectl apply -k install etcd-guard and etcd' install_with_kustomize
 run_step 'a key is written' story_write
-run_step 'deleting the leader is refused' story_leader_is_refused
+run_step 'deleting the leader is refused' story_delete_leader
 # The tutorial covers these three, and the drain of a single node.
 if [ -z "$has_policies" ]; then
-  run_step 'a follower is deleted and comes back' story_follower_goes
-  run_step 'only one of two followers is deleted' story_only_one_of_two_goes
-  run_step 'evicting the leader moves leadership first' story_eviction_moves_leadership
+  run_step 'a follower is deleted and comes back' story_delete_follower
+  run_step 'only one of two followers is deleted' story_delete_two_followers
+  run_step 'evicting the leader moves leadership first' story_evict_leader
 fi
 if [ -z "$has_policies" ] || ! has_one_node; then run_step 'each node is drained' drain_without_a_lost_write; fi
 run_step 'rolling restart of etcd' restart_without_a_lost_write
-run_step 'the key is still there' story_is_still_there
+run_step 'the key is still there' story_read_back
 # Before etcd-guard is restarted, which resets its counters.
-run_step 'Events report the denial' story_events
-run_step 'metrics count the denial' story_denials_are_counted
-run_step 'the commands run by kubectl exec' commands_run_in_the_pod
-run_step 'rolling restart of etcd-guard' guard_restarts
+run_step 'Events report the denial' story_check_events
+run_step 'metrics count the denial' story_check_metrics
+run_step 'the commands run by kubectl exec' run_commands_in_pod
+run_step 'rolling restart of etcd-guard' restart_guard
 run_step 'an upgrade to a missing image' upgrade_without_image
-run_step 'renewal of the certificate' certificate_is_renewed
-run_step 'etcd-guard is scaled to 0 and back' guard_is_away
-run_step 'the component injection is added' with_injection
-run_step 'a container reads an injected file' injected_file_is_read
-run_step 'a rolling update waits for the readiness gate' rolls_with_the_gate
-run_step "etcd's namespace is deleted, and etcd comes back with TLS" etcd_with_tls
-run_step 'after the uninstall the leader can be deleted' nobody_is_locked_out
+run_step 'renewal of the certificate' renew_certificate
+run_step 'etcd-guard is scaled to 0 and back' scale_guard_to_zero
+run_step 'the component injection is added' add_injection
+run_step 'a container reads an injected file' read_injected_file
+run_step 'a rolling update waits for the readiness gate' roll_with_readiness_gate
+run_step "etcd's namespace is deleted, and etcd comes back with TLS" reinstall_etcd_with_tls
+run_step 'after the uninstall the leader can be deleted' uninstall_and_delete_leader
 if [ -n "$has_policies" ]; then
   # The tutorial's installation also serves the next steps, which end with the namespace etcd deleted.
-  run_step "after the tutorial's helm install, auto-protect asks for Secrets" asks_for_secrets
+  run_step "after the tutorial's helm install, auto-protect asks for Secrets" install_auto_protect
   run_step 'the repairs start in the background' start_repairs
-  run_step 'auto-protect protects an etcd with TLS' protected_with_secrets
-  run_step 'a StatefulSet opts out of auto-protect' says_no
-  run_step 'auto-protect puts the label back' label_returns
-  run_step 'auto-protect lets etcd stop and start' goes_to_zero
-  run_step 'deletion protection keeps the data of a deleted etcd' data_outlives_statefulset
-  run_step 'after the printed command the data can be deleted' data_goes_on_request
-  run_step 'the repairs finish, with TLS and without' repairs_work
+  run_step 'auto-protect protects an etcd with TLS' check_auto_protected
+  run_step 'a StatefulSet opts out of auto-protect' opt_out_and_in
+  run_step 'auto-protect puts the label back' remove_namespace_label
+  run_step 'auto-protect lets etcd stop and start' scale_etcd_to_zero
+  run_step 'deletion protection keeps the data of a deleted etcd' recreate_statefulset
+  run_step 'after the printed command the data can be deleted' delete_data
+  run_step 'the repairs finish, with TLS and without' wait_for_repairs
   run_rest_of_tutorial
 else
   results+=('left out     the repairs, the tutorial, auto-protect and deletion protection: they need Kubernetes 1.30')
-  run_step 'removing it all leaves nothing behind' removed
+  run_step 'removing it all leaves nothing behind' remove_all
 fi

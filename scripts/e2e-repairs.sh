@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Breaks deploy/etcd in each way that docs/repair.md describes, repairs it by the commands of that page or
-# of the guard's refusal, and checks that no write is lost. Side by side: without TLS and under deletion
+# of etcd-guard's refusal, and checks that no write is lost. Side by side: without TLS and under deletion
 # protection, and with TLS and no such protection.
-# It also pastes the blocks as a tired person would: unedited, with wrong values, too late, and twice.
+# It also pastes the blocks in the wrong ways: unedited, with wrong values, too late, and twice.
 #
 #   scripts/e2e-repairs.sh [NAMESPACE]...
 #
@@ -14,7 +14,7 @@
 #   ETCD_IMAGE    in place of the one that deploy/etcd names; it needs etcd, etcdctl and etcdutl
 #   REPAIRS       the repairs to run, in place of all: names of the functions in this script
 #
-# For a throw-away cluster that has the guard, installed as in the README, and the image busybox:1.37.
+# It needs a throwaway cluster that has etcd-guard, installed as in the README, and the image busybox:1.37.
 # scripts/e2e-cluster.sh runs it.
 # Exit code: 0 if all repairs worked, 1 if one did not, 2 for wrong usage.
 # shellcheck disable=SC2317  # repairs are called by name
@@ -38,7 +38,7 @@ done
 read -ra program <<<"${KUBECTL:-kubectl}"
 kubectl() { command "${program[@]}" "$@"; }
 
-# --- the page ------------------------------------------------------------------------------
+# --- the page ---
 
 # paste_block NAME [VALUES]: runs the block of that name in this shell, as if it had been pasted, with the
 # values filled in after its first line.
@@ -59,7 +59,7 @@ follow() {
   ! grep -E 'container not found|unhealthy cluster|STOPPED' errors.log || die "the block $1 has printed errors"
 }
 
-# What a block that stops must leave as it is. A generation counts each change of a spec; that of a pod
+# Prints what a block that stops must not change. A generation counts each change of a spec; that of a pod
 # also counts ephemeral containers.
 describe_objects() {
   kubectl -n "$NS" get statefulsets,etcdguards,pods,pvc --no-headers \
@@ -76,7 +76,7 @@ expect_stop() {
   [ "$(describe_objects)" = "$before" ] || die "the block $2 has changed something before it stopped"
 }
 
-# paste_replacement POD: runs the command with which the guard refuses to delete the pod's claim.
+# paste_replacement POD: runs the command that etcd-guard prints when it refuses to delete the pod's PVC.
 paste_replacement() {
   expect_answer $'Next: to replace the member and its volume:\n' pvc "data-$1"
   # etcd changes its member list only once all members have been connected for five seconds.
@@ -84,7 +84,7 @@ paste_replacement() {
   eval "$(sed -n '/^Next: to replace/{n;p;}' <<<"$answer")" || die 'the command of the refusal'
 }
 
-# --- how things stand ----------------------------------------------------------------------
+# --- the state of etcd ---
 
 # is_answered TEXT KIND NAME: whether the answer to a dry run of the deletion has that text.
 is_answered() {
@@ -102,13 +102,13 @@ find_leader() {
   return 1
 }
 
-# The rollout has ended, the guard protects the leader, and it could spare a follower.
+# Waits until the rollout has ended, the leader is protected, and a follower could be deleted.
 settle() {
   kubectl -n "$NS" rollout status statefulset/etcd --timeout=10m >/dev/null || die 'the rollout does not end'
   wait_ready etcd-0 etcd-1 etcd-2 >/dev/null
-  retry find_leader || die "the guard protects no leader: $answer"
+  retry find_leader || die "etcd-guard protects no leader: $answer"
   if [ "$leader" = etcd-1 ]; then follower=etcd-2; else follower=etcd-1; fi
-  retry is_answered 'deleted' pod "$follower" || die "the guard spares no follower: $answer"
+  retry is_answered 'deleted' pod "$follower" || die "no follower may be deleted: $answer"
 }
 
 others_have_leader() { others_than "$1" && others_agree_on leader; }
@@ -118,7 +118,7 @@ write_key() {
   written+=("kept/$1")
 }
 
-# Each member has all that was written, and there are three.
+# Checks that there are three members, and that each has every key that was written.
 check_writes() {
   local pod stored
   for pod in etcd-0 etcd-1 etcd-2; do
@@ -128,13 +128,13 @@ check_writes() {
   [ "$(ctl etcd-0 member list | grep -c ', started, ')" -eq 3 ] || die 'there are not three members'
 }
 
-check_no_glass_is_broken() {
+check_no_break_glass_is_left() {
   local annotations
   annotations="$(get '{.items[*].metadata.annotations}' pvc,pods)"
-  [[ "$annotations" != *break-glass* ]] || die 'a break-glass is left behind'
+  [[ "$annotations" != *break-glass* ]] || die 'a break-glass annotation is left behind'
 }
 
-# --- ways to break it ------------------------------------------------------------------------
+# --- ways to break it ---
 
 install() {
   local folder=deploy/etcd
@@ -143,11 +143,12 @@ install() {
     NAMESPACE="$NS" deploy/etcd/components/tls/make-certificates.sh
     follow tls
   fi
-  # With a quota of 8 MiB, which is quickly filled, and a CPU request that lets eighteen members share two processors.
+  # A quota of 8 MiB is quickly filled, and the CPU request lets eighteen members share two processors.
   # Probes come sooner, and a member without a quorum, which ignores SIGTERM, is killed sooner.
   kubectl kustomize "$root/$folder" |
     sed -e "s/^  namespace: etcd\$/  namespace: $NS/; s/\.etcd\.etcd\.svc/.etcd.$NS.svc/; s/1073741824/8388608/" \
-      -e 's/cpu: 100m/cpu: 60m/; s/periodSeconds: 5$/periodSeconds: 2/; s/failureThreshold: 120$/failureThreshold: 300/' \
+      -e 's/cpu: 100m/cpu: 60m/; s/periodSeconds: 5$/periodSeconds: 2/' \
+      -e 's/failureThreshold: 120$/failureThreshold: 300/' \
       -e 's/terminationGracePeriodSeconds: 30$/terminationGracePeriodSeconds: 3/' \
       -e "1,/^---/s/^  name: etcd\$/  name: $NS/" -e "${ETCD_IMAGE:+s|image: .*|image: $ETCD_IMAGE|}" |
     kubectl apply -f -
@@ -157,9 +158,11 @@ install() {
 is_protected() { [[ "$NS" = *-plain-* ]]; }
 
 # set_protection NAMESPACE true|false
-set_protection() { kubectl -n "$1" patch etcdguard etcd --type=merge -p "{\"spec\":{\"policy\":{\"deletionProtection\":$2}}}"; }
+set_protection() {
+  kubectl -n "$1" patch etcdguard etcd --type=merge -p "{\"spec\":{\"policy\":{\"deletionProtection\":$2}}}"
+}
 
-# wipe POD...: they come back with empty volumes.
+# wipe POD...: deletes the pods with their PVCs, so that they come back empty.
 wipe() {
   suspend_guard true
   each delete_claim "$@"
@@ -186,7 +189,7 @@ raise_corrupt_alarm() {
   kill "$forward"
 }
 
-# --- the repairs -----------------------------------------------------------------------------
+# --- the repairs ---
 
 # With the strategy as Helm charts write it, and the pod that a rollout reaches last.
 leader_is_replaced() {
@@ -197,13 +200,14 @@ leader_is_replaced() {
 
 stray_member_is_replaced() {
   set_strategy '{"type":"OnDelete","rollingUpdate":null}'
-  kubectl -n "$NS" set env statefulset/etcd ETCD_INITIAL_CLUSTER_STATE=new "ETCD_INITIAL_CLUSTER=etcd-2=$(peer_url etcd-2)"
+  kubectl -n "$NS" set env statefulset/etcd ETCD_INITIAL_CLUSTER_STATE=new \
+    "ETCD_INITIAL_CLUSTER=etcd-2=$(peer_url etcd-2)"
   wipe etcd-2
   wait_ready etcd-2
   kubectl -n "$NS" rollout undo statefulset/etcd
   set_strategy null
   if is_protected; then
-    # The status names no leader, so the API server's policy answers in place of the guard.
+    # The status names no leader, so the API server's policy answers in place of etcd-guard.
     expect_answer 'has deletion protection' pvc data-etcd-2
   else
     expect_answer 'docs/repair.md#a-member-has-founded-its-own-cluster' pvc data-etcd-2
@@ -282,7 +286,8 @@ password_changes() {
 slips_change_nothing() {
   local name before
   before="$(describe_objects)"
-  for name in snapshot survivor rejoin restore unrestore handoff replace stray nospace hashes corrupt authority password gone; do
+  for name in snapshot survivor rejoin restore unrestore handoff replace stray nospace hashes corrupt \
+    authority password gone; do
     if paste_block "$name"; then die "the block $name works as it stands"; fi
   done
   [ "$(describe_objects)" = "$before" ] || die 'a block has changed something as it stands'
@@ -357,7 +362,8 @@ restore_is_taken_back() {
 }
 
 list_repairs() {
-  local members='leader_is_replaced member_without_pod_is_removed corrupt_alarm_ends stray_member_is_replaced nospace_alarm_ends'
+  local members='leader_is_replaced member_without_pod_is_removed corrupt_alarm_ends'
+  members+=' stray_member_is_replaced nospace_alarm_ends'
   case "$NS" in
     *-tls-members) echo "$members" ;;
     *-members) echo slips_change_nothing "$members" ;;
@@ -367,7 +373,7 @@ list_repairs() {
   esac
 }
 
-# --- all of it -------------------------------------------------------------------------------
+# --- the run ---
 
 run_in_namespace() {
   local repair written=()
@@ -384,7 +390,7 @@ run_in_namespace() {
     settle
     write_key "after $repair"
     check_writes
-    check_no_glass_is_broken
+    check_no_break_glass_is_left
     say "ok $NS: $repair"
   done
 }

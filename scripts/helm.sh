@@ -22,16 +22,16 @@ release=4.2.0 # conda-forge/kubernetes-helm
 
 [ $# -eq 0 ] || setup_usage "$1"
 
-official() {
+fetch_release() {
   local archive="helm-v$release-$programs_system-$programs_arch.tar.gz"
   programs_from_release https://get.helm.sh "$archive" "$archive.sha256sum"
 }
 
-# From 3.17 on it takes over what kubectl has applied.
+# From 3.17 on, Helm can take over objects that kubectl has applied.
 case "$(helm version --template '{{.Version}}' 2>/dev/null)" in
   '' | v2.* | v3.?.* | v3.1[0-6].*) ;;
   v*) command -v helm; exit ;;
 esac
-programs_get "helm-$release" helm "kubernetes-helm=$release" official ||
+programs_get "helm-$release" helm "kubernetes-helm=$release" fetch_release ||
   { setup_say "no Helm 3.17 or newer: $why. Install one"; exit 3; }
 printf '%s\n' "$programs/helm-$release/helm"

@@ -4,7 +4,7 @@
 #
 #   scripts/image-content.sh [DIR]
 #
-#   DIR      leave what would be copied in here, as it stands in the image (default: thrown away)
+#   DIR      keep the files here, laid out as in the image (default: they are deleted)
 #   --help   this text
 #
 # The commands are the RUN lines of the Dockerfile, on a copy of the files that .dockerignore lets in.
@@ -24,10 +24,10 @@ trap 'rm -rf "$scratch"' EXIT
 context="$scratch/context" content="${1:-$scratch/content}"
 mkdir -p "$context" "$content/app" "$content/bin"
 
-# .dockerignore shuts everything out and lets single names in.
+# .dockerignore excludes everything, and then includes single names.
 sed -n 's/^!//p' "$root/.dockerignore" | while read -r name; do cp -R "$root/$name" "$context/"; done
 
-# The RUN lines of the build stage, without what only an image builder knows.
+# The RUN lines of the build stage, without their --mount options.
 sed -n '/ AS build$/,/^FROM .* AS node$/s/^RUN \(--mount=[^ ]* \)*//p' "$root/Dockerfile" >"$scratch/commands"
 grep -q . "$scratch/commands" || { echo 'image-content.sh: found no RUN line in the Dockerfile' >&2; exit 1; }
 while read -r command; do

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Prints the path of a kubectl whose kustomize knows components (1.21 and newer): the only line on
+# Prints the path of a kubectl whose kustomize supports components (1.21 and newer): the only line on
 # stdout. It renders what is in deploy/; for a real API server take the kubectl that belongs to it.
 #
 #   scripts/kubectl.sh [--help]

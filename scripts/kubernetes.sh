@@ -4,7 +4,7 @@
 #
 #   export KUBEBUILDER_ASSETS="$(scripts/kubernetes.sh)"
 #
-#   --oldest     the oldest release that the guard runs on, whatever KUBEBUILDER_ASSETS names
+#   --oldest     the oldest release that etcd-guard runs on, whatever KUBEBUILDER_ASSETS names
 #   --quick      gives up on a download that would take minutes (--no-build is the same)
 #   --help       this text
 #
@@ -42,16 +42,16 @@ wanted='kube-apiserver kubectl'
 for argument in "$@"; do
   case "$argument" in
     --oldest) release="$oldest" envtest="$oldest" KUBEBUILDER_ASSETS='' ;;
-    # Some 200 MiB in a minute or two.
+    # About 200 MiB in a minute or two.
     --quick | --no-build) programs_slowest=1500000 ;;
     *) setup_usage "$argument" ;;
   esac
 done
 
-official() {
+fetch_release() {
   local name archive="envtest-v$envtest-darwin-$programs_arch.tar.gz"
   if [ "$programs_system" = darwin ]; then
-    # With etcd, which then belongs to it.
+    # The archive also has the etcd that goes with it.
     programs_from_release "$envtest_url/envtest-v$envtest" "$archive" "$archive.sha512" &&
       find . -mindepth 2 -type f -exec mv {} . ';'
     return
@@ -65,7 +65,8 @@ official() {
 if [ -n "${KUBEBUILDER_ASSETS:-}" ]; then
   # shellcheck disable=SC2086  # a list of words
   why="$(programs_run "$KUBEBUILDER_ASSETS" $wanted)" || {
-    setup_say "KUBEBUILDER_ASSETS ($KUBEBUILDER_ASSETS) can't be used: $why. Name another directory, or unset it to have one found"
+    setup_say "KUBEBUILDER_ASSETS ($KUBEBUILDER_ASSETS) can't be used: $why." \
+      "Name another directory, or unset it to have one found"
     exit 2
   }
   cd "$KUBEBUILDER_ASSETS" && pwd -P
@@ -73,7 +74,7 @@ if [ -n "${KUBEBUILDER_ASSETS:-}" ]; then
 fi
 # Only one file of tests needs it, so KUBEBUILDER_ASSETS may lack it.
 [ "$programs_system" = darwin ] || wanted="$wanted kube-scheduler"
-programs_get "kubernetes-$release" "$wanted" "kubernetes-server=$release kubernetes-client=$release" official || {
+programs_get "kubernetes-$release" "$wanted" "kubernetes-server=$release kubernetes-client=$release" fetch_release || {
   setup_say "no Kubernetes $release: $why. KUBEBUILDER_ASSETS can name a directory that has it"
   exit 3
 }

@@ -4,7 +4,7 @@
 #
 #   scripts/login-etcd.sh [--quick]
 #
-#   --quick      only what is at hand (1 and 2 below), otherwise exit code 3
+#   --quick      download nothing (only 1 and 2 below), otherwise exit code 3
 #   --help       this text
 #
 # The first of these that has it and runs:

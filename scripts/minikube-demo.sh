@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# From nothing to a guarded etcd on a cluster of its own, and what happens there to the leader, to
-# followers, to an eviction and to a rolling restart. Every claim that it prints has been checked.
+# Creates a cluster, installs etcd-guard and an etcd, and shows what happens when the leader or followers are deleted,
+# the leader is evicted, and etcd is restarted. It checks the outcome of each step.
 #
 #   scripts/minikube-demo.sh [--kind] [--down]
 #
@@ -8,16 +8,17 @@
 #   --down     deletes that cluster, and nothing else
 #   --help     this text
 #
-# Run again, it goes on with the cluster that is there, on an image built anew. The cluster (minikube
-# profile or kind cluster "etcd-guard") stays until --down, with commands to try; --down of one leaves the
-# other alone. Your own kubectl contexts are neither used nor changed: it keeps a kubeconfig of its own.
+# The cluster (minikube profile or kind cluster "etcd-guard") stays until --down, and the script prints commands to try
+# on it. A second run reuses the cluster, rebuilds the image and restarts etcd-guard. Your kubectl contexts are neither
+# used nor changed: the script has its own kubeconfig in ${XDG_CACHE_HOME:-$HOME/.cache}/etcd-guard.
 #
-#   START_FLAGS    more for `minikube start` or `kind create cluster`, such as --driver=kvm2
-#   BUILD_FLAGS    more for `docker buildx build`, such as --build-arg=NODE_IMAGE=registry.example.com/node:24
+#   START_FLAGS    more flags for `minikube start` or `kind create cluster`, such as --driver=kvm2.
+#                  With --kind, --config=.github/kind.yaml gives several nodes
+#   BUILD_FLAGS    more flags for `docker buildx build`, such as --build-arg=NODE_IMAGE=registry.example.com/node:24
 #
-# It needs minikube (or kind), kubectl, curl and docker, 4 GB of memory, and a way to the registries of
+# It needs minikube (or kind), kubectl, curl and docker, 4 GB of memory, and access to the registries of
 # the base images (Dockerfile) and of etcd. Without docker, minikube builds the image itself.
-# Exit code: 0 if everything came out as announced, 1 if something did not, 2 for wrong usage.
+# Exit code: 0 if all steps passed, 1 if one failed, 2 for wrong usage.
 set -euo pipefail
 
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)"
@@ -39,20 +40,20 @@ done
 read -ra start_flags <<<"${START_FLAGS:-}"
 read -ra build_flags <<<"${BUILD_FLAGS:-}"
 
-# Not the user's: minikube and kind would write into it, and change which context is current.
+# minikube and kind would write into the user's kubeconfig, and change its current context.
 KUBECONFIG="${XDG_CACHE_HOME:-$HOME/.cache}/etcd-guard/$kind.kubeconfig"
 export KUBECONFIG
 case "$kind" in
   minikube) context="$name" ;;
   kind) context="kind-$name" ;;
 esac
-# Read by the story.
+# Read by cluster-story.sh.
 # shellcheck disable=SC2034
 kubectl=(kubectl --context "$context")
 
-# --- what has to be there ------------------------------------------------------------
+# --- required programs ---
 
-there() { command -v "$1" >/dev/null; }
+is_installed() { command -v "$1" >/dev/null; }
 
 # has_line TEXT PATTERN
 has_line() {
@@ -60,9 +61,9 @@ has_line() {
   case $'\n'"$1"$'\n' in *$'\n'$2$'\n'*) ;; *) return 1 ;; esac
 }
 
-needs() {
+require_program() {
   local where
-  there "$1" && return
+  is_installed "$1" && return
   case "$1" in
     minikube) where='https://minikube.sigs.k8s.io/docs/start, or brew install minikube' ;;
     kind) where='https://kind.sigs.k8s.io/docs/user/quick-start, or brew install kind' ;;
@@ -76,25 +77,26 @@ needs() {
 
 check_programs() {
   missing=''
-  needs "$kind"
-  needs kubectl
-  needs curl
-  if [ "$kind" = kind ]; then needs docker; fi
+  require_program "$kind"
+  require_program kubectl
+  require_program curl
+  if [ "$kind" = kind ]; then require_program docker; fi
   [ -z "$missing" ] || exit 1
-  there docker || return 0
+  is_installed docker || return 0
   docker info >/dev/null 2>&1 || die "docker is installed, but its daemon does not answer: \`docker info\` says why"
   docker buildx version >/dev/null 2>&1 ||
-    die 'docker has no buildx, which the Dockerfile needs: https://docs.docker.com/build/install-buildx (Debian: apt-get install docker-buildx)'
+    die 'docker has no buildx, which the Dockerfile needs:' \
+      'https://docs.docker.com/build/install-buildx (Debian: apt-get install docker-buildx)'
 }
 
-# --- the cluster -----------------------------------------------------------------------
+# --- the cluster ---
 
 start_minikube() {
-  # Starts what is stopped, and leaves alone what runs. With a container runtime of one kind, the image is
-  # built and loaded in one way.
+  # This also starts a stopped cluster, and leaves a running one alone. The container runtime is fixed so that there
+  # is only one way to build and load the image.
   minikube start --profile "$name" --container-runtime=containerd --memory=3g --interactive=false \
     ${start_flags[@]+"${start_flags[@]}"} >&2 ||
-    die "minikube could not start a cluster: see above. If one is half there: scripts/minikube-demo.sh --down"
+    die "minikube could not start a cluster: see above. To remove what it has created: scripts/minikube-demo.sh --down"
   minikube update-context --profile "$name" >/dev/null
 }
 
@@ -108,16 +110,17 @@ start_kind() {
 
 start() {
   mkdir -p "$(dirname "$KUBECONFIG")"
-  say "starting a cluster with $kind, or taking the one that is there"
+  say "starting a cluster with $kind, or reusing the existing one"
   "start_$kind"
   "${kubectl[@]}" get --raw /readyz >/dev/null ||
-    die "the cluster is there, but its API server does not answer: scripts/minikube-demo.sh$(flag) --down, then try again"
+    die "the cluster exists, but its API server does not answer:" \
+      "scripts/minikube-demo.sh$(print_kind_flag) --down, then try again"
 }
 
-flag() { if [ "$kind" = kind ]; then printf ' --kind'; fi; }
+print_kind_flag() { if [ "$kind" = kind ]; then printf ' --kind'; fi; }
 
 take_down() {
-  needs "$kind"
+  require_program "$kind"
   [ -z "$missing" ] || exit 1
   case "$kind" in
     minikube) minikube delete --profile "$name" >&2 ;;
@@ -127,28 +130,28 @@ take_down() {
   say "the cluster is deleted; the image $image stays in docker"
 }
 
-# --- the image ---------------------------------------------------------------------------
+# --- the image ---
 
 # As deploy/webhook names it.
 image="etcd-guard:$(sed -n 's/^ *newTag: //p' "$root/deploy/webhook/kustomization.yaml")"
 
 build_and_load() {
-  if there docker; then
+  if is_installed docker; then
     say "building $image"
-    # Attestations would make an index of it, which not every containerd imports from an archive.
+    # Attestations would make the image an index, which not every containerd imports from an archive.
     docker buildx build --load --provenance=false --tag "$image" ${build_flags[@]+"${build_flags[@]}"} "$root" >&2 ||
-      die 'the image could not be built: see above. Base images from a registry of yours: BUILD_FLAGS (--help)'
+      die 'the image could not be built: see above. For base images from your own registry, set BUILD_FLAGS (--help)'
     say "loading $image"
     "load_into_$kind"
   else
     say "building $image in minikube, as there is no docker"
     minikube image build --profile "$name" --tag "$image" "$root" >&2
-    # It exits with 0 even if it could not.
+    # minikube exits with 0 even if the build failed.
     has_line "$(minikube image ls --profile "$name")" "*/$image" || die 'minikube could not build the image: see above'
   fi
 }
 
-# By an archive: by name, minikube may take what it has cached of an earlier build.
+# Loads an archive, because by name minikube may use its cached copy of an earlier build.
 load_into_minikube() (
   scratch="$(mktemp -d "${TMPDIR:-/tmp}/etcd-guard.XXXXXX")"
   trap 'rm -rf "$scratch"' EXIT
@@ -158,8 +161,8 @@ load_into_minikube() (
 
 load_into_kind() { kind load docker-image --name "$name" "$image" >&2; }
 
-# What the guard's pods run, by content.
-running_image() {
+# Prints the ids of the images that etcd-guard's pods run.
+list_running_images() {
   "${kubectl[@]}" get pods -n etcd-guard -l app.kubernetes.io/name=etcd-guard --ignore-not-found \
     -o 'jsonpath={range .items[*]}{.status.containerStatuses[*].imageID}{"\n"}{end}' | sort -u
 }
@@ -167,31 +170,32 @@ running_image() {
 # The tag is the same after every build, so applying alone would not replace what runs.
 replace_guard() {
   local built='' earlier='' before
-  if there docker; then built="$(docker image inspect --format '{{.Id}}' "$image")"; fi
+  if is_installed docker; then built="$(docker image inspect --format '{{.Id}}' "$image")"; fi
   if [ -n "$("${kubectl[@]}" get deployment etcd-guard -n etcd-guard --ignore-not-found -o name)" ]; then
     earlier="$("${kubectl[@]}" get deployment etcd-guard -n etcd-guard \
       -o 'jsonpath={.metadata.annotations.demo\.etcd-guard\.io/image}')"
     earlier="${earlier:-not known}"
   fi
-  before="$(running_image)"
+  before="$(list_running_images)"
   story_install_guard "$(story_folder webhook)"
   if [ -n "$earlier" ] && [ "$earlier" != "$built" ]; then
-    story_succeeds rollout restart -n etcd-guard deployment/etcd-guard
+    story_run rollout restart -n etcd-guard deployment/etcd-guard
     story_wait_for_guard
     # minikube before mid-2026 silently keeps an image that is in use (kubernetes/minikube#23023).
-    if [ "$earlier" != 'not known' ] && [ "$before" = "$(running_image)" ]; then
-      die "the cluster still runs the earlier image: scripts/minikube-demo.sh$(flag) --down, then try again"
+    if [ "$earlier" != 'not known' ] && [ "$before" = "$(list_running_images)" ]; then
+      die "the cluster still runs the earlier image: scripts/minikube-demo.sh$(print_kind_flag) --down, then try again"
     fi
   else
     story_wait_for_guard
   fi
   if [ -n "$built" ]; then
-    "${kubectl[@]}" annotate deployment etcd-guard -n etcd-guard --overwrite "demo.etcd-guard.io/image=$built" >/dev/null
+    "${kubectl[@]}" annotate deployment etcd-guard -n etcd-guard --overwrite \
+      "demo.etcd-guard.io/image=$built" >/dev/null
   fi
 }
 
-try_it() {
-  printf '\nThe cluster stays until scripts/minikube-demo.sh%s --down. To try things:\n\n' "$(flag)"
+print_commands_to_try() {
+  printf '\nThe cluster stays until scripts/minikube-demo.sh%s --down. To try things:\n\n' "$(print_kind_flag)"
   printf '  export KUBECONFIG=%q\n' "$KUBECONFIG"
   printf '  kubectl get etcdguards -n etcd\n'
   printf '  kubectl delete pod -n etcd etcd-0 --dry-run=server\n'
@@ -209,4 +213,4 @@ build_and_load
 replace_guard
 story_install_etcd "$(story_folder etcd)"
 story_tell
-try_it
+print_commands_to_try

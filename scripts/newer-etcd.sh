@@ -4,7 +4,7 @@
 #
 #   scripts/newer-etcd.sh [--quick]
 #
-#   --quick      only what is at hand (1 and 2 below), otherwise exit code 3
+#   --quick      download nothing (only 1 and 2 below), otherwise exit code 3
 #   --help       this text
 #
 # The first of these that has it and runs:
@@ -32,7 +32,7 @@ case "${1:-}" in
   *) setup_usage "$1" ;;
 esac
 
-# Where the tests look for etcd, too, if it is nowhere else.
+# The tests also look for etcd there, as a last resort.
 PATH="$PATH${KUBEBUILDER_ASSETS:+:$KUBEBUILDER_ASSETS}"
 
 is_newer() {
@@ -42,25 +42,25 @@ is_newer() {
   esac
 }
 
-found() { printf '%s\n' "$1"; exit 0; }
+print_and_exit() { printf '%s\n' "$1"; exit 0; }
 
 installed="$(etcd_version etcd || true)"
 case "$installed" in
   3.*.*) ;;
-  '') setup_say 'no etcd is installed, which the newer one is to be newer than'; exit 1 ;;
+  '') setup_say 'no etcd is installed, so there is no next version to fetch'; exit 1 ;;
   *) setup_say "the installed etcd is $installed; which version comes next is known for 3.x only"; exit 1 ;;
 esac
 minor="${installed#3.}"
 wanted="3.$((${minor%%.*} + 1))"
 
 if [ -n "${NEWER_ETCD:-}" ]; then
-  if is_newer "$NEWER_ETCD"; then found "$NEWER_ETCD"; fi
+  if is_newer "$NEWER_ETCD"; then print_and_exit "$NEWER_ETCD"; fi
   setup_say "NEWER_ETCD ($NEWER_ETCD) has no etcd $wanted, which follows the installed $installed." \
     'Name another directory, or unset it to have one found'
   exit 2
 fi
 for dir in "$programs"/newer-etcd-*; do
-  if is_newer "$dir"; then found "$dir"; fi
+  if is_newer "$dir"; then print_and_exit "$dir"; fi
 done
 [ -z "$quick" ] || exit 3
 case "$etcd_release" in
@@ -72,10 +72,10 @@ case "$etcd_release" in
     ;;
 esac
 if etcd_from_suite newer-etcd-debian trixie && is_newer "$programs/newer-etcd-debian"; then
-  found "$programs/newer-etcd-debian"
+  print_and_exit "$programs/newer-etcd-debian"
 fi
 if why="$(etcd_from_release "newer-etcd-$etcd_release")" && is_newer "$programs/newer-etcd-$etcd_release"; then
-  found "$programs/newer-etcd-$etcd_release"
+  print_and_exit "$programs/newer-etcd-$etcd_release"
 fi
 setup_say "no etcd $wanted: not in Debian 13's packages, and $why; NEWER_ETCD can name a directory with it"
 exit 1

@@ -7,7 +7,7 @@
 #   --help       this text
 #
 # It comes from the official release, its published checksum verified, or else from conda-forge by
-# micromamba, mamba or conda; once, and is kept in ${XDG_CACHE_HOME:-$HOME/.cache}/etcd-guard. To run
+# micromamba, mamba or conda, and is cached in ${XDG_CACHE_HOME:-$HOME/.cache}/etcd-guard. To run
 # tests on it:
 #
 #   "$(scripts/other-node.sh 26)/node" node_modules/vitest/vitest.mjs run --project integration
@@ -28,11 +28,11 @@ case "${1:-}" in
   *) setup_usage "${1:-}" ;;
 esac
 
-official() {
+fetch_release() {
   programs_from_release "https://nodejs.org/dist/v$release" \
     "node-v$release-$programs_system-${programs_arch/amd64/x64}.tar.gz" SHASUMS256.txt
 }
 
-programs_get "node-$release" node "nodejs=$release" official ||
+programs_get "node-$release" node "nodejs=$release" fetch_release ||
   { setup_say "no Node $release: $why"; exit 3; }
 printf '%s\n' "$programs/node-$release"

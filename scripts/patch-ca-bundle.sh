@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# Writes the authority that the API server has to trust into the webhooks of etcd-guard.
-# The guard does that by itself unless it is given --tls-cert; this is for then, and for whoever does
-# not let it write webhook configurations.
+# Writes the CA that the API server has to trust into the caBundle of etcd-guard's webhooks. etcd-guard does that by
+# itself, so you need this only with --tls-cert, or if etcd-guard has no permission to write webhook configurations.
 #
 #   scripts/patch-ca-bundle.sh [CA_FILE] [option]...
 #
@@ -15,8 +14,8 @@
 #
 #   KUBECTL               which kubectl, with arguments if need be (default kubectl)
 #
-# All webhooks of the configuration are written, except those that name another Service. To replace an
-# authority without a gap: first write the old and the new one together, then serve the new
+# All webhooks of the configuration are written, except those that name another Service. To replace a
+# CA without a gap: first write the old and the new one together, then serve the new
 # certificate, then write the new one alone.
 set -euo pipefail
 
@@ -63,7 +62,7 @@ else
   base64 -d <"$work/ca.b64" >"$work/ca.crt" || die "$from is not base64"
 fi
 
-# What is not an authority that is valid now is refused: with it the API server could reach no guard.
+# Accept only a CA that is valid now: with anything else the API server could not reach etcd-guard.
 if grep -q -- '-----BEGIN .*PRIVATE KEY-----' "$work/ca.crt"; then
   die "$from holds a private key, which must not go into a webhook configuration"
 fi
@@ -79,7 +78,7 @@ for one in "$work"/*.pem; do
     die "$from: certificate $(basename "$one" .pem) can't be read"
   case "$(openssl x509 -in "$one" -noout -ext basicConstraints 2>/dev/null)" in
     *CA:TRUE*) ;;
-    *) die "$from: ${subject#subject=} is no authority" ;;
+    *) die "$from: ${subject#subject=} is not a CA" ;;
   esac
   if openssl x509 -in "$one" -noout -checkend 0 >/dev/null; then
     valid=1
@@ -87,10 +86,10 @@ for one in "$work"/*.pem; do
     say "note: ${subject#subject=} has expired"
   fi
 done
-[ "$valid" -eq 1 ] || die "$from: all of it has expired"
+[ "$valid" -eq 1 ] || die "$from: every certificate has expired"
 bundle="$(cat "$work"/*.pem | base64 | tr -d '\n')"
 
-# One line a webhook: its place, name, Service and caBundle; an empty field is a dash.
+# One line for each webhook: its index, name, Service and caBundle; an empty field is a dash.
 # shellcheck disable=SC2016  # the template's own variables
 "${kubectl[@]}" get validatingwebhookconfiguration "$configuration" -o go-template='
 {{- range $place, $webhook := .webhooks -}}

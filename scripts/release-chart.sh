@@ -3,7 +3,7 @@
 #
 #   scripts/release-chart.sh IMAGE DIR
 #
-#   IMAGE    of the guard, by digest: ghcr.io/owner/etcd-guard@sha256:…
+#   IMAGE    of etcd-guard, by digest: ghcr.io/owner/etcd-guard@sha256:…
 #   DIR      where the file goes
 #   --help   this text
 #

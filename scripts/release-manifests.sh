@@ -3,7 +3,7 @@
 #
 #   scripts/release-manifests.sh IMAGE DIR
 #
-#   IMAGE    of the guard, by tag or by digest: ghcr.io/owner/etcd-guard@sha256:…
+#   IMAGE    of etcd-guard, by tag or by digest: ghcr.io/owner/etcd-guard@sha256:…
 #   DIR      where the files go
 #   --help   this text
 #

@@ -9,10 +9,10 @@
 #   audit          known vulnerabilities of dependencies
 #   unit           tests that start no processes
 #   model          random searches, models and fuzzers
-#   naive          a subset of model: the decisions on pods and claims against second implementations
+#   naive          a subset of model: the decisions on pods and PVCs against second implementations
 #   integration    the built program with real etcd, Prometheus and Chromium
 #   e2e            the built program behind a real kube-apiserver, with real etcd and kubectl
-#   main           a subset of e2e: pods, claims and auto-protect
+#   main           a subset of e2e: pods, PVCs and auto-protect
 #   oldest         the e2e tests that depend on the API server's version, on the oldest supported one
 #   chaos          a short run of each setting of npm run chaos (test/chaos/README.md)
 #   demo           scripts/demo.sh, with Kubernetes and without
@@ -20,7 +20,7 @@
 #
 #   --help         this text
 #
-# The first run takes some minutes longer: it fetches npm packages, etcd, Kubernetes and Helm.
+# The first run takes a few minutes longer: it fetches npm packages, etcd, Kubernetes and Helm.
 # `all` also needs Prometheus, Chromium, strace and some shells (installed as root, otherwise it names
 # the packages), an older Kubernetes and other releases of Node.
 #
@@ -68,14 +68,14 @@ passed=0
 failed=0
 left_out=0
 # The pid of the part that runs in the background.
-beside=''
+background_pid=''
 
 # Runs on every exit. Stops the background part, and keeps the logs only after a failure.
 finish() {
   local code=$?
-  if [ -n "$beside" ]; then
-    kill -- "-$beside" 2>/dev/null || true
-    wait "$beside" || true
+  if [ -n "$background_pid" ]; then
+    kill -- "-$background_pid" 2>/dev/null || true
+    wait "$background_pid" || true
   fi
   [ "$failed" -eq 0 ] || code=1
   if [ "$code" -eq 0 ]; then
@@ -83,10 +83,10 @@ finish() {
   else
     printf '\nlogs: %s\n' "$logs"
   fi
-  summary
+  print_summary
   exit "$code"
 }
-summary() {
+print_summary() {
   local text="$passed passed, $failed failed"
   [ "$left_out" -eq 0 ] || text="$text, $left_out left out"
   printf '%s\n' "$text"
@@ -95,10 +95,10 @@ trap finish EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 
-heading() { printf '\n== %s\n' "$*"; }
+print_heading() { printf '\n== %s\n' "$*"; }
 
-# lacking WHAT: reports a missing program, as a failure in CI and as a notice elsewhere.
-lacking() {
+# report_missing WHAT: reports a missing program, as a failure in CI and as a notice elsewhere.
+report_missing() {
   if [ -n "${CI:-}" ]; then
     printf 'FAIL missing: %s\n' "$1"
     failed=$((failed + 1))
@@ -114,7 +114,7 @@ provide() {
   case "$code" in
     0) export "$1=$found" ;;
     2) failed=1; exit 1 ;;
-    *) unset "$1"; lacking "$3 ($2 says why)" ;;
+    *) unset "$1"; report_missing "$3 ($2 says why)" ;;
   esac
 }
 leave_out() {
@@ -122,8 +122,8 @@ leave_out() {
   left_out=$((left_out + 1))
 }
 
-# step NAME COMMAND...: runs the command as one test, and shows its output only if it fails.
-step() {
+# run_step NAME COMMAND...: runs the command as one test, and shows its output only if it fails.
+run_step() {
   local name="$1" log="$logs/${1// /-}.log" start=$SECONDS
   shift
   if "$@" >"$log" 2>&1 </dev/null; then
@@ -136,29 +136,29 @@ step() {
   fi
 }
 
-# beside PART: starts the part in a background process group, and saves its output and counts for `join`.
-beside() {
+# start_in_background PART: starts the part in a background process group, and saves its output and counts for `join`.
+start_in_background() {
   # Otherwise a part that crashes would get the counts of the previous one.
-  rm -f "$logs/beside.counts"
+  rm -f "$logs/background.counts"
   set -m
-  alone "$1" >"$logs/beside.out" 2>&1 </dev/null &
-  beside=$!
+  run_background_part "$1" >"$logs/background.out" 2>&1 </dev/null &
+  background_pid=$!
   set +m
 }
-alone() {
+run_background_part() {
   trap - EXIT INT TERM
   passed=0 failed=0 left_out=0
-  "${1}_part"
-  printf '%s %s %s\n' "$passed" "$failed" "$left_out" >"$logs/beside.counts"
+  "run_$1"
+  printf '%s %s %s\n' "$passed" "$failed" "$left_out" >"$logs/background.counts"
 }
 # join: waits for the background part, prints its output and adds its counts. A crash is a failure.
 join() {
   local counts code=0
-  wait "$beside" || code=$?
-  beside=''
-  cat "$logs/beside.out"
-  counts="$(cat "$logs/beside.counts" 2>/dev/null || echo '0 1 0')"
-  [ "$code" -eq 0 ] || printf 'FAIL it broke off (exit code %d)\n' "$code"
+  wait "$background_pid" || code=$?
+  background_pid=''
+  cat "$logs/background.out"
+  counts="$(cat "$logs/background.counts" 2>/dev/null || echo '0 1 0')"
+  [ "$code" -eq 0 ] || printf 'FAIL the background part crashed (exit code %d)\n' "$code"
   # shellcheck disable=SC2086  # three numbers
   set -- $counts
   passed=$((passed + $1))
@@ -166,13 +166,13 @@ join() {
   left_out=$((left_out + $3))
 }
 
-# suite NAME ARGUMENT...: runs vitest with the arguments, and counts the tests in its report.
-suite() {
+# run_suite NAME ARGUMENT...: runs vitest with the arguments, and counts the tests in its report.
+run_suite() {
   local name="$1" log report code=0 counts
   shift
   log="$logs/${name// /-}.log"
   report="${log%.log}.json"
-  heading "$name"
+  print_heading "$name"
   vitest run "$@" --reporter=default --reporter=json --outputFile.json="$report" \
     </dev/null 2>&1 | tee "$log" || code=1
   counts="$(count "$report" "$code" 2>>"$log" || echo '0 1')"
@@ -183,13 +183,13 @@ suite() {
   failed=$((failed + $2))
 }
 
-# together PROJECT...: runs the requested ones of these projects in one vitest run, so that they share workers.
-together() {
+# run_projects PROJECT...: runs those of the projects that were requested in one vitest run, so that they share workers.
+run_projects() {
   local project projects=()
   for project; do
     if runs "$project"; then projects+=("$project"); fi
   done
-  if [ "${#projects[@]}" -gt 0 ]; then suite "${projects[*]}" "${projects[@]/#/--project=}"; fi
+  if [ "${#projects[@]}" -gt 0 ]; then run_suite "${projects[*]}" "${projects[@]/#/--project=}"; fi
 }
 
 # count REPORT CODE: prints "PASSED FAILED". A file that did not load, and an error outside of any test,
@@ -208,38 +208,38 @@ count() {
   ' "$1" "$2"
 }
 
-shell_scripts() {
+list_shell_scripts() {
   find scripts .ci -type f | while read -r file; do
     case "$(head -n 1 "$file")" in '#!'*bash | '# shellcheck shell=bash') printf '%s\n' "$file" ;; esac
   done
 }
 
-check_part() {
-  heading check
-  step format prettier --check .
-  # oxlint takes CI for a terminal that knows colours.
-  step lint env -u CI npm run --silent lint
-  step types npm run --silent types
+run_check() {
+  print_heading check
+  run_step format prettier --check .
+  # oxlint takes CI for a terminal with colours.
+  run_step lint env -u CI npm run --silent lint
+  run_step types npm run --silent types
   if setup_programs shellcheck; then
     # shellcheck disable=SC2046  # our own file names hold no blanks
-    step 'shell scripts' shellcheck -x $(shell_scripts)
+    run_step 'shell scripts' shellcheck -x $(list_shell_scripts)
   else
-    lacking shellcheck
+    report_missing shellcheck
     leave_out 'shell scripts'
   fi
 }
 
 # Some registries have no audit endpoint, which is no failure here. The workflow in .github
 # asks a registry that has one, and fails without an answer.
-audit_part() {
-  heading audit
-  local name='dependencies have no known serious faults' log="$logs/audit.log"
+run_audit() {
+  print_heading audit
+  local name='dependencies have no known serious vulnerabilities' log="$logs/audit.log"
   # No --silent: it would hide the message that grep looks for below.
   if npm run audit >"$log" 2>&1 </dev/null; then
     printf 'ok   %s\n' "$name"
     passed=$((passed + 1))
   elif grep -q 'audit endpoint returned an error' "$log"; then
-    printf 'NOTE not asked whether %s: this registry does not answer npm audit\n' "$name"
+    printf 'NOTE not checked whether %s: this registry does not answer npm audit\n' "$name"
   else
     printf 'FAIL %s\n' "$name"
     failed=$((failed + 1))
@@ -247,41 +247,41 @@ audit_part() {
   fi
 }
 
-chaos_part() {
-  heading chaos
+run_chaos() {
+  print_heading chaos
   if [ -n "${KUBEBUILDER_ASSETS:-}" ]; then
-    step 'chaos, half a minute' npm run --silent chaos -- --seed 1 --seconds 30 \
+    run_step 'chaos, half a minute' npm run --silent chaos -- --seed 1 --seconds 30 \
       --history "$logs/chaos.jsonl"
   else
     leave_out 'chaos, half a minute'
   fi
   if [ -n "${KUBEBUILDER_ASSETS:-}" ] && [ -n "${LOGIN_ETCD:-}" ]; then
     # The first episode of this seed has slips.
-    step 'chaos, setting data' npm run --silent chaos -- --setting data --seed 285 --seconds 5 \
+    run_step 'chaos, setting data' npm run --silent chaos -- --setting data --seed 285 --seconds 5 \
       --history "$logs/chaos-data.jsonl"
   else
     leave_out 'chaos, setting data'
   fi
   if [ -n "${KUBEBUILDER_ASSETS:-}" ] && [ -n "${LOGIN_ETCD:-}" ]; then
-    step 'chaos, setting outage' npm run --silent chaos -- --setting outage --seed 1 --seconds 5 \
+    run_step 'chaos, setting outage' npm run --silent chaos -- --setting outage --seed 1 --seconds 5 \
       --faults nodeOfTwoLost,guardHangs --history "$logs/chaos-outage.jsonl"
   else
     leave_out 'chaos, setting outage'
   fi
 }
 
-demo_part() {
-  heading demo
+run_demo() {
+  print_heading demo
   if [ -n "${KUBEBUILDER_ASSETS:-}" ]; then
-    step 'demo with Kubernetes' demo_with_kubernetes
+    run_step 'demo with Kubernetes' run_demo_with_kubernetes
   else
     leave_out 'demo with Kubernetes'
   fi
-  step 'demo without Kubernetes' scripts/demo.sh --no-kubernetes
+  run_step 'demo without Kubernetes' scripts/demo.sh --no-kubernetes
 }
 
 # The demo falls back to running without Kubernetes, so check that it really used kubectl.
-demo_with_kubernetes() {
+run_demo_with_kubernetes() {
   local out="$logs/demo.out"
   scripts/demo.sh | tee "$out" &&
     grep -q '^\$ kubectl delete pod' "$out" &&
@@ -289,15 +289,15 @@ demo_with_kubernetes() {
 }
 
 # Takes minutes, so its output is shown as it comes.
-cluster_part() {
+run_cluster() {
   local code=0
-  heading cluster
+  print_heading cluster
   scripts/e2e-cluster.sh </dev/null 2>&1 | tee "$logs/cluster.log" || code=$?
   case "$code" in
     0) passed=$((passed + 1)) ;;
     3)
       if runs cluster; then
-        lacking 'a cluster (create one with the commands above)'
+        report_missing 'a cluster (create one with the commands above)'
         leave_out 'whole cluster'
       else
         printf 'NOTE not tested on a whole cluster: to do that, run the commands above\n'
@@ -316,22 +316,22 @@ if runs oldest; then
   scripts/kubernetes.sh --oldest >/dev/null &
   fetching=$!
 fi
-if needs_processes; then setup_etcd || lacking 'etcd and etcdctl'; fi
-if runs integration || runs e2e || runs oldest || runs demo || runs cluster; then
-  setup_programs prometheus promtool || lacking 'prometheus and promtool'
+if needs_processes; then setup_etcd || report_missing 'etcd and etcdctl'; fi
+if runs integration || runs e2e || runs oldest || runs demo; then
+  setup_programs prometheus promtool || report_missing 'prometheus and promtool'
 fi
 if runs integration; then
-  command -v google-chrome >/dev/null || setup_programs chromium || lacking 'chromium'
-  setup_programs tmux zsh fish || lacking 'tmux, zsh and fish'
+  command -v google-chrome >/dev/null || setup_programs chromium || report_missing 'chromium'
+  setup_programs tmux zsh fish || report_missing 'tmux, zsh and fish'
 fi
 if runs integration || runs e2e || runs oldest; then
-  setup_programs openssl || lacking openssl
+  setup_programs openssl || report_missing openssl
 fi
 if runs integration || runs e2e; then
-  for line in 20 22 26; do scripts/other-node.sh "$line" >/dev/null || lacking "Node $line"; done
+  for line in 20 22 26; do scripts/other-node.sh "$line" >/dev/null || report_missing "Node $line"; done
 fi
-if runs e2e; then setup_programs jq || lacking jq; fi
-if runs integration || runs e2e || runs chaos; then setup_programs strace || lacking strace; fi
+if runs e2e; then setup_programs jq || report_missing jq; fi
+if runs integration || runs e2e || runs chaos; then setup_programs strace || report_missing strace; fi
 # The API server also uses the newer etcd, as its store.
 if needs_processes; then provide NEWER_ETCD scripts/newer-etcd.sh 'a newer etcd'; fi
 if runs integration || runs e2e || runs chaos; then
@@ -344,22 +344,24 @@ if needs_kubernetes; then
   fi
 fi
 
-if runs oldest; then wait "$fetching" || lacking 'the oldest Kubernetes (scripts/kubernetes.sh --oldest says why)'; fi
+if runs oldest; then
+  wait "$fetching" || report_missing 'the oldest Kubernetes (scripts/kubernetes.sh --oldest says why)'
+fi
 
 # The checks have no time limits, so they run in the background at the lowest priority.
 if runs check; then
-  beside check
-  renice -n 19 -g "$beside" >/dev/null 2>&1 || true
+  start_in_background check
+  renice -n 19 -g "$background_pid" >/dev/null 2>&1 || true
 fi
-together unit model
-if runs naive && ! runs model; then suite naive --project=model /naive.test.ts; fi
-if runs main && ! runs e2e; then MAIN_JOB_ONLY=true suite main --project=e2e; fi
-together integration e2e oldest
+run_projects unit model
+if runs naive && ! runs model; then run_suite naive --project=model /naive.test.ts; fi
+if runs main && ! runs e2e; then MAIN_JOB_ONLY=true run_suite main --project=e2e; fi
+run_projects integration e2e oldest
 if runs check; then join; fi
-if runs audit; then audit_part; fi
+if runs audit; then run_audit; fi
 # Chaos mostly waits, so the demo runs at the same time.
-if runs chaos; then beside chaos; fi
-if runs demo; then demo_part; fi
+if runs chaos; then start_in_background chaos; fi
+if runs demo; then run_demo; fi
 if runs chaos; then join; fi
-if runs cluster || [ -n "$try_cluster" ]; then cluster_part; fi
+if runs cluster || [ -n "$try_cluster" ]; then run_cluster; fi
 printf '\n%s in %d s\n' "${parts# }" "$SECONDS"

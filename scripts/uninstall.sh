@@ -1,19 +1,18 @@
 #!/usr/bin/env bash
-# Takes etcd-guard out of a cluster. The webhook configurations and the policies that refuse go first: from then
-# on nothing is refused any more, whatever becomes of the rest. Safe to run again, and on what is only half there.
-# Pods of etcd and their data are not touched; those that were injected into are counted at the end.
+# Removes etcd-guard from a cluster. The webhook configurations and admission policies are deleted first, so nothing is
+# refused any more even if a later step fails. It is safe to run again, and on a partial installation.
+# It does not touch etcd's pods or their data. At the end it counts the pods that still have injected content.
 #
 #   scripts/uninstall.sh [--keep-guards] [--dry-run]
 #
-#   --keep-guards   leave what was set up per etcd cluster: the EtcdGuards, the ExclusiveLocks and their
-#                   definitions, labels, and the rights to their Secrets. Installed again, the same
-#                   clusters are guarded
+#   --keep-guards   keep what was set up for each etcd: the EtcdGuards, the ExclusiveLocks, their CRDs, the labels,
+#                   and the permissions to read their Secrets. A new installation then protects the same etcds
 #   --dry-run       only print the commands
 #   --help          this text
 #
 #   KUBECTL         which kubectl, with arguments if need be (default kubectl)
 #
-# Before: note that without --keep-guards all EtcdGuards and ExclusiveLocks of the cluster are deleted.
+# Without --keep-guards, all EtcdGuards and ExclusiveLocks of the cluster are deleted.
 set -euo pipefail
 
 usage() { sed -n '2,/^set -/{/^set -/d;s/^# \{0,1\}//;p;}' "${BASH_SOURCE[0]}"; }
@@ -32,7 +31,7 @@ read -ra kubectl <<<"${KUBECTL:-kubectl}"
 command -v "${kubectl[0]}" >/dev/null || { say "${kubectl[0]} is not installed"; exit 1; }
 
 failed=''
-# run WHAT ARGUMENT...: one step. What fails is said and the next step tried all the same.
+# run WHAT ARGUMENT...: runs one kubectl command. A failure is reported, and the script goes on.
 run() {
   local what="$1"
   shift
@@ -40,14 +39,15 @@ run() {
   "${kubectl[@]}" "$@" || { say "failed: $what"; failed=1; }
 }
 
-# serves TYPE: whether the server knows such objects; one that it does not know is not there either.
+# serves TYPE: whether the server has that resource type. If it does not, there is nothing to delete.
 serves() { [ -n "$dry_run" ] || "${kubectl[@]}" get "$1" -A --ignore-not-found >/dev/null 2>&1; }
 
-# granted_by_init: "NAMESPACE NAME" of each Role that init has printed, and bound to the guard alone. Whoever
-# made the namespace etcd-guard anew could else read these Secrets.
-granted_by_init() {
+# Prints "NAMESPACE NAME" of each Role from `etcd-guard init` that is bound only to etcd-guard. If these stayed, anyone
+# who created the namespace etcd-guard again could read their Secrets.
+list_roles_from_init() {
   if [ -n "$dry_run" ]; then echo 'NAMESPACE etcd-guard-NAME'; return; fi
-  local each='{.metadata.namespace} {.metadata.name} {.roleRef.kind}/{.roleRef.name} {.subjects[*].namespace}/{.subjects[*].name}'
+  local each='{.metadata.namespace} {.metadata.name} {.roleRef.kind}/{.roleRef.name}'
+  each+=' {.subjects[*].namespace}/{.subjects[*].name}'
   "${kubectl[@]}" get rolebindings -A -o "jsonpath={range .items[*]}$each{\"\\n\"}{end}" |
     awk '$2 ~ /^etcd-guard-/ && $3 == "Role/" $2 && $4 == "etcd-guard/etcd-guard" && NF == 4 { print $1, $2 }'
 }
@@ -56,34 +56,34 @@ if [ -z "$dry_run" ]; then
   "${kubectl[@]}" get namespaces >/dev/null || { say 'the API server does not answer: nothing was changed'; exit 1; }
 fi
 
-run 'the webhook configurations: pods, and what is locked, may still be refused' \
+run 'the webhook configurations: deletions of pods and changes of locked objects may still be refused' \
   delete validatingwebhookconfiguration etcd-guard etcd-guard-locks --ignore-not-found
 if [ -n "$failed" ]; then
-  say 'stopping here: without a guard, but with its webhook configuration, etcd pods could not be deleted'
+  say 'stopping here: with its webhook configuration but without etcd-guard, no etcd pod could be deleted'
   exit 1
 fi
 
-# Injection (deploy/webhook/components/injection), where it was added: pods are made as they are from now on.
+# Injection (deploy/webhook/components/injection), if it is installed.
 run 'the mutating webhook configuration' delete mutatingwebhookconfiguration etcd-guard-injection --ignore-not-found
 
-# Deletion protection and the companion floor (deploy/webhook/components/role-floor), where they were added.
+# Deletion protection and the fallback policy (deploy/webhook/components/role-floor), if they are installed.
 for type in validatingadmissionpolicybinding validatingadmissionpolicy; do
   if serves "$type"; then
     run "the $type" delete "$type" {deletion-protection,leader-floor}.etcd-guard.io --ignore-not-found
   fi
 done
 
-# The guard's share of the API server (deploy/webhook/components/flow-control), where it was added.
+# API Priority and Fairness (deploy/webhook/components/flow-control), if it is installed.
 for type in flowschema prioritylevelconfiguration; do
   if serves "$type"; then run "the $type" delete "$type" etcd-guard --ignore-not-found; fi
 done
 
 run 'the namespace etcd-guard' delete namespace etcd-guard --ignore-not-found
-run 'the cluster-wide rights' delete clusterrolebinding,clusterrole --ignore-not-found \
+run 'the cluster-wide permissions' delete clusterrolebinding,clusterrole --ignore-not-found \
   etcd-guard etcd-guard-certificate etcd-guard-view etcd-guard-edit etcd-guard-role-labels etcd-guard-injection \
   etcd-guard-locks etcd-guard-locks-webhook etcd-guard-auto-protect etcd-guard-auto-protect-secrets
 
-# What limits the rights of auto-protect (deploy/webhook/components/auto-protect) goes after them.
+# These policies limit auto-protect's permissions (deploy/webhook/components/auto-protect), so they go after those.
 for type in validatingadmissionpolicybinding validatingadmissionpolicy; do
   if serves "$type"; then
     run "the $type" delete "$type" auto-protect-{namespaces,guards}.etcd-guard.io --ignore-not-found
@@ -93,18 +93,19 @@ done
 if [ -z "$keep_guards" ]; then
   run 'the stand-ins of the control plane' delete namespace etcd-control-plane --ignore-not-found
   for name in etcd-guard-secrets etcd-guard-client-tls; do
-    run 'the rights to Secrets' delete rolebinding,role -A --field-selector="metadata.name=$name"
+    run 'the permissions to read Secrets' delete rolebinding,role -A --field-selector="metadata.name=$name"
   done
-  granted="$(granted_by_init)" || { say 'failed: the rights that init has printed'; failed=1; }
+  granted="$(list_roles_from_init)" || { say 'failed: listing the Roles from etcd-guard init'; failed=1; }
   while read -r namespace name; do
-    [ -z "$name" ] || run 'the rights to Secrets' delete rolebinding,role -n "$namespace" "$name" --ignore-not-found
+    [ -n "$name" ] || continue
+    run 'the permissions to read Secrets' delete rolebinding,role -n "$namespace" "$name" --ignore-not-found
   done <<<"$granted"
-  run 'the EtcdGuards and their definition' delete crd etcdguards.etcd-guard.io --ignore-not-found
-  run 'the ExclusiveLocks and their definition' delete crd exclusivelocks.etcd-guard.io --ignore-not-found
+  run 'the EtcdGuards and their CRD' delete crd etcdguards.etcd-guard.io --ignore-not-found
+  run 'the ExclusiveLocks and their CRD' delete crd exclusivelocks.etcd-guard.io --ignore-not-found
   for label in etcd-guard.io/protect etcd-guard.io/lock; do
     run 'the labels on namespaces' label namespaces -l "$label" "$label-"
   done
-  # One namespace after another: label knows no -A before kubectl 1.21.
+  # One namespace at a time, since label has no -A before kubectl 1.21.
   namespaces=()
   if [ -n "$dry_run" ]; then
     namespaces=(NAMESPACE)
@@ -117,20 +118,20 @@ if [ -z "$keep_guards" ]; then
   done
 fi
 
-if [ -n "$failed" ]; then say 'not all of it is gone: see above, then run this again'; exit 1; fi
+if [ -n "$failed" ]; then say 'some steps failed: see above, then run this again'; exit 1; fi
 if [ -n "$dry_run" ]; then exit 0; fi
 
 left=', and nothing of it is left'
-# What a pod was given when it was made can't be taken out of it.
+# What was injected when a pod was created can't be removed from it.
 if ! injected="$("${kubectl[@]}" get pods -A -l etcd-guard.io/injected -o name)"; then
-  say 'the pods could not be read: whether some keep what was injected into them is not known'
+  say 'the pods could not be read: some may still have injected content'
   left=''
 elif [ -n "$injected" ]; then
-  say "pods that keep what was injected into them until they are replaced: $(wc -l <<<"$injected" | tr -d ' '). They have the"
-  say 'label etcd-guard.io/injected and, as far as it was asked for, volumes etcd-guard-… and the readiness gate'
-  say 'etcd-guard.io/InSync; one that still waits at the gate has to be deleted. To see them:'
+  say "pods that keep injected content until they are replaced: $(wc -l <<<"$injected" | tr -d ' '). They have the"
+  say 'label etcd-guard.io/injected, and may have volumes etcd-guard-… and the readiness gate etcd-guard.io/InSync.'
+  say 'A pod that still waits at the gate has to be deleted. To list them:'
   say "  ${kubectl[*]} get pods -A -l etcd-guard.io/injected"
   left=', and nothing else of it is left'
 fi
-[ -z "$keep_guards" ] || left='; the EtcdGuards are still there, and guard nothing'
+[ -z "$keep_guards" ] || left='; the EtcdGuards are still there, and protect nothing'
 say "etcd-guard is gone$left"

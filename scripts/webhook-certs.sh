@@ -9,11 +9,11 @@
 #
 #   -n, --namespace NS    of the Service (default etcd-guard)
 #   --service NAME        (default etcd-guard)
-#   --name NAME           one more DNS name or IP address (repeatable): where the API server goes by URL
+#   --name NAME           one more DNS name or IP address (repeatable), for a webhook that is called by URL
 #   --days N              how long tls.crt is to be valid (default 365)
 #   --reuse-ca            sign with the ca.crt and ca.key that are in DIRECTORY: nothing else need change
 #   --signer NAME         have it signed through the cluster's certificates.k8s.io API
-#   --ca FILE             that signer's authority, which the API does not tell
+#   --ca FILE             that signer's CA, which the API does not provide
 #   --secret NAME         also store it as this Secret, of type kubernetes.io/tls
 #   --help                this text
 #
@@ -22,39 +22,39 @@
 # --signer takes a signer that was installed for such certificates, for instance
 # clusterissuers.cert-manager.io/NAME or beta.eks.amazonaws.com/app-serving. None of Kubernetes' own
 # will do: they sign for kubelets and for clients of the API server, and kubernetes.io/legacy-unknown
-# is gone from certificates.k8s.io/v1. The request is approved here, for which you need that right.
+# is gone from certificates.k8s.io/v1. The request is approved here, so you need the permission to approve it.
 set -euo pipefail
 
 usage() { sed -n '2,/^set -/{/^set -/d;s/^# \{0,1\}//;p;}' "${BASH_SOURCE[0]}"; }
 say() { printf 'webhook-certs.sh: %s\n' "$*" >&2; }
 die() { say "$*"; exit 1; }
-wrong_usage() { usage >&2; exit 2; }
+exit_with_usage() { usage >&2; exit 2; }
 
-namespace=etcd-guard service=etcd-guard days=365 reuse='' signer='' authority='' secret='' directory=''
+namespace=etcd-guard service=etcd-guard days=365 reuse='' signer='' ca_file='' secret='' directory=''
 more=()
 while [ $# -gt 0 ]; do
   case "$1" in
     -n | --namespace | --service | --name | --days | --signer | --ca | --secret)
-      [ $# -ge 2 ] || wrong_usage
+      [ $# -ge 2 ] || exit_with_usage
       case "$1" in
         -n | --namespace) namespace="$2" ;;
         --service) service="$2" ;;
         --name) more+=("$2") ;;
         --days) days="$2" ;;
         --signer) signer="$2" ;;
-        --ca) authority="$2" ;;
+        --ca) ca_file="$2" ;;
         --secret) secret="$2" ;;
       esac
       shift
       ;;
     --reuse-ca) reuse=1 ;;
     -h | --help) usage; exit 0 ;;
-    -*) wrong_usage ;;
-    *) [ -z "$directory" ] || wrong_usage; directory="$1" ;;
+    -*) exit_with_usage ;;
+    *) [ -z "$directory" ] || exit_with_usage; directory="$1" ;;
   esac
   shift
 done
-[ -n "$directory" ] || wrong_usage
+[ -n "$directory" ] || exit_with_usage
 [[ "$days" =~ ^[1-9][0-9]{0,4}$ ]] || die "--days must be a number of days (found '$days')"
 case "$signer" in
   kubernetes.io/*)
@@ -62,10 +62,10 @@ case "$signer" in
     ;;
 esac
 if [ -n "$signer" ]; then
-  [ -n "$authority" ] || die '--signer needs --ca FILE: the API does not tell the authority'
-  [ -r "$authority" ] || die "$authority can't be read"
+  [ -n "$ca_file" ] || die '--signer needs --ca FILE: the API does not provide the CA'
+  [ -r "$ca_file" ] || die "$ca_file can't be read"
   [ -z "$reuse" ] || die '--signer and --reuse-ca exclude each other'
-elif [ -n "$authority" ]; then
+elif [ -n "$ca_file" ]; then
   die '--ca goes with --signer'
 fi
 read -ra kubectl <<<"${KUBECTL:-kubectl}"
@@ -96,12 +96,12 @@ extendedKeyUsage = serverAuth
 subjectAltName = $names
 END
 
-# quietly COMMAND...: its output only if it fails.
-quietly() {
+# run_quietly COMMAND...: shows its output only if it fails.
+run_quietly() {
   "$@" >"$work/output" 2>&1 || { cat "$work/output" >&2; die "failed: $1 $2"; }
 }
 
-own_authority() {
+prepare_ca() {
   local one
   if [ -n "$reuse" ]; then
     for one in ca.crt ca.key; do
@@ -112,21 +112,21 @@ own_authority() {
     cp "$directory/ca.crt" "$directory/ca.key" "$work/"
     return
   fi
-  quietly openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -sha256 \
+  run_quietly openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -sha256 \
     -days "$((days > 3650 ? days : 3650))" -subj "/CN=etcd-guard by hand $(openssl rand -hex 4)" \
     -addext 'basicConstraints=critical,CA:TRUE,pathlen:0' -addext 'keyUsage=critical,keyCertSign,cRLSign' \
     -keyout "$work/ca.key" -out "$work/ca.crt"
 }
 
-sign_ourselves() {
-  own_authority
-  quietly openssl x509 -req -in "$work/tls.csr" -CA "$work/ca.crt" -CAkey "$work/ca.key" \
+sign_with_own_ca() {
+  prepare_ca
+  run_quietly openssl x509 -req -in "$work/tls.csr" -CA "$work/ca.crt" -CAkey "$work/ca.key" \
     -set_serial "0x$(openssl rand -hex 16)" -days "$days" -sha256 \
     -extfile "$work/extensions" -out "$work/tls.crt"
 }
 
 sign_by_cluster() {
-  cp -- "$authority" "$work/ca.crt"
+  cp -- "$ca_file" "$work/ca.crt"
   request="$base-$(openssl rand -hex 4)"
   # expirationSeconds is known from 1.22 on; older servers ignore it.
   "${kubectl[@]}" create --validate=false -f - >/dev/null <<END || { request=''; die 'the request was not accepted'; }
@@ -155,11 +155,11 @@ END
   die "$signer has not signed within a minute: does anything in this cluster serve it?"
 }
 
-quietly openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -sha256 \
+run_quietly openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -sha256 \
   -subj "/CN=$service" -addext "subjectAltName=$names" -keyout "$work/tls.key" -out "$work/tls.csr"
-if [ -n "$signer" ]; then sign_by_cluster; else sign_ourselves; fi
+if [ -n "$signer" ]; then sign_by_cluster; else sign_with_own_ca; fi
 
-# As the API server will check it.
+# Verify it as the API server will.
 openssl verify -CAfile "$work/ca.crt" -untrusted "$work/tls.crt" -purpose sslserver \
   -verify_hostname "$base.svc" "$work/tls.crt" >"$work/output" 2>&1 ||
   { cat "$work/output" >&2; die 'the certificate would not be accepted for the Service'; }

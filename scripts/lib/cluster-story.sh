@@ -1,13 +1,22 @@
 # shellcheck shell=bash
-# A walkthrough of deploy/webhook and deploy/etcd on an existing cluster: install both, see a
-# denied and an allowed request, look at the counters. Every step prints its kubectl commands, checks
-# the outcome, and exits with code 1 if that is wrong. Sourced; the caller sets
+# A walkthrough of deploy/webhook and deploy/etcd on any cluster: install both, see denied and allowed requests, and
+# look at the counters. Every step prints its kubectl commands, checks the outcome, and exits with code 1 if that is
+# wrong. Sourced; the caller sets
 #
 #   root       the repository
 #   kubectl    an array: the program and the arguments that choose the cluster
 #
-# and may set story_namespace, story_guard, story_statefulset (each etcd) and story_timeout (300 s),
-# how long one wait may take. Nothing here knows what kind of cluster it is.
+# and may set story_namespace, story_guard, story_statefulset (each etcd) and story_timeout (300 s), the limit of
+# one wait. To run it on a cluster of yours, whose nodes must be able to pull etcd-guard's image:
+#
+#   root=$PWD
+#   kubectl=(kubectl --context my-cluster)
+#   . scripts/lib/cluster-story.sh
+#   story_install_guard "$(story_folder webhook)"   # or a folder of yours, such as an overlay with your registry
+#   story_wait_for_guard
+#   story_install_etcd "$(story_folder etcd)"
+#   story_tell
+#   story_remove                                    # etcd-guard, all EtcdGuards, and the namespace etcd with its data
 
 : "${root:?}" "${kubectl:?}"
 : "${story_namespace:=etcd}" "${story_guard:=etcd}" "${story_statefulset:=etcd}" "${story_timeout:=300}"
@@ -16,7 +25,7 @@ story_step=0
 
 story_say() { printf '# %s\n' "$*"; }
 
-story_heading() {
+story_announce() {
   story_step=$((story_step + 1))
   printf '\n%d. %s\n' "$story_step" "$*"
 }
@@ -42,15 +51,15 @@ story_show() {
   if [ -n "$story_output" ]; then printf '%s\n' "$story_output"; fi
 }
 
-story_succeeds() {
+story_run() {
   story_show "$@"
   [ "$story_code" -eq 0 ] || story_fail "kubectl $1 failed with exit code $story_code"
 }
 
-# story_until WHAT COMMAND...: retries the command until it succeeds. The command may report its progress in story_progress.
-# A pod of the guard or of etcd in a crash loop ends the wait, and its last log lines are printed.
+# story_until WHAT COMMAND...: retries the command until it succeeds. The command may report its progress in
+# story_progress. A pod of etcd-guard or of etcd in a crash loop ends the wait, and its last log lines are printed.
 story_until() {
-  local what="$1" deadline=$((SECONDS + story_timeout)) said='' look=$SECONDS
+  local what="$1" deadline=$((SECONDS + story_timeout)) said='' next_check=$SECONDS
   shift
   story_progress=''
   until "$@"; do
@@ -58,18 +67,18 @@ story_until() {
       story_say "waiting for $what: $story_progress"
       said="$story_progress"
     fi
-    if [ "$SECONDS" -ge "$look" ]; then
-      story_nothing_crashes "$what"
-      look=$((SECONDS + 5))
+    if [ "$SECONDS" -ge "$next_check" ]; then
+      story_fail_on_crash_loop "$what"
+      next_check=$((SECONDS + 5))
     fi
     [ "$SECONDS" -lt "$deadline" ] || story_fail "waited $story_timeout s for $what: $story_progress"
     sleep 1
   done
 }
 
-# story_nothing_crashes WHAT: fails the wait for WHAT if a pod is in a crash loop, that is, the kubelet has started it
-# at least three times and is backing off.
-story_nothing_crashes() {
+# story_fail_on_crash_loop WHAT: fails the wait for WHAT if a pod is in a crash loop, that is, the kubelet has started
+# it at least three times and is backing off.
+story_fail_on_crash_loop() {
   local namespace pod
   read -r namespace pod < <(
     story_ask get pods -A -l 'app.kubernetes.io/name in (etcd, etcd-guard)' -o 'jsonpath={range .items[*]}{.metadata.namespace}{"|"}{.metadata.name}{"|"}{.status.containerStatuses[*].state.waiting.reason}{"|"}{.status.containerStatuses[*].restartCount}{"\n"}{end}' 2>/dev/null |
@@ -77,14 +86,14 @@ story_nothing_crashes() {
         ($1 == own || $1 == "etcd-guard") && $3 ~ /CrashLoopBackOff/ &&
           $4 ~ /([2-9]|[1-9][0-9])( |$)/ && !found++ { print $1, $2 }'
   ) || return 0
-  printf '%s: the last that %s has said:\n' "${0##*/}" "$pod" >&2
+  printf '%s: the last log lines of %s:\n' "${0##*/}" "$pod" >&2
   story_ask logs -n "$namespace" "$pod" --all-containers --previous --tail=20 >&2 || true
-  story_fail "$pod crashes again and again, so there is no use in waiting for $1"
+  story_fail "$pod is in a crash loop; giving up on waiting for $1"
 }
 
-# --- how things stand ------------------------------------------------------------
+# --- the state of the cluster ---
 
-# story_serves webhook|etcd: whether the server knows all that is in deploy/webhook or deploy/etcd.
+# story_serves webhook|etcd: whether the server supports everything in deploy/webhook or deploy/etcd.
 story_serves() {
   case "$1" in
     webhook) [ "$(story_ask get --raw /openapi/v2 | grep -c x-kubernetes-validations)" -gt 0 ] ;;
@@ -92,7 +101,7 @@ story_serves() {
   esac
 }
 
-# story_folder webhook|etcd: which folder suits this server, relative to the repository.
+# story_folder webhook|etcd: prints the folder that suits this server, relative to the repository.
 story_folder() {
   if story_serves "$1"; then
     printf 'deploy/%s\n' "$1"
@@ -101,14 +110,14 @@ story_folder() {
   fi
 }
 
-# story_eviction_version: policy/v1, or what the server calls its Evictions instead.
-story_eviction_version() {
+# story_get_eviction_version: prints the server's apiVersion of Evictions, such as policy/v1.
+story_get_eviction_version() {
   story_ask get --raw /api/v1 |
     sed -n 's|.*"name":"pods/eviction"[^}]*"group":"\([^"]*\)","version":"\([^"]*\)".*|\1/\2|p'
 }
 
-# story_pods NAMESPACE APP: each pod with why it waits, or whether it is ready, in one line.
-story_pods() {
+# story_describe_pods NAMESPACE APP: prints in one line why each pod waits, or whether it is ready.
+story_describe_pods() {
   story_ask get pods -n "$1" -l "app.kubernetes.io/name=$2" -o 'jsonpath={range .items[*]}{.metadata.name}{"|"}{.status.containerStatuses[*].state.waiting.reason}{"|"}{.status.conditions[?(@.type=="Ready")].status}{"\n"}{end}' |
     awk -F'|' '{
       state = $2
@@ -117,220 +126,223 @@ story_pods() {
     }'
 }
 
-story_leader() { story_ask get etcdguard "$story_guard" -n "$story_namespace" -o 'jsonpath={.status.leader}'; }
+story_get_leader() { story_ask get etcdguard "$story_guard" -n "$story_namespace" -o 'jsonpath={.status.leader}'; }
 
-# story_followers: pod names in one line.
-story_followers() {
-  story_ask get etcdguard "$story_guard" -n "$story_namespace" -o 'jsonpath={.status.members[?(@.role=="Follower")].pod}'
+# story_get_followers: prints the pod names in one line.
+story_get_followers() {
+  story_ask get etcdguard "$story_guard" -n "$story_namespace" \
+    -o 'jsonpath={.status.members[?(@.role=="Follower")].pod}'
 }
 
-# story_uid POD: empty if there is none.
-story_uid() {
+# story_get_uid POD: prints nothing if there is no such pod.
+story_get_uid() {
   story_ask get pod "$1" -n "$story_namespace" --ignore-not-found -o 'jsonpath={.metadata.uid}'
 }
 
-story_uids() {
+story_list_uids() {
   story_ask get pods -n "$story_namespace" -l app.kubernetes.io/name=etcd \
     -o 'jsonpath={range .items[*]}{.metadata.uid}{"\n"}{end}' | sort
 }
 
-# The Deployment's new pods serve, its old ones are gone, and API servers have been told whom to trust.
+# Whether the Deployment's new pods serve, its old ones are gone, and the caBundle is written.
 story_guard_is_ready() {
   local generation observed wanted updated available all bundle
   IFS='|' read -r generation observed wanted updated available all < <(
     story_ask get deployment etcd-guard -n etcd-guard -o 'jsonpath={.metadata.generation}|{.status.observedGeneration}|{.spec.replicas}|{.status.updatedReplicas}|{.status.availableReplicas}|{.status.replicas}{"\n"}'
   ) || return 1
-  story_progress="$(story_pods etcd-guard etcd-guard)"
+  story_progress="$(story_describe_pods etcd-guard etcd-guard)"
   [ "$generation" = "$observed" ] && [ "$wanted" = "$updated" ] && [ "$wanted" = "$available" ] &&
     [ "$wanted" = "$all" ] || return 1
-  bundle="$(story_ask get validatingwebhookconfiguration etcd-guard -o 'jsonpath={.webhooks[0].clientConfig.caBundle}')"
+  bundle="$(story_ask get validatingwebhookconfiguration etcd-guard \
+    -o 'jsonpath={.webhooks[0].clientConfig.caBundle}')"
   story_progress='the caBundle is not written yet'
   [ -n "$bundle" ]
 }
 
-# All pods are ready and of one revision, and the guard sees as many healthy voters, one of them leading.
+# Whether all pods are ready and of one revision, and etcd-guard sees a leader and as many healthy voters.
 story_etcd_is_steady() {
   local wanted ready current update leader healthy voters allowed
   IFS='|' read -r wanted ready current update < <(
     story_ask get statefulset "$story_statefulset" -n "$story_namespace" -o 'jsonpath={.spec.replicas}|{.status.readyReplicas}|{.status.currentRevision}|{.status.updateRevision}{"\n"}'
   ) || return 1
-  story_progress="$(story_pods "$story_namespace" etcd)"
+  story_progress="$(story_describe_pods "$story_namespace" etcd)"
   [ "$wanted" = "$ready" ] && [ "$current" = "$update" ] || return 1
   IFS='|' read -r leader healthy voters < <(
     story_ask get etcdguard "$story_guard" -n "$story_namespace" -o 'jsonpath={.status.leader}|{.status.healthyVoters}|{.status.voters}{"\n"}'
   ) || return 1
-  story_progress="the guard sees ${healthy:-0} of ${voters:-0} healthy, leader: ${leader:-none}"
+  story_progress="etcd-guard sees ${healthy:-0} of ${voters:-0} healthy, leader: ${leader:-none}"
   [ -n "$leader" ] && [ "$healthy" = "$wanted" ] && [ "$voters" = "$wanted" ] || return 1
-  # The API server checks an eviction against the disruption budget after the guard has allowed it.
+  # The API server checks an eviction against the PDB after etcd-guard has allowed it.
   allowed="$(story_ask get poddisruptionbudget etcd -n "$story_namespace" -o 'jsonpath={.status.disruptionsAllowed}')"
-  story_progress="the disruption budget allows ${allowed:-none}"
+  story_progress="the PDB allows ${allowed:-none}"
   [ "${allowed:-0}" -gt 0 ]
 }
 
-# story_pod_is_back POD OLD_UID: another pod of that name is ready.
+# story_pod_is_back POD OLD_UID: whether another pod of that name is ready.
 story_pod_is_back() {
   local uid ready
   IFS='|' read -r uid ready < <(
     story_ask get pod "$1" -n "$story_namespace" --ignore-not-found -o 'jsonpath={.metadata.uid}|{.status.conditions[?(@.type=="Ready")].status}{"\n"}'
   ) || return 1
-  story_progress="$(story_pods "$story_namespace" etcd)"
+  story_progress="$(story_describe_pods "$story_namespace" etcd)"
   [ -n "$uid" ] && [ "$uid" != "$2" ] && [ "$ready" = True ]
 }
 
-story_back_to_steady() {
+story_wait_until_back() {
   story_until "$1 to be back" story_pod_is_back "$1" "$2"
   story_until 'etcd to be steady' story_etcd_is_steady
   story_say "$1 is back, and all members are healthy"
 }
 
-# --- installing --------------------------------------------------------------------
+# --- installing ---
 
-# story_install_guard FOLDER: relative to the repository, such as what story_folder says.
+# story_install_guard FOLDER: relative to the repository, such as the one that story_folder prints.
 story_install_guard() {
-  story_heading 'The guard'
-  (cd "$root" && story_succeeds apply -k "$1") || exit 1
+  story_announce 'Install etcd-guard'
+  (cd "$root" && story_run apply -k "$1") || exit 1
 }
 
 story_wait_for_guard() {
-  story_until 'the guard' story_guard_is_ready
-  story_say "$(story_pods etcd-guard etcd-guard)"
+  story_until 'etcd-guard' story_guard_is_ready
+  story_say "$(story_describe_pods etcd-guard etcd-guard)"
 }
 
 # story_install_etcd FOLDER: the same for etcd; waits until it is steady and protected.
 story_install_etcd() {
-  story_heading 'An etcd with a label on its namespace and an EtcdGuard'
-  (cd "$root" && story_succeeds apply -k "$1") || exit 1
+  story_announce 'Install an etcd with its EtcdGuard'
+  (cd "$root" && story_run apply -k "$1") || exit 1
   story_until 'etcd' story_etcd_is_steady
-  story_until 'API servers to ask the guard' story_is_asked
+  story_until 'API servers to call etcd-guard' story_is_asked
 }
 
 # API servers take a moment to see a webhook configuration. A dry run changes nothing either way.
 story_is_asked() {
   local answer
-  answer="$(story_ask delete pod "$(story_leader)" -n "$story_namespace" --dry-run=server 2>&1)" || true
+  answer="$(story_ask delete pod "$(story_get_leader)" -n "$story_namespace" --dry-run=server 2>&1)" || true
   story_progress="$answer"
   case "$answer" in *'denied the request: '*) ;; *) return 1 ;; esac
 }
 
-# --- what happens to whom ------------------------------------------------------------
+# --- deletions, evictions and restarts ---
 
 story_write() {
   story_written="written $(date -u +%Y-%m-%dT%H:%M:%SZ)"
-  story_heading 'Something to lose'
-  story_succeeds exec -n "$story_namespace" "$story_statefulset-0" -- etcdctl put story "$story_written"
+  story_announce 'Write a key'
+  story_run exec -n "$story_namespace" "$story_statefulset-0" -- etcdctl put story "$story_written"
 }
 
-story_is_still_there() {
-  story_heading 'What was written is still there'
-  story_succeeds exec -n "$story_namespace" "$story_statefulset-1" -- etcdctl get story --print-value-only
+story_read_back() {
+  story_announce 'The key is still there'
+  story_run exec -n "$story_namespace" "$story_statefulset-1" -- etcdctl get story --print-value-only
   case "$story_output" in *"$story_written"*) ;; *) story_fail "that is not \"$story_written\"" ;; esac
 }
 
-story_who_leads() {
-  story_heading 'Who leads?'
-  story_succeeds get etcdguards -n "$story_namespace"
+story_show_leader() {
+  story_announce 'Who leads?'
+  story_run get etcdguards -n "$story_namespace"
 }
 
-story_leader_is_refused() {
+story_delete_leader() {
   local leader uid
-  leader="$(story_leader)"
-  uid="$(story_uid "$leader")"
-  story_heading 'The leader stays'
+  leader="$(story_get_leader)"
+  uid="$(story_get_uid "$leader")"
+  story_announce 'The leader cannot be deleted'
   story_show delete pod -n "$story_namespace" "$leader"
-  story_was_refused "$leader" "$leader leads" "$uid"
+  story_expect_refusal "$leader" "$leader leads" "$uid"
 }
 
-# story_was_refused POD TEXT UID: checks that the guard denied the last command with TEXT, and that the pod still exists.
-story_was_refused() {
+# story_expect_refusal POD TEXT UID: checks that the last command was denied with TEXT, and that the pod still exists.
+story_expect_refusal() {
   local left
-  [ "$story_code" -ne 0 ] || story_fail "$1 was let go"
+  [ "$story_code" -ne 0 ] || story_fail "$1 was deleted"
   case "$story_output" in
     *"denied the request: $2"*) ;;
-    *) story_fail "it was not the guard that refused, or not with \"$2\"" ;;
+    *) story_fail "the command failed, but not with the denial \"$2\"" ;;
   esac
   left="$(story_ask get pod "$1" -n "$story_namespace" -o 'jsonpath={.metadata.uid}{.metadata.deletionTimestamp}')"
-  [ "$left" = "$3" ] || story_fail "$1 was refused, and is not the pod that it was"
+  [ "$left" = "$3" ] || story_fail "$1 was refused, but has been deleted or replaced"
   story_say "$1 is still there"
 }
 
-story_follower_goes() {
+story_delete_follower() {
   local follower uid
-  read -r follower _ < <(story_followers; echo)
-  uid="$(story_uid "$follower")"
-  story_heading 'A follower can be spared'
-  story_succeeds delete pod -n "$story_namespace" "$follower"
-  story_back_to_steady "$follower" "$uid"
+  read -r follower _ < <(story_get_followers; echo)
+  uid="$(story_get_uid "$follower")"
+  story_announce 'A follower can be deleted'
+  story_run delete pod -n "$story_namespace" "$follower"
+  story_wait_until_back "$follower" "$uid"
 }
 
 # Applies to three members only; five can spare two.
-story_only_one_of_two_goes() {
+story_delete_two_followers() {
   local first second more first_uid second_uid
-  read -r first second more < <(story_followers; echo)
+  read -r first second more < <(story_get_followers; echo)
   [ -z "$more" ] || return 0
-  first_uid="$(story_uid "$first")"
-  second_uid="$(story_uid "$second")"
-  story_heading 'Two followers at once can not'
+  first_uid="$(story_get_uid "$first")"
+  second_uid="$(story_get_uid "$second")"
+  story_announce 'Two followers cannot be deleted at once'
   story_show delete pod -n "$story_namespace" "$first" "$second" --wait=false
-  case "$story_output" in *"pod \"$first\""*deleted*) ;; *) story_fail "$first was not let go" ;; esac
-  story_was_refused "$second" "$second" "$second_uid"
-  story_back_to_steady "$first" "$first_uid"
+  case "$story_output" in *"pod \"$first\""*deleted*) ;; *) story_fail "$first was not deleted" ;; esac
+  story_expect_refusal "$second" "$second" "$second_uid"
+  story_wait_until_back "$first" "$first_uid"
 }
 
 # Evicts one pod as kubectl drain and autoscalers do; a drain of the only node would never end.
-story_eviction_moves_leadership() {
+story_evict_leader() {
   local leader uid eviction
-  leader="$(story_leader)"
-  uid="$(story_uid "$leader")"
-  story_heading 'An eviction, as a drain makes it, moves leadership first'
-  eviction="{\"apiVersion\":\"$(story_eviction_version)\",\"kind\":\"Eviction\",\"metadata\":{\"name\":\"$leader\",\"namespace\":\"$story_namespace\"}}"
+  leader="$(story_get_leader)"
+  uid="$(story_get_uid "$leader")"
+  story_announce 'Evicting the leader, as a drain does, moves leadership first'
+  eviction="{\"apiVersion\":\"$(story_get_eviction_version)\",\"kind\":\"Eviction\","
+  eviction+="\"metadata\":{\"name\":\"$leader\",\"namespace\":\"$story_namespace\"}}"
   printf "$ echo '%s' |\n" "$eviction"
   story_evict "$leader" "$eviction"
-  story_until 'another leader' story_leads_another "$leader"
-  story_say "$(story_leader) leads, and $leader goes"
-  story_back_to_steady "$leader" "$uid"
+  story_until 'another leader' story_has_other_leader "$leader"
+  story_say "$(story_get_leader) leads, and $leader goes"
+  story_wait_until_back "$leader" "$uid"
 }
 
-# story_evict POD EVICTION: asks again where the disruption budget has not caught up, as a drain does.
+# story_evict POD EVICTION: retries while the PDB has not caught up, as a drain does.
 story_evict() {
   local deadline=$((SECONDS + story_timeout))
   while :; do
     story_show create --raw "/api/v1/namespaces/$story_namespace/pods/$1/eviction" -f - <<<"$2"
     [ "$story_code" -ne 0 ] || return 0
     case "$story_output" in *'Cannot evict pod'*) ;; *) story_fail "the eviction of $1 was refused" ;; esac
-    [ "$SECONDS" -lt "$deadline" ] || story_fail "the disruption budget refused for $story_timeout s"
+    [ "$SECONDS" -lt "$deadline" ] || story_fail "the PDB refused for $story_timeout s"
     sleep 5
   done
 }
 
-story_leads_another() {
+story_has_other_leader() {
   local leader
-  leader="$(story_leader)"
+  leader="$(story_get_leader)"
   story_progress="${leader:-nobody} leads"
   [ -n "$leader" ] && [ "$leader" != "$1" ]
 }
 
-story_rolling_restart() {
+story_restart_etcd() {
   local before left
-  before="$(story_uids)"
-  story_heading 'A rolling restart finishes unattended'
-  story_succeeds rollout restart -n "$story_namespace" "statefulset/$story_statefulset"
+  before="$(story_list_uids)"
+  story_announce 'A rolling restart finishes unattended'
+  story_run rollout restart -n "$story_namespace" "statefulset/$story_statefulset"
   story_until 'the new revision' story_is_another_revision "$before"
   story_until 'etcd to be steady' story_etcd_is_steady
-  left="$(comm -12 <(printf '%s\n' "$before") <(story_uids))"
+  left="$(comm -12 <(printf '%s\n' "$before") <(story_list_uids))"
   [ -z "$left" ] || story_fail "not every pod was replaced: $left"
-  story_say 'every pod was replaced, and nobody had to step in'
+  story_say 'every pod was replaced'
 }
 
 # story_is_another_revision UIDS: succeeds if none of these pods is left.
 story_is_another_revision() {
-  story_progress="$(story_pods "$story_namespace" etcd)"
-  [ -z "$(comm -12 <(printf '%s\n' "$1") <(story_uids))" ]
+  story_progress="$(story_describe_pods "$story_namespace" etcd)"
+  [ -z "$(comm -12 <(printf '%s\n' "$1") <(story_list_uids))" ]
 }
 
-# --- what can be seen ----------------------------------------------------------------
+# --- metrics and Events ---
 
-# story_metrics_of POD: the metrics of one replica, by port-forward to a free port.
-story_metrics_of() (
+# story_fetch_metrics POD: prints the metrics of one replica, by port-forward to a free port.
+story_fetch_metrics() (
   log="$(mktemp)"
   # Not called through a function: kill would reach the subshell instead of kubectl.
   "${kubectl[@]}" port-forward -n etcd-guard "pod/$1" :8080 --address 127.0.0.1 >"$log" 2>&1 &
@@ -350,43 +362,45 @@ story_metrics_of() (
 )
 
 # Each replica counts for itself, so they are added up, as Prometheus would.
-story_denials_are_counted() {
+story_check_metrics() {
   local pod metrics='' denials
-  story_heading 'What was counted'
-  for pod in $(story_ask get pods -n etcd-guard -l app.kubernetes.io/name=etcd-guard -o 'jsonpath={.items[*].metadata.name}'); do
+  story_announce 'The metrics count the denials'
+  for pod in $(story_ask get pods -n etcd-guard -l app.kubernetes.io/name=etcd-guard \
+    -o 'jsonpath={.items[*].metadata.name}'); do
     printf '$ kubectl port-forward -n etcd-guard pod/%s :8080\n' "$pod"
-    metrics="$metrics$(story_metrics_of "$pod")"$'\n' || story_fail "the metrics of $pod can't be read"
+    metrics="$metrics$(story_fetch_metrics "$pod")"$'\n' || story_fail "the metrics of $pod can't be read"
   done
-  denials="$(printf '%s' "$metrics" | awk '/^etcdguard_denials_total/ && $2 > 0 { sum[$1] += $2 } END { for (one in sum) print one, sum[one] }' | sort)"
+  denials="$(printf '%s' "$metrics" |
+    awk '/^etcdguard_denials_total/ && $2 > 0 { sum[$1] += $2 } END { for (one in sum) print one, sum[one] }' | sort)"
   printf '%s\n' "$denials"
   case "$denials" in *'reason="LeaderProtected"'*) ;; *) story_fail 'the refusal of the leader was not counted' ;; esac
 }
 
-story_events() {
-  story_heading 'What stands in Events'
-  story_succeeds get events -n "$story_namespace" --field-selector=involvedObject.kind=Pod,source=etcd-guard \
+story_check_events() {
+  story_announce 'Events report the denials'
+  story_run get events -n "$story_namespace" --field-selector=involvedObject.kind=Pod,source=etcd-guard \
     -o=custom-columns=POD:.involvedObject.name,TYPE:.type,REASON:.reason,COUNT:.count
   case "$story_output" in *LeaderProtected*) ;; *) story_fail 'the refusal of the leader left no Event' ;; esac
 }
 
-# --- all of it -----------------------------------------------------------------------
+# --- the whole walkthrough ---
 
-# story_tell: everything after installing, on an etcd that is steady.
+# story_tell: runs all steps after the installation. etcd must be steady.
 story_tell() {
   story_write
-  story_who_leads
-  story_leader_is_refused
-  story_follower_goes
-  story_only_one_of_two_goes
-  story_eviction_moves_leadership
-  story_rolling_restart
-  story_is_still_there
-  story_events
-  story_denials_are_counted
+  story_show_leader
+  story_delete_leader
+  story_delete_follower
+  story_delete_two_followers
+  story_evict_leader
+  story_restart_etcd
+  story_read_back
+  story_check_events
+  story_check_metrics
 }
 
-# story_remove: takes the guard and this etcd out of the cluster again, data and all.
+# story_remove: removes etcd-guard, and this etcd with its data.
 story_remove() {
-  KUBECTL="${kubectl[*]}" "$root/scripts/uninstall.sh" || story_fail 'not all of the guard is gone'
-  story_succeeds delete namespace "$story_namespace" --ignore-not-found
+  KUBECTL="${kubectl[*]}" "$root/scripts/uninstall.sh" || story_fail 'etcd-guard was not removed completely'
+  story_run delete namespace "$story_namespace" --ignore-not-found
 }

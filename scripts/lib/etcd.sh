@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Finds etcd and etcdctl, or fetches them into a cache: nothing is installed where that
-# can be avoided, as packages of etcd start a server. Sourced after setup.sh.
+# Finds etcd and etcdctl, or fetches them into a cache: it avoids installing packages,
+# because those of etcd start a server. Sourced after setup.sh.
 
 # shellcheck source=scripts/lib/programs.sh
 . "${root:?}/scripts/lib/programs.sh"
@@ -13,20 +13,20 @@ etcd_keyring=/usr/share/keyrings/debian-archive-keyring.gpg
 # the archive of Debian or Ubuntu (unpacked, not installed), dnf, brew, the official release.
 setup_etcd() {
   local dir way why=''
-  etcd_there && return
+  etcd_is_in_path && return
   for dir in "$programs"/etcd-*; do
     etcd_use "$dir" && return
   done
   for way in debian dnf brew release; do
     if why="$("etcd_from_$way")"; then
-      etcd_there || etcd_use "$programs/etcd-$way" && return
+      etcd_is_in_path || etcd_use "$programs/etcd-$way" && return
     fi
   done
   setup_say "no etcd: not in the PATH, nor from a package manager, and $why"
   return 1
 }
 
-etcd_there() { command -v etcd >/dev/null && command -v etcdctl >/dev/null; }
+etcd_is_in_path() { command -v etcd >/dev/null && command -v etcdctl >/dev/null; }
 
 # etcd_version ETCD: prints its version, such as 3.4.23, or nothing if it does not run.
 etcd_version() { "$1" --version 2>/dev/null | sed -n 's/^etcd Version: \([0-9][0-9.]*\).*/\1/p'; }

@@ -15,8 +15,9 @@ case "$(uname -m)" in
   *) programs_arch="$(uname -m)" ;;
 esac
 
-# programs_get NAME "PROGRAM..." "PACKAGE..." COMMAND...: fetches the programs into $programs/NAME unless they are there.
-# Tries COMMAND, which unpacks an official release, then the conda-forge packages. On failure `why` holds the causes.
+# programs_get NAME "PROGRAM..." "PACKAGE..." COMMAND...: fetches the programs into $programs/NAME unless they are
+# there. Tries COMMAND, which unpacks an official release, then the conda-forge packages. On failure `why` holds the
+# causes.
 programs_get() {
   local name="$1" wanted="$2" packages="$3" official
   shift 3
@@ -60,7 +61,7 @@ programs_keep() (
   fi
 )
 
-# programs_from_release URL FILE CHECKSUMS: downloads URL/FILE, verifies it against URL/CHECKSUMS, and unpacks an archive.
+# programs_from_release URL FILE CHECKSUMS: downloads URL/FILE, verifies it against URL/CHECKSUMS and unpacks it.
 programs_from_release() {
   local digest bits
   programs_fetch "$1/$3" checksums && programs_fetch "$1/$2" "$2" || return 1
@@ -72,7 +73,7 @@ programs_from_release() {
   else
     shasum -a "$bits" "$2"
   fi >checksum && [ "$(cut -d ' ' -f 1 checksum)" = "$digest" ] ||
-    { echo "$1/$2 is not what its published checksum says"; return 1; }
+    { echo "$1/$2 does not match its published checksum"; return 1; }
   case "$2" in
     *.tar.gz) tar -xzf "$2" && rm "$2" ;;
     *.zip) unzip -q "$2" && rm "$2" ;;
@@ -87,7 +88,7 @@ programs_fetch() {
     said="$(curl -fsSL --connect-timeout 4 --speed-limit "$programs_slowest" --speed-time 15 -o "$2" "$1" 2>&1)"
   else
     said="$(wget -nv --tries=1 --dns-timeout=4 --connect-timeout=4 --read-timeout=15 -O "$2" "$1" 2>&1)"
-  fi || { echo "$1 can't be had ($said)"; return 1; }
+  fi || { echo "$1 can't be downloaded ($said)"; return 1; }
 }
 
 programs_from_conda() {
@@ -95,7 +96,8 @@ programs_from_conda() {
   conda="$(command -v micromamba || command -v mamba || command -v conda)" ||
     { echo 'there is no micromamba to take it from conda-forge'; return 1; }
   # The package cache is in this directory too, so nothing is left elsewhere.
-  said="$(CONDA_PKGS_DIRS="$PWD/packages" "$conda" create -y -p "$PWD/conda" --override-channels -c conda-forge "$@" 2>&1)" ||
+  said="$(CONDA_PKGS_DIRS="$PWD/packages" "$conda" create -y -p "$PWD/conda" --override-channels \
+    -c conda-forge "$@" 2>&1)" ||
     { echo "${conda##*/} can't take $* from conda-forge (${said##*$'\n'})"; return 1; }
   rm -rf packages
 }

@@ -55,21 +55,21 @@ setup_programs() {
   done
   [ -n "$missing" ] || return 0
   if command -v apt-get >/dev/null; then
-    packages="$(setup_packages_for apt "$missing")"
+    packages="$(setup_list_packages apt "$missing")"
     if [ "$(id -u)" -eq 0 ]; then
       setup_say "installing$packages"
       setup_apt_install "$packages" >&2 || setup_say "apt-get could not install$packages"
     fi
   elif command -v brew >/dev/null; then
-    packages="$(setup_packages_for brew "$missing")"
+    packages="$(setup_list_packages brew "$missing")"
     setup_say "installing$packages"
     # shellcheck disable=SC2086  # a list of words
     brew install --quiet $packages >&2 || setup_say "brew could not install$packages"
   fi
-  setup_still_missing "$missing" "$packages"
+  setup_report_missing "$missing" "$packages"
 }
 
-setup_still_missing() {
+setup_report_missing() {
   local name absent=''
   for name in $1; do
     command -v "$name" >/dev/null || absent="$absent $name"
@@ -83,8 +83,8 @@ setup_still_missing() {
   return 1
 }
 
-# setup_packages_for apt|brew "PROGRAM...": prints their packages without duplicates, each after a space.
-setup_packages_for() {
+# setup_list_packages apt|brew "PROGRAM...": prints their packages without duplicates, each after a space.
+setup_list_packages() {
   local name package all=''
   for name in $2; do
     case "$1/$name" in

@@ -41,7 +41,7 @@ paste_block() {
   local block pid code=0 deadline=$((SECONDS + story_timeout))
   block="$(read_block "$1" sh)"
   [ -n "$block" ] || die "docs/tutorial.md has no block $1"
-  story_heading "docs/tutorial.md, block $1"
+  story_announce "docs/tutorial.md, block $1"
   printf '$ %s\n' "${block//$'\n'/$'\n'$ }"
   (cd "$root" && PATH="$scratch/bin:$PATH" KUBECTL=kubectl exec bash -ec "$block") </dev/null >"$scratch/output" 2>&1 &
   pid=$!
@@ -78,7 +78,7 @@ tutorial_delete_and_drain() {
   local members node drained
   start_writing
   members="$(list_live_members)"
-  node="$(story_ask get pod "$(story_leader)" -n etcd -o 'jsonpath={.spec.nodeName}')"
+  node="$(story_ask get pod "$(story_get_leader)" -n etcd -o 'jsonpath={.spec.nodeName}')"
   drained="$(list_live_members --field-selector="spec.nodeName=$node")"
   paste_block leader 1
   paste_block followers 1

@@ -361,7 +361,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
       await writeFile(path('key'), `${authority.cert}\n${await authority.exportKey()}`);
       for (const [file, why] of [
         ['rubbish', 'holds no PEM certificate'],
-        ['leaf', 'CN=leaf is no authority'],
+        ['leaf', 'CN=leaf is not a CA'],
         ['key', 'holds a private key, which must not go into a webhook configuration'],
         ['absent', "can't be read"],
       ] as const) {

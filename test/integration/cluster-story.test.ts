@@ -43,8 +43,8 @@ describe('a wait on a cluster', () => {
   ])('stops when a pod of %s crash-loops, and prints its last log lines', async (ns, pod, n) => {
     const { exitCode, stderr } = await waitBeside(`${ns}|${pod}|CrashLoopBackOff|${n}`);
     expect(exitCode).toBe(1);
-    expect(stderr).toContain(`story: the last that ${pod} has said:\n${LAST_WORDS} (logs -n ${ns} ${pod} `);
-    expect(stderr).toContain(`${pod} crashes again and again, so there is no use in waiting for etcd`);
+    expect(stderr).toContain(`story: the last log lines of ${pod}:\n${LAST_WORDS} (logs -n ${ns} ${pod} `);
+    expect(stderr).toContain(`${pod} is in a crash loop; giving up on waiting for etcd`);
   });
 
   it.each([

@@ -119,7 +119,7 @@ describe('scripts/kubernetes.sh', () => {
     expect([exitCode, stdout]).toEqual([3, '']);
     expect(stderr.split('\n').slice(1)).toEqual([
       expect.stringMatching(
-        /^kubernetes\.sh: no Kubernetes [\d.]+: file:.*\/kubectl can't be had \(curl: .*\), and micromamba can't take kubernetes-server=.* from conda-forge \(nothing provides it\)\. KUBEBUILDER_ASSETS can name/,
+        /^kubernetes\.sh: no Kubernetes [\d.]+: file:.*\/kubectl can't be downloaded \(curl: .*\), and micromamba can't take kubernetes-server=.* from conda-forge \(nothing provides it\)\. KUBEBUILDER_ASSETS can name/,
       ),
     ]);
     expect(await readdir(cache)).toEqual([]);
@@ -136,5 +136,5 @@ it('an archive is verified against its own line in the checksums of a release', 
   expect((await run(get)).stdout).toBe('from an archive');
   await rm(cache, { recursive: true });
   await writeFile(join(scratch, 'SUMS'), `${'0'.repeat(64)}  thing.tar.gz\n`);
-  expect((await run(get)).stdout).toContain('thing.tar.gz is not what its published checksum says');
+  expect((await run(get)).stdout).toContain('thing.tar.gz does not match its published checksum');
 });
