@@ -36,7 +36,7 @@ describe('the deploy folder', () => {
   const all = kustomizations();
 
   /** Files that people apply by hand, as their first lines say. */
-  const BY_HAND = ['etcd/components/tls/certificates.yaml'];
+  const BY_HAND = ['etcd/components/tls/certificates.yaml', 'example-prometheus.yaml'];
 
   const named = all.flatMap(({ path, ...one }) =>
     [...one.resources, ...one.patches, ...one.patchesJson6902].flatMap((entry) => {
@@ -465,11 +465,14 @@ describe('the image', () => {
     expect(kustomization('webhook').images).toEqual([{ name: 'etcd-guard', newTag: packageJson.version }]);
   });
 
-  test.each(['README.md', 'docs/operating.md'])("is tagged with the package's version in %s", (page) => {
-    const tags = Array.from(text(page).matchAll(/\betcd-guard:(\d[\w.-]*\w)/g), ([, tag]) => tag);
-    expect(tags.length).toBeGreaterThan(0);
-    expect(new Set(tags)).toEqual(new Set([packageJson.version]));
-  });
+  test.each(['README.md', 'docs/operating.md', 'docs/tutorial.md'])(
+    "is tagged with the package's version in %s",
+    (page) => {
+      const tags = Array.from(text(page).matchAll(/\betcd-guard:(\d[\w.-]*\w)/g), ([, tag]) => tag);
+      expect(tags.length).toBeGreaterThan(0);
+      expect(new Set(tags)).toEqual(new Set([packageJson.version]));
+    },
+  );
 
   test('runs as the user that the Deployment asks for', () => {
     const { runAsUser, runAsGroup } = guard.pod.securityContext;

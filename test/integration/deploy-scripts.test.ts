@@ -2,6 +2,7 @@ import { execa } from 'execa';
 import { chmod, readdir, readFile, stat, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import packageJson from '../../package.json' with { type: 'json' };
 import { objectsIn, only, ROOT } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
 import { currentKubectl } from '../harness/current-kubectl.ts';
@@ -128,11 +129,18 @@ describe('scripts/minikube-demo.sh', () => {
 });
 
 describe('scripts/e2e-cluster.sh', () => {
-  it('says that there is neither a local Kubernetes build nor a cluster', async () => {
+  it('prints the commands for kind and minikube if there is no cluster', async () => {
     const { exitCode, stderr } = await e2eCluster();
     expect(exitCode).toBe(3);
-    expect(stderr).toBe(
-      `e2e-cluster.sh: no cluster: there is no local kubernetes build in ${scratch.path} (LOCAL_KUBERNETES), and --context names none (--help)`,
+    const image = `etcd-guard:${packageJson.version}`;
+    expect(stderr.split('\n').map((line) => line.trim())).toEqual(
+      expect.arrayContaining([
+        'e2e-cluster.sh: no cluster: this test needs a throwaway Kubernetes cluster, named by --context.',
+        `kind load docker-image ${image} --name e2e`,
+        'scripts/e2e-cluster.sh --context kind-e2e',
+        `docker save ${image} | minikube -p e2e image load -`,
+        'scripts/e2e-cluster.sh --context e2e',
+      ]),
     );
   });
 

@@ -1,0 +1,23 @@
+// scripts/lib/tutorial.sh runs the blocks of docs/tutorial.md on a whole cluster. These tests need no cluster.
+import { expect, test } from 'vitest';
+import { readPage } from '../harness/installation-pages.ts';
+
+const BLOCKS = Array.from(
+  readPage('docs/tutorial.md').matchAll(/^```sh ?(\w*)\n(.*?)\n```$/gms),
+  ([, name = '', commands = '']) => ({ name, commands }),
+);
+
+test("the tutorial installs with the README's command", () => {
+  const [command] = /^helm install .*$/m.exec(readPage('README.md')) ?? [];
+  expect(BLOCKS).toContainEqual({ name: 'install', commands: command });
+});
+
+test("the cluster test runs every named block, in the page's order", () => {
+  const pasted = readPage('scripts/lib/tutorial.sh').match(/(?<= paste_block )[a-z]+/g);
+  expect(pasted).toEqual(BLOCKS.map(({ name }) => name).filter((name) => name !== ''));
+});
+
+test('blocks without a name only create the cluster, and build and load the image', () => {
+  const lines = BLOCKS.filter(({ name }) => name === '').flatMap(({ commands }) => commands.split('\n'));
+  expect(new Set(lines.map((line) => line.split(' ')[0]))).toEqual(new Set(['kind', 'minikube', 'docker']));
+});
