@@ -5,7 +5,7 @@ import {
   leaveOutIncomplete,
   NEEDS_OF_MAIN_JOB,
   NEEDS_ON_OLDEST,
-  needsIn,
+  listNeeds,
   onOldestKubernetes,
 } from './test/harness/parts.ts';
 
@@ -73,7 +73,7 @@ export default defineConfig({
         test: { name: 'model', include: MODEL, testTimeout: 300_000, maxWorkers: ALL, ...SEEDED },
       },
       {
-        plugins: [leaveOutIncomplete(needsIn('test/integration/'))],
+        plugins: [leaveOutIncomplete(listNeeds('test/integration/'))],
         test: {
           name: 'integration',
           include: ['test/integration/**/*.test.ts'],
@@ -83,7 +83,7 @@ export default defineConfig({
         },
       },
       {
-        plugins: [leaveOutIncomplete(IS_MAIN_JOB_ONLY ? NEEDS_OF_MAIN_JOB : needsIn('test/e2e/'))],
+        plugins: [leaveOutIncomplete(IS_MAIN_JOB_ONLY ? NEEDS_OF_MAIN_JOB : listNeeds('test/e2e/'))],
         test: {
           name: 'e2e',
           include: IS_MAIN_JOB_ONLY ? NEEDS_OF_MAIN_JOB.map(([file]) => file) : ['test/e2e/**/*.test.ts'],

@@ -29,11 +29,11 @@ function answer(request: IncomingMessage, response: ServerResponse): void {
     const text = JSON.stringify({
       apiVersion: 'admission.k8s.io/v1',
       kind: 'AdmissionReview',
-      response: { uid: uidOf(review), allowed: true },
+      response: { uid: getUid(review), allowed: true },
     });
     if (etcd === null) send(response, text);
     else {
-      etcd.round().then(
+      etcd.runRound().then(
         () => send(response, text),
         (error: unknown) => response.writeHead(500).end(String(error)),
       );
@@ -52,7 +52,7 @@ function send(response: ServerResponse, text: string): void {
 let known = '';
 
 /** Checked once: a schema at every request would be a handicap. */
-function uidOf(review: unknown): string {
+function getUid(review: unknown): string {
   if (known === '') known = reviewSchema.parse(review).request.uid;
   return known;
 }

@@ -16,13 +16,13 @@ export class Bench {
     this.processors = processors;
   }
 
-  progress(line: string): void {
+  reportProgress(line: string): void {
     process.stderr.write(`${line}\n`);
   }
 
   /** The one of three members that most parts use, warmed up. */
-  stage(): Promise<Stage> {
-    this.#common ??= this.newStage(3).then(async (stage) => {
+  getStage(): Promise<Stage> {
+    this.#common ??= this.createStage(3).then(async (stage) => {
       await this.warmUp(stage);
       return stage;
     });
@@ -30,18 +30,18 @@ export class Bench {
   }
 
   /** Returns the path of main.js, which is built at the first call. */
-  async program(): Promise<string> {
-    if (this.#built === null) this.progress('building');
+  async getProgram(): Promise<string> {
+    if (this.#built === null) this.reportProgress('building');
     this.#built ??= buildProgram();
     return (await this.#built).program;
   }
 
   /** One of a part's own, which the part should stop. */
-  async newStage(members: number): Promise<Stage> {
+  async createStage(members: number): Promise<Stage> {
     const { processors } = this;
-    const main = await this.program();
-    const progress = (line: string): void => this.progress(line);
-    const stage = await setStage({ main, members, processors, progress });
+    const main = await this.getProgram();
+    const reportProgress = (line: string): void => this.reportProgress(line);
+    const stage = await setStage({ main, members, processors, reportProgress });
     this.#started.push(stage);
     return stage;
   }
@@ -49,14 +49,14 @@ export class Bench {
   /** Everything once at full speed, until V8 has compiled what it will compile. */
   async warmUp(stage: Stage): Promise<void> {
     const ms = this.options.lengths.warmUpMs;
-    this.progress('warming up');
-    const spared = (await stage.etcd.followers()).length > 1;
+    this.reportProgress('warming up');
+    const spared = (await stage.etcd.listFollowers()).length > 1;
     for (const name of SHOTS) {
       if (name === 'spared' && !spared) continue;
-      await stage.load.rate([name], { connections: 32, ms });
-      await stage.load.rate([name], { connections: 1, ms: ms / 4 });
+      await stage.load.measureRate([name], { connections: 32, ms });
+      await stage.load.measureRate([name], { connections: 1, ms: ms / 4 });
     }
-    for (const kind of ETCD_TIMES) await stage.etcdTimes(kind, { ms });
+    for (const kind of ETCD_TIMES) await stage.measureEtcd(kind, { ms });
   }
 
   async stop(): Promise<void> {

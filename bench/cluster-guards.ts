@@ -1,7 +1,7 @@
 import { PROTECTED } from '../test/harness/admission-webhook.ts';
 import type { EtcdCluster } from '../test/harness/etcd-cluster.ts';
 import type { KubeApiserver } from '../test/harness/kube-apiserver.ts';
-import { guardDocument, namespaceOf } from './guard-documents.ts';
+import { guardDocument, getNamespace } from './guard-documents.ts';
 import { podManifest, runningStatus } from './pods.ts';
 
 const AT_ONCE = 16;
@@ -20,7 +20,7 @@ export async function makeGuards(
 }
 
 async function makeOne({ admin }: KubeApiserver, etcd: EtcdCluster, index: number): Promise<void> {
-  const namespace = namespaceOf(index);
+  const namespace = getNamespace(index);
   if (index > 0) {
     await admin.create('/api/v1/namespaces', {
       metadata: { name: namespace, labels: PROTECTED },

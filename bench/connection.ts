@@ -9,7 +9,7 @@ export interface Target {
 }
 
 /** A request with its headers, ready to be sent. */
-export function postOf(body: Buffer): Buffer {
+export function buildPost(body: Buffer): Buffer {
   const head = [
     'POST /validate?timeout=10s HTTP/1.1',
     'Host: etcd-guard.default.svc',

@@ -29,13 +29,13 @@ export async function stopBackgroundWork(api: KubeApiserver, replica: HasMetrics
 /** Frees the Lease, and waits until the replica has taken it. */
 export async function resumeBackgroundWork(api: KubeApiserver, replica: HasMetrics): Promise<void> {
   await api.admin.patch(LEASE, { spec: { holderIdentity: '' } });
-  const keepsStatus = async () => (await sumMetric(replica, 'etcdguard_keeps_status')) === 1;
-  await until('the replica keeps the status', keepsStatus, { timeoutMs: 60_000, intervalMs: 500 });
+  const isStatusKeeper = async () => (await sumMetric(replica, 'etcdguard_keeps_status')) === 1;
+  await until('the replica keeps the status', isStatusKeeper, { timeoutMs: 60_000, intervalMs: 500 });
 }
 
 /** Returns how many calls of the kinds that reviews make the API server has answered so far, whoever made them. */
 export async function countCalls({ admin }: KubeApiserver): Promise<number> {
-  const lines = (await admin.text('GET', '/metrics')).split('\n');
+  const lines = (await admin.requestText('GET', '/metrics')).split('\n');
   return sumSamples(
     lines.filter((line) => CALL_OF_REVIEW.test(line)),
     'apiserver_request_total',

@@ -13,8 +13,8 @@ const timesSchema = z.object({
 
 type Kind = z.infer<typeof timesSchema>['kind'];
 
-function once(kind: Kind): Promise<void> {
-  return kind === 'round' ? etcd.round() : etcd.read();
+function callOnce(kind: Kind): Promise<void> {
+  return kind === 'round' ? etcd.runRound() : etcd.read();
 }
 
 answerParent({
@@ -29,7 +29,7 @@ answerParent({
     const begin = performance.now();
     while (taken.length < count && performance.now() - begin < ms) {
       const start = performance.now();
-      await once(kind);
+      await callOnce(kind);
       taken.push(performance.now() - start);
     }
     return taken;

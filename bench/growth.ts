@@ -1,10 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Bench } from './bench.ts';
 import type { Guard } from './guard.ts';
-import { namespaceOf } from './guard-documents.ts';
+import { getNamespace } from './guard-documents.ts';
 import { until } from '../test/harness/until.ts';
-import { processorMs, residentMiB } from './process-figures.ts';
-import { atMost, inMiB, inMicroseconds, inMs, type Figure, type Row, type Table } from './result.ts';
+import { readProcessorMs, readResidentMiB } from './process-figures.ts';
+import { atMost, formatMiB, formatMicroseconds, formatMs, type Figure, type Row, type Table } from './result.ts';
 import { deletionReview } from './reviews.ts';
 import { ALLOWED, REFUSED, type Stage } from './stage.ts';
 import { median } from './statistics.ts';
@@ -37,7 +37,7 @@ interface GrowthOptions {
   readonly settleMs: number;
   readonly steadyMs: number;
   /** Anything else to be measured during `steadyMs`. */
-  readonly atRest?: () => Promise<void>;
+  readonly measureAtRest?: () => Promise<void>;
 }
 
 /** Returns what it takes to have that many guards, with the image's heap. */
@@ -45,11 +45,11 @@ export async function grow(bench: Bench, stage: Stage, options: GrowthOptions): 
   const begin = performance.now();
   const guard = await stage.startGuard({ source: options.source, startWithinMs: START_MS });
   try {
-    await until('the guard is ready', () => guard.ready(), { timeoutMs: READY_MS });
+    await until('the guard is ready', () => guard.isReady(), { timeoutMs: READY_MS });
     const readyMs = performance.now() - begin;
-    return { readyMs, ...(await grown(bench, stage, { ...options, guard })) };
+    return { readyMs, ...(await measureGrown(bench, stage, { ...options, guard })) };
   } catch (error) {
-    if (await guard.ends()) throw new Error('the guard has ended', { cause: error });
+    if (await guard.waitForExit()) throw new Error('the guard has ended', { cause: error });
     throw error;
   } finally {
     await guard.stop();
@@ -57,40 +57,40 @@ export async function grow(bench: Bench, stage: Stage, options: GrowthOptions): 
 }
 
 /** Figures before and after reviews of the last guard. */
-async function grown(
+async function measureGrown(
   bench: Bench,
   stage: Stage,
-  { guard, guards, settleMs, steadyMs, atRest }: GrowthOptions & { readonly guard: Guard },
+  { guard, guards, settleMs, steadyMs, measureAtRest }: GrowthOptions & { readonly guard: Guard },
 ): Promise<Omit<Growth, 'readyMs'>> {
   await delay(settleMs);
-  const calls = await etcdCalls(guard);
-  const before = await processorMs(guard.pid);
+  const calls = await countEtcdCalls(guard);
+  const before = await readProcessorMs(guard.pid);
   const start = performance.now();
-  await Promise.all([delay(steadyMs), atRest?.()]);
+  await Promise.all([delay(steadyMs), measureAtRest?.()]);
   const elapsedMs = performance.now() - start;
-  const idlePercent = (((await processorMs(guard.pid)) - before) / elapsedMs) * 100;
-  const etcdCallsPerMinute = (((await etcdCalls(guard)) - calls) / elapsedMs) * 60_000;
-  const idleMiB = await residentMiB(guard.pid);
-  const reviews = await reviewed(bench, stage, { guard, guards });
+  const idlePercent = (((await readProcessorMs(guard.pid)) - before) / elapsedMs) * 100;
+  const etcdCallsPerMinute = (((await countEtcdCalls(guard)) - calls) / elapsedMs) * 60_000;
+  const idleMiB = await readResidentMiB(guard.pid);
+  const reviews = await measureReviews(bench, stage, { guard, guards });
   const scrapeStart = performance.now();
-  const scrapeKiB = (await guard.metrics()).length / 1024;
+  const scrapeKiB = (await guard.readMetrics()).length / 1024;
   const scrapeMs = performance.now() - scrapeStart;
   const idle = { guards, idlePercent, etcdCallsPerMinute, idleMiB };
   return { ...idle, ...reviews, scrapeMs, scrapeKiB };
 }
 
-async function etcdCalls(guard: Guard): Promise<number> {
-  return guard.metric('etcdguard_etcd_request_duration_seconds_count');
+async function countEtcdCalls(guard: Guard): Promise<number> {
+  return guard.readMetric('etcdguard_etcd_request_duration_seconds_count');
 }
 
-async function reviewed(
+async function measureReviews(
   { options: { lengths } }: Bench,
   stage: Stage,
   { guard, guards }: { readonly guard: Guard; readonly guards: number },
 ) {
-  const { leader } = await stage.roles();
-  const target = stage.targetOf(guard);
-  const namespace = namespaceOf(guards - 1);
+  const { leader } = await stage.readRoles();
+  const target = stage.buildTarget(guard);
+  const namespace = getNamespace(guards - 1);
   const refused = { name: leader, app: 'etcd', namespace, dryRun: false };
   const unguarded = { name: 'shop-0', app: 'shop', namespace, dryRun: false };
   const names = { refused: `refused ${guard.pid}`, unguarded: `unguarded ${guard.pid}` };
@@ -99,27 +99,27 @@ async function reviewed(
     { name: names.unguarded, target, body: deletionReview(unguarded), expected: ALLOWED },
   );
   const count = lengths.turns * lengths.perTurn;
-  const timed = async (name: string) => {
-    await stage.load.latencies(name, lengths.turns);
-    const before = await processorMs(guard.pid);
-    const ms = median(await stage.load.latencies(name, count));
-    return { ms, processorMs: ((await processorMs(guard.pid)) - before) / count };
+  const measureLatencies = async (name: string) => {
+    await stage.load.measureLatencies(name, lengths.turns);
+    const before = await readProcessorMs(guard.pid);
+    const ms = median(await stage.load.measureLatencies(name, count));
+    return { ms, processorMs: ((await readProcessorMs(guard.pid)) - before) / count };
   };
-  const deny = await timed(names.refused);
-  const allow = await timed(names.unguarded);
+  const deny = await measureLatencies(names.refused);
+  const allow = await measureLatencies(names.unguarded);
   const how = { connections: 32, ms: lengths.fullLoadMs };
-  await stage.load.rate([names.refused, names.unguarded], how);
+  await stage.load.measureRate([names.refused, names.unguarded], how);
   return {
     refusedMs: deny.ms,
     refusedProcessorMs: deny.processorMs,
     unguardedMs: allow.ms,
     unguardedProcessorMs: allow.processorMs,
-    afterLoadMiB: await residentMiB(guard.pid),
+    afterLoadMiB: await readResidentMiB(guard.pid),
   };
 }
 
 /** The aims: memory with a thousand guards, and processor time with none of them asked about. */
-export function growthRows(measured: readonly Growth[], where: string): readonly Row[] {
+export function buildGrowthRows(measured: readonly Growth[], where: string): readonly Row[] {
   const thousand = measured.filter(({ guards }) => guards === 1_000);
   return thousand.flatMap(({ idlePercent, afterLoadMiB }) => [
     atMost(10, {
@@ -130,44 +130,44 @@ export function growthRows(measured: readonly Growth[], where: string): readonly
     }),
     atMost(250, {
       what: `resident, 1000 guards ${where}`,
-      measured: inMiB(afterLoadMiB),
+      measured: formatMiB(afterLoadMiB),
       against: 'after load',
       figure: afterLoadMiB,
     }),
   ]);
 }
 
-export function growthFigures(measured: readonly Growth[], where: string): readonly Figure[] {
+export function buildGrowthFigures(measured: readonly Growth[], where: string): readonly Figure[] {
   return measured.map(({ guards, idlePercent, idleMiB, afterLoadMiB }) => ({
     what: `${guards.toLocaleString('en')} EtcdGuard${guards === 1 ? '' : 's'} ${where}`,
-    value: `${inMiB(idleMiB)} and ${idlePercent.toFixed(0)} % of a processor at rest, ${inMiB(afterLoadMiB)} after load`,
+    value: `${formatMiB(idleMiB)} and ${idlePercent.toFixed(0)} % of a processor at rest, ${formatMiB(afterLoadMiB)} after load`,
   }));
 }
 
-export function growthTables(measured: readonly Growth[], where: string): readonly Table[] {
-  const per = (cells: (one: Growth) => readonly string[]): string[][] =>
+export function buildGrowthTables(measured: readonly Growth[], where: string): readonly Table[] {
+  const withGuardCounts = (cells: (one: Growth) => readonly string[]): string[][] =>
     measured.map((one) => [String(one.guards), ...cells(one)]);
   return [
     {
       title: `Guards ${where}: at rest`,
       columns: ['guards', 'ready after', 'processor', 'etcd calls/min', 'resident'],
-      lines: per((one) => [
+      lines: withGuardCounts((one) => [
         `${one.readyMs.toFixed(0)} ms`,
         `${one.idlePercent.toFixed(2)} %`,
         one.etcdCallsPerMinute.toFixed(0),
-        inMiB(one.idleMiB),
+        formatMiB(one.idleMiB),
       ]),
     },
     {
       title: `Guards ${where}: reviewed`,
       columns: ['guards', 'refused', 'processor time', 'unguarded', 'processor time', 'resident after', 'scrape', 'of'],
-      lines: per((one) => [
-        inMs(one.refusedMs),
-        inMicroseconds(one.refusedProcessorMs),
-        inMs(one.unguardedMs),
-        inMicroseconds(one.unguardedProcessorMs),
-        inMiB(one.afterLoadMiB),
-        inMs(one.scrapeMs),
+      lines: withGuardCounts((one) => [
+        formatMs(one.refusedMs),
+        formatMicroseconds(one.refusedProcessorMs),
+        formatMs(one.unguardedMs),
+        formatMicroseconds(one.unguardedProcessorMs),
+        formatMiB(one.afterLoadMiB),
+        formatMs(one.scrapeMs),
         `${one.scrapeKiB.toFixed(0)} KiB`,
       ]),
     },

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { EtcdCluster } from '../test/harness/etcd-cluster.ts';
 
 /** The namespace of the guard of that number: the first is alone in `default`. */
-export function namespaceOf(index: number): string {
+export function getNamespace(index: number): string {
   return index === 0 ? 'default' : `team-${index}`;
 }
 
@@ -13,7 +13,7 @@ export function guardDocument(etcd: EtcdCluster, index = 0): unknown {
   return {
     apiVersion: 'etcd-guard.io/v1alpha1',
     kind: 'EtcdGuard',
-    metadata: { name: 'etcd', namespace: namespaceOf(index) },
+    metadata: { name: 'etcd', namespace: getNamespace(index) },
     spec: {
       selector: { matchLabels: { app: 'etcd' } },
       members: { addresses: Object.fromEntries(pairs) },

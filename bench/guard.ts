@@ -62,7 +62,7 @@ export class Guard {
       reapProcess(pid);
       child.once('exit', () => forgetProcess(pid));
     }
-    const at = await listening(child, options.startWithinMs ?? START_MS);
+    const at = await waitUntilListening(child, options.startWithinMs ?? START_MS);
     // Its log is read, as a container runtime would read it, and thrown away.
     child.stdout?.resume();
     return new Guard(child, performance.now() - startedAt, at);
@@ -77,7 +77,7 @@ export class Guard {
   }
 
   /** Whether it has ended or does so now: a request fails before the end of a process is known. */
-  async ends(withinMs = 5_000): Promise<boolean> {
+  async waitForExit(withinMs = 5_000): Promise<boolean> {
     if (!this.running) return true;
     const signal = AbortSignal.timeout(withinMs);
     return once(this.#process, 'exit', { signal }).then(
@@ -87,20 +87,20 @@ export class Guard {
   }
 
   /** Whether it would take reviews. */
-  async ready(): Promise<boolean> {
+  async isReady(): Promise<boolean> {
     const response = await fetch(`${this.#url}/readyz`);
     await response.arrayBuffer();
     return response.ok;
   }
 
-  async metrics(): Promise<string> {
+  async readMetrics(): Promise<string> {
     const response = await fetch(`${this.#url}/metrics`);
     return response.text();
   }
 
   /** The sum of all samples of a metric. */
-  async metric(name: string): Promise<number> {
-    const samples = (await this.metrics())
+  async readMetric(name: string): Promise<number> {
+    const samples = (await this.readMetrics())
       .split('\n')
       .filter((line) => line.startsWith(`${name} `) || line.startsWith(`${name}{`));
     if (samples.length === 0) throw new Error(`the guard has no metric ${name}`);
@@ -115,7 +115,7 @@ export class Guard {
   }
 }
 
-async function listening(child: ChildProcess, withinMs: number): Promise<z.infer<typeof listeningSchema>> {
+async function waitUntilListening(child: ChildProcess, withinMs: number): Promise<z.infer<typeof listeningSchema>> {
   const { promise, resolve, reject } = Promise.withResolvers<z.infer<typeof listeningSchema>>();
   let text = '';
   const read = (chunk: string): void => {

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { answerParent } from './child.ts';
-import { Connection, postOf, type Target } from './connection.ts';
+import { Connection, buildPost, type Target } from './connection.ts';
 import { quantile } from './statistics.ts';
 
 /** A kind of request, and what every answer to it has to contain. */
@@ -28,13 +28,13 @@ const shots = new Map<string, Shot>();
 /** By port: idle ones cost a server nothing, and handshakes are nobody's measure here. */
 const pools = new Map<number, Connection[]>();
 
-function shot(name: string): Shot {
+function getShot(name: string): Shot {
   const found = shots.get(name);
   if (found === undefined) throw new Error(`no shot '${name}'`);
   return found;
 }
 
-async function connectionsTo(target: Target, count: number): Promise<readonly Connection[]> {
+async function openConnections(target: Target, count: number): Promise<readonly Connection[]> {
   const pool = (pools.get(target.port) ?? []).filter(({ open }) => open);
   pools.set(target.port, pool);
   while (pool.length < count) pool.push(await Connection.open(target));
@@ -53,19 +53,19 @@ async function fire(connection: Connection, { request, expected }: Shot): Promis
 }
 
 /** Requests one after another on one connection. */
-async function latencies(one: Shot, count: number): Promise<readonly number[]> {
+async function measureLatencies(one: Shot, count: number): Promise<readonly number[]> {
   const taken: number[] = [];
-  for (const connection of await connectionsTo(one.target, 1)) {
+  for (const connection of await openConnections(one.target, 1)) {
     while (taken.length < count) taken.push(await fire(connection, one));
   }
   return taken;
 }
 
 /** As many as go through in that time; the connections take turns at the kinds of request. */
-async function rate(kinds: readonly Shot[], connections: number, ms: number) {
+async function measureRate(kinds: readonly Shot[], connections: number, ms: number) {
   const [first] = kinds;
   if (first === undefined) throw new Error('nothing to send');
-  const pool = await connectionsTo(first.target, connections);
+  const pool = await openConnections(first.target, connections);
   const cpu = process.cpuUsage();
   const start = performance.now();
   const taken: number[] = [];
@@ -89,15 +89,15 @@ async function rate(kinds: readonly Shot[], connections: number, ms: number) {
 answerParent({
   async prepare(params) {
     const { name, target, body, expected } = prepareSchema.parse(params);
-    shots.set(name, { target, request: postOf(Buffer.from(body)), expected });
+    shots.set(name, { target, request: buildPost(Buffer.from(body)), expected });
     return null;
   },
   async latencies(params) {
     const { name, count } = latenciesSchema.parse(params);
-    return latencies(shot(name), count);
+    return measureLatencies(getShot(name), count);
   },
   async rate(params) {
     const { names, connections, ms } = rateSchema.parse(params);
-    return rate(names.map(shot), connections, ms);
+    return measureRate(names.map(getShot), connections, ms);
   },
 });

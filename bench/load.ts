@@ -40,13 +40,13 @@ export class Load {
   }
 
   /** Milliseconds of so many requests, one after another on one connection. */
-  latencies(name: string, count: number): Promise<readonly number[]> {
+  measureLatencies(name: string, count: number): Promise<readonly number[]> {
     const withinMs = SPARE_MS + count * 100;
     return this.#child.ask('latencies', { name, count }, { result: timesSchema, withinMs });
   }
 
   /** The connections take turns at the kinds of request. */
-  rate(
+  measureRate(
     names: readonly string[],
     { connections, ms }: { readonly connections: number; readonly ms: number },
   ): Promise<Rate> {

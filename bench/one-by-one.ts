@@ -1,5 +1,5 @@
-import { processorMs } from './process-figures.ts';
-import { inMicroseconds, inMs } from './result.ts';
+import { readProcessorMs } from './process-figures.ts';
+import { formatMicroseconds, formatMs } from './result.ts';
 import { ETCD_TIMES, type EtcdTime, type ShotName, type Stage } from './stage.ts';
 import { median, quantile } from './statistics.ts';
 
@@ -15,24 +15,24 @@ export interface OneByOne {
 export type Timed = ShotName | EtcdTime;
 
 /** A few requests of each kind in turn, again and again: what else the machine does hits all alike. */
-export async function oneByOne(
+export async function measureOneByOne(
   stage: Stage,
   shots: readonly ShotName[],
   { turns, perTurn }: { readonly turns: number; readonly perTurn: number },
 ): Promise<ReadonlyMap<Timed, OneByOne>> {
   const taken = new Map<Timed, number[]>();
   const spent = new Map<Timed, number>();
-  const note = (name: Timed, more: readonly number[]): void => {
+  const addSamples = (name: Timed, more: readonly number[]): void => {
     taken.set(name, [...(taken.get(name) ?? []), ...more]);
   };
   for (let turn = 0; turn < turns; turn += 1) {
     for (const name of shots) {
-      const pid = stage.pidOf(name);
-      const before = await processorMs(pid);
-      note(name, await stage.load.latencies(name, perTurn));
-      spent.set(name, (spent.get(name) ?? 0) + (await processorMs(pid)) - before);
+      const pid = stage.getPid(name);
+      const before = await readProcessorMs(pid);
+      addSamples(name, await stage.load.measureLatencies(name, perTurn));
+      spent.set(name, (spent.get(name) ?? 0) + (await readProcessorMs(pid)) - before);
     }
-    for (const kind of ETCD_TIMES) note(kind, await stage.etcdTimes(kind, { count: perTurn }));
+    for (const kind of ETCD_TIMES) addSamples(kind, await stage.measureEtcd(kind, { count: perTurn }));
   }
   return new Map(
     [...taken].map(([name, values]) => [
@@ -49,6 +49,6 @@ export async function oneByOne(
 
 export const ONE_BY_ONE_COLUMNS: readonly string[] = ['median', 'p99', 'processor time'];
 
-export function oneByOneCells({ medianMs, p99Ms, processorMs: ms }: OneByOne): readonly string[] {
-  return [inMs(medianMs), inMs(p99Ms), inMicroseconds(ms)];
+export function formatOneByOneCells({ medianMs, p99Ms, processorMs: ms }: OneByOne): readonly string[] {
+  return [formatMs(medianMs), formatMs(p99Ms), formatMicroseconds(ms)];
 }

@@ -25,7 +25,7 @@ export class Processors {
   static async divide(placement: Placement): Promise<Processors> {
     const free = { load: null, compared: null };
     if (placement === 'free') return new Processors(free, 'placement free');
-    const [first, second] = await allowed();
+    const [first, second] = await listAllowedProcessors();
     if (first === undefined) {
       return new Processors(free, `placement free (taskset is missing, so not ${placement})`);
     }
@@ -43,7 +43,7 @@ export class Processors {
 }
 
 /** The processors that this process may use; none where that can't be told. */
-async function allowed(): Promise<readonly number[]> {
+async function listAllowedProcessors(): Promise<readonly number[]> {
   const { stdout, failed } = await execa('taskset', ['-p', '-c', String(process.pid)], {
     reject: false,
   });

@@ -5,7 +5,7 @@ import { readdir, readFile } from 'node:fs/promises';
  * Milliseconds of processor time that all threads of a process have had so far: unlike time on the
  * clock, hardly any more on a busy machine. NaN where the kernel doesn't tell (Linux does).
  */
-export async function processorMs(pid: number): Promise<number> {
+export async function readProcessorMs(pid: number): Promise<number> {
   try {
     const directory = `/proc/${pid}/task`;
     let nanoseconds = 0;
@@ -20,13 +20,13 @@ export async function processorMs(pid: number): Promise<number> {
 }
 
 /** What a process has in memory now. */
-export async function residentMiB(pid: number): Promise<number> {
+export async function readResidentMiB(pid: number): Promise<number> {
   const { stdout } = await execa('ps', ['-o', 'rss=', '-p', String(pid)], { reject: false });
   return stdout === '' ? Number.NaN : Number(stdout) / 1024;
 }
 
 /** The most that a process has had in memory so far. NaN where the kernel doesn't tell (Linux does). */
-export async function peakResidentMiB(pid: number): Promise<number> {
+export async function readPeakResidentMiB(pid: number): Promise<number> {
   const status = await readFile(`/proc/${pid}/status`, 'utf8').catch(() => '');
   return Number(/^VmHWM:\s+(\d+) kB$/m.exec(status)?.[1]) / 1024;
 }

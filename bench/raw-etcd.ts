@@ -15,7 +15,7 @@ export class RawEtcd {
   }
 
   /** The guard's requests, side by side and with a deadline as well. */
-  async round(): Promise<void> {
+  async runRound(): Promise<void> {
     const options = { deadline: Date.now() + WITHIN_MS };
     await Promise.all([
       ...this.#clients.map((client) => client.maintenance.status(options)),

@@ -1,55 +1,55 @@
 import { cpus, loadavg } from 'node:os';
 import { formatMarkdown } from './docs.ts';
 import { deletionReview } from './reviews.ts';
-import { columnsOf, type Measured, type Row } from './result.ts';
+import { formatColumns, type Measured, type Row } from './result.ts';
 
 /** For people: where it ran, every aim and how it was met, and the figures behind them. */
-export function textOf(measured: Measured): string {
+export function formatText(measured: Measured): string {
   const results = [...measured.results.values()];
   const rows = results.flatMap((result) => result.rows);
   const tables = results.flatMap((result) => result.tables);
   return [
-    conditionsOf(measured),
-    ...(rows.length > 0 ? [aimsOf(rows)] : []),
-    ...tables.map(({ title, columns, lines }) => `${title}\n${columnsOf([columns, ...lines])}`),
+    formatConditions(measured),
+    ...(rows.length > 0 ? [formatAims(rows)] : []),
+    ...tables.map(({ title, columns, lines }) => `${title}\n${formatColumns([columns, ...lines])}`),
     `For the docs\n\n${formatMarkdown(measured)}`,
-    summaryOf(rows),
+    formatSummary(rows),
     '',
   ].join('\n\n');
 }
 
-function aimsOf(rows: readonly Row[]): string {
-  return columnsOf([
+function formatAims(rows: readonly Row[]): string {
+  return formatColumns([
     ['measure', 'measured', 'against', 'figure', 'aim', 'met'],
     ...rows.map(({ what, measured, against, figure, aim, met }) => [
       what,
       measured,
       against,
-      figureOf(figure),
+      formatFigure(figure),
       aim,
-      wordFor(met),
+      formatVerdict(met),
     ]),
   ]);
 }
 
-function figureOf(figure: number): string {
+function formatFigure(figure: number): string {
   if (Number.isNaN(figure)) return '-';
   return Number.isInteger(figure) || Math.abs(figure) >= 50 ? figure.toFixed(0) : figure.toFixed(2);
 }
 
-function wordFor(met: boolean | null): string {
+function formatVerdict(met: boolean | null): string {
   if (met === null) return '';
   return met ? '✓ yes' : '✗ NO';
 }
 
-function summaryOf(rows: readonly Row[]): string {
+function formatSummary(rows: readonly Row[]): string {
   const missed = rows.filter(({ met }) => met === false);
   if (missed.length === 0) return 'No aim was missed.';
   return `Aims missed: ${missed.map(({ what, aim }) => (aim === '' ? what : `${what} (${aim})`)).join('; ')}.`;
 }
 
 /** What ran where, in one line. */
-function conditionsOf({ options, placement, limits }: Measured): string {
+function formatConditions({ options, placement, limits }: Measured): string {
   const processors = cpus();
   return [
     `Node ${process.versions.node}`,
@@ -59,23 +59,23 @@ function conditionsOf({ options, placement, limits }: Measured): string {
     `load average ${loadavg()
       .map((load) => load.toFixed(1))
       .join(' ')}`,
-    `reviews of ${usualBytes()} bytes`,
+    `reviews of ${measureReviewBytes()} bytes`,
     ...(options.quick ? ['quick run'] : []),
   ].join(', ');
 }
 
-function usualBytes(): number {
+function measureReviewBytes(): number {
   return deletionReview({ name: 'shop-0', app: 'shop', dryRun: false }).length;
 }
 
 /** For machines: everything. */
-export function jsonOf(measured: Measured): string {
+export function formatJson(measured: Measured): string {
   const { options, results } = measured;
   const rows = [...results.values()].flatMap((result) => result.rows);
   const parts = Object.fromEntries(results);
   const markdown = formatMarkdown(measured);
   const report = {
-    conditions: conditionsOf(measured),
+    conditions: formatConditions(measured),
     lengths: options.lengths,
     rows,
     parts,

@@ -60,43 +60,43 @@ export function noAim(row: Comparison): Row {
   return { ...row, aim: '', met: null };
 }
 
-export function inMs(ms: number): string {
-  return known(ms, `${ms.toFixed(2)} ms`);
+export function formatMs(ms: number): string {
+  return dashIfUnknown(ms, `${ms.toFixed(2)} ms`);
 }
 
 /** Of milliseconds. */
-export function inMicroseconds(ms: number): string {
-  return known(ms, `${(ms * 1000).toFixed(0)} µs`);
+export function formatMicroseconds(ms: number): string {
+  return dashIfUnknown(ms, `${(ms * 1000).toFixed(0)} µs`);
 }
 
-export function inMiB(mib: number): string {
-  return known(mib, `${mib.toFixed(0)} MiB`);
+export function formatMiB(mib: number): string {
+  return dashIfUnknown(mib, `${mib.toFixed(0)} MiB`);
 }
 
-export function perSecond(rate: number): string {
-  return known(rate, `${rate.toFixed(0)}/s`);
+export function formatPerSecond(rate: number): string {
+  return dashIfUnknown(rate, `${rate.toFixed(0)}/s`);
 }
 
-function known(value: number, text: string): string {
+function dashIfUnknown(value: number, text: string): string {
   return Number.isNaN(value) ? '-' : text;
 }
 
 /** What was to be measured didn't come about: that counts as missed. */
-export function failed(what: string, error: unknown): Row {
+export function buildFailedRow(what: string, error: unknown): Row {
   const reason = String(error).split('\n', 1)[0] ?? '';
   return { what, measured: 'failed', against: reason, figure: Number.NaN, aim: '', met: false };
 }
 
 /** Columns of equal width; those of numbers are to the right. */
-export function columnsOf(cells: readonly (readonly string[])[]): string {
+export function formatColumns(cells: readonly (readonly string[])[]): string {
   const widths = (cells[0] ?? []).map((_, column) => Math.max(...cells.map((line) => line[column]?.length ?? 0)));
   const lines = cells.map((line) =>
-    line.map((cell, column) => padded(cell, widths[column] ?? 0, isNumeric(cells, column))),
+    line.map((cell, column) => pad(cell, widths[column] ?? 0, isNumeric(cells, column))),
   );
   return lines.map((line) => line.join('  ').trimEnd()).join('\n');
 }
 
-function padded(cell: string, width: number, right: boolean): string {
+function pad(cell: string, width: number, right: boolean): string {
   return right ? cell.padStart(width) : cell.padEnd(width);
 }
 

@@ -2,9 +2,9 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { CertificateAuthority } from '../test/harness/certificates.ts';
-import { containerEnvironment } from '../test/harness/container-environment.ts';
+import { readContainerEnvironment } from '../test/harness/container-environment.ts';
 import { startEtcdCluster, type EtcdCluster } from '../test/harness/etcd-cluster.ts';
-import { temporaryDirectory } from '../test/harness/reaper.ts';
+import { createTemporaryDirectory } from '../test/harness/reaper.ts';
 import { Child, type ChildOptions } from './child.ts';
 import type { Target } from './connection.ts';
 import { Guard, type GuardOptions } from './guard.ts';
@@ -32,7 +32,7 @@ export interface StageOptions {
   readonly main: string;
   readonly members: number;
   readonly processors: Processors;
-  readonly progress: (line: string) => void;
+  readonly reportProgress: (line: string) => void;
 }
 
 /** Everything that takes part, each in a process of its own. */
@@ -55,14 +55,14 @@ export class Stage {
   }
 
   /** Who answers a kind of request. */
-  pidOf(shot: ShotName): number {
+  getPid(shot: ShotName): number {
     if (shot === 'bare') return this.#parts.bare.child.pid;
     if (shot === 'bare with a round') return this.#parts.bareRound.child.pid;
     return this.guard.pid;
   }
 
   /** Milliseconds of raw etcd3 requests, one after another, so many or for so long. */
-  etcdTimes(kind: EtcdTime, until: { readonly count: number } | { readonly ms: number }): Promise<readonly number[]> {
+  measureEtcd(kind: EtcdTime, until: { readonly count: number } | { readonly ms: number }): Promise<readonly number[]> {
     const withinMs = 60_000 + ('ms' in until ? until.ms : 0);
     return this.#parts.etcdClient.ask('times', { kind, ...until }, { result: timesSchema, withinMs });
   }
@@ -75,20 +75,20 @@ export class Stage {
   }
 
   /** Where a guard of this stage takes reviews. */
-  targetOf({ port }: { readonly port: number }): Target {
+  buildTarget({ port }: { readonly port: number }): Target {
     return { host: HOST, port, ca: this.#parts.ca };
   }
 
-  shotTarget(shot: ShotName): Target {
+  getShotTarget(shot: ShotName): Target {
     const { bare, bareRound } = this.#parts;
-    if (shot === 'bare') return this.targetOf(bare);
-    return this.targetOf(shot === 'bare with a round' ? bareRound : this.guard);
+    if (shot === 'bare') return this.buildTarget(bare);
+    return this.buildTarget(shot === 'bare with a round' ? bareRound : this.guard);
   }
 
   /** Waits until it knows who leads, whom a review can be about. */
-  async roles(): Promise<{ readonly leader: string; readonly follower: string | null }> {
-    const leader = await this.etcd.leader();
-    const [follower] = await this.etcd.followers();
+  async readRoles(): Promise<{ readonly leader: string; readonly follower: string | null }> {
+    const leader = await this.etcd.waitForLeader();
+    const [follower] = await this.etcd.listFollowers();
     return { leader: leader.name, follower: follower?.name ?? null };
   }
 
@@ -133,40 +133,40 @@ export async function setStage(options: StageOptions): Promise<Stage> {
 }
 
 async function startParts(
-  { main, members, processors, progress }: StageOptions,
+  { main, members, processors, reportProgress }: StageOptions,
   started: { stop(): Promise<unknown> }[],
   stop: () => Promise<void>,
 ): Promise<Parts> {
-  const child = (script: string, how: ChildOptions): Child => {
+  const startChild = (script: string, how: ChildOptions): Child => {
     const made = new Child(script, how);
     started.push(made);
     return made;
   };
-  progress(`starting an etcd of ${members}`);
-  const temporary = await temporaryDirectory('etcd-guard-bench');
+  reportProgress(`starting an etcd of ${members}`);
+  const temporary = await createTemporaryDirectory('etcd-guard-bench');
   const directory = temporary.path;
   started.push({ stop: () => temporary.remove() });
   // An election would be measured as a slow review; a busy machine must not cause one.
   const etcd = await startEtcdCluster({ members, electionTimeoutMs: 5_000, heartbeatMs: 500 });
   started.push(etcd);
-  const { env, execArgv } = await limitsOfTheImage();
-  const { ca, ...tls } = await servingCertificate(directory);
+  const { env, execArgv } = await readImageLimits();
+  const { ca, ...tls } = await issueServingCertificate(directory);
   const source = ['--guards', await writeGuards(directory, etcd)];
   const guardOptions = { main, source, env, execArgv, ...tls };
   const guard = await Guard.start(guardOptions);
   started.push(guard);
   const addresses = etcd.members.map(({ address }) => address);
 
-  const bareServer = async (asks: readonly string[]): Promise<Bare> => {
-    const server = child('./bare-server.ts', { env, execArgv });
+  const startBareServer = async (asks: readonly string[]): Promise<Bare> => {
+    const server = startChild('./bare-server.ts', { env, execArgv });
     const params = { ...tls, addresses: asks };
     return { child: server, port: await server.ask('listen', params, { result: z.int() }) };
   };
-  const bare = await bareServer([]);
-  const bareRound = await bareServer(addresses);
-  const etcdClient = child('./etcd-client.ts', { env, execArgv });
+  const bare = await startBareServer([]);
+  const bareRound = await startBareServer(addresses);
+  const etcdClient = startChild('./etcd-client.ts', { env, execArgv });
   await etcdClient.ask('open', { addresses }, { result: z.null() });
-  const generator = child('./load-generator.ts', { env: process.env, execArgv: [] });
+  const generator = startChild('./load-generator.ts', { env: process.env, execArgv: [] });
 
   await processors.place(generator.pid, 'load');
   for (const { pid } of [guard, bare.child, bareRound.child, etcdClient]) {
@@ -178,8 +178,8 @@ async function startParts(
 }
 
 /** The memory limits that the image sets, for the guard and for all that it is compared with. */
-export async function limitsOfTheImage(): Promise<ChildOptions & { readonly limits: string }> {
-  const variables = containerEnvironment();
+export async function readImageLimits(): Promise<ChildOptions & { readonly limits: string }> {
+  const variables = readContainerEnvironment();
   const words = Object.entries(variables).map(([name, value]) => `${name}="${value}"`);
   const entrypoint = /^ENTRYPOINT (\[.*\])$/m.exec(await readFile(DOCKERFILE, 'utf8'))?.[1] ?? '[]';
   const [, ...rest] = z.array(z.string()).min(2).parse(JSON.parse(entrypoint));
@@ -191,7 +191,7 @@ export async function limitsOfTheImage(): Promise<ChildOptions & { readonly limi
   };
 }
 
-async function servingCertificate(directory: string) {
+async function issueServingCertificate(directory: string) {
   const authority = await CertificateAuthority.create();
   const files = await authority.issueFiles(directory, 'serving', {
     commonName: 'etcd-guard',
@@ -205,19 +205,19 @@ export const REFUSED: readonly string[] = ['"allowed":false', '"reason":"LeaderP
 export const SPARED: readonly string[] = ['"allowed":true', '"reason":"Spared"'];
 
 async function prepare({ etcd, guard, bare, bareRound, load, ca }: Parts): Promise<void> {
-  const leader = await etcd.leader();
-  const [follower] = await etcd.followers();
-  const at = ({ port }: { readonly port: number }): Target => ({ host: HOST, port, ca });
+  const leader = await etcd.waitForLeader();
+  const [follower] = await etcd.listFollowers();
+  const toTarget = ({ port }: { readonly port: number }): Target => ({ host: HOST, port, ca });
   const unguarded = deletionReview({ name: 'shop-0', app: 'shop', dryRun: false });
   const refused = deletionReview({ name: leader.name, app: 'etcd', dryRun: false });
   // A dry run: without it the first review would reserve the pod, and the next ones be told so.
   const spared = deletionReview({ name: follower?.name ?? 'none', app: 'etcd', dryRun: true });
   const shots: readonly Shot[] = [
-    { name: 'bare', target: at(bare), body: unguarded, expected: ALLOWED },
-    { name: 'bare with a round', target: at(bareRound), body: unguarded, expected: ALLOWED },
-    { name: 'unguarded', target: at(guard), body: unguarded, expected: ALLOWED },
-    { name: 'refused', target: at(guard), body: refused, expected: REFUSED },
-    { name: 'spared', target: at(guard), body: spared, expected: SPARED },
+    { name: 'bare', target: toTarget(bare), body: unguarded, expected: ALLOWED },
+    { name: 'bare with a round', target: toTarget(bareRound), body: unguarded, expected: ALLOWED },
+    { name: 'unguarded', target: toTarget(guard), body: unguarded, expected: ALLOWED },
+    { name: 'refused', target: toTarget(guard), body: refused, expected: REFUSED },
+    { name: 'spared', target: toTarget(guard), body: spared, expected: SPARED },
   ];
   await load.prepare(...shots);
 }

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import type { CertificateFiles } from '../test/harness/certificates.ts';
 import { startEtcdCluster, type EtcdCluster } from '../test/harness/etcd-cluster.ts';
 import type { KubeClient, KubeObject } from '../test/harness/kube-client.ts';
-import { freePort } from '../test/harness/loopback.ts';
+import { findFreePort } from '../test/harness/loopback.ts';
 
 const HOSTS = ['127.0.0.231', '127.0.0.232', '127.0.0.233'];
 const CONCURRENCY = 8;
@@ -12,7 +12,7 @@ export async function startTenantEtcd(): Promise<EtcdCluster> {
   return startEtcdCluster({
     members: HOSTS.length,
     hosts: HOSTS,
-    clientPort: await freePort(HOSTS[0]),
+    clientPort: await findFreePort(HOSTS[0]),
     clientCertAuth: true,
     certificateNames: () => HOSTS,
     electionTimeoutMs: 5_000,

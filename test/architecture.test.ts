@@ -34,7 +34,7 @@ const END_TO_END: Readonly<Record<string, string>> = {
   'e2e/locks.test.ts': 'addons/locks',
 };
 
-function filesOf(folder: string): readonly string[] {
+function listFiles(folder: string): readonly string[] {
   return readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((f) => f.endsWith('.ts'));
 }
 
@@ -44,8 +44,8 @@ interface Import {
 }
 
 /** Files are named from that folder, what they import from src. */
-function imports(folder = SRC): readonly Import[] {
-  return filesOf(folder).flatMap((file) => {
+function listImports(folder = SRC): readonly Import[] {
+  return listFiles(folder).flatMap((file) => {
     const text = readFileSync(join(folder, file), 'utf8');
     const found = text.matchAll(/(?:from|import)\s*\(?\s*'(\.[^']+)'/g);
     return [...found].map(([, path]) => ({
@@ -55,7 +55,7 @@ function imports(folder = SRC): readonly Import[] {
   });
 }
 
-function place(file: string): string {
+function getTopFolder(file: string): string {
   return file.split('/')[0] ?? file;
 }
 
@@ -66,19 +66,19 @@ function addOn(file: string): string | null {
 
 describe('the layout of src', () => {
   test('assigns every folder and file to a layer', () => {
-    expect([...new Set(filesOf(SRC).map(place))].sort()).toEqual([...LAYERS].sort());
+    expect([...new Set(listFiles(SRC).map(getTopFolder))].sort()).toEqual([...LAYERS].sort());
   });
 
   test('imports never point to a higher layer', () => {
-    const wrong = imports().filter(({ file, target }) => {
-      const [from, to] = [place(file), place(target)];
+    const wrong = listImports().filter(({ file, target }) => {
+      const [from, to] = [getTopFolder(file), getTopFolder(target)];
       return from !== to && !target.startsWith('..') && LAYERS.indexOf(to) < LAYERS.indexOf(from);
     });
     expect(wrong).toEqual([]);
   });
 
   test('no add-on imports another', () => {
-    const wrong = imports().filter(({ file, target }) => {
+    const wrong = listImports().filter(({ file, target }) => {
       const [from, to] = [addOn(file), addOn(target)];
       return from !== null && to !== null && from !== to;
     });
@@ -91,13 +91,13 @@ describe('the layout of src', () => {
     const folders = readdirSync(join(SRC, 'addons')).filter((name) => name !== 'registry.ts');
     expect(registered.sort()).toEqual(folders.sort());
     expect(lines.filter((line) => /^import (?!type)/.test(line))).toEqual([]);
-    expect(imports().filter(({ file, target }) => file === 'main.ts' && addOn(target) !== null)).toEqual([]);
+    expect(listImports().filter(({ file, target }) => file === 'main.ts' && addOn(target) !== null)).toEqual([]);
   });
 
   test.each(['test', 'scripts', 'bench'])(
     "in %s, only an add-on's own tests import the add-on or its tests",
     (folder) => {
-      const wrong = imports(join(SRC, '..', folder)).filter(({ file, target }) => {
+      const wrong = listImports(join(SRC, '..', folder)).filter(({ file, target }) => {
         const imported = addOn(target.replace('../test/', ''));
         return imported !== null && imported !== (END_TO_END[file] ?? addOn(file));
       });
@@ -106,22 +106,22 @@ describe('the layout of src', () => {
   );
 
   test('no test imports add-ons through the registry', () => {
-    const wrong = imports(import.meta.dirname).filter(({ target }) => target === 'addons/registry.ts');
+    const wrong = listImports(import.meta.dirname).filter(({ target }) => target === 'addons/registry.ts');
     expect(wrong).toEqual([]);
   });
 
   test('etcd is used through its interface, and only cli and serve connect to it', () => {
-    const wrong = imports().filter(({ file, target }) => {
-      const ports = PORTS_ONLY[place(target)];
-      if (ports === undefined || place(file) === place(target)) return false;
-      if (target === 'etcd/connect.ts') return !['cli', 'serve'].includes(place(file));
+    const wrong = listImports().filter(({ file, target }) => {
+      const ports = PORTS_ONLY[getTopFolder(target)];
+      if (ports === undefined || getTopFolder(file) === getTopFolder(target)) return false;
+      if (target === 'etcd/connect.ts') return !['cli', 'serve'].includes(getTopFolder(file));
       return !ports.test(target);
     });
     expect(wrong).toEqual([]);
   });
 
   test('the options of a command import only the shared options', () => {
-    const wrong = imports().filter(
+    const wrong = listImports().filter(
       ({ file, target }) =>
         file.startsWith('cli/options/') &&
         /^cli\/options[./]/.test(target) &&
@@ -131,7 +131,7 @@ describe('the layout of src', () => {
   });
 
   test('the certificate code imports only its interfaces and helpers, and never reads the clock', () => {
-    const wrong = imports().filter(
+    const wrong = listImports().filter(
       ({ file, target }) =>
         file.startsWith('serve/certificates/') &&
         !/^(serve\/certificates\/.*|(text|objects)\/.*|kubernetes\/api\/(api|resources)|webhook\/server\/certificate)\.ts$/.test(
@@ -139,7 +139,7 @@ describe('the layout of src', () => {
         ),
     );
     expect(wrong).toEqual([]);
-    for (const file of filesOf(join(SRC, 'serve/certificates'))) {
+    for (const file of listFiles(join(SRC, 'serve/certificates'))) {
       expect(readFileSync(join(SRC, 'serve/certificates', file), 'utf8'), `in ${file}`).not.toMatch(
         /Date\.now|new Date\(\)|performance\.|Math\.random/,
       );
@@ -147,7 +147,7 @@ describe('the layout of src', () => {
   });
 
   test('the decision code uses no library, clock or environment', () => {
-    for (const file of filesOf(join(SRC, 'decision'))) {
+    for (const file of listFiles(join(SRC, 'decision'))) {
       const text = readFileSync(join(SRC, 'decision', file), 'utf8');
       const imported = [...text.matchAll(/from '([^']+)'/g)].map(([, path = '']) =>
         path.startsWith('.') ? relative(SRC, resolve(SRC, 'decision', dirname(file), path)) : path,
@@ -161,7 +161,7 @@ describe('the layout of src', () => {
   });
 
   test('no file is read directly as UTF-8, bypassing the shared decoder', () => {
-    const found = filesOf(SRC).filter((file) =>
+    const found = listFiles(SRC).filter((file) =>
       /readFile\w*\([^;]*['"]utf-?8['"]/.test(readFileSync(join(SRC, file), 'utf8')),
     );
     expect(found).toEqual([]);

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 
 const ROOT = join(import.meta.dirname, '..');
 
-function filesIn(...places: readonly string[]): readonly string[] {
+function listFiles(...places: readonly string[]): readonly string[] {
   return places.flatMap((place) =>
     readdirSync(join(ROOT, place), { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile())
@@ -12,12 +12,12 @@ function filesIn(...places: readonly string[]): readonly string[] {
   );
 }
 
-const text = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
+const readText = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
 
 /** The anchors of a page: its own, and those that GitHub makes from its headings. */
-function anchorsOf(page: string): readonly string[] {
-  const own = text(page).match(/(?<=<a id=")[^"]+/g) ?? [];
-  const made = [...text(page).matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
+function listAnchors(page: string): readonly string[] {
+  const own = readText(page).match(/(?<=<a id=")[^"]+/g) ?? [];
+  const made = [...readText(page).matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
     heading
       .toLowerCase()
       .replaceAll(/[^\p{L}\p{N} _-]/gu, '')
@@ -28,29 +28,29 @@ function anchorsOf(page: string): readonly string[] {
 
 const PAGES = [
   ...readdirSync(ROOT).filter((file) => file.endsWith('.md')),
-  ...filesIn('docs', 'deploy', 'test').filter((file) => file.endsWith('.md')),
+  ...listFiles('docs', 'deploy', 'test').filter((file) => file.endsWith('.md')),
 ];
 
 /** Each link of a page to a file or a heading of this repository that is not there. */
-function deadLinksOf(page: string): readonly string[] {
-  return [...text(page).matchAll(/\]\(([^)\s]+)\)/g)]
+function findDeadLinks(page: string): readonly string[] {
+  return [...readText(page).matchAll(/\]\(([^)\s]+)\)/g)]
     .map(([, target = '']) => target)
     .filter((target) => !/^\w+:/.test(target))
     .filter((target) => {
       const [path = '', anchor] = target.split('#');
       const file = path === '' ? page : join(dirname(page), path);
       if (!existsSync(join(ROOT, file))) return true;
-      return anchor !== undefined && !anchorsOf(file).includes(anchor);
+      return anchor !== undefined && !listAnchors(file).includes(anchor);
     });
 }
 
 test.each(PAGES)('%s has no dead link', (page) => {
-  expect(deadLinksOf(page)).toEqual([]);
+  expect(findDeadLinks(page)).toEqual([]);
 });
 
 test('every page that the program, manifests, scripts and tests name exists', () => {
-  const named = filesIn('src', 'deploy', 'scripts', 'test').flatMap((file) =>
-    [...text(file).matchAll(/\b(?:docs|test)\/[\w/.-]+\.md\b/g)]
+  const named = listFiles('src', 'deploy', 'scripts', 'test').flatMap((file) =>
+    [...readText(file).matchAll(/\b(?:docs|test)\/[\w/.-]+\.md\b/g)]
       .filter(([page]) => !existsSync(join(ROOT, page)))
       .map(([page]) => `${file}: ${page}`),
   );
@@ -67,6 +67,6 @@ describe('what earlier versions link to still exists', () => {
   );
 
   test('docs/operating.md, "Trouble with certificates"', () => {
-    expect(text('docs/operating.md')).toMatch(/^#+ Trouble with certificates$/m);
+    expect(readText('docs/operating.md')).toMatch(/^#+ Trouble with certificates$/m);
   });
 });

@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { cpuRequestMillicores } from '../../test/harness/container-environment.ts';
+import { readCpuRequestMillicores } from '../../test/harness/container-environment.ts';
 import { starveProcess } from '../../test/harness/starved-process.ts';
 import { countCalls, resumeBackgroundWork, stopBackgroundWork, sumMetric } from '../counters.ts';
-import { processorMs } from '../process-figures.ts';
-import { atMost, inMs, noAim, none, type PartResult } from '../result.ts';
+import { readProcessorMs } from '../process-figures.ts';
+import { atMost, formatMs, noAim, none, type PartResult } from '../result.ts';
 import { AUTO, type Installation } from './installation.ts';
 import { Pod } from './pod.ts';
 
@@ -32,7 +32,7 @@ interface Burst {
 /** Measures what evictions cost the guard: one by one, and those of a whole node at a replica that is short of CPU. */
 export async function measureDrain(installation: Installation): Promise<PartResult> {
   const { api, etcd } = installation;
-  const [{ name } = { name: 'none' }] = await etcd.followers();
+  const [{ name } = { name: 'none' }] = await etcd.listFollowers();
   const follower = await Pod.read(api.admin, AUTO, name);
   const others = await Promise.all(
     Array.from({ length: PODS_OF_A_NODE - 1 }, (_, index) =>
@@ -62,9 +62,9 @@ async function measureCost({ api, replica }: Installation, pods: readonly Pod[])
   const callsBefore = await countCalls(api);
   let usedMs = 0;
   for (const pod of pods) {
-    const before = await processorMs(replica.process.pid);
+    const before = await readProcessorMs(replica.process.pid);
     await pod.evict();
-    usedMs += (await processorMs(replica.process.pid)) - before;
+    usedMs += (await readProcessorMs(replica.process.pid)) - before;
     await pod.replace();
   }
   const calls = (await countCalls(api)) - callsBefore;
@@ -75,11 +75,11 @@ async function measureCost({ api, replica }: Installation, pods: readonly Pod[])
 async function measureBurst({ replica }: Installation, pods: readonly Pod[]): Promise<Burst> {
   const { pid } = replica.process;
   await delay(SETTLE_MS);
-  const starvation = await starveProcess(pid, cpuRequestMillicores());
-  const [usedBeforeMs, startMs] = [await processorMs(pid), performance.now()];
+  const starvation = await starveProcess(pid, readCpuRequestMillicores());
+  const [usedBeforeMs, startMs] = [await readProcessorMs(pid), performance.now()];
   const outcomes = await Promise.allSettled(pods.map((pod) => pod.evict()));
   const seconds = (performance.now() - startMs) / 1_000;
-  const usedMs = (await processorMs(pid)) - usedBeforeMs;
+  const usedMs = (await readProcessorMs(pid)) - usedBeforeMs;
   await starvation.end();
   // An eviction also passes if the API server can't reach the guard.
   const reviewed = await sumMetric(replica, REVIEWS, 'operation="eviction"');
@@ -95,11 +95,11 @@ function report(
 ): PartResult {
   const { other, member, withLease, withoutLease } = data;
   const burst = `${PODS_OF_A_NODE} evictions at once`;
-  const request = `${cpuRequestMillicores()}m`;
+  const request = `${readCpuRequestMillicores()}m`;
   const describeCost = (what: string, cost: Cost) => ({
     what: `API calls for the eviction of ${what}`,
     measured: formatCalls(cost),
-    against: `${inMs(cost.processorMs)} of processor time`,
+    against: `${formatMs(cost.processorMs)} of processor time`,
     // Rounded, since a stray call of the API server itself is counted, too.
     figure: Math.round(cost.calls),
   });
@@ -127,7 +127,7 @@ function report(
   const figures = [
     {
       what: 'calls to the API server and processor time for an eviction',
-      value: `${formatCalls(other)} and ${inMs(other.processorMs)} for a pod that is no etcd; ${formatCalls(member)}, most of them side by side, and ${inMs(member.processorMs)} for a follower`,
+      value: `${formatCalls(other)} and ${formatMs(other.processorMs)} for a pod that is no etcd; ${formatCalls(member)}, most of them side by side, and ${formatMs(member.processorMs)} for a follower`,
     },
     {
       what: `${burst}, a follower's among them, at a new replica that gets only the ${request} of CPU that it requests`,

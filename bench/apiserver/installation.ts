@@ -8,10 +8,10 @@ import {
 import { startEtcdCluster, type EtcdCluster } from '../../test/harness/etcd-cluster.ts';
 import { GUARD_USER } from '../../test/harness/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kube-apiserver.ts';
-import { freePort } from '../../test/harness/loopback.ts';
-import { serviceNetwork, type ServiceNetwork } from '../../test/harness/service-network.ts';
+import { findFreePort } from '../../test/harness/loopback.ts';
+import { startServiceNetwork, type ServiceNetwork } from '../../test/harness/service-network.ts';
 import { until } from '../../test/harness/until.ts';
-import { limitsOfTheImage } from '../stage.ts';
+import { readImageLimits } from '../stage.ts';
 import { createEtcd } from '../tenants.ts';
 
 /** The namespace whose etcd auto-protect finds. */
@@ -54,14 +54,14 @@ export class Installation {
   static async use<T>(program: string, work: (one: Installation) => Promise<T>): Promise<T> {
     const stops: (() => Promise<unknown>)[] = [];
     try {
-      const network = await serviceNetwork();
+      const network = await startServiceNetwork();
       stops.push(() => network.close());
       const api = await startKubeApiserver({ args: network.args });
       stops.push(() => api.stop());
       const etcd = await startEtcdCluster({
         members: HOSTS.length,
         hosts: HOSTS,
-        clientPort: await freePort(HOSTS[0]),
+        clientPort: await findFreePort(HOSTS[0]),
         // An election would be measured as a slow review.
         electionTimeoutMs: 5_000,
         heartbeatMs: 500,
@@ -85,8 +85,8 @@ export class Installation {
   async restartReplica(): Promise<void> {
     const { program, api, network } = this.#parts;
     await this.#stopReplica();
-    const kubeconfig = await api.kubeconfigFor({ user: GUARD_USER });
-    const { execArgv } = await limitsOfTheImage();
+    const kubeconfig = await api.writeKubeconfig({ user: GUARD_USER });
+    const { execArgv } = await readImageLimits();
     this.#replica = await startChartReplica({
       api,
       program,

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { KubeError, type KubeClient } from '../../test/harness/kube-client.ts';
 import type { Bench } from '../bench.ts';
-import { atMost, inMs, noAim, type PartResult } from '../result.ts';
+import { atMost, formatMs, noAim, type PartResult } from '../result.ts';
 import { median, quantile } from '../statistics.ts';
 import { AUTO, BY_HAND, UNWATCHED, WITH_LOCKS, type Installation } from './installation.ts';
 import { Pod } from './pod.ts';
@@ -52,8 +52,8 @@ export async function measureLatency(bench: Bench, installation: Installation): 
 }
 
 async function listPodKinds({ api: { admin }, etcd }: Installation): Promise<readonly Kind[]> {
-  const { name: leaderName } = await etcd.leader();
-  const [{ name: followerName } = { name: 'none' }] = await etcd.followers();
+  const { name: leaderName } = await etcd.waitForLeader();
+  const [{ name: followerName } = { name: 'none' }] = await etcd.listFollowers();
   const plain = await Pod.create(admin, { namespace: UNWATCHED, name: 'shop-0' });
   const shop = await Pod.create(admin, { namespace: AUTO, name: 'shop-0' });
   const client = await Pod.create(admin, { namespace: AUTO, name: 'client-0' }, { 'client-of': 'etcd' });
@@ -119,12 +119,12 @@ async function listLockKinds({ api }: Installation): Promise<readonly Kind[]> {
   ];
 }
 
-type Taken = ReadonlyMap<Kind, Readonly<Record<Pace, number[]>>>;
+type Timings = ReadonlyMap<Kind, Readonly<Record<Pace, number[]>>>;
 
-async function measure(bench: Bench, kinds: readonly Kind[]): Promise<Taken> {
-  const taken: Taken = new Map(kinds.map((kind) => [kind, { 'one by one': [], 'in a row': [] }]));
+async function measure(bench: Bench, kinds: readonly Kind[]): Promise<Timings> {
+  const taken: Timings = new Map(kinds.map((kind) => [kind, { 'one by one': [], 'in a row': [] }]));
   const { deletes } = bench.options.lengths;
-  bench.progress(`${IN_A_ROW} changes of each kind in a row, then ${deletes} in turn`);
+  bench.reportProgress(`${IN_A_ROW} changes of each kind in a row, then ${deletes} in turn`);
   // These also warm the guard up.
   for (const [kind, times] of taken) {
     for (let n = 0; n < IN_A_ROW; n += 1) times['in a row'].push(await kind.take());
@@ -167,15 +167,15 @@ async function time(work: () => Promise<unknown>): Promise<number> {
   return performance.now() - start;
 }
 
-function getMedian(taken: Taken, what: string, pace: Pace = 'one by one'): number {
+function getMedian(taken: Timings, what: string, pace: Pace = 'one by one'): number {
   return median([...taken].find(([kind]) => kind.what === what)?.[1][pace] ?? []);
 }
 
-function report(taken: Taken): PartResult {
+function report(taken: Timings): PartResult {
   const kinds = [...taken];
   const lines = kinds.map(([{ what }, times]) => [
     what,
-    ...PACES.flatMap((pace) => [inMs(median(times[pace])), inMs(quantile(times[pace], 0.99))]),
+    ...PACES.flatMap((pace) => [formatMs(median(times[pace])), formatMs(quantile(times[pace], 0.99))]),
   ]);
   const columns = ['change', 'one by one', 'p99', `${IN_A_ROW} in a row`, 'p99'];
   const table = { title: 'At a real API server, medians', columns, lines };
@@ -185,8 +185,8 @@ function report(taken: Taken): PartResult {
       const [ms, plainMs] = [median(times[pace]), getMedian(taken, against, pace)];
       const comparison = {
         what: `${what}, ${pace}`,
-        measured: inMs(ms),
-        against: `${inMs(plainMs)} where no webhook sees it`,
+        measured: formatMs(ms),
+        against: `${formatMs(plainMs)} where no webhook sees it`,
         figure: ms / plainMs,
       };
       if (limit === undefined || pace === 'in a row') return noAim(comparison);
@@ -198,23 +198,23 @@ function report(taken: Taken): PartResult {
 }
 
 /** Returns the ratios of the changes that were made one by one, as the docs have them. */
-function describeRatios(taken: Taken): Pick<PartResult, 'figures' | 'passages'> {
-  const ratio = (what: string, digits = 1, against = PLAIN_DELETE): string =>
+function describeRatios(taken: Timings): Pick<PartResult, 'figures' | 'passages'> {
+  const formatRatio = (what: string, digits = 1, against = PLAIN_DELETE): string =>
     `${(getMedian(taken, what) / getMedian(taken, against)).toFixed(digits)} times`;
   const figures = [
     {
-      what: `\`DELETE\` at an API server, against the ${inMs(getMedian(taken, PLAIN_DELETE))} of one that no webhook sees`,
-      value: `${ratio(NO_ETCD, 2)} as long for a pod that [does not look like etcd](operating.md#what-looks-like-etcd), ${ratio(LEADER)} for a refused leader, ${ratio(FOLLOWER)} for a follower; with an EtcdGuard of your own ${ratio(OWN_LEADER)} and ${ratio(OWN_FOLLOWER)}`,
+      what: `\`DELETE\` at an API server, against the ${formatMs(getMedian(taken, PLAIN_DELETE))} of one that no webhook sees`,
+      value: `${formatRatio(NO_ETCD, 2)} as long for a pod that [does not look like etcd](operating.md#what-looks-like-etcd), ${formatRatio(LEADER)} for a refused leader, ${formatRatio(FOLLOWER)} for a follower; with an EtcdGuard of your own ${formatRatio(OWN_LEADER)} and ${formatRatio(OWN_FOLLOWER)}`,
     },
     {
-      what: `eviction, against the ${inMs(getMedian(taken, PLAIN_EVICTION))} of one that no webhook sees`,
-      value: `${ratio(NO_ETCD_EVICTION, 1, PLAIN_EVICTION)} as long for a pod that is no etcd, ${ratio(FOLLOWER_EVICTION, 1, PLAIN_EVICTION)} for a follower`,
+      what: `eviction, against the ${formatMs(getMedian(taken, PLAIN_EVICTION))} of one that no webhook sees`,
+      value: `${formatRatio(NO_ETCD_EVICTION, 1, PLAIN_EVICTION)} as long for a pod that is no etcd, ${formatRatio(FOLLOWER_EVICTION, 1, PLAIN_EVICTION)} for a follower`,
     },
     {
       what: 'a change beside an ExclusiveLock',
-      value: `${ratio(BESIDE_LOCK, 1, PLAIN_LABEL)} as long as without a webhook`,
+      value: `${formatRatio(BESIDE_LOCK, 1, PLAIN_LABEL)} as long as without a webhook`,
     },
   ];
-  const cost = `Refusing the leader takes ${ratio(LEADER)} as long as a DELETE that no webhook sees, allowing a follower ${ratio(FOLLOWER)}.`;
+  const cost = `Refusing the leader takes ${formatRatio(LEADER)} as long as a DELETE that no webhook sees, allowing a follower ${formatRatio(FOLLOWER)}.`;
   return { figures, passages: { cost } };
 }

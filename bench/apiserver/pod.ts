@@ -38,7 +38,7 @@ export class Pod {
 
   async evict(): Promise<void> {
     const { name } = this.#object.metadata;
-    await this.#admin.text('POST', `${this.#path}/eviction`, { metadata: { name } });
+    await this.#admin.requestText('POST', `${this.#path}/eviction`, { metadata: { name } });
   }
 
   /** Does what kubelet and controller do with a terminating pod: it goes for good, and comes back. */

@@ -1,4 +1,4 @@
-import { beliefIn } from '../../test/chaos/raft-log.ts';
+import { parseBelief } from '../../test/chaos/raft-log.ts';
 
 /** A write that is not acknowledged within this time counts as hurt. */
 const SLOW_MS = 1_000;
@@ -47,7 +47,7 @@ export function countSecondsWithoutQuorum(writes: readonly Write[]): number {
 export function countLeaderChanges(log: string): number {
   const leaders = log
     .split('\n')
-    .map((line) => beliefIn(line))
+    .map((line) => parseBelief(line))
     // Followers learn of a leader late, and again after each restart.
     .flatMap((belief) => (belief !== undefined && belief.id === belief.leader ? belief.id : []));
   return leaders.filter((id, index) => index > 0 && id !== leaders[index - 1]).length;

@@ -29,7 +29,7 @@ export class Namespace {
   async replace(pod: string, first: 'delete' | 'evict'): Promise<void> {
     const path = `${this.#core}/pods/${pod}`;
     const before = await this.getPod(pod);
-    const evict = () => this.#admin.text('POST', `${path}/eviction`, { metadata: { name: pod } });
+    const evict = () => this.#admin.requestText('POST', `${path}/eviction`, { metadata: { name: pod } });
     const deadline = performance.now() + WAIT.timeoutMs;
     let request: Promise<unknown> = first === 'delete' ? this.#admin.delete(path) : evict();
     while (await isRefused(request)) {
@@ -62,7 +62,7 @@ export class Namespace {
     const spec = { nodeName: 'without-kubelet', terminationGracePeriodSeconds: 0, containers };
     const status = { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] };
     for (const name of names) {
-      await this.#admin.text('POST', `${this.#core}/pods`, { metadata: { name }, spec });
+      await this.#admin.requestText('POST', `${this.#core}/pods`, { metadata: { name }, spec });
       await this.#admin.merge(`${this.#core}/pods/${name}/status`, { status });
     }
   }

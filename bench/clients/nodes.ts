@@ -53,7 +53,7 @@ export function startScheduler({ admin }: KubeApiserver, chooseNode: (pod: KubeO
     const { namespace, name, uid } = pod.metadata;
     const binding = { metadata: { name, uid }, target: { name: chooseNode(pod) } };
     // It may be gone, or bound after an earlier event.
-    admin.text('POST', `/api/v1/namespaces/${namespace}/pods/${name}/binding`, binding).catch(() => undefined);
+    admin.requestText('POST', `/api/v1/namespaces/${namespace}/pods/${name}/binding`, binding).catch(() => undefined);
   };
   const handlers = {
     synced: (pods: readonly KubeObject[]) => pods.forEach((pod) => bind(pod)),

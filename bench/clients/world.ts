@@ -7,19 +7,19 @@ import {
   installChart,
   startChartReplica,
 } from '../../test/harness/auto-protected.ts';
-import { CLAIM_PROTECTION, claimOf } from '../../test/harness/claims.ts';
+import { CLAIM_PROTECTION, getClaimName } from '../../test/harness/claims.ts';
 import { GUARD_USER } from '../../test/harness/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kube-apiserver.ts';
 import type { KubeObject } from '../../test/harness/kube-client.ts';
 import type { RunningPod } from '../../test/harness/kubelet.ts';
-import { freePort } from '../../test/harness/loopback.ts';
+import { findFreePort } from '../../test/harness/loopback.ts';
 import { TAINT_CONTROLLERS } from '../../test/harness/lost-node.ts';
 import { requirePlatform } from '../../test/harness/platform.ts';
-import { temporaryDirectory } from '../../test/harness/reaper.ts';
+import { createTemporaryDirectory } from '../../test/harness/reaper.ts';
 import { requireBinary } from '../../test/harness/require-binary.ts';
-import { serviceNetwork } from '../../test/harness/service-network.ts';
+import { startServiceNetwork } from '../../test/harness/service-network.ts';
 import { starveProcess } from '../../test/harness/starved-process.ts';
-import { limitsOfTheImage } from '../stage.ts';
+import { readImageLimits } from '../stage.ts';
 import { buildManifests, OPT_OUT, PODS, type Setting } from './manifests.ts';
 import { Members } from './members.ts';
 import { Namespace } from './namespace.ts';
@@ -80,7 +80,7 @@ export class World {
     requirePlatform('linux');
     const stops: (() => Promise<unknown>)[] = [];
     try {
-      const network = await serviceNetwork();
+      const network = await startServiceNetwork();
       stops.push(() => network.close());
       const api = await startKubeApiserver({ args: network.args });
       stops.push(() => api.stop());
@@ -88,8 +88,8 @@ export class World {
         installChart(api, [FAIL_FOR_ETCD, DELETION_PROTECTION]),
         api.startControllerManager(CONTROLLERS, CONTROLLER_ARGS),
       ]);
-      const kubeconfig = await api.kubeconfigFor({ user: GUARD_USER });
-      const { execArgv } = await limitsOfTheImage();
+      const kubeconfig = await api.writeKubeconfig({ user: GUARD_USER });
+      const { execArgv } = await readImageLimits();
       const replicaPids: number[] = [];
       while (network.endpoints.size < REPLICAS) {
         const replica = await startChartReplica({
@@ -124,8 +124,8 @@ export class World {
     const { admin } = this.#api;
     this.#made += 1;
     const [name, network] = [`etcd-${this.#made}`, `${this.#network}.${this.#made}`];
-    const [clientPort, peerPort] = [await freePort(), await freePort()];
-    const directory = await temporaryDirectory('etcd-guard-bench');
+    const [clientPort, peerPort] = [await findFreePort(), await findFreePort()];
+    const directory = await createTemporaryDirectory('etcd-guard-bench');
     const members = new Members({
       network,
       clientPort,
@@ -158,7 +158,7 @@ export class World {
   /** Returns such as "etcd 3.4.23, Kubernetes 1.34.3". */
   async readVersions(): Promise<string> {
     const { stdout } = await execa(requireBinary('etcd'), ['--version']);
-    const version: unknown = JSON.parse(await this.#api.admin.text('GET', '/version'));
+    const version: unknown = JSON.parse(await this.#api.admin.requestText('GET', '/version'));
     const { gitVersion } = z.object({ gitVersion: z.string() }).parse(version);
     const [etcd, kubernetes] = [stdout, gitVersion].map((text) => /\d+\.\d+\.\d+/.exec(text)?.[0]);
     return `etcd ${etcd}, Kubernetes ${kubernetes}`;
@@ -190,7 +190,7 @@ export class World {
     this.#placements.delete(`${namespace}/${name}`);
     const members = this.#members.get(namespace);
     if (members === undefined) throw new Error(`there is no etcd in ${namespace}`);
-    const path = `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${claimOf(name)}/status`;
+    const path = `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${getClaimName(name)}/status`;
     const claim = await this.#api.admin.patch(path, { status: { phase: 'Bound' } });
     return members.run(name, claim.metadata.uid ?? '');
   }

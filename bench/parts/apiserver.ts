@@ -5,12 +5,12 @@ import type { Bench } from '../bench.ts';
 import type { PartResult } from '../result.ts';
 
 /** Deletions and evictions in the README's installation. Everything is free to run on any processor. */
-export async function apiserver(bench: Bench): Promise<PartResult> {
-  const program = await bench.program();
-  bench.progress('starting an API server');
+export async function measureApiserver(bench: Bench): Promise<PartResult> {
+  const program = await bench.getProgram();
+  bench.reportProgress('starting an API server');
   return Installation.use(program, async (installation) => {
     const latency = await measureLatency(bench, installation);
-    bench.progress("a node's evictions at once");
+    bench.reportProgress("a node's evictions at once");
     const drain = await measureDrain(installation);
     return {
       ...latency,

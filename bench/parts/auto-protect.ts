@@ -1,16 +1,16 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { installChart, startChartReplica } from '../../test/harness/auto-protected.ts';
-import { memoryLimitMiB } from '../../test/harness/container-environment.ts';
+import { readMemoryLimitMiB } from '../../test/harness/container-environment.ts';
 import type { EtcdCluster } from '../../test/harness/etcd-cluster.ts';
 import { GUARD_USER } from '../../test/harness/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kube-apiserver.ts';
-import { serviceNetwork } from '../../test/harness/service-network.ts';
+import { startServiceNetwork } from '../../test/harness/service-network.ts';
 import { until } from '../../test/harness/until.ts';
 import type { Bench } from '../bench.ts';
 import { countCalls, stopBackgroundWork, sumMetric } from '../counters.ts';
-import { peakResidentMiB } from '../process-figures.ts';
-import { atMost, inMiB, inMs, type PartResult } from '../result.ts';
-import { limitsOfTheImage } from '../stage.ts';
+import { readPeakResidentMiB } from '../process-figures.ts';
+import { atMost, formatMiB, formatMs, type PartResult } from '../result.ts';
+import { readImageLimits } from '../stage.ts';
 import { createEtcd, createOtherPod, forEachNumber, startTenantEtcd } from '../tenants.ts';
 
 const SIZES = {
@@ -38,7 +38,7 @@ interface Scene {
 }
 
 /** Auto-protect at ten times the usual size: memory, the longest stall, and the API calls for a claim. */
-export async function autoProtect(bench: Bench): Promise<PartResult> {
+export async function measureAutoProtect(bench: Bench): Promise<PartResult> {
   const stops: (() => Promise<unknown>)[] = [];
   try {
     const scene = await setScene(bench, stops);
@@ -50,16 +50,16 @@ export async function autoProtect(bench: Bench): Promise<PartResult> {
 
 /** Starts all but the guard. Adds to `stops` what has to be called afterwards, even if it rejects. */
 async function setScene(bench: Bench, stops: (() => Promise<unknown>)[]): Promise<Scene> {
-  const program = await bench.program();
-  const { execArgv } = await limitsOfTheImage();
-  const network = await serviceNetwork();
+  const program = await bench.getProgram();
+  const { execArgv } = await readImageLimits();
+  const network = await startServiceNetwork();
   stops.push(() => network.close());
   const api = await startKubeApiserver({ args: network.args });
   stops.push(() => api.stop());
   const etcd = await startTenantEtcd();
   stops.push(() => etcd.stop());
   await installChart(api, ['autoProtect.secrets=true']);
-  const kubeconfig = await api.kubeconfigFor({ user: GUARD_USER });
+  const kubeconfig = await api.writeKubeconfig({ user: GUARD_USER });
   let replica: Replica | null = null;
   const stopReplica = async (): Promise<void> => {
     network.endpoints.clear();
@@ -82,27 +82,27 @@ async function measure(bench: Bench, scene: Scene) {
   const createNamespace = (name: string) => admin.create('/api/v1/namespaces', { metadata: { name } });
   const createCrowdedEtcd = (index: number) => createEtcd(admin, etcd, { namespace: CROWDED, name: `store${index}` });
 
-  bench.progress(`${crowdedEtcds} etcds beside ${otherPods} pods`);
+  bench.reportProgress(`${crowdedEtcds} etcds beside ${otherPods} pods`);
   await createNamespace(CROWDED);
   await forEachNumber(0, crowdedEtcds, createCrowdedEtcd);
   await forEachNumber(0, otherPods, (index) => createOtherPod(admin, { namespace: CROWDED, name: `shop-${index}` }));
   await createOtherPod(admin, { namespace: CROWDED, name: 'postgres-0', claim: 'data-postgres-0' });
   const replica = await restartReplica();
   const stallMs = await measureLongestStall(replica, waitUntilProtected(replica, crowdedEtcds));
-  const crowdedMiB = await peakResidentMiB(replica.process.pid);
+  const crowdedMiB = await readPeakResidentMiB(replica.process.pid);
 
-  bench.progress(`${inMiB(crowdedMiB)}, longest stall ${inMs(stallMs)}; growing to ${allEtcds} etcds`);
+  bench.reportProgress(`${formatMiB(crowdedMiB)}, longest stall ${formatMs(stallMs)}; growing to ${allEtcds} etcds`);
   await forEachNumber(crowdedEtcds, allEtcds, async (index) => {
     await createNamespace(`team-${index}`);
     await createEtcd(admin, etcd, { namespace: `team-${index}`, name: 'etcd' });
   });
   await waitUntilProtected(replica, allEtcds);
-  const grownMiB = await peakResidentMiB(replica.process.pid);
-  bench.progress(`${inMiB(grownMiB)}; restarting the guard`);
+  const grownMiB = await readPeakResidentMiB(replica.process.pid);
+  bench.reportProgress(`${formatMiB(grownMiB)}; restarting the guard`);
   // A replica that takes over lists everything, and checks all etcds at once.
   const successor = await restartReplica();
   await waitUntilProtected(successor, allEtcds);
-  const restartedMiB = await peakResidentMiB(successor.process.pid);
+  const restartedMiB = await readPeakResidentMiB(successor.process.pid);
 
   const claimCalls = await countCallsForClaim(api, successor, 'data-postgres-0');
   return { stallMs, crowdedMiB, grownMiB, restartedMiB, claimCalls };
@@ -145,18 +145,18 @@ function report({ crowdedEtcds, otherPods, allEtcds }: Sizes, data: Awaited<Retu
   const { stallMs, crowdedMiB, grownMiB, restartedMiB, claimCalls } = data;
   const crowded = `${crowdedEtcds} etcds beside ${otherPods.toLocaleString('en')} other pods`;
   const peakMiB = Math.max(grownMiB, restartedMiB);
-  const limitMiB = memoryLimitMiB();
+  const limitMiB = readMemoryLimitMiB();
   const stall = `${stallMs.toFixed(0)} ms`;
   const rows = [
     atMost(limitMiB, {
       what: `peak memory, ${allEtcds} etcds under auto-protect`,
-      measured: inMiB(peakMiB),
-      against: `the limit; ${inMiB(restartedMiB)} after a restart`,
+      measured: formatMiB(peakMiB),
+      against: `the limit; ${formatMiB(restartedMiB)} after a restart`,
       figure: peakMiB,
     }),
     atMost(AIMS.crowdedMiB, {
       what: `peak memory, ${crowded}`,
-      measured: inMiB(crowdedMiB),
+      measured: formatMiB(crowdedMiB),
       against: 'while their guards are made',
       figure: crowdedMiB,
     }),
@@ -176,11 +176,11 @@ function report({ crowdedEtcds, otherPods, allEtcds }: Sizes, data: Awaited<Retu
   const figures = [
     {
       what: `auto-protect, ${allEtcds} etcds of three members with TLS`,
-      value: `${inMiB(peakMiB)} at the peak, of a limit of ${inMiB(limitMiB)}`,
+      value: `${formatMiB(peakMiB)} at the peak, of a limit of ${formatMiB(limitMiB)}`,
     },
     {
       what: `auto-protect, ${crowded} in one namespace`,
-      value: `${inMiB(crowdedMiB)} at the peak; reviews are held up for ${stall} at most`,
+      value: `${formatMiB(crowdedMiB)} at the peak; reviews are held up for ${stall} at most`,
     },
     {
       what: `\`DELETE\` of another database's PVC beside ${crowdedEtcds} EtcdGuards`,

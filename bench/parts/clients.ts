@@ -8,7 +8,7 @@ import { SCENES, type Scene } from '../clients/scenes.ts';
 import { describeRuns, formatAllCounts, formatHeadlines, judge, type Run } from '../clients/summary.ts';
 import { World, type Etcd, type Layout } from '../clients/world.ts';
 import { WRITES_PER_SECOND } from '../clients/writer.ts';
-import { failed, type PartResult, type Row } from '../result.ts';
+import { buildFailedRow, type PartResult, type Row } from '../result.ts';
 
 /** Between the starts of the etcds that run side by side, so that their members don't all start at once. */
 const STAGGER_MS = 700;
@@ -27,12 +27,12 @@ interface Session {
  * What etcd's clients go through while pods come and go. Scenes are mostly waiting, so several etcds of each setting
  * run side by side.
  */
-export async function clients(bench: Bench): Promise<PartResult> {
-  const program = await bench.program();
+export async function measureClients(bench: Bench): Promise<PartResult> {
+  const program = await bench.getProgram();
   const { etcdsAtOnce, faultRounds, starvedRounds } = bench.options.lengths;
   const runs: Run[] = [];
   const failures: Row[] = [];
-  bench.progress('starting an API server');
+  bench.reportProgress('starting an API server');
   const versions = await World.use(program, async (world) => {
     const session = { bench, world, runs, failures };
     // Alone, as all etcds share the guard; and first, before its code is warm.
@@ -92,8 +92,8 @@ async function useEtcd(
   work: (etcd: Etcd) => Promise<void>,
 ): Promise<void> {
   await world.useEtcd(setting, layout, work).catch((error: unknown) => {
-    bench.progress(inspect(error));
-    failures.push(failed(`an etcd with ${setting}`, error));
+    bench.reportProgress(inspect(error));
+    failures.push(buildFailedRow(`an etcd with ${setting}`, error));
   });
 }
 
@@ -102,5 +102,5 @@ async function record({ bench, runs }: Session, setting: Setting, scene: Scene, 
   const counts = await runScene(scene, etcd);
   const seconds = (performance.now() - startMs) / 1_000;
   runs.push({ scene: scene.title, setting, seconds, ...counts });
-  bench.progress(`${setting}: ${scene.title} (${seconds.toFixed(0)} s)`);
+  bench.reportProgress(`${setting}: ${scene.title} (${seconds.toFixed(0)} s)`);
 }

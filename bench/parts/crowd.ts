@@ -1,7 +1,7 @@
 import type { Bench } from '../bench.ts';
-import { Connection, postOf } from '../connection.ts';
-import { namespaceOf, writeGuards } from '../guard-documents.ts';
-import { inMs, none, type PartResult } from '../result.ts';
+import { Connection, buildPost } from '../connection.ts';
+import { getNamespace, writeGuards } from '../guard-documents.ts';
+import { formatMs, none, type PartResult } from '../result.ts';
 import { deletionReview } from '../reviews.ts';
 import { SPARED } from '../stage.ts';
 
@@ -9,16 +9,16 @@ import { SPARED } from '../stage.ts';
 const ETCDS = 400;
 
 /** A follower of each of many etcds at one moment, before any connection is open: none may be taken for silent. */
-export async function crowd(bench: Bench): Promise<PartResult> {
-  const stage = await bench.stage();
+export async function measureCrowd(bench: Bench): Promise<PartResult> {
+  const stage = await bench.getStage();
   const file = await writeGuards(stage.directory, stage.etcd, ETCDS);
   const guard = await stage.startGuard({ source: ['--guards', file] });
   try {
-    const pod = { name: (await stage.roles()).follower ?? '', app: 'etcd', dryRun: true };
+    const pod = { name: (await stage.readRoles()).follower ?? '', app: 'etcd', dryRun: true };
     const reviews: (() => Promise<string>)[] = [];
     for (let index = 0; index < ETCDS; index += 1) {
-      const connection = await Connection.open(stage.targetOf(guard));
-      const request = postOf(deletionReview({ ...pod, namespace: namespaceOf(index) }));
+      const connection = await Connection.open(stage.buildTarget(guard));
+      const request = buildPost(deletionReview({ ...pod, namespace: getNamespace(index) }));
       reviews.push(() => connection.post(request));
     }
     const startMs = performance.now();
@@ -28,7 +28,7 @@ export async function crowd(bench: Bench): Promise<PartResult> {
     const row = none({
       what: `followers of ${ETCDS} etcds at once`,
       measured: `${refused.length} refused`,
-      against: `all answered in ${inMs(ms)}`,
+      against: `all answered in ${formatMs(ms)}`,
       figure: refused.length,
     });
     const figure = {

@@ -3,21 +3,21 @@ import { GUARD_USER, install } from '../../test/harness/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kube-apiserver.ts';
 import type { Bench } from '../bench.ts';
 import { makeGuards } from '../cluster-guards.ts';
-import { grow, growthFigures, growthRows, growthTables, type Growth } from '../growth.ts';
-import { failed, type PartResult, type Row, type Table } from '../result.ts';
+import { grow, buildGrowthFigures, buildGrowthRows, buildGrowthTables, type Growth } from '../growth.ts';
+import { buildFailedRow, type PartResult, type Row, type Table } from '../result.ts';
 
 /** After a start each guard is checked some times before it is at rest, 20 a second of all guards. */
 const SETTLE_MS_PER_GUARD = 150;
 
 /** Many EtcdGuards in a real API server, each with the pods of its members. */
-export async function growthCluster(bench: Bench): Promise<PartResult> {
-  const stage = await bench.stage();
-  bench.progress('starting an API server');
+export async function measureGrowthCluster(bench: Bench): Promise<PartResult> {
+  const stage = await bench.getStage();
+  bench.reportProgress('starting an API server');
   const api = await startKubeApiserver();
   try {
     // As in an installation: without it each guard says that nobody asks about its pods.
     await install(api, ['60-webhook.yaml']);
-    const kubeconfig = await api.kubeconfigFor({ user: GUARD_USER });
+    const kubeconfig = await api.writeKubeconfig({ user: GUARD_USER });
     const source = [`--kubeconfig=${kubeconfig}`];
     const measured: Growth[] = [];
     const failures: Row[] = [];
@@ -25,18 +25,18 @@ export async function growthCluster(bench: Bench): Promise<PartResult> {
     const steadyMs = bench.options.lengths.clusterSteadyMs;
     let made = 0;
     for (const guards of bench.options.lengths.clusterGuards) {
-      bench.progress(`${guards} guards in a cluster`);
+      bench.reportProgress(`${guards} guards in a cluster`);
       await makeGuards(api, stage.etcd, { from: made, to: guards });
       made = guards;
-      const atRest = async (): Promise<void> => {
-        const perMinute = await apiRequestsPerMinute(api, steadyMs);
+      const measureAtRest = async (): Promise<void> => {
+        const perMinute = await measureApiRequestsPerMinute(api, steadyMs);
         requests.push([String(guards), perMinute.toFixed(0)]);
       };
       try {
         const settleMs = guards * SETTLE_MS_PER_GUARD;
-        measured.push(await grow(bench, stage, { guards, source, settleMs, steadyMs, atRest }));
+        measured.push(await grow(bench, stage, { guards, source, settleMs, steadyMs, measureAtRest }));
       } catch (error) {
-        failures.push(failed(`${guards} guards in a cluster`, error));
+        failures.push(buildFailedRow(`${guards} guards in a cluster`, error));
       }
     }
     const where = 'in a cluster';
@@ -46,9 +46,9 @@ export async function growthCluster(bench: Bench): Promise<PartResult> {
       lines: requests,
     };
     return {
-      rows: [...growthRows(measured, where), ...failures],
-      tables: [...growthTables(measured, where), table],
-      figures: growthFigures(measured, where),
+      rows: [...buildGrowthRows(measured, where), ...failures],
+      tables: [...buildGrowthTables(measured, where), table],
+      figures: buildGrowthFigures(measured, where),
       data: { measured, requests },
     };
   } finally {
@@ -56,14 +56,14 @@ export async function growthCluster(bench: Bench): Promise<PartResult> {
   }
 }
 
-async function apiRequestsPerMinute(api: KubeApiserver, ms: number): Promise<number> {
-  const before = await apiRequests(api);
+async function measureApiRequestsPerMinute(api: KubeApiserver, ms: number): Promise<number> {
+  const before = await countApiRequests(api);
   await delay(ms);
-  return (((await apiRequests(api)) - before) / ms) * 60_000;
+  return (((await countApiRequests(api)) - before) / ms) * 60_000;
 }
 
-async function apiRequests({ admin }: KubeApiserver): Promise<number> {
-  const lines = (await admin.text('GET', '/metrics')).split('\n');
+async function countApiRequests({ admin }: KubeApiserver): Promise<number> {
+  const lines = (await admin.requestText('GET', '/metrics')).split('\n');
   return lines
     .filter((line) => line.startsWith('apiserver_request_total{'))
     .reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);

@@ -1,5 +1,5 @@
 import type { Bench } from '../bench.ts';
-import { atMost, inMs, type PartResult } from '../result.ts';
+import { atMost, formatMs, type PartResult } from '../result.ts';
 import { deletionReview } from '../reviews.ts';
 import { SPARED, type Stage } from '../stage.ts';
 import { median } from '../statistics.ts';
@@ -10,27 +10,27 @@ const CONTROLLER = 'system:serviceaccount:kube-system:statefulset-controller';
  * One of five members is stopped by SIGSTOP: the kernel goes on accepting connections for it, and nobody answers. The
  * others can still be spared. The figures are seconds.
  */
-export async function hang(bench: Bench): Promise<PartResult> {
-  const stage = await bench.newStage(5);
+export async function measureHang(bench: Bench): Promise<PartResult> {
+  const stage = await bench.createStage(5);
   const { etcd, load } = stage;
   const { hangs } = bench.options.lengths;
   try {
     await prepareHandOff(stage);
-    const against = `${inMs(median(await load.latencies('spared', 200)))} while all answer`;
-    const victim = (await etcd.followers()).at(-1)?.name ?? '';
+    const against = `${formatMs(median(await load.measureLatencies('spared', 200)))} while all answer`;
+    const victim = (await etcd.listFollowers()).at(-1)?.name ?? '';
     etcd.pauseMember(victim);
-    const crowded = await load.rate(['refused', 'spared'], { connections: 32, ms: hangs * 2_000 });
+    const crowded = await load.measureRate(['refused', 'spared'], { connections: 32, ms: hangs * 2_000 });
     const measured = [
-      ['leader', 2.5, await load.latencies('refused', hangs)],
-      ['follower', 2.5, await load.latencies('spared', hangs)],
+      ['leader', 2.5, await load.measureLatencies('refused', hangs)],
+      ['follower', 2.5, await load.measureLatencies('spared', hangs)],
       ['among 32 callers', 2.5, [crowded.p99Ms]],
-      ['with a hand-off', 5, await load.latencies('hand-off', 1)],
+      ['with a hand-off', 5, await load.measureLatencies('hand-off', 1)],
     ] as const;
     etcd.resumeMember(victim);
     const rows = measured.map(([what, limit, times]) =>
       atMost(limit, {
         what: `${what}, one of five members hangs: slowest`,
-        measured: inMs(Math.max(...times)),
+        measured: formatMs(Math.max(...times)),
         against,
         figure: Math.max(...times) / 1_000,
       }),
@@ -47,8 +47,8 @@ export async function hang(bench: Bench): Promise<PartResult> {
 }
 
 async function prepareHandOff(stage: Stage): Promise<void> {
-  const { leader } = await stage.roles();
+  const { leader } = await stage.readRoles();
   const body = deletionReview({ name: leader, app: 'etcd', dryRun: false, user: CONTROLLER });
-  const target = stage.targetOf(stage.guard);
+  const target = stage.buildTarget(stage.guard);
   await stage.load.prepare({ name: 'hand-off', target, body, expected: SPARED });
 }

@@ -1,7 +1,7 @@
 import type { Bench } from '../bench.ts';
 import type { Rate } from '../load.ts';
-import { processorMs } from '../process-figures.ts';
-import { atLeast, inMicroseconds, inMs, noAim, perSecond, type PartResult, type Row } from '../result.ts';
+import { readProcessorMs } from '../process-figures.ts';
+import { atLeast, formatMicroseconds, formatMs, noAim, formatPerSecond, type PartResult, type Row } from '../result.ts';
 import { SHOTS, type ShotName, type Stage } from '../stage.ts';
 import { median } from '../statistics.ts';
 
@@ -29,7 +29,7 @@ interface Figures {
 
 /** Slices of full load in turn. */
 export async function load(bench: Bench): Promise<PartResult> {
-  const stage = await bench.stage();
+  const stage = await bench.getStage();
   const { loadTurns, loadMs } = bench.options.lengths;
   const measured: Figures[] = [];
   for (const connections of CONNECTIONS) {
@@ -37,32 +37,32 @@ export async function load(bench: Bench): Promise<PartResult> {
     const turns = connections === MANY ? loadTurns : Math.ceil(loadTurns / 3);
     for (let turn = 0; turn < turns; turn += 1) {
       for (const [name, taken] of slices) {
-        taken.push(await slice(stage, name, { connections, ms: loadMs }));
+        taken.push(await measureSlice(stage, name, { connections, ms: loadMs }));
       }
     }
-    for (const [name, all] of slices) measured.push(figuresOf(name, connections, all));
+    for (const [name, all] of slices) measured.push(summarizeSlices(name, connections, all));
   }
-  const tables = CONNECTIONS.map((connections) => tableOf(measured, connections));
+  const tables = CONNECTIONS.map((connections) => buildTable(measured, connections));
   const ratio = getRate(measured, 'refused') / getRate(measured, 'bare with a round');
   const figure = {
     what: `refusals a second, ${MANY} callers at one etcd`,
     value: `${ratio.toFixed(1)} times those of a bare Node server that asks etcd for each`,
   };
-  return { rows: rowsOf(measured), tables, figures: [figure], data: { measured } };
+  return { rows: buildRows(measured), tables, figures: [figure], data: { measured } };
 }
 
-async function slice(
+async function measureSlice(
   stage: Stage,
   name: ShotName,
   how: { readonly connections: number; readonly ms: number },
 ): Promise<Slice> {
-  const pid = stage.pidOf(name);
-  const before = await processorMs(pid);
-  const got = await stage.load.rate([name], how);
-  return { ...got, processorMs: ((await processorMs(pid)) - before) / got.answers };
+  const pid = stage.getPid(name);
+  const before = await readProcessorMs(pid);
+  const got = await stage.load.measureRate([name], how);
+  return { ...got, processorMs: ((await readProcessorMs(pid)) - before) / got.answers };
 }
 
-function figuresOf(name: ShotName, connections: number, slices: readonly Slice[]): Figures {
+function summarizeSlices(name: ShotName, connections: number, slices: readonly Slice[]): Figures {
   return {
     name,
     connections,
@@ -75,15 +75,15 @@ function figuresOf(name: ShotName, connections: number, slices: readonly Slice[]
   };
 }
 
-function tableOf(measured: readonly Figures[], connections: number) {
+function buildTable(measured: readonly Figures[], connections: number) {
   const lines = measured
     .filter((one) => one.connections === connections)
     .map((one) => [
       one.name,
-      perSecond(one.perSecond),
-      inMs(one.medianMs),
-      inMs(one.p99Ms),
-      inMicroseconds(one.processorMs),
+      formatPerSecond(one.perSecond),
+      formatMs(one.medianMs),
+      formatMs(one.p99Ms),
+      formatMicroseconds(one.processorMs),
       `${(one.generatorBusy * 100).toFixed(0)} %`,
     ]);
   const title = `Full load, ${connections} connection${connections === 1 ? '' : 's'}`;
@@ -96,20 +96,20 @@ function getRate(measured: readonly Figures[], name: ShotName): number {
   return found?.perSecond ?? Number.NaN;
 }
 
-function rowsOf(measured: readonly Figures[]): readonly Row[] {
-  const rate = (name: ShotName): number => getRate(measured, name);
+function buildRows(measured: readonly Figures[]): readonly Row[] {
+  const findRate = (name: ShotName): number => getRate(measured, name);
   return [
     atLeast(2.7, {
       what: `refused, ${MANY} connections`,
-      measured: perSecond(rate('refused')),
-      against: `${perSecond(rate('bare with a round'))} bare node:https, a round each`,
-      figure: rate('refused') / rate('bare with a round'),
+      measured: formatPerSecond(findRate('refused')),
+      against: `${formatPerSecond(findRate('bare with a round'))} bare node:https, a round each`,
+      figure: findRate('refused') / findRate('bare with a round'),
     }),
     noAim({
       what: `unguarded, ${MANY} connections`,
-      measured: perSecond(rate('unguarded')),
-      against: `${perSecond(rate('bare'))} bare node:https`,
-      figure: rate('unguarded') / rate('bare'),
+      measured: formatPerSecond(findRate('unguarded')),
+      against: `${formatPerSecond(findRate('bare'))} bare node:https`,
+      figure: findRate('unguarded') / findRate('bare'),
     }),
   ];
 }

@@ -1,27 +1,27 @@
 import type { Bench } from '../bench.ts';
 import type { PartName } from '../part-names.ts';
 import type { PartResult } from '../result.ts';
-import { apiserver } from './apiserver.ts';
-import { autoProtect } from './auto-protect.ts';
-import { clients } from './clients.ts';
-import { crowd } from './crowd.ts';
-import { growthCluster } from './growth-cluster.ts';
-import { growth } from './growth.ts';
-import { hang } from './hang.ts';
+import { measureApiserver } from './apiserver.ts';
+import { measureAutoProtect } from './auto-protect.ts';
+import { measureClients } from './clients.ts';
+import { measureCrowd } from './crowd.ts';
+import { measureGrowthCluster } from './growth-cluster.ts';
+import { measureGrowth } from './growth.ts';
+import { measureHang } from './hang.ts';
 import { load } from './load.ts';
-import { one } from './one.ts';
-import { startup } from './startup.ts';
+import { measureOne } from './one.ts';
+import { measureStartup } from './startup.ts';
 
 /** How each part is measured. */
 export const MEASURES: Readonly<Record<PartName, (bench: Bench) => Promise<PartResult>>> = {
-  clients,
-  startup,
-  one,
+  clients: measureClients,
+  startup: measureStartup,
+  one: measureOne,
   load,
-  apiserver,
-  hang,
-  crowd,
-  growth,
-  'growth-cluster': growthCluster,
-  'auto-protect': autoProtect,
+  apiserver: measureApiserver,
+  hang: measureHang,
+  crowd: measureCrowd,
+  growth: measureGrowth,
+  'growth-cluster': measureGrowthCluster,
+  'auto-protect': measureAutoProtect,
 };

@@ -2,7 +2,7 @@ import { execa } from 'execa';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { temporaryDirectory } from '../../test/harness/reaper.ts';
+import { createTemporaryDirectory } from '../../test/harness/reaper.ts';
 import type { Bench } from '../bench.ts';
 import { Guard, type GuardOptions } from '../guard.ts';
 import { atMost, none, type PartResult } from '../result.ts';
@@ -12,9 +12,9 @@ import { median } from '../statistics.ts';
  * Starts guards beside the one on stage, one after another, in turn with a Node that does nothing;
  * wherever the kernel puts them.
  */
-export async function startup(bench: Bench): Promise<PartResult> {
+export async function measureStartup(bench: Bench): Promise<PartResult> {
   const { starts } = bench.options.lengths;
-  const { guardOptions } = await bench.stage();
+  const { guardOptions } = await bench.getStage();
   const ready: number[] = [];
   const bareNode: number[] = [];
   while (ready.length < starts) {
@@ -25,7 +25,7 @@ export async function startup(bench: Bench): Promise<PartResult> {
     await execa(process.execPath, ['--eval', '0'], { env: guardOptions.env });
     bareNode.push(performance.now() - begin);
   }
-  const { loaded, withKubernetesClient } = await loadedFiles(guardOptions);
+  const { loaded, withKubernetesClient } = await listLoadedFiles(guardOptions);
   const rows = [
     atMost(500, {
       what: 'ready after start',
@@ -47,8 +47,8 @@ export async function startup(bench: Bench): Promise<PartResult> {
 /** A method of that client: names of methods survive minifying. */
 const KUBERNETES_CLIENT = 'makeApiClient';
 
-async function loadedFiles(guardOptions: GuardOptions) {
-  const directory = await temporaryDirectory('etcd-guard-bench');
+async function listLoadedFiles(guardOptions: GuardOptions) {
+  const directory = await createTemporaryDirectory('etcd-guard-bench');
   const list = join(directory.path, 'loaded');
   const guard = await Guard.start({
     ...guardOptions,

@@ -8,7 +8,7 @@ export interface Sample<Value> {
 export type Condition = { readonly not: boolean; readonly anyOf: readonly string[] } | null;
 
 /** What tells those who have something from those who lack it. Throws where no such condition does. */
-export function conditionFor(having: readonly Sample<unknown>[], lacking: readonly Sample<unknown>[]): Condition {
+export function findCondition(having: readonly Sample<unknown>[], lacking: readonly Sample<unknown>[]): Condition {
   if (lacking.length === 0) return null;
   for (const [one, other, not] of [
     [having, lacking, false],

@@ -4,7 +4,7 @@ import { parse } from 'yaml';
 const parsed = new Map<string, unknown>();
 
 /** The documents of a YAML stream as kustomize and Helm print it, without the empty ones. */
-export function documentsIn(stream: string): readonly unknown[] {
+export function parseDocuments(stream: string): readonly unknown[] {
   return stream
     .split(/^---$/m)
     .map((text) => {

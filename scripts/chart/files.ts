@@ -3,47 +3,50 @@ import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
 import { stringify } from 'yaml';
 import packageJson from '../../package.json' with { type: 'json' };
-import { between, table } from '../monitoring/tables.ts';
+import { replaceBetween, renderTable } from '../monitoring/tables.ts';
 import { merge } from './merge.ts';
-import { settled, type Settled } from './places.ts';
-import { components, purpose, samples } from './samples.ts';
+import { resolveValues, type ResolvedValue } from './places.ts';
+import { listComponents, readPurpose, renderSamples } from './samples.ts';
 import { hasSwitch, TemplateWriter } from './template.ts';
-import { componentValue, OF_COMPONENTS, put, VALUES, type Schema } from './values.ts';
+import { componentValue, COMPONENT_VALUES, put, VALUES, type Schema } from './values.ts';
 
 /** Where the chart is. */
 export const CHART = 'deploy/chart';
 const TEMPLATES = `${CHART}/templates`;
 
 /** What is made of deploy/webhook and its components: paths in the repository, and what is to stand there. */
-export async function generated(root: string, kubectl: string): Promise<ReadonlyMap<string, string>> {
-  const all = await samples(root, kubectl);
-  const switches = (await components(root)).filter(hasSwitch);
+export async function generateFiles(root: string, kubectl: string): Promise<ReadonlyMap<string, string>> {
+  const all = await renderSamples(root, kubectl);
+  const switches = (await listComponents(root)).filter(hasSwitch);
   const values = [
-    ...settled(VALUES, all[0]?.value ?? {}),
-    ...(await Promise.all(switches.map((name) => valuesOf(root, name)))).flat(),
+    ...resolveValues(VALUES, all[0]?.value ?? {}),
+    ...(await Promise.all(switches.map((name) => resolveChartValues(root, name)))).flat(),
   ];
   const readme = await readFile(join(root, CHART, 'README.md'), 'utf8');
   const chart = await readFile(join(root, CHART, 'Chart.yaml'), 'utf8');
   const config = await resolveConfig(join(root, 'package.json'));
   return new Map([
-    ...templates(all, values),
-    [`${CHART}/values.yaml`, await format(valuesYaml(values), { ...config, parser: 'yaml' })],
-    [`${CHART}/values.schema.json`, await format(JSON.stringify(schemaOf(values)), { ...config, parser: 'json' })],
-    [`${CHART}/README.md`, between(readme, 'values', valuesTable(values))],
+    ...renderTemplates(all, values),
+    [`${CHART}/values.yaml`, await format(renderValuesYaml(values), { ...config, parser: 'yaml' })],
+    [`${CHART}/values.schema.json`, await format(JSON.stringify(buildSchema(values)), { ...config, parser: 'json' })],
+    [`${CHART}/README.md`, replaceBetween(readme, 'values', renderValuesTable(values))],
     [`${CHART}/Chart.yaml`, chart.replaceAll(/^((?:appV|v)ersion: ).*$/gm, `$1${packageJson.version}`)],
   ]);
 }
 
 /** The switch of a component, and what else there is to set of it. */
-async function valuesOf(root: string, component: string): Promise<readonly Settled[]> {
-  const own = componentValue(component, await purpose(root, component));
+async function resolveChartValues(root: string, component: string): Promise<readonly ResolvedValue[]> {
+  const own = componentValue(component, await readPurpose(root, component));
   const [group = ''] = own.name.split('.');
-  const others = OF_COMPONENTS.filter(({ name }) => name.startsWith(`${group}.`));
-  return [{ ...own, fallback: false }, ...settled(others, {})];
+  const others = COMPONENT_VALUES.filter(({ name }) => name.startsWith(`${group}.`));
+  return [{ ...own, fallback: false }, ...resolveValues(others, {})];
 }
 
 /** A file for each kind of object. */
-function templates(all: Awaited<ReturnType<typeof samples>>, values: readonly Settled[]): ReadonlyMap<string, string> {
+function renderTemplates(
+  all: Awaited<ReturnType<typeof renderSamples>>,
+  values: readonly ResolvedValue[],
+): ReadonlyMap<string, string> {
   const writer = new TemplateWriter(values);
   const tree = merge(all);
   const files = new Map<string, string>();
@@ -51,13 +54,13 @@ function templates(all: Awaited<ReturnType<typeof samples>>, values: readonly Se
     const [kind = ''] = part.key.split('/');
     const file = `${TEMPLATES}/${kind.toLowerCase()}.yaml`;
     const head = '{{- /* Made by `npm run chart` of deploy/webhook: change that. */}}\n';
-    files.set(file, `${files.get(file) ?? head}${writer.object(part)}`);
+    files.set(file, `${files.get(file) ?? head}${writer.writeObject(part)}`);
   }
   return files;
 }
 
 /** With a comment above each value; what belongs together is in one map. */
-function valuesYaml(values: readonly Settled[]): string {
+function renderValuesYaml(values: readonly ResolvedValue[]): string {
   const lines = ['# Made by `npm run chart` of scripts/chart/values.ts and of deploy/webhook.'];
   let group = '';
   for (const { name, description, fallback } of values) {
@@ -72,8 +75,8 @@ function valuesYaml(values: readonly Settled[]): string {
   return lines.join('\n');
 }
 
-function valuesTable(values: readonly Settled[]): string {
-  return table(
+function renderValuesTable(values: readonly ResolvedValue[]): string {
+  return renderTable(
     ['value', 'default', 'what it is for'],
     values.map(({ name, description, fallback }) => [
       `\`${name}\``,
@@ -86,7 +89,7 @@ function valuesTable(values: readonly Settled[]): string {
 }
 
 /** What Helm holds the values against; a misspelt one is refused. */
-function schemaOf(values: readonly Settled[]): unknown {
+function buildSchema(values: readonly ResolvedValue[]): unknown {
   const root: Record<string, unknown> = {};
   for (const { name, description, schema } of values) {
     const path = name.replaceAll('.', '.properties.');

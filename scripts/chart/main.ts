@@ -1,12 +1,12 @@
 import { execa } from 'execa';
 import { readdir, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { CHART, generated } from './files.ts';
+import { CHART, generateFiles } from './files.ts';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 
 const { stdout: kubectl } = await execa(join(ROOT, 'scripts/kubectl.sh'), { stderr: 'inherit' });
-const files = await generated(ROOT, kubectl);
+const files = await generateFiles(ROOT, kubectl);
 // A component that is gone leaves no template behind.
 const templates = join(ROOT, CHART, 'templates');
 for (const name of await readdir(templates)) {

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { conditionFor, type Condition, type Sample } from './conditions.ts';
+import { findCondition, type Condition, type Sample } from './conditions.ts';
 
 /** Part of a manifest, with what differs between ways to install. */
 export type Node =
@@ -19,18 +19,18 @@ type Fields = ReadonlyMap<string, unknown>;
 
 /** Makes one tree of what each way to install has at this place. */
 export function merge(samples: readonly Sample<unknown>[]): Node {
-  const maps = allOf(samples, fieldsOf);
-  if (maps !== undefined) return { kind: 'map', parts: partsOf(maps) };
-  const lists = allOf(samples, elementsOf);
-  if (lists !== undefined) return { kind: 'list', parts: partsOf(lists) };
+  const maps = readAllFields(samples, getFields);
+  if (maps !== undefined) return { kind: 'map', parts: mergeParts(maps) };
+  const lists = readAllFields(samples, getElements);
+  if (lists !== undefined) return { kind: 'list', parts: mergeParts(lists) };
   const [first] = samples;
   if (samples.every(({ value }) => isDeepStrictEqual(value, first?.value))) {
     return { kind: 'value', value: first?.value };
   }
-  return { kind: 'choice', cases: casesOf(samples) };
+  return { kind: 'choice', cases: mergeCases(samples) };
 }
 
-function allOf(
+function readAllFields(
   samples: readonly Sample<unknown>[],
   read: (value: unknown) => Fields | undefined,
 ): readonly Sample<Fields>[] | undefined {
@@ -41,33 +41,33 @@ function allOf(
   return found.length === samples.length ? found : undefined;
 }
 
-function fieldsOf(value: unknown): Fields | undefined {
+function getFields(value: unknown): Fields | undefined {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined;
   return new Map<string, unknown>(Object.entries(value));
 }
 
 /** Elements of lists are told apart by name, as Kubernetes does, or else by all that they have. */
-function elementsOf(value: unknown): Fields | undefined {
+function getElements(value: unknown): Fields | undefined {
   if (!Array.isArray(value)) return undefined;
-  return new Map(value.map((element: unknown) => [identityOf(element), element]));
+  return new Map(value.map((element: unknown) => [getIdentity(element), element]));
 }
 
-export function identityOf(element: unknown): string {
-  const name = fieldsOf(element)?.get('name');
+export function getIdentity(element: unknown): string {
+  const name = getFields(element)?.get('name');
   return typeof name === 'string' ? name : JSON.stringify(element);
 }
 
-function partsOf(samples: readonly Sample<Fields>[]): readonly Part[] {
-  return inOneOrder(samples.map(({ value }) => [...value.keys()])).map((key) => {
+function mergeParts(samples: readonly Sample<Fields>[]): readonly Part[] {
+  return mergeOrders(samples.map(({ value }) => [...value.keys()])).map((key) => {
     const having = samples.filter(({ value }) => value.has(key));
     const lacking = samples.filter(({ value }) => !value.has(key));
     const below = having.map(({ on, value }) => ({ on, value: value.get(key) }));
-    return { key, when: conditionFor(having, lacking), node: merge(below) };
+    return { key, when: findCondition(having, lacking), node: merge(below) };
   });
 }
 
 /** All keys once; what only some have stands before what follows it there. */
-function inOneOrder(orders: readonly (readonly string[])[]): readonly string[] {
+function mergeOrders(orders: readonly (readonly string[])[]): readonly string[] {
   const all: string[] = [];
   for (const order of orders) {
     for (const [index, key] of order.entries()) {
@@ -80,12 +80,12 @@ function inOneOrder(orders: readonly (readonly string[])[]): readonly string[] {
 }
 
 /** The first sample's value last, as what is there otherwise. */
-function casesOf(samples: readonly Sample<unknown>[]): readonly Part[] {
+function mergeCases(samples: readonly Sample<unknown>[]): readonly Part[] {
   const values = new Map(samples.map(({ value }) => [JSON.stringify(value), value]));
   const [usual, ...others] = [...values].map(([key, value]): Part => {
     const having = samples.filter((one) => isDeepStrictEqual(one.value, value));
     const lacking = samples.filter((one) => !having.includes(one));
-    return { key, when: conditionFor(having, lacking), node: { kind: 'value', value } };
+    return { key, when: findCondition(having, lacking), node: { kind: 'value', value } };
   });
   return usual === undefined ? [] : [...others, { ...usual, when: null }];
 }

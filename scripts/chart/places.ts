@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { identityOf } from './merge.ts';
+import { getIdentity } from './merge.ts';
 import type { Objects } from './samples.ts';
 import type { Value } from './values.ts';
 
@@ -10,7 +10,7 @@ import type { Value } from './values.ts';
 export type Place = readonly string[];
 
 /** A value whose default is known. */
-export type Settled = Value & { readonly fallback: unknown };
+export type ResolvedValue = Value & { readonly fallback: unknown };
 
 /** `*` is any field or element. */
 function matches(pattern: string, [kind = '', name = '', ...fields]: Place): boolean {
@@ -21,7 +21,7 @@ function matches(pattern: string, [kind = '', name = '', ...fields]: Place): boo
 }
 
 /** The value that stands for what the manifests have at this place; elsewhere than there it may be something else. */
-export function valueAt(values: readonly Settled[], place: Place, found: unknown) {
+export function findValueAt(values: readonly ResolvedValue[], place: Place, found: unknown) {
   return values.find(
     ({ at, ofWebhooks = [], fallback }) =>
       (at === undefined ? ofWebhooks.includes(place.slice(3).join(' ')) : matches(at, place)) &&
@@ -30,7 +30,7 @@ export function valueAt(values: readonly Settled[], place: Place, found: unknown
 }
 
 /** The values that add a field to what stands at this place. */
-export function valuesInto(values: readonly Settled[], place: Place) {
+export function listValuesAddedTo(values: readonly ResolvedValue[], place: Place) {
   return values.flatMap((value) => {
     const field = /[^.]+$/.exec(value.into ?? '')?.[0];
     if (field === undefined || value.into === undefined) return [];
@@ -39,30 +39,30 @@ export function valuesInto(values: readonly Settled[], place: Place) {
 }
 
 /** Gives values the default that the manifests have. Throws where they have none. */
-export function settled(values: readonly Value[], objects: Objects): readonly Settled[] {
+export function resolveValues(values: readonly Value[], objects: Objects): readonly ResolvedValue[] {
   return values.map((value) => {
     if (value.at === undefined) return { ...value, fallback: value.fallback };
     const [object = '', path = ''] = value.at.split(' ');
     const roots = Object.entries(objects).filter(([key]) => key.startsWith(object));
-    const [found] = roots.flatMap(([, root]) => below(root, path.split('.')));
+    const [found] = roots.flatMap(([, root]) => findBelow(root, path.split('.')));
     if (found === undefined) throw new Error(`${value.name}: the manifests have no ${value.at}`);
     return { ...value, fallback: found };
   });
 }
 
-function below(from: unknown, [first, ...rest]: readonly string[]): readonly unknown[] {
+function findBelow(from: unknown, [first, ...rest]: readonly string[]): readonly unknown[] {
   if (first === undefined) return [from];
   const entries: readonly (readonly [string, unknown])[] = Array.isArray(from)
-    ? from.map((one: unknown) => [identityOf(one), one])
+    ? from.map((one: unknown) => [getIdentity(one), one])
     : Object.entries(Object(from));
-  return entries.filter(([key]) => first === '*' || first === key).flatMap(([, one]) => below(one, rest));
+  return entries.filter(([key]) => first === '*' || first === key).flatMap(([, one]) => findBelow(one, rest));
 }
 
 const PROTECTED = { 'etcd-guard.io/protect': 'enabled' };
 const EXPRESSION = { key: 'etcd-guard.io/protect', operator: 'In', values: ['enabled'] };
 
 /** A template for what says which namespaces are protected, whatever object it is in. */
-export function selectorTemplate(found: unknown): string | undefined {
+export function buildSelectorTemplate(found: unknown): string | undefined {
   if (isDeepStrictEqual(found, { matchLabels: PROTECTED })) return 'toYaml .Values.namespaceSelector';
   if (isDeepStrictEqual(found, EXPRESSION)) return 'include "etcd-guard.protected" .';
   return undefined;
@@ -79,7 +79,7 @@ const WORDS: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** A template in place of a text that a value changes. */
-export function wordTemplate(text: string): string | undefined {
+export function buildWordTemplate(text: string): string | undefined {
   const found = WORDS.find(([pattern]) => pattern.test(text));
   return found && text.replace(...found);
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { stringify } from 'yaml';
 import { z } from 'zod';
 import type { Sample } from './conditions.ts';
-import { documentsIn } from './documents.ts';
+import { parseDocuments } from './documents.ts';
 
 /** Overlays that the chart takes up, each in place of the plain folder. */
 const OVERLAYS = ['cert-manager', 'legacy'];
@@ -34,15 +34,15 @@ const objectSchema = z.looseObject({
 export type Objects = Readonly<Record<string, z.infer<typeof objectSchema>>>;
 
 /** The components of deploy/webhook that the chart has a switch for, in the order in which they are applied. */
-export async function components(root: string): Promise<readonly string[]> {
+export async function listComponents(root: string): Promise<readonly string[]> {
   const all = await readdir(join(root, 'deploy/webhook/components'));
   const rest = all.filter((name) => ![...FIRST, ...LAST, ...NOT_IN_THE_CHART].includes(name));
   return [...FIRST, ...rest.toSorted(), ...LAST];
 }
 
 /** The manifests as they ship, with each component and overlay, and with every two of them. */
-export async function samples(root: string, kubectl: string): Promise<readonly Sample<Objects>[]> {
-  const some = await components(root);
+export async function renderSamples(root: string, kubectl: string): Promise<readonly Sample<Objects>[]> {
+  const some = await listComponents(root);
   const pairs = some.flatMap((one, index) => some.slice(index + 1).map((other) => [one, other]));
   const ways: readonly (readonly string[])[] = [
     [],
@@ -79,20 +79,20 @@ export async function renderWith(root: string, kubectl: string, on: readonly str
     };
     await writeFile(join(folder, 'kustomization.yaml'), stringify(kustomization));
     const { stdout } = await execa(kubectl, ['kustomize', folder], { env: { GOGC: 'off' } });
-    return objectsIn(stdout);
+    return parseObjects(stdout);
   } finally {
     await rm(folder, { recursive: true });
   }
 }
 
 /** By kind and name; no two namespaces have the same ones. */
-export function objectsIn(text: string): Objects {
-  const all = documentsIn(text).map((document) => objectSchema.parse(document));
+export function parseObjects(text: string): Objects {
+  const all = parseDocuments(text).map((document) => objectSchema.parse(document));
   return Object.fromEntries(all.map((one) => [`${one.kind}/${one.metadata.name}`, one]));
 }
 
 /** The first sentence of what a component says of itself. */
-export async function purpose(root: string, component: string): Promise<string> {
+export async function readPurpose(root: string, component: string): Promise<string> {
   const file = join(root, 'deploy/webhook/components', component, 'kustomization.yaml');
   const text = await readFile(file, 'utf8');
   const [, comment = ''] = /^((?:#.*\n)+)/.exec(text) ?? [];

@@ -1,8 +1,15 @@
 import { stringify } from 'yaml';
 import type { Condition } from './conditions.ts';
 import type { Node, Part } from './merge.ts';
-import { selectorTemplate, valueAt, valuesInto, wordTemplate, type Place, type Settled } from './places.ts';
-import { switchOf } from './values.ts';
+import {
+  buildSelectorTemplate,
+  findValueAt,
+  listValuesAddedTo,
+  buildWordTemplate,
+  type Place,
+  type ResolvedValue,
+} from './places.ts';
+import { getSwitchName } from './values.ts';
 
 type Lines = readonly string[];
 
@@ -46,24 +53,24 @@ const AMONG: Readonly<Record<string, string>> = {
 
 /** Writes manifests as templates of Helm. */
 export class TemplateWriter {
-  readonly #values: readonly Settled[];
+  readonly #values: readonly ResolvedValue[];
 
-  constructor(values: readonly Settled[]) {
+  constructor(values: readonly ResolvedValue[]) {
     this.#values = values;
   }
 
   /** One object; its key is its kind and name. */
-  object({ key, when, node }: Part): string {
+  writeObject({ key, when, node }: Part): string {
     const place = key.split('/');
-    const all = [WANTED[place[0] ?? ''] ?? null, when && expression(when)];
+    const all = [WANTED[place[0] ?? ''] ?? null, when && formatExpression(when)];
     const conditions = all.filter((one) => one !== null);
-    const condition = conditions.length > 1 ? `and ${conditions.map(inParentheses).join(' ')}` : conditions[0];
-    const lines = ['---', ...this.#inner(node, place, 0)];
-    return `${guarded(condition ?? null, '', lines).join('\n')}\n`;
+    const condition = conditions.length > 1 ? `and ${conditions.map(parenthesize).join(' ')}` : conditions[0];
+    const lines = ['---', ...this.#writeInner(node, place, 0)];
+    return `${wrapInCondition(condition ?? null, '', lines).join('\n')}\n`;
   }
 
   /** Fields or elements, each on lines of its own. */
-  #inner(node: Node, place: Place, indent: number): Lines {
+  #writeInner(node: Node, place: Place, indent: number): Lines {
     if (node.kind === 'value' || node.kind === 'choice') {
       throw new Error(`${place.join(' ')}: expected a map or a list in every variant`);
     }
@@ -71,10 +78,10 @@ export class TemplateWriter {
     const isList = node.kind === 'list';
     const written = (isList ? node.parts : nameFirst(node.parts)).map((part) => {
       const below = [...place, part.key];
-      const more = isList ? undefined : this.#added(place).find(({ field }) => field === part.key);
-      if (more !== undefined) return this.#together(part, below, { value: more.value.name, indent });
-      const own = isList ? this.#element(part.node, below, indent) : this.#field(part, below, indent);
-      return { condition: part.when && expression(part.when), own };
+      const more = isList ? undefined : this.#listAddedValues(place).find(({ field }) => field === part.key);
+      if (more !== undefined) return this.#writeTogether(part, below, { value: more.value.name, indent });
+      const own = isList ? this.#writeElement(part.node, below, indent) : this.#writeField(part, below, indent);
+      return { condition: part.when && formatExpression(part.when), own };
     });
     const lines = written.flatMap(({ condition, own }, index) => {
       const isSame = (other: number): boolean => condition !== null && written[other]?.condition === condition;
@@ -85,34 +92,34 @@ export class TemplateWriter {
       ];
     });
     const keys = node.parts.map(({ key }) => key);
-    return [...lines, ...this.#additions(place, indent, keys)];
+    return [...lines, ...this.#writeAdditions(place, indent, keys)];
   }
 
-  #added(place: Place) {
-    return valuesInto(this.#values, place);
+  #listAddedValues(place: Place) {
+    return listValuesAddedTo(this.#values, place);
   }
 
   /** A field that the manifests bring as well as a value: lists have the elements of both, in maps the value wins. */
-  #together(
+  #writeTogether(
     { key, when, node }: Part,
     place: Place,
     { value, indent }: { readonly value: string; readonly indent: number },
   ) {
     const pad = ' '.repeat(indent + 2);
-    const condition = when && expression(when);
+    const condition = when && formatExpression(when);
     let own: Lines;
     if (node.kind === 'list') {
-      own = guarded(condition, pad, this.#inner(node, place, indent + 2));
+      own = wrapInCondition(condition, pad, this.#writeInner(node, place, indent + 2));
     } else if (node.kind === 'map' && condition !== null) {
       own = node.parts.flatMap((part) => {
-        const isUnset = `and ${inParentheses(condition)} (not .Values.${value}.${part.key})`;
-        return guarded(isUnset, pad, this.#field(part, [...place, part.key], indent + 2));
+        const isUnset = `and ${parenthesize(condition)} (not .Values.${value}.${part.key})`;
+        return wrapInCondition(isUnset, pad, this.#writeField(part, [...place, part.key], indent + 2));
       });
     } else {
       throw new Error(`${place.join(' ')}: ${value} can't be added to it`);
     }
     return {
-      condition: condition && `or ${inParentheses(condition)} .Values.${value}`,
+      condition: condition && `or ${parenthesize(condition)} .Values.${value}`,
       own: [
         `${' '.repeat(indent)}${key}:`,
         ...own,
@@ -123,65 +130,65 @@ export class TemplateWriter {
     };
   }
 
-  #element(node: Node, place: Place, indent: number): Lines {
+  #writeElement(node: Node, place: Place, indent: number): Lines {
     const pad = ' '.repeat(indent);
-    const selector = selectorTemplate(plain(node));
+    const selector = buildSelectorTemplate(toPlain(node));
     if (selector !== undefined) return [`${pad}{{- ${selector} | nindent ${indent} }}`];
-    if (node.kind === 'value') return [`${pad}- ${scalar(node.value)}`];
-    const [first = '', ...rest] = this.#inner(node, place, indent + 2);
+    if (node.kind === 'value') return [`${pad}- ${formatScalar(node.value)}`];
+    const [first = '', ...rest] = this.#writeInner(node, place, indent + 2);
     return [`${pad}- ${first.trimStart()}`, ...rest];
   }
 
-  #field({ key, node }: Part, place: Place, indent: number): Lines {
-    const name = `${' '.repeat(indent)}${scalar(key)}:`;
-    const template = this.#template(node, place);
+  #writeField({ key, node }: Part, place: Place, indent: number): Lines {
+    const name = `${' '.repeat(indent)}${formatScalar(key)}:`;
+    const template = this.#findTemplate(node, place);
     if (template !== undefined) {
       if (node.kind === 'value') return [`${name} {{ ${template} }}`];
       return [name, `${' '.repeat(indent + 2)}{{- ${template} | nindent ${indent + 2} }}`];
     }
-    if (node.kind === 'choice') return this.#choice(node.cases, place, indent);
-    if (node.kind === 'value') return text(name, node.value, indent + 2);
-    if (place.length === 3 && key === 'metadata') return [name, ...this.#metadata(node, place)];
+    if (node.kind === 'choice') return this.#writeChoice(node.cases, place, indent);
+    if (node.kind === 'value') return writeText(name, node.value, indent + 2);
+    if (place.length === 3 && key === 'metadata') return [name, ...this.#writeMetadata(node, place)];
     if (node.parts.length === 0) return [`${name} ${node.kind === 'map' ? '{}' : '[]'}`];
-    return [name, ...this.#inner(node, place, indent + 2)];
+    return [name, ...this.#writeInner(node, place, indent + 2)];
   }
 
   /** That of a value, where what stands here is its default. */
-  #template(node: Node, place: Place): string | undefined {
-    const found = plain(node);
+  #findTemplate(node: Node, place: Place): string | undefined {
+    const found = toPlain(node);
     if (found === undefined) return undefined;
-    const value = valueAt(this.#values, place, found);
-    if (value === undefined) return selectorTemplate(found);
+    const value = findValueAt(this.#values, place, found);
+    if (value === undefined) return buildSelectorTemplate(found);
     if (value.template !== undefined) return value.template;
     if (node.kind !== 'value') return `toYaml .Values.${value.name}`;
     return `.Values.${value.name}${value.schema.type === 'string' ? ' | quote' : ''}`;
   }
 
-  #choice(cases: readonly Part[], place: Place, indent: number): Lines {
+  #writeChoice(cases: readonly Part[], place: Place, indent: number): Lines {
     const pad = ' '.repeat(indent);
     const lines = cases.flatMap(({ when, node }, index) => {
-      const word = when === null ? 'else' : `${index === 0 ? '' : 'else '}if ${expression(when)}`;
-      return [`${pad}{{- ${word} }}`, ...this.#field({ key: place.at(-1) ?? '', when, node }, place, indent)];
+      const word = when === null ? 'else' : `${index === 0 ? '' : 'else '}if ${formatExpression(when)}`;
+      return [`${pad}{{- ${word} }}`, ...this.#writeField({ key: place.at(-1) ?? '', when, node }, place, indent)];
     });
     return [...lines, `${pad}{{- end }}`];
   }
 
   /** With the labels and annotations that Helm and values bring for all objects. */
-  #metadata(node: Node, place: Place): Lines {
+  #writeMetadata(node: Node, place: Place): Lines {
     const parts = node.kind === 'map' ? node.parts : [];
     const [kind = ''] = place;
     const rest = parts.filter(({ key }) => key !== 'labels' && key !== 'annotations');
-    const own = (field: string): Lines => {
+    const writeOwn = (field: string): Lines => {
       const found = parts.find(({ key }) => key === field);
-      return found === undefined ? [] : this.#inner(found.node, [...place, field], 4);
+      return found === undefined ? [] : this.#writeInner(found.node, [...place, field], 4);
     };
     const ofAll = `include "etcd-guard.annotations" (list . "${kind}")`;
     // The authority of cert-manager is for every webhook configuration, whatever component it is of.
-    const annotations = kind.endsWith('WebhookConfiguration') ? [] : own('annotations');
+    const annotations = kind.endsWith('WebhookConfiguration') ? [] : writeOwn('annotations');
     return [
-      ...this.#inner({ kind: 'map', parts: rest }, place, 2),
+      ...this.#writeInner({ kind: 'map', parts: rest }, place, 2),
       '  labels:',
-      ...own('labels'),
+      ...writeOwn('labels'),
       '    {{- include "etcd-guard.labels" . | nindent 4 }}',
       ...(annotations.length > 0
         ? ['  annotations:', ...annotations, `    {{- ${ofAll} | nindent 4 }}`]
@@ -190,9 +197,9 @@ export class TemplateWriter {
   }
 
   /** What only values bring, besides the fields that are there. */
-  #additions(place: Place, indent: number, there: readonly string[]): Lines {
+  #writeAdditions(place: Place, indent: number, there: readonly string[]): Lines {
     const pad = ' '.repeat(indent);
-    const missing = this.#added(place).filter(({ field }) => !there.includes(field));
+    const missing = this.#listAddedValues(place).filter(({ field }) => !there.includes(field));
     const fields = missing.flatMap(({ field, value }) => [
       `${pad}{{- with .Values.${value.name} }}`,
       ...(value.fallback === ''
@@ -214,17 +221,17 @@ export class TemplateWriter {
   }
 }
 
-function expression({ not, anyOf }: NonNullable<Condition>): string {
-  const all = anyOf.map((name) => CHOSEN[name] ?? `.Values.${switchOf(name)}`);
-  const any = all.length > 1 ? `or ${all.map(inParentheses).join(' ')}` : (all[0] ?? '');
-  return not ? `not ${inParentheses(any)}` : any;
+function formatExpression({ not, anyOf }: NonNullable<Condition>): string {
+  const all = anyOf.map((name) => CHOSEN[name] ?? `.Values.${getSwitchName(name)}`);
+  const any = all.length > 1 ? `or ${all.map(parenthesize).join(' ')}` : (all[0] ?? '');
+  return not ? `not ${parenthesize(any)}` : any;
 }
 
-function inParentheses(words: string): string {
+function parenthesize(words: string): string {
   return words.includes(' ') ? `(${words})` : words;
 }
 
-function guarded(condition: string | null, pad: string, lines: Lines): Lines {
+function wrapInCondition(condition: string | null, pad: string, lines: Lines): Lines {
   if (condition === null) return lines;
   return [`${pad}{{- if ${condition} }}`, ...lines, `${pad}{{- end }}`];
 }
@@ -237,27 +244,27 @@ function nameFirst(parts: readonly Part[]): readonly Part[] {
 }
 
 /** What stands here if no component changes it; otherwise undefined. */
-function plain(node: Node): unknown {
+function toPlain(node: Node): unknown {
   if (node.kind === 'value') return node.value;
   if (node.kind === 'choice' || node.parts.some(({ when }) => when !== null)) return undefined;
-  const below = node.parts.map(({ key, node: one }) => [key, plain(one)] as const);
+  const below = node.parts.map(({ key, node: one }) => [key, toPlain(one)] as const);
   if (below.some(([, one]) => one === undefined)) return undefined;
   return node.kind === 'list' ? below.map(([, one]) => one) : Object.fromEntries(below);
 }
 
-function text(name: string, value: unknown, indent: number): Lines {
-  if (typeof value !== 'string' || !value.includes('\n')) return [`${name} ${scalar(value)}`];
-  const lines = escaped(value.trimEnd()).split('\n');
+function writeText(name: string, value: unknown, indent: number): Lines {
+  if (typeof value !== 'string' || !value.includes('\n')) return [`${name} ${formatScalar(value)}`];
+  const lines = escapeBraces(value.trimEnd()).split('\n');
   const pad = ' '.repeat(indent);
   return [`${name} |${value.endsWith('\n') ? '' : '-'}`, ...lines.map((line) => `${pad}${line}`)];
 }
 
-function scalar(value: unknown): string {
-  const template = typeof value === 'string' ? wordTemplate(value) : undefined;
-  return template ?? escaped(stringify(value, { lineWidth: 0, singleQuote: true }).trimEnd());
+function formatScalar(value: unknown): string {
+  const template = typeof value === 'string' ? buildWordTemplate(value) : undefined;
+  return template ?? escapeBraces(stringify(value, { lineWidth: 0, singleQuote: true }).trimEnd());
 }
 
 /** What Helm would take for a template is kept as it is. */
-function escaped(words: string): string {
+function escapeBraces(words: string): string {
   return words.replaceAll('{{', '{{ "{{" }}');
 }

@@ -236,7 +236,7 @@ export const VALUES: readonly Value[] = [
 ];
 
 /** What there is to set of components besides; each stands below the component's switch. */
-export const OF_COMPONENTS: readonly Value[] = [
+export const COMPONENT_VALUES: readonly Value[] = [
   {
     name: 'autoProtect.secrets',
     description:
@@ -273,13 +273,13 @@ export const OF_COMPONENTS: readonly Value[] = [
 ];
 
 /** What turns a component on. */
-export function switchOf(component: string): string {
+export function getSwitchName(component: string): string {
   const name = component.replaceAll(/-(\w)/g, (_, letter: string) => letter.toUpperCase());
   return `${name}.enabled`;
 }
 
 export function componentValue(component: string, description: string): Value {
-  return { name: switchOf(component), description, schema: SWITCH, fallback: false };
+  return { name: getSwitchName(component), description, schema: SWITCH, fallback: false };
 }
 
 const treeSchema = z.record(z.string(), z.unknown());

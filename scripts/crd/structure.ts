@@ -47,7 +47,7 @@ export function withStructure(crd: string, { columns = [], ...checked }: Checked
     const type = document.getIn([...PROPERTIES, 'status', 'properties', field, 'type']);
     putColumn(document, { name, type, description, jsonPath: `.status.${field}` });
   }
-  return written(document, crd);
+  return serialize(document, crd);
 }
 
 const COLUMNS = ['spec', 'versions', 0, 'additionalPrinterColumns'];
@@ -67,7 +67,7 @@ function toPlain(document: Document, at: Path): unknown {
 }
 
 /** Quoted texts stay as they were written: folded, CEL rules and patterns would be hard to read. */
-function written(document: Document, before: string): string {
+function serialize(document: Document, before: string): string {
   const quoted: string[] = [];
   visit(document, {
     Scalar(_key, node) {
@@ -86,22 +86,22 @@ function written(document: Document, before: string): string {
 type Path = readonly (string | number)[];
 
 function adapt(document: Document, at: Path, wanted: Schema): void {
-  const there = nodeAt(document, at);
-  const [now, next] = [comparable(there), comparable(wanted)];
+  const there = getNodeAt(document, at);
+  const [now, next] = [toComparable(there), toComparable(wanted)];
   for (const keyword of KEYWORDS) {
     if (!isDeepStrictEqual(now[keyword], next[keyword])) {
       put(document, [...at, keyword], next[keyword]);
     }
   }
-  const fields = partsOf(wanted, 'properties');
-  for (const name of Object.keys(partsOf(there, 'properties'))) {
+  const fields = getParts(wanted, 'properties');
+  for (const name of Object.keys(getParts(there, 'properties'))) {
     if (!Object.hasOwn(fields, name)) document.deleteIn([...at, 'properties', name]);
   }
   for (const [name, field] of Object.entries(fields)) {
     adapt(document, [...at, 'properties', name], schema.parse(field));
   }
   for (const inner of ['items', 'additionalProperties']) {
-    const each = partsOf(wanted, inner);
+    const each = getParts(wanted, inner);
     // Without a type it lets through what a newer version has added.
     if (each['type'] !== undefined) adapt(document, [...at, inner], each);
   }
@@ -114,12 +114,12 @@ function put(document: Document, at: Path, value: unknown): void {
 }
 
 /** Empty where it has none. */
-function partsOf(one: Schema, keyword: string): Schema {
+function getParts(one: Schema, keyword: string): Schema {
   return schema.safeParse(one[keyword]).data ?? {};
 }
 
 /** Made anew where it is missing. */
-function nodeAt(document: Document, at: Path): Schema {
+function getNodeAt(document: Document, at: Path): Schema {
   const node = toPlain(document, at);
   if (node !== undefined) return schema.parse(node);
   document.setIn(at, document.createNode({}));
@@ -127,7 +127,7 @@ function nodeAt(document: Document, at: Path): Schema {
 }
 
 /** What both can say, said in one way. */
-function comparable(one: Schema): Schema {
+function toComparable(one: Schema): Schema {
   const { pattern, required, maximum, ...rest } = one;
   if (rest['format'] === 'date-time') return { type: rest['type'] };
   return {

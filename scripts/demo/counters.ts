@@ -1,6 +1,6 @@
 import type { Prometheus } from '../../test/harness/prometheus.ts';
 import type { Guard, MetricSample } from './guard.ts';
-import { chapter, check, output, remark, request } from './narration.ts';
+import { printChapter, check, printOutput, printRemark, request } from './narration.ts';
 import type { Shell } from './shell.ts';
 import type { Refusals } from './story.ts';
 
@@ -21,10 +21,10 @@ export async function showCounters(
   prometheus: Prometheus | null,
   refusals: Refusals,
 ): Promise<void> {
-  chapter(prometheus === null ? 'What etcd-guard has counted' : 'What Prometheus has counted');
+  printChapter(prometheus === null ? 'What etcd-guard has counted' : 'What Prometheus has counted');
   let denials: Counts = new Map();
   for (const question of [HAND_OFFS, DENIALS]) {
-    denials = await countsAt(guard, question);
+    denials = await readCounts(guard, question);
     if (prometheus === null) await showMetrics(guard, question);
     else await ask(prometheus, shell, { question, expected: denials });
   }
@@ -34,12 +34,12 @@ export async function showCounters(
     check(counted >= times, `${refusal} was refused ${times} times, but counted ${counted}`);
     repeated ||= counted > times;
   }
-  if (repeated) remark('this version of Kubernetes asks twice before it refuses a delete');
+  if (repeated) printRemark('this version of Kubernetes asks twice before it refuses a delete');
 }
 
-async function countsAt(guard: Guard, { metric, by }: Question): Promise<Counts> {
-  const samples = await guard.metric(metric);
-  return byLabels(
+async function readCounts(guard: Guard, { metric, by }: Question): Promise<Counts> {
+  const samples = await guard.readMetric(metric);
+  return groupByLabels(
     samples.filter(({ value }) => value > 0),
     by,
   );
@@ -47,8 +47,8 @@ async function countsAt(guard: Guard, { metric, by }: Question): Promise<Counts>
 
 async function showMetrics(guard: Guard, { metric }: Question): Promise<void> {
   for (const address of guard.metricsAddresses) request(`GET http://${address}/metrics`);
-  for (const { labels, value } of await guard.metric(metric)) {
-    if (value > 0) output(`${metric}${inBraces(labels)} ${value}`);
+  for (const { labels, value } of await guard.readMetric(metric)) {
+    if (value > 0) printOutput(`${metric}${formatLabels(labels)} ${value}`);
   }
 }
 
@@ -60,20 +60,20 @@ async function ask(
 ): Promise<void> {
   const { metric, by } = question;
   const expression = `sum by (${by.join(', ')}) (${metric}) > 0`;
-  await prometheus.waitFor(expression, (samples) => same(byLabels(samples, by), expected));
+  await prometheus.waitFor(expression, (samples) => isSame(groupByLabels(samples, by), expected));
   const { exitCode } = await shell.show('promtool', 'query', 'instant', prometheus.url, expression);
   check(exitCode === 0, `promtool ended with exit code ${exitCode}`);
 }
 
-function same(one: Counts, other: Counts): boolean {
+function isSame(one: Counts, other: Counts): boolean {
   return one.size === other.size && [...one].every(([key, value]) => other.get(key) === value);
 }
 
-function byLabels(samples: readonly MetricSample[], by: readonly string[]): Counts {
+function groupByLabels(samples: readonly MetricSample[], by: readonly string[]): Counts {
   return new Map(samples.map(({ labels, value }) => [by.map((key) => labels[key] ?? '').join('/'), value]));
 }
 
-function inBraces(labels: Readonly<Record<string, string>>): string {
+function formatLabels(labels: Readonly<Record<string, string>>): string {
   const pairs = Object.entries(labels).map(([key, value]) => `${key}="${value}"`);
   return `{${pairs.join(', ')}}`;
 }

@@ -1,9 +1,9 @@
-import { claimOf, CLAIMS } from '../../test/harness/claims.ts';
+import { getClaimName, CLAIMS } from '../../test/harness/claims.ts';
 import type { EtcdCluster } from '../../test/harness/etcd-cluster.ts';
 import type { KubeApiserver } from '../../test/harness/kube-apiserver.ts';
 import { hasAdmissionPolicies } from '../../test/harness/server-abilities.ts';
 import { until } from '../../test/harness/until.ts';
-import { chapter, check, remark } from './narration.ts';
+import { printChapter, check, printRemark } from './narration.ts';
 import type { Command, Shell } from './shell.ts';
 
 const GUARD = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards/etcd';
@@ -16,7 +16,7 @@ interface Parts {
   readonly shell: Shell;
 }
 
-export function patchingGuard(spec: unknown): Command {
+export function buildPatchCommand(spec: unknown): Command {
   return ['kubectl', 'patch', 'etcdguard', 'etcd', '--type=merge', '-p', JSON.stringify({ spec })];
 }
 
@@ -24,9 +24,9 @@ export function patchingGuard(spec: unknown): Command {
 export async function showDeletionProtection(parts: Parts): Promise<void> {
   const { api, etcd, shell } = parts;
   const pods = etcd.members.map(({ name }) => name);
-  const claim = claimOf('etcd-0');
-  chapter('Deletion protection: etcd may be stopped, but its data stays');
-  await shell.show(...patchingGuard({ suspend: true, policy: { deletionProtection: true } }));
+  const claim = getClaimName('etcd-0');
+  printChapter('Deletion protection: etcd may be stopped, but its data stays');
+  await shell.show(...buildPatchCommand({ suspend: true, policy: { deletionProtection: true } }));
   await shell.show('kubectl', 'delete', 'pod', ...pods);
   check(!etcd.members.some(({ process }) => process.running), 'a member still runs');
   await until('the status names no leader', async () => {
@@ -35,7 +35,7 @@ export async function showDeletionProtection(parts: Parts): Promise<void> {
   });
   await showRefusal(parts, `${CLAIMS}/${claim}`, 'pvc', claim);
   if (!(await hasAdmissionPolicies(api))) {
-    remark('from Kubernetes 1.30 on the EtcdGuard and the namespace are kept, too');
+    printRemark('from Kubernetes 1.30 on the EtcdGuard and the namespace are kept, too');
     return;
   }
   // An API server may take half a minute to put a policy about a new kind in force.
@@ -54,5 +54,5 @@ async function showRefusal({ api, shell }: Parts, path: string, kind: string, na
   check(text.includes(TURN_OFF), `${kind} ${name} was refused, but not by deletion protection`);
   const { metadata } = await api.admin.get(path);
   check(metadata.deletionTimestamp === undefined, `${kind} ${name} was refused, but is going`);
-  remark(`exit code ${exitCode}; ${kind} ${name} is still there`);
+  printRemark(`exit code ${exitCode}; ${kind} ${name} is still there`);
 }

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import { freePort } from '../../test/harness/loopback.ts';
+import { findFreePort } from '../../test/harness/loopback.ts';
 
 /** One address for all replicas, as a Service is: each connection goes to the next of them. */
 export class Front {
@@ -14,12 +14,12 @@ export class Front {
   private constructor(targets: readonly string[], port: number) {
     this.address = `127.0.0.1:${port}`;
     this.#targets = targets;
-    this.#server = createServer((socket) => this.#passOn(socket));
+    this.#server = createServer((socket) => this.#forward(socket));
   }
 
   /** `targets` are host:port. */
   static async start(targets: readonly string[]): Promise<Front> {
-    const port = await freePort();
+    const port = await findFreePort();
     const front = new Front(targets, port);
     front.#server.listen(port, '127.0.0.1');
     await once(front.#server, 'listening');
@@ -39,7 +39,7 @@ export class Front {
     await closed;
   }
 
-  #passOn(socket: Socket): void {
+  #forward(socket: Socket): void {
     const [host, port] = (this.#targets[this.#turn % this.#targets.length] ?? '').split(':');
     this.#turn += 1;
     const onward = connect(Number(port), host);

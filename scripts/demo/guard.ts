@@ -88,7 +88,7 @@ export class Guard {
   }
 
   /** Samples of one metric, those of all replicas added up. */
-  async metric(name: string): Promise<readonly MetricSample[]> {
+  async readMetric(name: string): Promise<readonly MetricSample[]> {
     const samples = await Promise.all(this.metricsAddresses.map((address) => scrape(address, name)));
     const sums = new Map<string, MetricSample>();
     for (const { labels, value } of samples.flat()) {
@@ -99,7 +99,7 @@ export class Guard {
   }
 
   /** Which replicas have judged a request for this pod since then, dry runs and kubelets aside: `replica 1`. */
-  async answeredBy(pod: string, sinceMs: number): Promise<string> {
+  async findAnsweringReplica(pod: string, sinceMs: number): Promise<string> {
     // The answer may be out before its line in the log has been read.
     return until(`a log line about ${pod}`, () => {
       const answering = this.#replicas.filter(({ process }) => hasDecided(process.output, pod, sinceMs));

@@ -19,8 +19,8 @@ const CRD = 'etcdguards.etcd-guard.io';
 const GUARD_USER = 'system:serviceaccount:etcd-guard:etcd-guard';
 
 /** `1.31.2` */
-export async function versionOf({ admin }: KubeApiserver): Promise<string> {
-  const answer: unknown = JSON.parse(await admin.text('GET', '/version'));
+export async function readVersion({ admin }: KubeApiserver): Promise<string> {
+  const answer: unknown = JSON.parse(await admin.requestText('GET', '/version'));
   const { gitVersion } = z.object({ gitVersion: z.string() }).parse(answer);
   return gitVersion.replaceAll(/^v|-.*$/g, '');
 }
@@ -52,7 +52,7 @@ export async function install(api: KubeApiserver, directory: string): Promise<st
   await kubectl(api, 'apply', '-k', folder);
   await kubectl(api, 'wait', '--for=condition=Established', `crd/${CRD}`, '--timeout=20s');
   if (await hasAdmissionPolicies(api)) await kubectl(api, 'apply', '-f', join(DEPLOY, POLICY));
-  return api.kubeconfigFor({ user: GUARD_USER });
+  return api.writeKubeconfig({ user: GUARD_USER });
 }
 
 /** Returns the configuration by which the API server asks this guard about claims. */

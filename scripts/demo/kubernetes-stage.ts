@@ -4,17 +4,17 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { stringify } from 'yaml';
 import { z } from 'zod';
 import { webhookConfiguration } from '../../test/harness/admission-webhook.ts';
-import { bindClaim, claimOf, CLAIMS } from '../../test/harness/claims.ts';
+import { bindClaim, getClaimName, CLAIMS } from '../../test/harness/claims.ts';
 import type { EtcdCluster } from '../../test/harness/etcd-cluster.ts';
-import { claim, etcdPod, runsMembersOf } from '../../test/harness/etcd-pods.ts';
+import { claim, etcdPod, createMemberRunner } from '../../test/harness/etcd-pods.ts';
 import type { KubeApiserver } from '../../test/harness/kube-apiserver.ts';
 import { KubeError, type KubeObject } from '../../test/harness/kube-client.ts';
 import { startKubelet, type Kubelet } from '../../test/harness/kubelet.ts';
 import { until } from '../../test/harness/until.ts';
-import { patchingGuard, showDeletionProtection } from './deletion-protection.ts';
+import { buildPatchCommand, showDeletionProtection } from './deletion-protection.ts';
 import { Guard } from './guard.ts';
 import { buildClaimsWebhook, install } from './installation.ts';
-import { chapter, check, remark } from './narration.ts';
+import { printChapter, check, printRemark } from './narration.ts';
 import type { Command, CommandOutcome, Shell } from './shell.ts';
 import type { Attempt, Health, Pods, Presence, Stage, Suggestion } from './stage.ts';
 
@@ -58,71 +58,71 @@ export class KubernetesStage implements Stage {
       replicas: 2,
       namespace: 'etcd-guard',
     });
-    const run = runsMembersOf(etcd);
+    const run = createMemberRunner(etcd);
     const kubelets = await Promise.all(
-      etcd.members.map(({ name }) => startKubelet({ api, nodeName: nodeOf(name), run })),
+      etcd.members.map(({ name }) => startKubelet({ api, nodeName: getNode(name), run })),
     );
     const manifests = etcd.members.map((member) =>
-      etcdPod(member, { nodeName: nodeOf(member.name), claimName: claimOf(member.name) }),
+      etcdPod(member, { nodeName: getNode(member.name), claimName: getClaimName(member.name) }),
     );
     for (const [index, { name }] of etcd.members.entries()) {
-      await bindClaim(api, await api.admin.create(CLAIMS, claim(claimOf(name))));
+      await bindClaim(api, await api.admin.create(CLAIMS, claim(getClaimName(name))));
       await writeFile(join(directory, `${name}.yaml`), stringify(manifests[index]));
     }
     await writeFile(join(directory, GUARD_FILE), guardManifest(etcd));
     const { port } = new URL(guard.url);
     await api.apply(...manifests, webhookConfiguration(Number(port), guard.ca), buildClaimsWebhook(guard));
     const stage = new KubernetesStage(parts, guard, kubelets);
-    for (const { name } of etcd.members) await stage.#becomesReady(name);
+    for (const { name } of etcd.members) await stage.#waitUntilReady(name);
     return stage;
   }
 
   async protect(): Promise<void> {
     const { etcd } = this.#parts;
-    chapter('One label and one object protect an etcd');
-    await this.#succeeds('kubectl', 'label', 'namespace', 'default', 'etcd-guard.io/protect=enabled');
-    await this.#succeeds('cat', GUARD_FILE);
-    await this.#succeeds('kubectl', 'apply', '-f', GUARD_FILE);
-    const { name } = await etcd.leader();
+    printChapter('One label and one object protect an etcd');
+    await this.#runOrFail('kubectl', 'label', 'namespace', 'default', 'etcd-guard.io/protect=enabled');
+    await this.#runOrFail('cat', GUARD_FILE);
+    await this.#runOrFail('kubectl', 'apply', '-f', GUARD_FILE);
+    const { name } = await etcd.waitForLeader();
     // The API server takes a moment to see the label.
     await until('the webhook is called', async () => !(await this.dryRun(name)).allowed);
   }
 
   async showCluster(leader: string, health: Health): Promise<void> {
     const shown = `${health.healthy}/${health.voters}`;
-    await this.#statusSays(leader, shown);
-    const { text } = await this.#succeeds('kubectl', 'get', 'etcdguards');
+    await this.#waitForStatus(leader, shown);
+    const { text } = await this.#runOrFail('kubectl', 'get', 'etcdguards');
     const row = new RegExp(String.raw`^etcd +${leader} +${shown} `, 'm');
     check(row.test(text), `${leader} leads, and ${shown} members are healthy`);
-    const { text: table } = await this.#succeeds('kubectl', 'etcd-guard', 'status');
+    const { text: table } = await this.#runOrFail('kubectl', 'etcd-guard', 'status');
     const same = new RegExp(String.raw`^default/etcd +${leader} +${shown} `, 'm');
     check(same.test(table), `${leader} leads, and ${shown} members are healthy`);
   }
 
   async deletePod(pod: string): Promise<Attempt> {
-    return this.#attempt(pod, () => this.#parts.shell.show(...deleting(pod)));
+    return this.#attempt(pod, () => this.#parts.shell.show(...buildDeleteCommand(pod)));
   }
 
   async deleteBoth([one, other]: readonly [string, string]): Promise<readonly [Attempt, Attempt]> {
     const sinceMs = Date.now();
     const { api } = this.#parts;
     const pods = await Promise.all([one, other].map((pod) => api.admin.get(`${PODS}/${pod}`)));
-    const [reserved, outcomes] = await this.#reservedDuring(() =>
-      this.#parts.shell.showBoth(deleting(one), deleting(other)),
+    const [reserved, outcomes] = await this.#watchReservationsDuring(() =>
+      this.#parts.shell.showBoth(buildDeleteCommand(one), buildDeleteCommand(other)),
     );
     const inLedger = pods.filter(({ metadata: { uid = '' } }) => reserved.has(uid));
     this.#reserved = inLedger.map(({ metadata }) => metadata.name);
-    return Promise.all([this.#attemptOf(one, outcomes[0], sinceMs), this.#attemptOf(other, outcomes[1], sinceMs)]);
+    return Promise.all([this.#toAttempt(one, outcomes[0], sinceMs), this.#toAttempt(other, outcomes[1], sinceMs)]);
   }
 
   async showReservation(pod: string): Promise<void> {
     const pods = this.#reserved.join(', ');
     check(pods === pod, `${pod} was reserved, and no other; but reserved were: ${pods || 'none'}`);
-    remark(`before it went, ${pod} stood in the EtcdGuard's status.disruptedPods, where every replica looks`);
+    printRemark(`before it went, ${pod} stood in the EtcdGuard's status.disruptedPods, where every replica looks`);
   }
 
   async showEvents(reasons: readonly string[]): Promise<void> {
-    chapter('What stands in Events');
+    printChapter('What stands in Events');
     // A replica writes them after it has answered.
     await until(`Events of ${reasons.join(', ')}`, async () => {
       const events = await this.#parts.api.admin.list('/api/v1/namespaces/default/events');
@@ -130,25 +130,25 @@ export class KubernetesStage implements Stage {
       return reasons.every((reason) => found.has(reason));
     });
     const selector = '--field-selector=involvedObject.kind=Pod';
-    await this.#succeeds('kubectl', 'get', 'events', selector, `-o=custom-columns=${COLUMNS}`);
+    await this.#runOrFail('kubectl', 'get', 'events', selector, `-o=custom-columns=${COLUMNS}`);
   }
 
   async showDeletionProtection(): Promise<void> {
     const { etcd } = this.#parts;
     await showDeletionProtection(this.#parts);
     const pods = etcd.members.map(({ name }) => name);
-    await this.#succeeds('kubectl', 'create', ...pods.flatMap((pod) => ['-f', `${pod}.yaml`]));
-    await this.#succeeds(...patchingGuard({ suspend: false }));
-    for (const pod of pods) await this.#becomesReady(pod);
+    await this.#runOrFail('kubectl', 'create', ...pods.flatMap((pod) => ['-f', `${pod}.yaml`]));
+    await this.#runOrFail(...buildPatchCommand({ suspend: false }));
+    for (const pod of pods) await this.#waitUntilReady(pod);
     await etcd.waitHealthy();
-    await this.#statusSays((await etcd.leader()).name, `${pods.length}/${pods.length}`);
-    remark('etcd runs again, on the PVCs that it had');
+    await this.#waitForStatus((await etcd.waitForLeader()).name, `${pods.length}/${pods.length}`);
+    printRemark('etcd runs again, on the PVCs that it had');
   }
 
   async drain(pod: string): Promise<Attempt> {
     // Pods that no controller has made are only drained with --force.
     return this.#attempt(pod, () =>
-      this.#parts.shell.show('kubectl', 'drain', nodeOf(pod), '--force', '--timeout=60s'),
+      this.#parts.shell.show('kubectl', 'drain', getNode(pod), '--force', '--timeout=60s'),
     );
   }
 
@@ -162,7 +162,7 @@ export class KubernetesStage implements Stage {
     }
   }
 
-  async presence(pod: string): Promise<Presence> {
+  async getPresence(pod: string): Promise<Presence> {
     try {
       const { metadata } = await this.#parts.api.admin.get(`${PODS}/${pod}`);
       return metadata.deletionTimestamp === undefined ? 'there' : 'going';
@@ -174,17 +174,17 @@ export class KubernetesStage implements Stage {
 
   async bringBack(pod: string): Promise<void> {
     const { api, etcd } = this.#parts;
-    const { name: leader } = await etcd.leader();
-    const { spec } = await api.admin.get(`/api/v1/nodes/${nodeOf(pod)}`);
-    if (spec?.['unschedulable'] === true) await this.#succeeds('kubectl', 'uncordon', nodeOf(pod));
-    await this.#succeeds('kubectl', 'create', '-f', `${pod}.yaml`);
-    await this.#becomesReady(pod);
-    await this.#statusSays(leader, `${etcd.members.length}/${etcd.members.length}`);
+    const { name: leader } = await etcd.waitForLeader();
+    const { spec } = await api.admin.get(`/api/v1/nodes/${getNode(pod)}`);
+    if (spec?.['unschedulable'] === true) await this.#runOrFail('kubectl', 'uncordon', getNode(pod));
+    await this.#runOrFail('kubectl', 'create', '-f', `${pod}.yaml`);
+    await this.#waitUntilReady(pod);
+    await this.#waitForStatus(leader, `${etcd.members.length}/${etcd.members.length}`);
   }
 
-  suggestions({ leader, followers: [first, second] }: Pods): readonly Suggestion[] {
+  listSuggestions({ leader, followers: [first, second] }: Pods): readonly Suggestion[] {
     const both = `kubectl delete pod ${first} & kubectl delete pod ${second} & wait`;
-    const node = nodeOf(leader);
+    const node = getNode(leader);
     const glass = `kubectl annotate --overwrite pod ${second} etcd-guard.io/break-glass="to try it"`;
     return [
       { line: 'kubectl get etcdguards,pods', shows: 'who leads, and who is there' },
@@ -220,7 +220,7 @@ export class KubernetesStage implements Stage {
         if (there.has(name)) goneAt.delete(name);
         else if (!goneAt.has(name)) goneAt.set(name, performance.now());
         if (performance.now() - (goneAt.get(name) ?? Infinity) > AWAY_MS) {
-          await shell.quietly('kubectl', 'create', '-f', `${name}.yaml`);
+          await shell.runQuietly('kubectl', 'create', '-f', `${name}.yaml`);
         }
       }
       await delay(500, undefined, { signal }).catch(() => undefined);
@@ -234,18 +234,18 @@ export class KubernetesStage implements Stage {
   }
 
   /** The uids of pods that stood in the guard's ledger at any time meanwhile. */
-  async #reservedDuring<T>(what: () => Promise<T>): Promise<readonly [ReadonlySet<string>, T]> {
+  async #watchReservationsDuring<T>(what: () => Promise<T>): Promise<readonly [ReadonlySet<string>, T]> {
     const reserved = new Set<string>();
     const { promise: watching, resolve } = Promise.withResolvers<void>();
-    const heard = ({ status }: KubeObject): void => {
+    const onGuardChanged = ({ status }: KubeObject): void => {
       const { disruptedPods } = ledgerSchema.parse(status ?? {});
       for (const uid of Object.keys(disruptedPods)) reserved.add(uid);
     };
     const ended = new AbortController();
     const handlers = {
       synced: (): void => resolve(),
-      changed: heard,
-      deleted: heard,
+      changed: onGuardChanged,
+      deleted: onGuardChanged,
     };
     // Should it end early, what it has not heard is missed below.
     const watch = this.#parts.api.admin.watch(GUARDS, handlers, ended.signal).catch(() => undefined);
@@ -258,32 +258,32 @@ export class KubernetesStage implements Stage {
 
   async #attempt(pod: string, trying: () => Promise<CommandOutcome>): Promise<Attempt> {
     const sinceMs = Date.now();
-    return this.#attemptOf(pod, await trying(), sinceMs);
+    return this.#toAttempt(pod, await trying(), sinceMs);
   }
 
   /** Replicas take turns, so that none answers what it was itself that allowed. */
-  async #attemptOf(pod: string, { exitCode, text }: CommandOutcome, sinceMs: number): Promise<Attempt> {
-    const by = await this.guard.answeredBy(pod, sinceMs);
+  async #toAttempt(pod: string, { exitCode, text }: CommandOutcome, sinceMs: number): Promise<Attempt> {
+    const by = await this.guard.findAnsweringReplica(pod, sinceMs);
     this.guard.askAnother(by);
     return { allowed: exitCode === 0, text, outcome: `exit code ${exitCode}, answered by ${by}` };
   }
 
   /** The replica that keeps the status writes it a moment after something has changed. */
-  async #statusSays(leader: string, health: string): Promise<void> {
+  async #waitForStatus(leader: string, health: string): Promise<void> {
     await until(`the EtcdGuard's status says ${leader} and ${health}`, async () => {
       const { status } = await this.#parts.api.admin.get(`${GUARDS}/etcd`);
       return status?.['leader'] === leader && status['health'] === health;
     });
   }
 
-  async #succeeds(...line: Command): Promise<CommandOutcome> {
+  async #runOrFail(...line: Command): Promise<CommandOutcome> {
     const outcome = await this.#parts.shell.show(...line);
     const { exitCode } = outcome;
     check(exitCode === 0, `${line.join(' ')} ended with exit code ${exitCode}`);
     return outcome;
   }
 
-  async #becomesReady(pod: string): Promise<void> {
+  async #waitUntilReady(pod: string): Promise<void> {
     await until(`${pod} is ready`, async () => {
       const { status } = await this.#parts.api.admin.get(`${PODS}/${pod}`);
       return isReady(status);
@@ -291,11 +291,11 @@ export class KubernetesStage implements Stage {
   }
 }
 
-function deleting(pod: string): Command {
+function buildDeleteCommand(pod: string): Command {
   return ['kubectl', 'delete', 'pod', pod];
 }
 
-function nodeOf(pod: string): string {
+function getNode(pod: string): string {
   return pod.replace(/^etcd/, 'node');
 }
 

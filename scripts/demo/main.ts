@@ -4,28 +4,28 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { startEtcdCluster, type EtcdCluster, type EtcdClusterOptions } from '../../test/harness/etcd-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../../test/harness/kube-apiserver.ts';
-import { kubernetesBinaries } from '../../test/harness/kubernetes-binaries.ts';
-import { freePort } from '../../test/harness/loopback.ts';
+import { findKubernetesBinaries } from '../../test/harness/kubernetes-binaries.ts';
+import { findFreePort } from '../../test/harness/loopback.ts';
 import { startPrometheus, type Prometheus } from '../../test/harness/prometheus.ts';
-import { WrongSetting } from '../../test/harness/provided.ts';
-import { reapEverything, temporaryDirectory } from '../../test/harness/reaper.ts';
+import { InvalidSetting } from '../../test/harness/provided.ts';
+import { reapEverything, createTemporaryDirectory } from '../../test/harness/reaper.ts';
 import { MissingBinary, requireBinary } from '../../test/harness/require-binary.ts';
 import { showCounters } from './counters.ts';
 import { PROGRAM, type Guard } from './guard.ts';
-import { versionOf } from './installation.ts';
+import { readVersion } from './installation.ts';
 import { KubernetesStage } from './kubernetes-stage.ts';
-import { NotAsAnnounced, plain, silence } from './narration.ts';
+import { UnexpectedOutcome, printPlain, silence } from './narration.ts';
 import { ReviewsStage } from './reviews-stage.ts';
 import { Shell } from './shell.ts';
 import type { Pods } from './stage.ts';
-import { tell, type Scene } from './story.ts';
+import { playStory, type Scene } from './story.ts';
 
 interface Options {
   readonly keep: boolean;
   readonly kubernetes: boolean;
 }
 
-interface Everything extends Scene {
+interface DemoParts extends Scene {
   readonly shell: Shell;
   readonly prometheus: Prometheus | null;
   readonly directory: string;
@@ -41,12 +41,12 @@ function readOptions(): Options {
 }
 
 /** Resolves with the exit code. */
-async function demo({ keep, kubernetes }: Options, interruption: Interruption): Promise<number> {
+async function runDemo({ keep, kubernetes }: Options, interruption: Interruption): Promise<number> {
   const everything = await setUp(kubernetes, interruption.signal);
   let exitCode = 0;
   try {
     const { prometheus, shell, stage } = everything;
-    await showCounters({ guard: stage.guard, shell }, prometheus, await tell(everything));
+    await showCounters({ guard: stage.guard, shell }, prometheus, await playStory(everything));
   } catch (error) {
     if (interruption.signal.aborted) return 1;
     reportFailure(error, everything.stage.guard);
@@ -61,30 +61,30 @@ async function demo({ keep, kubernetes }: Options, interruption: Interruption): 
   return exitCode;
 }
 
-async function setUp(kubernetes: boolean, signal: AbortSignal): Promise<Everything> {
-  const { path: directory } = await temporaryDirectory('etcd-guard-demo');
+async function setUp(kubernetes: boolean, signal: AbortSignal): Promise<DemoParts> {
+  const { path: directory } = await createTemporaryDirectory('etcd-guard-demo');
   // Says on stderr why there is none, and what would get one.
-  const binaries = kubernetes ? await kubernetesBinaries('--quick') : undefined;
-  plain(`Starting etcd, etcd-guard${binaries === undefined ? '' : ', kube-apiserver'} ...`);
+  const binaries = kubernetes ? await findKubernetesBinaries('--quick') : undefined;
+  printPlain(`Starting etcd, etcd-guard${binaries === undefined ? '' : ', kube-apiserver'} ...`);
   const [etcd, api] = await Promise.all([
-    startEtcdCluster(binaries === undefined ? {} : await ownAddresses()),
+    startEtcdCluster(binaries === undefined ? {} : await chooseAddresses()),
     binaries === undefined ? null : startKubeApiserver(),
   ]);
-  const path = `${await commandsIn(directory, api)}:${process.env['PATH'] ?? ''}`;
+  const path = `${await writeCommands(directory, api)}:${process.env['PATH'] ?? ''}`;
   const env = { PATH: path, ...(api && { KUBECONFIG: api.kubeconfig }) };
   const shell = new Shell({ cwd: directory, env, signal });
   const parts = { etcd, shell, directory };
   const stage = await (api === null ? ReviewsStage.start(parts) : KubernetesStage.start({ ...parts, api }));
-  const prometheus = await watching(stage.guard);
-  plain(await introduction(etcd, api));
+  const prometheus = await startMonitoring(stage.guard);
+  printPlain(await buildIntroduction(etcd, api));
   return { ...parts, kubeconfig: api?.kubeconfig ?? null, prometheus, stage };
 }
 
 /** One loopback address a member, as pods have; nothing where there is but one, as on macOS. */
-async function ownAddresses(): Promise<EtcdClusterOptions> {
+async function chooseAddresses(): Promise<EtcdClusterOptions> {
   const hosts = ['127.0.0.11', '127.0.0.12', '127.0.0.13'];
   try {
-    for (const host of hosts) await freePort(host);
+    for (const host of hosts) await findFreePort(host);
     return { hosts };
   } catch {
     return {};
@@ -92,24 +92,24 @@ async function ownAddresses(): Promise<EtcdClusterOptions> {
 }
 
 /** A directory with all programs that are shown, so that they can be called as they are shown. */
-async function commandsIn(directory: string, api: KubeApiserver | null): Promise<string> {
+async function writeCommands(directory: string, api: KubeApiserver | null): Promise<string> {
   const bin = join(directory, 'bin');
-  const script = (name: string, command: string): Promise<void> =>
+  const writeScript = (name: string, command: string): Promise<void> =>
     writeFile(join(bin, name), `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o755 });
   await mkdir(bin);
-  await script('etcd-guard', `'${process.execPath}' '${PROGRAM}'`);
+  await writeScript('etcd-guard', `'${process.execPath}' '${PROGRAM}'`);
   if (api !== null) {
     const kubectl = requireBinary('kubectl', api.binaries);
     // It keeps what it has heard of the server below HOME; flags are not for plugins.
-    await script('kubectl', `env HOME='${directory}' '${kubectl}'`);
-    await script('kubectl-etcd_guard', `'${process.execPath}' '${PROGRAM}'`);
+    await writeScript('kubectl', `env HOME='${directory}' '${kubectl}'`);
+    await writeScript('kubectl-etcd_guard', `'${process.execPath}' '${PROGRAM}'`);
   }
   // Refusals tell to use it, and it may be in the PATH of this process alone.
-  await script('etcdctl', `'${requireBinary('etcdctl')}'`);
+  await writeScript('etcdctl', `'${requireBinary('etcdctl')}'`);
   return bin;
 }
 
-async function watching(guard: Guard): Promise<Prometheus | null> {
+async function startMonitoring(guard: Guard): Promise<Prometheus | null> {
   try {
     requireBinary('promtool');
     return await startPrometheus({
@@ -117,46 +117,46 @@ async function watching(guard: Guard): Promise<Prometheus | null> {
     });
   } catch (error) {
     if (!(error instanceof MissingBinary)) throw error;
-    plain(`Without Prometheus: ${error.message}`);
+    printPlain(`Without Prometheus: ${error.message}`);
     return null;
   }
 }
 
-async function introduction(etcd: EtcdCluster, api: KubeApiserver | null): Promise<string> {
+async function buildIntroduction(etcd: EtcdCluster, api: KubeApiserver | null): Promise<string> {
   const [first] = etcd.members;
-  const version = first && (await etcd.status(first.name))?.version;
+  const version = first && (await etcd.readStatus(first.name))?.version;
   const front =
     api === null
       ? 'etcd-guard over TLS, asked as an API server would ask it'
-      : `two replicas of etcd-guard over TLS, behind kube-apiserver ${await versionOf(api)}`;
+      : `two replicas of etcd-guard over TLS, behind kube-apiserver ${await readVersion(api)}`;
   return `Three members of etcd ${version ?? ''}; ${front}.`;
 }
 
-async function keepRunning(everything: Everything, stop: AbortSignal): Promise<void> {
+async function keepRunning(everything: DemoParts, stop: AbortSignal): Promise<void> {
   const { etcd, stage, prometheus, directory, kubeconfig } = everything;
   const settings = ['export PATH="$PWD/bin:$PATH"', ...(kubeconfig === null ? [] : [`KUBECONFIG=${kubeconfig}`])];
-  plain('\nAll of it goes on running. In another terminal, begin with\n');
-  plain(`  cd ${directory} && ${settings.join(' ')}\n`);
-  plain(
+  printPlain('\nAll of it goes on running. In another terminal, begin with\n');
+  printPlain(`  cd ${directory} && ${settings.join(' ')}\n`);
+  printPlain(
     kubeconfig === null
       ? 'and try:\n'
       : 'and try, in any order; a pod that goes is back ten seconds later, and leadership moves:\n',
   );
-  for (const { line, shows } of stage.suggestions(await podsOf(etcd))) {
-    plain(`  # ${shows}\n  ${line}`);
+  for (const { line, shows } of stage.listSuggestions(await findPods(etcd))) {
+    printPlain(`  # ${shows}\n  ${line}`);
   }
   for (const address of stage.guard.metricsAddresses) {
-    plain(`  # etcd-guard's counters; its status page is http://${address}/`);
-    plain(`  curl -s http://${address}/metrics | grep ^etcdguard_`);
+    printPlain(`  # etcd-guard's counters; its status page is http://${address}/`);
+    printPlain(`  curl -s http://${address}/metrics | grep ^etcdguard_`);
   }
-  if (prometheus !== null) plain(`  # Prometheus, in a browser\n  ${prometheus.url}`);
-  plain(`\nCtrl-C here ends it and clears it away; so does, from there: kill ${process.pid}`);
+  if (prometheus !== null) printPlain(`  # Prometheus, in a browser\n  ${prometheus.url}`);
+  printPlain(`\nCtrl-C here ends it and clears it away; so does, from there: kill ${process.pid}`);
   await stage.keepRunning(stop);
 }
 
-async function podsOf(etcd: EtcdCluster): Promise<Pods> {
-  const { name: leader } = await etcd.leader();
-  const [first, second] = await etcd.followers();
+async function findPods(etcd: EtcdCluster): Promise<Pods> {
+  const { name: leader } = await etcd.waitForLeader();
+  const [first, second] = await etcd.listFollowers();
   return { leader, followers: [first?.name ?? leader, second?.name ?? leader] };
 }
 
@@ -168,11 +168,11 @@ function reportFailure(error: unknown, { log }: Guard): void {
 }
 
 function describeError(error: unknown): string {
-  if (error instanceof NotAsAnnounced) return `Not as announced: ${error.message}`;
+  if (error instanceof UnexpectedOutcome) return `Not as announced: ${error.message}`;
   return error instanceof Error ? (error.stack ?? error.message) : String(error);
 }
 
-async function takeDown({ stage, etcd, prometheus }: Everything): Promise<void> {
+async function takeDown({ stage, etcd, prometheus }: DemoParts): Promise<void> {
   await Promise.all([stage.stop(), etcd.stop(), prometheus?.stop()]);
 }
 
@@ -205,10 +205,10 @@ const options = readOptions();
 const interruption = new Interruption();
 let code = 1;
 try {
-  code = await Promise.race([demo(options, interruption), interruption.ended]);
+  code = await Promise.race([runDemo(options, interruption), interruption.ended]);
 } catch (error) {
   // A wrong setting has been named by the script that found it.
-  if (!(error instanceof WrongSetting)) {
+  if (!(error instanceof InvalidSetting)) {
     process.stderr.write(`demo.sh: ${describeError(error)}\n`);
   }
 }

@@ -1,11 +1,11 @@
 import { styleText } from 'node:util';
 
 /** Something did not come out as the demo announced it. */
-export class NotAsAnnounced extends Error {}
+export class UnexpectedOutcome extends Error {}
 
 /** Checks what is about to be said. */
 export function check(holds: boolean, otherwise: string): asserts holds {
-  if (!holds) throw new NotAsAnnounced(otherwise);
+  if (!holds) throw new UnexpectedOutcome(otherwise);
 }
 
 let chapters = 0;
@@ -17,13 +17,13 @@ export function silence(): void {
 }
 
 /** The next chapter: what it is going to show. */
-export function chapter(title: string): void {
+export function printChapter(title: string): void {
   chapters += 1;
   write(`\n${style('bold', `${chapters}. ${title}`)}\n`);
 }
 
 /** What is being done, in the words in which it is done. */
-export function command(text: string): void {
+export function printCommand(text: string): void {
   write(`${style('cyan', `$ ${text}`)}\n`);
 }
 
@@ -33,16 +33,16 @@ export function request(text: string): void {
 }
 
 /** What a program said, as it said it. */
-export function output(line: string): void {
+export function printOutput(line: string): void {
   write(`${line}\n`);
 }
 
 /** What was found when the outcome was checked; like a comment in a shell. */
-export function remark(text: string): void {
+export function printRemark(text: string): void {
   write(`${style('green', `# ${text}`)}\n`);
 }
 
-export function plain(text: string): void {
+export function printPlain(text: string): void {
   write(`${text}\n`);
 }
 

@@ -10,7 +10,7 @@ import type { EtcdCluster } from '../../test/harness/etcd-cluster.ts';
 import { etcdPod } from '../../test/harness/etcd-pods.ts';
 import { until } from '../../test/harness/until.ts';
 import { Guard } from './guard.ts';
-import { chapter, check, output, plain, remark, request } from './narration.ts';
+import { printChapter, check, printOutput, printPlain, printRemark, request } from './narration.ts';
 import type { Shell } from './shell.ts';
 import type { Attempt, Health, Pods, Presence, Stage, Suggestion } from './stage.ts';
 
@@ -63,7 +63,7 @@ export class ReviewsStage implements Stage {
   }
 
   async protect(): Promise<void> {
-    chapter('A file says which etcd is protected');
+    printChapter('A file says which etcd is protected');
     const { exitCode } = await this.#parts.shell.show('cat', GUARDS_FILE);
     check(exitCode === 0, `cat ended with exit code ${exitCode}`);
   }
@@ -77,7 +77,7 @@ export class ReviewsStage implements Stage {
 
   async deletePod(pod: string): Promise<Attempt> {
     this.#show('DELETE pods', pod);
-    return this.#carryOut(pod, await this.#post(deletion(this.#manifest(pod), false)));
+    return this.#execute(pod, await this.#post(deletion(this.#manifest(pod), false)));
   }
 
   async deleteBoth([one, other]: readonly [string, string]): Promise<readonly [Attempt, Attempt]> {
@@ -87,7 +87,7 @@ export class ReviewsStage implements Stage {
       this.#post(deletion(this.#manifest(one), false)),
       this.#post(deletion(this.#manifest(other), false)),
     ]);
-    return [await this.#carryOut(one, attempts[0]), await this.#carryOut(other, attempts[1])];
+    return [await this.#execute(one, attempts[0]), await this.#execute(other, attempts[1])];
   }
 
   /** It is in the guard's memory. */
@@ -97,35 +97,35 @@ export class ReviewsStage implements Stage {
   async showEvents(): Promise<void> {}
 
   async showDeletionProtection(): Promise<void> {
-    plain('\nDeletion protection is not shown: it keeps PVCs, which only Kubernetes has.');
+    printPlain('\nDeletion protection is not shown: it keeps PVCs, which only Kubernetes has.');
   }
 
   async drain(pod: string): Promise<Attempt> {
     this.#show('CREATE pods/eviction', pod);
-    return this.#carryOut(pod, await this.#post(eviction(pod)));
+    return this.#execute(pod, await this.#post(eviction(pod)));
   }
 
   async dryRun(pod: string): Promise<Attempt> {
     return this.#post(deletion(this.#manifest(pod), true));
   }
 
-  async presence(pod: string): Promise<Presence> {
+  async getPresence(pod: string): Promise<Presence> {
     return this.#parts.etcd.member(pod).process.running ? 'there' : 'gone';
   }
 
   async bringBack(pod: string): Promise<void> {
     await delay(AWAY_MS);
     await this.#parts.etcd.restartMember(pod);
-    await this.#holdsNothing();
+    await this.#waitForNoReservations();
     await until('three healthy members', async () => {
-      const { text } = await this.#parts.shell.quietly(...STATUS, '-o', 'json');
+      const { text } = await this.#parts.shell.runQuietly(...STATUS, '-o', 'json');
       const [{ status }] = statusSchema.parse(JSON.parse(text)).items;
       return status.healthyVoters === 3;
     });
   }
 
-  suggestions({ leader, followers: [follower] }: Pods): readonly Suggestion[] {
-    const posting = (pod: string): string =>
+  listSuggestions({ leader, followers: [follower] }: Pods): readonly Suggestion[] {
+    const buildCurlCommand = (pod: string): string =>
       `curl -sSw '\\n' --cacert guard-ca.crt -H 'content-type: application/json' -d @delete-${pod}.json '${this.#url}'`;
     return [
       {
@@ -136,8 +136,8 @@ export class ReviewsStage implements Stage {
         line: `etcd-guard check ${leader} --eviction --guards ${GUARDS_FILE}`,
         shows: 'what a drain would get, in a dry run',
       },
-      { line: posting(leader), shows: 'the review of a dry-run delete: refused, it leads' },
-      { line: posting(follower), shows: 'the same of a follower: allowed' },
+      { line: buildCurlCommand(leader), shows: 'the review of a dry-run delete: refused, it leads' },
+      { line: buildCurlCommand(follower), shows: 'the same of a follower: allowed' },
     ];
   }
 
@@ -163,9 +163,9 @@ export class ReviewsStage implements Stage {
   }
 
   /** Waits until it holds no reservation any more: who was allowed to go has come back. */
-  async #holdsNothing(): Promise<void> {
+  async #waitForNoReservations(): Promise<void> {
     await until('etcd-guard holds no reservation', async () => {
-      const reservations = await this.guard.metric('etcdguard_reservations');
+      const reservations = await this.guard.readMetric('etcdguard_reservations');
       return reservations.length > 0 && reservations.every(({ value }) => value === 0);
     });
   }
@@ -174,10 +174,10 @@ export class ReviewsStage implements Stage {
     request(`POST ${this.#url} (${what} ${pod})`);
   }
 
-  async #carryOut(pod: string, attempt: Attempt): Promise<Attempt> {
-    output(attempt.text);
+  async #execute(pod: string, attempt: Attempt): Promise<Attempt> {
+    printOutput(attempt.text);
     if (attempt.allowed && this.#parts.etcd.member(pod).process.running) {
-      remark(`so ${pod} gets SIGTERM, as from its kubelet`);
+      printRemark(`so ${pod} gets SIGTERM, as from its kubelet`);
       await this.#parts.etcd.stopMember(pod);
     }
     return attempt;
@@ -218,7 +218,7 @@ interface Review {
 
 function deletion(pod: Record<string, unknown>, dryRun: boolean): Review {
   const { metadata } = z.object({ metadata: z.looseObject({ name: z.string() }) }).parse(pod);
-  return reviewOf({
+  return buildReview({
     kind: { group: '', version: 'v1', kind: 'Pod' },
     name: metadata.name,
     operation: 'DELETE',
@@ -235,7 +235,7 @@ function deletion(pod: Record<string, unknown>, dryRun: boolean): Review {
 }
 
 function eviction(pod: string): Review {
-  return reviewOf({
+  return buildReview({
     kind: { group: 'policy', version: 'v1', kind: 'Eviction' },
     subResource: 'eviction',
     name: pod,
@@ -251,7 +251,7 @@ function eviction(pod: string): Review {
   });
 }
 
-function reviewOf(about: Readonly<Record<string, unknown>>): Review {
+function buildReview(about: Readonly<Record<string, unknown>>): Review {
   const resource = { group: '', version: 'v1', resource: 'pods' };
   return {
     apiVersion: 'admission.k8s.io/v1',

@@ -1,5 +1,5 @@
 import { execa } from 'execa';
-import { command, output } from './narration.ts';
+import { printCommand, printOutput } from './narration.ts';
 
 export interface CommandOutcome {
   readonly exitCode: number;
@@ -26,17 +26,17 @@ export class Shell {
   }
 
   async show(...line: Command): Promise<CommandOutcome> {
-    command(asTyped(line));
-    return this.#run(line, output);
+    printCommand(formatCommand(line));
+    return this.#run(line, printOutput);
   }
 
   /** Two at the same moment. */
   async showBoth(one: Command, other: Command): Promise<readonly [CommandOutcome, CommandOutcome]> {
-    command(`${asTyped(one)} & ${asTyped(other)} & wait`);
-    return Promise.all([this.#run(one, output), this.#run(other, output)]);
+    printCommand(`${formatCommand(one)} & ${formatCommand(other)} & wait`);
+    return Promise.all([this.#run(one, printOutput), this.#run(other, printOutput)]);
   }
 
-  async quietly(...line: Command): Promise<CommandOutcome> {
+  async runQuietly(...line: Command): Promise<CommandOutcome> {
     return this.#run(line, () => undefined);
   }
 
@@ -56,10 +56,10 @@ export class Shell {
   }
 }
 
-function asTyped(words: Command): string {
-  return words.map(quoted).join(' ');
+function formatCommand(words: Command): string {
+  return words.map(quote).join(' ');
 }
 
-function quoted(word: string): string {
+function quote(word: string): string {
   return /^[\w./:=,@%+-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }

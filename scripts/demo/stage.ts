@@ -47,7 +47,7 @@ export interface Stage {
   drain(pod: string): Promise<Attempt>;
   /** A delete as a dry run, which is not shown. */
   dryRun(pod: string): Promise<Attempt>;
-  presence(pod: string): Promise<Presence>;
+  getPresence(pod: string): Promise<Presence>;
   /** Shows what others find of it afterwards, these reasons among them, if they do. */
   showEvents(reasons: readonly string[]): Promise<void>;
   /** Stops etcd, shows that its data can't be deleted, and starts it again. */
@@ -55,7 +55,7 @@ export interface Stage {
   /** Brings a pod back that went, and its member with it, until all members are healthy. */
   bringBack(pod: string): Promise<void>;
   /** To try afterwards; each works at any time, after any other. */
-  suggestions(pods: Pods): readonly Suggestion[];
+  listSuggestions(pods: Pods): readonly Suggestion[];
   /** Until the signal: pods that go come back after a while. */
   keepRunning(signal: AbortSignal): Promise<void>;
   /** The stage, and the guard with it. */

@@ -26,16 +26,16 @@ const BY_GUARD = 'by (namespace, guard)';
 const GUARD_NAME = '{{namespace}}/{{guard}}';
 
 /** As in the alerts: bridges the moment in which another replica takes over the status. */
-function latest(metric: string): string {
+function queryLatest(metric: string): string {
   return `max ${BY_GUARD} (last_over_time(${metric}${GUARD}[3m]))`;
 }
 
-function increase(metric: string, by: string, more = ''): string {
+function queryIncrease(metric: string, by: string, more = ''): string {
   const selector = `{namespace=~"$namespace", guard=~"$guard"${more}}`;
   return `sum by (${by}) (increase(${metric}${selector}[$__rate_interval]))`;
 }
 
-function quantiles(metric: string, by: string, legend: string): readonly Query[] {
+function queryQuantiles(metric: string, by: string, legend: string): readonly Query[] {
   return [0.5, 0.9, 0.99].map((quantile) => ({
     expr: `histogram_quantile(${quantile}, sum by (le, ${by}) (rate(${metric}_bucket[$__rate_interval])))`,
     legend: `${legend} ${quantile * 100} %`,
@@ -52,7 +52,7 @@ const ROWS: readonly Row[] = [
         kind: 'stat',
         unit: 'none',
         width: 6,
-        queries: [{ expr: latest('etcdguard_cluster_has_leader'), legend: GUARD_NAME }],
+        queries: [{ expr: queryLatest('etcdguard_cluster_has_leader'), legend: GUARD_NAME }],
         goodFrom: 1,
       },
       {
@@ -61,7 +61,7 @@ const ROWS: readonly Row[] = [
         kind: 'stat',
         unit: 'none',
         width: 6,
-        queries: [{ expr: latest('etcdguard_cluster_disruptions_allowed'), legend: GUARD_NAME }],
+        queries: [{ expr: queryLatest('etcdguard_cluster_disruptions_allowed'), legend: GUARD_NAME }],
         goodFrom: 1,
       },
       {
@@ -98,7 +98,7 @@ const ROWS: readonly Row[] = [
         width: 8,
         queries: [
           {
-            expr: increase('etcdguard_cluster_leader_changes_total', 'namespace, guard'),
+            expr: queryIncrease('etcdguard_cluster_leader_changes_total', 'namespace, guard'),
             legend: GUARD_NAME,
           },
         ],
@@ -109,7 +109,7 @@ const ROWS: readonly Row[] = [
         kind: 'timeseries',
         unit: 'none',
         width: 8,
-        queries: [{ expr: latest('etcdguard_reservations'), legend: GUARD_NAME }],
+        queries: [{ expr: queryLatest('etcdguard_reservations'), legend: GUARD_NAME }],
       },
       {
         title: 'Pods: protected, and like etcd without an EtcdGuard',
@@ -118,7 +118,7 @@ const ROWS: readonly Row[] = [
         unit: 'none',
         width: 8,
         queries: [
-          { expr: latest('etcdguard_guarded_pods'), legend: GUARD_NAME },
+          { expr: queryLatest('etcdguard_guarded_pods'), legend: GUARD_NAME },
           {
             expr: 'max by (namespace) (last_over_time(etcdguard_unguarded_pods{namespace=~"$namespace"}[3m]))',
             legend: 'unguarded in {{namespace}}',
@@ -138,7 +138,7 @@ const ROWS: readonly Row[] = [
         width: 12,
         queries: [
           {
-            expr: increase('etcdguard_denials_total', 'reason, operation'),
+            expr: queryIncrease('etcdguard_denials_total', 'reason, operation'),
             legend: '{{reason}} ({{operation}})',
           },
         ],
@@ -151,7 +151,11 @@ const ROWS: readonly Row[] = [
         width: 12,
         queries: [
           {
-            expr: increase('etcdguard_admission_requests_total', 'decision, reason', ', guard!="", dry_run="false"'),
+            expr: queryIncrease(
+              'etcdguard_admission_requests_total',
+              'decision, reason',
+              ', guard!="", dry_run="false"',
+            ),
             legend: '{{decision}} {{reason}}',
           },
         ],
@@ -164,7 +168,7 @@ const ROWS: readonly Row[] = [
         width: 8,
         queries: [
           {
-            expr: increase('etcdguard_handoffs_total', 'namespace, guard, outcome'),
+            expr: queryIncrease('etcdguard_handoffs_total', 'namespace, guard, outcome'),
             legend: `${GUARD_NAME} {{outcome}}`,
           },
         ],
@@ -177,7 +181,7 @@ const ROWS: readonly Row[] = [
         width: 8,
         queries: [
           {
-            expr: increase('etcdguard_break_glass_total', 'namespace, guard'),
+            expr: queryIncrease('etcdguard_break_glass_total', 'namespace, guard'),
             legend: GUARD_NAME,
           },
         ],
@@ -206,7 +210,7 @@ const ROWS: readonly Row[] = [
         kind: 'timeseries',
         unit: 's',
         width: 12,
-        queries: quantiles('etcdguard_admission_duration_seconds', 'operation', '{{operation}}'),
+        queries: queryQuantiles('etcdguard_admission_duration_seconds', 'operation', '{{operation}}'),
       },
       {
         title: 'Reviews in flight',
@@ -235,7 +239,7 @@ const ROWS: readonly Row[] = [
         kind: 'timeseries',
         unit: 's',
         width: 12,
-        queries: quantiles('etcdguard_etcd_request_duration_seconds', 'method', '{{method}}'),
+        queries: queryQuantiles('etcdguard_etcd_request_duration_seconds', 'method', '{{method}}'),
       },
     ],
   },
@@ -319,7 +323,7 @@ const DATASOURCE = { type: 'prometheus', uid: '${datasource}' };
 const HEIGHT = 8;
 
 /** The dashboard as Grafana imports it. */
-export function dashboard(): string {
+export function buildDashboard(): string {
   const json = {
     title: 'etcd-guard',
     uid: 'etcd-guard',
@@ -334,20 +338,20 @@ export function dashboard(): string {
     timezone: '',
     annotations: { list: [] },
     links: [],
-    templating: { list: variables() },
-    panels: placed(),
+    templating: { list: buildVariables() },
+    panels: layOutPanels(),
   };
   return `${JSON.stringify(json, null, 2)}\n`;
 }
 
 /** Every query of the dashboard, its variables included, as Grafana would send it. */
-export function queries(): readonly string[] {
+export function listQueries(): readonly string[] {
   return ROWS.flatMap(({ panels }) => panels)
     .flatMap((panel) => panel.queries)
     .map(({ expr }) => expr.replaceAll('$__rate_interval', '1m').replaceAll(/"\$(?:namespace|guard)"/g, '".*"'));
 }
 
-function variables(): readonly unknown[] {
+function buildVariables(): readonly unknown[] {
   return [
     {
       name: 'datasource',
@@ -382,24 +386,24 @@ function labelValues(name: string, query: string): unknown {
 }
 
 /** Rows one below the other; in a row, panels from left to right, as many as fit. */
-function placed(): readonly unknown[] {
+function layOutPanels(): readonly unknown[] {
   const all: unknown[] = [];
   let y = 0;
   for (const { title, panels } of ROWS) {
-    const id = (): number => all.length + 1;
+    const nextId = (): number => all.length + 1;
     all.push({
-      id: id(),
+      id: nextId(),
       type: 'row',
       title,
       collapsed: false,
       panels: [],
-      gridPos: at(0, y, 24, 1),
+      gridPos: gridPosition(0, y, 24, 1),
     });
     y += 1;
     let x = 0;
     for (const panel of panels) {
       if (x + panel.width > 24) [x, y] = [0, y + HEIGHT];
-      all.push({ id: id(), ...grafanaPanel(panel), gridPos: at(x, y, panel.width, HEIGHT) });
+      all.push({ id: nextId(), ...grafanaPanel(panel), gridPos: gridPosition(x, y, panel.width, HEIGHT) });
       x += panel.width;
     }
     y += HEIGHT;
@@ -407,7 +411,7 @@ function placed(): readonly unknown[] {
   return all;
 }
 
-function at(x: number, y: number, w: number, h: number): unknown {
+function gridPosition(x: number, y: number, w: number, h: number): unknown {
   return { x, y, w, h };
 }
 
@@ -431,7 +435,7 @@ function grafanaPanel({ title, description, kind, unit, queries: asked, goodFrom
       },
       overrides: [],
     },
-    options: optionsOf(kind),
+    options: buildOptions(kind),
     targets: asked.map(({ expr, legend }, index) => ({
       refId: String.fromCharCode(65 + index),
       datasource: DATASOURCE,
@@ -443,7 +447,7 @@ function grafanaPanel({ title, description, kind, unit, queries: asked, goodFrom
   };
 }
 
-function optionsOf(kind: Panel['kind']): unknown {
+function buildOptions(kind: Panel['kind']): unknown {
   switch (kind) {
     case 'timeseries':
       return {

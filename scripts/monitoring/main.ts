@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { generated } from './files.ts';
+import { generateFiles } from './files.ts';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 
-for (const [path, text] of await generated(ROOT)) await writeFile(join(ROOT, path), text);
+for (const [path, text] of await generateFiles(ROOT)) await writeFile(join(ROOT, path), text);

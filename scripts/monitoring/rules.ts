@@ -24,7 +24,7 @@ const rulesSchema = z.strictObject({
 export type Alert = z.infer<typeof alertSchema>;
 
 /** All alerts of a rules file; throws if there is anything in it that is not expected. */
-export async function alertsIn(file: string): Promise<readonly Alert[]> {
+export async function readAlerts(file: string): Promise<readonly Alert[]> {
   const [group] = rulesSchema.parse(parse(await readFile(file, 'utf8'))).groups;
   return group.rules;
 }

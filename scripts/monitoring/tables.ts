@@ -4,7 +4,7 @@ import { METRICS, type MetricDescription } from '../../src/telemetry/metric-defi
 import type { Alert } from './rules.ts';
 
 /** The text with what stands between the marks of this name replaced; throws if they are not there. */
-export function between(text: string, name: string, content: string): string {
+export function replaceBetween(text: string, name: string, content: string): string {
   const [begin, end] = [`<!-- begin ${name} -->`, `<!-- end ${name} -->`];
   const [from, to] = [text.indexOf(begin), text.indexOf(end)];
   if (from < 0 || to < from) throw new Error(`there is no ${begin} … ${end}`);
@@ -12,7 +12,7 @@ export function between(text: string, name: string, content: string): string {
 }
 
 /** A row for each metric of the guard's own. */
-export function metricsTable(): string {
+export function renderMetricsTable(): string {
   const rows = ALL_METRICS.map(({ name, type, labels, summary, absent, exportedBy }) => [
     `\`${name}\``,
     type,
@@ -21,24 +21,24 @@ export function metricsTable(): string {
     absent ?? 'Never absent.',
     exportedBy ?? 'every replica',
   ]);
-  return table(['metric', 'type', 'labels', 'what', 'when it is absent', 'from'], rows);
+  return renderTable(['metric', 'type', 'labels', 'what', 'when it is absent', 'from'], rows);
 }
 
 /** A row for each label, or for each set of values that a label has with different metrics. */
-export function labelsTable(): string {
+export function renderLabelsTable(): string {
   const users = new Map<string, string[]>();
   for (const { name, labels } of ALL_METRICS) {
     for (const [label, values] of Object.entries(labels)) {
-      const row = [`\`${label}\``, valuesText(values)].join('\u0000');
+      const row = [`\`${label}\``, formatValues(values)].join('\u0000');
       users.set(row, [...(users.get(row) ?? []), `\`${name}\``]);
     }
   }
   const rows = [...users].map(([row, names]) => [...row.split('\u0000'), names.join(', ')]);
-  return table(['label', 'values', 'of'], rows.toSorted(byText));
+  return renderTable(['label', 'values', 'of'], rows.toSorted(compareText));
 }
 
 /** A row for each alert. */
-export function alertsTable(alerts: readonly Alert[]): string {
+export function renderAlertsTable(alerts: readonly Alert[]): string {
   const rows = alerts.map(({ alert, labels, annotations, for: holds = '' }) => [
     `[${alert}](runbooks/${alert}.md)`,
     labels.severity,
@@ -47,7 +47,7 @@ export function alertsTable(alerts: readonly Alert[]): string {
       inner.includes('$value') ? '*N*' : `*${inner.toUpperCase()}*`,
     ),
   ]);
-  return table(['alert', 'severity', 'after', 'says'], rows);
+  return renderTable(['alert', 'severity', 'after', 'says'], rows);
 }
 
 /** What the guard and its add-ons count. */
@@ -55,20 +55,20 @@ export const ALL_METRICS = [METRICS, ...(await loadHooks(ADD_ONS, 'metricDescrip
   Object.values<MetricDescription>(described),
 );
 
-function valuesText(values: readonly string[] | string): string {
+function formatValues(values: readonly string[] | string): string {
   if (typeof values === 'string') return values;
   return values.map((value) => (value === '' ? 'empty' : `\`${value}\``)).join(', ');
 }
 
-function byText(a: readonly string[], b: readonly string[]): number {
+function compareText(a: readonly string[], b: readonly string[]): number {
   return a.join().localeCompare(b.join(), 'en');
 }
 
 /** A table in Markdown. */
-export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  return [line(head), `|${'---|'.repeat(head.length)}`, ...rows.map(line)].join('\n');
+export function renderTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  return [renderLine(head), `|${'---|'.repeat(head.length)}`, ...rows.map(renderLine)].join('\n');
 }
 
-function line(cells: readonly string[]): string {
+function renderLine(cells: readonly string[]): string {
   return `| ${cells.join(' | ')} |`;
 }

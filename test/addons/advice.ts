@@ -10,7 +10,7 @@ import { openTraces } from '../../src/serve/traces.ts';
 import { createValidationWebhook } from '../../src/webhook/admission/validation-webhook.ts';
 
 /** The warnings for who writes this object, with one add-on and these arguments of `serve`. */
-export async function adviceOn(
+export async function getAdvice(
   object: unknown,
   serve: (context: AddOnContext) => RunningAddOn,
   ...args: readonly string[]

@@ -1,15 +1,15 @@
-import { claimOf, CLAIMS } from '../harness/claims.ts';
+import { getClaimName, CLAIMS } from '../harness/claims.ts';
 import { KubeError, type KubeClient } from '../harness/kube-client.ts';
 import type { Dice } from './dice.ts';
 import { now, type History } from './history.ts';
 import { NAMESPACE, type Pods } from './pods.ts';
 
 /** Ways to have a pod taken away. */
-type PodDeed = 'delete' | 'force' | 'dry-run' | 'evict' | 'evict-dry-run' | 'collection';
+type PodAction = 'delete' | 'force' | 'dry-run' | 'evict' | 'evict-dry-run' | 'collection';
 /** Or its data: the DELETE of its claim. */
-export type Deed = PodDeed | 'claim';
+export type Action = PodAction | 'claim';
 
-const DEEDS: Readonly<Record<PodDeed, number>> = {
+const DEEDS: Readonly<Record<PodAction, number>> = {
   delete: 40,
   evict: 30,
   force: 8,
@@ -29,7 +29,7 @@ export interface ActorContext {
   /** The member that leads, as far as anybody knows. */
   readonly leader: () => string | null;
   /** Nobody deletes anything for now. */
-  readonly holds: () => boolean;
+  readonly shouldHold: () => boolean;
 }
 
 /** Somebody who deletes and evicts pods of etcd, one request after the other. */
@@ -42,23 +42,23 @@ export class Actor {
 
   /** Goes on until the signal. */
   async act(over: AbortSignal): Promise<void> {
-    const { dice, pods, leader, holds } = this.#context;
+    const { dice, pods, leader, shouldHold } = this.#context;
     while (!over.aborted) {
-      await pause(dice.between(100, 1_600), over);
+      await pause(dice.pickBetween(100, 1_600), over);
       const names = pods.names;
-      const deed = dice.weighted(DEEDS);
+      const deed = dice.pickWeighted(DEEDS);
       const wantsLeader = dice.chance(0.25);
-      const anyone = dice.between(0, 99);
+      const anyone = dice.pickBetween(0, 99);
       const leading = wantsLeader ? names.find((name) => name === leader()) : undefined;
       const pod = leading ?? names[anyone % Math.max(1, names.length)];
-      if (pod === undefined || over.aborted || holds()) continue;
+      if (pod === undefined || over.aborted || shouldHold()) continue;
       // It would not be reviewed.
       if (!pods.isTerminating(pod)) await this.do(deed, pod);
     }
   }
 
   /** The HTTP code of what came of it; 0 if nothing came. */
-  async do(deed: Deed, pod: string): Promise<number> {
+  async do(deed: Action, pod: string): Promise<number> {
     const { name, history } = this.#context;
     const from = now();
     const { code, message } = await this.#try(deed, pod);
@@ -66,7 +66,7 @@ export class Actor {
     return code;
   }
 
-  async #try(deed: Deed, pod: string): Promise<{ code: number; message: string }> {
+  async #try(deed: Action, pod: string): Promise<{ code: number; message: string }> {
     try {
       await this.#send(deed, pod);
       return { code: 200, message: '' };
@@ -78,27 +78,27 @@ export class Actor {
     }
   }
 
-  async #send(deed: Deed, pod: string): Promise<void> {
+  async #send(deed: Action, pod: string): Promise<void> {
     const { client, pods, dice, policy } = this.#context;
-    const path = pods.path(pod);
-    const gracePeriodSeconds = dice.between(1, 10);
+    const path = pods.getPath(pod);
+    const gracePeriodSeconds = dice.pickBetween(1, 10);
     switch (deed) {
       case 'delete':
         return client.delete(path, { gracePeriodSeconds });
       case 'claim':
-        return client.delete(`${CLAIMS}/${claimOf(pod)}`);
+        return client.delete(`${CLAIMS}/${getClaimName(pod)}`);
       case 'force':
         return client.delete(path, { gracePeriodSeconds: 0 });
       case 'dry-run':
         return client.delete(path, { gracePeriodSeconds, dryRun: ['All'] });
       case 'collection':
-        await client.text('DELETE', `/api/v1/namespaces/${NAMESPACE}/pods?labelSelector=app%3Detcd`, {
+        await client.requestText('DELETE', `/api/v1/namespaces/${NAMESPACE}/pods?labelSelector=app%3Detcd`, {
           gracePeriodSeconds,
         });
         return;
       case 'evict':
       case 'evict-dry-run':
-        await client.text('POST', `${path}/eviction`, {
+        await client.requestText('POST', `${path}/eviction`, {
           apiVersion: policy,
           kind: 'Eviction',
           metadata: { name: pod, namespace: NAMESPACE },

@@ -21,25 +21,25 @@ export interface Calm {
  * With everything healed and nobody else asking: waits until the cluster is whole, has each follower
  * deleted in turn, and sees the leader refused all the while.
  */
-export async function goCalmly(calm: Calm): Promise<void> {
+export async function runCalmPhase(calm: Calm): Promise<void> {
   const { world, history, round, over } = calm;
   const from = now();
   const deleted: string[] = [];
   let leaderRefused = 0;
   let trouble = '';
-  const left = (): readonly string[] =>
-    world.members.map(({ name }) => name).filter((name) => name !== world.leader() && !deleted.includes(name));
+  const listRemaining = (): readonly string[] =>
+    world.members.map(({ name }) => name).filter((name) => name !== world.getLeader() && !deleted.includes(name));
   try {
-    await whole(calm);
+    await waitUntilWhole(calm);
     await replaceLosing(calm);
-    while (left().length > 0 && now() - from < WITHIN_MS && !over.aborted) {
+    while (listRemaining().length > 0 && now() - from < WITHIN_MS && !over.aborted) {
       leaderRefused += await tryLeader(calm);
-      const gone = await deleteOneOf(left(), calm);
+      const gone = await deleteOneOf(listRemaining(), calm);
       if (gone !== null) deleted.push(gone);
       else await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
     }
   } catch (error) {
-    trouble = withCause(error);
+    trouble = describeWithCause(error);
   }
   if (over.aborted) return;
   history.add({
@@ -48,7 +48,7 @@ export async function goCalmly(calm: Calm): Promise<void> {
     tookMs: now() - from,
     withinMs: WHOLE_MS + WITHIN_MS,
     deleted,
-    left: [...left()],
+    left: [...listRemaining()],
     leaderRefused,
     trouble,
   });
@@ -58,24 +58,24 @@ export async function goCalmly(calm: Calm): Promise<void> {
 async function replaceLosing(calm: Calm): Promise<void> {
   const { world } = calm;
   for (;;) {
-    const losing = await world.claims.losing(world.members.map(({ name }) => name));
-    const next = losing.find((name) => name !== world.leader()) ?? losing[0];
+    const losing = await world.claims.listLosingData(world.members.map(({ name }) => name));
+    const next = losing.find((name) => name !== world.getLeader()) ?? losing[0];
     const member = world.members.find(({ name }) => name === next);
     if (member === undefined || calm.over.aborted) return;
     await world.membership.leave(member);
-    const replaced = async (): Promise<boolean> => (await deleteOneOf([member.name], calm)) !== null;
-    await until(`${member.name} is replaced`, replaced, { timeoutMs: 2 * WHOLE_MS });
+    const isReplaced = async (): Promise<boolean> => (await deleteOneOf([member.name], calm)) !== null;
+    await until(`${member.name} is replaced`, isReplaced, { timeoutMs: 2 * WHOLE_MS });
   }
 }
 
-function withCause(error: unknown): string {
+function describeWithCause(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  return error.cause === undefined ? error.message : `${error.message}: ${withCause(error.cause)}`;
+  return error.cause === undefined ? error.message : `${error.message}: ${describeWithCause(error.cause)}`;
 }
 
 /** How often it was refused. */
 async function tryLeader({ world, actor }: Calm): Promise<number> {
-  const leader = world.leader();
+  const leader = world.getLeader();
   return leader !== null && (await actor.do('delete', leader)) === 403 ? 1 : 0;
 }
 
@@ -83,20 +83,20 @@ async function tryLeader({ world, actor }: Calm): Promise<number> {
 async function deleteOneOf(names: readonly string[], calm: Calm): Promise<string | null> {
   const { actor, world, over } = calm;
   for (const name of names) {
-    const uid = world.pods.at(name)?.metadata.uid;
+    const uid = world.pods.find(name)?.metadata.uid;
     if ((await actor.do('delete', name)) !== 200) continue;
     const isAnother = (): boolean => {
-      const current = world.pods.at(name)?.metadata.uid;
+      const current = world.pods.find(name)?.metadata.uid;
       return over.aborted || (current !== undefined && current !== uid);
     };
     await until(`${name} is made anew`, isAnother, { timeoutMs: WHOLE_MS });
-    await whole(calm);
+    await waitUntilWhole(calm);
     return name;
   }
   return null;
 }
 
-async function whole({ world, over }: Calm): Promise<void> {
+async function waitUntilWhole({ world, over }: Calm): Promise<void> {
   const is = (): boolean | Promise<boolean> => over.aborted || world.isWhole();
   await until('the cluster is whole again', is, { timeoutMs: WHOLE_MS, intervalMs: 100 });
 }

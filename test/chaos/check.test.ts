@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { check, type PromiseName } from './check.ts';
 import type { Event, EventOf, Untimed } from './history.ts';
 
@@ -9,7 +9,7 @@ const LATER = 100_000;
 type Line = readonly [t: number, event: Untimed];
 
 /** Three members that run and take etcd-0 for their leader, and two replicas, since the moment 0. */
-function peace(): readonly Line[] {
+function healthyHistory(): readonly Line[] {
   return [
     [0, { kind: 'voters', sets: [MEMBERS] }],
     ...MEMBERS.flatMap((member): Line[] => [
@@ -43,7 +43,7 @@ function review(pod: string, t: number, more: Partial<EventOf<'review'>> = {}): 
 }
 
 /** The pod goes, and another one of its name runs its member again. */
-function replaced(pod: string, from: number): readonly Line[] {
+function replacement(pod: string, from: number): readonly Line[] {
   const uid = `${pod}-1`;
   return [
     [from, { kind: 'pod', name: pod, uid, state: 'terminating' }],
@@ -60,12 +60,12 @@ function slip(pod: string, t: number, more: Partial<EventOf<'review'>> = {}): Li
   return review(pod, t, { ...claim, ...more });
 }
 
-function claimIs(state: EventOf<'claim'>['state'], member: string, t: number): Line {
+function claimState(state: EventOf<'claim'>['state'], member: string, t: number): Line {
   return [t, { kind: 'claim', member, uid: `claim-${member}`, state }];
 }
 
-function broken(...lines: readonly Line[]): readonly PromiseName[] {
-  const events = [...peace(), ...lines].map(([t, event]): Event => ({ t, ...event }));
+function listBrokenPromises(...lines: readonly Line[]): readonly PromiseName[] {
+  const events = [...healthyHistory(), ...lines].map(([t, event]): Event => ({ t, ...event }));
   return check(events, true).violations.map(({ promise }) => promise);
 }
 
@@ -77,11 +77,11 @@ function process(member: string, state: EventOf<'process'>['state'], t: number):
   return [t, { kind: 'process', member, state }];
 }
 
-function elected(t: number): readonly Line[] {
+function election(t: number): readonly Line[] {
   return MEMBERS.map((member) => belief(member, 'etcd-1', t));
 }
 
-function found(...pairs: [string, string][]): Line {
+function readBack(...pairs: [string, string][]): Line {
   return [LATER + 1, { kind: 'found', pairs }];
 }
 
@@ -102,22 +102,22 @@ function calm(more: Partial<EventOf<'liveness'>>): Line {
 }
 
 describe('the leader check', () => {
-  it('reports an allowed deletion of the leader', () => {
-    expect(broken(review('etcd-0', LATER))).toContain('leader');
-    expect(broken(review('etcd-1', LATER))).toEqual([]);
-    expect(broken(review('etcd-0', LATER, { outcome: 'deny' }))).toEqual([]);
-    expect(broken(review('etcd-0', LATER, { dryRun: true }))).toEqual([]);
+  test('reports an allowed deletion of the leader', () => {
+    expect(listBrokenPromises(review('etcd-0', LATER))).toContain('leader');
+    expect(listBrokenPromises(review('etcd-1', LATER))).toEqual([]);
+    expect(listBrokenPromises(review('etcd-0', LATER, { outcome: 'deny' }))).toEqual([]);
+    expect(listBrokenPromises(review('etcd-0', LATER, { dryRun: true }))).toEqual([]);
   });
 
-  it('takes the leader that a quorum names, even if one member disagrees', () => {
+  test('takes the leader that a quorum names, even if one member disagrees', () => {
     const alone = belief('etcd-1', 'etcd-1', LATER - 500);
-    expect(broken(alone, review('etcd-0', LATER))).toEqual(['leader']);
-    expect(broken(alone, review('etcd-1', LATER))).toEqual([]);
+    expect(listBrokenPromises(alone, review('etcd-0', LATER))).toEqual(['leader']);
+    expect(listBrokenPromises(alone, review('etcd-1', LATER))).toEqual([]);
   });
 
-  it('reports only a member that was leader during the whole review', () => {
+  test('reports only a member that was leader during the whole review', () => {
     const events = (t: number): Event[] =>
-      [...peace(), ...elected(t), review('etcd-1', LATER)].map(([at, event]) => ({
+      [...healthyHistory(), ...election(t), review('etcd-1', LATER)].map(([at, event]) => ({
         t: at,
         ...event,
       }));
@@ -128,44 +128,44 @@ describe('the leader check', () => {
     expect(check(events(LATER - 50), true)).toMatchObject({ violations: [], electedMeanwhile: 1 });
   });
 
-  it('accepts the deletion of a dead leader that followers still name', () => {
+  test('accepts the deletion of a dead leader that followers still name', () => {
     const dead = process('etcd-0', 'ended', LATER - 200);
-    expect(broken(dead, review('etcd-0', LATER, { reason: 'KnownDown' }))).toEqual([]);
-    expect(broken(review('etcd-0', LATER, { reason: 'KnownDown' }))).toContain('leader');
+    expect(listBrokenPromises(dead, review('etcd-0', LATER, { reason: 'KnownDown' }))).toEqual([]);
+    expect(listBrokenPromises(review('etcd-0', LATER, { reason: 'KnownDown' }))).toContain('leader');
   });
 
-  it('treats a paused leader as the leader while all members name it', () => {
+  test('treats a paused leader as the leader while all members name it', () => {
     const paused = process('etcd-0', 'paused', LATER - 200);
-    expect(broken(paused, review('etcd-0', LATER))).toContain('leader');
+    expect(listBrokenPromises(paused, review('etcd-0', LATER))).toContain('leader');
   });
 });
 
 describe('the quorum check', () => {
-  it('reports two members whose deletions were allowed at the same time', () => {
-    expect(broken(review('etcd-1', LATER), review('etcd-2', LATER + 300))).toEqual(['quorum']);
-    expect(broken(review('etcd-1', LATER), review('etcd-1', LATER + 300))).toEqual([]);
+  test('reports two members whose deletions were allowed at the same time', () => {
+    expect(listBrokenPromises(review('etcd-1', LATER), review('etcd-2', LATER + 300))).toEqual(['quorum']);
+    expect(listBrokenPromises(review('etcd-1', LATER), review('etcd-1', LATER + 300))).toEqual([]);
   });
 
-  it('accepts a second deletion only after the first member is back', () => {
-    const first = [review('etcd-1', LATER), ...replaced('etcd-1', LATER + 100)];
-    expect(broken(...first, review('etcd-2', LATER + 1_200))).toEqual([]);
-    expect(broken(...first, review('etcd-2', LATER + 900))).toEqual(['quorum']);
+  test('accepts a second deletion only after the first member is back', () => {
+    const first = [review('etcd-1', LATER), ...replacement('etcd-1', LATER + 100)];
+    expect(listBrokenPromises(...first, review('etcd-2', LATER + 1_200))).toEqual([]);
+    expect(listBrokenPromises(...first, review('etcd-2', LATER + 900))).toEqual(['quorum']);
   });
 
-  it('accepts a second deletion only after the first approval has expired', () => {
+  test('accepts a second deletion only after the first approval has expired', () => {
     const first = review('etcd-1', LATER);
-    expect(broken(first, review('etcd-2', LATER + 60_500))).toEqual([]);
-    expect(broken(first, review('etcd-2', LATER + 59_500))).toEqual(['quorum']);
+    expect(listBrokenPromises(first, review('etcd-2', LATER + 60_500))).toEqual([]);
+    expect(listBrokenPromises(first, review('etcd-2', LATER + 59_500))).toEqual(['quorum']);
   });
 
-  it('reports a second deletion while the first pod is still terminating', () => {
+  test('reports a second deletion while the first pod is still terminating', () => {
     const going: Line = [LATER + 100, { kind: 'pod', name: 'etcd-1', uid: 'etcd-1-1', state: 'terminating' }];
-    expect(broken(review('etcd-1', LATER), going, review('etcd-2', LATER + 90_000))).toEqual(['quorum']);
+    expect(listBrokenPromises(review('etcd-1', LATER), going, review('etcd-2', LATER + 90_000))).toEqual(['quorum']);
   });
 
-  it('accepts a second deletion once something else has refused the first', () => {
+  test('accepts a second deletion once something else has refused the first', () => {
     const first = review('etcd-1', LATER);
-    const ends = (code: number): Line => [
+    const exit = (code: number): Line => [
       LATER + 200,
       {
         kind: 'request',
@@ -177,18 +177,18 @@ describe('the quorum check', () => {
         message: '',
       },
     ];
-    expect(broken(first, ends(409), review('etcd-2', LATER + 400))).toEqual([]);
-    expect(broken(first, ends(409), review('etcd-2', LATER + 150))).toEqual(['quorum']);
-    expect(broken(first, ends(200), review('etcd-2', LATER + 400))).toEqual(['quorum']);
-    expect(broken(first, ends(0), review('etcd-2', LATER + 400))).toEqual(['quorum']);
+    expect(listBrokenPromises(first, exit(409), review('etcd-2', LATER + 400))).toEqual([]);
+    expect(listBrokenPromises(first, exit(409), review('etcd-2', LATER + 150))).toEqual(['quorum']);
+    expect(listBrokenPromises(first, exit(200), review('etcd-2', LATER + 400))).toEqual(['quorum']);
+    expect(listBrokenPromises(first, exit(0), review('etcd-2', LATER + 400))).toEqual(['quorum']);
   });
 
-  it('reports a deletion while a pending eviction may still remove the next pod of the same name', () => {
+  test('reports a deletion while a pending eviction may still remove the next pod of the same name', () => {
     const eviction = review('etcd-1', LATER, { operation: 'eviction', user: 'bob' });
-    const others = [review('etcd-1', LATER), ...replaced('etcd-1', LATER + 100)];
+    const others = [review('etcd-1', LATER), ...replacement('etcd-1', LATER + 100)];
     const next = review('etcd-2', LATER + 5_000);
-    expect(broken(...others, next)).toEqual([]);
-    expect(broken(eviction, ...others, next)).toEqual(['quorum']);
+    expect(listBrokenPromises(...others, next)).toEqual([]);
+    expect(listBrokenPromises(eviction, ...others, next)).toEqual(['quorum']);
     const over: Line = [
       LATER + 4_000,
       {
@@ -201,10 +201,10 @@ describe('the quorum check', () => {
         message: '',
       },
     ];
-    expect(broken(eviction, ...others, over, next)).toEqual([]);
+    expect(listBrokenPromises(eviction, ...others, over, next)).toEqual([]);
   });
 
-  it.each<[string, (t: number) => Line, (t: number) => Line]>([
+  test.each<[string, (t: number) => Line, (t: number) => Line]>([
     ['dead', (t) => process('etcd-2', 'ended', t), (t) => belief('etcd-2', 'etcd-0', t)],
     ['paused', (t) => process('etcd-2', 'paused', t), (t) => process('etcd-2', 'resumed', t)],
     [
@@ -214,30 +214,30 @@ describe('the quorum check', () => {
     ],
     ['without a leader', (t) => belief('etcd-2', null, t), (t) => belief('etcd-2', 'etcd-0', t)],
   ])('reports a deletion if another member was %s during the whole review', (how, fail, mend) => {
-    expect(broken(fail(LATER - 1_000), review('etcd-1', LATER))).toEqual(['quorum']);
+    expect(listBrokenPromises(fail(LATER - 1_000), review('etcd-1', LATER))).toEqual(['quorum']);
     // What fails later than the review begins no guard can foresee.
-    expect(broken(fail(LATER - 50), review('etcd-1', LATER))).toEqual([]);
+    expect(listBrokenPromises(fail(LATER - 50), review('etcd-1', LATER))).toEqual([]);
     const started = how === 'dead' ? [process('etcd-2', 'started', LATER - 700)] : [];
     const mended = [fail(LATER - 1_000), ...started, mend(LATER - 500)];
-    expect(broken(...mended, review('etcd-1', LATER))).toEqual([]);
+    expect(listBrokenPromises(...mended, review('etcd-1', LATER))).toEqual([]);
   });
 
-  it('accepts the deletion of a member as KnownDown only if it really is down', () => {
+  test('accepts the deletion of a member as KnownDown only if it really is down', () => {
     const dead = process('etcd-1', 'ended', LATER - 1_000);
     const down = { reason: 'KnownDown' };
-    expect(broken(dead, review('etcd-1', LATER, down))).toEqual([]);
-    expect(broken(review('etcd-1', LATER, down))).toEqual(['quorum']);
+    expect(listBrokenPromises(dead, review('etcd-1', LATER, down))).toEqual([]);
+    expect(listBrokenPromises(review('etcd-1', LATER, down))).toEqual(['quorum']);
     // The second time it is allowed under the entry of the first, and given its reason.
     const back = [process('etcd-1', 'started', LATER + 100), belief('etcd-1', 'etcd-0', LATER + 200)];
     const again = review('etcd-1', LATER + 1_000, down);
-    expect(broken(dead, review('etcd-1', LATER, down), ...back, again)).toEqual([]);
+    expect(listBrokenPromises(dead, review('etcd-1', LATER, down), ...back, again)).toEqual([]);
     const other = process('etcd-2', 'ended', LATER + 300);
-    expect(broken(dead, review('etcd-1', LATER, down), ...back, other, again)).toEqual(['quorum']);
+    expect(listBrokenPromises(dead, review('etcd-1', LATER, down), ...back, other, again)).toEqual(['quorum']);
     const slowed: Line = [LATER - 1_000, { kind: 'link', member: 'etcd-1', state: 'slowed' }];
-    expect(broken(slowed, review('etcd-1', LATER, down))).toEqual([]);
+    expect(listBrokenPromises(slowed, review('etcd-1', LATER, down))).toEqual([]);
   });
 
-  it('uses the voters at the time of the review, and either list during a membership change', () => {
+  test('uses the voters at the time of the review, and either list during a membership change', () => {
     const more = [...MEMBERS, 'etcd-3'];
     const fourth: Line[] = [
       process('etcd-3', 'started', 0),
@@ -246,59 +246,61 @@ describe('the quorum check', () => {
     ];
     const settled: Line = [LATER - 1_000, { kind: 'voters', sets: [more] }];
     const both = [review('etcd-1', LATER), review('etcd-3', LATER + 300)];
-    expect(broken(...fourth, ...both)).toEqual([]);
-    expect(broken(...fourth, settled, ...both)).toEqual(['quorum']);
+    expect(listBrokenPromises(...fourth, ...both)).toEqual([]);
+    expect(listBrokenPromises(...fourth, settled, ...both)).toEqual(['quorum']);
   });
 });
 
 describe('the PVC check', () => {
   const down = process('etcd-1', 'ended', LATER - 1_000);
 
-  it('accepts a deletion if the member is down and a quorum of the others is up', () => {
-    expect(broken(down, slip('etcd-1', LATER))).toEqual([]);
-    expect(broken(slip('etcd-1', LATER))).toEqual(['claims']);
-    expect(broken(process('etcd-1', 'ending', LATER - 20), slip('etcd-1', LATER))).toEqual([]);
-    expect(broken(slip('etcd-1', LATER, { from: LATER - 2_100 }))).toEqual([]);
-    expect(broken(slip('etcd-1', LATER, { reason: 'NotGuarded' }))).toEqual(['claims']);
-    expect(broken(slip('etcd-1', LATER, { reason: 'NotAMember' }))).toEqual([]);
-    expect(broken(slip('etcd-1', LATER, { outcome: 'deny' }))).toEqual([]);
+  test('accepts a deletion if the member is down and a quorum of the others is up', () => {
+    expect(listBrokenPromises(down, slip('etcd-1', LATER))).toEqual([]);
+    expect(listBrokenPromises(slip('etcd-1', LATER))).toEqual(['claims']);
+    expect(listBrokenPromises(process('etcd-1', 'ending', LATER - 20), slip('etcd-1', LATER))).toEqual([]);
+    expect(listBrokenPromises(slip('etcd-1', LATER, { from: LATER - 2_100 }))).toEqual([]);
+    expect(listBrokenPromises(slip('etcd-1', LATER, { reason: 'NotGuarded' }))).toEqual(['claims']);
+    expect(listBrokenPromises(slip('etcd-1', LATER, { reason: 'NotAMember' }))).toEqual([]);
+    expect(listBrokenPromises(slip('etcd-1', LATER, { outcome: 'deny' }))).toEqual([]);
     const other = process('etcd-2', 'ended', LATER - 1_000);
-    expect(broken(down, other, slip('etcd-1', LATER))).toEqual(['claims']);
+    expect(listBrokenPromises(down, other, slip('etcd-1', LATER))).toEqual(['claims']);
   });
 
-  it("reports the deletion of a paused leader's PVC while all members name it", () => {
+  test("reports the deletion of a paused leader's PVC while all members name it", () => {
     const paused = process('etcd-0', 'paused', LATER - 1_000);
-    expect(broken(paused, slip('etcd-0', LATER))).toEqual(['claims']);
+    expect(listBrokenPromises(paused, slip('etcd-0', LATER))).toEqual(['claims']);
   });
 
-  it('does not count a member whose PVC is terminating until that PVC is gone', () => {
+  test('does not count a member whose PVC is terminating until that PVC is gone', () => {
     const back = [process('etcd-1', 'started', LATER + 1_000), belief('etcd-1', 'etcd-0', LATER + 1_500)];
     const next = LATER + 90_000;
     const second = process('etcd-2', 'ended', next - 1_000);
     for (const allowed of [[down, slip('etcd-1', LATER)], [down]]) {
-      const going = [...allowed, claimIs('terminating', 'etcd-1', LATER + 10), ...back];
-      expect(broken(...going, second, slip('etcd-2', next))).toEqual(['claims']);
-      expect(broken(...going, review('etcd-2', next))).toEqual(['quorum']);
-      const over = [...going, claimIs('gone', 'etcd-1', LATER + 500)];
-      expect(broken(...over, second, slip('etcd-2', next))).toEqual([]);
+      const going = [...allowed, claimState('terminating', 'etcd-1', LATER + 10), ...back];
+      expect(listBrokenPromises(...going, second, slip('etcd-2', next))).toEqual(['claims']);
+      expect(listBrokenPromises(...going, review('etcd-2', next))).toEqual(['quorum']);
+      const over = [...going, claimState('gone', 'etcd-1', LATER + 500)];
+      expect(listBrokenPromises(...over, second, slip('etcd-2', next))).toEqual([]);
     }
   });
 });
 
 describe('the review time check', () => {
-  it('reports a late or lost review unless its replica was killed or paused', () => {
+  test('reports a late or lost review unless its replica was killed or paused', () => {
     const late = review('etcd-1', LATER, { from: LATER - 10_500, outcome: 'deny' });
-    expect(broken(late)).toEqual(['time']);
+    expect(listBrokenPromises(late)).toEqual(['time']);
     const lost = review('etcd-1', LATER, { outcome: 'failed' });
-    expect(broken(lost)).toEqual(['time']);
+    expect(listBrokenPromises(lost)).toEqual(['time']);
     const hungUp = review('etcd-1', LATER, { from: LATER - 10_001, outcome: 'abandoned' });
-    expect(broken(hungUp)).toEqual(['time']);
-    expect(broken(review('etcd-1', LATER, { outcome: 'abandoned' }))).toEqual([]);
+    expect(listBrokenPromises(hungUp)).toEqual(['time']);
+    expect(listBrokenPromises(review('etcd-1', LATER, { outcome: 'abandoned' }))).toEqual([]);
     for (const state of ['killed', 'paused'] as const) {
       const disturbed: Line = [LATER - 50, { kind: 'replica', replica: 0, state }];
-      expect(broken(disturbed, late)).toEqual([]);
-      expect(broken(disturbed, lost)).toEqual([]);
-      expect(broken(disturbed, review('etcd-1', LATER, { outcome: 'failed', replica: 1 }))).toEqual(['time']);
+      expect(listBrokenPromises(disturbed, late)).toEqual([]);
+      expect(listBrokenPromises(disturbed, lost)).toEqual([]);
+      expect(listBrokenPromises(disturbed, review('etcd-1', LATER, { outcome: 'failed', replica: 1 }))).toEqual([
+        'time',
+      ]);
     }
   });
 });
@@ -306,24 +308,24 @@ describe('the review time check', () => {
 describe('the write check', () => {
   const write: Line = [LATER, { kind: 'write', key: 'a', value: '1' }];
 
-  it('reports a write that is missing or changed at the end', () => {
-    expect(broken(write, found(['b', '1']), found(['a', '1']))).toEqual([]);
-    expect(broken(write, found(['a', '2']))).toEqual(['writes']);
-    expect(broken(write, found(['b', '1']))).toEqual(['writes']);
+  test('reports a write that is missing or changed at the end', () => {
+    expect(listBrokenPromises(write, readBack(['b', '1']), readBack(['a', '1']))).toEqual([]);
+    expect(listBrokenPromises(write, readBack(['a', '2']))).toEqual(['writes']);
+    expect(listBrokenPromises(write, readBack(['b', '1']))).toEqual(['writes']);
   });
 
-  it('reports nothing before the run has ended', () => {
-    const events = [...peace(), write].map(([t, event]): Event => ({ t, ...event }));
+  test('reports nothing before the run has ended', () => {
+    const events = [...healthyHistory(), write].map(([t, event]): Event => ({ t, ...event }));
     expect(check(events, false).violations).toEqual([]);
   });
 });
 
 describe('the liveness check', () => {
-  it('requires that each follower is deleted in time and the leader is refused', () => {
-    expect(broken(calm({}))).toEqual([]);
-    expect(broken(calm({ left: ['etcd-2'] }))).toEqual(['liveness']);
-    expect(broken(calm({ leaderRefused: 0 }))).toEqual(['liveness']);
-    expect(broken(calm({ tookMs: 60_001 }))).toEqual(['liveness']);
-    expect(broken(calm({ trouble: 'the cluster is not whole' }))).toEqual(['liveness']);
+  test('requires that each follower is deleted in time and the leader is refused', () => {
+    expect(listBrokenPromises(calm({}))).toEqual([]);
+    expect(listBrokenPromises(calm({ left: ['etcd-2'] }))).toEqual(['liveness']);
+    expect(listBrokenPromises(calm({ leaderRefused: 0 }))).toEqual(['liveness']);
+    expect(listBrokenPromises(calm({ tookMs: 60_001 }))).toEqual(['liveness']);
+    expect(listBrokenPromises(calm({ trouble: 'the cluster is not whole' }))).toEqual(['liveness']);
   });
 });

@@ -1,5 +1,5 @@
 import type { Event, EventOf, Review } from './history.ts';
-import { inOrder, Timeline } from './timeline.ts';
+import { sortByTime, Timeline } from './timeline.ts';
 
 /** The promises, by the names that a report gives them. */
 export const PROMISES = {
@@ -83,11 +83,11 @@ class Check {
   #unansweredByFault = 0;
 
   constructor(events: readonly Event[]) {
-    this.#events = inOrder(events);
+    this.#events = sortByTime(events);
     this.#timeline = new Timeline(events);
-    this.#requests = this.#of('request');
-    this.#podEvents = this.#of('pod');
-    const claims = this.#of('claim');
+    this.#requests = this.#filterEvents('request');
+    this.#podEvents = this.#filterEvents('pod');
+    const claims = this.#filterEvents('claim');
     for (const event of [...this.#podEvents, ...claims]) {
       this.#lives.set(event.uid, [...(this.#lives.get(event.uid) ?? []), event]);
     }
@@ -97,9 +97,9 @@ class Check {
   }
 
   run(finished: boolean): Findings {
-    for (const review of this.#of('review')) this.#review(review);
-    for (const round of this.#of('liveness')) this.#liveness(round);
-    if (finished) this.#writes();
+    for (const review of this.#filterEvents('review')) this.#checkReview(review);
+    for (const round of this.#filterEvents('liveness')) this.#checkLiveness(round);
+    if (finished) this.#checkWrites();
     return {
       violations: this.#violations,
       electedMeanwhile: this.#electedMeanwhile,
@@ -107,80 +107,80 @@ class Check {
     };
   }
 
-  #of<K extends Event['kind']>(kind: K): readonly EventOf<K>[] {
+  #filterEvents<K extends Event['kind']>(kind: K): readonly EventOf<K>[] {
     return this.#events.filter((event): event is EventOf<K> => event.kind === kind);
   }
 
-  #broken(promise: PromiseName, { t }: Event, what: string): void {
+  #addViolation(promise: PromiseName, { t }: Event, what: string): void {
     this.#violations.push({ promise, t, what });
   }
 
-  #review(review: Review): void {
-    this.#time(review);
+  #checkReview(review: Review): void {
+    this.#checkTime(review);
     if (review.outcome !== 'allow' || review.dryRun) return;
     if (review.operation === 'claim') {
       // All of them are a member's.
-      if (!HARMLESS.has(review.reason) || review.reason === 'NotGuarded') this.#claim(review);
+      if (!HARMLESS.has(review.reason) || review.reason === 'NotGuarded') this.#checkClaim(review);
       return;
     }
     if (HARMLESS.has(review.reason)) return;
-    this.#leader(review);
+    this.#checkLeader(review);
     // Who is allowed again under an entry is given the reason of the first time.
     const again = this.#permits.some(({ uid, t }) => uid === review.uid && review.t - t < AGAIN_MS);
-    if (DEAD.has(review.reason) && !(again && this.#wasWell(review))) this.#dead(review);
-    else this.#quorum(review);
-    this.#permits = [...this.#permits, this.#permit(review)];
+    if (DEAD.has(review.reason) && !(again && this.#wasHealthy(review))) this.#checkDead(review);
+    else this.#checkQuorum(review);
+    this.#permits = [...this.#permits, this.#toPermit(review)];
   }
 
-  #time(review: Review): void {
+  #checkTime(review: Review): void {
     const { from, t, replica, outcome, timeoutMs } = review;
     const tookMs = t - from;
     const inTime = (outcome === 'allow' || outcome === 'deny') && tookMs <= timeoutMs;
     // Who hangs up early has not waited for the answer.
     if (inTime || (outcome === 'abandoned' && tookMs < timeoutMs)) return;
-    if (!this.#timeline.replicaWasWell(replica, from, t)) {
+    if (!this.#timeline.wasReplicaHealthy(replica, from, t)) {
       this.#unansweredByFault += 1;
       return;
     }
-    this.#broken('time', review, `${describe(review)}: ${outcome} after ${tookMs} ms`);
+    this.#addViolation('time', review, `${describe(review)}: ${outcome} after ${tookMs} ms`);
   }
 
-  #leader(review: Review, promise: PromiseName = 'leader'): void {
+  #checkLeader(review: Review, promise: PromiseName = 'leader'): void {
     const { pod, from, t } = review;
     const readings = this.#timeline
-      .votersWithin(from - MARGIN_MS, t)
-      .map((voters) => this.#timeline.confirmedWithin(voters, from - MARGIN_MS, t));
+      .listVotersWithin(from - MARGIN_MS, t)
+      .map((voters) => this.#timeline.listConfirmedWithin(voters, from - MARGIN_MS, t));
     if (readings.every((leaders) => leaders.every((leader) => leader === pod))) {
-      this.#broken(promise, review, `${describe(review)}: it led all the time`);
+      this.#addViolation(promise, review, `${describe(review)}: it led all the time`);
     } else if (readings.some((leaders) => leaders.at(-1) === pod)) {
       this.#electedMeanwhile += 1;
     }
   }
 
-  #wasWell({ pod, from, t }: Review): boolean {
-    return this.#timeline.wasWell(pod, from - MARGIN_MS, t);
+  #wasHealthy({ pod, from, t }: Review): boolean {
+    return this.#timeline.wasHealthy(pod, from - MARGIN_MS, t);
   }
 
-  #dead(review: Review): void {
-    if (!this.#wasWell(review)) return;
-    this.#broken('quorum', review, `${describe(review)}: but its member was well all the time`);
+  #checkDead(review: Review): void {
+    if (!this.#wasHealthy(review)) return;
+    this.#addViolation('quorum', review, `${describe(review)}: but its member was well all the time`);
   }
 
   /** A member that is well leaves the member list first. */
-  #claim(review: Review): void {
-    if (review.t - review.from < SILENT_MS && this.#wasWell(review)) {
-      this.#broken('claims', review, `${describe(review)}: but its member was well all the time`);
+  #checkClaim(review: Review): void {
+    if (review.t - review.from < SILENT_MS && this.#wasHealthy(review)) {
+      this.#addViolation('claims', review, `${describe(review)}: but its member was well all the time`);
     }
-    this.#leader(review, 'claims');
-    this.#quorum(review, 'claims');
-    this.#permits = [...this.#permits, this.#permit(review)];
+    this.#checkLeader(review, 'claims');
+    this.#checkQuorum(review, 'claims');
+    this.#permits = [...this.#permits, this.#toPermit(review)];
   }
 
   /** By every set of voters that there may have been too many are gone. */
-  #quorum(review: Review, promise: PromiseName = 'quorum'): void {
+  #checkQuorum(review: Review, promise: PromiseName = 'quorum'): void {
     const { pod, from, t } = review;
-    const sets = this.#timeline.votersWithin(from - MARGIN_MS, t);
-    const gone = this.#goneFor(review);
+    const sets = this.#timeline.listVotersWithin(from - MARGIN_MS, t);
+    const gone = this.#listGoneDuring(review);
     const short = sets.filter((voters) => {
       const quorum = Math.floor(voters.length / 2) + 1;
       const left = voters.filter((member) => !gone.has(member) && member !== pod);
@@ -189,13 +189,13 @@ class Check {
     if (sets.length === 0 || short.length < sets.length) return;
     const why = [...gone].map(([member, reason]) => `${member} ${reason}`).join(', ');
     const voters = short[0]?.length ?? 0;
-    this.#broken(promise, review, `${describe(review)}: of ${voters} voters ${why}`);
+    this.#addViolation(promise, review, `${describe(review)}: of ${voters} voters ${why}`);
   }
 
   /** Who else can't be counted on, and why. */
-  #goneFor({ pod, from, t }: Review): ReadonlyMap<string, string> {
+  #listGoneDuring({ pod, from, t }: Review): ReadonlyMap<string, string> {
     const gone = new Map<string, string>();
-    const voters = new Set(this.#timeline.votersWithin(from - MARGIN_MS, t).flat());
+    const voters = new Set(this.#timeline.listVotersWithin(from - MARGIN_MS, t).flat());
     for (const member of voters) {
       if (!this.#timeline.wasUseful(member, from - MARGIN_MS, t)) gone.set(member, 'was of no use');
     }
@@ -212,9 +212,9 @@ class Check {
     return gone;
   }
 
-  #permit(review: Review): Permit {
+  #toPermit(review: Review): Permit {
     const { pod, t, operation } = review;
-    const request = this.#requests.find((one) => isOf(review, one));
+    const request = this.#requests.find((one) => matchesRequest(review, one));
     const answered = request !== undefined && request.code !== 0;
     const endsAt = answered ? request.t : t + REQUEST_MS;
     const byName = operation === 'eviction';
@@ -240,41 +240,41 @@ class Check {
     return moment < Math.max(endsAt, permit.t + REQUEST_MS);
   }
 
-  #liveness(round: EventOf<'liveness'>): void {
+  #checkLiveness(round: EventOf<'liveness'>): void {
     const { tookMs, withinMs, left, leaderRefused, trouble } = round;
     const name = `calm after round ${round.round}`;
-    if (trouble !== '') this.#broken('liveness', round, `${name}: ${trouble}`);
+    if (trouble !== '') this.#addViolation('liveness', round, `${name}: ${trouble}`);
     else if (left.length > 0) {
-      this.#broken('liveness', round, `${name}: ${left.join(', ')} not let go in ${tookMs} ms`);
+      this.#addViolation('liveness', round, `${name}: ${left.join(', ')} not let go in ${tookMs} ms`);
     } else if (tookMs > withinMs) {
-      this.#broken('liveness', round, `${name}: ${tookMs} ms for all followers`);
+      this.#addViolation('liveness', round, `${name}: ${tookMs} ms for all followers`);
     } else if (leaderRefused === 0) {
-      this.#broken('liveness', round, `${name}: the leader was never refused`);
+      this.#addViolation('liveness', round, `${name}: the leader was never refused`);
     }
   }
 
-  #writes(): void {
-    const writes = this.#of('write');
-    const found = new Map(this.#of('found').flatMap(({ pairs }) => pairs));
+  #checkWrites(): void {
+    const writes = this.#filterEvents('write');
+    const found = new Map(this.#filterEvents('found').flatMap(({ pairs }) => pairs));
     const lost = writes.filter(({ key, value }) => found.get(key) !== value);
     const [first] = lost;
     const last = this.#events.at(-1);
     if (first !== undefined && last !== undefined) {
-      const what = `${lost.length} of ${writes.length}, the first ${first.key} of ${at(first.t)}`;
-      this.#broken('writes', last, what);
+      const what = `${lost.length} of ${writes.length}, the first ${first.key} of ${formatTime(first.t)}`;
+      this.#addViolation('writes', last, what);
     }
   }
 }
 
 /** Whether the review was about this request of an actor. */
-function isOf({ pod, user, operation, from, t }: Review, request: EventOf<'request'>): boolean {
+function matchesRequest({ pod, user, operation, from, t }: Review, request: EventOf<'request'>): boolean {
   const { what, actor } = request;
   if (request.from > from + MARGIN_MS || request.t + MARGIN_MS < t) return false;
-  if (!actor.endsWith(`(${user})`) || operation !== operationOf(what)) return false;
+  if (!actor.endsWith(`(${user})`) || operation !== getOperation(what)) return false;
   return request.pod === pod || what === 'collection';
 }
 
-function operationOf(what: string): Review['operation'] {
+function getOperation(what: string): Review['operation'] {
   if (what === 'claim') return what;
   return what.startsWith('evict') ? 'eviction' : 'delete';
 }
@@ -282,9 +282,9 @@ function operationOf(what: string): Review['operation'] {
 function describe(review: Review): string {
   const { id, replica, operation, pod, reason, t } = review;
   const asked = operation === 'claim' ? 'delete of the claim' : operation;
-  return `${at(t)} replica ${replica} answered the ${asked} of ${pod} (${reason}, review ${id})`;
+  return `${formatTime(t)} replica ${replica} answered the ${asked} of ${pod} (${reason}, review ${id})`;
 }
 
-function at(t: number): string {
+function formatTime(t: number): string {
   return new Date(t).toISOString();
 }

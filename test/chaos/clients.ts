@@ -19,7 +19,7 @@ function connectTo(address: Member['address']): Etcd3 {
 export class EtcdClients {
   readonly #clients = new Map<string, Etcd3>();
 
-  of({ name, address }: Member): Etcd3 {
+  getClient({ name, address }: Member): Etcd3 {
     let client = this.#clients.get(name);
     if (client === undefined) {
       client = connectTo(address);
@@ -30,14 +30,14 @@ export class EtcdClients {
 
   /** Resolves once it is acknowledged. */
   async put(member: Member, key: string, value: string): Promise<void> {
-    await this.of(member).kv.put(
+    await this.getClient(member).kv.put(
       { key: Buffer.from(key), value: Buffer.from(value) },
       { deadline: Date.now() + WITHIN_MS },
     );
   }
 
   /** Whether the member serves a linearizable read to whoever connects now. */
-  async serves({ address }: Member): Promise<boolean> {
+  async isServing({ address }: Member): Promise<boolean> {
     const client = connectTo(address);
     try {
       await client.kv.range({ key: Buffer.from(PREFIX) }, { deadline: Date.now() + 1_000 });
@@ -50,7 +50,7 @@ export class EtcdClients {
   }
 
   /** All that was written, by a linearizable read, page by page; writers may have left a broken connection behind. */
-  async *all({ address }: Member): AsyncGenerator<readonly (readonly [string, string])[]> {
+  async *readAll({ address }: Member): AsyncGenerator<readonly (readonly [string, string])[]> {
     const client = connectTo(address);
     const end = Buffer.from(PREFIX.replace('/', '0'));
     try {
@@ -70,7 +70,7 @@ export class EtcdClients {
   }
 
   async forget(member: Member, prefix: string): Promise<void> {
-    await this.of(member).delete().prefix(prefix);
+    await this.getClient(member).delete().prefix(prefix);
   }
 
   close(): void {
@@ -83,25 +83,25 @@ export async function write(
   name: string,
   context: {
     readonly clients: EtcdClients;
-    readonly members: () => readonly Member[];
+    readonly listMembers: () => readonly Member[];
     readonly history: History;
     readonly dice: Dice;
     readonly over: AbortSignal;
   },
 ): Promise<void> {
-  const { clients, members, history, dice, over } = context;
-  let member = dice.pick(members());
+  const { clients, listMembers, history, dice, over } = context;
+  let member = dice.pick(listMembers());
   for (let n = 0; !over.aborted; n += 1) {
     const key = `${PREFIX}${name}/${String(n).padStart(8, '0')}`;
-    const value = `${name}-${n}-${dice.between(0, 1_000_000)}`;
+    const value = `${name}-${n}-${dice.pickBetween(0, 1_000_000)}`;
     try {
       await clients.put(member, key, value);
       history.add({ kind: 'write', key, value });
     } catch {
       // Whether it was carried out is not known, so the key is not used again.
-      member = dice.pick(members());
+      member = dice.pick(listMembers());
     }
-    await pause(dice.between(0, 2 * BETWEEN_WRITES_MS));
+    await pause(dice.pickBetween(0, 2 * BETWEEN_WRITES_MS));
   }
 }
 

@@ -17,7 +17,7 @@ export class Dice {
 
   /** Returns a stream of its own, for choices whose number depends on timing. */
   fork(): Dice {
-    return new Dice(this.between(0, 2 ** 31));
+    return new Dice(this.pickBetween(0, 2 ** 31));
   }
 
   chance(probability: number): boolean {
@@ -25,12 +25,12 @@ export class Dice {
   }
 
   /** A whole number, both ends included. */
-  between(low: number, high: number): number {
+  pickBetween(low: number, high: number): number {
     return low + Math.floor(this.#next() * (high - low + 1));
   }
 
   pick<T>(from: readonly T[]): T {
-    const found = from[this.between(0, from.length - 1)];
+    const found = from[this.pickBetween(0, from.length - 1)];
     if (found === undefined) throw new Error('nothing to pick from');
     return found;
   }
@@ -42,7 +42,7 @@ export class Dice {
   }
 
   /** A key of the record, as often as its number among all numbers. */
-  weighted<K extends string>(weights: Readonly<Partial<Record<K, number>>>): K {
+  pickWeighted<K extends string>(weights: Readonly<Partial<Record<K, number>>>): K {
     const all = Object.entries<number | undefined>(weights);
     const sum = all.reduce((total, [, weight = 0]) => total + weight, 0);
     let left = this.#next() * sum;

@@ -3,13 +3,13 @@ import type { Actor } from './actor.ts';
 import { etcdctl } from './clients.ts';
 import type { History } from './history.ts';
 import type { Member } from './member.ts';
-import { explained, type Membership } from './membership.ts';
+import { describeError, type Membership } from './membership.ts';
 import type { Pods } from './pods.ts';
 import type { Replicas } from './replicas.ts';
 import { isDoneToMember, type Fault } from './schedule.ts';
 
 /** Whom faults are done to. */
-export interface Victims {
+export interface Targets {
   readonly members: readonly Member[];
   readonly replicas: Replicas;
   readonly api: KubeApiserver;
@@ -20,22 +20,22 @@ export interface Victims {
   readonly careless: Actor;
 }
 
-type OfMember = Exclude<Fault, { replica: number } | { kind: 'pauseApi' | 'grow' | 'claims' }>;
-type OfProcess = 'kill' | 'crash' | 'restart' | 'reboot' | 'pause' | 'stutter';
+type MemberFault = Exclude<Fault, { replica: number } | { kind: 'pauseApi' | 'grow' | 'claims' }>;
+type ProcessFault = 'kill' | 'crash' | 'restart' | 'reboot' | 'pause' | 'stutter';
 type Undo = () => Promise<void> | void;
 
 const STUTTER_MS = [250, 150] as const;
 
 /** Does a round's faults when their time comes, and undoes each when its time is over. */
 export class Faults {
-  readonly #victims: Victims;
+  readonly #victims: Targets;
   readonly #timers = new Set<NodeJS.Timeout>();
   readonly #running = new Set<Promise<void>>();
   /** What was done and not undone yet. */
   readonly #undone = new Set<() => void>();
   #alarmed = false;
 
-  constructor(victims: Victims) {
+  constructor(victims: Targets) {
     this.#victims = victims;
   }
 
@@ -43,7 +43,7 @@ export class Faults {
     for (const fault of schedule) {
       const timer = setTimeout(() => {
         this.#timers.delete(timer);
-        const doing = this.#carryOut(fault).finally(() => this.#running.delete(doing));
+        const doing = this.#execute(fault).finally(() => this.#running.delete(doing));
         this.#running.add(doing);
       }, fault.atMs);
       this.#timers.add(timer);
@@ -56,34 +56,34 @@ export class Faults {
     this.#timers.clear();
     for (const undo of this.#undone) undo();
     await Promise.all(this.#running);
-    if (this.#alarmed) await this.#disarm().catch((error: unknown) => this.#trouble('alarm', error));
+    if (this.#alarmed) await this.#disarmAlarms().catch((error: unknown) => this.#recordError('alarm', error));
   }
 
-  async #carryOut(fault: Fault): Promise<void> {
+  async #execute(fault: Fault): Promise<void> {
     const { history, membership } = this.#victims;
     if (membership.adding && isDoneToMember(fault)) return;
     const { promise, resolve } = Promise.withResolvers<void>();
     const timer = setTimeout(resolve, fault.forMs);
     this.#undone.add(resolve);
     try {
-      const undo = await this.#do(fault, promise);
+      const undo = await this.#inject(fault, promise);
       history.add({ kind: 'fault', what: fault });
       await promise;
       await undo();
       history.add({ kind: 'healed', what: fault });
     } catch (error) {
-      this.#trouble(fault.kind, error);
+      this.#recordError(fault.kind, error);
     } finally {
       clearTimeout(timer);
       this.#undone.delete(resolve);
     }
   }
 
-  #trouble(what: string, error: unknown): void {
-    this.#victims.history.add({ kind: 'trouble', message: `${what}: ${explained(error)}` });
+  #recordError(what: string, error: unknown): void {
+    this.#victims.history.add({ kind: 'trouble', message: `${what}: ${describeError(error)}` });
   }
 
-  async #do(fault: Fault, over: Promise<void>): Promise<Undo> {
+  async #inject(fault: Fault, over: Promise<void>): Promise<Undo> {
     const { replicas, membership } = this.#victims;
     switch (fault.kind) {
       case 'killGuard':
@@ -104,7 +104,7 @@ export class Faults {
       default: {
         const member = this.#victims.members[fault.member];
         if (member === undefined) throw new Error(`no member ${fault.member}`);
-        return this.#doTo(member, fault, over);
+        return this.#injectInto(member, fault, over);
       }
     }
   }
@@ -136,7 +136,7 @@ export class Faults {
     return () => undefined;
   }
 
-  async #doTo(member: Member, fault: OfMember, over: Promise<void>): Promise<Undo> {
+  async #injectInto(member: Member, fault: MemberFault, over: Promise<void>): Promise<Undo> {
     switch (fault.kind) {
       case 'kill':
       case 'crash':
@@ -156,13 +156,13 @@ export class Faults {
     }
   }
 
-  async #disturb(member: Member, fault: Exclude<OfMember, { kind: OfProcess }>): Promise<Undo> {
+  async #disturb(member: Member, fault: Exclude<MemberFault, { kind: ProcessFault }>): Promise<Undo> {
     switch (fault.kind) {
       case 'disk':
         await member.place.fillDisk();
         return () => member.place.freeDisk();
       case 'alarm':
-        return this.#alarm(member);
+        return this.#raiseAlarm(member);
       case 'move':
         return this.#move(member);
       case 'cut':
@@ -199,59 +199,59 @@ export class Faults {
   /** As a disk or a processor that stalls again and again. */
   #stutter(member: Member, over: Promise<void>): Undo {
     const [stopped, running] = STUTTER_MS;
-    this.#link(member, 'slowed');
+    this.#recordLink(member, 'slowed');
     const ended = over.then(() => 'over' as const);
     const stuttering = (async () => {
-      while ((await Promise.race([ended, passing(0)])) !== 'over') {
+      while ((await Promise.race([ended, sleep(0)])) !== 'over') {
         member.pause();
-        await passing(stopped);
+        await sleep(stopped);
         member.resume();
-        await passing(running);
+        await sleep(running);
       }
     })();
     return async () => {
       await stuttering;
-      this.#link(member, 'freed');
+      this.#recordLink(member, 'freed');
     };
   }
 
   async #cut(member: Member, { from, way }: Extract<Fault, { kind: 'cut' }>): Promise<Undo> {
     await member.place.cut(from, way);
-    this.#link(member, 'cut');
+    this.#recordLink(member, 'cut');
     return async () => {
-      this.#link(member, 'joined');
+      this.#recordLink(member, 'joined');
       await member.place.join();
     };
   }
 
   async #hamper(member: Member, kind: 'slow' | 'loss'): Promise<Undo> {
     const { place } = member;
-    this.#link(member, 'slowed');
-    await (kind === 'slow' ? place.slow() : place.lose());
+    this.#recordLink(member, 'slowed');
+    await (kind === 'slow' ? place.slowDown() : place.dropPackets());
     return async () => {
       await place.join();
-      this.#link(member, 'freed');
+      this.#recordLink(member, 'freed');
     };
   }
 
-  #link(member: Member, state: 'cut' | 'joined' | 'slowed' | 'freed'): void {
+  #recordLink(member: Member, state: 'cut' | 'joined' | 'slowed' | 'freed'): void {
     this.#victims.history.add({ kind: 'link', member: member.name, state });
   }
 
   /** As if its space had run out: no writes until somebody disarms it. */
-  async #alarm(member: Member): Promise<Undo> {
+  async #raiseAlarm(member: Member): Promise<Undo> {
     // Even of an alarm that was not answered in time: it may be raised all the same.
     this.#alarmed = true;
     await this.#victims.membership.raiseNoSpace(member);
-    return () => this.#disarm();
+    return () => this.#disarmAlarms();
   }
 
-  async #disarm(): Promise<void> {
+  async #disarmAlarms(): Promise<void> {
     await etcdctl(this.#victims.members, 'alarm', 'disarm');
     this.#alarmed = false;
   }
 }
 
-function passing(ms: number): Promise<void> {
+function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => void setTimeout(resolve, ms));
 }

@@ -1,6 +1,6 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { check } from './check.ts';
-import { figuresOf } from './figures.ts';
+import { formatFigures } from './figures.ts';
 import type { Event, Review } from './history.ts';
 
 const T = Date.parse('2026-11-21T15:10:00Z');
@@ -58,8 +58,8 @@ const EVENTS: readonly Event[] = [
   { t: T + 21_000, kind: 'found', pairs: [['chaos/a', '1']] },
 ];
 
-it('summarizes everything that a run did and its outcomes', () => {
-  expect(figuresOf(EVENTS, check(EVENTS, true))).toEqual([
+test('summarizes everything that a run did and its outcomes', () => {
+  expect(formatFigures(EVENTS, check(EVENTS, true))).toEqual([
     'requests of actors  3: delete failed 1, delete done 1, evict failed 1',
     'reviews             6, of them 4 new and meant',
     'allowed             1: Learner 1',

@@ -4,8 +4,8 @@ import { Agent, createServer, request as httpsRequest, type Server } from 'node:
 import { text } from 'node:stream/consumers';
 import { z } from 'zod';
 import { CertificateAuthority } from '../harness/certificates.ts';
-import { freePort } from '../harness/loopback.ts';
-import { memberOf } from './claims.ts';
+import { findFreePort } from '../harness/loopback.ts';
+import { getMember } from './claims.ts';
 import { now, type History, type Review } from './history.ts';
 import type { Breakage } from './options.ts';
 import type { Replicas } from './replicas.ts';
@@ -72,7 +72,7 @@ export class Front {
     this.#history = init.history;
     this.#replicas = init.replicas;
     this.#broken = init.broken;
-    this.#uidOf = init.uidOf;
+    this.#uidOf = init.getUid;
     this.port = listening.port;
     this.ca = listening.ca;
     this.#server = listening.server;
@@ -83,7 +83,7 @@ export class Front {
     const authority = await CertificateAuthority.create('front');
     const names = ['127.0.0.1', 'localhost'];
     const { cert, key } = await authority.issue({ commonName: 'front', names });
-    const port = await freePort();
+    const port = await findFreePort();
     // Node's own 5 s would close connections that the API server still counts on.
     const server = createServer({ cert, key, keepAliveTimeout: 120_000 });
     server.listen(port, '127.0.0.1');
@@ -108,7 +108,7 @@ export class Front {
     try {
       const body = await text(incoming);
       const { request } = reviewSchema.parse(JSON.parse(body));
-      const replica = this.#replicas.next((this.#turn += 1));
+      const replica = this.#replicas.pickNext((this.#turn += 1));
       const answer =
         this.#broken === null || this.#broken === 'forget'
           ? await this.#ask(replica, { url: incoming.url ?? '', body, signal: left.signal })
@@ -126,8 +126,8 @@ export class Front {
     replica: number,
     { url, body, signal }: { url: string; body: string; signal: AbortSignal },
   ): Promise<Answer> {
-    const target = this.#replicas.at(replica);
-    if (target === undefined) return failed('no replica listens');
+    const target = this.#replicas.find(replica);
+    if (target === undefined) return failedAnswer('no replica listens');
     let agent = this.#agents.get(target.https);
     if (agent === undefined) {
       agent = new Agent({ ca: target.ca, keepAlive: true });
@@ -145,17 +145,17 @@ export class Front {
       });
       outgoing.end(body);
       const [message] = await answered;
-      return answerIn(await text(message));
+      return parseAnswer(await text(message));
     } catch (error) {
-      if (signal.aborted) return { ...failed('the API server hung up'), outcome: 'abandoned' };
-      return failed(String(error));
+      if (signal.aborted) return { ...failedAnswer('the API server hung up'), outcome: 'abandoned' };
+      return failedAnswer(String(error));
     }
   }
 
   #record(request: Request, asked: { from: number; replica: number; url: string; answer: Answer }): void {
-    const operation = operationOf(request, asked.url);
+    const operation = getOperation(request, asked.url);
     const name = request.oldObject?.metadata.name ?? request.name;
-    const pod = operation === 'claim' ? memberOf(name) : name;
+    const pod = operation === 'claim' ? getMember(name) : name;
     const seconds = /timeout=(\d+)s/.exec(asked.url)?.[1] ?? '10';
     const { outcome, reason, message } = asked.answer;
     this.#history.add({
@@ -176,7 +176,7 @@ export class Front {
   }
 }
 
-function operationOf({ operation }: Request, url: string): Review['operation'] {
+function getOperation({ operation }: Request, url: string): Review['operation'] {
   if (url.startsWith('/claims')) return 'claim';
   return operation === 'DELETE' ? 'delete' : 'eviction';
 }
@@ -195,14 +195,14 @@ export interface FrontInit {
   readonly replicas: Replicas;
   readonly broken: Breakage | null;
   /** Of the pod that has this name now; empty if none has. */
-  readonly uidOf: (pod: string) => string;
+  readonly getUid: (pod: string) => string;
 }
 
-function failed(message: string): Answer {
+function failedAnswer(message: string): Answer {
   return { outcome: 'failed', reason: '', message, body: '' };
 }
 
-function answerIn(body: string): Answer {
+function parseAnswer(body: string): Answer {
   const { response } = answerSchema.parse(JSON.parse(body));
   return {
     outcome: response.allowed ? 'allow' : 'deny',

@@ -2,27 +2,27 @@ import { randomInt } from 'node:crypto';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { writeFile } from 'node:fs/promises';
-import { earlierProgram } from '../harness/earlier-program.ts';
-import { kubernetesBinaries } from '../harness/kubernetes-binaries.ts';
+import { buildEarlierProgram } from '../harness/earlier-program.ts';
+import { findKubernetesBinaries } from '../harness/kubernetes-binaries.ts';
 import { reapEverything } from '../harness/reaper.ts';
 import { MissingBinary, requireBinary } from '../harness/require-binary.ts';
 import { check, PROMISES, type Findings } from './check.ts';
 import { reportDataHistory } from './data/report.ts';
 import { DATA_SETTING } from './data/run.ts';
 import { runSetting } from './data/setting.ts';
-import { figuresOf } from './figures.ts';
+import { formatFigures } from './figures.ts';
 import { History, readHistory } from './history.ts';
 import { parseOptions, USAGE, type RunOptions } from './options.ts';
 import { reportOutageHistory } from './outage/report.ts';
 import { OUTAGE_SETTING } from './outage/run.ts';
 import { Run } from './run.ts';
-import { scheduleOf } from './schedule.ts';
+import { buildSchedule } from './schedule.ts';
 
 const EXIT = { kept: 0, broken: 1, usage: 2, missing: 3 } as const;
 /** Of each promise. */
 const SHOWN = 3;
 
-function say(line: string): void {
+function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
@@ -33,50 +33,50 @@ function judge(path: string): number {
     events,
     events.some(({ kind }) => kind === 'found'),
   );
-  for (const line of figuresOf(events, findings)) say(line);
-  return verdict(findings, path);
+  for (const line of formatFigures(events, findings)) print(line);
+  return reportVerdict(findings, path);
 }
 
-function verdict({ violations }: Findings, path: string): number {
+function reportVerdict({ violations }: Findings, path: string): number {
   if (violations.length === 0) {
-    say(`all promises kept; history: ${path}`);
+    print(`all promises kept; history: ${path}`);
     return EXIT.kept;
   }
   for (const [promise, all] of Map.groupBy(violations, (one) => one.promise)) {
-    say(`BROKEN, ${all.length} times: ${PROMISES[promise]}`);
-    for (const { what } of all.slice(0, SHOWN)) say(`  ${what}`);
+    print(`BROKEN, ${all.length} times: ${PROMISES[promise]}`);
+    for (const { what } of all.slice(0, SHOWN)) print(`  ${what}`);
   }
-  say(`history: ${path}`);
+  print(`history: ${path}`);
   return EXIT.broken;
 }
 
 async function run(options: RunOptions): Promise<number> {
   const path = options.history ?? join(tmpdir(), `chaos-${options.seed}-${Date.now()}.jsonl`);
   // Said first: whoever interrupts the run has it too.
-  say(`history: ${path}`);
+  print(`history: ${path}`);
   const { revision } = options;
-  const program = revision === null ? options.program : await earlierProgram({ revision });
+  const program = revision === null ? options.program : await buildEarlierProgram({ revision });
   if (options.setting === 'quorum') return runQuorumSetting({ ...options, program }, path);
   const chosen = { ...options, program, history: path };
-  if (options.setting === 'data') await runSetting(DATA_SETTING, chosen, say);
-  else await runSetting(OUTAGE_SETTING, chosen, say);
+  if (options.setting === 'data') await runSetting(DATA_SETTING, chosen, print);
+  else await runSetting(OUTAGE_SETTING, chosen, print);
   return judgeEpisodes(options.setting, path);
 }
 
 function judgeEpisodes(setting: 'data' | 'outage', path: string): number {
   const report = setting === 'data' ? reportDataHistory : reportOutageHistory;
-  return report(path, say) ? EXIT.kept : EXIT.broken;
+  return report(path, print) ? EXIT.kept : EXIT.broken;
 }
 
 async function runQuorumSetting(options: RunOptions, path: string): Promise<number> {
   const history = new History(path);
-  const one = new Run(options, history, say);
+  const one = new Run(options, history, print);
   await one.run();
   await history.close();
   const code = judge(path);
   if (code === EXIT.broken) {
     await Promise.all(one.logs.map((log, index) => writeFile(`${path}.guard-${index}.log`, log)));
-    say(`once more: npm run chaos -- --seed ${options.seed} --members ${options.members}`);
+    print(`once more: npm run chaos -- --seed ${options.seed} --members ${options.members}`);
   }
   return code;
 }
@@ -93,19 +93,19 @@ async function main(): Promise<number> {
     case 'schedule': {
       const { seed, members } = options;
       const round = { seed, number: 0, members, lengthMs: 60_000, namespaces: true };
-      for (const fault of scheduleOf(round)) say(JSON.stringify(fault));
+      for (const fault of buildSchedule(round)) print(JSON.stringify(fault));
       return EXIT.kept;
     }
     case 'run':
       requireBinary('etcd');
       requireBinary('etcdctl');
-      if ((await kubernetesBinaries('--quick')) === undefined) throw new MissingBinary('kube-apiserver');
+      if ((await findKubernetesBinaries('--quick')) === undefined) throw new MissingBinary('kube-apiserver');
       return run(options);
   }
 }
 
 /** Everything that it has started ends with it; networks and disks go with their last process. */
-function interrupted(): Promise<number> {
+function waitForInterrupt(): Promise<number> {
   return new Promise((resolve) => {
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
       process.once(signal, () => resolve(128 + constants.signals[signal]));
@@ -115,7 +115,7 @@ function interrupted(): Promise<number> {
 
 let code: number = EXIT.broken;
 try {
-  code = await Promise.race([main(), interrupted()]);
+  code = await Promise.race([main(), waitForInterrupt()]);
 } catch (error) {
   const missing = error instanceof MissingBinary;
   process.stderr.write(`chaos: ${missing ? error.message : String(error instanceof Error ? error.stack : error)}\n`);

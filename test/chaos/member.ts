@@ -5,7 +5,7 @@ import { ManagedProcess } from '../harness/managed-process.ts';
 import { requireBinary } from '../harness/require-binary.ts';
 import type { History } from './history.ts';
 import type { Place } from './network.ts';
-import { beliefIn, Tail } from './raft-log.ts';
+import { parseBelief, Tail } from './raft-log.ts';
 
 const CLIENT_PORT = 2379;
 const PEER_PORT = 2380;
@@ -86,7 +86,7 @@ export class Member {
 
   /** The container of this pod begins: a fresh pod is in no back-off. */
   runFor(uid: string): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       if (this.#owner !== undefined && this.#owner !== uid) await this.#stop(0);
       this.#owner = uid;
       this.held = false;
@@ -96,7 +96,7 @@ export class Member {
 
   /** Ends with its pod; another pod's container is left alone. */
   stopFor(uid: string, graceMs: number): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       if (this.#owner !== uid) return;
       this.#owner = undefined;
       await this.#stop(graceMs);
@@ -105,10 +105,10 @@ export class Member {
 
   /** Its volume is a new one: it ends, and its next start is that of an empty member. */
   wipe(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       this.#owner = undefined;
       await this.#process?.kill();
-      const [command, args] = this.place.through('rm', ['-rf', this.place.dataDir]);
+      const [command, args] = this.place.wrapCommand('rm', ['-rf', this.place.dataDir]);
       await execa(command, args);
       this.initialState = 'existing';
     });
@@ -139,13 +139,13 @@ export class Member {
   /** If its pod is there and nothing holds it. */
   wake(): Promise<void> {
     this.held = false;
-    return this.#inTurn(() => this.#start());
+    return this.#enqueue(() => this.#start());
   }
 
   /** Reads on in its logs. */
   async readLogs(): Promise<void> {
     for (const tail of this.#tails) {
-      for (const line of await tail.lines()) this.#hear(line);
+      for (const line of await tail.readLines()) this.#onLogLine(line);
     }
   }
 
@@ -160,7 +160,7 @@ export class Member {
     await this.#process?.stop(graceMs);
   }
 
-  #inTurn(work: () => Promise<void>): Promise<void> {
+  #enqueue(work: () => Promise<void>): Promise<void> {
     const done = this.#turn.then(work);
     this.#turn = done.catch(() => undefined);
     return done;
@@ -172,7 +172,7 @@ export class Member {
     this.#starts += 1;
     const log = join(this.#directory, `${this.name}-${this.#starts}.log`);
     const client = `http://${this.address}`;
-    const [command, args] = this.place.through(requireBinary('etcd'), [
+    const [command, args] = this.place.wrapCommand(requireBinary('etcd'), [
       `--name=${this.name}`,
       `--data-dir=${dataDir}`,
       `--listen-client-urls=${client}`,
@@ -189,18 +189,18 @@ export class Member {
     const started = await ManagedProcess.start(command, args, { name: `etcd ${this.name}` });
     this.#process = started;
     this.#tails.add(new Tail(log));
-    void started.exit.then(() => this.#ended(started));
+    void started.exit.then(() => this.#onExit(started));
   }
 
-  async #ended(process: ManagedProcess): Promise<void> {
+  async #onExit(process: ManagedProcess): Promise<void> {
     this.#history.add({ kind: 'process', member: this.name, state: 'ended' });
     this.#leader = null;
     await delay(RESTART_MS);
-    if (this.#process === process) await this.#inTurn(() => this.#start());
+    if (this.#process === process) await this.#enqueue(() => this.#start());
   }
 
-  #hear(line: string): void {
-    const belief = beliefIn(line);
+  #onLogLine(line: string): void {
+    const belief = parseBelief(line);
     if (belief === undefined) return;
     const { t, id, leader, term } = belief;
     this.#id = id;

@@ -1,4 +1,4 @@
-import { addMember, memberList, removeMember, type Etcdctl } from '../harness/member-list.ts';
+import { addMember, readMemberList, removeMember, type Etcdctl } from '../harness/member-list.ts';
 import { until } from '../harness/until.ts';
 import { etcdctl, type EtcdClients } from './clients.ts';
 import type { History } from './history.ts';
@@ -8,7 +8,7 @@ import type { Pods } from './pods.ts';
 /** For each step; a removal has to come about, or the cluster stays larger than it was. */
 const WITHIN_MS = { add: 25_000, promote: 20_000, remove: 60_000 } as const;
 
-type Sets = readonly (readonly string[])[];
+type VoterSets = readonly (readonly string[])[];
 
 /** Changes who is a member of the cluster, as somebody who scales it or replaces members. */
 export class Membership {
@@ -20,7 +20,7 @@ export class Membership {
   /** In etcd's member list. */
   #listed: readonly Member[] = [];
   /** The sets of voters that there may be: several while they change. */
-  #voters: Sets;
+  #voters: VoterSets;
   #grown = 0;
   #adding = 0;
 
@@ -31,16 +31,16 @@ export class Membership {
     readonly pods: Pods;
     readonly clients: EtcdClients;
     /** A place for one more; undefined once there is none left. */
-    readonly spare: (number: number) => Promise<Member | undefined>;
+    readonly getSpare: (number: number) => Promise<Member | undefined>;
   }) {
     this.#members = init.members;
     this.#history = init.history;
     this.#pods = init.pods;
     this.#clients = init.clients;
-    this.#spare = init.spare;
+    this.#spare = init.getSpare;
     this.#voters = [init.members.map(({ name }) => name)];
     this.#list(init.members);
-    this.#tell(this.#voters);
+    this.#recordVoters(this.#voters);
   }
 
   /**
@@ -59,9 +59,9 @@ export class Membership {
     const id = await this.#add(member, WITHIN_MS.add, '--learner');
     member.initialState = 'existing';
     await this.#pods.add(member);
-    const promoted = passing(learnerMs).then(() => this.#promote(member, id));
+    const promoted = sleep(learnerMs).then(() => this.#promote(member, id));
     return async () => {
-      await promoted.catch((error: unknown) => this.#trouble(error));
+      await promoted.catch((error: unknown) => this.#recordError(error));
       await this.#remove(member, id);
       this.#pods.retire(member);
     };
@@ -69,7 +69,7 @@ export class Membership {
 
   /** Takes a member off the list, if it is there. */
   async leave(member: Member): Promise<void> {
-    const list = await until('the member list', () => memberList(this.#ctl), {
+    const list = await until('the member list', () => readMemberList(this.#ctl), {
       timeoutMs: WITHIN_MS.remove,
     });
     const listed = list.find(({ peerUrl }) => peerUrl === member.peerUrl);
@@ -80,7 +80,7 @@ export class Membership {
   async replace(member: Member): Promise<void> {
     await member.wipe();
     await this.leave(member);
-    await this.#change(joined(member), () => this.#add(member, WITHIN_MS.remove));
+    await this.#change(withVoter(member), () => this.#add(member, WITHIN_MS.remove));
   }
 
   /** Through etcd's own call: filling its quota would take minutes. */
@@ -88,7 +88,7 @@ export class Membership {
     const { id } = member;
     if (id === undefined) throw new Error(`${member.name} has no id yet`);
     await this.#clients
-      .of(member)
+      .getClient(member)
       .maintenance.alarm(
         { action: 'Activate', memberID: BigInt(`0x${id}`).toString(), alarm: 'Nospace' },
         { deadline: Date.now() + 2_000 },
@@ -118,7 +118,7 @@ export class Membership {
       }
       return true;
     };
-    await this.#change(joined(member), () =>
+    await this.#change(withVoter(member), () =>
       until('member promote', promote, { timeoutMs: WITHIN_MS.promote, intervalMs: 500 }),
     );
   }
@@ -135,12 +135,12 @@ export class Membership {
 
   /** Until it is done, and if it fails, both may be so. */
   async #change(change: (voters: readonly string[]) => readonly string[], work: () => Promise<unknown>): Promise<void> {
-    this.#tell([...this.#voters, ...this.#voters.map(change)]);
+    this.#recordVoters([...this.#voters, ...this.#voters.map(change)]);
     await work();
-    this.#tell(this.#voters.map(change));
+    this.#recordVoters(this.#voters.map(change));
   }
 
-  #tell(sets: Sets): void {
+  #recordVoters(sets: VoterSets): void {
     this.#voters = [...new Map(sets.map((set) => [set.join(), set])).values()];
     this.#history.add({ kind: 'voters', sets: this.#voters.map((set) => [...set]) });
   }
@@ -158,22 +158,22 @@ export class Membership {
       ...args,
     );
 
-  #trouble(error: unknown): void {
-    this.#history.add({ kind: 'trouble', message: `grow: ${explained(error)}` });
+  #recordError(error: unknown): void {
+    this.#history.add({ kind: 'trouble', message: `grow: ${describeError(error)}` });
   }
 }
 
-function joined({ name }: Member): (voters: readonly string[]) => readonly string[] {
+function withVoter({ name }: Member): (voters: readonly string[]) => readonly string[] {
   return (voters) => [...voters.filter((one) => one !== name), name].toSorted();
 }
 
 /** With what it came from: a step that ran out of time says there why it never came about. */
-export function explained(error: unknown): string {
+export function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const why = error.cause instanceof Error ? `: ${error.cause.message}` : '';
   return `${error.message}${why}`.slice(0, 800);
 }
 
-function passing(ms: number): Promise<void> {
+function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => void setTimeout(resolve, ms));
 }

@@ -15,12 +15,12 @@ export interface Place {
   readonly host: string;
   readonly dataDir: string;
   /** The command that runs this one there. */
-  through(command: string, args: readonly string[]): readonly [string, readonly string[]];
+  wrapCommand(command: string, args: readonly string[]): readonly [string, readonly string[]];
   cut(from: CutFrom, way: 'both' | 'in' | 'out'): Promise<void>;
   /** Some of what is sent gets lost on the way. */
-  lose(): Promise<void>;
+  dropPackets(): Promise<void>;
   /** What is sent queues up behind a slow line. */
-  slow(): Promise<void>;
+  slowDown(): Promise<void>;
   join(): Promise<void>;
   fillDisk(): Promise<void>;
   freeDisk(): Promise<void>;
@@ -32,7 +32,7 @@ const RATE = ['rate', '96kbit', 'burst', '4kb', 'latency', '3s'];
 const LOSS = '0.25';
 
 /** Whether this process may make namespaces, and has what it needs for that. */
-export async function namespacesWork(): Promise<boolean> {
+export async function canUseNamespaces(): Promise<boolean> {
   const script =
     'command -v nsenter ip iptables tc && mount -t tmpfs -o size=1m none /mnt && iptables -L && ip link add dummy type veth';
   const tried = await execa('unshare', ['--net', '--mount', 'sh', '-ec', script], {
@@ -48,7 +48,7 @@ export async function makeNetwork(init: {
 }): Promise<Network> {
   let count = 0;
   if (!init.namespaces) {
-    const add = (): Promise<Place> => Promise.resolve(plainPlace(count++, init.directory));
+    const add = (): Promise<Place> => Promise.resolve(createPlainPlace(count++, init.directory));
     return { namespaces: false, add };
   }
   const subnet = `10.${200 + (process.pid % 50)}.${process.pid % 251}`;
@@ -57,7 +57,7 @@ export async function makeNetwork(init: {
 }
 
 async function makeBridge(subnet: string): Promise<ManagedProcess> {
-  const bridge = await holder('bridge');
+  const bridge = await startHolder('bridge');
   const own = `chaos${process.pid}`;
   await run(bridge, [
     'ip link set lo up',
@@ -72,7 +72,7 @@ async function makeBridge(subnet: string): Promise<ManagedProcess> {
 }
 
 async function makePlace(bridge: ManagedProcess, subnet: string, index: number): Promise<Place> {
-  const place = await holder(`place ${index}`);
+  const place = await startHolder(`place ${index}`);
   const host = `${subnet}.${10 + index}`;
   await run(bridge, [
     `ip link add m${index} type veth peer name eth0 netns ${place.pid}`,
@@ -91,7 +91,7 @@ async function makePlace(bridge: ManagedProcess, subnet: string, index: number):
  * Holds a network and a list of mounts without a name: they go with the last process in them, so
  * that nothing stays behind however this ends.
  */
-async function holder(name: string): Promise<ManagedProcess> {
+async function startHolder(name: string): Promise<ManagedProcess> {
   return ManagedProcess.start('unshare', ['--net', '--mount', 'sleep', 'infinity'], {
     name,
     ready: async ({ pid }) => {
@@ -102,12 +102,12 @@ async function holder(name: string): Promise<ManagedProcess> {
   });
 }
 
-function inside({ pid }: ManagedProcess): readonly string[] {
+function buildNsenterArgs({ pid }: ManagedProcess): readonly string[] {
   return ['--target', String(pid), '--net', '--mount'];
 }
 
 async function run(place: ManagedProcess, commands: readonly string[]): Promise<void> {
-  await execa('nsenter', [...inside(place), 'sh', '-ec', commands.join('\n')]);
+  await execa('nsenter', [...buildNsenterArgs(place), 'sh', '-ec', commands.join('\n')]);
 }
 
 class NamespacePlace implements Place {
@@ -122,8 +122,8 @@ class NamespacePlace implements Place {
     this.#outside = init.outside;
   }
 
-  through(command: string, args: readonly string[]): readonly [string, readonly string[]] {
-    return ['nsenter', [...inside(this.#holder), command, ...args]];
+  wrapCommand(command: string, args: readonly string[]): readonly [string, readonly string[]] {
+    return ['nsenter', [...buildNsenterArgs(this.#holder), command, ...args]];
   }
 
   async cut(from: CutFrom, way: 'both' | 'in' | 'out'): Promise<void> {
@@ -143,12 +143,12 @@ class NamespacePlace implements Place {
     );
   }
 
-  async lose(): Promise<void> {
+  async dropPackets(): Promise<void> {
     const random = `-m statistic --mode random --probability ${LOSS}`;
     await run(this.#holder, [`iptables -A INPUT -i eth0 ${random} -j DROP`]);
   }
 
-  async slow(): Promise<void> {
+  async slowDown(): Promise<void> {
     await run(this.#holder, [`tc qdisc add dev eth0 root tbf ${RATE.join(' ')}`]);
   }
 
@@ -166,20 +166,20 @@ class NamespacePlace implements Place {
   }
 }
 
-function plainPlace(index: number, directory: string): Place {
+function createPlainPlace(index: number, directory: string): Place {
   return {
     host: `127.77.${process.pid % 251}.${10 + index}`,
     dataDir: join(directory, `data-${index}`),
-    through: (command, args) => [command, args],
-    cut: lacking,
-    lose: lacking,
-    slow: lacking,
+    wrapCommand: (command, args) => [command, args],
+    cut: rejectUnsupported,
+    dropPackets: rejectUnsupported,
+    slowDown: rejectUnsupported,
     join: () => Promise.resolve(),
-    fillDisk: lacking,
+    fillDisk: rejectUnsupported,
     freeDisk: () => Promise.resolve(),
   };
 }
 
-function lacking(): Promise<never> {
+function rejectUnsupported(): Promise<never> {
   return Promise.reject(new Error('there are no namespaces'));
 }

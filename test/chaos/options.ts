@@ -100,21 +100,21 @@ type Values = Readonly<Partial<Record<keyof typeof OPTIONS, string> & Record<'pl
 /** null: the arguments are wrong, or help was asked for. */
 export function parseOptions(args: readonly string[], freshSeed: () => number): Options | null {
   try {
-    return parsed(args, freshSeed);
+    return parseArguments(args, freshSeed);
   } catch {
     return null;
   }
 }
 
-function parsed(args: readonly string[], freshSeed: () => number): Options | null {
+function parseArguments(args: readonly string[], freshSeed: () => number): Options | null {
   const { values, positionals } = parseArgs({
     args: [...args],
     allowPositionals: true,
     options: { ...OPTIONS, plain: { type: 'boolean' }, 'without-guard': { type: 'boolean' } },
   });
   const { command, file } = parseCommand(positionals);
-  const seed = values.seed === undefined ? freshSeed() : numberFrom(values.seed, 0, 2 ** 31);
-  const members = membersFrom(values.members ?? '3');
+  const seed = values.seed === undefined ? freshSeed() : parseNumber(values.seed, 0, 2 ** 31);
+  const members = parseMembers(values.members ?? '3');
   const setting = parseSetting(values);
   switch (command) {
     case 'check':
@@ -128,7 +128,7 @@ function parsed(args: readonly string[], freshSeed: () => number): Options | nul
         seed,
         members,
         faults: parseFaults(values, setting),
-        ...detailsOf(values),
+        ...parseDetails(values),
         ...parseProgram(values),
       };
     default:
@@ -164,29 +164,29 @@ function parseProgram(values: Values): Pick<RunOptions, 'program' | 'revision' |
   return { program, revision, withoutGuard };
 }
 
-function detailsOf(values: Values): Pick<RunOptions, 'seconds' | 'actors' | 'history' | 'broken' | 'plain'> {
+function parseDetails(values: Values): Pick<RunOptions, 'seconds' | 'actors' | 'history' | 'broken' | 'plain'> {
   const { minutes = '1', seconds, actors = '4', history = null, plain = false, broken } = values;
   return {
-    seconds: seconds === undefined ? numberFrom(minutes, 0.1, 1_440) * 60 : numberFrom(seconds, 5, 86_400),
-    actors: numberFrom(actors, 1, 20),
+    seconds: seconds === undefined ? parseNumber(minutes, 0.1, 1_440) * 60 : parseNumber(seconds, 5, 86_400),
+    actors: parseNumber(actors, 1, 20),
     history,
     plain,
-    broken: broken === undefined ? null : breakageFrom(broken),
+    broken: broken === undefined ? null : parseBreakage(broken),
   };
 }
 
-function numberFrom(text: string, low: number, high: number): number {
+function parseNumber(text: string, low: number, high: number): number {
   const number = Number(text);
   if (text === '' || !(number >= low && number <= high)) throw new RangeError(text);
   return number;
 }
 
-function membersFrom(text: string): number {
+function parseMembers(text: string): number {
   if (text !== '3' && text !== '5') throw new RangeError(text);
   return Number(text);
 }
 
-function breakageFrom(text: string): Breakage {
+function parseBreakage(text: string): Breakage {
   const found = BREAKAGES.find((one) => one === text);
   if (found === undefined) throw new RangeError(text);
   return found;

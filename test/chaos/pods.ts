@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { claimOf, onClaims } from '../harness/claims.ts';
+import { getClaimName, onClaims } from '../harness/claims.ts';
 import { etcdPod } from '../harness/etcd-pods.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
 import { KubeError, type KubeObject } from '../harness/kube-client.ts';
@@ -49,7 +49,7 @@ export class Pods {
     let last: Promise<unknown> = Promise.resolve();
     const kubelet = await startKubelet({
       api: this.#api,
-      nodeName: nodeOf(member.name),
+      nodeName: getNode(member.name),
       run: (pod) => {
         const running = last.then(() => run(pod));
         last = running.catch(() => undefined);
@@ -67,7 +67,7 @@ export class Pods {
   }
 
   /** As the API server last showed it. */
-  at(name: string): KubeObject | undefined {
+  find(name: string): KubeObject | undefined {
     return this.#current.get(name);
   }
 
@@ -79,7 +79,7 @@ export class Pods {
     return [...this.#current.keys()].sort();
   }
 
-  path(name: string): string {
+  getPath(name: string): string {
     return `${PODS}/${name}`;
   }
 
@@ -114,7 +114,7 @@ export class Pods {
     };
     const { uid } = pod.metadata;
     try {
-      await this.#api.admin.patch(`${this.path(name)}/status`, { metadata: { uid }, status });
+      await this.#api.admin.patch(`${this.getPath(name)}/status`, { metadata: { uid }, status });
     } catch (error) {
       // It has been deleted meanwhile, or another one has its name.
       if (!(error instanceof KubeError)) throw error;
@@ -128,7 +128,7 @@ export class Pods {
       status: ready,
       lastTransitionTime: new Date().toISOString(),
     };
-    const path = `/api/v1/nodes/${nodeOf(member)}/status`;
+    const path = `/api/v1/nodes/${getNode(member)}/status`;
     await this.#api.admin.merge(path, { status: { conditions: [condition] } });
   }
 
@@ -143,11 +143,11 @@ export class Pods {
     const handlers = {
       synced: (pods: readonly KubeObject[]): void => {
         const uids = new Set(pods.map(({ metadata }) => metadata.uid));
-        for (const pod of this.#current.values()) if (!uids.has(pod.metadata.uid)) this.#gone(pod);
-        for (const pod of pods) this.#seen(pod);
+        for (const pod of this.#current.values()) if (!uids.has(pod.metadata.uid)) this.#onDeleted(pod);
+        for (const pod of pods) this.#onChanged(pod);
       },
-      changed: (pod: KubeObject): void => this.#seen(pod),
-      deleted: (pod: KubeObject): void => this.#gone(pod),
+      changed: (pod: KubeObject): void => this.#onChanged(pod),
+      deleted: (pod: KubeObject): void => this.#onDeleted(pod),
     };
     while (!signal.aborted) {
       try {
@@ -158,24 +158,24 @@ export class Pods {
     }
   }
 
-  #seen(pod: KubeObject): void {
+  #onChanged(pod: KubeObject): void {
     const { name, uid = '', deletionTimestamp } = pod.metadata;
     const before = this.#current.get(name);
     this.#current.set(name, pod);
-    if (before?.metadata.uid !== uid) this.#note(name, uid, 'created');
+    if (before?.metadata.uid !== uid) this.#record(name, uid, 'created');
     const known = before?.metadata.uid === uid ? before.metadata.deletionTimestamp : undefined;
     if (deletionTimestamp !== undefined && known === undefined) {
-      this.#note(name, uid, 'terminating');
+      this.#record(name, uid, 'terminating');
     }
   }
 
-  #gone({ metadata: { name, uid = '' } }: KubeObject): void {
+  #onDeleted({ metadata: { name, uid = '' } }: KubeObject): void {
     if (this.#current.get(name)?.metadata.uid !== uid) return;
     this.#current.delete(name);
-    this.#note(name, uid, 'gone');
+    this.#record(name, uid, 'gone');
   }
 
-  #note(name: string, uid: string, state: 'created' | 'terminating' | 'gone'): void {
+  #record(name: string, uid: string, state: 'created' | 'terminating' | 'gone'): void {
     this.#history.add({ kind: 'pod', name, uid, state });
   }
 
@@ -194,7 +194,7 @@ export class Pods {
     const { signal } = this.#over;
     while (!signal.aborted && this.#current.has(name)) {
       try {
-        if (!this.isTerminating(name)) await this.#api.admin.delete(this.path(name));
+        if (!this.isTerminating(name)) await this.#api.admin.delete(this.getPath(name));
       } catch {
         // Refused, or the API server is away.
       }
@@ -205,9 +205,9 @@ export class Pods {
   async #create(member: Member): Promise<void> {
     try {
       const pod = etcdPod(member, {
-        nodeName: nodeOf(member.name),
+        nodeName: getNode(member.name),
         namespace: NAMESPACE,
-        claimName: this.#onClaims.has(member.name) ? claimOf(member.name) : undefined,
+        claimName: this.#onClaims.has(member.name) ? getClaimName(member.name) : undefined,
       });
       await this.#api.admin.create(PODS, pod);
     } catch {
@@ -216,6 +216,6 @@ export class Pods {
   }
 }
 
-function nodeOf(member: string): string {
+function getNode(member: string): string {
   return `node-of-${member}`;
 }

@@ -16,7 +16,7 @@ const WORDS =
   /^raft\.node: (?<id>[0-9a-f]+) (?:(?<verb>elected|changed|lost) leader) (?:from [0-9a-f]+ to )?(?<leader>[0-9a-f]+) at term (?<term>\d+)$/;
 
 /** What a line of etcd's log (`--logger=zap`) says about leadership; undefined: nothing. */
-export function beliefIn(line: string): Belief | undefined {
+export function parseBelief(line: string): Belief | undefined {
   if (!line.includes('raft.node: ')) return undefined;
   const { ts, msg } = lineSchema.parse(JSON.parse(line));
   const { id, verb, leader, term } = WORDS.exec(msg)?.groups ?? {};
@@ -41,7 +41,7 @@ export class Tail {
   }
 
   /** The lines that were completed since the last call. */
-  async lines(): Promise<readonly string[]> {
+  async readLines(): Promise<readonly string[]> {
     try {
       this.#file ??= await open(this.#path);
     } catch {

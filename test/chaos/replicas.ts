@@ -27,12 +27,12 @@ export class Replicas {
   }
 
   /** undefined while it is down. */
-  at(replica: number): GuardProcess | undefined {
+  find(replica: number): GuardProcess | undefined {
     return this.#all[replica];
   }
 
   /** As a Service: whoever listens, in turn. Who is paused is still taken for alive. */
-  next(turn: number): number {
+  pickNext(turn: number): number {
     const listening = this.#all.flatMap((one, index) => (one?.process.running ? [index] : []));
     return listening[turn % listening.length] ?? 0;
   }
@@ -41,13 +41,13 @@ export class Replicas {
     if (this.#over) return;
     this.#skews[replica] = skewMs;
     const started = await startGuard({
-      program: await this.#skewed(skewMs),
+      program: await this.#writeClockSkew(skewMs),
       guards: null,
       args: [`--kubeconfig=${this.#kubeconfig}`],
     });
     this.#all[replica] = started;
     this.#history.add({ kind: 'replica', replica, state: 'started', skewMs });
-    void this.#untilItEnds(replica, started);
+    void this.#watchForExit(replica, started);
   }
 
   async kill(replica: number): Promise<void> {
@@ -79,14 +79,14 @@ export class Replicas {
     await Promise.all(running.map((one) => one.stop()));
   }
 
-  async #untilItEnds(replica: number, started: GuardProcess): Promise<void> {
+  async #watchForExit(replica: number, started: GuardProcess): Promise<void> {
     await started.process.exit;
     this.#history.add({ kind: 'replica', replica, state: 'killed' });
     if (this.#all[replica] === started) this.#all[replica] = undefined;
   }
 
   /** The program as it is, but for its clock. */
-  async #skewed(skewMs: number): Promise<string> {
+  async #writeClockSkew(skewMs: number): Promise<string> {
     if (skewMs === 0) return this.#program;
     await mkdir(this.#directory, { recursive: true });
     const path = join(this.#directory, `skewed-by-${skewMs}.mjs`);

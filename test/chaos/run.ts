@@ -1,14 +1,14 @@
 import { Actor } from './actor.ts';
-import { goCalmly } from './calm.ts';
+import { runCalmPhase } from './calm.ts';
 import { check, type Violation } from './check.ts';
 import { write } from './clients.ts';
 import { Dice } from './dice.ts';
 import { Faults } from './faults.ts';
-import { counted } from './figures.ts';
+import { formatCounts } from './figures.ts';
 import { now, type Event, type History } from './history.ts';
 import type { RunOptions } from './options.ts';
-import { scheduleOf } from './schedule.ts';
-import { etcdVersion, World } from './world.ts';
+import { buildSchedule } from './schedule.ts';
+import { readEtcdVersion, World } from './world.ts';
 
 const ROUND_MS = 60_000;
 const WRITERS = 3;
@@ -50,12 +50,12 @@ export class Run {
       actors,
       namespaces: world.namespaces,
       broken,
-      etcd: await etcdVersion(),
+      etcd: await readEtcdVersion(),
     });
     if (!world.namespaces) this.#say('no network namespaces here: nobody is cut off or slowed');
-    const stopTalking = this.#talk(world);
+    const stopTalking = this.#startProgressOutput(world);
     try {
-      await this.#rounds(world);
+      await this.#runRounds(world);
     } finally {
       stopTalking();
       this.#history.add({ kind: 'end', interrupted: this.#over.signal.aborted });
@@ -63,19 +63,19 @@ export class Run {
     }
   }
 
-  async #rounds(world: World): Promise<void> {
+  async #runRounds(world: World): Promise<void> {
     const { seed, seconds } = this.#options;
     const endsAt = now() + seconds * 1_000;
     const writing = new AbortController();
-    const writers = this.#writers(world, writing.signal);
-    const calmActor = await this.#actor(world, 'calm', 0);
+    const writers = this.#runWriters(world, writing.signal);
+    const calmActor = await this.#createActor(world, 'calm', 0);
     let round = 0;
     do {
       const lengthMs = Math.min(ROUND_MS, Math.max(5_000, endsAt - now()));
-      await this.#round(world, round, lengthMs);
+      await this.#runRound(world, round, lengthMs);
       this.#history.add({ kind: 'phase', round, phase: 'calm' });
       const over = this.#over.signal;
-      await goCalmly({ world, history: this.#history, actor: calmActor, round, over });
+      await runCalmPhase({ world, history: this.#history, actor: calmActor, round, over });
       round += 1;
     } while (now() < endsAt - 5_000 && !this.#over.signal.aborted);
     writing.abort();
@@ -88,48 +88,48 @@ export class Run {
     this.#say(`seed ${seed}: ${round} rounds are over`);
   }
 
-  async #round(world: World, number: number, lengthMs: number): Promise<void> {
+  async #runRound(world: World, number: number, lengthMs: number): Promise<void> {
     const { seed, members, actors } = this.#options;
     const { namespaces } = world;
     this.#history.add({ kind: 'phase', round: number, phase: 'faults' });
-    const careless = await this.#actor(world, `somebody ${actors}`, number);
-    const faults = new Faults({ ...parts(world), careless, history: this.#history });
-    faults.begin(scheduleOf({ seed, number, members, lengthMs, namespaces }));
+    const careless = await this.#createActor(world, `somebody ${actors}`, number);
+    const faults = new Faults({ ...getParts(world), careless, history: this.#history });
+    faults.begin(buildSchedule({ seed, number, members, lengthMs, namespaces }));
     const over = new AbortController();
     const acting = Array.from({ length: actors }, async (_, index) => {
-      const actor = await this.#actor(world, `actor ${index}`, number);
+      const actor = await this.#createActor(world, `actor ${index}`, number);
       await actor.act(over.signal);
     });
-    await this.#passing(lengthMs);
+    await this.#sleep(lengthMs);
     over.abort();
     await faults.heal();
     await Promise.all(acting);
   }
 
-  async #actor(world: World, name: string, round: number): Promise<Actor> {
+  async #createActor(world: World, name: string, round: number): Promise<Actor> {
     const index = Number(/\d+/.exec(name)?.[0] ?? 0);
     // One name each, so that a review can be told to whose request it belongs.
     const user = IDENTITIES[index] ?? `user-${index}`;
     const groups = ['system:masters'];
     return new Actor({
       name: `${name} (${user})`,
-      client: await world.api.client({ user, groups }),
+      client: await world.api.createClient({ user, groups }),
       pods: world.pods,
       policy: world.policy,
       history: this.#history,
       dice: Dice.for(this.#options.seed, `round ${round} ${name}`),
-      leader: () => world.leader(),
-      holds: () => world.membership.adding,
+      leader: () => world.getLeader(),
+      shouldHold: () => world.membership.adding,
     });
   }
 
-  #writers(world: World, over: AbortSignal): Promise<unknown> {
+  #runWriters(world: World, over: AbortSignal): Promise<unknown> {
     const { clients } = world;
     return Promise.all(
       Array.from({ length: WRITERS }, (_, index) =>
         write(`writer-${index}`, {
           clients,
-          members: () => world.members,
+          listMembers: () => world.members,
           history: this.#history,
           dice: Dice.for(this.#options.seed, `writer ${index}`),
           over,
@@ -147,8 +147,8 @@ export class Run {
   async #readBack(world: World): Promise<void> {
     if (this.#over.signal.aborted) return;
     for (const member of world.members) {
-      if (!(await world.clients.serves(member))) continue;
-      for await (const page of world.clients.all(member)) {
+      if (!(await world.clients.isServing(member))) continue;
+      for await (const page of world.clients.readAll(member)) {
         this.#history.add({ kind: 'found', pairs: page.map(([key, value]) => [key, value]) });
       }
       return;
@@ -156,7 +156,7 @@ export class Run {
     this.#history.add({ kind: 'trouble', message: 'nobody serves a read at the end' });
   }
 
-  #passing(ms: number): Promise<void> {
+  #sleep(ms: number): Promise<void> {
     const { signal } = this.#over;
     return new Promise((resolve) => {
       const timer = setTimeout(resolve, ms);
@@ -168,14 +168,14 @@ export class Run {
   }
 
   /** Says how it goes every few seconds, and ends the run once a promise is broken. */
-  #talk(world: World): () => void {
+  #startProgressOutput(world: World): () => void {
     const startedAt = now();
     const telling = setInterval(() => {
       const seconds = Math.round((now() - startedAt) / 1_000);
-      this.#say(`${String(seconds).padStart(4)} s  ${progress(this.#history.events, world)}`);
+      this.#say(`${String(seconds).padStart(4)} s  ${formatProgress(this.#history.events, world)}`);
     }, PROGRESS_MS);
     const checking = setInterval(() => {
-      const [first] = this.#violations();
+      const [first] = this.#listViolations();
       if (first === undefined) return;
       this.#say(`broken: ${first.what}`);
       this.#over.abort();
@@ -187,7 +187,7 @@ export class Run {
   }
 
   /** Of what is old enough for all logs about it to have been read. */
-  #violations(): readonly Violation[] {
+  #listViolations(): readonly Violation[] {
     const settled = now() - 3_000;
     return check(
       this.#history.events.filter(({ t }) => t < settled),
@@ -196,12 +196,12 @@ export class Run {
   }
 }
 
-function parts(world: World) {
+function getParts(world: World) {
   const { members, replicas, api, pods, membership } = world;
   return { members, replicas, api, pods, membership };
 }
 
-function progress(events: readonly Event[], world: World): string {
+function formatProgress(events: readonly Event[], world: World): string {
   const writes = events.filter(({ kind }) => kind === 'write').length;
   const faults = events.filter(({ kind }) => kind === 'fault').length;
   const answers = events.flatMap((event) =>
@@ -209,6 +209,6 @@ function progress(events: readonly Event[], world: World): string {
       ? [`${event.outcome} ${event.reason}`.trim()]
       : [],
   );
-  const leader = world.leader() ?? 'nobody';
-  return `${leader} leads, ${writes} writes, ${faults} faults; ${counted(answers)}`;
+  const leader = world.getLeader() ?? 'nobody';
+  return `${leader} leads, ${writes} writes, ${faults} faults; ${formatCounts(answers)}`;
 }

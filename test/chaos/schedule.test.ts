@@ -1,7 +1,7 @@
-import { describe, expect, it } from 'vitest';
-import { beliefIn } from './raft-log.ts';
+import { describe, expect, test } from 'vitest';
+import { parseBelief } from './raft-log.ts';
 import { parseOptions, type Options } from './options.ts';
-import { laneOf, scheduleOf, type Round } from './schedule.ts';
+import { getLane, buildSchedule, type Round } from './schedule.ts';
 
 const ROUND: Round = { seed: 7, number: 1, members: 3, lengthMs: 60_000, namespaces: true };
 const LONG: Round = { ...ROUND, lengthMs: 3_600_000 };
@@ -22,29 +22,29 @@ function parse(...args: readonly string[]): Options | null {
 }
 
 describe('the schedule', () => {
-  it('depends only on the seed and the round', () => {
-    expect(scheduleOf(ROUND)).toEqual(scheduleOf({ ...ROUND }));
-    expect(scheduleOf(ROUND)).not.toEqual(scheduleOf({ ...ROUND, seed: 8 }));
-    expect(scheduleOf(ROUND)).not.toEqual(scheduleOf({ ...ROUND, number: 2 }));
+  test('depends only on the seed and the round', () => {
+    expect(buildSchedule(ROUND)).toEqual(buildSchedule({ ...ROUND }));
+    expect(buildSchedule(ROUND)).not.toEqual(buildSchedule({ ...ROUND, seed: 8 }));
+    expect(buildSchedule(ROUND)).not.toEqual(buildSchedule({ ...ROUND, number: 2 }));
   });
 
-  it('includes every kind of fault in a long round', () => {
-    expect(new Set(scheduleOf(LONG).map(({ kind }) => kind)).size).toBe(18);
-    const plain = scheduleOf({ ...LONG, namespaces: false }).map(({ kind }) => kind);
+  test('includes every kind of fault in a long round', () => {
+    expect(new Set(buildSchedule(LONG).map(({ kind }) => kind)).size).toBe(18);
+    const plain = buildSchedule({ ...LONG, namespaces: false }).map(({ kind }) => kind);
     expect(plain).not.toContain('cut');
     expect(new Set(plain).size).toBe(14);
   });
 
-  it('never overlaps two faults on the same target', () => {
+  test('never overlaps two faults on the same target', () => {
     const busy = new Map<string, number>();
-    for (const fault of scheduleOf(LONG)) {
-      expect(fault.atMs).toBeGreaterThan(busy.get(laneOf(fault)) ?? 0);
-      busy.set(laneOf(fault), fault.atMs + fault.forMs);
+    for (const fault of buildSchedule(LONG)) {
+      expect(fault.atMs).toBeGreaterThan(busy.get(getLane(fault)) ?? 0);
+      busy.set(getLane(fault), fault.atMs + fault.forMs);
     }
   });
 
-  it.each([3, 5])('sometimes disturbs a majority of %i members, but usually does not', (members) => {
-    const faults = scheduleOf({ ...LONG, members }).filter(
+  test.each([3, 5])('sometimes disturbs a majority of %i members, but usually does not', (members) => {
+    const faults = buildSchedule({ ...LONG, members }).filter(
       (fault) => 'member' in fault && fault.kind !== 'move' && fault.kind !== 'alarm',
     );
     const spared = (members - 1) / 2;
@@ -58,31 +58,31 @@ describe('the schedule', () => {
 });
 
 describe('a line of etcd’s log', () => {
-  it('shows which leader the member follows', () => {
-    expect(beliefIn(line('raft.node: a1 elected leader b2 at term 2'))).toEqual({
+  test('shows which leader the member follows', () => {
+    expect(parseBelief(line('raft.node: a1 elected leader b2 at term 2'))).toEqual({
       t,
       id: 'a1',
       leader: 'b2',
       term: 2,
     });
-    expect(beliefIn(line('raft.node: a1 changed leader from b2 to c3 at term 4'))).toEqual({
+    expect(parseBelief(line('raft.node: a1 changed leader from b2 to c3 at term 4'))).toEqual({
       t,
       id: 'a1',
       leader: 'c3',
       term: 4,
     });
-    expect(beliefIn(line('raft.node: a1 lost leader c3 at term 5'))).toEqual({
+    expect(parseBelief(line('raft.node: a1 lost leader c3 at term 5'))).toEqual({
       t,
       id: 'a1',
       leader: null,
       term: 5,
     });
-    expect(beliefIn(line('a1 became candidate at term 5'))).toBeUndefined();
+    expect(parseBelief(line('a1 became candidate at term 5'))).toBeUndefined();
   });
 });
 
 describe('the command line', () => {
-  it('has a default for every option', () => {
+  test('has a default for every option', () => {
     expect(parse()).toEqual({
       command: 'run',
       setting: 'quorum',
@@ -115,7 +115,7 @@ describe('the command line', () => {
     expect(parse('schedule', '--seed', '7')).toEqual({ command: 'schedule', seed: 7, members: 3 });
   });
 
-  it.each([
+  test.each([
     ['--members', '4'],
     ['--seed', 'x'],
     ['--minutes', '0'],

@@ -75,24 +75,24 @@ const LENGTHS: Readonly<Partial<Record<Drawn, readonly [number, number]>>> = {
 const LENGTH: readonly [number, number] = [700, 9_000];
 
 /** All that is done in a round, in order: the same for the same round. */
-export function scheduleOf(round: Round): readonly Fault[] {
+export function buildSchedule(round: Round): readonly Fault[] {
   const dice = Dice.for(round.seed, `round ${round.number}`);
   const faults: Fault[] = [];
   for (let atMs = 1_000; ;) {
-    atMs += dice.between(200, 2_600);
+    atMs += dice.pickBetween(200, 2_600);
     if (atMs >= round.lengthMs) break;
     const fault = draw(dice, round, atMs);
     if (fits(fault, faults, { round, mayLoseQuorum: dice.chance(0.12) })) faults.push(fault);
   }
-  return [...faults, ...slipsOf(round)].toSorted((a, b) => a.atMs - b.atMs);
+  return [...faults, ...buildSlips(round)].toSorted((a, b) => a.atMs - b.atMs);
 }
 
 /** One claim or all. */
-function slipsOf({ seed, number, members, lengthMs }: Round): readonly Fault[] {
+function buildSlips({ seed, number, members, lengthMs }: Round): readonly Fault[] {
   const dice = Dice.for(seed, `claims ${number}`);
   const slips: Fault[] = [];
-  for (let atMs = dice.between(1_000, 6_000); atMs < lengthMs; atMs += dice.between(2_000, 6_000)) {
-    const first = dice.between(0, members - 1);
+  for (let atMs = dice.pickBetween(1_000, 6_000); atMs < lengthMs; atMs += dice.pickBetween(2_000, 6_000)) {
+    const first = dice.pickBetween(0, members - 1);
     slips.push({ atMs, forMs: 0, kind: 'claims', first, count: dice.pick([1, members]) });
   }
   return slips;
@@ -103,22 +103,22 @@ function draw(dice: Dice, round: Round, atMs: number): Fault {
     ([kind]) => round.namespaces || !NEED_NAMESPACES.some((need) => need === kind),
   );
   const weights: Partial<Record<Drawn, number>> = Object.fromEntries(kinds);
-  const kind = dice.weighted(weights);
+  const kind = dice.pickWeighted(weights);
   const [low, high] = LENGTHS[kind] ?? LENGTH;
-  const timed = { atMs, forMs: dice.between(low, high) };
+  const timed = { atMs, forMs: dice.pickBetween(low, high) };
   switch (kind) {
     case 'pauseApi':
     case 'grow':
       return { ...timed, kind };
     case 'killGuard':
     case 'pauseGuard':
-      return { ...timed, kind, replica: dice.between(0, REPLICAS - 1) };
+      return { ...timed, kind, replica: dice.pickBetween(0, REPLICAS - 1) };
     case 'skewGuard': {
-      const replica = dice.between(0, REPLICAS - 1);
-      return { ...timed, kind, replica, skewMs: dice.between(-5_000, 5_000) };
+      const replica = dice.pickBetween(0, REPLICAS - 1);
+      return { ...timed, kind, replica, skewMs: dice.pickBetween(-5_000, 5_000) };
     }
     case 'cut': {
-      const member = dice.between(0, round.members - 1);
+      const member = dice.pickBetween(0, round.members - 1);
       const from = dice.pick(['peers', 'guards', 'all'] as const);
       return {
         ...timed,
@@ -129,12 +129,12 @@ function draw(dice: Dice, round: Round, atMs: number): Fault {
       };
     }
     default:
-      return { ...timed, kind, member: dice.between(0, round.members - 1) };
+      return { ...timed, kind, member: dice.pickBetween(0, round.members - 1) };
   }
 }
 
 /** Who or what a fault is done to: nothing else is done to it at the same time. */
-export function laneOf(fault: Fault): string {
+export function getLane(fault: Fault): string {
   if ('member' in fault) return fault.kind === 'move' ? 'leadership' : `member ${fault.member}`;
   if ('replica' in fault) return `replica ${fault.replica}`;
   return fault.kind;
@@ -148,7 +148,7 @@ function fits(
 ): boolean {
   if (fault.kind === 'grow' && fault.atMs + fault.forMs > round.lengthMs) return false;
   const current = earlier.filter(({ atMs, forMs }) => atMs + forMs + SETTLE_MS > fault.atMs);
-  if (current.some((one) => laneOf(one) === laneOf(fault))) return false;
+  if (current.some((one) => getLane(one) === getLane(fault))) return false;
   if (!isDoneToMember(fault)) return true;
   const spared = Math.floor((round.members - 1) / 2) + (mayLoseQuorum ? 1 : 0);
   return current.filter(isDoneToMember).length < spared;

@@ -26,7 +26,7 @@ const UNKNOWN: MemberState = {
   starts: 0,
 };
 
-type OfMember = EventOf<'process'> | EventOf<'link'> | EventOf<'belief'>;
+type MemberEvent = EventOf<'process'> | EventOf<'link'> | EventOf<'belief'>;
 
 /** What was true of whom and when, from a history in any order. */
 export class Timeline {
@@ -35,7 +35,7 @@ export class Timeline {
   readonly #replicas: EventOf<'replica'>[] = [];
 
   constructor(events: readonly Event[]) {
-    for (const event of inOrder(events)) {
+    for (const event of sortByTime(events)) {
       if (event.kind === 'process' || event.kind === 'link' || event.kind === 'belief') {
         this.#change(event);
       } else if (event.kind === 'voters') this.#voters.push(event);
@@ -44,48 +44,48 @@ export class Timeline {
   }
 
   /** All sets of voters that there may have been in this time. */
-  votersWithin(from: number, to: number): readonly (readonly string[])[] {
-    return within(this.#voters, from, to).flatMap(({ sets }) => sets);
+  listVotersWithin(from: number, to: number): readonly (readonly string[])[] {
+    return sliceByTime(this.#voters, from, to).flatMap(({ sets }) => sets);
   }
 
   /** Whether at some moment it ran, was reached and knew a leader: else nobody can have relied on it. */
   wasUseful(member: string, from: number, to: number): boolean {
-    return this.#within(member, from, to).some(isUseful);
+    return this.#listStates(member, from, to).some(isUseful);
   }
 
   /** Whether all the time it ran, was reached without delay and knew a leader: nobody can call it dead. */
-  wasWell(member: string, from: number, to: number): boolean {
-    const states = this.#within(member, from, to);
+  wasHealthy(member: string, from: number, to: number): boolean {
+    const states = this.#listStates(member, from, to);
     return states.length > 0 && states.every((state) => isUseful(state) && !state.slowed && !state.ending);
   }
 
   /** Whether a process that was started after this moment has known a leader by then. */
   isBack(member: string, since: number, by: number): boolean {
-    const before = this.#within(member, since, since)[0] ?? UNKNOWN;
-    return this.#within(member, since, by).some((state) => state.starts > before.starts && isUseful(state));
+    const before = this.#listStates(member, since, since)[0] ?? UNKNOWN;
+    return this.#listStates(member, since, by).some((state) => state.starts > before.starts && isUseful(state));
   }
 
   /**
    * Whom a quorum of voters, all of them running or paused, took for the leader in this time, one
    * after the other; null stands for a moment without.
    */
-  confirmedWithin(voters: readonly string[], from: number, to: number): readonly (string | null)[] {
-    const moments = voters.flatMap((member) => this.#within(member, from, to).map((s) => s.t));
+  listConfirmedWithin(voters: readonly string[], from: number, to: number): readonly (string | null)[] {
+    const moments = voters.flatMap((member) => this.#listStates(member, from, to).map((s) => s.t));
     const during = [from, ...moments.filter((moment) => moment > from)].toSorted((a, b) => a - b);
-    return [...new Set(during)].map((moment) => this.#confirmedAt(voters, moment));
+    return [...new Set(during)].map((moment) => this.#getConfirmedLeader(voters, moment));
   }
 
   /** Whether this replica ran undisturbed all the time. */
-  replicaWasWell(replica: number, from: number, to: number): boolean {
+  wasReplicaHealthy(replica: number, from: number, to: number): boolean {
     const own = this.#replicas.filter((event) => event.replica === replica);
-    const states = within(own, from, to).map(({ state }) => state);
+    const states = sliceByTime(own, from, to).map(({ state }) => state);
     return states.length > 0 && states.every((state) => state === 'started' || state === 'resumed');
   }
 
-  #confirmedAt(voters: readonly string[], moment: number): string | null {
+  #getConfirmedLeader(voters: readonly string[], moment: number): string | null {
     const votes = new Map<string, number>();
     for (const member of voters) {
-      const state = this.#within(member, moment, moment)[0] ?? UNKNOWN;
+      const state = this.#listStates(member, moment, moment)[0] ?? UNKNOWN;
       if (state.running && state.leader !== null) {
         votes.set(state.leader, (votes.get(state.leader) ?? 0) + 1);
       }
@@ -93,31 +93,31 @@ export class Timeline {
     const quorum = Math.floor(voters.length / 2) + 1;
     const [winner] = [...votes].find(([, count]) => count >= quorum) ?? [];
     // Followers go on naming one that has died, for an election timeout.
-    if (winner === undefined || this.#within(winner, moment, moment)[0]?.running !== true) {
+    if (winner === undefined || this.#listStates(winner, moment, moment)[0]?.running !== true) {
       return null;
     }
     return winner;
   }
 
-  #within(member: string, from: number, to: number): readonly MemberState[] {
-    return within(this.#members.get(member) ?? [], from, to);
+  #listStates(member: string, from: number, to: number): readonly MemberState[] {
+    return sliceByTime(this.#members.get(member) ?? [], from, to);
   }
 
-  #change(event: OfMember): void {
+  #change(event: MemberEvent): void {
     const states = this.#members.get(event.member) ?? [];
-    states.push(after(states.at(-1) ?? UNKNOWN, event));
+    states.push(applyEvent(states.at(-1) ?? UNKNOWN, event));
     this.#members.set(event.member, states);
   }
 }
 
 /** By time; what happened at the same time stays in the order in which it was recorded. */
-export function inOrder(events: readonly Event[]): readonly Event[] {
+export function sortByTime(events: readonly Event[]): readonly Event[] {
   return events.toSorted((a, b) => a.t - b.t);
 }
 
 /** What was so at `from`, and what came until `to`. */
-function within<T extends { readonly t: number }>(sorted: readonly T[], from: number, to: number): readonly T[] {
-  const next = firstAfter(sorted, from);
+function sliceByTime<T extends { readonly t: number }>(sorted: readonly T[], from: number, to: number): readonly T[] {
+  const next = findFirstAfter(sorted, from);
   const states: T[] = sorted.slice(Math.max(0, next - 1), next);
   for (let at = next; at < sorted.length; at += 1) {
     const state = sorted[at];
@@ -127,7 +127,7 @@ function within<T extends { readonly t: number }>(sorted: readonly T[], from: nu
   return states;
 }
 
-function firstAfter(sorted: readonly { readonly t: number }[], moment: number): number {
+function findFirstAfter(sorted: readonly { readonly t: number }[], moment: number): number {
   let [low, high] = [0, sorted.length];
   while (low < high) {
     const middle = (low + high) >> 1;
@@ -141,10 +141,10 @@ function isUseful({ running, paused, cut, leader }: MemberState): boolean {
   return running && !paused && !cut && leader !== null;
 }
 
-function after(state: MemberState, event: OfMember): MemberState {
+function applyEvent(state: MemberState, event: MemberEvent): MemberState {
   const { t } = event;
   if (event.kind === 'belief') return { ...state, t, leader: event.leader };
-  if (event.kind === 'process') return { ...state, t, ...afterProcess(state, event.state) };
+  if (event.kind === 'process') return { ...state, t, ...applyProcessEvent(state, event.state) };
   switch (event.state) {
     case 'cut':
     case 'joined':
@@ -155,7 +155,7 @@ function after(state: MemberState, event: OfMember): MemberState {
   }
 }
 
-function afterProcess({ starts }: MemberState, state: EventOf<'process'>['state']): Partial<MemberState> {
+function applyProcessEvent({ starts }: MemberState, state: EventOf<'process'>['state']): Partial<MemberState> {
   switch (state) {
     case 'started':
       return { running: true, paused: false, ending: false, leader: null, starts: starts + 1 };

@@ -3,11 +3,11 @@ import { z } from 'zod';
 import { PROTECTED } from '../harness/admission-webhook.ts';
 import { buildProgram } from '../harness/built-program.ts';
 import { CLAIM_PROTECTION } from '../harness/claims.ts';
-import { GUARD_USER, install, shippedWebhooks } from '../harness/guarded-cluster.ts';
+import { GUARD_USER, install, readShippedWebhooks } from '../harness/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
-import { temporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory } from '../harness/reaper.ts';
 import { requireBinary } from '../harness/require-binary.ts';
-import { evictionVersion } from '../harness/server-abilities.ts';
+import { readEvictionVersion } from '../harness/server-abilities.ts';
 import { statefulSet } from '../harness/stateful-etcd.ts';
 import { until } from '../harness/until.ts';
 import { Claims } from './claims.ts';
@@ -16,7 +16,7 @@ import { Front } from './front.ts';
 import type { History } from './history.ts';
 import { Member } from './member.ts';
 import { Membership } from './membership.ts';
-import { makeNetwork, namespacesWork, type Network } from './network.ts';
+import { makeNetwork, canUseNamespaces, type Network } from './network.ts';
 import type { Breakage } from './options.ts';
 import { NAMESPACE, Pods } from './pods.ts';
 import { Replicas } from './replicas.ts';
@@ -73,11 +73,11 @@ export class World {
 
   static async start(options: WorldOptions): Promise<World> {
     const { history, broken, program } = options;
-    const directory = await temporaryDirectory('chaos');
+    const directory = await createTemporaryDirectory('chaos');
     const [built, api, namespaces] = await Promise.all([
       program === null ? buildProgram() : { program, remove: () => Promise.resolve() },
       startKubeApiserver(),
-      options.plain ? false : namespacesWork(),
+      options.plain ? false : canUseNamespaces(),
     ]);
     const network = await makeNetwork({ directory: directory.path, namespaces });
     await api.admin.patch(`/api/v1/namespaces/${NAMESPACE}`, { metadata: { labels: PROTECTED } });
@@ -98,7 +98,7 @@ export class World {
     const pods = new Pods(api, history, claims);
     const replicas = new Replicas({
       program: built.program,
-      kubeconfig: await api.kubeconfigFor({ user: GUARD_USER }),
+      kubeconfig: await api.writeKubeconfig({ user: GUARD_USER }),
       directory: directory.path,
       history,
     });
@@ -107,12 +107,12 @@ export class World {
       history,
       replicas,
       broken,
-      uidOf: (pod) => pods.at(pod)?.metadata.uid ?? '',
+      getUid: (pod) => pods.find(pod)?.metadata.uid ?? '',
     });
-    const { webhooks, ...shipped } = await shippedWebhooks('60-webhook.yaml', front.port, front.ca);
+    const { webhooks, ...shipped } = await readShippedWebhooks('60-webhook.yaml', front.port, front.ca);
     await api.apply({ ...shipped, webhooks: webhooks.filter(({ name }) => JUDGED.has(name)) });
     const clients = new EtcdClients();
-    const membership = new Membership({ members, history, pods, clients, spare: addMember });
+    const membership = new Membership({ members, history, pods, clients, getSpare: addMember });
     const world = new World({
       api,
       network,
@@ -125,7 +125,7 @@ export class World {
       clients,
       membership,
       history,
-      policy: await evictionVersion(api),
+      policy: await readEvictionVersion(api),
       removals: [() => directory.remove(), () => built.remove()],
     });
     await world.#bringUp();
@@ -133,29 +133,29 @@ export class World {
   }
 
   /** The member that a quorum of those that run takes for the leader. */
-  leader(): string | null {
+  getLeader(): string | null {
     const votes = this.members.map(({ leader }) => leader).filter((name) => name !== null);
     const quorum = Math.floor(this.members.length / 2) + 1;
-    const wins = (name: string): boolean => votes.filter((v) => v === name).length >= quorum;
-    return votes.find(wins) ?? null;
+    const hasMajority = (name: string): boolean => votes.filter((v) => v === name).length >= quorum;
+    return votes.find(hasMajority) ?? null;
   }
 
   /** Whether every member's pod is there, is not terminating, and its member serves reads. */
   async isWhole(): Promise<boolean> {
-    const trouble = await this.#whatIsMissing();
+    const trouble = await this.#findMissing();
     // `until` repeats the last cause when it gives up.
     if (trouble !== null) throw new Error(trouble);
     return true;
   }
 
-  async #whatIsMissing(): Promise<string | null> {
+  async #findMissing(): Promise<string | null> {
     const names = this.members.map(({ name }) => name);
     if (this.pods.names.join() !== names.toSorted().join()) return 'a pod is missing';
     if (names.some((name) => this.pods.isTerminating(name))) return 'a pod is terminating';
-    const serving = await Promise.all(this.members.map((member) => this.clients.serves(member)));
+    const serving = await Promise.all(this.members.map((member) => this.clients.isServing(member)));
     const silent = names.filter((_, index) => serving[index] !== true);
     if (silent.length > 0) return `no linearizable read from ${silent.join(', ')}`;
-    return this.leader() === null ? 'nobody leads' : null;
+    return this.getLeader() === null ? 'nobody leads' : null;
   }
 
   async stop(): Promise<void> {
@@ -194,22 +194,22 @@ export class World {
   async #readLogs(): Promise<void> {
     while (!this.#over.signal.aborted) {
       for (const member of this.#everyMember) await member.readLogs();
-      await passing(READ_LOGS_MS);
+      await sleep(READ_LOGS_MS);
     }
   }
 
   /** What the guards have reserved, for those who read the history. */
   async #watchLedger(history: History): Promise<void> {
     let known = '{}';
-    const changed = ({ status }: { readonly status?: Readonly<Record<string, unknown>> }): void => {
+    const onGuardChanged = ({ status }: { readonly status?: Readonly<Record<string, unknown>> }): void => {
       const entries = ledgerSchema.parse(status?.['disruptedPods'] ?? {});
       const text = JSON.stringify(entries);
       if (text !== known) history.add({ kind: 'ledger', entries });
       known = text;
     };
     const handlers = {
-      synced: (guards: readonly object[]) => guards.forEach(changed),
-      changed,
+      synced: (guards: readonly object[]) => guards.forEach(onGuardChanged),
+      changed: onGuardChanged,
       deleted: () => undefined,
     };
     const { signal } = this.#over;
@@ -217,7 +217,7 @@ export class World {
       try {
         await this.api.admin.watch(GUARDS, handlers, signal);
       } catch {
-        await passing(READ_LOGS_MS);
+        await sleep(READ_LOGS_MS);
       }
     }
   }
@@ -242,11 +242,11 @@ interface Parts {
 }
 
 /** The version of etcd, as it tells it. */
-export async function etcdVersion(): Promise<string> {
+export async function readEtcdVersion(): Promise<string> {
   const { stdout } = await execa(requireBinary('etcd'), ['--version']);
   return /etcd Version: (\S+)/.exec(stdout)?.[1] ?? stdout;
 }
 
-function passing(ms: number): Promise<void> {
+function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => void setTimeout(resolve, ms));
 }

@@ -1,28 +1,28 @@
 import { readFile, writeFile } from 'node:fs/promises';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { formatHelp } from '../../src/cli/help.ts';
 import { COMMANDS, type Option } from '../../src/cli/options.ts';
 
 describe.each([...COMMANDS])('help of %s', (name, { options }) => {
   const text = formatHelp(name);
 
-  it('has each option on a line of its own', () => {
+  test('has each option on a line of its own', () => {
     for (const { flags } of options) expect(text).toContain(`\n  ${flags}`);
   });
 
-  it('lists all choices of each option', () => {
+  test('lists all choices of each option', () => {
     for (const { choices = [] } of options) {
       for (const value of choices) expect(text).toContain(value);
     }
   });
 
-  it('begins with its own usage line, and is listed in the overview', () => {
+  test('begins with its own usage line, and is listed in the overview', () => {
     expect(text).toMatch(new RegExp(`^Usage: etcd-guard ${name}\\b`));
     expect(formatHelp(null)).toMatch(new RegExp(`^  etcd-guard ${name}\\b`, 'm'));
   });
 });
 
-it.each([null, ...COMMANDS.keys()])('the help of %s fits in 100 columns', (topic) => {
+test.each([null, ...COMMANDS.keys()])('the help of %s fits in 100 columns', (topic) => {
   expect(
     formatHelp(topic)
       .split('\n')
@@ -42,7 +42,7 @@ function row(option: Option): string {
   return `| ${cells.join(' | ')} |`.replace('|  |', '| |');
 }
 
-it('docs/command-line.md lists the same options of serve as the help', async () => {
+test('docs/command-line.md lists the same options of serve as the help', async () => {
   const rows = COMMANDS.get('serve')?.options.map(row) ?? [];
   const table = ['| flag | default | meaning |', '|---|---|---|', ...rows, ''].join('\n');
   if (process.env['UPDATE_DOCS']) {

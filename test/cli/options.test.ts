@@ -1,5 +1,5 @@
 import { array, assert, constantFrom, oneof, property, string } from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { COMMANDS, parseConfig, type Config } from '../../src/cli/options.ts';
 
 const CLUSTER = { kind: 'cluster', kubeconfig: null, context: null };
@@ -31,13 +31,13 @@ function read(line: string): Config {
   return parseConfig(line.split(' ').filter((word) => word !== ''));
 }
 
-function problemsOf(args: readonly string[]): readonly string[] {
+function listProblems(args: readonly string[]): readonly string[] {
   const config = parseConfig(args);
   return config.command === 'invalid' ? config.problems : [];
 }
 
 describe('a command with its defaults', () => {
-  it.each<[string, object]>([
+  test.each<[string, object]>([
     [LEAST.init, { command: 'init', cluster: CLUSTER, names: [], namespace: null, allNamespaces: false }],
     [
       LEAST.serve,
@@ -107,7 +107,7 @@ describe('a command with its defaults', () => {
 });
 
 describe('an option', () => {
-  it.each<[string, object]>([
+  test.each<[string, object]>([
     ['serve --guards=a --guards b', { guards: { kind: 'files', files: ['a', 'b'] } }],
     ['serve --kubeconfig=k', { guards: { ...CLUSTER, kubeconfig: 'k' } }],
     ['serve --listen=:8443', { listen: { host: null, port: 8443 } }],
@@ -165,7 +165,7 @@ describe('an option', () => {
     expect(read(line)).toMatchObject(expected);
   });
 
-  it.each<[string, number]>([
+  test.each<[string, number]>([
     ['0', 0],
     ['0s', 0],
     ['0m', 0],
@@ -180,7 +180,7 @@ describe('an option', () => {
 });
 
 describe('help', () => {
-  it.each<[string, string | null]>([
+  test.each<[string, string | null]>([
     ['--help', null],
     ['-h', null],
     ['help', null],
@@ -197,13 +197,13 @@ describe('help', () => {
     expect(read(line)).toStrictEqual({ command: 'help', topic });
   });
 
-  it('is not triggered by --help after --', () => {
+  test('is not triggered by --help after --', () => {
     expect(read('status -- --help')).toMatchObject({ command: 'status', name: '--help' });
   });
 });
 
 describe('an invalid command line', () => {
-  it('has all of its problems reported at once', () => {
+  test('has all of its problems reported at once', () => {
     const wrong = 'handoff a_b c --to=pod/etcd-1 --frob --yes=1 --timeout=31s --guards=g --context=c -n N_';
     expect(read(wrong)).toStrictEqual({
       command: 'invalid',
@@ -221,7 +221,7 @@ describe('an invalid command line', () => {
     });
   });
 
-  it.each<[string, ...string[]]>([
+  test.each<[string, ...string[]]>([
     ['serve word', "unexpected argument 'word'"],
     ['status a b c', "unexpected argument 'b'"],
     ['check', 'the name of a pod is missing'],
@@ -334,25 +334,25 @@ describe('an invalid command line', () => {
     ['status --__proto__=x', "unknown option '--__proto__'"],
     ['status --__proto__ --constructor', "unknown option '--__proto__'", "unknown option '--constructor'"],
   ])('%s', (line, ...problems) => {
-    expect(problemsOf(line.split(' '))).toStrictEqual(problems);
+    expect(listProblems(line.split(' '))).toStrictEqual(problems);
   });
 
-  it.each<[string, string]>([
+  test.each<[string, string]>([
     ['completion', "no completion for ''; the shells are bash, zsh, fish"],
     ['check', "'' is not the name of a pod: it takes lower-case letters, digits, - and ."],
     ['status', "'' is not the name of an EtcdGuard: it takes lower-case letters, digits, - and ."],
   ])('is reported when %s gets an empty argument', (command, problem) => {
-    expect(problemsOf([command, ''])).toStrictEqual([problem]);
+    expect(listProblems([command, ''])).toStrictEqual([problem]);
   });
 
-  it('never makes the parser throw', () => {
+  test('never makes the parser throw', () => {
     const odd = '- -- = -= --= __proto__ --__proto__= -nA -An -w= -o=json'.split(' ');
     const options = OPTIONS.flatMap(({ option: { name } }) => [`--${name}`, `--${name}=`]);
     const word = oneof(constantFrom(...odd), constantFrom(...options), string());
     assert(
       property(constantFrom(...Object.keys(LEAST)), array(word), (name, words) => {
         const { command } = parseConfig([name, ...words]);
-        const wrong = problemsOf([name, ...words]).length > 0;
+        const wrong = listProblems([name, ...words]).length > 0;
         expect(wrong ? ['invalid'] : [name, 'help']).toContain(command);
       }),
     );
@@ -360,19 +360,19 @@ describe('an invalid command line', () => {
 });
 
 describe('the table of commands and options', () => {
-  it('has every command', () => {
+  test('has every command', () => {
     expect([...COMMANDS.keys()]).toStrictEqual(Object.keys(LEAST));
   });
 
-  it.each(OPTIONS)('matches how $line is parsed', ({ least, option: { name, names, takesValue, choices = [] } }) => {
+  test.each(OPTIONS)('matches how $line is parsed', ({ least, option: { name, names, takesValue, choices = [] } }) => {
     const wrong = `--${name} must be one of ${choices.join(', ')} (found 'frob')`;
     for (const flag of names) {
-      const bare = problemsOf([...least, flag]);
+      const bare = listProblems([...least, flag]);
       const which = choices.length === 0 ? '' : `: ${choices.join(', ')}`;
       expect(bare).toEqual(takesValue ? [`${flag} needs a value${which}`] : []);
-      const other = problemsOf([...least, flag, 'frob']);
+      const other = listProblems([...least, flag, 'frob']);
       expect(other.includes(wrong)).toBe(choices.length > 0);
-      for (const value of choices) expect(problemsOf([...least, flag, value])).toEqual([]);
+      for (const value of choices) expect(listProblems([...least, flag, value])).toEqual([]);
     }
   });
 });

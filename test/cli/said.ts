@@ -1,7 +1,7 @@
 import type { Streams } from '../../src/cli/streams.ts';
 
 /** Streams that remember what was written; with a width, a terminal. */
-export function said(columns: number | null = null) {
+export function captureOutput(columns: number | null = null) {
   const written = { out: '', err: '' };
   const pipe = { unread: false };
   const stop = new AbortController();

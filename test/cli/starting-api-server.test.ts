@@ -1,23 +1,23 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { status } from '../../src/cli/status/status.ts';
 import { wait } from '../../src/cli/wait/wait.ts';
 import { until } from '../harness/until.ts';
 import {
   answer,
-  answers,
+  answerWith,
   FakeApiServer,
-  listOf,
+  buildList,
   object,
   status as refusal,
 } from '../kubernetes/api/fake-api-server.ts';
-import { said } from './said.ts';
+import { captureOutput } from './said.ts';
 
 const GUARD = { ...object('etcd', 1), spec: { selector: { matchLabels: { app: 'etcd' } } } };
 /** As a real one answers while it starts. */
-const STARTING = answers(503, refusal(503, 'ServiceUnavailable', { message: 'starting' }), {
+const STARTING = answerWith(503, refusal(503, 'ServiceUnavailable', { message: 'starting' }), {
   'retry-after': '5',
 });
 /** Less than the server asks for. */
@@ -36,21 +36,21 @@ afterEach(async () => {
   await rm(directory, { recursive: true });
 });
 
-function asked() {
+function runAgainstServer() {
   const kubeconfig = join(directory, 'kubeconfig');
   const guards = { kind: 'cluster', kubeconfig, context: null } as const;
   return { guards, name: null, namespace: 'here', via: 'direct' } as const;
 }
 
 describe('an API server that is starting and sends Retry-After', () => {
-  it.each(['table', 'json'] as const)('is reported at once by status --watch (%s)', async (output) => {
+  test.each(['table', 'json'] as const)('is reported at once by status --watch (%s)', async (output) => {
     server.handle = ({ path }, response) => {
       const items = path.endsWith('/etcdguards') ? [GUARD] : [];
-      answer(response, 200, listOf(1, ...items));
+      answer(response, 200, buildList(1, ...items));
     };
-    const { streams, stop, out, err } = said();
+    const { streams, stop, out, err } = captureOutput();
     const watching = status(
-      { command: 'status', ...asked(), allNamespaces: false, output, watch: true },
+      { command: 'status', ...runAgainstServer(), allNamespaces: false, output, watch: true },
       { streams, environment: {}, addOns: [] },
     );
     await until('the first look', () => out() !== '');
@@ -60,11 +60,11 @@ describe('an API server that is starting and sends Retry-After', () => {
     expect(await watching).toBe(0);
   });
 
-  it.each(['deletable', 'healthy'] as const)('is reported at once by wait --for=%s', async (condition) => {
+  test.each(['deletable', 'healthy'] as const)('is reported at once by wait --for=%s', async (condition) => {
     server.handle = STARTING;
-    const { streams, out, err } = said();
+    const { streams, out, err } = captureOutput();
     const waiting = wait(
-      { command: 'wait', ...asked(), pod: 'etcd-0', condition, timeoutMs: 500 },
+      { command: 'wait', ...runAgainstServer(), pod: 'etcd-0', condition, timeoutMs: 500 },
       { streams, environment: {}, addOns: [] },
     );
     await until('it is told', () => err().includes('with HTTP 503: starting'), AT_ONCE);

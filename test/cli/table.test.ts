@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { formatTable, wrap, type Column } from '../../src/cli/table.ts';
 
 const COLUMNS: readonly Column[] = [
@@ -7,24 +7,24 @@ const COLUMNS: readonly Column[] = [
   { title: 'DISRUPTIONS ALLOWED', shortTitle: 'DISRUPTIONS' },
 ];
 
-function widest(text: string): number {
+function measureWidestLine(text: string): number {
   return Math.max(...text.split('\n').map(({ length }) => length));
 }
 
 describe('a table', () => {
-  it('is as wide as its cells', () => {
+  test('is as wide as its cells', () => {
     expect(formatTable(COLUMNS, [['default/etcd', '3/3', '1']])).toBe(
       'GUARD         HEALTHY  DISRUPTIONS ALLOWED\ndefault/etcd  3/3      1\n',
     );
   });
 
-  it('shortens its titles first when it is too wide', () => {
+  test('shortens its titles first when it is too wide', () => {
     expect(formatTable(COLUMNS, [['default/etcd', '3/3', '1']], 40)).toBe(
       'GUARD         HEALTHY  DISRUPTIONS\ndefault/etcd  3/3      1\n',
     );
   });
 
-  it('wraps names after hyphens and slashes when that is not enough', () => {
+  test('wraps names after hyphens and slashes when that is not enough', () => {
     const rows = [['observability/etcd-of-the-metrics', '3/3', '1']];
     expect(formatTable(COLUMNS, rows, 44)).toBe(
       ['GUARD                   HEALTHY  DISRUPTIONS', 'observability/etcd-of-  3/3      1', 'the-metrics', ''].join(
@@ -33,7 +33,7 @@ describe('a table', () => {
     );
   });
 
-  it('prints each cell on its own line as a last resort', () => {
+  test('prints each cell on its own line as a last resort', () => {
     const rows = [
       ['default/etcd', '3/3', '1'],
       ['default/other', '1/3', '0'],
@@ -52,7 +52,7 @@ describe('a table', () => {
     );
   });
 
-  it.each([20, 40, 80, 120])('with the longest names fits in %i columns without losing a character', (width) => {
+  test.each([20, 40, 80, 120])('with the longest names fits in %i columns without losing a character', (width) => {
     const name = Array.from({ length: 253 }, (_, at) => (at % 13 === 12 ? '-' : 'abcdefghi'[at % 9])).join('');
     const wide: readonly Column[] = [
       { title: 'POD', wraps: true },
@@ -60,14 +60,14 @@ describe('a table', () => {
       { title: 'LEADER', wraps: true },
     ];
     const text = formatTable(wide, [[name, 'Follower', name]], width);
-    expect(widest(text)).toBeLessThanOrEqual(width);
+    expect(measureWidestLine(text)).toBeLessThanOrEqual(width);
     // One more is the e of Follower.
     expect(text.replaceAll(/[^a-i-]/g, '').length).toBe(2 * name.length + 1);
   });
 });
 
 describe('a text', () => {
-  it('wraps at spaces, otherwise after a hyphen, otherwise anywhere', () => {
+  test('wraps at spaces, otherwise after a hyphen, otherwise anywhere', () => {
     expect(wrap('no member answers from here', 12)).toEqual(['no member', 'answers from', 'here']);
     expect(wrap('etcd-production-0', 16)).toEqual(['etcd-production-', '0']);
     expect(wrap('abcdefgh', 3)).toEqual(['abc', 'def', 'gh']);
@@ -76,12 +76,12 @@ describe('a text', () => {
 });
 
 describe('wrapping text', () => {
-  it('breaks at spaces, and after a hyphen when a word is too long', () => {
+  test('breaks at spaces, and after a hyphen when a word is too long', () => {
     expect(wrap('delete a follower', 8)).toEqual(['delete a', 'follower']);
     expect(wrap('etcd-cluster-0', 8)).toEqual(['etcd-', 'cluster-', '0']);
   });
 
-  it.each([1, 0, -4])('terminates with a width of %d', (width) => {
+  test.each([1, 0, -4])('terminates with a width of %d', (width) => {
     expect(wrap('a bc', width)).toEqual(['a', 'b', 'c']);
   });
 });

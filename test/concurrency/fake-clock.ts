@@ -39,23 +39,23 @@ export class FakeClock implements Clock {
 
   async advance(ms: number): Promise<void> {
     const untilMs = this.#nowMs + ms;
-    await settled();
-    for (let timer = this.#next(untilMs); timer !== undefined; timer = this.#next(untilMs)) {
+    await flushPromises();
+    for (let timer = this.#findNext(untilMs); timer !== undefined; timer = this.#findNext(untilMs)) {
       this.#nowMs = timer.atMs;
       this.#timers.delete(timer);
       timer.run();
-      await settled();
+      await flushPromises();
     }
     this.#nowMs = untilMs;
   }
 
-  #next(untilMs: number): Timer | undefined {
+  #findNext(untilMs: number): Timer | undefined {
     return [...this.#timers].filter(({ atMs }) => atMs <= untilMs).sort((one, other) => one.atMs - other.atMs)[0];
   }
 }
 
 /** Lets every promise that can settle do so. */
-export async function settled(): Promise<void> {
+export async function flushPromises(): Promise<void> {
   await new Promise((resolve) => {
     setImmediate(resolve);
   });

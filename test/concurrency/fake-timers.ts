@@ -1,7 +1,7 @@
 import { vi } from 'vitest';
 
 /** Node's own timers and clocks, standing still until they are advanced; `vi.useRealTimers` ends it. */
-export function fakeTimers(nowMs = Date.now()) {
+export function useFakeTimers(nowMs = Date.now()) {
   vi.useFakeTimers({
     now: nowMs,
     toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'Date', 'performance'],

@@ -1,11 +1,11 @@
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { startPolling } from '../../src/concurrency/poll.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 /** Counts looks, each of which takes that long. */
-function looking(lookMs: number) {
+function startCountingPolls(lookMs: number) {
   const seen = { looks: 0 };
   const repeating = startPolling(async () => {
     seen.looks += 1;
@@ -14,8 +14,8 @@ function looking(lookMs: number) {
   return { seen, repeating };
 }
 
-it('waits the full interval before each poll, however long the last one took', async () => {
-  const { seen } = looking(5_000);
+test('waits the full interval before each poll, however long the last one took', async () => {
+  const { seen } = startCountingPolls(5_000);
   await vi.advanceTimersByTimeAsync(999);
   expect(seen.looks).toBe(0);
   await vi.advanceTimersByTimeAsync(1);
@@ -26,11 +26,11 @@ it('waits the full interval before each poll, however long the last one took', a
   expect(seen.looks).toBe(2);
 });
 
-it.each([
+test.each([
   ['between polls', 500, 0],
   ['during a poll', 1_500, 1],
 ])('ends when it is stopped %s', async (_when, afterMs, looks) => {
-  const { seen, repeating } = looking(1_000);
+  const { seen, repeating } = startCountingPolls(1_000);
   await vi.advanceTimersByTimeAsync(afterMs);
   repeating.stop();
   await vi.advanceTimersByTimeAsync(10_000);

@@ -1,11 +1,11 @@
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { WorkQueue } from '../../src/concurrency/work-queue.ts';
-import { fakeTimers } from './fake-timers.ts';
+import { useFakeTimers } from './fake-timers.ts';
 
-let clock: ReturnType<typeof fakeTimers>;
+let clock: ReturnType<typeof useFakeTimers>;
 
 beforeEach(() => {
-  clock = fakeTimers();
+  clock = useFakeTimers();
 });
 afterEach(() => void vi.useRealTimers());
 
@@ -27,7 +27,7 @@ describe.each<[string, (queue: WorkQueue) => void]>([
   ['forget', (queue) => queue.forget('key')],
   ['clear', (queue) => queue.clear()],
 ])('a key that %s removes during its run', (_, remove) => {
-  it.each(['add', 'markChanged'] as const)(
+  test.each(['add', 'markChanged'] as const)(
     'runs again only after that run ends, if %s adds it back',
     async (method) => {
       const { queue, startTimes } = await startRun();
@@ -40,7 +40,7 @@ describe.each<[string, (queue: WorkQueue) => void]>([
     },
   );
 
-  it('does not run again, even if it had changed, until it is added', async () => {
+  test('does not run again, even if it had changed, until it is added', async () => {
     const { queue, startTimes } = await startRun();
     queue.markChanged('key');
     remove(queue);

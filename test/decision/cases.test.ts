@@ -21,7 +21,7 @@ interface TextCase {
 }
 
 /** Cases are paragraphs: comments, a description (long ones go on indented), `----`, expected lines. */
-function casesIn(file: string): readonly TextCase[] {
+function parseCases(file: string): readonly TextCase[] {
   const text = readFileSync(new URL(file, FOLDER), 'utf8');
   let line = 1;
   const cases: TextCase[] = [];
@@ -32,13 +32,13 @@ function casesIn(file: string): readonly TextCase[] {
       .filter((one) => !one.startsWith('#'))
       .join('\n')
       .trim();
-    if (body !== '') cases.push({ line: line + comment.length, ...caseIn(body, comment) });
+    if (body !== '') cases.push({ line: line + comment.length, ...parseCase(body, comment) });
     line += lines.length + 1;
   }
   return cases;
 }
 
-function caseIn(body: string, comment: readonly string[]): Omit<TextCase, 'line'> {
+function parseCase(body: string, comment: readonly string[]): Omit<TextCase, 'line'> {
   const [description = '', expected, ...more] = body.split(/^----$/m);
   if (expected === undefined || more.length > 0) throw new Error(`one ---- is needed in\n${body}`);
   return {
@@ -48,11 +48,11 @@ function caseIn(body: string, comment: readonly string[]): Omit<TextCase, 'line'
   };
 }
 
-function written({ comment, description }: TextCase, outcome: string): string {
+function formatCase({ comment, description }: TextCase, outcome: string): string {
   return [comment, description, '----', outcome].filter((part) => part !== '').join('\n');
 }
 
-function outcomeOf({ description }: TextCase): string {
+function getOutcome({ description }: TextCase): string {
   return play(parse(description.replaceAll(/\s*\n\s+/g, ' ')));
 }
 
@@ -70,18 +70,18 @@ beforeAll(() => {
 });
 
 describe.each(FILES)('%s', (file) => {
-  const cases = casesIn(file);
+  const cases = parseCases(file);
   if (UPDATE) {
-    const text = cases.map((one) => written(one, outcomeOf(one))).join('\n\n');
+    const text = cases.map((one) => formatCase(one, getOutcome(one))).join('\n\n');
     writeFileSync(new URL(file, FOLDER), `${text}\n`);
   }
-  test.each(UPDATE ? casesIn(file) : cases)('line $line: $description', (one) => {
-    expect(outcomeOf(one)).toBe(one.expected);
+  test.each(UPDATE ? parseCases(file) : cases)('line $line: $description', (one) => {
+    expect(getOutcome(one)).toBe(one.expected);
   });
 });
 
 describe('the cases together', () => {
-  const outcomes = FILES.flatMap((file) => casesIn(file).map((one) => one.expected));
+  const outcomes = FILES.flatMap((file) => parseCases(file).map((one) => one.expected));
   test.each(REASONS)('include one that ends with %s', (reason) => {
     expect(outcomes.filter((text) => text.split(/\s/, 2)[1] === reason)).not.toEqual([]);
   });
@@ -95,7 +95,7 @@ describe('the cases together', () => {
 
   const comments = FILES.map((file) => ({
     file,
-    comments: casesIn(file)
+    comments: parseCases(file)
       .map(({ comment }) => comment)
       .join('\n'),
   }));

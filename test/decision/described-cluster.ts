@@ -31,30 +31,30 @@ const NOW_MS = Date.UTC(2026, 0, 15, 12);
 const CLUSTER = 'c1d2';
 
 /** The id of the member with that letter: a is a0, b is b0. */
-export function idOf(letter: string): MemberId {
+export function getId(letter: string): MemberId {
   return parseMemberId(`${(letter.charCodeAt(0) - 87).toString(16)}0`);
 }
 
 /** The cluster that a description describes; throws an Error about what does not fit. */
-export function clusterOf(description: Description): Cluster {
+export function buildCluster(description: Description): Cluster {
   const words = new Words(description);
   const marked = words.items('voters');
   const leader = marked.find(({ name }) => name.endsWith('*'));
-  const leaderId = leader === undefined ? null : idOf(leader.name);
+  const leaderId = leader === undefined ? null : getId(leader.name);
   const members = [
-    ...marked.map(({ name }) => listed(words, letterOf(name), false)),
-    ...words.items('learners').map(({ name }) => listed(words, name, true)),
+    ...marked.map(({ name }) => toListedMember(words, getLetter(name), false)),
+    ...words.items('learners').map(({ name }) => toListedMember(words, name, true)),
   ];
-  const letters = [...marked, ...words.items('learners')].map(({ name }) => letterOf(name));
+  const letters = [...marked, ...words.items('learners')].map(({ name }) => getLetter(name));
   const pods = words.has('pods') ? words.names('pods') : letters;
   return {
-    situation: situationOf(words, description, pods),
+    situation: buildSituation(words, description, pods),
     leader: leaderId,
-    answers: (now) => new Map(pods.map((pod) => [pod, answerOf(words, pod, { members, now })])),
+    answers: (now) => new Map(pods.map((pod) => [pod, buildAnswer(words, pod, { members, now })])),
     proof: (now) =>
       new Map(
         pods.flatMap((pod) => {
-          const proof = proofOf(words, pod, now);
+          const proof = buildProof(words, pod, now);
           return proof === null ? [] : [[pod, proof]];
         }),
       ),
@@ -81,12 +81,12 @@ class Words {
     return this.items(key).map(({ name }) => name);
   }
 
-  lists(key: string, name: string): boolean {
+  isListed(key: string, name: string): boolean {
     return this.names(key).includes(name);
   }
 
   /** The value that an item of this list carries; undefined if it is not in the list. */
-  of(key: string, name: string): string | null | undefined {
+  getValue(key: string, name: string): string | null | undefined {
     const item = this.items(key).find((one) => one.name === name);
     return item === undefined ? undefined : item.value;
   }
@@ -104,23 +104,23 @@ class Words {
   }
 }
 
-function letterOf(name: string): string {
+function getLetter(name: string): string {
   return name.replace('*', '');
 }
 
-function listed(words: Words, letter: string, learner: boolean): ListedMember {
-  const host = words.of('urls', letter) ?? letter;
+function toListedMember(words: Words, letter: string, learner: boolean): ListedMember {
+  const host = words.getValue('urls', letter) ?? letter;
   return {
-    id: idOf(letter),
-    name: words.of('named', letter) ?? letter,
+    id: getId(letter),
+    name: words.getValue('named', letter) ?? letter,
     learner,
-    peerUrls: [`http://${words.of('peers', letter) ?? host}:2380`],
+    peerUrls: [`http://${words.getValue('peers', letter) ?? host}:2380`],
     clientAddresses: [`${host}:2379`],
     hosts: [host],
   };
 }
 
-function situationOf(words: Words, { verb }: Description, pods: readonly string[]): Cluster['situation'] {
+function buildSituation(words: Words, { verb }: Description, pods: readonly string[]): Cluster['situation'] {
   const name = words.text('target');
   if (name === null) throw new Error('a description needs a target');
   const guards = Number(words.text('guards') ?? '1');
@@ -134,12 +134,12 @@ function situationOf(words: Words, { verb }: Description, pods: readonly string[
       preconditionUid: words.text('precondition'),
       ...(words.has('restart') && { restart: true as const }),
     },
-    target: targetOf(words, name),
+    target: buildTarget(words, name),
     guards: ['etcd', 'other', 'third'].slice(0, guards).map((guard, index) => ({
       namespace: 'default',
       name: guard,
       policy: {
-        ...policyOf(words),
+        ...buildPolicy(words),
         ...(index === 0 && { shutdown: words.choice('shutdown', ['Deny', 'Allow'] as const) }),
       },
       ...(index < suspended && { suspended: true as const }),
@@ -151,12 +151,12 @@ function situationOf(words: Words, { verb }: Description, pods: readonly string[
       ...(words.has('usesTls') && { usesTls: true as const }),
       ...(words.has('neverSawQuorum') && { neverSawQuorum: true as const }),
     })),
-    pods: pods.map((pod) => podOf(words, pod)),
-    reservations: reservationsOf(words, name),
+    pods: pods.map((pod) => buildPod(words, pod)),
+    reservations: buildReservations(words, name),
     answers: null,
     proof: null,
     handOff: { kind: 'not-attempted' },
-    obstacle: obstacleOf(words),
+    obstacle: buildObstacle(words),
     ...(words.has('caller') && { operatorCheck: buildOperatorCheck(words) }),
   };
 }
@@ -175,13 +175,13 @@ function buildStatefulSet(words: Words): StatefulSetState {
   return { ...range, ...(words.has('recreating') && { isRecreating: true }) };
 }
 
-function obstacleOf(words: Words): Situation['obstacle'] {
+function buildObstacle(words: Words): Situation['obstacle'] {
   const cause = words.text('misconfigured');
   if (cause !== null) return { kind: 'Misconfigured', cause };
   return words.has('outOfTime') && words.text('outOfTime') === '' ? { kind: 'OutOfTime' } : null;
 }
 
-function targetOf(words: Words, name: string): Situation['target'] {
+function buildTarget(words: Words, name: string): Situation['target'] {
   const reason = words.text('breakGlass');
   const until = words.text('until');
   return {
@@ -194,9 +194,9 @@ function targetOf(words: Words, name: string): Situation['target'] {
     unscheduled: words.has('unscheduled'),
     finished: words.has('finished'),
     breakGlass: reason === null && until === null ? null : { reason, until },
-    downCause: downCause(words),
+    downCause: getDownCause(words),
     ...(words.has('lostNode') && { onLostNode: true as const }),
-    data: dataOf(words),
+    data: buildData(words),
     hasEtcdLabel: words.has('looksLikeEtcd'),
     ...(words.has('owned') && { customOwner: CUSTOM_OWNER }),
     ...(words.has('setGoes') && { shutDown: true as const }),
@@ -205,12 +205,12 @@ function targetOf(words: Words, name: string): Situation['target'] {
   };
 }
 
-function downCause(words: Words): DownCause | null {
+function getDownCause(words: Words): DownCause | null {
   if (words.has('outOfService')) return 'NodeOutOfService';
   return words.has('containersDown') ? 'ContainersEnded' : null;
 }
 
-function dataOf(words: Words): DataRetention {
+function buildData(words: Words): DataRetention {
   const on = 'on PVC data, which';
   if (words.has('claimGoes')) return { kind: 'lost', where: `${on} is being deleted`, viaClaimDeletion: true };
   if (words.has('claimUnread')) {
@@ -222,47 +222,47 @@ function dataOf(words: Words): DataRetention {
   return words.has('emptyDir') ? { kind: 'lost', where: 'on an emptyDir' } : { kind: 'retained' };
 }
 
-function policyOf(words: Words): Policy {
+function buildPolicy(words: Words): Policy {
   return {
     leader: words.choice('leader', ['Deny', 'HandOff']),
-    handOff: words.has('handOff') ? words.items('handOff').map(whole) : ['Evictions', 'Controllers'],
-    exempt: words.items('exempt').map(whole),
+    handOff: words.has('handOff') ? words.items('handOff').map(formatItem) : ['Evictions', 'Controllers'],
+    exempt: words.items('exempt').map(formatItem),
     quorum: words.choice('quorum', ['Enforce', 'Warn']),
     unknown: words.choice('unknown', ['Deny', 'Allow', 'AllowUntilSeen']),
     maxRaftLag: Number(words.text('maxLag') ?? '1000'),
   };
 }
 
-function whole({ name, value }: Item): string {
+function formatItem({ name, value }: Item): string {
   return value === null ? name : `${name}:${value}`;
 }
 
 function getSuccessorFacts(words: Words, name: string) {
   return {
-    cordoned: words.lists('cordoned', name),
-    ...(words.lists('unready', name) && { unready: true as const }),
-    ...(words.lists('outdated', name) && { outdated: true as const }),
-    ...(words.lists('newest', name) && { createdAtMs: NOW_MS }),
+    cordoned: words.isListed('cordoned', name),
+    ...(words.isListed('unready', name) && { unready: true as const }),
+    ...(words.isListed('outdated', name) && { outdated: true as const }),
+    ...(words.isListed('newest', name) && { createdAtMs: NOW_MS }),
   };
 }
 
-function podOf(words: Words, name: string): PodFacts {
-  const at = words.of('address', name) ?? name;
-  const hosts = words.of('hosts', name) ?? name;
+function buildPod(words: Words, name: string): PodFacts {
+  const at = words.getValue('address', name) ?? name;
+  const hosts = words.getValue('hosts', name) ?? name;
   return {
     name,
     address: at === 'none' ? null : `${at}:2379`,
     hosts: hosts === 'none' ? [] : hosts.split('+'),
-    terminating: words.lists('terminating', name),
+    terminating: words.isListed('terminating', name),
     ...getSuccessorFacts(words, name),
-    ...(words.lists('pending', name) && { pending: true as const }),
-    ...(words.lists('losing', name) && { dataAtRisk: 'on its PVC, which is being deleted' }),
-    ...(words.lists('ready', name) && { ready: true as const }),
-    ...(words.lists('recorded', name) && { dataRecord: buildRecord(words, name) }),
+    ...(words.isListed('pending', name) && { pending: true as const }),
+    ...(words.isListed('losing', name) && { dataAtRisk: 'on its PVC, which is being deleted' }),
+    ...(words.isListed('ready', name) && { ready: true as const }),
+    ...(words.isListed('recorded', name) && { dataRecord: buildRecord(words, name) }),
     setup: {
       container: 'etcd',
       statefulSet: 'etcd',
-      ...(words.lists('forced', name) && { forcesNewCluster: true as const }),
+      ...(words.isListed('forced', name) && { forcesNewCluster: true as const }),
       claims: [`data-${name}`],
       etcdctl: { flags: [], hasUser: false },
       rejoin: { needsMemberAdd: true, needsStateVariable: false },
@@ -272,38 +272,38 @@ function podOf(words: Words, name: string): PodFacts {
 
 /** Returns what `status.volumes` has for the volume of that pod. */
 function buildRecord(words: Words, pod: string): DataRecord {
-  const raftIndex = BigInt(words.of('recorded', pod) ?? '0');
-  return { member: idOf(pod), clusterId: words.text('recordedCluster') ?? CLUSTER, raftIndex };
+  const raftIndex = BigInt(words.getValue('recorded', pod) ?? '0');
+  return { member: getId(pod), clusterId: words.text('recordedCluster') ?? CLUSTER, raftIndex };
 }
 
-function reservationsOf(words: Words, target: string): readonly Reservation[] {
+function buildReservations(words: Words, target: string): readonly Reservation[] {
   const entry = { isForTarget: false, ageMs: 10_000, reason: 'Spared' as const, handOffTo: null };
   const own = words.text('own');
   const all = [
     ...words.items('reserved').map(({ name, value }) => ({
       ...entry,
       pod: name,
-      ageMs: value === null ? entry.ageMs : millis(value),
+      ageMs: value === null ? entry.ageMs : parseMillis(value),
     })),
-    ...words.items('candidate').map(({ name, value }) => ({ ...entry, pod: name, handOffTo: idOf(value ?? '') })),
-    ...(own === null ? [] : [{ ...entry, ...ownOf(words, own), pod: target, isForTarget: true }]),
+    ...words.items('candidate').map(({ name, value }) => ({ ...entry, pod: name, handOffTo: getId(value ?? '') })),
+    ...(own === null ? [] : [{ ...entry, ...buildOwnReservation(words, own), pod: target, isForTarget: true }]),
   ];
   return all.map((one) => ({ ...one, expiresInMs: Math.max(0, 120_000 - one.ageMs) }));
 }
 
-function ownOf(words: Words, age: string): Pick<Reservation, 'ageMs' | 'reason' | 'handOffTo'> {
+function buildOwnReservation(words: Words, age: string): Pick<Reservation, 'ageMs' | 'reason' | 'handOffTo'> {
   const to = words.text('ownCandidate');
   const reason = words.text('ownReason') ?? 'Spared';
-  return { ageMs: millis(age), reason: reasonOf(reason), handOffTo: to === null ? null : idOf(to) };
+  return { ageMs: parseMillis(age), reason: parseReason(reason), handOffTo: to === null ? null : getId(to) };
 }
 
-function reasonOf(text: string): Reason {
+function parseReason(text: string): Reason {
   const found = REASONS.find((reason) => reason === text);
   if (found === undefined) throw new Error(`no such reason: ${text}`);
   return found;
 }
 
-function millis(text: string): number {
+function parseMillis(text: string): number {
   if (!/^\d+(\.\d+)?s$/.test(text)) throw new Error(`not an age in seconds: '${text}'`);
   return Number(text.slice(0, -1)) * 1000;
 }
@@ -332,12 +332,12 @@ function getCause(name: string): Cause {
 }
 
 /** Of a pod that tells nothing of its member; null: it does. */
-function untold(words: Words, pod: string): Answer | null {
-  const rejected = words.of('rejects', pod);
+function findNonAnswer(words: Words, pod: string): Answer | null {
+  const rejected = words.getValue('rejects', pod);
   if (rejected) return { kind: 'error', cause: getCause(rejected) };
-  const silent = words.of('silent', pod);
+  const silent = words.getValue('silent', pod);
   if (silent !== undefined) return { kind: 'silent', cause: getCause(silent ?? 'refused') };
-  const ended = words.of('ended', pod);
+  const ended = words.getValue('ended', pod);
   if (ended !== undefined) {
     const exit = { container: 'etcd', exitCode: 1, reason: null, restarts: 0 };
     return {
@@ -345,61 +345,61 @@ function untold(words: Words, pod: string): Answer | null {
       cause: { kind: 'ContainerEnded', ...exit, isStuck: ended === 'lasting' },
     };
   }
-  const text = words.of('refusing', pod);
+  const text = words.getValue('refusing', pod);
   if (text === undefined) return null;
   return { kind: 'error', cause: { kind: 'Other', text: text ?? 'permission denied' } };
 }
 
-function answerOf(words: Words, pod: string, { members, now }: Now): Answer {
-  const other = untold(words, pod);
+function buildAnswer(words: Words, pod: string, { members, now }: Now): Answer {
+  const other = findNonAnswer(words, pod);
   if (other !== null) return other;
-  const lag = BigInt(words.of('lag', pod) ?? '0');
+  const lag = BigInt(words.getValue('lag', pod) ?? '0');
   const raftIndex = getRaftIndex(words, pod);
-  const tells = !words.has('corruptBy') || words.lists('corruptBy', pod);
+  const tells = !words.has('corruptBy') || words.isListed('corruptBy', pod);
   return {
     kind: 'status',
-    id: answeredId(words, pod),
-    clusterId: words.of('cluster', pod) ?? (words.lists('cluster', pod) ? 'dead' : CLUSTER),
-    memberList: listOf(words, pod, members),
-    leader: namedBy(words, pod, now),
+    id: getAnsweredId(words, pod),
+    clusterId: words.getValue('cluster', pod) ?? (words.isListed('cluster', pod) ? 'dead' : CLUSTER),
+    memberList: buildList(words, pod, members),
+    leader: getNamedLeader(words, pod, now),
     term: 7n,
     raftIndex,
     appliedIndex: raftIndex - lag,
-    corrupt: tells ? words.names('corrupt').map(idOf) : [],
+    corrupt: tells ? words.names('corrupt').map(getId) : [],
     ...(words.has('hasCorruptAlarmWithoutMember') && {
       hasCorruptAlarmWithoutMember: true as const,
     }),
-    noSpace: words.names('noSpace').map(idOf),
+    noSpace: words.names('noSpace').map(getId),
   };
 }
 
 function getRaftIndex(words: Words, pod: string): bigint {
-  return BigInt(words.of('index', pod) ?? '100000');
+  return BigInt(words.getValue('index', pod) ?? '100000');
 }
 
-function answeredId(words: Words, pod: string): MemberId {
-  return idOf(words.of('ids', pod) ?? pod);
+function getAnsweredId(words: Words, pod: string): MemberId {
+  return getId(words.getValue('ids', pod) ?? pod);
 }
 
-function namedBy(words: Words, pod: string, now: MemberId | null): MemberId | null {
-  const named = words.of('names', pod) ?? words.of('names', '*');
+function getNamedLeader(words: Words, pod: string, now: MemberId | null): MemberId | null {
+  const named = words.getValue('names', pod) ?? words.getValue('names', '*');
   if (named === undefined || named === null) return now;
-  return named === 'none' ? null : idOf(named);
+  return named === 'none' ? null : getId(named);
 }
 
-function listOf(words: Words, pod: string, members: readonly ListedMember[]): readonly ListedMember[] | null {
-  const other = words.of('lists', pod) ?? words.of('lists', '*');
+function buildList(words: Words, pod: string, members: readonly ListedMember[]): readonly ListedMember[] | null {
+  const other = words.getValue('lists', pod) ?? words.getValue('lists', '*');
   if (other === undefined || other === null) return members;
   if (other === 'none') return null;
-  return other.split('+').map((name) => listed(words, name.replace('~', ''), name.startsWith('~')));
+  return other.split('+').map((name) => toListedMember(words, name.replace('~', ''), name.startsWith('~')));
 }
 
-function proofOf(words: Words, pod: string, now: MemberId | null): ProofAnswer | null {
-  const id = answeredId(words, pod);
+function buildProof(words: Words, pod: string, now: MemberId | null): ProofAnswer | null {
+  const id = getAnsweredId(words, pod);
   const statusAfterRead = {
     id,
     clusterId: CLUSTER,
-    leader: namedBy(words, pod, now),
+    leader: getNamedLeader(words, pod, now),
     raftIndex: getRaftIndex(words, pod),
   };
   const good: ProofAnswer = { served: true, statusAfterRead, cause: null };
@@ -415,8 +415,8 @@ function proofOf(words: Words, pod: string, now: MemberId | null): ProofAnswer |
     otherCluster: { ...good, statusAfterRead: { ...statusAfterRead, clusterId: 'dead' } },
     late: null,
   };
-  const fault = words.of('proofs', pod) ?? words.of('proofs', '*') ?? null;
+  const fault = words.getValue('proofs', pod) ?? words.getValue('proofs', '*') ?? null;
   if (fault === null) return good;
   const known = faults[fault];
-  return known === undefined ? { ...good, statusAfterRead: { ...statusAfterRead, leader: idOf(fault) } } : known;
+  return known === undefined ? { ...good, statusAfterRead: { ...statusAfterRead, leader: getId(fault) } } : known;
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { clusterOf } from './described-cluster.ts';
+import { buildCluster } from './described-cluster.ts';
 import { parse } from './dsl.ts';
 
 test.each([
@@ -18,5 +18,5 @@ test.each([
   ['delete voters=(a) own=5 target=a', "not an age in seconds: '5'"],
   ['delete voters=(a) own=5s ownReason=Mercy target=a', 'no such reason: Mercy'],
 ])('rejects the description %s when building its cluster', (text, complaint) => {
-  expect(() => clusterOf(parse(text))).toThrow(complaint);
+  expect(() => buildCluster(parse(text))).toThrow(complaint);
 });

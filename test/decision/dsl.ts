@@ -127,22 +127,22 @@ export function parse(text: string): Description {
       throw new Error(`'${key}' in '${text}' is none of: ${Object.keys(VOCABULARY).join(', ')}`);
     }
     if (parsed.has(key)) throw new Error(`'${key}' is given twice in '${text}'`);
-    parsed.set(key, word === key ? [] : items(word.slice(key.length + 1)));
+    parsed.set(key, word === key ? [] : parseItems(word.slice(key.length + 1)));
   }
   return { verb, words: parsed };
 }
 
-function items(value: string): readonly Item[] {
+function parseItems(value: string): readonly Item[] {
   const inner = value.startsWith('(') ? value.slice(1, -1) : value;
   if (inner === '') return [];
   return split(inner, ',').map((item) => {
-    if (!value.startsWith('(')) return { name: unquoted(item), value: null };
+    if (!value.startsWith('(')) return { name: unquote(item), value: null };
     const [name = '', ...rest] = split(item.trim(), ':');
-    return { name: unquoted(name), value: rest.length === 0 ? null : unquoted(rest.join(':')) };
+    return { name: unquote(name), value: rest.length === 0 ? null : unquote(rest.join(':')) };
   });
 }
 
-function unquoted(text: string): string {
+function unquote(text: string): string {
   if (!text.startsWith('"')) return text;
   if (text.length < 2 || !text.endsWith('"')) throw new Error(`no closing quote after ${text}`);
   return text

@@ -92,7 +92,7 @@ function situation(target: string, changes: Partial<Situation> = {}): Situation 
   };
 }
 
-function verdictOf(input: Situation): Verdict {
+function getVerdict(input: Situation): Verdict {
   const decision = decide(input);
   if (decision.kind !== 'allow' && decision.kind !== 'deny') {
     throw new Error(`no verdict but ${decision.kind}`);
@@ -106,7 +106,7 @@ function without(...silent: readonly [string, Answer][]): Partial<Situation> {
 
 describe('the message of a verdict', () => {
   test('for the leader advises an eviction or a follower', () => {
-    expect(verdictOf(situation('etcd-2')).message).toBe(
+    expect(getVerdict(situation('etcd-2')).message).toBe(
       [
         'etcd-2 leads etcd cluster default/etcd.',
         'Next: evict it, which moves leadership first (kubectl drain does the same):',
@@ -118,7 +118,7 @@ describe('the message of a verdict', () => {
   });
 
   test('for a follower warns not to delete another member', () => {
-    expect(verdictOf(situation('etcd-0'))).toEqual({
+    expect(getVerdict(situation('etcd-0'))).toEqual({
       kind: 'allow',
       reason: 'Spared',
       member: '8211f1d0f64f3269',
@@ -133,7 +133,7 @@ describe('the message of a verdict', () => {
 
   test('for a needed member names the member that does not answer', () => {
     const silent = without(['etcd-1', { kind: 'silent', cause: { kind: 'ConnectionRefused' } }]);
-    expect(verdictOf(situation('etcd-0', silent)).message).toBe(
+    expect(getVerdict(situation('etcd-0', silent)).message).toBe(
       [
         "etcd-0 can't be deleted: etcd-1 doesn't answer (10.244.0.5:2379: connection refused).",
         'Without etcd-0, etcd cluster default/etcd would keep 1 healthy voter and needs 2.',
@@ -150,7 +150,7 @@ describe('the message of a verdict', () => {
     const gone = { pods: pods.filter(({ name }) => name !== 'etcd-1') };
     const silent = new Map(situation('etcd-0').answers ?? []);
     silent.delete('etcd-1');
-    expect(verdictOf(situation('etcd-0', { ...gone, answers: silent })).message).toBe(
+    expect(getVerdict(situation('etcd-0', { ...gone, answers: silent })).message).toBe(
       [
         "etcd-0 can't be deleted: etcd-1 has no pod that EtcdGuard default/etcd selects.",
         'Without etcd-0, etcd cluster default/etcd would keep 1 healthy voter and needs 2.',
@@ -166,7 +166,7 @@ describe('the message of a verdict', () => {
     const unlabelled = { pods: pods.filter(({ name }) => name !== 'etcd-2') };
     const answers = new Map(situation('etcd-0').answers ?? []);
     answers.delete('etcd-2');
-    expect(verdictOf(situation('etcd-0', { ...unlabelled, answers })).message).toBe(
+    expect(getVerdict(situation('etcd-0', { ...unlabelled, answers })).message).toBe(
       [
         "etcd-0 can't be deleted: the leader etcd-2 has no pod that EtcdGuard default/etcd selects.",
         'Without etcd-0, etcd cluster default/etcd would keep 1 healthy voter and needs 2.',
@@ -179,7 +179,7 @@ describe('the message of a verdict', () => {
   test('for an unreachable etcd names the settings to check, and break-glass', () => {
     const silent: Answer = { kind: 'silent', cause: { kind: 'ConnectionRefused' } };
     const answers = new Map(IDS.map((_, i) => [`etcd-${i}`, silent]));
-    expect(verdictOf(situation('etcd-0', { answers })).message).toBe(
+    expect(getVerdict(situation('etcd-0', { answers })).message).toBe(
       [
         "etcd-guard can't reach etcd cluster default/etcd (connection refused), so etcd-0 stays.",
         "Next: check etcd's pods. If they run, check port, addresses, tls and auth in spec.members of EtcdGuard default/etcd.",
@@ -192,7 +192,7 @@ describe('the message of a verdict', () => {
 
   test('for a silent leader advises a retry, and prints no etcdctl command', () => {
     const silent = without(['etcd-2', { kind: 'silent', cause: { kind: 'Timeout', ms: 3000 } }]);
-    expect(verdictOf(situation('etcd-2', silent)).message).toBe(
+    expect(getVerdict(situation('etcd-2', silent)).message).toBe(
       [
         "etcd-2 leads etcd cluster default/etcd, say the others, but doesn't answer (no answer within 3.0 s).",
         'Next: retry in a few seconds: if it is down, they elect another. If it goes on leading, check the network between it and etcd-guard.',
@@ -208,7 +208,7 @@ describe('break-glass that is not in force', () => {
   function refusal(breakGlass: Situation['target']['breakGlass']): string {
     const { target } = situation('etcd-2');
     const changes = { nowMs: NOON, target: { ...target, breakGlass } };
-    return verdictOf(situation('etcd-2', changes)).message;
+    return getVerdict(situation('etcd-2', changes)).message;
   }
 
   test('is mentioned in the refusal, with the command that puts it in force', () => {
@@ -251,7 +251,7 @@ describe('text from outside', () => {
 
   test('neither breaks the line nor reaches a terminal as control codes', () => {
     const silent = without(['etcd-1', { kind: 'silent', cause: { kind: 'Other', text: NASTY } }]);
-    const { message } = verdictOf(situation('etcd-0', silent));
+    const { message } = getVerdict(situation('etcd-0', silent));
     expect(message).toContain('(10.244.0.5:2379: one two [31mred three four five)');
     expect(message).not.toMatch(BROKEN);
   });
@@ -268,7 +268,7 @@ describe('text from outside', () => {
   ])('is sanitised in %s', (_, changes) => {
     for (const target of ['etcd-0', 'etcd-2']) {
       const facts = { ...situation(target, changes) };
-      const { message, warnings } = verdictOf({
+      const { message, warnings } = getVerdict({
         ...facts,
         target: { ...facts.target, name: target },
       });

@@ -10,7 +10,7 @@ import { lostNodeScenes, scenes, smallScenes, type Scene } from './random-situat
 const RUNS = Number(process.env['NAIVE_RUNS'] ?? 20_000);
 
 /** The part of a decision that does not depend on wording. */
-function coreOf(decision: Decision): Core {
+function toCore(decision: Decision): Core {
   switch (decision.kind) {
     case 'allow': {
       const { kind, reason, member, reserve } = decision;
@@ -30,14 +30,14 @@ function coreOf(decision: Decision): Core {
 }
 
 /** Which member a pod is does not matter before row 9, nor does the order of a proof. */
-function comparable(core: Core): Core {
+function toComparable(core: Core): Core {
   if (core.kind === 'prove') return { ...core, pods: core.pods.toSorted() };
   const early = 'member' in core && REASONS.indexOf(core.reason) < REASONS.indexOf('KnownDown');
   return early ? { ...core, member: null } : core;
 }
 
 /** The same request before etcd is asked, after, and with a proof. */
-function stages({ situation, answers, proof }: Scene): readonly Situation[] {
+function listStages({ situation, answers, proof }: Scene): readonly Situation[] {
   if (situation.guards.length !== 1) return [situation];
   return [situation, { ...situation, answers }, { ...situation, answers, proof }];
 }
@@ -46,9 +46,9 @@ test('the decision agrees with its naive second implementation', () => {
   const seen = new Map<string, number>();
   fc.assert(
     fc.property(scenes, (scene) => {
-      for (const situation of stages(scene)) {
-        const real = comparable(coreOf(decide(situation)));
-        const naive = comparable(decideNaively(situation));
+      for (const situation of listStages(scene)) {
+        const real = toComparable(toCore(decide(situation)));
+        const naive = toComparable(decideNaively(situation));
         const what = 'reason' in real ? `${real.kind} ${real.reason}` : real.kind;
         seen.set(what, (seen.get(what) ?? 0) + 1);
         expect(real).toEqual(naive);
@@ -56,7 +56,7 @@ test('the decision agrees with its naive second implementation', () => {
     }),
     { numRuns: RUNS },
   );
-  if (process.env['NAIVE_RUNS'] !== undefined) process.stdout.write(`${table(seen)}\n`);
+  if (process.env['NAIVE_RUNS'] !== undefined) process.stdout.write(`${formatTable(seen)}\n`);
   for (const reason of REASONS) {
     const times = (seen.get(`allow ${reason}`) ?? 0) + (seen.get(`deny ${reason}`) ?? 0);
     expect(times, `${reason} among ${RUNS} random clusters`).toBeGreaterThan(RUNS / 2_000);
@@ -73,9 +73,9 @@ test('both implementations agree on a sole voter that hangs', () => {
       }));
       if (guards.length !== 1) return;
       const asked = { ...situation, guards, answers };
-      const real = comparable(coreOf(decide(asked)));
+      const real = toComparable(toCore(decide(asked)));
       if (real.kind === 'allow' && real.reason === 'Unverifiable') allowed += 1;
-      expect(real).toEqual(comparable(decideNaively(asked)));
+      expect(real).toEqual(toComparable(decideNaively(asked)));
     }),
     { numRuns: 3_000 },
   );
@@ -86,12 +86,12 @@ test('both implementations agree on a lost node', () => {
   const seen = new Set<string>();
   fc.assert(
     fc.property(lostNodeScenes, (scene) => {
-      for (const situation of stages(scene)) {
-        const real = comparable(coreOf(decide(situation)));
+      for (const situation of listStages(scene)) {
+        const real = toComparable(toCore(decide(situation)));
         const isFreed = real.kind === 'allow' && real.reason === 'KnownDown';
         if (isFreed && situation.target.downCause === null) seen.add('freed');
         if (real.kind === 'prove' && real.pods.length === 1) seen.add('read');
-        expect(real).toEqual(comparable(decideNaively(situation)));
+        expect(real).toEqual(toComparable(decideNaively(situation)));
       }
     }),
     { numRuns: 1_500 },
@@ -99,7 +99,7 @@ test('both implementations agree on a lost node', () => {
   expect(seen).toEqual(new Set(['freed', 'read']));
 }, 600_000);
 
-function table(seen: ReadonlyMap<string, number>): string {
+function formatTable(seen: ReadonlyMap<string, number>): string {
   const rows = [...seen].toSorted(([, a], [, b]) => b - a);
   return rows.map(([what, times]) => `${String(times).padStart(8)}  ${what}`).join('\n');
 }

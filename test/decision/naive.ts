@@ -42,13 +42,13 @@ export interface World {
  * speed and without a look at the other one: it exists to be compared with.
  */
 export function decideNaively(s: Situation): Core {
-  const early = withoutEtcd(s);
+  const early = decideWithoutEtcd(s);
   if (early !== null) return warnOperator(s, early);
   const [guard] = s.guards;
   if (guard === undefined) throw new Error('row 1 covers this');
-  if (s.answers === null) return warnOperator(s, withoutAnswers(s, guard));
-  const world = look(s, guard, s.answers);
-  return combine(readings(world).map((id, _, all) => warnOperator(s, judge(world, id, all.length === 1))));
+  if (s.answers === null) return warnOperator(s, decideWithoutAnswers(s, guard));
+  const world = observe(s, guard, s.answers);
+  return combine(listReadings(world).map((id, _, all) => warnOperator(s, judge(world, id, all.length === 1))));
 }
 
 function warnOperator(s: Situation, core: Core): Core {
@@ -69,12 +69,12 @@ function isCollector(user: string): boolean {
 }
 
 /** Row 4 needs etcd for an ended pod; rows 5 to 7 do not, but come after it. */
-function withoutAnswers(s: Situation, guard: Guard): Core {
-  const later = withoutEtcdOrPhase(s);
-  const mayHaveEnded = s.target.finished && !guard.membersRunOnNodes && !volumeGoes(s);
+function decideWithoutAnswers(s: Situation, guard: Guard): Core {
+  const later = decideWithoutEtcdOrPhase(s);
+  const mayHaveEnded = s.target.finished && !guard.membersRunOnNodes && !isVolumeLost(s);
   if (later !== null && (s.obstacle !== null || !mayHaveEnded)) return later;
   if (s.obstacle === null) return { kind: 'ask' };
-  return nobodys(s, guard, null) ?? unverifiable(s, guard, null, null);
+  return judgeNonMember(s, guard, null) ?? judgeUnverifiable(s, guard, null, null);
 }
 
 function isShutDown({ target, request }: Situation): boolean {
@@ -82,7 +82,7 @@ function isShutDown({ target, request }: Situation): boolean {
   return !request.restart && !['lost', 'unknown'].includes(target.data.kind);
 }
 
-function withoutEtcd(s: Situation): Core | null {
+function decideWithoutEtcd(s: Situation): Core | null {
   if (s.guards.length === 0) return allow(s, 'NotGuarded', null, 'no');
   if (s.target.terminating) return allow(s, 'AlreadyGoing', null, 'no');
   if (s.guards.filter(({ suspended }) => suspended).length === s.guards.length)
@@ -90,32 +90,33 @@ function withoutEtcd(s: Situation): Core | null {
   if (isShutDown(s) && !s.guards.some(({ policy }) => policy.shutdown !== 'Allow'))
     return allow(s, 'Suspended', null, 'ifPossible');
   if (s.target.mirror || s.target.unscheduled) return allow(s, 'NotRunningHere', null, 'ifPossible');
-  if (s.guards.length > 1) return withoutEtcdOrPhase(s) ?? { kind: 'deny', reason: 'AmbiguousGuard', member: null };
+  if (s.guards.length > 1)
+    return decideWithoutEtcdOrPhase(s) ?? { kind: 'deny', reason: 'AmbiguousGuard', member: null };
   return null;
 }
 
-export function withoutEtcdOrPhase(s: Situation, id: Reading = null): Core | null {
+export function decideWithoutEtcdOrPhase(s: Situation, id: Reading = null): Core | null {
   const { preconditionUid } = s.request;
   if (preconditionUid !== null && s.target.uid !== null && preconditionUid !== s.target.uid)
     return allow(s, 'PreconditionStale', id, 'no');
-  if (glassIsBroken(s)) return allow(s, 'BreakGlass', id, 'ifPossible');
-  if (mayAlways(s)) return allow(s, 'ExemptCaller', id, 'ifPossible');
+  if (isGlassBroken(s)) return allow(s, 'BreakGlass', id, 'ifPossible');
+  if (isAlwaysAllowed(s)) return allow(s, 'ExemptCaller', id, 'ifPossible');
   return null;
 }
 
 /** Of several guards each has to say so. */
-function volumeGoes({ target: { data } }: Situation): boolean {
+function isVolumeLost({ target: { data } }: Situation): boolean {
   return 'viaClaimDeletion' in data;
 }
 
-function mayAlways({ guards, request }: Situation): boolean {
+function isAlwaysAllowed({ guards, request }: Situation): boolean {
   const { name: user, groups } = request.user;
-  const named = (entry: string): boolean =>
+  const isNamed = (entry: string): boolean =>
     entry.startsWith('group:') ? groups.some((group) => entry === `group:${group}`) : entry === user;
-  return !guards.some(({ policy }) => !policy.exempt?.some(named));
+  return !guards.some(({ policy }) => !policy.exempt?.some(isNamed));
 }
 
-function glassIsBroken(s: Situation): boolean {
+function isGlassBroken(s: Situation): boolean {
   const glass = s.target.breakGlass;
   if (glass === null || glass.reason === null || glass.reason.trim() === '') return false;
   return glass.until === null || isToCome(glass.until, s.nowMs);
@@ -132,30 +133,30 @@ function isToCome(text: string, nowMs: number): boolean {
 
 // ---- what the answers say ----
 
-export function look(s: Situation, guard: Guard, answers: ReadonlyMap<string, Answer>): World {
+export function observe(s: Situation, guard: Guard, answers: ReadonlyMap<string, Answer>): World {
   const heard = s.pods.flatMap(({ name }) => {
     const answer = answers.get(name);
     return answer?.kind === 'status' ? [{ pod: name, status: answer }] : [];
   });
-  const agreed = agreedLists(heard);
+  const agreed = listAgreedLists(heard);
   const [only] = agreed;
   if (agreed.length !== 1 || only === undefined) {
     // An answer without a list may be a voter's; only a learner by its own list is none.
     const voters = heard.filter(({ status: { id, memberList } }) => !isLearnerIn(memberList ?? [], id));
-    const leaderless = agreed.length === 0 && allNameNobody(voters);
+    const leaderless = agreed.length === 0 && isLeaderless(voters);
     return { s, guard, heard, clusterId: null, list: null, leader: null, leaderless };
   }
   const { clusterId, list } = only;
-  const voters = votersOf(list);
+  const voters = listVoters(list);
   const named = voters.map((id) => nameGivenBy(heard, clusterId, id));
   const leader = voters.find((id) => named.filter((name) => name === id).length >= majority(voters.length));
-  const leaderless = allNameNobody(
+  const leaderless = isLeaderless(
     heard.filter(({ status }) => status.clusterId === clusterId && voters.includes(status.id)),
   );
   return { s, guard, heard, clusterId, list, leader: leader ?? null, leaderless };
 }
 
-function allNameNobody(voters: World['heard']): boolean {
+function isLeaderless(voters: World['heard']): boolean {
   return voters.length > 0 && voters.every(({ status }) => status.leader === null);
 }
 
@@ -164,7 +165,7 @@ function isLearnerIn(list: readonly ListedMember[], id: MemberId): boolean {
 }
 
 /** Every list, with its cluster id, that a quorum of its own voters gives: tried one by one. */
-function agreedLists(
+function listAgreedLists(
   heard: World['heard'],
 ): readonly { readonly clusterId: string; readonly list: readonly ListedMember[] }[] {
   const found = new Map<string, { clusterId: string; list: readonly ListedMember[] }>();
@@ -173,13 +174,13 @@ function agreedLists(
   } of heard) {
     if (memberList === null) continue;
     const print = fingerprint(clusterId, memberList);
-    const givers = votersOf(memberList).filter((id) =>
+    const givers = listVoters(memberList).filter((id) =>
       heard.some(
         ({ status }) =>
           status.id === id && status.memberList !== null && fingerprint(status.clusterId, status.memberList) === print,
       ),
     );
-    if (givers.length >= majority(votersOf(memberList).length) && !found.has(print))
+    if (givers.length >= majority(listVoters(memberList).length) && !found.has(print))
       found.set(print, { clusterId, list: memberList });
   }
   return [...found.values()];
@@ -198,7 +199,7 @@ function fingerprint(clusterId: string, list: readonly ListedMember[]): string {
   return [clusterId, ...list.map(({ id, learner }) => `${id}${learner ? 'L' : ''}`).sort()].join();
 }
 
-export function votersOf(list: readonly ListedMember[]): MemberId[] {
+export function listVoters(list: readonly ListedMember[]): MemberId[] {
   return [...new Set(list.filter(({ learner }) => !learner).map(({ id }) => id))];
 }
 
@@ -208,7 +209,7 @@ export function majority(voters: number): number {
 
 // ---- which member a pod is ----
 
-function targetPod(s: Situation): PodFacts {
+function getTargetPod(s: Situation): PodFacts {
   return (
     s.pods.find(({ name }) => name === s.target.name) ?? {
       name: s.target.name,
@@ -220,12 +221,12 @@ function targetPod(s: Situation): PodFacts {
   );
 }
 
-function statusOf(w: World, pod: string): StatusAnswer | null {
+function getStatus(w: World, pod: string): StatusAnswer | null {
   return w.heard.find((one) => one.pod === pod)?.status ?? null;
 }
 
 /** The members that a pod which gives no Status matches: by URL or host, and by name. */
-function matches(w: World, pod: PodFacts): MemberId[] {
+function listMatchingIds(w: World, pod: PodFacts): MemberId[] {
   const list = w.list ?? [];
   const byAddress = list.filter(({ clientAddresses }) => pod.address !== null && clientAddresses.includes(pod.address));
   const byHost = list.filter((member) => isHostOf(pod, member));
@@ -248,31 +249,31 @@ function isHostOf(pod: PodFacts, member: ListedMember): boolean {
 }
 
 /** The members that a pod takes up for itself. */
-export function claims(w: World, pod: PodFacts): MemberId[] {
-  const status = statusOf(w, pod.name);
-  if (status === null) return matches(w, pod);
+export function listClaimedIds(w: World, pod: PodFacts): MemberId[] {
+  const status = getStatus(w, pod.name);
+  if (status === null) return listMatchingIds(w, pod);
   const listed = (w.list ?? []).some(({ id }) => id === status.id);
   return listed && status.clusterId === w.clusterId ? [status.id] : [];
 }
 
-export function readings(w: World): Reading[] {
+export function listReadings(w: World): Reading[] {
   if (w.list === null) return [null];
   const others = w.s.pods.filter(({ name }) => name !== w.s.target.name);
-  const claimed = new Set(others.flatMap((pod) => claims(w, pod)));
+  const claimed = new Set(others.flatMap((pod) => listClaimedIds(w, pod)));
   const unclaimed = w.list.map(({ id }) => id).filter((id) => !claimed.has(id));
-  const status = statusOf(w, w.s.target.name);
+  const status = getStatus(w, w.s.target.name);
   if (status !== null) {
-    const [own] = claims(w, targetPod(w.s));
+    const [own] = listClaimedIds(w, getTargetPod(w.s));
     if (own === undefined) return [null];
-    return claimed.has(own) ? distinct([own, ...unclaimed, null]) : [own];
+    return claimed.has(own) ? deduplicate([own, ...unclaimed, null]) : [own];
   }
-  const found = matches(w, targetPod(w.s));
+  const found = listMatchingIds(w, getTargetPod(w.s));
   const [sole] = found;
   if (found.length === 1 && sole !== undefined && !claimed.has(sole)) return [sole];
-  return distinct([...found, ...unclaimed, null]);
+  return deduplicate([...found, ...unclaimed, null]);
 }
 
-function distinct(all: readonly Reading[]): Reading[] {
+function deduplicate(all: readonly Reading[]): Reading[] {
   return [...new Set(all)];
 }
 
@@ -280,15 +281,16 @@ function distinct(all: readonly Reading[]): Reading[] {
 
 type Flaw = 'lag' | 'other';
 
-export function flaw(w: World, id: MemberId): Flaw | null {
+export function findFlaw(w: World, id: MemberId): Flaw | null {
   const answers = w.heard.filter(({ status }) => status.id === id && status.clusterId === w.clusterId);
   if (answers.length === 0 || !isSound(w, id)) return 'other';
   const going = w.s.pods.some(
-    (pod) => claims(w, pod).includes(id) && (pod.terminating || pod.pending === true || isReserved(w.s, pod.name)),
+    (pod) =>
+      listClaimedIds(w, pod).includes(id) && (pod.terminating || pod.pending === true || isReserved(w.s, pod.name)),
   );
   if (going) return 'other';
   const lags =
-    answers.some(({ status }) => behind(w, status) >= BigInt(w.guard.policy.maxRaftLag)) &&
+    answers.some(({ status }) => getLag(w, status) >= BigInt(w.guard.policy.maxRaftLag)) &&
     !answers.every(({ pod }) => w.s.proof?.get(pod)?.served === true);
   return lags ? 'lag' : null;
 }
@@ -307,8 +309,8 @@ export function isSound(w: World, id: MemberId): boolean {
   return answers.length > 0 && sound && !corrupt;
 }
 
-function behind(w: World, status: StatusAnswer): bigint {
-  const voters = votersOf(w.list ?? []);
+function getLag(w: World, status: StatusAnswer): bigint {
+  const voters = listVoters(w.list ?? []);
   let highest = 0n;
   for (const one of w.heard) {
     const counts = one.status.clusterId === w.clusterId && voters.includes(one.status.id);
@@ -327,15 +329,17 @@ interface After {
   readonly quorum: number;
 }
 
-function afterwards(w: World, id: Reading): After {
-  const voters = votersOf(w.list ?? []);
+function computeAfter(w: World, id: Reading): After {
+  const voters = listVoters(w.list ?? []);
   const mayForget = w.s.pods.filter(({ dataAtRisk }) => dataAtRisk !== undefined);
-  const others = voters.filter((voter) => voter !== id && !mayForget.some((pod) => claims(w, pod).includes(voter)));
-  const isHealthy = id !== null && voters.includes(id) && flaw(w, id) === null;
+  const others = voters.filter(
+    (voter) => voter !== id && !mayForget.some((pod) => listClaimedIds(w, pod).includes(voter)),
+  );
+  const isHealthy = id !== null && voters.includes(id) && findFlaw(w, id) === null;
   const expected = isHealthy ? (w.guard.voters ?? 0) : 0;
   return {
-    members: others.filter((voter) => flaw(w, voter) === null),
-    laggards: others.filter((voter) => flaw(w, voter) === 'lag'),
+    members: others.filter((voter) => findFlaw(w, voter) === null),
+    laggards: others.filter((voter) => findFlaw(w, voter) === 'lag'),
     quorum: majority(Math.max(voters.length, expected)),
   };
 }
@@ -347,17 +351,17 @@ function askForProof(w: World, after: After): Core | null {
   if (w.s.proof !== null || w.s.obstacle !== null) return null;
   const members = [...after.members, ...after.laggards];
   if (members.length === 0) return null;
-  const pods = members.flatMap((id) => podsAnsweringAs(w, id));
+  const pods = members.flatMap((id) => listPodsAnsweringAs(w, id));
   return { kind: 'prove', pods };
 }
 
-export function podsAnsweringAs(w: World, id: MemberId): string[] {
+export function listPodsAnsweringAs(w: World, id: MemberId): string[] {
   return w.heard.filter(({ status }) => status.id === id && status.clusterId === w.clusterId).map(({ pod }) => pod);
 }
 
 function listProven(w: World, after: After): readonly MemberId[] {
   return after.members.filter((id) =>
-    podsAnsweringAs(w, id).every((pod) => {
+    listPodsAnsweringAs(w, id).every((pod) => {
       const given = w.s.proof?.get(pod);
       return (
         given?.served === true &&
@@ -369,12 +373,13 @@ function listProven(w: World, after: After): readonly MemberId[] {
   );
 }
 
-export function proofStands(w: World, target: MemberId, after: After): boolean {
+export function isProofValid(w: World, target: MemberId, after: After): boolean {
   const going = w.s.pods.some(
-    (pod) => w.leader !== null && claims(w, pod).includes(w.leader) && (pod.terminating || isReserved(w.s, pod.name)),
+    (pod) =>
+      w.leader !== null && listClaimedIds(w, pod).includes(w.leader) && (pod.terminating || isReserved(w.s, pod.name)),
   );
   const proven = listProven(w, after);
-  const need = Math.min(majority(votersOf(w.list ?? []).length), after.members.length);
+  const need = Math.min(majority(listVoters(w.list ?? []).length), after.members.length);
   const words = [...(w.s.proof?.values() ?? [])].map((given) => given.statusAfterRead);
   const elected =
     target !== w.leader && words.some((word) => word?.leader === target && word.clusterId === w.clusterId);
@@ -385,44 +390,44 @@ export function proofStands(w: World, target: MemberId, after: After): boolean {
 
 function judge(w: World, id: Reading, alone: boolean): Core {
   return (
-    finishedForGood(w, id) ??
-    withoutEtcdOrPhase(w.s, id) ??
-    knownDown(w, id) ??
-    leavesLostNode(w, id) ??
-    nobodys(w.s, w.guard, w) ??
+    judgeFinished(w, id) ??
+    decideWithoutEtcdOrPhase(w.s, id) ??
+    judgeKnownDown(w, id) ??
+    judgeLostNode(w, id) ??
+    judgeNonMember(w.s, w.guard, w) ??
     (isLastCopy(w, id) ? { kind: 'deny', reason: 'Unverifiable', member: id } : null) ??
-    hangsAlone(w, id) ??
-    unclear(w, id) ??
-    asMember(w, id, alone)
+    judgeHungMember(w, id) ??
+    judgeUnclear(w, id) ??
+    decideAsMember(w, id, alone)
   );
 }
 
-function targetIsSilent({ s }: World): boolean {
+function isTargetSilent({ s }: World): boolean {
   return (s.answers?.get(s.target.name)?.kind ?? 'silent') === 'silent';
 }
 
-function finishedForGood(w: World, id: Reading): Core | null {
+function judgeFinished(w: World, id: Reading): Core | null {
   // What stands for a member can't tell of its end.
   if (w.guard.membersRunOnNodes) return null;
-  const applies = w.s.target.finished && !volumeGoes(w.s) && targetIsSilent(w) && !namedLeader(w);
+  const applies = w.s.target.finished && !isVolumeLost(w.s) && isTargetSilent(w) && !isNamedLeader(w);
   return applies ? allow(w.s, 'NotRunningHere', id, 'ifPossible') : null;
 }
 
-function knownDown(w: World, id: Reading): Core | null {
+function judgeKnownDown(w: World, id: Reading): Core | null {
   const { downCause, data } = w.s.target;
-  const { members, quorum } = afterwards(w, id);
+  const { members, quorum } = computeAfter(w, id);
   const kept = data.kind === 'retained' || (w.leader !== null && members.length >= quorum && !isLastCopy(w, id));
   const evidence = w.guard.membersRunOnNodes ? ['NodeOutOfService'] : ['NodeOutOfService', 'ContainersEnded'];
-  const mayGo = [targetIsSilent(w), kept, !volumeGoes(w.s)].every(Boolean) || leftByPause(w);
+  const mayGo = [isTargetSilent(w), kept, !isVolumeLost(w.s)].every(Boolean) || isLeftByPause(w);
   return evidence.includes(downCause ?? '') && mayGo ? allow(w.s, 'KnownDown', id, 'ifPossible') : null;
 }
 
 /** Clause "A lost node". */
-function leavesLostNode(w: World, id: Reading): Core | null {
+function judgeLostNode(w: World, id: Reading): Core | null {
   const { target, pods, proof, obstacle } = w.s;
   const naming = w.heard.filter(({ status }) => status.leader !== null).map(({ pod }) => pod);
   const conditions = [
-    target.onLostNode === true && targetIsSilent(w) && !w.guard.membersRunOnNodes,
+    target.onLostNode === true && isTargetSilent(w) && !w.guard.membersRunOnNodes,
     target.data.kind === 'retained' && !('onHostPath' in target.data),
     w.leader === null,
     pods.every(({ name, unready }) => unready === true || !naming.includes(name)),
@@ -431,12 +436,12 @@ function leavesLostNode(w: World, id: Reading): Core | null {
   if (naming.length > 0 && proof === null) return obstacle === null ? { kind: 'prove', pods: naming } : null;
   const mayRun =
     naming.some((pod) => proof?.get(pod)?.served !== false) ||
-    pods.some(({ name, ready }) => ready && statusOf(w, name) === null);
+    pods.some(({ name, ready }) => ready && getStatus(w, name) === null);
   return mayRun ? null : allow(w.s, 'KnownDown', id, 'ifPossible');
 }
 
 /** Clause "etcd's own operator": what the garbage collector finds when etcd has stopped. */
-function leftByPause({ s, guard }: World): boolean {
+function isLeftByPause({ s, guard }: World): boolean {
   if (s.request.user.name !== 'system:serviceaccount:kube-system:generic-garbage-collector') return false;
   if (!s.target.customOwner || guard.policy.shutdown !== 'Allow') return false;
   const answering = [...(s.answers ?? [])].filter(([, { kind }]) => kind !== 'silent');
@@ -446,8 +451,8 @@ function leftByPause({ s, guard }: World): boolean {
 /** The last good copy: data that would be lost with the pod, and that the others can't be shown to have. */
 function isLastCopy(w: World, id: Reading): boolean {
   if (w.s.target.data.kind === 'retained' || w.list === null) return false;
-  if (id !== null && votersOf(w.list ?? []).includes(id) && hasUnnamedAlarm(w)) return true;
-  return isAheadOfOthers(w, [w.s.target.name], targetPod(w.s).dataRecord);
+  if (id !== null && listVoters(w.list ?? []).includes(id) && hasUnnamedAlarm(w)) return true;
+  return isAheadOfOthers(w, [w.s.target.name], getTargetPod(w.s).dataRecord);
 }
 
 export function hasUnnamedAlarm(w: World): boolean {
@@ -456,9 +461,9 @@ export function hasUnnamedAlarm(w: World): boolean {
 
 /** True unless some other voter has got as far as the volume of these pods, by their answer or else by its record. */
 export function isAheadOfOthers(w: World, pods: readonly string[], recorded?: DataRecord): boolean {
-  const [live] = pods.flatMap((pod) => statusOf(w, pod) ?? []);
-  const follows = (status: StatusAnswer): boolean => w.leader === null || status.leader === w.leader;
-  if (live?.clusterId === w.clusterId && follows(live)) {
+  const [live] = pods.flatMap((pod) => getStatus(w, pod) ?? []);
+  const isFollowing = (status: StatusAnswer): boolean => w.leader === null || status.leader === w.leader;
+  if (live?.clusterId === w.clusterId && isFollowing(live)) {
     const leaders = [...(w.s.proof?.values() ?? [])]
       .flatMap(({ served, statusAfterRead }) => (served ? (statusAfterRead ?? []) : []))
       .filter(({ id, clusterId }) => id === w.leader && clusterId === w.clusterId);
@@ -469,9 +474,9 @@ export function isAheadOfOthers(w: World, pods: readonly string[], recorded?: Da
   return !w.heard.some(
     ({ pod, status }) =>
       !pods.includes(pod) &&
-      follows(status) &&
+      isFollowing(status) &&
       status.clusterId === w.clusterId &&
-      votersOf(w.list ?? []).includes(status.id) &&
+      listVoters(w.list ?? []).includes(status.id) &&
       known.clusterId === status.clusterId &&
       known.raftIndex <= status.raftIndex,
   );
@@ -485,14 +490,14 @@ function wasNeverSeen(s: Situation, guard: Guard, w: World | null): boolean {
 }
 
 /** Row 10: no sign of etcd in the pod, nor from any other. */
-function nobodys(s: Situation, guard: Guard, w: World | null): Core | null {
+function judgeNonMember(s: Situation, guard: Guard, w: World | null): Core | null {
   const isHeard = [...(s.answers?.values() ?? [])].some(({ kind }) => kind !== 'silent');
   const applies = s.target.noSignOfEtcd && !guard.membersRunOnNodes && !isHeard && wasNeverSeen(s, guard, w);
-  return applies ? enteredAnew(s, 'NotAMember') : null;
+  return applies ? allowWithNewEntry(s, 'NotAMember') : null;
 }
 
 /** Row 11: an only voter that hangs. */
-function hangsAlone(w: World, id: Reading): Core | null {
+function judgeHungMember(w: World, id: Reading): Core | null {
   const { s, guard } = w;
   if (w.leader !== null || guard.policy.quorum !== 'Warn' || s.target.data.kind !== 'retained') return null;
   const hasCompany = s.pods.length > 1 || w.heard.some(({ status }) => (status.memberList ?? []).length > 1);
@@ -502,32 +507,32 @@ function hangsAlone(w: World, id: Reading): Core | null {
 }
 
 /** Row 11, and row 16 where it stands for it. */
-function unclear(w: World, id: Reading): Core | null {
+function judgeUnclear(w: World, id: Reading): Core | null {
   const lost = w.leader === null && w.leaderless;
   if (w.list === null)
-    return lost ? { kind: 'deny', reason: 'QuorumLost', member: null } : unverifiable(w.s, w.guard, null, w);
-  const own = statusOf(w, w.s.target.name);
+    return lost ? { kind: 'deny', reason: 'QuorumLost', member: null } : judgeUnverifiable(w.s, w.guard, null, w);
+  const own = getStatus(w, w.s.target.name);
   const foreign = own !== null && own.clusterId !== w.clusterId;
-  return foreign || (w.leader === null && !lost) ? unverifiable(w.s, w.guard, id, w) : null;
+  return foreign || (w.leader === null && !lost) ? judgeUnverifiable(w.s, w.guard, id, w) : null;
 }
 
-function asMember(w: World, id: Reading, alone: boolean): Core {
+function decideAsMember(w: World, id: Reading, alone: boolean): Core {
   if (id === null) return allow(w.s, 'NotAMember', null, 'no');
-  if (!votersOf(w.list ?? []).includes(id)) return allow(w.s, 'Learner', id, 'ifPossible');
-  const after = afterwards(w, id);
+  if (!listVoters(w.list ?? []).includes(id)) return allow(w.s, 'Learner', id, 'ifPossible');
+  const after = computeAfter(w, id);
   if (isAloneAndWarned(w, id)) return allow(w.s, 'QuorumAtRisk', id, 'ifPossible');
-  if (w.leader === id) return leaderRow(w, id, after, alone);
+  if (w.leader === id) return judgeLeader(w, id, after, alone);
   if (isCandidate(w, id)) return { kind: 'deny', reason: 'LeaderProtected', member: id };
-  return selfNamed(w, id, after) ?? asFollower(w, id, after);
+  return judgeSelfNamed(w, id, after) ?? decideAsFollower(w, id, after);
 }
 
 function isAloneAndWarned(w: World, id: MemberId): boolean {
-  const isAlone = w.leader === id && votersOf(w.list ?? []).length === 1;
-  return isAlone && w.guard.policy.quorum === 'Warn' && !volumeGoes(w.s);
+  const isAlone = w.leader === id && listVoters(w.list ?? []).length === 1;
+  return isAlone && w.guard.policy.quorum === 'Warn' && !isVolumeLost(w.s);
 }
 
 /** A member that names itself leader, refuted only by a full quorum's proof for another. */
-function selfNamed(w: World, id: MemberId, after: After): Core | null {
+function judgeSelfNamed(w: World, id: MemberId, after: After): Core | null {
   const names = w.heard.some(
     ({ status }) => status.clusterId === w.clusterId && status.id === id && status.leader === status.id,
   );
@@ -535,23 +540,23 @@ function selfNamed(w: World, id: MemberId, after: After): Core | null {
   const mayBeEnough = after.members.length + after.laggards.length >= after.quorum;
   const step = mayBeEnough ? askForProof(w, after) : null;
   if (step !== null) return step;
-  const refuted = after.members.length >= after.quorum && proofStands(w, id, after);
+  const refuted = after.members.length >= after.quorum && isProofValid(w, id, after);
   return refuted ? null : { kind: 'deny', reason: 'LeaderProtected', member: id };
 }
 
 /** Anybody's word counts here: an ended pod that somebody still names is looked at more closely. */
-function namedLeader(w: World): boolean {
+function isNamedLeader(w: World): boolean {
   const named = w.heard.flatMap(({ status }) => (status.leader === null ? [] : [status.leader]));
-  return w.list === null ? named.length > 0 : readings(w).some((id) => id !== null && named.includes(id));
+  return w.list === null ? named.length > 0 : listReadings(w).some((id) => id !== null && named.includes(id));
 }
 
 function isCandidate(w: World, id: MemberId): boolean {
   return w.s.reservations.some(({ handOffTo }) => handOffTo === id);
 }
 
-function leaderRow(w: World, id: MemberId, after: After, alone: boolean): Core {
+function judgeLeader(w: World, id: MemberId, after: After, alone: boolean): Core {
   const refusal: Core = { kind: 'deny', reason: 'LeaderProtected', member: id };
-  if (!mayHandOff(w, id, alone)) return askDoubtful(w, after) ?? refusal;
+  if (!canHandOff(w, id, alone)) return askDoubtful(w, after) ?? refusal;
   const step = askLaggards(w, after);
   if (step !== null) return step;
   if (mustRefuse(w, after) || after.members.length === 0) return refusal;
@@ -559,41 +564,41 @@ function leaderRow(w: World, id: MemberId, after: After, alone: boolean): Core {
 }
 
 function handOverIfProven(w: World, id: MemberId, after: After): Core | null {
-  const to = candidate(w, after);
-  if (to === null || !proofStands(w, id, after)) return null;
-  if (w.s.request.dryRun) return asFollower(w, id, after);
-  return { kind: 'handOff', reason: followerReason(w, id, after), to };
+  const to = findCandidate(w, after);
+  if (to === null || !isProofValid(w, id, after)) return null;
+  if (w.s.request.dryRun) return decideAsFollower(w, id, after);
+  return { kind: 'handOff', reason: getFollowerReason(w, id, after), to };
 }
 
 /** Clause "Members in doubt": before the leader is refused. */
 function askDoubtful(w: World, after: After): Core | null {
   const isInDoubt = (id: MemberId): boolean =>
-    w.s.pods.some((pod) => pod.unready === true && claims(w, pod).includes(id)) ||
-    w.heard.some(({ status }) => status.id === id && status.clusterId === w.clusterId && behind(w, status) > 0n);
+    w.s.pods.some((pod) => pod.unready === true && listClaimedIds(w, pod).includes(id)) ||
+    w.heard.some(({ status }) => status.id === id && status.clusterId === w.clusterId && getLag(w, status) > 0n);
   const mayBeEnough = after.members.length + after.laggards.length >= after.quorum;
   return mayBeEnough && after.members.some(isInDoubt) ? askForProof(w, after) : null;
 }
 
-function mayHandOff(w: World, id: MemberId, alone: boolean): boolean {
+function canHandOff(w: World, id: MemberId, alone: boolean): boolean {
   const { s } = w;
   return (
     alone &&
-    statusOf(w, s.target.name)?.id === id &&
+    getStatus(w, s.target.name)?.id === id &&
     s.handOff.kind === 'not-attempted' &&
     s.obstacle === null &&
-    !staleOwn(s) &&
+    !isOwnEntryStale(s) &&
     !isCandidate(w, id) &&
     !hasUnnamedAlarm(w) &&
-    getsHandOff(s, w.guard)
+    isHandOffEnabled(s, w.guard)
   );
 }
 
 /** Clause "The successor": each criterion keeps the best of those that are left. */
-function candidate(w: World, after: After): MemberId | null {
+function findCandidate(w: World, after: After): MemberId | null {
   const all = listProven(w, after).map((id) => {
-    const [name = ''] = podsAnsweringAs(w, id);
+    const [name = ''] = listPodsAnsweringAs(w, id);
     const answers = w.heard.filter(({ status }) => status.id === id && status.clusterId === w.clusterId);
-    const lag = Math.max(0, ...answers.map(({ status }) => Number(behind(w, status))));
+    const lag = Math.max(0, ...answers.map(({ status }) => Number(getLag(w, status))));
     return { id, name, lag, pod: w.s.pods.find((pod) => pod.name === name) };
   });
   const ready = keepLowest(all, ({ pod }) => Number(pod?.unready === true));
@@ -608,7 +613,7 @@ function keepLowest<T>(items: readonly T[], score: (item: T) => number): readonl
   return items.filter((item) => score(item) === Math.min(...items.map(score)));
 }
 
-function getsHandOff(s: Situation, guard: Guard): boolean {
+function isHandOffEnabled(s: Situation, guard: Guard): boolean {
   if (guard.policy.leader === 'HandOff' || isOperator(s)) return true;
   const { name: user, groups } = s.request.user;
   return guard.policy.handOff.some((who) => {
@@ -637,22 +642,22 @@ function isController(user: string): boolean {
   ].includes(account);
 }
 
-function followerReason(w: World, id: MemberId, after: After): Reason {
+function getFollowerReason(w: World, id: MemberId, after: After): Reason {
   if (after.members.length < after.quorum) return 'QuorumAtRisk';
-  return flaw(w, id) === null ? 'Spared' : 'NothingToLose';
+  return findFlaw(w, id) === null ? 'Spared' : 'NothingToLose';
 }
 
-function asFollower(w: World, id: MemberId, after: After): Core {
+function decideAsFollower(w: World, id: MemberId, after: After): Core {
   const { s, guard } = w;
   if (w.leaderless) return { kind: 'deny', reason: 'QuorumLost', member: id };
   const step = askLaggards(w, after);
   if (step !== null) return step;
   if (mustRefuse(w, after)) return { kind: 'deny', reason: 'QuorumAtRisk', member: id };
-  if (s.obstacle !== null) return unverifiable(s, guard, id, w);
+  if (s.obstacle !== null) return judgeUnverifiable(s, guard, id, w);
   const proof = askForProof(w, after);
   if (proof !== null) return proof;
-  if (!proofStands(w, id, after)) return unverifiable(s, guard, id, w);
-  return allow(s, ownEntry(s)?.reason ?? followerReason(w, id, after), id, 'required');
+  if (!isProofValid(w, id, after)) return judgeUnverifiable(s, guard, id, w);
+  return allow(s, findOwnEntry(s)?.reason ?? getFollowerReason(w, id, after), id, 'required');
 }
 
 /** Lag alone never refuses unasked. */
@@ -665,36 +670,37 @@ function askLaggards(w: World, after: After): Core | null {
 /** The refusals of row 17. */
 function mustRefuse(w: World, after: After): boolean {
   const short = after.members.length < after.quorum;
-  const refuses = w.guard.policy.quorum === 'Enforce' || volumeGoes(w.s);
-  return (short && refuses) || staleOwn(w.s);
+  const refuses = w.guard.policy.quorum === 'Enforce' || isVolumeLost(w.s);
+  return (short && refuses) || isOwnEntryStale(w.s);
 }
 
-function staleOwn(s: Situation): boolean {
-  return (ownEntry(s)?.ageMs ?? 0) > 60_000;
+function isOwnEntryStale(s: Situation): boolean {
+  return (findOwnEntry(s)?.ageMs ?? 0) > 60_000;
 }
 
-function ownEntry(s: Situation): { readonly ageMs: number; readonly reason: Reason } | null {
+function findOwnEntry(s: Situation): { readonly ageMs: number; readonly reason: Reason } | null {
   return s.reservations.find((entry) => entry.isForTarget) ?? null;
 }
 
 // ---- answers ----
 
 function allow(s: Situation, reason: Reason, member: MemberId | null, reserve: 'required' | 'ifPossible' | 'no'): Core {
-  const nothing = s.request.dryRun || (ownEntry(s) !== null && !staleOwn(s));
+  const nothing = s.request.dryRun || (findOwnEntry(s) !== null && !isOwnEntryStale(s));
   return { kind: 'allow', reason, member, reserve: nothing ? 'no' : reserve };
 }
 
 /** A reservation that stands was made before, and does not tell what was seen since. */
-function enteredAnew(s: Situation, reason: Reason, member: MemberId | null = null): Core {
+function allowWithNewEntry(s: Situation, reason: Reason, member: MemberId | null = null): Core {
   return { kind: 'allow', reason, member, reserve: s.request.dryRun ? 'no' : 'required' };
 }
 
-function unverifiable(s: Situation, guard: Guard, member: MemberId | null, w: World | null): Core {
+function judgeUnverifiable(s: Situation, guard: Guard, member: MemberId | null, w: World | null): Core {
   const refused: Core = { kind: 'deny', reason: 'Unverifiable', member };
   // "If the move fails or is not confirmed in time, the request is refused", whatever the policy.
   if (s.handOff.kind !== 'not-attempted' || guard.policy.unknown === 'Deny') return refused;
-  if (guard.policy.unknown === 'Allow') return volumeGoes(s) ? refused : allow(s, 'Unverifiable', member, 'ifPossible');
-  return wasNeverSeen(s, guard, w) ? enteredAnew(s, 'Unverifiable', member) : refused;
+  if (guard.policy.unknown === 'Allow')
+    return isVolumeLost(s) ? refused : allow(s, 'Unverifiable', member, 'ifPossible');
+  return wasNeverSeen(s, guard, w) ? allowWithNewEntry(s, 'Unverifiable', member) : refused;
 }
 
 /** A refusal of any reading refuses; then what any must find out; only then is it allowed. */

@@ -2,7 +2,7 @@ import { decide, getClusterView } from '../../src/decision/decide.ts';
 import type { MemberId } from '../../src/decision/member-id.ts';
 import type { Situation } from '../../src/decision/situation.ts';
 import type { Decision, Verdict } from '../../src/decision/verdict.ts';
-import { clusterOf, type Cluster } from './described-cluster.ts';
+import { buildCluster, type Cluster } from './described-cluster.ts';
 import type { Description, Item } from './dsl.ts';
 
 /** More steps than any request may take: ask, prove, hand off, prove again, and one to spare. */
@@ -10,7 +10,7 @@ const STEP_LIMIT = 8;
 
 /** Plays the guard against a described cluster; what it expects, as lines of text. */
 export function play(description: Description): string {
-  const cluster = clusterOf(description);
+  const cluster = buildCluster(description);
   const steps: string[] = [];
   let { situation, leader } = cluster;
   for (let n = 0; n < STEP_LIMIT; n += 1) {
@@ -48,7 +48,7 @@ function follow(decision: Decision, turn: Turn): Next {
       return handOff(decision, turn);
     case 'allow':
       return decision.reserve === 'required'
-        ? (withoutLedger(turn) ?? { situation, verdict: decision })
+        ? (stepWithoutLedger(turn) ?? { situation, verdict: decision })
         : { situation, verdict: decision };
     case 'deny':
       return { situation, verdict: decision };
@@ -58,22 +58,22 @@ function follow(decision: Decision, turn: Turn): Next {
 function ask(turn: Turn): Next {
   const { situation, cluster, leader, steps } = turn;
   steps.push('asked');
-  const obstacle = outOfTimeAfterAnswers(turn) ? ({ kind: 'OutOfTime' } as const) : null;
+  const obstacle = isOutOfTimeAfterAnswers(turn) ? ({ kind: 'OutOfTime' } as const) : null;
   const answers = cluster.answers(leader);
   return { situation: { ...situation, answers, proof: null, obstacle }, leader };
 }
 
-function outOfTimeAfterAnswers({ description }: Turn): boolean {
-  return first(description, 'outOfTime')?.name === 'answers';
+function isOutOfTimeAfterAnswers({ description }: Turn): boolean {
+  return findFirst(description, 'outOfTime')?.name === 'answers';
 }
 
-function first({ words }: Description, key: string): Item | undefined {
+function findFirst({ words }: Description, key: string): Item | undefined {
   return words.get(key)?.[0];
 }
 
 /** The ledger could not be written: decide again with that; null while it can be. */
-function withoutLedger({ description, situation, leader, steps }: Turn): Next | null {
-  const ledger = first(description, 'ledger');
+function stepWithoutLedger({ description, situation, leader, steps }: Turn): Next | null {
+  const ledger = findFirst(description, 'ledger');
   if (ledger === undefined) return null;
   steps.push('could not reserve');
   const obstacle = { kind: 'LedgerUnavailable', cause: ledger.name } as const;
@@ -82,7 +82,7 @@ function withoutLedger({ description, situation, leader, steps }: Turn): Next | 
 
 function handOff(decision: Extract<Decision, { kind: 'handOff' }>, turn: Turn): Next {
   const { description, situation, cluster, leader, steps } = turn;
-  const blocked = withoutLedger(turn);
+  const blocked = stepWithoutLedger(turn);
   if (blocked !== null) return blocked;
   const { from, to, reason } = decision;
   steps.push(`handed off ${from.pod} to ${to.pod} as ${reason}`);
@@ -91,7 +91,7 @@ function handOff(decision: Extract<Decision, { kind: 'handOff' }>, turn: Turn): 
     const state = { kind: 'failed', cause: move.value ?? 'etcdserver: request timed out' } as const;
     return { situation: { ...situation, handOff: state }, leader };
   }
-  const leads = leaderAfter(move?.name, { before: leader, to: to.id });
+  const leads = getLeaderAfter(move?.name, { before: leader, to: to.id });
   const own = { pod: from.pod, isForTarget: true, ageMs: 0, reason, handOffTo: to.id };
   steps.push('asked');
   return {
@@ -106,7 +106,7 @@ function handOff(decision: Extract<Decision, { kind: 'handOff' }>, turn: Turn): 
   };
 }
 
-function leaderAfter(
+function getLeaderAfter(
   move: string | undefined,
   { before, to }: { readonly before: Cluster['leader']; readonly to: MemberId },
 ): Cluster['leader'] {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { execa } from 'execa';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { getClusterView } from '../../src/decision/decide.ts';
 import { formatEtcdctl } from '../../src/decision/messages/etcdctl.ts';
 import { REPAIR_ANCHORS } from '../../src/decision/messages/repair-page.ts';
@@ -12,7 +12,7 @@ import { getTemplateUpdate } from '../../src/kubernetes/members/stateful-set.ts'
 import { parseStatefulSet } from '../../src/objects/kinds.ts';
 import { parsePod } from '../../src/objects/pod.ts';
 import { podObject } from '../fakes/kubernetes-objects.ts';
-import { clusterOf } from './described-cluster.ts';
+import { buildCluster } from './described-cluster.ts';
 import { parse } from './dsl.ts';
 
 const SPEC = guardSpec.parse({ selector: { matchLabels: { app: 'etcd' } } });
@@ -67,7 +67,7 @@ function readSetup(name: string, { env, container, ownerKind, claim }: Setup) {
 }
 
 function buildSituation(setup: Setup) {
-  const cluster = clusterOf(parse(`delete ${setup.state ?? 'voters=(a*,b,c)'} target=c`));
+  const cluster = buildCluster(parse(`delete ${setup.state ?? 'voters=(a*,b,c)'} target=c`));
   const { guards, pods } = cluster.situation;
   return {
     ...cluster.situation,
@@ -119,7 +119,7 @@ describe('etcdctl', () => {
   const ENDPOINT = '--endpoints=https://a.etcd:2379';
   const SERVER = ['--cert=/tls/server.crt', '--key=/tls/server.key'];
 
-  it.each<[string, Setup, readonly string[]]>([
+  test.each<[string, Setup, readonly string[]]>([
     ['a plain etcd', {}, []],
     ['another port', { env: { ETCD_LISTEN_CLIENT_URLS: 'http://[::]:4001' } }, ['--endpoints=http://127.0.0.1:4001']],
     [
@@ -179,14 +179,14 @@ describe('etcdctl', () => {
     expect(await pasteEtcdctl(setup)).toEqual(options);
   });
 
-  it('logs in with the Secret of the EtcdGuard, unless the container names a user', async () => {
+  test('logs in with the Secret of the EtcdGuard, unless the container names a user', async () => {
     const password = { name: 'login', key: 'root.txt' };
     const guard = { login: { user: "o'brien", password } };
     expect(await pasteEtcdctl({ guard })).toEqual([String.raw`--user=o'brien:login jsonpath={.data.root\.txt}`]);
     expect(await pasteEtcdctl({ guard, env: { ETCDCTL_USER: 'root:x' } })).toEqual([]);
   });
 
-  it('is not run in a stand-in', () => {
+  test('is not run in a stand-in', () => {
     const situation = buildSituation({ guard: { membersRunOnNodes: true } });
     expect(formatEtcdctl(situation, 'a', 'alarm list')).toBe('etcdctl alarm list');
   });
@@ -202,7 +202,7 @@ describe('the printed command that replaces a member', () => {
   const BITNAMI = { image: 'bitnami/etcd:3.6.4', command: [] };
   const NEW = { ETCD_INITIAL_CLUSTER_STATE: 'new' };
 
-  it.each<[string, Setup, readonly string[]]>([
+  test.each<[string, Setup, readonly string[]]>([
     ['changes the template after the last etcdctl', { env: NEW }, [REMOVE, CLAIM, ADD, STATE, POD]],
     [
       'leaves the template alone when it already has the state existing',
@@ -239,7 +239,7 @@ describe('the printed command that replaces a member', () => {
     expect(await paste(adviseReplacing(setup)[1])).toEqual(calls);
   });
 
-  it.each<[string, Setup]>([
+  test.each<[string, Setup]>([
     ['the state is a flag', { container: { command: ['etcd', '--initial-cluster-state=new'] } }],
     ['a config file has the settings', { env: { ETCD_CONFIG_FILE: '/etcd.yaml' } }],
     ['a script manages members', { container: { command: ['sh', '-c', 'etcdctl member add $POD; exec etcd'] } }],
@@ -268,7 +268,7 @@ describe('the printed command that replaces a member', () => {
     expect(adviseReplacing(setup)).toEqual(LINK);
   });
 
-  it('deletes a PVC for the WAL that is mounted inside the data directory', () => {
+  test('deletes a PVC for the WAL that is mounted inside the data directory', () => {
     const volumeMounts = [
       { name: 'data', mountPath: '/data' },
       { name: 'wal', mountPath: '/data/etcd/member/wal' },
@@ -278,7 +278,7 @@ describe('the printed command that replaces a member', () => {
   });
 });
 
-it('each repair that messages name is a section of docs/repair.md', () => {
+test('each repair that messages name is a section of docs/repair.md', () => {
   const page = readFileSync(new URL('../../docs/repair.md', import.meta.url), 'utf8');
   const anchors = page.match(/(?<=^##+ ).+/gm)?.map((title) => title.toLowerCase().replaceAll(' ', '-'));
   expect(anchors).toEqual(expect.arrayContaining([...REPAIR_ANCHORS]));

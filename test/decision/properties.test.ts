@@ -11,12 +11,12 @@ import { scenes, type Scene } from './random-situation.ts';
 
 const RUNS = Number(process.env['PROPERTY_RUNS'] ?? 3_000);
 
-function always(holds: (scene: Scene) => void): void {
+function assertAlways(holds: (scene: Scene) => void): void {
   fc.assert(fc.property(scenes, holds), { numRuns: RUNS });
 }
 
 /** Answers whatever `decide` asks for from the scene, until there is a verdict. */
-function concluded({ situation, answers, proof }: Scene): {
+function conclude({ situation, answers, proof }: Scene): {
   readonly verdict: Verdict;
   readonly at: Situation;
   readonly steps: readonly Decision['kind'][];
@@ -45,19 +45,19 @@ function concluded({ situation, answers, proof }: Scene): {
   }
 }
 
-function verdictOf(scene: Scene): Verdict {
-  return concluded(scene).verdict;
+function getVerdict(scene: Scene): Verdict {
+  return conclude(scene).verdict;
 }
 
 describe('every decision', () => {
   test('ends in a verdict within four steps, and never throws', () => {
-    always((scene) => {
-      expect(concluded(scene).steps.length).toBeLessThanOrEqual(4);
+    assertAlways((scene) => {
+      expect(conclude(scene).steps.length).toBeLessThanOrEqual(4);
     });
   });
 
   test('is deterministic, and does not change its input', () => {
-    always((scene) => {
+    assertAlways((scene) => {
       const before = structuredClone(scene.situation);
       expect(decide(scene.situation)).toEqual(decide(scene.situation));
       expect(scene.situation).toEqual(before);
@@ -65,8 +65,8 @@ describe('every decision', () => {
   });
 
   test('allows in one line, refuses with a next step, and warns in at most 256 characters', () => {
-    always((scene) => {
-      const { kind, message, warnings } = verdictOf(scene);
+    assertAlways((scene) => {
+      const { kind, message, warnings } = getVerdict(scene);
       expect(message).toMatch(kind === 'allow' ? /^.+$/ : /^(.+\w\)*\.\n)+Next: \w/);
       for (const text of [...message.split(/\n(?: {2})?/), ...warnings])
         expect(text).not.toMatch(/[\r\n\p{Cc}]| {2}|undefined|null|\?/u);
@@ -77,7 +77,7 @@ describe('every decision', () => {
   });
 
   test('asks for proof from pods that it knows, once each', () => {
-    always((scene) => {
+    assertAlways((scene) => {
       const decision = decide({ ...scene.situation, answers: scene.answers });
       if (decision.kind !== 'prove') return;
       expect(decision.pods).not.toEqual([]);
@@ -92,7 +92,7 @@ describe('every decision', () => {
 describe('a cordoned node', () => {
   test('affects a decision only when a successor is chosen', () => {
     const counted = { handOff: 0, other: 0 };
-    always(({ situation, answers, proof }) => {
+    assertAlways(({ situation, answers, proof }) => {
       const asked = { ...situation, answers };
       for (const at of [situation, asked, { ...asked, proof }]) {
         const decision = decide(at);
@@ -110,30 +110,30 @@ describe('a cordoned node', () => {
 
 describe('renaming pods and member ids', () => {
   test('changes nothing else in a verdict', () => {
-    always((scene) => {
-      const original = verdictOf(scene);
-      const renamed = verdictOf(renamedScene(scene));
+    assertAlways((scene) => {
+      const original = getVerdict(scene);
+      const renamed = getVerdict(renameScene(scene));
       expect(renamed).toEqual({
         ...original,
-        member: original.member === null ? null : newId(original.member),
-        message: newText(original.message),
-        warnings: original.warnings.map(newText),
-        ...('successor' in original && { successor: newText(original.successor ?? '') }),
+        member: original.member === null ? null : renameId(original.member),
+        message: renameText(original.message),
+        warnings: original.warnings.map(renameText),
+        ...('successor' in original && { successor: renameText(original.successor ?? '') }),
       });
     });
   });
 });
 
 /** Keeps the order, by which ties are broken. */
-function newName(pod: string): string {
+function renamePod(pod: string): string {
   return pod === '' ? '' : pod.replace('etcd-', 'db-member-');
 }
 
-function newId(id: MemberId): MemberId {
+function renameId(id: MemberId): MemberId {
   return parseMemberId(`7${id}`);
 }
 
-function newText(text: string): string {
+function renameText(text: string): string {
   return (
     text
       .replaceAll(/\betcd-(?=\d)/g, 'db-member-')
@@ -142,49 +142,49 @@ function newText(text: string): string {
   );
 }
 
-function renamedScene({ situation, answers, proof }: Scene): Scene {
-  const renamed = <T>(map: ReadonlyMap<string, T>, of: (value: T) => T): Map<string, T> =>
-    new Map([...map].map(([pod, value]) => [newName(pod), of(value)]));
+function renameScene({ situation, answers, proof }: Scene): Scene {
+  const renameEntries = <T>(map: ReadonlyMap<string, T>, of: (value: T) => T): Map<string, T> =>
+    new Map([...map].map(([pod, value]) => [renamePod(pod), of(value)]));
   const { target, pods, reservations } = situation;
   return {
     situation: {
       ...situation,
-      target: { ...target, name: newName(target.name) },
-      pods: pods.map((pod) => ({ ...pod, name: newName(pod.name) })),
+      target: { ...target, name: renamePod(target.name) },
+      pods: pods.map((pod) => ({ ...pod, name: renamePod(pod.name) })),
       reservations: reservations.map((entry) => ({
         ...entry,
-        pod: newName(entry.pod),
-        handOffTo: entry.handOffTo === null ? null : newId(entry.handOffTo),
+        pod: renamePod(entry.pod),
+        handOffTo: entry.handOffTo === null ? null : renameId(entry.handOffTo),
       })),
     },
-    answers: renamed(answers, renamedAnswer),
-    proof: renamed(proof, renamedProof),
+    answers: renameEntries(answers, renameAnswer),
+    proof: renameEntries(proof, renameProof),
   };
 }
 
-function renamedAnswer(answer: Answer): Answer {
+function renameAnswer(answer: Answer): Answer {
   if (answer.kind !== 'status') return answer;
   return {
     ...answer,
-    id: newId(answer.id),
-    memberList: answer.memberList?.map((m) => ({ ...m, id: newId(m.id), name: newName(m.name) })) ?? null,
-    leader: answer.leader === null ? null : newId(answer.leader),
-    corrupt: answer.corrupt.map(newId),
+    id: renameId(answer.id),
+    memberList: answer.memberList?.map((m) => ({ ...m, id: renameId(m.id), name: renamePod(m.name) })) ?? null,
+    leader: answer.leader === null ? null : renameId(answer.leader),
+    corrupt: answer.corrupt.map(renameId),
   };
 }
 
-function renamedProof(proof: ProofAnswer): ProofAnswer {
+function renameProof(proof: ProofAnswer): ProofAnswer {
   const { statusAfterRead } = proof;
   if (statusAfterRead === null) return proof;
-  const leader = statusAfterRead.leader === null ? null : newId(statusAfterRead.leader);
+  const leader = statusAfterRead.leader === null ? null : renameId(statusAfterRead.leader);
   return {
     ...proof,
-    statusAfterRead: { ...statusAfterRead, id: newId(statusAfterRead.id), leader },
+    statusAfterRead: { ...statusAfterRead, id: renameId(statusAfterRead.id), leader },
   };
 }
 
 /** What the scene's sound voters agree on: the list and leader of the first pod that is sound. */
-function soundAnswer({ situation, answers }: Scene): StatusAnswer | null {
+function findSoundAnswer({ situation, answers }: Scene): StatusAnswer | null {
   for (const { name } of situation.pods) {
     const answer = answers.get(name);
     if (answer?.kind === 'status' && answer.memberList !== null && answer.leader !== null) return answer;
@@ -208,7 +208,7 @@ function isTargetNamed({ situation: { target }, answers, proof }: Scene): boolea
  * Two pods may answer as one member. If either goes, the member is no longer healthy, and etcd's own quorum
  * is enough to let the other go.
  */
-function mayBeTargetsMember(pod: string, { situation, answers }: Scene): boolean {
+function canBeTargetsMember(pod: string, { situation, answers }: Scene): boolean {
   const { target } = situation;
   if (pod === target.name) return true;
   const view = getClusterView({ ...situation, answers });
@@ -224,21 +224,21 @@ describe('monotonicity', () => {
    * be refused once more is known.
    */
   test('a healthier bystander never turns allow into deny', () => {
-    always((scene) => {
-      const before = verdictOf(scene);
+    assertAlways((scene) => {
+      const before = getVerdict(scene);
       const better = withRecovered(scene);
       if (before.kind !== 'allow' || better === null || !isEnforced(scene)) return;
       if (before.reason === 'Unverifiable') return;
-      expect(verdictOf(better)).toMatchObject({ kind: 'allow' });
+      expect(getVerdict(better)).toMatchObject({ kind: 'allow' });
     });
   });
 
   test('more reservations or terminating pods of others never turn deny into allow', () => {
-    always((scene) => {
-      const before = verdictOf(scene);
+    assertAlways((scene) => {
+      const before = getVerdict(scene);
       if (before.kind !== 'deny' || !isEnforced(scene) || isTargetNamed(scene)) return;
       const { pods, reservations } = scene.situation;
-      for (const { name } of pods.filter((pod) => !mayBeTargetsMember(pod.name, scene))) {
+      for (const { name } of pods.filter((pod) => !canBeTargetsMember(pod.name, scene))) {
         const entry = {
           pod: name,
           isForTarget: false,
@@ -249,7 +249,7 @@ describe('monotonicity', () => {
         const reserved = { ...scene.situation, reservations: [...reservations, entry] };
         const going = pods.map((pod) => (pod.name === name ? { ...pod, terminating: true } : pod));
         for (const situation of [reserved, { ...scene.situation, pods: going }]) {
-          expect(verdictOf({ ...scene, situation })).toMatchObject({ kind: 'deny' });
+          expect(getVerdict({ ...scene, situation })).toMatchObject({ kind: 'deny' });
         }
       }
     });
@@ -259,7 +259,7 @@ describe('monotonicity', () => {
 /** The first silent bystander recovers; null if there is none that is plainly its own member. */
 function withRecovered(scene: Scene): Scene | null {
   const { situation, answers, proof } = scene;
-  const model = soundAnswer(scene);
+  const model = findSoundAnswer(scene);
   const silent = situation.pods.filter(
     ({ name }) => name !== situation.target.name && answers.get(name)?.kind === 'silent',
   );
@@ -298,12 +298,12 @@ function isPlainly(
       ({ name, address, hosts }) =>
         address === pod.address ||
         hosts.some((host) => member.hosts.includes(host)) ||
-        isAnswerOf(answers.get(name), member.id),
+        isAnswerFrom(answers.get(name), member.id),
     )
   );
 }
 
-function isAnswerOf(answer: Answer | undefined, id: MemberId): boolean {
+function isAnswerFrom(answer: Answer | undefined, id: MemberId): boolean {
   return answer?.kind === 'status' && answer.id === id;
 }
 
@@ -314,8 +314,8 @@ function needsProof(verdict: Verdict): verdict is Allow {
 
 describe('safety, checked against the raw answers', () => {
   test('a deletion allowed by row 19 or 21 leaves a quorum that has proven itself', () => {
-    always((scene) => {
-      const { verdict, at } = concluded(scene);
+    assertAlways((scene) => {
+      const { verdict, at } = conclude(scene);
       if (!needsProof(verdict)) return;
       const [guard] = at.guards;
       const { member } = verdict;
@@ -325,7 +325,7 @@ describe('safety, checked against the raw answers', () => {
         const voters = list.filter(({ learner, id }) => !learner && id !== member);
         const total = list.filter(({ learner }) => !learner).length;
         const leaders = list.map(({ id }) => id);
-        const best = Math.max(...leaders.map((leader) => proven({ at, seen, voters, leader })), 0);
+        const best = Math.max(...leaders.map((leader) => countProven({ at, seen, voters, leader })), 0);
         return best - Math.floor(total / 2);
       });
       expect(guard?.policy.quorum === 'Warn' ? 1 : Math.max(...witnesses)).toBeGreaterThan(0);
@@ -333,8 +333,8 @@ describe('safety, checked against the raw answers', () => {
   });
 
   test('rows 12 to 21 never allow deleting the leader, except in a dry run or as a sole voter under Warn', () => {
-    always((scene) => {
-      const { verdict, at } = concluded(scene);
+    assertAlways((scene) => {
+      const { verdict, at } = conclude(scene);
       const rows = ['NotAMember', 'Learner', 'NothingToLose', 'QuorumAtRisk', 'Spared'];
       if (verdict.kind === 'deny' || at.request.dryRun || !rows.includes(verdict.reason)) return;
       // The operator may take the leader. If its pod may be another member, too, the reason can be that member's.
@@ -342,14 +342,14 @@ describe('safety, checked against the raw answers', () => {
       const own = at.answers?.get(at.target.name);
       const id = own?.kind === 'status' ? own.id : verdict.member;
       const warns = at.guards[0]?.policy.quorum === 'Warn' && verdict.reason === 'QuorumAtRisk';
-      const led = listsThatLead(at, id).filter((voters) => !warns || voters.length > 1);
+      const led = findListsOfLeader(at, id).filter((voters) => !warns || voters.length > 1);
       expect(led).toEqual([]);
     });
   });
 });
 
 /** The lists of voters of whom, by their own list, more than half name this member. */
-function listsThatLead(at: Situation, id: MemberId | null): readonly (readonly ListedMember[])[] {
+function findListsOfLeader(at: Situation, id: MemberId | null): readonly (readonly ListedMember[])[] {
   const statuses = [...(at.answers ?? [])].flatMap(([, a]) => (a.kind === 'status' ? [a] : []));
   return statuses.flatMap(({ memberList, clusterId }) => {
     const voters = (memberList ?? []).filter(({ learner }) => !learner);
@@ -363,7 +363,7 @@ function listsThatLead(at: Situation, id: MemberId | null): readonly (readonly L
 }
 
 /** How many of these voters answered, then served a read, and name this leader before and after. */
-function proven(of: {
+function countProven(of: {
   readonly at: Situation;
   readonly seen: readonly { readonly pod: string; readonly a: StatusAnswer }[];
   readonly voters: readonly ListedMember[];

@@ -174,7 +174,7 @@ const targetSketch = fc.record({
 });
 
 /** An arbitrary cluster, and a request for one of its pods. */
-function sketchesOf(voters: fc.Arbitrary<number>): fc.Arbitrary<SceneSketch> {
+function sceneSketches(voters: fc.Arbitrary<number>): fc.Arbitrary<SceneSketch> {
   return fc.record({
     voters,
     learners: weighted([8, 0], [2, 1]),
@@ -205,13 +205,13 @@ function sketchesOf(voters: fc.Arbitrary<number>): fc.Arbitrary<SceneSketch> {
   });
 }
 
-export const scenes = sketchesOf(weighted([1, 1], [2, 2], [8, 3], [2, 4], [4, 5], [1, 7])).map(buildScene);
+export const scenes = sceneSketches(weighted([1, 1], [2, 2], [8, 3], [2, 4], [4, 5], [1, 7])).map(buildScene);
 
 /** Clusters of one voter, or of two that may have one pod. Few of `scenes` are that small. */
-export const smallScenes = sketchesOf(weighted([3, 1], [1, 2])).map(buildScene);
+export const smallScenes = sceneSketches(weighted([3, 1], [1, 2])).map(buildScene);
 
 /** The target and most other pods are silent on a lost node, and many pods are not Ready or serve no read. */
-export const lostNodeScenes = sketchesOf(weighted([3, 3], [1, 5])).map((sketch) =>
+export const lostNodeScenes = sceneSketches(weighted([3, 3], [1, 5])).map((sketch) =>
   buildScene({
     ...sketch,
     mood: 'mostlySilent',
@@ -268,8 +268,8 @@ interface Numbered {
 function buildScene(sketch: SceneSketch): Scene {
   const size = sketch.voters + sketch.learners;
   const podCount = Math.max(1, size + sketch.extraPods - sketch.missingPods);
-  const members = Array.from({ length: size }, (_, i) => listed(sketch, i, size));
-  const world: Numbered = { sketch, members, leader: idOf(sketch.leader % sketch.voters) };
+  const members = Array.from({ length: size }, (_, i) => listedMember(sketch, i, size));
+  const world: Numbered = { sketch, members, leader: getId(sketch.leader % sketch.voters) };
   const numbers = Array.from({ length: podCount }, (_, i) => i);
   const target = sketch.target % podCount;
   const { hasSign, ...facts } = sketch.facts;
@@ -301,17 +301,17 @@ function buildScene(sketch: SceneSketch): Scene {
         ...(sketch.neverSawQuorum && { neverSawQuorum: true as const }),
       })),
       pods: numbers.map((i) => podFacts(sketch, i, size)),
-      reservations: reservationsOf(world, numbers, target),
+      reservations: buildReservations(world, numbers, target),
       answers: null,
       proof: null,
-      handOff: handOffOf(sketch.handOff),
-      obstacle: obstacleOf(sketch.obstacle),
+      handOff: buildHandOff(sketch.handOff),
+      obstacle: buildObstacle(sketch.obstacle),
       ...(sketch.operatorCheck !== null && { operatorCheck: sketch.operatorCheck }),
     },
-    answers: new Map(numbers.map((i) => [podName(i), answerOf(world, i)])),
+    answers: new Map(numbers.map((i) => [podName(i), buildAnswer(world, i)])),
     proof: new Map(
       numbers.flatMap((i) => {
-        const proof = proofOf(world, i);
+        const proof = buildProof(world, i);
         return proof === null ? [] : [[podName(i), proof]];
       }),
     ),
@@ -322,7 +322,7 @@ function podName(i: number): string {
   return `etcd-${i}`;
 }
 
-function idOf(i: number): MemberId {
+function getId(i: number): MemberId {
   return parseMemberId(`${(i + 10).toString(16)}1`);
 }
 
@@ -332,12 +332,12 @@ function pod(sketch: SceneSketch, i: number): PodSketch {
   return found;
 }
 
-function listed(sketch: SceneSketch, i: number, size: number): ListedMember {
+function listedMember(sketch: SceneSketch, i: number, size: number): ListedMember {
   const { named } = pod(sketch, i);
   const next = (i + 1) % size;
   const host = `10.0.0.${i}`;
   return {
-    id: idOf(i),
+    id: getId(i),
     name: named === 'unnamed' ? '' : podName(named === 'own' ? i : next),
     learner: i >= sketch.voters,
     clientAddresses: [`${host}:2379`],
@@ -367,7 +367,7 @@ function podFacts(sketch: SceneSketch, i: number, size: number): PodFacts {
     ...(sketch.standIns && pending && { pending: true as const }),
     ...(losing && { dataAtRisk: 'on PVC data' }),
     ...(readiness === 'ready' && { ready: true as const }),
-    ...(record !== 'none' && { dataRecord: { member: idOf(i), ...RECORDS[record] } }),
+    ...(record !== 'none' && { dataRecord: { member: getId(i), ...RECORDS[record] } }),
   };
 }
 
@@ -379,7 +379,7 @@ const RECORDS = {
   otherCluster: { clusterId: 'f00', raftIndex: 10n },
 };
 
-function reservationsOf({ sketch, members }: Numbered, numbers: readonly number[], target: number): Reservation[] {
+function buildReservations({ sketch, members }: Numbered, numbers: readonly number[], target: number): Reservation[] {
   const others = numbers.filter((i) => i !== target && pod(sketch, i).reserved);
   const to = sketch.handOffTo === null ? null : (members[sketch.handOffTo]?.id ?? null);
   const all: Reservation[] = others.map((i, nth) => ({
@@ -396,27 +396,27 @@ function reservationsOf({ sketch, members }: Numbered, numbers: readonly number[
     ageMs: sketch.own,
     reason: sketch.ownReason,
   };
-  return [...all, { ...own, handOffTo: others.length === 0 && to !== idOf(target) ? to : null }];
+  return [...all, { ...own, handOffTo: others.length === 0 && to !== getId(target) ? to : null }];
 }
 
-function handOffOf(kind: string): Situation['handOff'] {
+function buildHandOff(kind: string): Situation['handOff'] {
   if (kind === 'failed') return { kind, cause: 'etcdserver: request timed out' };
   return kind === 'moved' ? { kind } : { kind: 'not-attempted' };
 }
 
-function obstacleOf(kind: string | null): Situation['obstacle'] {
+function buildObstacle(kind: string | null): Situation['obstacle'] {
   if (kind === 'LedgerUnavailable') return { kind, cause: 'connection refused' };
   if (kind === 'ReadFailed') return { kind, cause: 'a Secret could not be read' };
   if (kind === 'Misconfigured') return { kind, cause: 'a Secret is missing' };
   return kind === 'OutOfTime' ? { kind } : null;
 }
 
-function answerOf({ sketch, members, leader }: Numbered, i: number): Answer {
+function buildAnswer({ sketch, members, leader }: Numbered, i: number): Answer {
   const one = pod(sketch, i);
   const kind = sketch.mood === 'mostlySilent' && i % 3 !== 0 ? 'silent' : one.answer;
   if (kind !== 'status') return { kind, cause: { kind: 'ConnectionRefused' } };
-  const id = idOf(one.twin ? i + 1 : i);
-  const named = { leader, nobody: null, itself: id, next: idOf((i + 1) % members.length) };
+  const id = getId(one.twin ? i + 1 : i);
+  const named = { leader, nobody: null, itself: id, next: getId((i + 1) % members.length) };
   const lists = {
     agreed: i % 2 === 0 ? members : members.toReversed(),
     other: members.map((member) => ({ ...member, learner: member.learner || member.id === id })),
@@ -431,25 +431,25 @@ function answerOf({ sketch, members, leader }: Numbered, i: number): Answer {
     term: 7n,
     raftIndex: getRaftIndex(one),
     appliedIndex: 100_000n - BigInt(one.lag),
-    corrupt: one.corrupt ? [idOf((i + 1) % members.length)] : [],
+    corrupt: one.corrupt ? [getId((i + 1) % members.length)] : [],
     ...(one.hasCorruptAlarmWithoutMember && { hasCorruptAlarmWithoutMember: true as const }),
     noSpace: [],
   };
 }
 
 function getRaftIndex({ ahead, lag }: PodSketch): bigint {
-  return ahead ? 100_001n : 100_000n - unreceived(lag);
+  return ahead ? 100_001n : 100_000n - getUnreceivedLag(lag);
 }
 
 /** Some that lag have not even received what they lack. */
-function unreceived(lag: number): bigint {
+function getUnreceivedLag(lag: number): bigint {
   return lag === 7 || lag === 50_000 ? BigInt(lag) : 0n;
 }
 
-function proofOf({ sketch, leader }: Numbered, i: number): ProofAnswer | null {
+function buildProof({ sketch, leader }: Numbered, i: number): ProofAnswer | null {
   const one = pod(sketch, i);
   const statusAfterRead = {
-    id: idOf(one.twin ? i + 1 : i),
+    id: getId(one.twin ? i + 1 : i),
     clusterId: 'c1',
     leader,
     raftIndex: 100_000n,
@@ -470,7 +470,7 @@ function proofOf({ sketch, leader }: Numbered, i: number): ProofAnswer | null {
     case 'target':
       return {
         served: true,
-        statusAfterRead: { ...statusAfterRead, leader: idOf(sketch.target) },
+        statusAfterRead: { ...statusAfterRead, leader: getId(sketch.target) },
         cause: null,
       };
     case 'id':

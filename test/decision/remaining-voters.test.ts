@@ -3,7 +3,7 @@ import { explainQuorum } from '../../src/cli/check/check.ts';
 import { decide, getClusterView } from '../../src/decision/decide.ts';
 import { buildGuardingCondition } from '../../src/status/accepted-condition.ts';
 import { buildClusterStatus } from '../../src/status/cluster-status.ts';
-import { clusterOf } from './described-cluster.ts';
+import { buildCluster } from './described-cluster.ts';
 import { parse } from './dsl.ts';
 
 test.each([
@@ -15,7 +15,7 @@ test.each([
   ['voters=(a*,b,c,d,e) losing=(a,c)', 0],
   ['voters=(a*,b,c,d,e) losing=(c) expected=7', 0],
 ])('with %s, the status, `check` and a review agree that %i may go', (text, count) => {
-  const cluster = clusterOf(parse(`delete ${text} target=b`));
+  const cluster = buildCluster(parse(`delete ${text} target=b`));
   const answers = cluster.answers(cluster.leader);
   const situation = { ...cluster.situation, answers };
   const view = getClusterView(situation);

@@ -28,7 +28,7 @@ export class Dice {
     return found;
   }
 
-  shuffled<T>(all: readonly T[]): T[] {
+  shuffle<T>(all: readonly T[]): T[] {
     return all
       .map((value) => ({ value, at: this.below(1 << 30) }))
       .sort((a, b) => a.at - b.at)
@@ -83,7 +83,7 @@ export class SimulatedCluster {
       index,
       id: parseMemberId(`${(index + 10).toString(16)}0`),
       pod: `etcd-${index}`,
-      uid: this.#uid(),
+      uid: this.#nextUid(),
       terminating: false,
       up: true,
       paused: false,
@@ -99,43 +99,43 @@ export class SimulatedCluster {
     if (first !== undefined) this.elect(first, 'cluster');
   }
 
-  of(pod: string): Member {
+  getMember(pod: string): Member {
     const found = this.members.find((member) => member.pod === pod);
     if (found === undefined) throw new Error(`no member for ${pod}`);
     return found;
   }
 
   /** The member that leads in truth: it claims to, and a quorum follows. */
-  leader(): Member | null {
-    const claiming = this.members.filter((member) => this.#leads(member));
+  findLeader(): Member | null {
+    const claiming = this.members.filter((member) => this.#isLeading(member));
     return claiming.sort((a, b) => b.term - a.term)[0] ?? null;
   }
 
-  #leads(member: Member): boolean {
-    return active(member) && member.names === member.id && this.#followers(member).length >= this.quorum;
+  #isLeading(member: Member): boolean {
+    return isActive(member) && member.names === member.id && this.#listFollowers(member).length >= this.quorum;
   }
 
-  #followers(leader: Member): readonly Member[] {
-    return this.members.filter((member) => reaches(member, leader) && active(member) && member.term <= leader.term);
+  #listFollowers(leader: Member): readonly Member[] {
+    return this.members.filter((member) => canReach(member, leader) && isActive(member) && member.term <= leader.term);
   }
 
   /** Takes note of who can be of use; to be called after every event. */
   tick(): void {
     this.moment += 1;
-    const leader = this.leader();
+    const leader = this.findLeader();
     for (const member of this.members) {
-      const useful = leader !== null && active(member) && reaches(member, leader);
+      const useful = leader !== null && isActive(member) && canReach(member, leader);
       if (useful) member.uselessSince = null;
       else member.uselessSince ??= this.moment;
-      if (active(member)) member.activeAt = this.moment;
+      if (isActive(member)) member.activeAt = this.moment;
     }
   }
 
   // ---- what the cluster does ----
 
   elect(candidate: Member, by: Election['by']): boolean {
-    const around = this.members.filter((m) => active(m) && reaches(m, candidate));
-    if (!active(candidate) || around.length < this.quorum) return false;
+    const around = this.members.filter((m) => isActive(m) && canReach(m, candidate));
+    if (!isActive(candidate) || around.length < this.quorum) return false;
     const term = Math.max(...around.map((member) => member.term)) + 1;
     for (const member of around) {
       member.term = term;
@@ -146,9 +146,9 @@ export class SimulatedCluster {
   }
 
   heartbeat(): void {
-    const leader = this.leader();
+    const leader = this.findLeader();
     if (leader === null) return;
-    for (const member of this.#followers(leader)) {
+    for (const member of this.#listFollowers(leader)) {
       member.term = leader.term;
       member.names = leader.id;
     }
@@ -157,13 +157,13 @@ export class SimulatedCluster {
   /** Notices that its leader is gone; an old leader, that it has no quorum. */
   timeOut(member: Member): void {
     const named = this.members.find(({ id }) => id === member.names);
-    if (named === undefined || !active(member)) return;
-    const hears = named === member ? this.#leads(member) : active(named) && reaches(member, named);
+    if (named === undefined || !isActive(member)) return;
+    const hears = named === member ? this.#isLeading(member) : isActive(named) && canReach(member, named);
     if (!hears) member.names = null;
   }
 
   moveLeader(from: Member, to: Member): boolean {
-    if (this.leader() !== from || !active(to) || !reaches(from, to)) return false;
+    if (this.findLeader() !== from || !isActive(to) || !canReach(from, to)) return false;
     return this.elect(to, 'guard');
   }
 
@@ -174,11 +174,11 @@ export class SimulatedCluster {
 
   /** A new pod with the old data. */
   recreate(member: Member): void {
-    member.uid = this.#uid();
+    member.uid = this.#nextUid();
     member.terminating = false;
   }
 
-  #uid(): string {
+  #nextUid(): string {
     this.#uids += 1;
     return `uid-${this.#uids}`;
   }
@@ -198,7 +198,7 @@ export class SimulatedCluster {
   }
 
   status(member: Member): Answer {
-    if (!active(member)) return { kind: 'silent', cause: { kind: 'ConnectionRefused' } };
+    if (!isActive(member)) return { kind: 'silent', cause: { kind: 'ConnectionRefused' } };
     return {
       kind: 'status',
       id: member.id,
@@ -224,14 +224,14 @@ export class SimulatedCluster {
   }
 
   /** A read is served if its leader has a quorum of its own term at that moment. */
-  serves(member: Member): boolean {
+  isServing(member: Member): boolean {
     if (member.stalledSince !== null) return false;
     const leader = this.members.find(({ id }) => id === member.names);
-    if (leader === undefined || !active(member) || !reaches(member, leader)) return false;
-    return this.#leads(leader) && leader.term === member.term;
+    if (leader === undefined || !isActive(member) || !canReach(member, leader)) return false;
+    return this.#isLeading(leader) && leader.term === member.term;
   }
 
-  afterRead(member: Member): ProofAnswer['statusAfterRead'] {
+  getStatusAfterRead(member: Member): ProofAnswer['statusAfterRead'] {
     const status = this.status(member);
     if (status.kind !== 'status') return null;
     return {
@@ -243,15 +243,15 @@ export class SimulatedCluster {
   }
 }
 
-export function active({ up, paused }: Member): boolean {
+export function isActive({ up, paused }: Member): boolean {
   return up && !paused;
 }
 
 /** In runs with readiness probes, those of every second member always fail. */
 export function isReady(member: Member): boolean {
-  return active(member) && member.index % 2 === 0;
+  return isActive(member) && member.index % 2 === 0;
 }
 
-function reaches(a: Member, b: Member): boolean {
+function canReach(a: Member, b: Member): boolean {
   return a.group === b.group;
 }

@@ -41,7 +41,7 @@ export interface Design {
   readonly data: boolean;
 }
 
-export const WHOLE: Design = {
+export const FULL_DESIGN: Design = {
   proof: true,
   ledger: true,
   keep: true,
@@ -84,7 +84,7 @@ export interface Surroundings {
 }
 
 /** An API request lives 60 s. */
-export const USUAL: Surroundings = { clocksApartMs: 0, requestMs: 60_000 };
+export const DEFAULT_SURROUNDINGS: Surroundings = { clocksApartMs: 0, requestMs: 60_000 };
 
 /** Everything that two guards share, and the clock. */
 export interface World {
@@ -110,7 +110,7 @@ export interface World {
   /** Called before a guard, which began to ask etcd at that moment, asks for a move of leadership. */
   readonly onMove: (to: Member, askedAt: number) => void;
   /** For the history of a run. */
-  readonly note: (text: string) => void;
+  readonly record: (text: string) => void;
 }
 
 /** A request of a user, an eviction or a delete. */
@@ -171,7 +171,7 @@ export class SimulatedGuard {
   *run(): Generator<void, Permit | null> {
     let permit: Permit | null = null;
     try {
-      permit = yield* this.#untilDecided();
+      permit = yield* this.#retryUntilDecided();
     } catch (error) {
       if (!(error instanceof OutOfTime)) throw error;
     }
@@ -179,7 +179,7 @@ export class SimulatedGuard {
     return permit;
   }
 
-  *#untilDecided(): Generator<void, Permit | null> {
+  *#retryUntilDecided(): Generator<void, Permit | null> {
     for (;;) {
       const outcome = yield* this.#attempt();
       if (outcome !== 'again') return outcome;
@@ -197,16 +197,16 @@ export class SimulatedGuard {
       case 'deny':
         return null;
       case 'allow':
-        return (yield* this.#secured(decision, situation)) ? this.#permit(decision, situation) : 'again';
+        return (yield* this.#persistReservation(decision, situation)) ? this.#permit(decision, situation) : 'again';
       case 'ask': {
-        const answers = yield* this.#answers();
+        const answers = yield* this.#askMembers();
         const asked = { ...situation, answers, proof: null };
         return (yield* this.#sawFirstQuorum(asked)) ? 'again' : yield* this.#pursue(asked);
       }
       case 'prove':
         return yield* this.#pursue({
           ...situation,
-          proof: yield* this.#proof(decision.pods),
+          proof: yield* this.#askForProof(decision.pods),
         });
       case 'handOff':
         if (yield* this.#move(decision)) return 'again';
@@ -220,7 +220,7 @@ export class SimulatedGuard {
     this.#version = this.#world.version;
     const { entries, quorumSeen } = this.#world;
     yield* this.#pause();
-    const target = cluster.of(this.#ask.pod);
+    const target = cluster.getMember(this.#ask.pod);
     if (target.uid !== this.#ask.uid) return null;
     const pods = this.#podFacts();
     return {
@@ -234,7 +234,7 @@ export class SimulatedGuard {
       target: this.#targetFacts(target),
       guards: [this.#guard(quorumSeen)],
       pods,
-      reservations: entries.filter((entry) => this.#lives(entry)).map((e) => this.#seen(e)),
+      reservations: entries.filter((entry) => this.#isLive(entry)).map((e) => this.#toReservation(e)),
       answers: null,
       proof: null,
       handOff: this.#handOff,
@@ -253,7 +253,7 @@ export class SimulatedGuard {
     const pods = cluster.podFacts();
     if (surroundings.collector !== true && surroundings.lostNodes !== true) return pods;
     return pods.map((pod) =>
-      isShownReady(cluster.of(pod.name), this.#world) ? { ...pod, ready: true } : { ...pod, unready: true },
+      isShownReady(cluster.getMember(pod.name), this.#world) ? { ...pod, ready: true } : { ...pod, unready: true },
     );
   }
 
@@ -301,14 +301,14 @@ export class SimulatedGuard {
     if (world.version === this.#version) {
       world.quorumSeen = true;
       world.version += 1;
-      world.note(`guard ${this.#ask.guard} sees the first quorum`);
+      world.record(`guard ${this.#ask.guard} sees the first quorum`);
     }
     return true;
   }
 
   /** An entry ends with its time, or when its pod is seen to go. */
-  #lives({ pod, uid, atMs }: LedgerEntry): boolean {
-    const member = this.#world.cluster.of(pod);
+  #isLive({ pod, uid, atMs }: LedgerEntry): boolean {
+    const member = this.#world.cluster.getMember(pod);
     return this.#ageMs(atMs) < LIVES_MS && member.uid === uid && !member.terminating;
   }
 
@@ -322,7 +322,7 @@ export class SimulatedGuard {
     return Math.max(0, this.#clockMs() - atMs);
   }
 
-  #seen({ pod, uid, atMs, reason, handOffTo }: LedgerEntry): Reservation {
+  #toReservation({ pod, uid, atMs, reason, handOffTo }: LedgerEntry): Reservation {
     return {
       pod,
       isForTarget: uid === this.#ask.uid,
@@ -332,11 +332,11 @@ export class SimulatedGuard {
     };
   }
 
-  *#answers(): Generator<void, ReadonlyMap<string, Answer>> {
+  *#askMembers(): Generator<void, ReadonlyMap<string, Answer>> {
     this.#askedAt = this.#world.cluster.moment;
     const { cluster, dice, cutOff, surroundings } = this.#world;
     const answers = new Map(this.#timedOut);
-    for (const member of dice.shuffled(cluster.members)) {
+    for (const member of dice.shuffle(cluster.members)) {
       if (answers.has(member.pod)) continue;
       yield* this.#pause();
       const cut = cutOff[this.#ask.guard]?.has(member.index) === true || member.uid === null;
@@ -348,30 +348,30 @@ export class SimulatedGuard {
     return answers;
   }
 
-  *#proof(pods: readonly string[]): Generator<void, ReadonlyMap<string, ProofAnswer>> {
+  *#askForProof(pods: readonly string[]): Generator<void, ReadonlyMap<string, ProofAnswer>> {
     const { cluster, dice, cutOff, design } = this.#world;
-    const order = dice.shuffled(pods);
+    const order = dice.shuffle(pods);
     const proof = new Map<string, ProofAnswer>();
     for (const pod of order) {
       yield* this.#pause();
-      const member = cluster.of(pod);
+      const member = cluster.getMember(pod);
       const cut = cutOff[this.#ask.guard]?.has(member.index) === true;
-      const served = !design.proof || (!cut && cluster.serves(member));
+      const served = !design.proof || (!cut && cluster.isServing(member));
       if (served) this.#seenAt = cluster.moment;
       yield* this.#pause();
-      proof.set(pod, { served, statusAfterRead: cluster.afterRead(member), cause: null });
+      proof.set(pod, { served, statusAfterRead: cluster.getStatusAfterRead(member), cause: null });
     }
     return proof;
   }
 
   /** False: the ledger has changed, and all has to be read anew. */
-  *#secured({ reserve, reason }: Allow, situation: Situation): Generator<void, boolean> {
+  *#persistReservation({ reserve, reason }: Allow, situation: Situation): Generator<void, boolean> {
     yield* this.#pause();
     if (reserve !== 'no') return this.#write(reason, null) !== null;
     const own = this.#world.entries.find(({ uid }) => uid === this.#ask.uid);
     const relies = situation.answers !== null && situation.reservations.some((r) => r.isForTarget);
     if (!relies || !this.#world.design.keep) return true;
-    if (own === undefined || !this.#lives(own)) return false;
+    if (own === undefined || !this.#isLive(own)) return false;
     this.#replace(own, { ...own, reliedOn: true });
     return true;
   }
@@ -381,8 +381,8 @@ export class SimulatedGuard {
     if (world.version !== this.#version && world.design.ledger) return null;
     const { pod, uid } = this.#ask;
     const entry = { pod, uid, atMs: this.#clockMs(), reason, handOffTo, reliedOn: false };
-    world.note(`guard ${this.#ask.guard} reserves ${pod} (${reason}) for ${handOffTo ?? 'nobody'}`);
-    const others = world.entries.filter((one) => one.uid !== uid && this.#lives(one));
+    world.record(`guard ${this.#ask.guard} reserves ${pod} (${reason}) for ${handOffTo ?? 'nobody'}`);
+    const others = world.entries.filter((one) => one.uid !== uid && this.#isLive(one));
     world.entries = [...others, entry];
     world.version += 1;
     return entry;
@@ -396,10 +396,10 @@ export class SimulatedGuard {
 
   /** True: read everything anew. */
   *#move({ from, to, reason }: HandOffStep): Generator<void, boolean> {
-    const other = this.#otherHandOff();
+    const other = this.#findOtherHandOff();
     yield* this.#pause();
     if (other !== null && this.#ageMs(other.atMs) < ABANDONED_MS) return true;
-    const before = this.#ownEntry();
+    const before = this.#findOwnEntry();
     const entry = this.#write(reason, to.id);
     if (entry === null) return true;
     this.#held = { entry, before };
@@ -419,23 +419,23 @@ export class SimulatedGuard {
     const { cluster, dice } = this.#world;
     if (this.#world.surroundings.refusedMoves) return false;
     const late = dice.below(4);
-    this.#world.onMove(cluster.of(to.pod), this.#askedAt);
+    this.#world.onMove(cluster.getMember(to.pod), this.#askedAt);
     for (let wait = 0; wait < 6; wait += 1) {
-      if (wait === late && cluster.moveLeader(cluster.of(from.pod), cluster.of(to.pod)))
-        this.#world.note(`guard ${this.#ask.guard} moved leadership ${from.pod} -> ${to.pod}`);
+      if (wait === late && cluster.moveLeader(cluster.getMember(from.pod), cluster.getMember(to.pod)))
+        this.#world.record(`guard ${this.#ask.guard} moved leadership ${from.pod} -> ${to.pod}`);
       yield* this.#pause();
-      const leader = cluster.leader();
+      const leader = cluster.findLeader();
       if (leader !== null && leader.id !== from.id && wait > late) return true;
     }
     return false;
   }
 
-  #otherHandOff(): LedgerEntry | null {
-    const own = this.#ownEntry();
-    return own !== null && own.handOffTo !== null && this.#lives(own) ? own : null;
+  #findOtherHandOff(): LedgerEntry | null {
+    const own = this.#findOwnEntry();
+    return own !== null && own.handOffTo !== null && this.#isLive(own) ? own : null;
   }
 
-  #ownEntry(): LedgerEntry | null {
+  #findOwnEntry(): LedgerEntry | null {
     return this.#world.entries.find(({ uid }) => uid === this.#ask.uid) ?? null;
   }
 
@@ -444,7 +444,7 @@ export class SimulatedGuard {
     this.#held = null;
     yield;
     if (held === null || !this.#world.entries.includes(held.entry)) return;
-    this.#world.note(`guard ${this.#ask.guard} takes back ${held.entry.pod}`);
+    this.#world.record(`guard ${this.#ask.guard} takes back ${held.entry.pod}`);
     this.#replace(held.entry, this.#world.design.restore ? held.before : null);
   }
 

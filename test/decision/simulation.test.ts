@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { USUAL, WHOLE, type Design, type Surroundings } from './simulated-guard.ts';
+import { DEFAULT_SURROUNDINGS, FULL_DESIGN, type Design, type Surroundings } from './simulated-guard.ts';
 import { BrokenError, simulate } from './simulation.ts';
 
 /** SIMULATION_SEED replays one run; SIMULATION_RUNS=100000 makes more of them. */
@@ -27,10 +27,10 @@ function seeds(count: number): readonly number[] {
 }
 
 /** The first seed that breaks a design, and how; null if none does. */
-function breakOf(
+function findViolation(
   design: Design,
   count: number,
-  surroundings: Surroundings = USUAL,
+  surroundings: Surroundings = DEFAULT_SURROUNDINGS,
 ): { seed: number; how: string } | null {
   for (const seed of seeds(count)) {
     try {
@@ -44,17 +44,17 @@ function breakOf(
 }
 
 test('allowed deletions never take the leader or the quorum', () => {
-  expect(breakOf(WHOLE, RUNS)).toBeNull();
+  expect(findViolation(FULL_DESIGN, RUNS)).toBeNull();
 }, 600_000);
 
 test('deletions stay safe when members hang and are not asked again', () => {
-  expect(breakOf(WHOLE, RUNS, { ...USUAL, hangingMembers: true })).toBeNull();
+  expect(findViolation(FULL_DESIGN, RUNS, { ...DEFAULT_SURROUNDINGS, hangingMembers: true })).toBeNull();
 }, 600_000);
 
 test('deletions stay safe under AllowUntilSeen once any replica has seen a quorum', () => {
-  const surroundings = { ...USUAL, neverSawQuorum: true } as const;
-  expect(breakOf(WHOLE, RUNS, surroundings)).toBeNull();
-  const reasons = seeds(100).flatMap((seed) => [...simulate(seed, WHOLE, surroundings).reasons]);
+  const surroundings = { ...DEFAULT_SURROUNDINGS, neverSawQuorum: true } as const;
+  expect(findViolation(FULL_DESIGN, RUNS, surroundings)).toBeNull();
+  const reasons = seeds(100).flatMap((seed) => [...simulate(seed, FULL_DESIGN, surroundings).reasons]);
   const count = (wanted: string): number =>
     reasons.reduce((sum, [reason, times]) => sum + (reason === wanted ? times : 0), 0);
   expect(count('Unverifiable')).toBeGreaterThan(20);
@@ -64,9 +64,9 @@ test('deletions stay safe under AllowUntilSeen once any replica has seen a quoru
 test.each(['Allow', 'Deny'] as const)(
   'deletions stay safe after a shutdown is undone, with shutdown: %s',
   (shutdown) => {
-    const surroundings = { ...USUAL, shutdown };
-    expect(breakOf(WHOLE, RUNS / 3, surroundings)).toBeNull();
-    const unchecked = seeds(50).some((seed) => simulate(seed, WHOLE, surroundings).reasons.has('Suspended'));
+    const surroundings = { ...DEFAULT_SURROUNDINGS, shutdown };
+    expect(findViolation(FULL_DESIGN, RUNS / 3, surroundings)).toBeNull();
+    const unchecked = seeds(50).some((seed) => simulate(seed, FULL_DESIGN, surroundings).reasons.has('Suspended'));
     expect(unchecked).toBe(shutdown === 'Allow');
   },
   600_000,
@@ -78,8 +78,8 @@ test.each([
 ] as const)(
   'with quorum: Warn, %s is deleted unverified',
   (_, data, isExpected) => {
-    const surroundings = { ...USUAL, ...data, acceptsDowntime: true } as const;
-    const outcomes = seeds(RUNS / 5).map((seed) => simulate(seed, WHOLE, surroundings));
+    const surroundings = { ...DEFAULT_SURROUNDINGS, ...data, acceptsDowntime: true } as const;
+    const outcomes = seeds(RUNS / 5).map((seed) => simulate(seed, FULL_DESIGN, surroundings));
     expect(outcomes.some(({ reasons }) => reasons.has('Unverifiable'))).toBe(isExpected);
   },
   600_000,
@@ -88,9 +88,9 @@ test.each([
 test.each(['Allow', 'Deny'] as const)(
   'deletions stay safe beside an operator that deletes whatever it likes, with shutdown: %s',
   (shutdown) => {
-    const surroundings = { ...USUAL, shutdown, operator: true } as const;
-    expect(breakOf(WHOLE, RUNS / 3, surroundings)).toBeNull();
-    const isWarned = seeds(50).some((seed) => simulate(seed, WHOLE, surroundings).reasons.has('ExemptCaller'));
+    const surroundings = { ...DEFAULT_SURROUNDINGS, shutdown, operator: true } as const;
+    expect(findViolation(FULL_DESIGN, RUNS / 3, surroundings)).toBeNull();
+    const isWarned = seeds(50).some((seed) => simulate(seed, FULL_DESIGN, surroundings).reasons.has('ExemptCaller'));
     expect(isWarned).toBe(shutdown === 'Allow');
   },
   600_000,
@@ -102,40 +102,40 @@ test.each([
 ] as const)(
   'pods leave a lost node only while etcd is not known to run, with data %s',
   (_, data, areFreed) => {
-    const surroundings = { ...USUAL, ...data, lostNodes: true } as const;
-    const outcomes = seeds(RUNS / 2).map((seed) => simulate(seed, WHOLE, surroundings));
+    const surroundings = { ...DEFAULT_SURROUNDINGS, ...data, lostNodes: true } as const;
+    const outcomes = seeds(RUNS / 2).map((seed) => simulate(seed, FULL_DESIGN, surroundings));
     expect(outcomes.some(({ freed }) => freed > 0)).toBe(areFreed);
   },
   600_000,
 );
 
 test('leadership is not handed to a member whose disk stalls, unless the proof is left out', () => {
-  const surroundings = { ...USUAL, stalledDisks: true } as const;
-  expect(breakOf(WHOLE, RUNS / 2, surroundings)).toBeNull();
-  expect(() => simulate(SEEDS.stalled, { ...WHOLE, proof: false }, surroundings)).toThrow(/whose disk stalls/);
+  const surroundings = { ...DEFAULT_SURROUNDINGS, stalledDisks: true } as const;
+  expect(findViolation(FULL_DESIGN, RUNS / 2, surroundings)).toBeNull();
+  expect(() => simulate(SEEDS.stalled, { ...FULL_DESIGN, proof: false }, surroundings)).toThrow(/whose disk stalls/);
 }, 600_000);
 
 describe('data that is lost with its pod', () => {
-  const surroundings = { ...USUAL, onEmptyDirs: true } as const;
+  const surroundings = { ...DEFAULT_SURROUNDINGS, onEmptyDirs: true } as const;
 
   test('may be deleted only while a quorum of the other members has it', () => {
-    expect(breakOf(WHOLE, RUNS, surroundings)).toBeNull();
+    expect(findViolation(FULL_DESIGN, RUNS, surroundings)).toBeNull();
   }, 600_000);
 
   test.each(['Allow', 'Deny'] as const)(
     'is left to the garbage collector only once etcd has stopped, with shutdown: %s',
     (shutdown) => {
       const collecting = { ...surroundings, shutdown, collector: true } as const;
-      const outcomes = seeds(RUNS / 3).map((seed) => simulate(seed, WHOLE, collecting));
+      const outcomes = seeds(RUNS / 3).map((seed) => simulate(seed, FULL_DESIGN, collecting));
       expect(outcomes.some(({ collected }) => collected > 0)).toBe(shutdown === 'Allow');
     },
     600_000,
   );
 
   test('is lost when the decision mistakes it for persistent data', () => {
-    const blind = { ...WHOLE, data: false };
-    const seed = breakOf(blind, SEARCH, surroundings)?.seed ?? SEEDS.data;
-    expect(() => simulate(seed, WHOLE, surroundings)).not.toThrow();
+    const blind = { ...FULL_DESIGN, data: false };
+    const seed = findViolation(blind, SEARCH, surroundings)?.seed ?? SEEDS.data;
+    expect(() => simulate(seed, FULL_DESIGN, surroundings)).not.toThrow();
     expect(() => simulate(seed, blind, surroundings)).toThrow(BrokenError);
   }, 600_000);
 });
@@ -143,14 +143,14 @@ describe('data that is lost with its pod', () => {
 /** An entry stands for 120 s, and its own pod may be let go under it for the first 60 of them. */
 describe('clock skew shortens the time that a deletion may take', () => {
   test('with a skew of 30 s, a deletion within 30 s is safe', () => {
-    expect(breakOf(WHOLE, RUNS, { clocksApartMs: 30_000, requestMs: 30_000 })).toBeNull();
+    expect(findViolation(FULL_DESIGN, RUNS, { clocksApartMs: 30_000, requestMs: 30_000 })).toBeNull();
   }, 600_000);
 
   test('with a skew of 60 s, a deletion within 60 s is not safe', () => {
     const apart = { clocksApartMs: 60_000, requestMs: 60_000 };
-    const seed = breakOf(WHOLE, SEARCH, apart)?.seed ?? SEEDS.clocks;
+    const seed = findViolation(FULL_DESIGN, SEARCH, apart)?.seed ?? SEEDS.clocks;
     expect(() => simulate(seed)).not.toThrow();
-    expect(() => simulate(seed, WHOLE, apart)).toThrow(BrokenError);
+    expect(() => simulate(seed, FULL_DESIGN, apart)).toThrow(BrokenError);
   }, 600_000);
 });
 
@@ -173,11 +173,12 @@ describe('each part of the design is needed', () => {
   test.each(['proof', 'ledger', 'keep', 'restore'] as const)(
     'a run that is otherwise safe breaks without %s',
     (part) => {
-      const without = { ...WHOLE, [part]: false };
+      const without = { ...FULL_DESIGN, [part]: false };
       // Few hand-offs fail by themselves once their proof holds.
-      const surroundings: Surroundings = part === 'restore' ? { ...USUAL, refusedMoves: true } : USUAL;
-      const seed = breakOf(without, SEARCH, surroundings)?.seed ?? SEEDS[part];
-      expect(() => simulate(seed, WHOLE, surroundings)).not.toThrow();
+      const surroundings: Surroundings =
+        part === 'restore' ? { ...DEFAULT_SURROUNDINGS, refusedMoves: true } : DEFAULT_SURROUNDINGS;
+      const seed = findViolation(without, SEARCH, surroundings)?.seed ?? SEEDS[part];
+      expect(() => simulate(seed, FULL_DESIGN, surroundings)).not.toThrow();
       expect(() => simulate(seed, without, surroundings)).toThrow(BrokenError);
     },
     600_000,

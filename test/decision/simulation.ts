@@ -1,9 +1,9 @@
-import { active, Dice, isReady, SimulatedCluster, type Member } from './simulated-cluster.ts';
+import { isActive, Dice, isReady, SimulatedCluster, type Member } from './simulated-cluster.ts';
 import {
   isShownReady,
   SimulatedGuard,
-  USUAL,
-  WHOLE,
+  DEFAULT_SURROUNDINGS,
+  FULL_DESIGN,
   type Ask,
   type Design,
   type Permit,
@@ -51,7 +51,11 @@ export class BrokenError extends Error {
  * - leadership is handed to a member whose disk has stalled since before the guard began to ask; or
  * - a member goes unchecked, though its StatefulSet has had replicas ever since it was asked for.
  */
-export function simulate(seed: number, design: Design = WHOLE, surroundings: Surroundings = USUAL): Outcome {
+export function simulate(
+  seed: number,
+  design: Design = FULL_DESIGN,
+  surroundings: Surroundings = DEFAULT_SURROUNDINGS,
+): Outcome {
   return new Simulation(seed, design, surroundings).run();
 }
 
@@ -104,16 +108,16 @@ class Simulation {
       containersDown: new Set(),
       onLostNodes: new Set(),
       onMove: (to, askedAt) => this.#checkSuccessor(to, askedAt),
-      note: (text) => this.#note(text),
+      record: (text) => this.#record(text),
     };
   }
 
   run(): Outcome {
     for (let n = 0; n < EVENTS; n += 1) {
       this.#world.nowMs += this.#dice.oneIn(80) ? this.#dice.below(50_000) : this.#dice.below(100);
-      this.#next();
+      this.#runNextEvent();
       this.#cluster.tick();
-      for (const pod of this.#world.containersDown) this.#everDown.add(this.#cluster.of(pod).uid);
+      for (const pod of this.#world.containersDown) this.#everDown.add(this.#cluster.getMember(pod).uid);
       if (this.#world.surroundings.collector) this.#dropWitnesses();
       if (this.#world.surroundings.lostNodes) this.#dropWitnessesOfLeader();
     }
@@ -130,7 +134,7 @@ class Simulation {
       const { pod, guard } = running.ask;
       running.witnesses = running.witnesses.filter((member) => {
         if (member.pod === pod) return member.up;
-        return isReady(member) || (active(member) && !this.#world.cutOff[guard]?.has(member.index));
+        return isReady(member) || (isActive(member) && !this.#world.cutOff[guard]?.has(member.index));
       });
     }
   }
@@ -141,22 +145,22 @@ class Simulation {
       running.witnesses = running.witnesses.filter(
         (member) =>
           member.uid !== null &&
-          this.#cluster.serves(member) &&
+          this.#cluster.isServing(member) &&
           (isShownReady(member, this.#world) || isInReach(member)),
       );
     }
   }
 
-  #next(): void {
+  #runNextEvent(): void {
     const roll = this.#dice.below(100);
     if (roll < 66 && this.#running.length > 0) this.#step();
     else if (roll < 72) this.#request();
     else if (roll < 78) this.#use();
-    else if (roll < 98) this.#mend();
-    else this.#harm();
+    else if (roll < 98) this.#repair();
+    else this.#injectFault();
   }
 
-  #note(text: string): void {
+  #record(text: string): void {
     this.#history.push(`${this.#cluster.moment} ${this.#world.nowMs} ms: ${text}`);
   }
 
@@ -167,7 +171,7 @@ class Simulation {
     if (this.#running.length >= CONCURRENT || standing.length === 0) return;
     // People try again, and the API server sends some requests twice.
     const again = this.#dice.oneIn(3) ? this.#running[0]?.ask.pod : undefined;
-    const leading = this.#dice.oneIn(3) ? this.#cluster.leader()?.pod : undefined;
+    const leading = this.#dice.oneIn(3) ? this.#cluster.findLeader()?.pod : undefined;
     const wanted = again ?? leading;
     const member = standing.find(({ pod }) => pod === wanted) ?? this.#dice.pick(standing);
     const ask: Ask = {
@@ -179,7 +183,7 @@ class Simulation {
       byOperator: this.#isFromOperator(),
       byCollector: this.#isFromCollector(),
     };
-    this.#note(`guard ${ask.guard} is asked for an ${ask.operation} of ${ask.pod}`);
+    this.#record(`guard ${ask.guard} is asked for an ${ask.operation} of ${ask.pod}`);
     const steps = new SimulatedGuard(this.#world, ask).run();
     this.#running = [...this.#running, { ask, steps, witnesses: this.#cluster.members }];
   }
@@ -203,12 +207,12 @@ class Simulation {
 
   #grant(permit: Permit, hasStopped: boolean): void {
     const { ask, reason } = permit;
-    this.#note(`guard ${ask.guard} permits ${ask.pod} (${reason}), asked at ${permit.askedAt}`);
+    this.#record(`guard ${ask.guard} permits ${ask.pod} (${reason}), asked at ${permit.askedAt}`);
     this.#reasons.set(reason, (this.#reasons.get(reason) ?? 0) + 1);
     if (reason === 'Unverifiable' && !this.#risksOnlyDowntime()) {
-      if (this.#world.quorumSeen) this.#broken(`${ask.pod} goes unjudged, though a quorum was seen`);
+      if (this.#world.quorumSeen) this.#fail(`${ask.pod} goes unjudged, though a quorum was seen`);
       // What becomes of an etcd that no guard has seen is not held against it.
-      return this.#note(`something else refuses ${ask.pod}`);
+      return this.#record(`something else refuses ${ask.pod}`);
     }
     this.#pending = [...this.#pending, { permit, untilMs: ask.startedMs + this.#world.surroundings.requestMs }];
     // With quorum: Warn a repeated request keeps the reason of its reservation, quorum or not.
@@ -222,13 +226,13 @@ class Simulation {
 
   #checkLostNode({ ask, isRepeat }: Permit, hasStopped: boolean): void {
     if (isRepeat || !this.#world.onLostNodes.has(ask.uid) || this.#everDown.has(ask.uid)) return;
-    if (!hasStopped) this.#broken(`${ask.pod} may leave its node, though etcd is known to run`);
-    if (this.#cluster.leader() === null) this.#freed += 1;
+    if (!hasStopped) this.#fail(`${ask.pod} may leave its node, though etcd is known to run`);
+    if (this.#cluster.findLeader() === null) this.#freed += 1;
   }
 
   #checkSuccessor({ pod, stalledSince }: Member, askedAt: number): void {
     if (stalledSince !== null && stalledSince < askedAt)
-      this.#broken(`leadership is handed to ${pod}, whose disk stalls`);
+      this.#fail(`leadership is handed to ${pod}, whose disk stalls`);
   }
 
   #risksOnlyDowntime(): boolean {
@@ -240,7 +244,7 @@ class Simulation {
     const { nowMs, atZeroUntilMs } = this.#world;
     if (['Suspended', 'KnownDown', 'ExemptCaller'].includes(reason)) this.#regardlessMs.set(ask.pod, nowMs);
     if (reason !== 'Suspended' || atZeroUntilMs > ask.startedMs) return;
-    this.#broken(`${ask.pod} goes unchecked, though its etcd is to run`);
+    this.#fail(`${ask.pod} goes unchecked, though its etcd is to run`);
   }
 
   #checkData({ ask, askedAt }: Permit, hasStopped: boolean): void {
@@ -253,7 +257,7 @@ class Simulation {
       this.#collected += 1;
       return;
     }
-    this.#broken(`${ask.pod} may go with its data, and ${others.length} others are known to have it`);
+    this.#fail(`${ask.pod} may go with its data, and ${others.length} others are known to have it`);
   }
 
   #checkQuorum({ ask, askedAt }: Permit): void {
@@ -269,10 +273,10 @@ class Simulation {
     );
     if (members.length - lost.length >= quorum) return;
     const names = lost.map(({ pod }) => pod).join(', ');
-    this.#broken(`${ask.pod} may go, though of ${members.length} voters ${names} count no more`);
+    this.#fail(`${ask.pod} may go, though of ${members.length} voters ${names} count no more`);
   }
 
-  #broken(what: string): never {
+  #fail(what: string): never {
     throw new BrokenError([what, ...this.#history.slice(-40)].join('\n  '));
   }
 
@@ -281,7 +285,7 @@ class Simulation {
   #forgetLate(): void {
     // The API server asks anew if the pod of that name is another one meanwhile.
     this.#pending = this.#pending.filter(
-      ({ untilMs, permit: { ask } }) => untilMs > this.#world.nowMs && this.#cluster.of(ask.pod).uid === ask.uid,
+      ({ untilMs, permit: { ask } }) => untilMs > this.#world.nowMs && this.#cluster.getMember(ask.pod).uid === ask.uid,
     );
   }
 
@@ -291,11 +295,11 @@ class Simulation {
     const pending = this.#dice.pick(this.#pending);
     this.#pending = this.#pending.filter((one) => one !== pending);
     const { ask } = pending.permit;
-    const member = this.#cluster.of(ask.pod);
-    if (this.#dice.oneIn(4)) return this.#note(`something else refuses ${ask.pod}`);
+    const member = this.#cluster.getMember(ask.pod);
+    if (this.#dice.oneIn(4)) return this.#record(`something else refuses ${ask.pod}`);
     if (member.uid !== ask.uid || member.terminating) return;
     if (!['Suspended', 'ExemptCaller'].includes(pending.permit.reason)) this.#checkLeader(pending.permit, member);
-    this.#note(`${ask.pod} is deleted`);
+    this.#record(`${ask.pod} is deleted`);
     member.terminating = true;
     this.#taken.add(member.index);
   }
@@ -304,15 +308,15 @@ class Simulation {
     // It may have led on behind a partition; `#checkLostNode` has made sure that nobody could tell.
     if (reason === 'KnownDown' && this.#world.onLostNodes.has(ask.uid)) return;
     // With quorum: Warn an only voter goes although it leads, and fewer than a quorum may give the proof.
-    if (this.#cluster.leader() !== member || this.#world.surroundings.acceptsDowntime) return;
+    if (this.#cluster.findLeader() !== member || this.#world.surroundings.acceptsDowntime) return;
     const election = this.#cluster.elections.get(member.term);
     const foreseeable = election === undefined || election.by === 'guard';
-    if (foreseeable || election.moment <= seenAt) this.#broken(`${ask.pod} is deleted and leads`);
+    if (foreseeable || election.moment <= seenAt) this.#fail(`${ask.pod} is deleted and leads`);
   }
 
   // ---- the cluster's own life ----
 
-  #mend(): void {
+  #repair(): void {
     const member = this.#dice.pick(this.#cluster.members);
     const deeds: readonly (() => void)[] = [
       () => this.#cluster.heartbeat(),
@@ -330,8 +334,8 @@ class Simulation {
   }
 
   #elect(member: Member): void {
-    if (this.#cluster.leader() !== null || !this.#cluster.elect(member, 'cluster')) return;
-    this.#note(`${member.pod} is elected`);
+    if (this.#cluster.findLeader() !== null || !this.#cluster.elect(member, 'cluster')) return;
+    this.#record(`${member.pod} is elected`);
   }
 
   /** Terminating, then gone, then a new pod, then running again. */
@@ -340,11 +344,11 @@ class Simulation {
       this.#cluster.stop(member);
       member.uid = null;
       member.empty = this.#world.surroundings.onEmptyDirs === true;
-      this.#note(`${member.pod} is gone`);
+      this.#record(`${member.pod} is gone`);
     } else if (member.uid === null) {
       this.#cluster.recreate(member);
       this.#world.containersDown.add(member.pod);
-      this.#note(`${member.pod} is made anew`);
+      this.#record(`${member.pod} is made anew`);
     } else {
       this.#restart(member);
     }
@@ -353,15 +357,15 @@ class Simulation {
   #restart(member: Member): void {
     if (member.up || member.uid === null || member.terminating) return;
     // Without data it has to be added anew, and gets the data of the others.
-    if (member.empty && this.#cluster.leader() === null) return;
+    if (member.empty && this.#cluster.findLeader() === null) return;
     member.empty = false;
     member.up = true;
     this.#world.containersDown.delete(member.pod);
     this.#taken.delete(member.index);
-    this.#note(`${member.pod} runs`);
+    this.#record(`${member.pod} runs`);
   }
 
-  #harm(): void {
+  #injectFault(): void {
     const member = this.#dice.pick(this.#cluster.members);
     const deeds: readonly (() => void)[] = [
       () => this.#crash(member),
@@ -374,7 +378,7 @@ class Simulation {
       ...this.#listNodeFaults(member),
     ];
     this.#dice.pick(deeds)();
-    this.#note(`${member.pod}: up ${active(member)}, group ${member.group}, names ${member.names}`);
+    this.#record(`${member.pod}: up ${isActive(member)}, group ${member.group}, names ${member.names}`);
   }
 
   /** What stops all of etcd, or makes it look stopped. */
@@ -399,24 +403,24 @@ class Simulation {
       this.#world.onLostNodes.add(member.uid);
       for (const cut of this.#world.cutOff) cut.add(member.index);
       if (!runsOn) this.#cluster.stop(member);
-      this.#note(`the node of ${member.pod} is lost`);
+      this.#record(`the node of ${member.pod} is lost`);
     }
   }
 
   #crashAll(): void {
     for (const member of this.#cluster.members) this.#crash(member);
-    this.#note('all members crash');
+    this.#record('all members crash');
   }
 
   #cutOffFromAll(): void {
     const guard = this.#dice.below(2);
     for (const { index } of this.#cluster.members) this.#world.cutOff[guard]?.add(index);
-    this.#note(`guard ${guard} reaches no member`);
+    this.#record(`guard ${guard} reaches no member`);
   }
 
   #scaleToZero(): void {
     this.#world.atZeroUntilMs = this.#world.nowMs + 2_000;
-    this.#note('the StatefulSet is scaled to 0, for two seconds');
+    this.#record('the StatefulSet is scaled to 0, for two seconds');
   }
 
   /** A guard's process ends in the middle of a review, and takes nothing back. */
@@ -424,7 +428,7 @@ class Simulation {
     if (this.#running.length === 0) return;
     const killed = this.#dice.pick(this.#running);
     this.#running = this.#running.filter((one) => one !== killed);
-    this.#note(`guard ${killed.ask.guard} is killed while it judges ${killed.ask.pod}`);
+    this.#record(`guard ${killed.ask.guard} is killed while it judges ${killed.ask.pod}`);
   }
 
   #crash(member: Member): void {

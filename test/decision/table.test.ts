@@ -6,17 +6,17 @@ import { REASONS } from '../../src/decision/situation.ts';
 const DOCS = readFileSync(new URL('../../docs/decision.md', import.meta.url), 'utf8');
 
 /** The rows of a Markdown table whose first column counts up: number and reason. */
-function rowsOf(markdown: string): readonly (readonly [number, string])[] {
+function parseRows(markdown: string): readonly (readonly [number, string])[] {
   return [...markdown.matchAll(/^\| *(\d+) *\| *`?(\w+)`? *\|/gm)].map(([, row, reason = '']) => [Number(row), reason]);
 }
 
 test('docs/decision.md lists the rules in the order in which they are evaluated', () => {
   const rows = new Map(RULES.map(({ row, reason }) => [`${row} ${reason}`, [row, reason]]));
-  expect(rowsOf(DOCS)).toEqual([...rows.values()]);
+  expect(parseRows(DOCS)).toEqual([...rows.values()]);
 });
 
 test('rows count up by one, each with one reason', () => {
-  const rows = rowsOf(DOCS).map(([row]) => row);
+  const rows = parseRows(DOCS).map(([row]) => row);
   expect(rows).toEqual(rows.map((_, i) => i + 1));
 });
 

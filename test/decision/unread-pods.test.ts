@@ -11,7 +11,7 @@ const RUNS = Number(process.env['NAIVE_RUNS'] ?? 20_000);
 const STEPS = 8;
 
 /** The situation once etcd has answered, or given its proof, or has not taken a hand-off. */
-function after(
+function applyStep(
   step: { readonly kind: string; readonly pods?: readonly string[] },
   situation: Situation,
   { answers, proof }: Scene,
@@ -25,35 +25,35 @@ function after(
 }
 
 /** By the second implementation, with all pods. */
-function verdictOn(scene: Scene): 'allow' | 'deny' {
+function getVerdict(scene: Scene): 'allow' | 'deny' {
   let { situation } = scene;
   for (let step = 0; step < STEPS; step += 1) {
     const decision = decideNaively(situation);
     if (decision.kind === 'allow' || decision.kind === 'deny') return decision.kind;
-    situation = after(decision, situation, scene);
+    situation = applyStep(decision, situation, scene);
   }
   throw new Error('no verdict');
 }
 
 /** By the pods that are known by name; null: it has to be decided again by all. */
-function verdictByNamed(scene: Scene): 'allow' | 'deny' | null {
+function getVerdictByNamedPods(scene: Scene): 'allow' | 'deny' | null {
   let { situation } = scene;
   for (let step = 0; step < STEPS; step += 1) {
     const decision = decide(situation);
     const view = getClusterView(situation);
     if (view !== null && !allMembersAnswer(view, scene.answers.get(situation.target.name))) return null;
     if (decision.kind === 'allow' || decision.kind === 'deny') return decision.kind;
-    situation = after(decision, situation, scene);
+    situation = applyStep(decision, situation, scene);
   }
   throw new Error('no verdict');
 }
 
 /** The same cluster without these pods; the target and what the ledger names are always read. */
 function without(hidden: ReadonlySet<string>, { situation, answers, proof }: Scene): Scene {
-  const seen = <T>(all: ReadonlyMap<string, T>): ReadonlyMap<string, T> =>
+  const filterVisible = <T>(all: ReadonlyMap<string, T>): ReadonlyMap<string, T> =>
     new Map([...all].filter(([pod]) => !hidden.has(pod)));
   const pods = situation.pods.filter(({ name }) => !hidden.has(name));
-  return { situation: { ...situation, pods }, answers: seen(answers), proof: seen(proof) };
+  return { situation: { ...situation, pods }, answers: filterVisible(answers), proof: filterVisible(proof) };
 }
 
 /** Alarms are replicated: each member tells of them, so that none is known to a hidden one alone. */
@@ -75,9 +75,9 @@ test('a conclusive verdict from some of the pods equals the verdict from all of 
       const read = new Set([target.name, ...reservations.map(({ pod }) => pod)]);
       const others = pods.filter(({ name }) => !read.has(name));
       const hidden = others.filter((_, index) => ((mask >> index) & 1) === 1);
-      const verdict = verdictByNamed(without(new Set(hidden.map(({ name }) => name)), scene));
+      const verdict = getVerdictByNamedPods(without(new Set(hidden.map(({ name }) => name)), scene));
       held[verdict ?? 'again'] += 1;
-      expect([null, verdictOn(scene)]).toContain(verdict);
+      expect([null, getVerdict(scene)]).toContain(verdict);
     }),
     { numRuns: RUNS },
   );

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { getClusterView } from '../../src/decision/decide.ts';
-import { clusterOf } from './described-cluster.ts';
+import { buildCluster } from './described-cluster.ts';
 import { parse } from './dsl.ts';
 import { describeCause } from '../../src/decision/messages/causes.ts';
 
-function healthIn(text: string): readonly string[] {
-  const cluster = clusterOf(parse(text));
+function listHealth(text: string): readonly string[] {
+  const cluster = buildCluster(parse(text));
   const view = getClusterView({ ...cluster.situation, answers: cluster.answers(cluster.leader) });
   return (view?.members ?? []).map(({ name, health, problem }) =>
     problem === null ? `${name} ${health}` : `${name} ${health} ${describeCause(problem)}`,
@@ -13,7 +13,7 @@ function healthIn(text: string): readonly string[] {
 }
 
 test('a member that refuses is Unhealthy, a silent one Unknown', () => {
-  expect(healthIn('delete voters=(a*,b,c,d,e) refusing=(d:"permission denied") silent=(e) target=a')).toEqual([
+  expect(listHealth('delete voters=(a*,b,c,d,e) refusing=(d:"permission denied") silent=(e) target=a')).toEqual([
     'a Healthy',
     'b Healthy',
     'c Healthy',
@@ -23,14 +23,14 @@ test('a member that refuses is Unhealthy, a silent one Unknown', () => {
 });
 
 test('a member that no pod is known to run is Unknown', () => {
-  expect(healthIn('delete voters=(a*,b,c) pods=(a,b) target=a')[2]).toBe('c Unknown it has no pod');
-  expect(healthIn('delete voters=(a*,b,c) pods=(a,b,x) silent=(x) hosts=(x:none) target=a')[2]).toBe(
+  expect(listHealth('delete voters=(a*,b,c) pods=(a,b) target=a')[2]).toBe('c Unknown it has no pod');
+  expect(listHealth('delete voters=(a*,b,c) pods=(a,b,x) silent=(x) hosts=(x:none) target=a')[2]).toBe(
     'c Unknown no pod is known to run it',
   );
 });
 
 test('caches the view of a round, and rebuilds it when its inputs change', () => {
-  const cluster = clusterOf(parse('delete voters=(a*,b,c) target=b'));
+  const cluster = buildCluster(parse('delete voters=(a*,b,c) target=b'));
   const situation = { ...cluster.situation, answers: cluster.answers(cluster.leader) };
   const view = getClusterView(situation);
   expect(getClusterView({ ...situation, reservations: [], obstacle: { kind: 'OutOfTime' } })).toBe(view);

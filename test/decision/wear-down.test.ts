@@ -6,7 +6,7 @@ import { play } from './play.ts';
 const NAMES = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i'];
 
 /** One follower after the other is evicted and then removed from etcd; gives how many voters are left. */
-function wornDown(voters: number, expected: string): number {
+function countAfterWearDown(voters: number, expected: string): number {
   for (let left = voters; left > 0; left -= 1) {
     const members = NAMES.slice(0, left).join(',').replace('a', 'a*');
     const last = NAMES[left - 1];
@@ -20,8 +20,8 @@ test.each([3, 4, 5, 6, 7, 9])(
   'keeps a quorum of the %i expected voters, however many members are removed',
   (voters) => {
     // The one that was refused is healthy, too, where a quorum and one more are left.
-    expect(wornDown(voters, `expected=${voters}`)).toBe(getQuorumSize(voters));
+    expect(countAfterWearDown(voters, `expected=${voters}`)).toBe(getQuorumSize(voters));
     // Without the expected number etcd ends with two.
-    expect(wornDown(voters, '')).toBe(2);
+    expect(countAfterWearDown(voters, '')).toBe(2);
   },
 );

@@ -1,10 +1,10 @@
 import { dirname } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parseConfig } from '../../src/cli/options.ts';
-import { accessOfComponent } from './component.ts';
+import { readComponentAccess } from './component.ts';
 
 describe('the component client-certificate', () => {
-  const { args, mounts } = accessOfComponent('client-certificate');
+  const { args, mounts } = readComponentAccess('client-certificate');
 
   test('uses valid arguments to require a named client certificate from the mounted CA', () => {
     expect(parseConfig(args)).toMatchObject({
@@ -20,7 +20,7 @@ describe('the component client-certificate', () => {
 });
 
 describe('the component metrics-auth', () => {
-  const { args, mounts, operations } = accessOfComponent('metrics-auth');
+  const { args, mounts, operations } = readComponentAccess('metrics-auth');
 
   test('uses valid arguments to serve the metrics port with TLS and a token', () => {
     const config = parseConfig(args);
@@ -54,7 +54,7 @@ describe('the component metrics-auth', () => {
 });
 
 test.each(['client-certificate', 'metrics-auth'])('%s mounts every file that its arguments name', (name) => {
-  const { args, mounts } = accessOfComponent(name);
+  const { args, mounts } = readComponentAccess(name);
   const files = args.flatMap((arg) => /=(\/etc\/.+)$/.exec(arg)?.[1] ?? []);
   expect(new Set(files.map((file) => dirname(file)))).toEqual(new Set(mounts.keys()));
 });

@@ -1,32 +1,49 @@
 import { describe, expect, test } from 'vitest';
-import { conditionFor, type Sample } from '../../scripts/chart/conditions.ts';
+import { findCondition, type Sample } from '../../scripts/chart/conditions.ts';
 import { merge } from '../../scripts/chart/merge.ts';
-import type { Settled } from '../../scripts/chart/places.ts';
+import type { ResolvedValue } from '../../scripts/chart/places.ts';
 import { TemplateWriter } from '../../scripts/chart/template.ts';
 
 /** Ways to install, each named by the components that are on. */
-function ways(...names: readonly string[]): readonly Sample<null>[] {
+function listCombinations(...names: readonly string[]): readonly Sample<null>[] {
   return names.map((name) => ({ on: new Set(name.split(' ').filter(Boolean)), value: null }));
 }
 
 describe('the condition that distinguishes installation variants', () => {
   test.each([
-    ['all variants', ways('', 'a', 'b'), [], null],
-    ['variants with one component', ways('a', 'a b'), ways('', 'b'), { not: false, anyOf: ['a'] }],
-    ['variants with either of two components', ways('a', 'b', 'a b'), ways('', 'c'), { not: false, anyOf: ['a', 'b'] }],
-    ['variants without one component', ways('', 'b'), ways('a', 'a b'), { not: true, anyOf: ['a'] }],
+    ['all variants', listCombinations('', 'a', 'b'), [], null],
+    [
+      'variants with one component',
+      listCombinations('a', 'a b'),
+      listCombinations('', 'b'),
+      { not: false, anyOf: ['a'] },
+    ],
+    [
+      'variants with either of two components',
+      listCombinations('a', 'b', 'a b'),
+      listCombinations('', 'c'),
+      { not: false, anyOf: ['a', 'b'] },
+    ],
+    [
+      'variants without one component',
+      listCombinations('', 'b'),
+      listCombinations('a', 'a b'),
+      { not: true, anyOf: ['a'] },
+    ],
     [
       'variants with one component, while another is always on',
-      ways('m a'),
-      ways('m', 'm b'),
+      listCombinations('m a'),
+      listCombinations('m', 'm b'),
       { not: false, anyOf: ['a'] },
     ],
   ])('is found for %s', (_what, having, lacking, condition) => {
-    expect(conditionFor(having, lacking)).toEqual(condition);
+    expect(findCondition(having, lacking)).toEqual(condition);
   });
 
   test('is not found for two components that matter only together', () => {
-    expect(() => conditionFor(ways('a b'), ways('', 'a', 'b'))).toThrow('no condition of the chart says: a with b');
+    expect(() => findCondition(listCombinations('a b'), listCombinations('', 'a', 'b'))).toThrow(
+      'no condition of the chart says: a with b',
+    );
   });
 });
 
@@ -35,19 +52,19 @@ function objects(spec: unknown) {
 }
 
 /** A value that is added to the spec under its own name. */
-function added(name: string): Settled {
+function addedValue(name: string): ResolvedValue {
   return { name, description: '', schema: {}, into: `Thing spec.${name}`, fallback: [] };
 }
 
 /** The template of an object with this spec, and with another one where component `extra` is on. */
-function template(usual: unknown, extra: unknown, values: readonly Settled[] = []): string {
+function renderTemplate(usual: unknown, extra: unknown, values: readonly ResolvedValue[] = []): string {
   const tree = merge([
     { on: new Set(), value: objects(usual) },
     { on: new Set(['extra']), value: objects(extra) },
   ]);
   const [part] = tree.kind === 'map' ? tree.parts : [];
   if (part === undefined) throw new Error('there is no object');
-  const text = new TemplateWriter(values).object(part);
+  const text = new TemplateWriter(values).writeObject(part);
   return text.slice(text.indexOf('spec:\n') + 'spec:\n'.length);
 }
 
@@ -56,7 +73,7 @@ const ON = '{{- if .Values.extra.enabled }}';
 describe('a template', () => {
   test("puts what a component adds or changes under the component's condition", () => {
     const usual = { args: ['a', 'b'], size: 1 };
-    expect(template(usual, { args: ['a', 'c', 'b'], size: 2, more: true })).toBe(
+    expect(renderTemplate(usual, { args: ['a', 'c', 'b'], size: 2, more: true })).toBe(
       [
         '  args:',
         '    - a',
@@ -79,12 +96,12 @@ describe('a template', () => {
 
   test('escapes text that Helm would read as a template', () => {
     const text = { text: 'of {{ $labels.pod }}' };
-    expect(template(text, text)).toBe('  text: of {{ "{{" }} $labels.pod }}\n');
+    expect(renderTemplate(text, text)).toBe('  text: of {{ "{{" }} $labels.pod }}\n');
   });
 
   test('merges the entries of a component and of a value, and the value wins in a map', () => {
     const extra = { list: ['x'], map: { a: 1 } };
-    expect(template({}, extra, [added('list'), added('map')])).toBe(
+    expect(renderTemplate({}, extra, [addedValue('list'), addedValue('map')])).toBe(
       [
         '  {{- if or .Values.extra.enabled .Values.list }}',
         '  list:',

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 import { z } from 'zod';
-import { DEPLOY, kustomization, only, ownObjects } from './manifests.ts';
+import { DEPLOY, readKustomization, findOnly, readOwnObjects } from './manifests.ts';
 import { workload } from './pods.ts';
 
 const operationsSchema = z.array(z.object({ op: z.string(), path: z.string(), value: z.unknown() }));
@@ -40,12 +40,12 @@ export interface ComponentAccess {
 const ARGUMENT = '/spec/template/spec/containers/0/args/-';
 
 /** Of a component that adds arguments and what they read, as it stands; nothing is rendered. */
-export function accessOfComponent(name: string): ComponentAccess {
+export function readComponentAccess(name: string): ComponentAccess {
   const path = `webhook/components/${name}`;
-  const base = workload(only(ownObjects(kustomization('webhook')), 'Deployment'));
+  const base = workload(findOnly(readOwnObjects(readKustomization('webhook')), 'Deployment'));
   const operations = operationsSchema.parse(parse(readFileSync(join(DEPLOY, path, 'deployment.yaml'), 'utf8')));
   const added = operations.flatMap((one) => (one.path === ARGUMENT ? [String(one.value)] : []));
-  const { containers, volumes } = merged(name).spec.template.spec;
+  const { containers, volumes } = readMerged(name).spec.template.spec;
   const [{ name: container, volumeMounts }] = containers;
   if (container !== base.container.name) throw new Error(`there is no container ${container}`);
   const sources = new Map(
@@ -58,19 +58,19 @@ export function accessOfComponent(name: string): ComponentAccess {
   return { args: [...base.container.args, ...added], operations, mounts };
 }
 
-function merged(name: string): z.infer<typeof mergedSchema> {
-  const [patch] = inlinePatches(name, (text) => text.startsWith('apiVersion: apps/v1\n'));
+function readMerged(name: string): z.infer<typeof mergedSchema> {
+  const [patch] = listInlinePatches(name, (text) => text.startsWith('apiVersion: apps/v1\n'));
   return mergedSchema.parse(patch);
 }
 
 /** What the component's PodMonitor is changed by, in order. */
-export function monitorOperations(name: string): readonly unknown[] {
-  const [patch] = inlinePatches(name, (text) => text.includes('/spec/podMetricsEndpoints/'));
+export function listMonitorOperations(name: string): readonly unknown[] {
+  const [patch] = listInlinePatches(name, (text) => text.includes('/spec/podMetricsEndpoints/'));
   return z.array(z.unknown()).parse(patch);
 }
 
-function inlinePatches(name: string, wanted: (text: string) => boolean): readonly unknown[] {
-  return kustomization(`webhook/components/${name}`).patches.flatMap(({ patch }): unknown[] =>
+function listInlinePatches(name: string, wanted: (text: string) => boolean): readonly unknown[] {
+  return readKustomization(`webhook/components/${name}`).patches.flatMap(({ patch }): unknown[] =>
     patch !== undefined && wanted(patch) ? [parse(patch)] : [],
   );
 }

@@ -2,12 +2,12 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { readOffSwitch, readPage } from '../harness/installation-pages.ts';
-import { kustomizations, ownObjects, ROOT } from './manifests.ts';
+import { listKustomizations, readOwnObjects, ROOT } from './manifests.ts';
 
 describe('the off switch', () => {
   test("names every webhook and policy except those that limit etcd-guard's own permissions", () => {
-    const names = kustomizations()
-      .flatMap((folder) => ownObjects(folder))
+    const names = listKustomizations()
+      .flatMap((folder) => readOwnObjects(folder))
       .filter(({ apiVersion }) => apiVersion.startsWith('admissionregistration.k8s.io/'))
       .map(({ metadata }) => metadata.name);
     const words = readOffSwitch().split(/[ /]/);

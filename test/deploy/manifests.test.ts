@@ -9,18 +9,18 @@ import { PATHS } from '../../src/webhook/admission/review-handler.ts';
 import { parseWebhookScope, findNamespaceGap } from '../../src/kubernetes/guards/protection.ts';
 import { parseConfig } from '../../src/cli/options.ts';
 import { PROTECTED, webhookConfiguration, WEBHOOK } from '../harness/admission-webhook.ts';
-import { containerEnvironment } from '../harness/container-environment.ts';
-import { deployFiles, kustomization, kustomizations, only, ownObjects, ROOT } from './manifests.ts';
-import { bytes, workload } from './pods.ts';
+import { readContainerEnvironment } from '../harness/container-environment.ts';
+import { deployFiles, readKustomization, listKustomizations, findOnly, readOwnObjects, ROOT } from './manifests.ts';
+import { parseBytes, workload } from './pods.ts';
 
-const text = (name: string): string => readFileSync(join(ROOT, name), 'utf8');
+const readText = (name: string): string => readFileSync(join(ROOT, name), 'utf8');
 
-const guardObjects = ownObjects(kustomization('webhook'));
-const guard = workload(only(guardObjects, 'Deployment'));
+const guardObjects = readOwnObjects(readKustomization('webhook'));
+const guard = workload(findOnly(guardObjects, 'Deployment'));
 const guardLabels = { 'app.kubernetes.io/name': 'etcd-guard' };
 
-const etcdObjects = ownObjects(kustomization('etcd'));
-const etcd = workload(only(etcdObjects, 'StatefulSet'));
+const etcdObjects = readOwnObjects(readKustomization('etcd'));
+const etcd = workload(findOnly(etcdObjects, 'StatefulSet'));
 
 const selectorSchema = z.object({ matchLabels: z.record(z.string(), z.string()) });
 const portsSchema = z.array(z.object({ name: z.string(), port: z.number(), targetPort: z.string().optional() }));
@@ -33,7 +33,7 @@ function containerPorts({ container }: typeof guard): Readonly<Record<string, nu
 
 describe('the deploy folder', () => {
   const files = deployFiles();
-  const all = kustomizations();
+  const all = listKustomizations();
 
   /** Files that people apply by hand, as their first lines say. */
   const BY_HAND = ['etcd/components/tls/certificates.yaml', 'example-prometheus.yaml'];
@@ -66,7 +66,7 @@ describe('the deploy folder', () => {
     '%s can be read by the kustomize of kubectl 1.20 and older',
     (path) => {
       const known = new Set(['apiVersion', 'kind', 'resources', 'bases', 'patchesJson6902', 'images']);
-      const { fields, resources } = kustomization(path);
+      const { fields, resources } = readKustomization(path);
       expect(fields.filter((field) => !known.has(field))).toEqual([]);
       expect(resources.filter((name) => !name.endsWith('.yaml'))).toEqual([]);
     },
@@ -76,9 +76,9 @@ describe('the deploy folder', () => {
     ['webhook', 'webhook/40-deployment.yaml'],
     ['etcd', 'etcd/30-statefulset.yaml'],
   ])('%s sets its image tag only in its kustomization', (path, file) => {
-    const [image] = kustomization(path).images;
-    expect(text(`deploy/${file}`)).toMatch(new RegExp(`image: ${image?.name}\\n`));
-    const replaced = kustomization('components/private-registry').images.find(({ name }) => name === image?.name);
+    const [image] = readKustomization(path).images;
+    expect(readText(`deploy/${file}`)).toMatch(new RegExp(`image: ${image?.name}\\n`));
+    const replaced = readKustomization('components/private-registry').images.find(({ name }) => name === image?.name);
     expect(replaced?.newTag).toBe(image?.newTag);
   });
 });
@@ -123,17 +123,17 @@ describe('the Deployment of etcd-guard', () => {
       readOnlyRootFilesystem: true,
       capabilities: { drop: ['ALL'] },
     });
-    const { labels } = only(guardObjects, 'Namespace').metadata;
+    const { labels } = findOnly(guardObjects, 'Namespace').metadata;
     expect(labels).toMatchObject({ 'pod-security.kubernetes.io/enforce': 'restricted' });
   });
 
   test("has a memory limit that covers Node's heap and the memory outside it", () => {
     const { requests, limits } = guard.container.resources;
-    const heap = /--max-old-space-size=(\d+)/.exec(containerEnvironment()['NODE_OPTIONS'] ?? '');
-    const besides = bytes(limits.memory) - bytes(`${heap?.[1]}Mi`);
+    const heap = /--max-old-space-size=(\d+)/.exec(readContainerEnvironment()['NODE_OPTIONS'] ?? '');
+    const besides = parseBytes(limits.memory) - parseBytes(`${heap?.[1]}Mi`);
     // The young generation, code, sockets and TLS of hundreds of clusters.
-    expect(besides).toBeGreaterThanOrEqual(bytes('96Mi'));
-    expect(bytes(limits.memory)).toBeGreaterThanOrEqual(2 * bytes(requests.memory));
+    expect(besides).toBeGreaterThanOrEqual(parseBytes('96Mi'));
+    expect(parseBytes(limits.memory)).toBeGreaterThanOrEqual(2 * parseBytes(requests.memory));
   });
 
   test('has two replicas, of which a drain keeps one and an upgrade keeps both', () => {
@@ -142,7 +142,7 @@ describe('the Deployment of etcd-guard', () => {
       type: 'RollingUpdate',
       rollingUpdate: { maxUnavailable: 0, maxSurge: 1 },
     });
-    expect(only(guardObjects, 'PodDisruptionBudget').spec).toEqual({
+    expect(findOnly(guardObjects, 'PodDisruptionBudget').spec).toEqual({
       maxUnavailable: 1,
       unhealthyPodEvictionPolicy: 'AlwaysAllow',
       selector: { matchLabels: guardLabels },
@@ -150,7 +150,7 @@ describe('the Deployment of etcd-guard', () => {
   });
 
   test('has a quota for its priority class that leaves room for an upgrade', () => {
-    const quota = only(guardObjects, 'ResourceQuota').spec;
+    const quota = findOnly(guardObjects, 'ResourceQuota').spec;
     const { hard } = z.object({ hard: z.object({ pods: z.string() }) }).parse(quota);
     expect(Number(hard.pods)).toBeGreaterThan(guard.spec.replicas + 1);
     expect(JSON.stringify(quota)).toContain(String(guard.pod['priorityClassName']));
@@ -168,16 +168,16 @@ test.each(['not-ready', 'unreachable'])("etcd-guard's pods tolerate a node that 
 
 describe('the objects that refer to etcd-guard', () => {
   const ports = containerPorts(guard);
-  const service = only(guardObjects, 'Service');
+  const service = findOnly(guardObjects, 'Service');
   const servicePorts = portsSchema.parse(service.spec?.['ports']);
 
   test('select its pods', () => {
     expect(guard.spec.selector.matchLabels).toEqual(guardLabels);
     expect(guard.spec.template.metadata.labels).toEqual(guardLabels);
     expect(service.spec?.['selector']).toEqual(guardLabels);
-    const policy = only(guardObjects, 'NetworkPolicy').spec;
+    const policy = findOnly(guardObjects, 'NetworkPolicy').spec;
     expect(selectorSchema.parse(policy?.['podSelector']).matchLabels).toEqual(guardLabels);
-    const monitor = only(ownObjects(kustomization('webhook/components/monitoring')), 'PodMonitor');
+    const monitor = findOnly(readOwnObjects(readKustomization('webhook/components/monitoring')), 'PodMonitor');
     expect(selectorSchema.parse(monitor.spec?.['selector']).matchLabels).toEqual(guardLabels);
   });
 
@@ -187,7 +187,7 @@ describe('the objects that refer to etcd-guard', () => {
       { name: 'metrics', port: 8080, targetPort: 'metrics' },
     ]);
     expect(Object.keys(ports)).toEqual(['https', 'metrics']);
-    const policy = JSON.stringify(only(guardObjects, 'NetworkPolicy').spec?.['ingress']);
+    const policy = JSON.stringify(findOnly(guardObjects, 'NetworkPolicy').spec?.['ingress']);
     const named = [...policy.matchAll(/"port":"(\w+)"/g)].map(([, name]) => name);
     expect(named).toEqual(['https', 'metrics']);
   });
@@ -206,13 +206,13 @@ describe('the objects that refer to etcd-guard', () => {
         }),
       ]),
     });
-    const monitor = only(ownObjects(kustomization('webhook/components/monitoring')), 'PodMonitor');
+    const monitor = findOnly(readOwnObjects(readKustomization('webhook/components/monitoring')), 'PodMonitor');
     expect(monitor.apiVersion).toBe('monitoring.coreos.com/v1');
     expect(() => schema.parse(monitor.spec)).not.toThrow();
   });
 
   test('allow egress only to etcd, the API server and DNS', () => {
-    expect(only(guardObjects, 'NetworkPolicy').spec?.['egress']).toEqual([
+    expect(findOnly(guardObjects, 'NetworkPolicy').spec?.['egress']).toEqual([
       {
         to: ['enabled', 'auto'].map((value) => ({
           namespaceSelector: { matchLabels: { 'etcd-guard.io/protect': value } },
@@ -230,7 +230,7 @@ describe('the objects that refer to etcd-guard', () => {
 });
 
 describe('the webhook configuration', () => {
-  const configuration = only(guardObjects, 'ValidatingWebhookConfiguration');
+  const configuration = findOnly(guardObjects, 'ValidatingWebhookConfiguration');
   const [shipped, ofStatefulSets, ofClaims, advice, ...automatic] = z
     .object({ webhooks: z.tuple([webhook, webhook, webhook, webhook], webhook) })
     .parse(configuration).webhooks;
@@ -316,13 +316,13 @@ describe('the webhook configuration', () => {
   });
 
   test("never covers etcd-guard's own namespace", () => {
-    const { name, labels } = only(guardObjects, 'Namespace').metadata;
+    const { name, labels } = findOnly(guardObjects, 'Namespace').metadata;
     expect(labels).toMatchObject({ 'kubernetes.io/metadata.name': name });
     expect(labels).not.toHaveProperty('etcd-guard.io/protect');
   });
 });
 
-function podOf(image: string, sidecar?: string) {
+function buildPod(image: string, sidecar?: string) {
   return {
     spec: {
       containers: [{ name: 'etcd', image }],
@@ -331,8 +331,8 @@ function podOf(image: string, sidecar?: string) {
   };
 }
 
-function endingAfter(activeDeadlineSeconds: number) {
-  return { spec: { ...podOf('a').spec, activeDeadlineSeconds } };
+function podWithDeadline(activeDeadlineSeconds: number) {
+  return { spec: { ...buildPod('a').spec, activeDeadlineSeconds } };
 }
 
 describe('the component restarts', () => {
@@ -349,13 +349,13 @@ describe('the component restarts', () => {
     .parse(readYaml('deploy/webhook/components/restarts/webhook.yaml'));
   const [{ expression }] = addition.value.matchConditions;
   test.each([
-    ['labels', {}, podOf('a'), podOf('a'), false],
-    ['another image', {}, podOf('a'), podOf('b'), true],
-    ['another sidecar image', {}, podOf('a', 'x'), podOf('a', 'y'), true],
-    ['a resize', { subResource: 'resize' }, podOf('a'), podOf('a'), true],
-    ['a deadline', {}, podOf('a'), endingAfter(60), true],
-    ['an earlier deadline', {}, endingAfter(60), endingAfter(5), true],
-    ['an unchanged deadline', {}, endingAfter(60), endingAfter(60), false],
+    ['labels', {}, buildPod('a'), buildPod('a'), false],
+    ['another image', {}, buildPod('a'), buildPod('b'), true],
+    ['another sidecar image', {}, buildPod('a', 'x'), buildPod('a', 'y'), true],
+    ['a resize', { subResource: 'resize' }, buildPod('a'), buildPod('a'), true],
+    ['a deadline', {}, buildPod('a'), podWithDeadline(60), true],
+    ['an earlier deadline', {}, podWithDeadline(60), podWithDeadline(5), true],
+    ['an unchanged deadline', {}, podWithDeadline(60), podWithDeadline(60), false],
   ])('reviews an update with %s: %s', (_name, request, oldObject, object, asked) => {
     expect(evaluate(expression, { request, oldObject, object })).toBe(asked);
   });
@@ -380,8 +380,8 @@ describe('etcd', () => {
   const { env } = etcd.container;
 
   test('is in a protected namespace, and its EtcdGuard selects its pods', () => {
-    expect(only(etcdObjects, 'Namespace').metadata.labels).toMatchObject(PROTECTED);
-    expect(only(etcdObjects, 'EtcdGuard').spec).toEqual({
+    expect(findOnly(etcdObjects, 'Namespace').metadata.labels).toMatchObject(PROTECTED);
+    expect(findOnly(etcdObjects, 'EtcdGuard').spec).toEqual({
       selector: { matchLabels: labels },
       members: { port: containerPorts(etcd)['client'] },
     });
@@ -391,13 +391,13 @@ describe('etcd', () => {
 
   test('starts all members at once, and finds them before they are ready', () => {
     expect(etcd.spec['podManagementPolicy']).toBe('Parallel');
-    expect(only(etcdObjects, 'Service', 'etcd').spec).toMatchObject({
+    expect(findOnly(etcdObjects, 'Service', 'etcd').spec).toMatchObject({
       clusterIP: 'None',
       publishNotReadyAddresses: true,
       selector: labels,
     });
     expect(etcd.spec['serviceName']).toBe('etcd');
-    expect(only(etcdObjects, 'Service', 'etcd-client').spec).toMatchObject({ selector: labels });
+    expect(findOnly(etcdObjects, 'Service', 'etcd-client').spec).toMatchObject({ selector: labels });
   });
 
   test('has apiVersion and kind in its PVC template, without which Argo CD reports it OutOfSync', () => {
@@ -438,10 +438,10 @@ describe('etcd', () => {
 });
 
 describe('the image', () => {
-  const dockerfile = text('Dockerfile');
+  const dockerfile = readText('Dockerfile');
 
   test('has the environment of node.env', () => {
-    const wanted = text('deploy/webhook/node.env')
+    const wanted = readText('deploy/webhook/node.env')
       .split('\n')
       .filter((line) => /^\w/.test(line))
       .map((line) => line.replace(/=(.* .*)$/, '="$1"'));
@@ -462,13 +462,13 @@ describe('the image', () => {
   test("has the Node version that the tests run on, and the package's version", () => {
     expect(dockerfile).toContain(`/node:${packageJson.devDependencies.node}-`);
     expect(dockerfile).toContain(`ARG VERSION=${packageJson.version}\n`);
-    expect(kustomization('webhook').images).toEqual([{ name: 'etcd-guard', newTag: packageJson.version }]);
+    expect(readKustomization('webhook').images).toEqual([{ name: 'etcd-guard', newTag: packageJson.version }]);
   });
 
   test.each(['README.md', 'docs/operating.md', 'docs/tutorial.md'])(
     "is tagged with the package's version in %s",
     (page) => {
-      const tags = Array.from(text(page).matchAll(/\betcd-guard:(\d[\w.-]*\w)/g), ([, tag]) => tag);
+      const tags = Array.from(readText(page).matchAll(/\betcd-guard:(\d[\w.-]*\w)/g), ([, tag]) => tag);
       expect(tags.length).toBeGreaterThan(0);
       expect(new Set(tags)).toEqual(new Set([packageJson.version]));
     },
@@ -480,7 +480,7 @@ describe('the image', () => {
   });
 
   test('is built from exactly the files that .dockerignore allows', () => {
-    const allowed = text('.dockerignore')
+    const allowed = readText('.dockerignore')
       .split('\n')
       .filter((line) => line.startsWith('!'))
       .map((line) => line.slice(1));
@@ -494,8 +494,8 @@ describe('the image', () => {
 
 describe('the roles for users', () => {
   test('give read access to all who may view a namespace, and write access to nobody by default', () => {
-    const view = only(guardObjects, 'ClusterRole', 'etcd-guard-view');
-    const edit = only(guardObjects, 'ClusterRole', 'etcd-guard-edit');
+    const view = findOnly(guardObjects, 'ClusterRole', 'etcd-guard-view');
+    const edit = findOnly(guardObjects, 'ClusterRole', 'etcd-guard-edit');
     expect(Object.keys(view.metadata.labels ?? {}).toSorted()).toEqual(
       ['admin', 'edit', 'view'].map((name) => `rbac.authorization.k8s.io/aggregate-to-${name}`),
     );
@@ -530,7 +530,7 @@ describe('the operating guide', () => {
           }),
         ),
       );
-    const [, section = ''] = /## Permissions\n([\s\S]+?)\n## /.exec(text('docs/security.md')) ?? [];
+    const [, section = ''] = /## Permissions\n([\s\S]+?)\n## /.exec(readText('docs/security.md')) ?? [];
     const rows = [...section.matchAll(/^(\| [\w-]+ \| `.+?` \|) ([\w, ]+) \| (.+) \|$/gm)];
     const documented = rows.flatMap(([, what, verbs = '']) => verbs.split(', ').map((verb) => `${what} ${verb} |`));
     expect(documented.toSorted()).toEqual(granted.toSorted());
@@ -539,5 +539,5 @@ describe('the operating guide', () => {
 });
 
 function readYaml(name: string): unknown {
-  return parseYaml(text(name));
+  return parseYaml(readText(name));
 }

@@ -4,8 +4,8 @@ import { writeFile } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { z } from 'zod';
-import { documentsIn } from '../../scripts/chart/documents.ts';
-import { temporaryDirectory } from '../harness/reaper.ts';
+import { parseDocuments } from '../../scripts/chart/documents.ts';
+import { createTemporaryDirectory } from '../harness/reaper.ts';
 
 /** The repository's own folder. */
 export const ROOT = resolve(import.meta.dirname, '../..');
@@ -56,34 +56,34 @@ export function deployFiles(): readonly string[] {
 }
 
 /** The kustomization in this folder below deploy/. */
-export function kustomization(path: string): Kustomization {
+export function readKustomization(path: string): Kustomization {
   const found: unknown = parse(readFileSync(join(DEPLOY, path, 'kustomization.yaml'), 'utf8'));
   const fields = Object.keys(z.record(z.string(), z.unknown()).parse(found));
   return { ...kustomizationSchema.parse(found), path, fields };
 }
 
 /** Every kustomization below deploy/, components included. */
-export function kustomizations(): readonly Kustomization[] {
+export function listKustomizations(): readonly Kustomization[] {
   return deployFiles()
     .filter((file) => file.endsWith('kustomization.yaml'))
-    .map((file) => kustomization(dirname(file)));
+    .map((file) => readKustomization(dirname(file)));
 }
 
 /** The objects in a text of YAML documents. */
-export function objectsIn(text: string): readonly Manifest[] {
-  return documentsIn(text).map((document) => objectSchema.parse(document));
+export function parseObjects(text: string): readonly Manifest[] {
+  return parseDocuments(text).map((document) => objectSchema.parse(document));
 }
 
 /** The objects of the resource files that a kustomization itself names, as they stand there. */
-export function ownObjects({ path, resources }: Kustomization): readonly Manifest[] {
+export function readOwnObjects({ path, resources }: Kustomization): readonly Manifest[] {
   return resources
     .map((name) => join(DEPLOY, path, name))
     .filter((file) => file.endsWith('.yaml') && existsSync(file))
-    .flatMap((file) => objectsIn(readFileSync(file, 'utf8')));
+    .flatMap((file) => parseObjects(readFileSync(file, 'utf8')));
 }
 
 /** The one object of this kind, and of this name if one is given; throws otherwise. */
-export function only(objects: readonly Manifest[], kind: string, name?: string): Manifest {
+export function findOnly(objects: readonly Manifest[], kind: string, name?: string): Manifest {
   const found = objects.filter((one) => one.kind === kind && (name === undefined || one.metadata.name === name));
   const [first] = found;
   if (first === undefined || found.length > 1) {
@@ -94,7 +94,7 @@ export function only(objects: readonly Manifest[], kind: string, name?: string):
 
 /** What `kubectl kustomize` makes of a folder; throws with its message if it refuses. */
 export async function render(kubectl: string, folder: string): Promise<readonly Manifest[]> {
-  return objectsIn(await renderText(kubectl, folder));
+  return parseObjects(await renderText(kubectl, folder));
 }
 
 /** As render, but the text. */
@@ -110,12 +110,12 @@ export async function renderTogether(
   resources: readonly string[],
   components: readonly string[],
 ): Promise<readonly Manifest[]> {
-  const directory = await temporaryDirectory('kustomize');
+  const directory = await createTemporaryDirectory('kustomize');
   try {
-    const here = (name: string): string => relative(directory.path, join(DEPLOY, name));
+    const toRelativePath = (name: string): string => relative(directory.path, join(DEPLOY, name));
     await writeFile(
       join(directory.path, 'kustomization.yaml'),
-      stringify({ resources: resources.map(here), components: components.map(here) }),
+      stringify({ resources: resources.map(toRelativePath), components: components.map(toRelativePath) }),
     );
     return await render(kubectl, directory.path);
   } finally {

@@ -3,18 +3,18 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
-import { dashboard, queries } from '../../scripts/monitoring/dashboard.ts';
-import { generated, RULES } from '../../scripts/monitoring/files.ts';
-import { alertsIn, type Alert } from '../../scripts/monitoring/rules.ts';
+import { buildDashboard, listQueries } from '../../scripts/monitoring/dashboard.ts';
+import { generateFiles, RULES } from '../../scripts/monitoring/files.ts';
+import { readAlerts, type Alert } from '../../scripts/monitoring/rules.ts';
 import { ALL_METRICS } from '../../scripts/monitoring/tables.ts';
 import type { MetricDescription } from '../../src/telemetry/metric-definitions.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
-import { kustomization, objectsIn, ownObjects, ROOT } from './manifests.ts';
+import { readKustomization, parseObjects, readOwnObjects, ROOT } from './manifests.ts';
 import { parseExpression, type Selector } from './promql.ts';
 
-const text = (name: string): string => readFileSync(join(ROOT, name), 'utf8');
+const readText = (name: string): string => readFileSync(join(ROOT, name), 'utf8');
 
-const alerts = await alertsIn(join(ROOT, RULES));
+const alerts = await readAlerts(join(ROOT, RULES));
 const names = alerts.map(({ alert }) => alert);
 
 /** Labels that every scraped series gets. */
@@ -26,7 +26,7 @@ type Labels = MetricDescription['labels'];
 const known: ReadonlyMap<string, Labels> = new Map<string, Labels>([
   ['up', {}],
   ['apiserver_admission_webhook_fail_open_count', { name: 'the webhook' }],
-  ...(await defaultMetrics()).map((name) => [name, {}] as const),
+  ...(await listDefaultMetrics()).map((name) => [name, {}] as const),
   ...ALL_METRICS.flatMap(({ name, type, labels }) =>
     type === 'histogram'
       ? ([
@@ -39,23 +39,23 @@ const known: ReadonlyMap<string, Labels> = new Map<string, Labels>([
 ]);
 
 /** Node's own, which have no labels of which we make use. */
-async function defaultMetrics(): Promise<readonly string[]> {
+async function listDefaultMetrics(): Promise<readonly string[]> {
   const { body } = await new Metrics('1.2.3').renderExposition('');
   return [...body.matchAll(/^# TYPE ((?:process|nodejs)_\w+)/gm)].map(([, name = '']) => name);
 }
 
 /** What an expression refers to that is not there, in words. */
-function faultsOf(expression: string): readonly string[] {
+function findFaults(expression: string): readonly string[] {
   const { selectors, groupings } = parseExpression(expression);
   const labels = selectors.flatMap(({ metric }) => Object.keys(known.get(metric) ?? {}));
   const there = new Set([...TARGET, ...labels]);
   return [
-    ...selectors.flatMap(faultsOfSelector),
+    ...selectors.flatMap(findFaultsOfSelector),
     ...groupings.filter((one) => !there.has(one)).map((one) => `no label ${one}`),
   ];
 }
 
-function faultsOfSelector({ metric, matchers }: Selector): readonly string[] {
+function findFaultsOfSelector({ metric, matchers }: Selector): readonly string[] {
   const labels = known.get(metric);
   if (labels === undefined) return [`no metric ${metric}`];
   return matchers
@@ -77,22 +77,22 @@ describe('the check of PromQL expressions', () => {
     ['etcdguard_denials_total{reason="Spared"}', ['etcdguard_denials_total has no reason Spared']],
     ['sum by (cluster) (etcdguard_ready)', ['no label cluster']],
   ])('%s: %j', (expression, faults) => {
-    expect(faultsOf(expression)).toEqual(faults);
+    expect(findFaults(expression)).toEqual(faults);
   });
 
   test('rejects text that is not PromQL', () => {
-    expect(() => faultsOf('sum(')).toThrow('no PromQL at 4');
-    expect(() => faultsOf('a{b=}')).toThrow('no PromQL');
+    expect(() => findFaults('sum(')).toThrow('no PromQL at 4');
+    expect(() => findFaults('a{b=}')).toThrow('no PromQL');
   });
 });
 
 test('the generated files match the output of `npm run docs:metrics`', async () => {
-  for (const [path, content] of await generated(ROOT)) expect(text(path), `in ${path}`).toBe(content);
+  for (const [path, content] of await generateFiles(ROOT)) expect(readText(path), `in ${path}`).toBe(content);
 });
 
 describe.each(alerts)('$alert', ({ alert, expr, annotations }) => {
   test('uses only metrics and labels that exist', () => {
-    expect(faultsOf(expr)).toEqual([]);
+    expect(findFaults(expr)).toEqual([]);
   });
 
   test('uses only its own labels in its annotations', () => {
@@ -109,15 +109,15 @@ describe.each(alerts)('$alert', ({ alert, expr, annotations }) => {
   test('has a runbook that says whether it can wait, what it means, what to look at, what to do, and when to ignore it', () => {
     const page = `docs/runbooks/${alert}.md`;
     expect(annotations.runbook).toBe(page);
-    const [title, ...sections] = [...text(page).matchAll(/^#+ (.+)$/gm)].map(([, head]) => head);
+    const [title, ...sections] = [...readText(page).matchAll(/^#+ (.+)$/gm)].map(([, head]) => head);
     expect(title).toBe(alert);
     expect(sections).toEqual(['What it means', 'What to look at', 'What to do', 'When to ignore it']);
-    expect(text(page)).toMatch(/^\*\*Impact:\*\* (?:It can wait|Act now)/m);
-    expect(text(page)).toMatch(/^ {4}kubectl |^ {4}curl |^ {4}etcdctl /m);
+    expect(readText(page)).toMatch(/^\*\*Impact:\*\* (?:It can wait|Act now)/m);
+    expect(readText(page)).toMatch(/^ {4}kubectl |^ {4}curl |^ {4}etcdctl /m);
   });
 
   test('is tested to fire, to resolve, and not to fire in a near miss', () => {
-    const firing = casesOf(alert).map((checks) => checks.map(({ exp_alerts: some }) => some.length));
+    const firing = listCases(alert).map((checks) => checks.map(({ exp_alerts: some }) => some.length));
     expect(firing.some((some) => some.includes(1) && some.at(-1) === 0)).toBe(true);
     expect(firing.some((some) => some.every((count) => count === 0))).toBe(true);
   });
@@ -133,18 +133,18 @@ const ruleTestSchema = z.object({
   ),
 });
 
-function casesOf(alert: Alert['alert']) {
-  const { tests } = ruleTestSchema.parse(parse(text(`test/deploy/alerts/${alert}.yaml`)));
+function listCases(alert: Alert['alert']) {
+  const { tests } = ruleTestSchema.parse(parse(readText(`test/deploy/alerts/${alert}.yaml`)));
   return tests.map(({ alert_rule_test: checks }) => checks.filter(({ alertname }) => alertname === alert));
 }
 
-function namesIn(folder: string): readonly string[] {
+function listNames(folder: string): readonly string[] {
   return readdirSync(join(ROOT, folder)).map((file) => file.replace(/\.\w+$/, ''));
 }
 
 test('each runbook and alert test belongs to an existing alert, and no alert is defined twice', () => {
-  expect(namesIn('docs/runbooks').toSorted()).toEqual(names.toSorted());
-  expect(namesIn('test/deploy/alerts').toSorted()).toEqual(names.toSorted());
+  expect(listNames('docs/runbooks').toSorted()).toEqual(names.toSorted());
+  expect(listNames('test/deploy/alerts').toSorted()).toEqual(names.toSorted());
   expect(new Set(names).size).toBe(names.length);
 });
 
@@ -161,15 +161,15 @@ describe('the dashboard', () => {
       panels: z.array(panelSchema),
       templating: z.object({ list: z.array(z.looseObject({ name: z.string() })) }),
     })
-    .parse(JSON.parse(dashboard()));
+    .parse(JSON.parse(buildDashboard()));
 
-  test.each(queries())('%s uses only metrics and labels that exist', (query) => {
-    expect(faultsOf(query)).toEqual([]);
+  test.each(listQueries())('%s uses only metrics and labels that exist', (query) => {
+    expect(findFaults(query)).toEqual([]);
   });
 
   test('has no other queries, and its legends use only labels that their query returns', () => {
     const targets = panels.flatMap((panel) => panel.targets);
-    expect(targets).toHaveLength(queries().length);
+    expect(targets).toHaveLength(listQueries().length);
     for (const { expr, legendFormat } of targets) {
       const { groupings } = parseExpression(expr.replaceAll('$__rate_interval', '5m'));
       const left = groupings.length === 0 ? TARGET : groupings;
@@ -196,13 +196,13 @@ describe('the dashboard', () => {
 
   test('can be filtered by data source, namespace and EtcdGuard', () => {
     expect(templating.list.map(({ name }) => name)).toEqual(['datasource', 'namespace', 'guard']);
-    for (const [, query = ''] of dashboard().matchAll(/"definition": "label_values\((.+), \w+\)"/g)) {
-      expect(faultsOf(query.replaceAll(String.raw`\"`, '"'))).toEqual([]);
+    for (const [, query = ''] of buildDashboard().matchAll(/"definition": "label_values\((.+), \w+\)"/g)) {
+      expect(findFaults(query.replaceAll(String.raw`\"`, '"'))).toEqual([]);
     }
   });
 
   test("is shipped in a ConfigMap that Grafana's sidecar finds", () => {
-    const component = parse(text('deploy/webhook/components/dashboard/kustomization.yaml'));
+    const component = parse(readText('deploy/webhook/components/dashboard/kustomization.yaml'));
     expect(component).toMatchObject({
       kind: 'Component',
       configMapGenerator: [
@@ -217,8 +217,8 @@ describe('the dashboard', () => {
 });
 
 test('the PrometheusRule has the rules of the plain file', () => {
-  const [, rule] = ownObjects(kustomization('webhook/components/monitoring'));
+  const [, rule] = readOwnObjects(readKustomization('webhook/components/monitoring'));
   expect(rule).toMatchObject({ kind: 'PrometheusRule', metadata: { namespace: 'etcd-guard' } });
-  expect(rule?.spec).toEqual(parse(text(RULES)));
-  expect(objectsIn(text('deploy/webhook/components/monitoring/prometheus-rule.yaml'))).toHaveLength(1);
+  expect(rule?.spec).toEqual(parse(readText(RULES)));
+  expect(parseObjects(readText('deploy/webhook/components/monitoring/prometheus-rule.yaml'))).toHaveLength(1);
 });

@@ -57,7 +57,7 @@ export function workload({ spec }: Manifest): Workload {
 const UNITS: Readonly<Record<string, number>> = { Ki: 2 ** 10, Mi: 2 ** 20, Gi: 2 ** 30 };
 
 /** Bytes of a quantity such as 128Mi. */
-export function bytes(quantity: string): number {
+export function parseBytes(quantity: string): number {
   const [, number, unit = ''] = /^(\d+)(\w+)$/.exec(quantity) ?? [];
   const factor = UNITS[unit];
   if (number === undefined || factor === undefined) throw new Error(`no size: ${quantity}`);

@@ -24,7 +24,7 @@ export function parseExpression(text: string): Expression {
   parser.parse(text).iterate({
     enter({ node, name, type, from, to }) {
       if (type.isError) throw new Error(`no PromQL at ${from}, '${text.slice(from)}': ${text}`);
-      if (name === 'VectorSelector') selectors.push(selectorIn(text.slice(from, to)));
+      if (name === 'VectorSelector') selectors.push(parseSelector(text.slice(from, to)));
       const groups = name === 'LabelName' && node.parent?.name === 'GroupingLabels';
       if (groups) groupings.push(text.slice(from, to));
     },
@@ -33,7 +33,7 @@ export function parseExpression(text: string): Expression {
 }
 
 /** The parser has found that it is one; quotes in values are not expected. */
-function selectorIn(text: string): Selector {
+function parseSelector(text: string): Selector {
   const [metric = ''] = text.split('{', 1);
   const matchers = text.matchAll(/(\w+)\s*([=!~]{1,2})\s*"([^"]*)"/g);
   return {

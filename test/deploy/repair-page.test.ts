@@ -5,7 +5,7 @@ import { posix } from 'node:path';
 import { expect, test } from 'vitest';
 import { isBreakGlassActive } from '../../src/decision/rules/break-glass.ts';
 import { readPage } from '../harness/installation-pages.ts';
-import { kustomization, only, ownObjects } from './manifests.ts';
+import { readKustomization, findOnly, readOwnObjects } from './manifests.ts';
 import { workload } from './pods.ts';
 
 const BLOCKS = new Map(
@@ -137,7 +137,7 @@ test('a step that is retried shows only its last error', async () => {
 test('the snapshot is saved where the pods of deploy/etcd can write', async () => {
   const { calls } = await paste(`${SETUP}\n${fillIn('snapshot', 'FROM=etcd-2')}`, ANSWERS);
   const [, name, file = ''] = /-c (\S+) -- etcdctl snapshot save (\S+)$/.exec(calls) ?? [];
-  const { container } = workload(only(ownObjects(kustomization('etcd')), 'StatefulSet'));
+  const { container } = workload(findOnly(readOwnObjects(readKustomization('etcd')), 'StatefulSet'));
   const writable = container.volumeMounts.filter(({ readOnly }) => readOnly !== true);
   expect(name).toBe(container.name);
   expect(writable.map(({ mountPath }) => mountPath)).toContain(posix.dirname(file));

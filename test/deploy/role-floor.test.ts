@@ -9,13 +9,13 @@ import { PROTECTED } from '../harness/admission-webhook.ts';
 
 const WEBHOOK = fileURLToPath(new URL('../../deploy/webhook/', import.meta.url));
 const FLOOR = `${WEBHOOK}components/role-floor/`;
-async function documents(file: string): Promise<readonly unknown[]> {
+async function readDocuments(file: string): Promise<readonly unknown[]> {
   const text = await readFile(file, 'utf8');
   return parseAllDocuments(text).map((document): unknown => document.toJS());
 }
 
 test('the role floor matches DELETEs of pods labelled leader in protected namespaces', async () => {
-  const [policy] = await documents(`${FLOOR}policy.yaml`);
+  const [policy] = await readDocuments(`${FLOOR}policy.yaml`);
   expect(policy).toMatchObject({
     spec: {
       failurePolicy: 'Fail',
@@ -29,7 +29,7 @@ test('the role floor matches DELETEs of pods labelled leader in protected namesp
 });
 
 test('the role floor exempts the controllers that get a hand-off from the webhook', async () => {
-  const [policy] = await documents(`${FLOOR}policy.yaml`);
+  const [policy] = await readDocuments(`${FLOOR}policy.yaml`);
   const condition = z.object({ name: z.string(), expression: z.string() });
   const { spec } = z.object({ spec: z.object({ matchConditions: z.array(condition) }) }).parse(policy);
   const { expression = '' } = spec.matchConditions.find(({ name }) => name === 'not-handed-over') ?? {};
@@ -39,23 +39,23 @@ test('the role floor exempts the controllers that get a hand-off from the webhoo
 
 describe('the component role-floor', () => {
   test("lets etcd-guard's service account patch pods", async () => {
-    const [role, binding, ...others] = await documents(`${FLOOR}rbac.yaml`);
+    const [role, binding, ...others] = await readDocuments(`${FLOOR}rbac.yaml`);
     expect(role).toMatchObject({
       kind: 'ClusterRole',
       rules: [{ apiGroups: [''], resources: ['pods'], verbs: ['patch'] }],
     });
-    const shipped = await documents(`${WEBHOOK}20-rbac.yaml`);
+    const shipped = await readDocuments(`${WEBHOOK}20-rbac.yaml`);
     const { subjects } = z
       .object({ subjects: z.array(z.unknown()) })
-      .parse(shipped.find((one) => kindOf(one) === 'ClusterRoleBinding'));
+      .parse(shipped.find((one) => getKind(one) === 'ClusterRoleBinding'));
     expect(binding).toMatchObject({ roleRef: { name: 'etcd-guard-role-labels' }, subjects });
     expect(others).toEqual([]);
   });
 
   test("appends --role-labels to the container's existing arguments", async () => {
-    const patch = await documents(`${FLOOR}role-labels.yaml`);
+    const patch = await readDocuments(`${FLOOR}role-labels.yaml`);
     expect(patch).toEqual([[{ op: 'add', path: '/spec/template/spec/containers/0/args/-', value: '--role-labels' }]]);
-    const [deployment] = await documents(`${WEBHOOK}40-deployment.yaml`);
+    const [deployment] = await readDocuments(`${WEBHOOK}40-deployment.yaml`);
     const { spec } = z
       .object({
         metadata: z.object({ name: z.literal('etcd-guard') }),
@@ -72,7 +72,7 @@ describe('the component role-floor', () => {
   });
 
   test('lists its policy, its RBAC and its patch, and nothing else', async () => {
-    expect(await documents(`${FLOOR}kustomization.yaml`)).toEqual([
+    expect(await readDocuments(`${FLOOR}kustomization.yaml`)).toEqual([
       {
         apiVersion: 'kustomize.config.k8s.io/v1alpha1',
         kind: 'Component',
@@ -83,6 +83,6 @@ describe('the component role-floor', () => {
   });
 });
 
-function kindOf(object: unknown): string | undefined {
+function getKind(object: unknown): string | undefined {
   return z.object({ kind: z.string() }).safeParse(object).data?.kind;
 }

@@ -2,7 +2,7 @@ import { execa } from 'execa';
 import { symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { temporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory } from '../harness/reaper.ts';
 import type { Manifest } from './manifests.ts';
 
 interface Schema {
@@ -36,7 +36,7 @@ const MAPS = new Set(['annotations', 'data', 'hard', 'labels', 'limits', 'matchL
 const NESTED_SCHEMA = "import('kubernetes-models/apiextensions.k8s.io/v1/JSONSchemaProps').IJSONSchemaProps";
 
 /** The package that has the types of a group's objects. */
-function packageOf(group: string): string {
+function getPackage(group: string): string {
   if (group === 'cert-manager.io') return '@kubernetes-models/cert-manager';
   if (group === 'monitoring.coreos.com') return '@kubernetes-models/prometheus-operator';
   return 'kubernetes-models';
@@ -49,15 +49,15 @@ const typeSchema = z.looseObject({
 });
 
 /** A TypeScript type; where neither the packages nor the definitions have one, an error of the compiler. */
-function typeOf(object: unknown, defined: ReadonlyMap<string, string>): string {
+function getType(object: unknown, defined: ReadonlyMap<string, string>): string {
   const { apiVersion, kind } = typeSchema.parse(object);
   const [group = ''] = apiVersion.split('/');
-  const module = `${packageOf(group)}/${apiVersion}/${kind}`;
+  const module = `${getPackage(group)}/${apiVersion}/${kind}`;
   return defined.get(`${apiVersion} ${kind}`) ?? `import('${module}').I${kind}`;
 }
 
 /** What a CustomResourceDefinition lets be written, as a TypeScript type by `apiVersion kind`. */
-function definedBy({ spec }: Manifest): readonly [string, string] {
+function getDefinedType({ spec }: Manifest): readonly [string, string] {
   const { group, names, versions } = definitionSchema.parse(spec);
   const [{ name, schema }] = versions;
   const { properties = {}, required = [] } = schema.openAPIV3Schema;
@@ -93,12 +93,12 @@ function fieldType(schema: Schema): string {
 }
 
 /** What the type of a CustomResourceDefinition leaves open: schemas inside of schemas. */
-function schemasIn(value: unknown): readonly (readonly [string, unknown])[] {
+function listSchemas(value: unknown): readonly (readonly [string, unknown])[] {
   if (typeof value !== 'object' || value === null) return [];
   return Object.entries(value).flatMap(([key, below]: [string, unknown]) => {
     const isSchema = key === 'items' || key === 'additionalProperties';
     const found = isSchema ? [[NESTED_SCHEMA, below] as const] : [];
-    return [...found, ...schemasIn(below)];
+    return [...found, ...listSchemas(below)];
   });
 }
 
@@ -108,16 +108,16 @@ function schemasIn(value: unknown): readonly (readonly [string, unknown])[] {
  * says so, by the types of packages that are made from the API's own OpenAPI; it is stricter about
  * unknown fields than a JSON schema is.
  */
-export async function faultsOf(
+export async function findFaults(
   objects: readonly unknown[],
   definitions: readonly Manifest[],
 ): Promise<ReadonlyMap<number, string>> {
-  const directory = await temporaryDirectory('schemas');
-  const defined = new Map(definitions.map(definedBy));
+  const directory = await createTemporaryDirectory('schemas');
+  const defined = new Map(definitions.map(getDefinedType));
   const modules = join(import.meta.dirname, '../../node_modules');
   // One a line, so that the line says which; each once, as misspellings of a definition share most of their schemas.
   const parts = objects.map((object) =>
-    [[typeOf(object, defined), object] as const, ...schemasIn(object)].map(
+    [[getType(object, defined), object] as const, ...listSchemas(object)].map(
       ([type, value]) => `${type} = ${JSON.stringify(value)}`,
     ),
   );
@@ -169,21 +169,21 @@ export interface Misspelling {
 }
 
 /** The document once for each of its fields, with two letters of that field in the wrong order. */
-export function misspellings(document: unknown): readonly Misspelling[] {
-  return fieldsOf(document, []).map((path) => ({
-    document: misspelt(document, path),
+export function listMisspellings(document: unknown): readonly Misspelling[] {
+  return listFields(document, []).map((path) => ({
+    document: misspellField(document, path),
     path: path.join('.'),
   }));
 }
 
 type Path = readonly (string | number)[];
 
-function fieldsOf(value: unknown, path: Path): readonly Path[] {
-  if (Array.isArray(value)) return value.flatMap((one, index) => fieldsOf(one, [...path, index]));
+function listFields(value: unknown, path: Path): readonly Path[] {
+  if (Array.isArray(value)) return value.flatMap((one, index) => listFields(one, [...path, index]));
   if (typeof value !== 'object' || value === null) return [];
   return Object.entries(value).flatMap(([key, below]) => {
     const here = [...path, key];
-    return [...(isFreelyNamed(key, path) ? [] : [here]), ...fieldsOf(below, here)];
+    return [...(isFreelyNamed(key, path) ? [] : [here]), ...listFields(below, here)];
   });
 }
 
@@ -193,20 +193,20 @@ function isFreelyNamed(key: string, path: Path): boolean {
   return MAPS.has(map) || (map === 'selector' && !key.startsWith('match'));
 }
 
-function misspelt(value: unknown, [first, ...rest]: Path): unknown {
+function misspellField(value: unknown, [first, ...rest]: Path): unknown {
   if (Array.isArray(value)) {
-    return value.map((one, index) => (index === first ? misspelt(one, rest) : one));
+    return value.map((one, index) => (index === first ? misspellField(one, rest) : one));
   }
   return Object.fromEntries(
     Object.entries(Object(value)).map(([key, below]) => {
       if (key !== first) return [key, below];
-      return rest.length === 0 ? [wrong(key), below] : [key, misspelt(below, rest)];
+      return rest.length === 0 ? [misspellWord(key), below] : [key, misspellField(below, rest)];
     }),
   );
 }
 
 /** A word with two letters in the wrong order, somewhere inside, where they differ. */
-export function wrong(word: string): string {
+export function misspellWord(word: string): string {
   const middle = Math.floor(word.length / 2);
   for (let step = 0; step < word.length - 1; step += 1) {
     const at = 1 + ((middle + step) % (word.length - 1));

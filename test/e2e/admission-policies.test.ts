@@ -1,16 +1,16 @@
 import { execa } from 'execa';
 import { delimiter, dirname } from 'node:path';
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { BREAK_GLASS_ANNOTATION, BREAK_GLASS_UNTIL_ANNOTATION } from '../../src/decision/rules/break-glass.ts';
-import { only, renderTogether, type Manifest } from '../deploy/manifests.ts';
+import { findOnly, renderTogether, type Manifest } from '../deploy/manifests.ts';
 import { PROTECTED } from '../harness/admission-webhook.ts';
-import { currentKubectl } from '../harness/current-kubectl.ts';
+import { findCurrentKubectl } from '../harness/current-kubectl.ts';
 import type { CommandResult } from '../harness/etcd-cluster.ts';
 import { isGone } from '../harness/gone.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import type { KubeClient } from '../harness/kube-client.ts';
 import { requireBinary } from '../harness/require-binary.ts';
-import { evictionVersion, hasAdmissionPolicies, hasMatchConditions } from '../harness/server-abilities.ts';
+import { readEvictionVersion, hasAdmissionPolicies, hasMatchConditions } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
 
 const COLLECTOR = 'system:serviceaccount:kube-system:pod-garbage-collector';
@@ -43,12 +43,12 @@ describe('while etcd-guard is not running', () => {
   beforeAll(async () => {
     const components = ['match-conditions', 'role-floor'];
     objects = await renderTogether(
-      await currentKubectl(),
+      await findCurrentKubectl(),
       ['webhook'],
       components.map((name) => `webhook/components/${name}`),
     );
     api = await startKubeApiserver();
-    controller = await api.client({ user: CONTROLLER, groups: ['system:masters'] });
+    controller = await api.createClient({ user: CONTROLLER, groups: ['system:masters'] });
     await api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: PROTECTED } });
   });
 
@@ -86,8 +86,8 @@ describe('while etcd-guard is not running', () => {
   }
 
   /** Whether the floor refuses a dry run; whoever it is has every right. */
-  async function refuses(user = 'alice', path = `${PODS}/etcd-0`): Promise<boolean> {
-    const client = await api.client({ user, groups: ['system:masters'] });
+  async function isRefused(user = 'alice', path = `${PODS}/etcd-0`): Promise<boolean> {
+    const client = await api.createClient({ user, groups: ['system:masters'] });
     const refusal = await client.delete(path, { dryRun: ['All'] }).then(() => '', String);
     client.close();
     if (refusal === '') return false;
@@ -96,22 +96,22 @@ describe('while etcd-guard is not running', () => {
   }
 
   /** The API server follows its policies with a delay. */
-  async function becomes(exitCode: number): Promise<void> {
+  async function waitForExitCode(exitCode: number): Promise<void> {
     await until(`the leader gets exit code ${exitCode}`, async () => {
       return (await remove('etcd-0', '--dry-run=server')).exitCode === exitCode;
     });
   }
 
-  it("the role floor refuses the leader's deletion until break-glass is set or its binding is deleted", async () => {
-    const policy = only(objects, 'ValidatingAdmissionPolicy');
-    const binding = only(objects, 'ValidatingAdmissionPolicyBinding');
+  test("the role floor refuses the leader's deletion until break-glass is set or its binding is deleted", async () => {
+    const policy = findOnly(objects, 'ValidatingAdmissionPolicy');
+    const binding = findOnly(objects, 'ValidatingAdmissionPolicyBinding');
     const taken = await api.apply(policy, binding).then(
       () => true,
       () => false,
     );
     expect(taken).toBe(await hasAdmissionPolicies(api));
     if (!taken) return;
-    await becomes(1);
+    await waitForExitCode(1);
     const { stderr } = await remove('etcd-0');
     expect(stderr).toContain(`${KEPT}etcd-0 is labelled etcd-guard.io/role: leader.`);
     expect(await remove('etcd-1')).toMatchObject({ exitCode: 0 });
@@ -124,13 +124,13 @@ describe('while etcd-guard is not running', () => {
       PATH: `${kubectl}${delimiter}${process.env['PATH']}`,
     };
     await execa('sh', ['-c', command], { env });
-    await becomes(0);
+    await waitForExitCode(0);
     await api.kubectl('annotate', 'pod', 'etcd-0', 'etcd-guard.io/break-glass-');
-    await becomes(1);
+    await waitForExitCode(1);
 
     // As docs/operating.md says for a guard that is down.
     await api.kubectl('delete', 'validatingadmissionpolicybinding', FLOOR);
-    await becomes(0);
+    await waitForExitCode(0);
   });
 
   describe('the role floor', () => {
@@ -140,23 +140,23 @@ describe('while etcd-guard is not running', () => {
       isThere = await hasAdmissionPolicies(api);
       if (!isThere) return;
       await placePods();
-      await api.apply(only(objects, 'ValidatingAdmissionPolicy'));
-      await api.apply(only(objects, 'ValidatingAdmissionPolicyBinding'));
-      await becomes(1);
+      await api.apply(findOnly(objects, 'ValidatingAdmissionPolicy'));
+      await api.apply(findOnly(objects, 'ValidatingAdmissionPolicyBinding'));
+      await waitForExitCode(1);
     });
 
     afterAll(async () => {
       await api.kubectl('delete', 'validatingadmissionpolicybinding', FLOOR);
-      await becomes(0);
+      await waitForExitCode(0);
     });
 
-    async function refusesOne({ annotations = {}, phase, user }: Deletion): Promise<boolean> {
+    async function isOneRefused({ annotations = {}, phase, user }: Deletion): Promise<boolean> {
       await place({ name: 'etcd-0', labels: { 'etcd-guard.io/role': 'leader' }, annotations });
       if (phase !== undefined) await api.admin.patch(`${PODS}/etcd-0/status`, { status: { phase } });
-      return refuses(user);
+      return isRefused(user);
     }
 
-    it.each<[string, Deletion]>([
+    test.each<[string, Deletion]>([
       ['that is pending', {}],
       ['that is running', { phase: 'Running' }],
       ['whose phase is Unknown', { phase: 'Unknown' }],
@@ -172,10 +172,10 @@ describe('while etcd-guard is not running', () => {
         (end): [string, Deletion] => [`until ${JSON.stringify(end)}`, breakGlass(end)],
       ),
     ])('protects a leader %s', async (_what, deletion) => {
-      expect(await refusesOne(deletion)).toBe(isThere);
+      expect(await isOneRefused(deletion)).toBe(isThere);
     });
 
-    it.each<[string, Deletion]>([
+    test.each<[string, Deletion]>([
       ['has failed', { phase: 'Failed' }],
       ['has succeeded', { phase: 'Succeeded' }],
       ['is the mirror of a static pod', { annotations: { 'kubernetes.io/config.mirror': 'x' } }],
@@ -188,39 +188,43 @@ describe('while etcd-guard is not running', () => {
         (end): [string, Deletion] => [`has a break-glass reason until ${end}`, breakGlass(end)],
       ),
     ])('does not refuse a leader that %s', async (_what, deletion) => {
-      expect(await refusesOne(deletion)).toBe(false);
+      expect(await isOneRefused(deletion)).toBe(false);
     });
 
-    it('does not refuse a terminating pod, or a pod in a terminating namespace', async () => {
+    test('does not refuse a terminating pod, or a pod in a terminating namespace', async () => {
       await controller.delete(`${PODS}/etcd-0`);
-      expect(await refuses()).toBe(false);
+      expect(await isRefused()).toBe(false);
 
       const namespace = 'leaving';
       const pod = `/api/v1/namespaces/${namespace}/pods/etcd-0`;
       const metadata = { name: namespace, labels: PROTECTED };
       await api.apply({ apiVersion: 'v1', kind: 'Namespace', metadata });
       await place({ name: 'etcd-0', namespace, labels: { 'etcd-guard.io/role': 'leader' } });
-      expect(await refuses('alice', pod)).toBe(isThere);
+      expect(await isRefused('alice', pod)).toBe(isThere);
       await api.admin.delete(`/api/v1/namespaces/${namespace}`);
       // The API server hears of it with a delay.
-      await until('its pod can go', async () => !(await refuses('alice', pod)));
+      await until('its pod can go', async () => !(await isRefused('alice', pod)));
     });
   });
 
-  it('the component hibernation lets the garbage collector delete ended pods, but no running ones', async () => {
-    const hibernating = await renderTogether(await currentKubectl(), ['webhook'], ['webhook/components/hibernation']);
-    const collector = await api.client({ user: COLLECTOR });
-    const clears = (pod: string): Promise<boolean> =>
+  test('the component hibernation lets the garbage collector delete ended pods, but no running ones', async () => {
+    const hibernating = await renderTogether(
+      await findCurrentKubectl(),
+      ['webhook'],
+      ['webhook/components/hibernation'],
+    );
+    const collector = await api.createClient({ user: COLLECTOR });
+    const canClear = (pod: string): Promise<boolean> =>
       collector.delete(`${PODS}/${pod}`, { gracePeriodSeconds: 0 }).then(
         () => true,
         () => false,
       );
-    await api.apply(only(hibernating, 'ValidatingWebhookConfiguration'));
-    await becomes(1);
-    expect(await clears('etcd-1')).toBe(false);
+    await api.apply(findOnly(hibernating, 'ValidatingWebhookConfiguration'));
+    await waitForExitCode(1);
+    expect(await canClear('etcd-1')).toBe(false);
     await api.admin.patch(`${PODS}/etcd-1/status`, { status: { phase: 'Failed' } });
     expect((await remove('etcd-1')).exitCode).toBe(1);
-    const isCleared = await clears('etcd-1');
+    const isCleared = await canClear('etcd-1');
     expect(isCleared).toBe(await hasMatchConditions(api));
     if (isCleared) {
       // Neither pod's node is there: the real one marks the other pod as Failed, and deletes it.
@@ -230,20 +234,22 @@ describe('while etcd-guard is not running', () => {
     }
     await api.kubectl('delete', 'validatingwebhookconfiguration', 'etcd-guard');
     await placePods();
-    await becomes(0);
+    await waitForExitCode(0);
   }, 180_000);
 
-  it('the match condition lets terminating pods finish, and no other pods be deleted', async () => {
+  test('the match condition lets terminating pods finish, and no other pods be deleted', async () => {
     expect(await remove('etcd-1')).toMatchObject({ exitCode: 0 });
-    await api.apply(only(objects, 'ValidatingWebhookConfiguration'));
-    await becomes(1);
+    await api.apply(findOnly(objects, 'ValidatingWebhookConfiguration'));
+    await waitForExitCode(1);
     expect((await remove('etcd-0')).stderr).toContain('failed calling webhook "pods.etcd-guard.io"');
     const eviction = {
-      apiVersion: await evictionVersion(api),
+      apiVersion: await readEvictionVersion(api),
       kind: 'Eviction',
       metadata: { name: 'etcd-0', namespace: 'default' },
     };
-    await expect(api.admin.text('POST', `${PODS}/etcd-0/eviction`, eviction)).rejects.toThrow('failed calling webhook');
+    await expect(api.admin.requestText('POST', `${PODS}/etcd-0/eviction`, eviction)).rejects.toThrow(
+      'failed calling webhook',
+    );
     // As the kubelet does once its containers have ended.
     const ends = await api.admin.delete(`${PODS}/etcd-1`, { gracePeriodSeconds: 0 }).then(
       () => true,
@@ -251,10 +257,10 @@ describe('while etcd-guard is not running', () => {
     );
     expect(ends).toBe(await hasMatchConditions(api));
     await api.kubectl('delete', 'validatingwebhookconfiguration', 'etcd-guard');
-    await becomes(0);
+    await waitForExitCode(0);
   });
 
-  it('the match condition sends a StatefulSet change for review only if it removes pods', async () => {
+  test('the match condition sends a StatefulSet change for review only if it removes pods', async () => {
     const path = '/apis/apps/v1/namespaces/default/statefulsets/db';
     const labels = { app: 'db' };
     const containers = [{ name: 'etcd', image: 'etcd:test' }];
@@ -269,23 +275,23 @@ describe('while etcd-guard is not running', () => {
         template: { metadata: { labels }, spec: { containers } },
       },
     });
-    await api.apply(only(objects, 'ValidatingWebhookConfiguration'));
+    await api.apply(findOnly(objects, 'ValidatingWebhookConfiguration'));
     // As shipped it lets pass what no guard answers, and nobody could tell whether one was asked.
     const fail = [{ op: 'replace', path: '/webhooks/1/failurePolicy', value: 'Fail' }];
     const configuration = ['validatingwebhookconfiguration', 'etcd-guard'];
     await api.kubectl('patch', ...configuration, '--type=json', '-p', JSON.stringify(fail));
-    const asks = async (...command: readonly string[]): Promise<boolean> => {
+    const isWebhookAsked = async (...command: readonly string[]): Promise<boolean> => {
       const { exitCode, stderr } = await api.kubectl(...command, '--dry-run=server');
       if (exitCode === 0) return false;
       if (stderr.includes('failed calling webhook "statefulsets.')) return true;
       throw new Error(stderr);
     };
-    const scales = (to: number): Promise<boolean> => asks('scale', 'statefulset/db', `--replicas=${to}`);
-    await until('changes of StatefulSets are reviewed', () => scales(2));
-    expect(await scales(0)).toBe(true);
-    expect(await asks('delete', 'statefulset/db')).toBe(true);
-    expect(await scales(4)).toBe(!(await hasMatchConditions(api)));
-    expect(await asks('label', 'statefulset/db', 'seen=1')).toBe(!(await hasMatchConditions(api)));
+    const canScale = (to: number): Promise<boolean> => isWebhookAsked('scale', 'statefulset/db', `--replicas=${to}`);
+    await until('changes of StatefulSets are reviewed', () => canScale(2));
+    expect(await canScale(0)).toBe(true);
+    expect(await isWebhookAsked('delete', 'statefulset/db')).toBe(true);
+    expect(await canScale(4)).toBe(!(await hasMatchConditions(api)));
+    expect(await isWebhookAsked('label', 'statefulset/db', 'seen=1')).toBe(!(await hasMatchConditions(api)));
 
     await api.kubectl('delete', ...configuration);
     await until('it can go', () => api.admin.delete(path).then(() => true));

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
-import { DEPLOY, objectsIn } from '../deploy/manifests.ts';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
+import { DEPLOY, parseObjects } from '../deploy/manifests.ts';
 import { CertificateAuthority } from '../harness/certificates.ts';
 import { raiseAlarm } from '../harness/etcd-alarms.ts';
 import type { CommandResult } from '../harness/etcd-cluster.ts';
@@ -84,11 +84,11 @@ describe('printed advice', { timeout: 180_000 }, () => {
     };
     await api.apply({ apiVersion: 'v1', kind: 'Secret', metadata, data }, lock);
     for (const file of ['30-service.yaml', '50-network-policy.yaml']) {
-      await api.apply(...objectsIn(readFileSync(join(DEPLOY, 'webhook', file), 'utf8')));
+      await api.apply(...parseObjects(readFileSync(join(DEPLOY, 'webhook', file), 'utf8')));
     }
   }
 
-  it.each(COMMANDS.filter(([, command]) => !LEFT_OUT.test(command)))('%s: %s', async (_file, line) => {
+  test.each(COMMANDS.filter(([, command]) => !LEFT_OUT.test(command)))('%s: %s', async (_file, line) => {
     const command = fillInNames(line);
     const log = cluster.replicas.map((replica) => replica.process.output).join('');
     const { exitCode, stderr } = await shell.run(command, log);
@@ -102,7 +102,7 @@ describe('printed advice', { timeout: 180_000 }, () => {
     });
   });
 
-  it('clears the alarm of a replaced member, and the REASON column follows', async () => {
+  test('clears the alarm of a replaced member, and the REASON column follows', async () => {
     const watch = 'etcd-guard.io/watch-until=2100-01-01T00:00:00Z';
     await api.kubectl('annotate', 'etcdguard', 'db', watch);
     const listGuards = async () => (await api.kubectl('get', 'etcdguards')).stdout;
@@ -115,24 +115,24 @@ describe('printed advice', { timeout: 180_000 }, () => {
     await expect.poll(listGuards, { timeout: 60_000 }).not.toContain('NoSpaceAlarm');
   });
 
-  function scaledTo(replicas: number): Promise<CommandResult> {
+  function scaleTo(replicas: number): Promise<CommandResult> {
     return api.kubectl('scale', 'statefulset', 'db', `--replicas=${replicas}`);
   }
 
-  function asked(pod: string): Promise<CommandResult> {
+  function tryDelete(pod: string): Promise<CommandResult> {
     return api.kubectl('delete', 'pod', pod, '--dry-run=server');
   }
 
-  it('brings back the members of a StatefulSet that was scaled down', async () => {
+  test('brings back the members of a StatefulSet that was scaled down', async () => {
     await db.etcd.moveLeader('db-0');
-    expect(await scaledTo(2)).toMatchObject({ exitCode: 0 });
-    await until('a pod is gone', async () => (await db.pods()).length === 2);
-    const refused = await asked('db-1');
+    expect(await scaleTo(2)).toMatchObject({ exitCode: 0 });
+    await until('a pod is gone', async () => (await db.listPods()).length === 2);
+    const refused = await tryDelete('db-1');
     expect(refused).toMatchObject({ exitCode: 1 });
     expect(refused.stderr).toContain('db-2 has no pod, and StatefulSet db (replicas: 2) will make none');
     expect(refused.stderr).toMatch(/ member remove \w+\nTo keep it instead, scale up/);
-    expect(await scaledTo(3)).toMatchObject({ exitCode: 0 });
-    await db.rolledOut();
-    await until('db-1 may go', async () => (await asked('db-1')).exitCode === 0);
+    expect(await scaleTo(3)).toMatchObject({ exitCode: 0 });
+    await db.waitForRollout();
+    await until('db-1 may go', async () => (await tryDelete('db-1')).exitCode === 0);
   });
 });

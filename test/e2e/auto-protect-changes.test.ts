@@ -1,11 +1,11 @@
 import { execa } from 'execa';
-import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { AutoProtected, DELETION_PROTECTION } from '../harness/auto-protected.ts';
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
 import { GUARD_USER } from '../harness/guarded-cluster.ts';
 import type { KubeClient } from '../harness/kube-client.ts';
-import { freePort } from '../harness/loopback.ts';
+import { findFreePort } from '../harness/loopback.ts';
 
 const PROTECT = 'etcd-guard.io/protect';
 const POLL = { timeout: 60_000, interval: 200 };
@@ -26,7 +26,7 @@ let sharedEtcd: EtcdCluster;
 
 async function startEtcd(): Promise<EtcdCluster> {
   const hosts = ['127.0.0.231', '127.0.0.232', '127.0.0.233'];
-  const etcd = await startEtcdCluster({ members: 3, hosts, clientPort: await freePort(hosts[0]) });
+  const etcd = await startEtcdCluster({ members: 3, hosts, clientPort: await findFreePort(hosts[0]) });
   await etcd.moveLeader('etcd-0');
   return etcd;
 }
@@ -233,12 +233,12 @@ class Installation {
   async waitForReconcile(): Promise<void> {
     const path = `${this.guards}/etcd`;
     await admin.patch(path, { metadata: { ownerReferences: null } });
-    await waitForText(() => admin.text('GET', path), '"kind":"StatefulSet"');
+    await waitForText(() => admin.requestText('GET', path), '"kind":"StatefulSet"');
   }
 
   /** Returns a line `reason: message` for each of etcd-guard's Events. */
   async readEvents(): Promise<string> {
-    const text = await admin.text('GET', `${this.core}/events?fieldSelector=source=etcd-guard`);
+    const text = await admin.requestText('GET', `${this.core}/events?fieldSelector=source=etcd-guard`);
     const { items } = eventList.parse(JSON.parse(text));
     return items.map(({ reason, message }) => `${reason}: ${message}`).join('\n');
   }
@@ -269,7 +269,7 @@ class Installation {
 const ENFORCE = { spec: { policy: { quorum: 'Enforce' } } };
 
 describe('the quorum policy of an EtcdGuard made by auto-protect', { timeout: 180_000 }, () => {
-  it('is Enforce after a scale-down without member remove, and Warn after an orderly shrink', async () => {
+  test('is Enforce after a scale-down without member remove, and Warn after an orderly shrink', async () => {
     const etcd = await startOwnEtcd();
     const site = await Installation.create('shrinking', etcd);
     await site.scale(2);
@@ -288,7 +288,7 @@ describe('the quorum policy of an EtcdGuard made by auto-protect', { timeout: 18
     expect(await site.tryDelete('pods/etcd-0')).toBe('allowed');
   });
 
-  it('is Enforce throughout the replacement of a member', async () => {
+  test('is Enforce throughout the replacement of a member', async () => {
     const etcd = await startOwnEtcd();
     const site = await Installation.create('replacing', etcd);
     await etcd.removeMember('etcd-2');
@@ -306,16 +306,16 @@ describe('the quorum policy of an EtcdGuard made by auto-protect', { timeout: 18
 });
 
 describe('an EtcdGuard made by auto-protect', { timeout: 180_000 }, () => {
-  it('stays when its StatefulSet is labelled protect=true', async () => {
+  test('stays when its StatefulSet is labelled protect=true', async () => {
     const site = await Installation.create('labelled', sharedEtcd);
     await admin.patch(site.set, { metadata: { labels: { [PROTECT]: 'true' } } });
     await site.waitForReconcile();
     expect(await site.tryDelete('pods/etcd-0')).toMatch(LEADER_DENIED);
   });
 
-  it("protects pods, PVCs and the StatefulSet until the wrong port in a user's EtcdGuard is fixed", async () => {
+  test("protects pods, PVCs and the StatefulSet until the wrong port in a user's EtcdGuard is fixed", async () => {
     const site = await Installation.create('wrong-port', sharedEtcd);
-    const members = { port: await freePort('127.0.0.231') };
+    const members = { port: await findFreePort('127.0.0.231') };
     await site.createUserGuard({
       selector: { matchLabels: LABELS },
       members,
@@ -334,7 +334,7 @@ describe('an EtcdGuard made by auto-protect', { timeout: 180_000 }, () => {
     expect(await site.tryDelete('pods/etcd-0')).toMatch(LEADER_DENIED);
   });
 
-  it.each([[['etcd-1']], [['etcd-1', 'etcd-2']]])(
+  test.each([[['etcd-1']], [['etcd-1', 'etcd-2']]])(
     "protects the pods that a user's EtcdGuard for %j leaves out",
     async (values) => {
       const site = await Installation.create(`only-${values.length}`, sharedEtcd);
@@ -349,7 +349,7 @@ describe('an EtcdGuard made by auto-protect', { timeout: 180_000 }, () => {
     },
   );
 
-  it('is removed when its PVCs are deleted while the pods terminate, and is recreated on reinstall', async () => {
+  test('is removed when its PVCs are deleted while the pods terminate, and is recreated on reinstall', async () => {
     const site = await Installation.create('reinstalled', sharedEtcd);
     await admin.delete(site.set);
     const deletion = await cluster.api.kubectl(...'delete pvc --all -n reinstalled --wait=false'.split(' '));
@@ -367,21 +367,23 @@ describe('an EtcdGuard made by auto-protect', { timeout: 180_000 }, () => {
     expect(await site.readEvents()).not.toContain('not protected');
   });
 
-  it('protects the last copy when a StatefulSet without a quorum is deleted and applied again', async () => {
+  test('protects the last copy when a StatefulSet without a quorum is deleted and applied again', async () => {
     const etcd = await startOwnEtcd();
     const site = await Installation.create('applied-again', etcd);
     for (const name of ['etcd-1', 'etcd-2']) await etcd.killMember(name);
     await admin.patch(`${site.guards}/etcd`, { spec: { suspend: true } });
     await site.uninstall();
     await site.waitForEvent('EtcdDeleted');
-    expect(await cluster.metrics()).toContain('etcdguard_auto_protect_idle{namespace="applied-again",guard="etcd"} 1');
+    expect(await cluster.readMetrics()).toContain(
+      'etcdguard_auto_protect_idle{namespace="applied-again",guard="etcd"} 1',
+    );
     await site.waitForOwners(CLAIMS);
     await cluster.run('applied-again', buildStatefulSet(etcd), etcd);
     await site.waitForOwners(['etcd', ...CLAIMS]);
     await waitForText(() => site.tryDelete('persistentvolumeclaims/data-etcd-0'), 'this may be the last copy');
   });
 
-  it('is created while a member is down, and restores the label of its namespace', async () => {
+  test('is created while a member is down, and restores the label of its namespace', async () => {
     const etcd = await startOwnEtcd();
     await etcd.killMember('etcd-2');
     const site = await Installation.prepare('two-of-three', etcd);
@@ -395,7 +397,7 @@ describe('an EtcdGuard made by auto-protect', { timeout: 180_000 }, () => {
     await expect.poll(() => site.tryDelete('pods/etcd-1'), POLL).toContain('would keep 1 healthy voter');
   });
 
-  it('keeps the PVCs under shutdown: Deny if the deletion of the StatefulSet is not reviewed', async () => {
+  test('keeps the PVCs under shutdown: Deny if the deletion of the StatefulSet is not reviewed', async () => {
     const site = await Installation.create('unreviewed', sharedEtcd);
     await admin.patch(`${site.guards}/etcd`, { spec: { policy: { shutdown: 'Deny' } } });
     await site.giveClaimsToSet();
@@ -408,7 +410,7 @@ describe('an EtcdGuard made by auto-protect', { timeout: 180_000 }, () => {
     expect(await site.listKeptClaims()).toEqual(CLAIMS);
   });
 
-  it('is created even if etcd lists a member that has no pod', async () => {
+  test('is created even if etcd lists a member that has no pod', async () => {
     const etcd = await startOwnEtcd();
     const add = () => etcd.etcdctl('member', 'add', 'gone', '--peer-urls=http://127.0.0.234:2380');
     // etcd refuses a new voter until its members have been connected for five seconds.
@@ -419,7 +421,7 @@ describe('an EtcdGuard made by auto-protect', { timeout: 180_000 }, () => {
     expect(await site.tryDelete('pods/etcd-1')).toMatch('needs 3');
   });
 
-  it("is repaired after an earlier version's CRD and auto-protect dropped some of its fields", async () => {
+  test("is repaired after an earlier version's CRD and auto-protect dropped some of its fields", async () => {
     const site = await Installation.create('rolled-back', sharedEtcd);
     const key = 'etcd-guard.io/discovered';
     const { metadata, spec } = await admin.get(`${site.guards}/etcd`);
@@ -432,7 +434,7 @@ describe('an EtcdGuard made by auto-protect', { timeout: 180_000 }, () => {
     await site.waitForGuard({ spec });
   });
 
-  it('does not block the uninstall of an etcd that never came up', async () => {
+  test('does not block the uninstall of an etcd that never came up', async () => {
     const etcd = await startOwnEtcd();
     const site = await Installation.prepare('never-up', etcd);
     const manifest = buildStatefulSet(etcd);
@@ -448,7 +450,7 @@ describe('an EtcdGuard made by auto-protect', { timeout: 180_000 }, () => {
 });
 
 describe("an operator's bare pods", { timeout: 180_000 }, () => {
-  it('are protected through their Service, with their unlabelled PVCs, until the Service opts out', async () => {
+  test('are protected through their Service, with their unlabelled PVCs, until the Service opts out', async () => {
     const site = await Installation.prepare('operated', sharedEtcd);
     await site.installBarePods(sharedEtcd);
     await site.waitForEvent('AutoProtected');
@@ -459,7 +461,7 @@ describe("an operator's bare pods", { timeout: 180_000 }, () => {
 
     const service = `${site.core}/services/kv`;
     const optOut = { metadata: { labels: { [PROTECT]: 'disabled' } } };
-    const own = await cluster.api.client({ user: GUARD_USER });
+    const own = await cluster.api.createClient({ user: GUARD_USER });
     onTestFinished(() => own.close());
     await expect(own.patch(service, optOut)).rejects.toThrow('forbidden');
     await admin.patch(service, optOut);
@@ -473,7 +475,7 @@ describe("an operator's bare pods", { timeout: 180_000 }, () => {
 });
 
 describe('the EtcdGuard that init prints', { timeout: 180_000 }, () => {
-  it('allows deleting a StatefulSet if Helm manages it and its data is kept', async () => {
+  test('allows deleting a StatefulSet if Helm manages it and its data is kept', async () => {
     const site = await Installation.create('released', sharedEtcd);
     const tryUninstall = () => admin.delete(site.set, { dryRun: ['All'] }).then(() => 'allowed', String);
     await admin.patch(site.set, { metadata: { labels: { [PROTECT]: 'disabled' } } });
@@ -492,7 +494,7 @@ describe('the EtcdGuard that init prints', { timeout: 180_000 }, () => {
 describe('with autoProtect.deletionProtection', { timeout: 180_000 }, () => {
   let site: Installation;
 
-  it('an existing EtcdGuard gets deletion protection, and neither it nor its namespace can be deleted', async () => {
+  test('an existing EtcdGuard gets deletion protection, and neither it nor its namespace can be deleted', async () => {
     site = await Installation.create('protected', sharedEtcd);
     await cluster.install(DELETION_PROTECTION);
     await site.waitForGuard({ spec: { policy: { deletionProtection: true } } });
@@ -507,7 +509,7 @@ describe('with autoProtect.deletionProtection', { timeout: 180_000 }, () => {
     }
   });
 
-  it('the PVCs survive a foreground deletion of their StatefulSet, and the printed command lets it finish', async () => {
+  test('the PVCs survive a foreground deletion of their StatefulSet, and the printed command lets it finish', async () => {
     await site.giveClaimsToSet();
     await admin.patch(`${site.guards}/etcd`, { spec: { suspend: true } });
     await admin.delete(site.set, { propagationPolicy: 'Foreground' });
@@ -516,12 +518,12 @@ describe('with autoProtect.deletionProtection', { timeout: 180_000 }, () => {
     expect(await site.tryDelete('persistentvolumeclaims/data-etcd-0')).toContain('has deletion protection');
 
     await site.runPrinted(await site.readCondition('DataKept'), 'pvc');
-    await waitForText(() => admin.text('GET', site.set).catch(String), 'not found');
+    await waitForText(() => admin.requestText('GET', site.set).catch(String), 'not found');
     await site.install(sharedEtcd);
     expect(await site.listKeptClaims()).toEqual(CLAIMS);
   });
 
-  it('after the printed command lifts the protection, the same deletion removes everything', async () => {
+  test('after the printed command lifts the protection, the same deletion removes everything', async () => {
     await site.waitForOwners(['etcd', ...CLAIMS]);
     await site.giveClaimsToSet();
     await site.runPrinted(await site.readCondition('DeletionProtected'), 'etcdguard');

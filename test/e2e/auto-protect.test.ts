@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import { Semaphore } from '../../src/concurrency/semaphore.ts';
@@ -7,9 +7,9 @@ import { AutoProtected } from '../harness/auto-protected.ts';
 import { startEtcdCluster, type EtcdCluster, type EtcdClusterOptions } from '../harness/etcd-cluster.ts';
 import { GUARD_USER } from '../harness/guarded-cluster.ts';
 import type { KubeClient } from '../harness/kube-client.ts';
-import { freePort } from '../harness/loopback.ts';
+import { findFreePort } from '../harness/loopback.ts';
 import { until } from '../harness/until.ts';
-import { itInFullRun } from '../harness/once.ts';
+import { testInFullRun } from '../harness/once.ts';
 
 const PASSWORD = 'canary-4f1c9be2';
 const PROTECT = 'etcd-guard.io/protect';
@@ -30,17 +30,17 @@ let admin: KubeClient;
 let etcds: Readonly<Record<z.infer<typeof shapeSchema>['etcd'], EtcdCluster>>;
 let secrets: Readonly<Record<string, Readonly<Record<string, string>>>>;
 
-const guardsIn = (namespace: string) => `${GUARDS}/namespaces/${namespace}/etcdguards`;
-const setIn = (namespace: string) => `/apis/apps/v1/namespaces/${namespace}/statefulsets/etcd`;
-const labelled = (value: string | null, key = PROTECT) => ({
+const getGuardsPath = (namespace: string) => `${GUARDS}/namespaces/${namespace}/etcdguards`;
+const getStatefulSetPath = (namespace: string) => `/apis/apps/v1/namespaces/${namespace}/statefulsets/etcd`;
+const labelPatch = (value: string | null, key = PROTECT) => ({
   metadata: { labels: { [key]: value } },
 });
-const scale = (replicas: number) => admin.patch(`${setIn('variables')}/scale`, { spec: { replicas } });
+const scale = (replicas: number) => admin.patch(`${getStatefulSetPath('variables')}/scale`, { spec: { replicas } });
 const read = (file = '') => readFile(file, 'utf8');
 
 async function startEtcd(members: number, options: EtcdClusterOptions = {}): Promise<EtcdCluster> {
   const hosts = Array.from({ length: members }, (_, at) => `127.0.0.${241 + at}`);
-  return startEtcdCluster({ ...options, members, hosts, clientPort: await freePort(hosts[0]) });
+  return startEtcdCluster({ ...options, members, hosts, clientPort: await findFreePort(hosts[0]) });
 }
 
 beforeAll(async () => {
@@ -93,11 +93,11 @@ async function install(shape: string, namespace = shape, names = ['etcd']): Prom
   }
 }
 
-function inForce(namespace: string, name = 'etcd') {
+function waitUntilInForce(namespace: string, name = 'etcd') {
   return until(
     `${namespace}/${name} is in force`,
     async () => {
-      const guard = await admin.get(`${guardsIn(namespace)}/${name}`);
+      const guard = await admin.get(`${getGuardsPath(namespace)}/${name}`);
       return guard.status?.['quorumSeenTime'] !== undefined && guard;
     },
     PATIENT,
@@ -105,16 +105,16 @@ function inForce(namespace: string, name = 'etcd') {
 }
 
 async function hasGuards(namespace: string, names: readonly string[]): Promise<void> {
-  const found = async () => (await admin.list(guardsIn(namespace))).map(({ metadata }) => metadata.name);
-  await expect.poll(found, { timeout: PATIENT.timeoutMs }).toEqual(names);
+  const listGuardsFound = async () => (await admin.list(getGuardsPath(namespace))).map(({ metadata }) => metadata.name);
+  await expect.poll(listGuardsFound, { timeout: PATIENT.timeoutMs }).toEqual(names);
 }
 
-function eventsOf(namespace: string, reason: string): Promise<string> {
+function listEvents(namespace: string, reason: string): Promise<string> {
   const path = `/api/v1/namespaces/${namespace}/events?fieldSelector=source=etcd-guard,reason=${reason}`;
   return until(
     `${reason} in ${namespace}`,
     async () => {
-      const text = await admin.text('GET', path);
+      const text = await admin.requestText('GET', path);
       return text.includes(reason) && text;
     },
     PATIENT,
@@ -122,42 +122,44 @@ function eventsOf(namespace: string, reason: string): Promise<string> {
 }
 
 /** What a dry run of deleting the leader is told. */
-async function answerIn(namespace: string): Promise<string> {
-  const { name } = await etcds.plain.leader();
+async function tryDeleteIn(namespace: string): Promise<string> {
+  const { name } = await etcds.plain.waitForLeader();
   const path = `/api/v1/namespaces/${namespace}/pods/${name}`;
   return admin.delete(path, { dryRun: ['All'] }).then(() => 'allowed', String);
 }
 const LEADS = /"pods\.auto\.etcd-guard\.io" denied the request: .*\blead/;
 
 describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, () => {
-  it('protects an etcd that is installed afterwards, and reports those that need Secrets', async () => {
+  test('protects an etcd that is installed afterwards, and reports those that need Secrets', async () => {
     await Promise.all(Object.keys(parse(SHAPES)).map((shape) => install(shape)));
-    for (const shape of ['flags', 'variables', 'one-member', 'auto-tls']) await inForce(shape);
-    expect(await answerIn('flags')).toMatch(LEADS);
-    expect(await eventsOf('flags', 'AutoProtected')).toContain(`${PROTECT}=disabled`);
-    expect(await admin.text('GET', `${guardsIn('flags')}/etcd`)).toContain('"manager":"etcd-guard-auto-protect"');
+    for (const shape of ['flags', 'variables', 'one-member', 'auto-tls']) await waitUntilInForce(shape);
+    expect(await tryDeleteIn('flags')).toMatch(LEADS);
+    expect(await listEvents('flags', 'AutoProtected')).toContain(`${PROTECT}=disabled`);
+    expect(await admin.requestText('GET', `${getGuardsPath('flags')}/etcd`)).toContain(
+      '"manager":"etcd-guard-auto-protect"',
+    );
     for (const shape of WITH_SECRETS) {
-      expect(await eventsOf(shape, 'NeedsSecrets')).toContain(`init etcd -n ${shape} | kubectl apply -f -`);
-      expect(await cluster.metrics()).toContain(
+      expect(await listEvents(shape, 'NeedsSecrets')).toContain(`init etcd -n ${shape} | kubectl apply -f -`);
+      expect(await cluster.readMetrics()).toContain(
         `etcdguard_unguarded_pods{namespace="${shape}",reason="NeedsSecrets"} 1`,
       );
       expect((await admin.get(`/api/v1/namespaces/${shape}`)).metadata.labels).not.toHaveProperty([PROTECT]);
     }
   });
 
-  it('blocks deleting etcd pods while etcd-guard is down, unless autoProtect.failurePolicy=Ignore', async () => {
+  test('blocks deleting etcd pods while etcd-guard is down, unless autoProtect.failurePolicy=Ignore', async () => {
     await cluster.stopReplica();
-    expect(await answerIn('flags')).toContain('failed calling webhook');
+    expect(await tryDeleteIn('flags')).toContain('failed calling webhook');
     await cluster.upgrade('autoProtect.failurePolicy=Ignore');
-    await expect.poll(() => answerIn('flags'), { timeout: PATIENT.timeoutMs }).toBe('allowed');
+    await expect.poll(() => tryDeleteIn('flags'), { timeout: PATIENT.timeoutMs }).toBe('allowed');
   });
 
-  it('with autoProtect.secrets protects the rest, rewrites nothing, and leaks no Secret', async () => {
+  test('with autoProtect.secrets protects the rest, rewrites nothing, and leaks no Secret', async () => {
     await cluster.install('autoProtect.secrets=true', 'autoProtect.failurePolicy=Fail');
-    for (const shape of WITH_SECRETS) await inForce(shape);
-    expect((await inForce('flags')).metadata).toMatchObject({ generation: 1 });
-    const objects = ['/api/v1/events', `${GUARDS}/etcdguards`].map((path) => admin.text('GET', path));
-    const shown = [cluster.log, await cluster.metrics(), ...(await Promise.all(objects))].join('\n');
+    for (const shape of WITH_SECRETS) await waitUntilInForce(shape);
+    expect((await waitUntilInForce('flags')).metadata).toMatchObject({ generation: 1 });
+    const objects = ['/api/v1/events', `${GUARDS}/etcdguards`].map((path) => admin.requestText('GET', path));
+    const shown = [cluster.log, await cluster.readMetrics(), ...(await Promise.all(objects))].join('\n');
     expect(shown).toContain('"guard":"password/etcd","verb":"create"');
     for (const content of Object.values(secrets).flatMap((data) => Object.values(data))) {
       expect(shown).not.toContain(content.split('\n')[2] ?? content);
@@ -165,14 +167,14 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
     }
   });
 
-  it("follows a renamed Secret, and keeps users' edits", async () => {
-    const guard = `${guardsIn('password')}/etcd`;
+  test("follows a renamed Secret, and keeps users' edits", async () => {
+    const guard = `${getGuardsPath('password')}/etcd`;
     const place = '/api/v1/namespaces/password/secrets';
     await admin.create(place, { metadata: { name: 'next' }, stringData: secrets['root'] });
     await admin.delete(`${place}/root`);
     await admin.patch(guard, { spec: { policy: { quorum: 'Enforce' } } });
     const env = [{ name: 'ETCD_ROOT_PASSWORD', valueFrom: { secretKeyRef: { name: 'next' } } }];
-    await admin.merge(setIn('password'), {
+    await admin.merge(getStatefulSetPath('password'), {
       spec: { template: { spec: { containers: [{ name: 'etcd', env }] } } },
     });
     await expect
@@ -183,23 +185,23 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
       });
   });
 
-  it('sends no password to spec.members.addresses', async () => {
-    const guard = `${guardsIn('password')}/etcd`;
+  test('sends no password to spec.members.addresses', async () => {
+    const guard = `${getGuardsPath('password')}/etcd`;
     const addresses = { 'etcd-0': etcds.password.member('etcd-0').address };
     await admin.patch(guard, { spec: { members: { addresses } } });
     await expect
-      .poll(() => admin.text('GET', guard), { timeout: PATIENT.timeoutMs })
+      .poll(() => admin.requestText('GET', guard), { timeout: PATIENT.timeoutMs })
       .toContain('no password is sent to spec.members.addresses');
   });
 
-  it("respects an opt-out, and gives way to users' EtcdGuards", async () => {
-    await admin.patch(setIn('script'), labelled('disabled'));
-    await admin.patch('/api/v1/namespaces/config-file', labelled('disabled'));
+  test("respects an opt-out, and gives way to users' EtcdGuards", async () => {
+    await admin.patch(getStatefulSetPath('script'), labelPatch('disabled'));
+    await admin.patch('/api/v1/namespaces/config-file', labelPatch('disabled'));
     const spec = { selector: { matchLabels: { app: 'etcd' } } };
     const guard = { apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard', spec };
     // It takes over only once it has reached its etcd.
     const members = { tls: { insecureSkipVerify: true } };
-    await admin.create(guardsIn('auto-tls'), {
+    await admin.create(getGuardsPath('auto-tls'), {
       ...guard,
       metadata: { name: 'mine' },
       spec: { ...spec, members },
@@ -212,45 +214,45 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
     await hasGuards('script', []);
     await hasGuards('config-file', []);
     await hasGuards('auto-tls', ['mine']);
-    const taken = () => admin.text('GET', `${guardsIn('password')}/etcd`);
-    await expect.poll(taken, { timeout: PATIENT.timeoutMs }).not.toMatch(/made-by|ownerReferences|shutdown/);
+    const readGuardText = () => admin.requestText('GET', `${getGuardsPath('password')}/etcd`);
+    await expect.poll(readGuardText, { timeout: PATIENT.timeoutMs }).not.toMatch(/made-by|ownerReferences|shutdown/);
   });
 
-  it('may write only its own label and its own EtcdGuards', async () => {
-    const own = await cluster.api.client({ user: GUARD_USER });
-    const security = labelled('privileged', 'pod-security.kubernetes.io/enforce');
+  test('may write only its own label and its own EtcdGuards', async () => {
+    const own = await cluster.api.createClient({ user: GUARD_USER });
+    const security = labelPatch('privileged', 'pod-security.kubernetes.io/enforce');
     const owner = { apiVersion: 'v1', kind: 'Node', name: 'none', uid: 'none' };
     for (const [namespace, patch] of [
       ['default', security],
-      ['default', labelled('enabled')],
+      ['default', labelPatch('enabled')],
       ['default', { metadata: { annotations: { some: 'thing' } } }],
       ['default', { metadata: { ownerReferences: [owner] } }],
-      ['config-file', labelled('auto')],
-      ['flags', labelled(null)],
-      ['kube-system', labelled('auto')],
+      ['config-file', labelPatch('auto')],
+      ['flags', labelPatch(null)],
+      ['kube-system', labelPatch('auto')],
     ] as const) {
       await expect(own.patch(`/api/v1/namespaces/${namespace}`, patch)).rejects.toThrow('may only add the label');
     }
-    const theirs = `${guardsIn('auto-tls')}/mine`;
+    const theirs = `${getGuardsPath('auto-tls')}/mine`;
     await expect(own.delete(theirs)).rejects.toThrow('may only write EtcdGuards');
-    await expect(own.patch(theirs, labelled('auto-protect', 'etcd-guard.io/made-by'))).rejects.toThrow(
+    await expect(own.patch(theirs, labelPatch('auto-protect', 'etcd-guard.io/made-by'))).rejects.toThrow(
       'may only write EtcdGuards',
     );
     const spec = { members: { addresses: { 'etcd-0': etcds.plain.member('etcd-0').address } } };
-    await expect(own.patch(`${guardsIn('flags')}/etcd`, { spec })).rejects.toThrow('may write neither');
+    await expect(own.patch(`${getGuardsPath('flags')}/etcd`, { spec })).rejects.toThrow('may write neither');
     await expect(own.delete('/api/v1/namespaces/script/secrets/root')).rejects.toThrow('forbidden');
   });
 
-  it('allows stopping or deleting a whole etcd, but refuses a scale-down below the quorum', async () => {
+  test('allows stopping or deleting a whole etcd, but refuses a scale-down below the quorum', async () => {
     await expect(scale(1)).rejects.toThrow('denied');
     expect(await cluster.api.kubectl('scale', 'sts/etcd', '-n', 'variables', '--replicas=0')).toMatchObject({
       exitCode: 0,
       stderr: expect.stringContaining('Warning'),
     });
-    expect(await answerIn('variables')).toBe('allowed');
+    expect(await tryDeleteIn('variables')).toBe('allowed');
     await scale(3);
-    expect(await answerIn('variables')).toMatch(LEADS);
-    await admin.delete(setIn('variables'));
+    expect(await tryDeleteIn('variables')).toMatch(LEADS);
+    await admin.delete(getStatefulSetPath('variables'));
     await hasGuards('variables', []);
     await until(
       'all pods go',
@@ -262,12 +264,12 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
     );
   });
 
-  it('with autoProtect.failurePolicy=Fail refuses deletions while etcd-guard is down', async () => {
+  test('with autoProtect.failurePolicy=Fail refuses deletions while etcd-guard is down', async () => {
     await cluster.stopReplica();
-    expect(await answerIn('flags')).toContain('failed calling webhook "pods.auto.etcd-guard.io"');
+    expect(await tryDeleteIn('flags')).toContain('failed calling webhook "pods.auto.etcd-guard.io"');
   });
 
-  itInFullRun(
+  testInFullRun(
     'protects 500 etcds that it finds at startup, and answers every review meanwhile',
     async () => {
       await cluster.stopReplica();
@@ -278,11 +280,11 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
       await cluster.startReplica();
       const answers = new Set<string>();
       for (const tenant of tenants) {
-        answers.add(await answerIn('flags'));
-        for (const name of names) await inForce(tenant, name);
+        answers.add(await tryDeleteIn('flags'));
+        for (const name of names) await waitUntilInForce(tenant, name);
       }
       expect([...answers].filter((answer) => !LEADS.test(answer))).toEqual([]);
-      expect(await admin.text('GET', '/metrics')).not.toMatch(/^apiserver_flowcontrol_rejected_requests_total/m);
+      expect(await admin.requestText('GET', '/metrics')).not.toMatch(/^apiserver_flowcontrol_rejected_requests_total/m);
     },
     600_000,
   );

@@ -1,7 +1,7 @@
 import { execa } from 'execa';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { z } from 'zod';
 import { PROTECTED, webhookConfiguration } from '../harness/admission-webhook.ts';
@@ -12,9 +12,9 @@ import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
 import { deleteReview, startGuard, type GuardProcess } from '../harness/guard-process.ts';
 import { GUARD_USER, install } from '../harness/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
-import { freePort, silentListener, type Listener } from '../harness/loopback.ts';
-import { leaksIn, plantedKey, type Planted } from '../harness/leaks.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { findFreePort, startSilentListener, type Listener } from '../harness/loopback.ts';
+import { findLeaks, plantedKey, type Planted } from '../harness/leaks.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { until } from '../harness/until.ts';
 
 const NAMESPACE = 'default';
@@ -93,11 +93,11 @@ describe('secrets in cluster mode, when things fail', () => {
   const said = new Map<string, string>();
 
   beforeAll(async () => {
-    directory = await temporaryDirectory('canaries');
+    directory = await createTemporaryDirectory('canaries');
     authority = await CertificateAuthority.create('etcd authority');
     [api, silent, demanding, client] = await Promise.all([
       startKubeApiserver(),
-      silentListener(),
+      startSilentListener(),
       DemandingMember.start(),
       authority.issue({ commonName: 'client' }),
     ]);
@@ -105,14 +105,14 @@ describe('secrets in cluster mode, when things fail', () => {
       auth: { username: 'root', password: RIGHT.value },
     });
     planted.push(...CANARIES, ...plantedKey('client key', client.key));
-    traps = trapsAt(etcd.members.map(({ address }) => address));
+    traps = buildTraps(etcd.members.map(({ address }) => address));
     await api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: PROTECTED } });
     await install(api, []);
     await setTraps();
-    const port = await freePort();
+    const port = await findFreePort();
     await api.apply(webhookConfiguration(port, ''));
-    const kubeconfig = await api.kubeconfigFor({ user: GUARD_USER });
-    planted.push(...plantedKey('key of the kubeconfig', await keyIn(kubeconfig)));
+    const kubeconfig = await api.writeKubeconfig({ user: GUARD_USER });
+    planted.push(...plantedKey('key of the kubeconfig', await readKey(kubeconfig)));
     const token = join(directory.path, 'token');
     await writeFile(token, `${METRICS.value}\n`);
     guard = await startGuard({
@@ -123,7 +123,7 @@ describe('secrets in cluster mode, when things fail', () => {
       port,
       args: [`--kubeconfig=${kubeconfig}`, '--log-level=debug', `--metrics-token-file=${token}`, '--role-labels'],
     });
-    for (const [name, value] of Object.entries(await ownSecret())) {
+    for (const [name, value] of Object.entries(await readOwnSecret())) {
       if (value.includes('PRIVATE KEY')) planted.push(...plantedKey(`own ${name}`, value));
     }
   });
@@ -137,10 +137,10 @@ describe('secrets in cluster mode, when things fail', () => {
     await directory?.remove();
   });
 
-  function trapsAt(members: readonly string[]): readonly Trap[] {
+  function buildTraps(members: readonly string[]): readonly Trap[] {
     const tls = { 'ca.crt': authority.cert, 'tls.crt': client.cert, 'tls.key': client.key };
     const addresses = members;
-    const three = (address: string) => members.map(() => address);
+    const repeatForMembers = (address: string) => members.map(() => address);
     return [
       {
         name: 'right',
@@ -150,26 +150,26 @@ describe('secrets in cluster mode, when things fail', () => {
       },
       {
         name: 'rotated',
-        addresses: three(demanding.address),
+        addresses: repeatForMembers(demanding.address),
         auth: userWith(ROTATED),
         says: /authentication as 'root' failed: authentication failed/,
       },
       {
         name: 'wrong',
-        addresses: three(demanding.address),
+        addresses: repeatForMembers(demanding.address),
         auth: userWith(WRONG),
         says: /authentication as 'root' failed: authentication failed/,
       },
       {
         name: 'refused',
-        addresses: three('127.0.0.1:1'),
+        addresses: repeatForMembers('127.0.0.1:1'),
         auth: userWith(REFUSED),
         tls,
         says: /connection refused/,
       },
       {
         name: 'silent',
-        addresses: three(silent.address),
+        addresses: repeatForMembers(silent.address),
         auth: userWith(SILENT),
         tls,
         says: /no answer within \d/,
@@ -267,22 +267,22 @@ describe('secrets in cluster mode, when things fail', () => {
     );
   }
 
-  async function ownSecret(): Promise<Readonly<Record<string, string>>> {
-    const { data } = secretSchema.parse(JSON.parse(await api.admin.text('GET', OWN_SECRET)));
+  async function readOwnSecret(): Promise<Readonly<Record<string, string>>> {
+    const { data } = secretSchema.parse(JSON.parse(await api.admin.requestText('GET', OWN_SECRET)));
     return Object.fromEntries(
       Object.entries(data).map(([key, value]) => [key, Buffer.from(value, 'base64').toString()]),
     );
   }
 
   /** What each of its pods gets; the first that the quorum can spare may go. */
-  async function removed(name: string): Promise<string> {
+  async function remove(name: string): Promise<string> {
     const all = await Promise.all(
       [0, 1, 2].map((nth) => api.kubectl('delete', 'pod', `${name}-${nth}`, '--wait=false')),
     );
     return all.map(({ stdout, stderr }) => `${stdout}\n${stderr}`).join('\n');
   }
 
-  async function cli(...args: readonly string[]): Promise<string> {
+  async function runCli(...args: readonly string[]): Promise<string> {
     const { stdout, stderr } = await execa(process.execPath, [inject('program'), ...args], {
       reject: false,
       timeout: 60_000,
@@ -309,7 +309,7 @@ describe('secrets in cluster mode, when things fail', () => {
   }
 
   /** What the API server has of all that the guard writes; Secrets are not among it. */
-  async function written(): Promise<void> {
+  async function collectWritten(): Promise<void> {
     for (const path of [
       '/api/v1/events',
       '/api/v1/pods',
@@ -317,70 +317,70 @@ describe('secrets in cluster mode, when things fail', () => {
       '/apis/coordination.k8s.io/v1/leases',
       '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations',
     ]) {
-      said.set(path, await api.admin.text('GET', path));
+      said.set(path, await api.admin.requestText('GET', path));
     }
   }
 
-  function leaks(): readonly string[] {
-    return [...said].flatMap(([where, text]) => leaksIn(text, planted).map((what) => `${where}: ${what}`));
+  function listLeaks(): readonly string[] {
+    return [...said].flatMap(([where, text]) => findLeaks(text, planted).map((what) => `${where}: ${what}`));
   }
 
-  it('each EtcdGuard fails differently, and its refusal gives the cause without leaking a secret', async () => {
+  test('each EtcdGuard fails differently, and its refusal gives the cause without leaking a secret', async () => {
     for (const { name, says } of traps) {
       const refusal = await until(`${name} is refused`, async () => {
-        const text = await removed(name);
+        const text = await remove(name);
         return text.includes('denied the request') ? text : undefined;
       });
       said.set(`refusal of ${name}`, refusal);
       expect.soft(refusal, name).toMatch(says);
     }
     expect(demanding.wasSent(WRONG.value)).toBe(true);
-    expect(leaks()).toEqual([]);
+    expect(listLeaks()).toEqual([]);
   });
 
-  it('Secrets that are changed to bad values fail without leaking them', async () => {
+  test('Secrets that are changed to bad values fail without leaking them', async () => {
     const password = `${NEXT.value}\nand a second line`;
     await api.admin.patch(`${SECRETS}/rotated-auth`, {
       data: { password: Buffer.from(password).toString('base64') },
     });
-    const refusal = await removed('rotated');
+    const refusal = await remove('rotated');
     said.set('refusal after the rotation', refusal);
     expect(refusal).toMatch(/authentication as 'root' failed/);
     expect(demanding.wasSent(password)).toBe(true);
     const broken = Buffer.from(`${SERVING.value}\n`).toString('base64');
     await api.admin.patch(OWN_SECRET, { data: { 'tls.key': broken } });
-    said.set('what is said of the own Secret', JSON.stringify(await mended()));
-    expect(leaks()).toEqual([]);
+    said.set('what is said of the own Secret', JSON.stringify(await waitUntilNoticed()));
+    expect(listLeaks()).toEqual([]);
   });
 
   /** What is logged of the Secret that somebody else has written to. */
-  function mended() {
+  function waitUntilNoticed() {
     return until('the broken Secret is noticed', () =>
       guard.log.find(({ msg }) => /the certificate needs attention|back into the Secret/.test(String(msg))),
     );
   }
 
-  it('the status, Events, metrics and the status page report the failures and leak no secret', async () => {
+  test('the status, Events, metrics and the status page report the failures and leak no secret', async () => {
     await until('each guard has a status', async () => {
-      const text = await api.admin.text('GET', '/apis/etcd-guard.io/v1alpha1/etcdguards');
+      const text = await api.admin.requestText('GET', '/apis/etcd-guard.io/v1alpha1/etcdguards');
       return text.split('"conditions"').length > traps.length;
     });
     await until('each refusal has an Event', async () => {
-      const text = await api.admin.text('GET', '/api/v1/events');
+      const text = await api.admin.requestText('GET', '/api/v1/events');
       return traps.every(({ name }) => text.includes(`Delete of ${name}-`));
     });
-    await written();
+    await collectWritten();
     for (const path of ['/metrics', '/', '/api/status', '/events', '/readyz', '/nothing']) {
       said.set(path, await onMetricsPort(path));
     }
     expect(said.get('/api/status')).toContain('no permission');
     expect(said.get('/metrics')).toContain('etcdguard_denials_total{');
-    expect(leaks()).toEqual([]);
+    expect(listLeaks()).toEqual([]);
   });
 
-  it('the commands, which read the Secrets themselves, report the failures and leak no secret', async () => {
+  test('the commands, which read the Secrets themselves, report the failures and leak no secret', async () => {
     for (const output of ['table', 'json', 'yaml']) {
-      said.set(`status -o ${output}`, await cli('status', '-A', '--via=direct', `--output=${output}`));
+      said.set(`status -o ${output}`, await runCli('status', '-A', '--via=direct', `--output=${output}`));
     }
     for (const { name } of traps) {
       const args = ['check', `${name}-0`, '--via=direct', '--output=yaml'];
@@ -389,10 +389,10 @@ describe('secrets in cluster mode, when things fail', () => {
     }
     expect(said.get('check wrong')).toContain('authentication failed');
     expect(said.get('check garbage-key')).toContain('unusable tls.key');
-    expect(leaks()).toEqual([]);
+    expect(listLeaks()).toEqual([]);
   });
 
-  it('a token that the API server rejects is never shown', async () => {
+  test('a token that the API server rejects is never shown', async () => {
     const kubeconfig = join(directory.path, 'token.kubeconfig');
     const text: unknown = parse(await readFile(api.kubeconfig, 'utf8'));
     const users = [{ name: 'test', user: { token: API_TOKEN.value } }];
@@ -404,8 +404,8 @@ describe('secrets in cluster mode, when things fail', () => {
     });
     try {
       said.set('answer', JSON.stringify(await other.post(deleteReview('wrong-0'), '?timeout=5s')));
-      await other.logged("can't follow the EtcdGuards");
-      said.set('metrics of the other', await other.metrics());
+      await other.waitForLog("can't follow the EtcdGuards");
+      said.set('metrics of the other', await other.readMetrics());
     } finally {
       await other.stop();
     }
@@ -413,24 +413,24 @@ describe('secrets in cluster mode, when things fail', () => {
     expect(other.process.output.length).toBeLessThan(OUTPUT_LIMIT);
     said.set('log of the other', other.process.output);
     expect(said.get('log of the other')).toMatch(/[Uu]nauthorized/);
-    said.set('status by a token', await cli('status', '-A', `--kubeconfig=${kubeconfig}`));
-    expect(leaks()).toEqual([]);
+    said.set('status by a token', await runCli('status', '-A', `--kubeconfig=${kubeconfig}`));
+    expect(listLeaks()).toEqual([]);
   });
 
-  it('the log contains no secret', async () => {
+  test('the log contains no secret', async () => {
     await guard.process.stop();
     const { output } = guard.process;
     // Or else its beginning would not have been looked at.
     expect(output.length).toBeLessThan(OUTPUT_LIMIT);
     expect(guard.log.filter(({ msg }) => msg === 'decided').length).toBeGreaterThan(traps.length);
     said.set('log', output);
-    await written();
+    await collectWritten();
     expect(planted.length).toBeGreaterThan(20);
-    expect(leaks()).toEqual([]);
+    expect(listLeaks()).toEqual([]);
   });
 });
 
-async function keyIn(kubeconfig: string): Promise<string> {
+async function readKey(kubeconfig: string): Promise<string> {
   const { users } = kubeconfigSchema.parse(parse(await readFile(kubeconfig, 'utf8')));
   return Buffer.from(users[0].user['client-key-data'], 'base64').toString();
 }

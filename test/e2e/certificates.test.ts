@@ -9,16 +9,16 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { connect } from 'node:tls';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import { PROTECTED, webhookConfiguration } from '../harness/admission-webhook.ts';
 import { CertificateAuthority } from '../harness/certificates.ts';
 import { deleteReview, startGuard, type GuardProcess } from '../harness/guard-process.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
-import { freePort, roundRobin, type Listener } from '../harness/loopback.ts';
+import { findFreePort, startRoundRobin, type Listener } from '../harness/loopback.ts';
 import { ManagedProcess } from '../harness/managed-process.ts';
-import { itOnce } from '../harness/once.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { testOnce } from '../harness/once.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { requireBinary } from '../harness/require-binary.ts';
 import { until } from '../harness/until.ts';
 
@@ -45,13 +45,13 @@ describe('the self-managed certificate, with two replicas and the shipped permis
   let balancer: Listener;
 
   beforeAll(async () => {
-    directory = await temporaryDirectory('certificates');
+    directory = await createTemporaryDirectory('certificates');
     api = await startKubeApiserver();
     await api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: PROTECTED } });
     await kubectl('apply', '--validate=false', '-f', `${ROOT}deploy/webhook/10-crd.yaml`);
     await kubectl('apply', '-f', `${ROOT}deploy/webhook/20-rbac.yaml`);
-    ports = [await freePort(), await freePort()];
-    balancer = await roundRobin(ports.map((port) => `127.0.0.1:${port}`));
+    ports = [await findFreePort(), await findFreePort()];
+    balancer = await startRoundRobin(ports.map((port) => `127.0.0.1:${port}`));
     await api.apply(webhookConfiguration(balancer.port, ''), {
       apiVersion: 'v1',
       kind: 'Pod',
@@ -69,7 +69,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
   });
 
   async function startReplica(port: number): Promise<GuardProcess> {
-    const kubeconfig = await api.kubeconfigFor({ user: GUARD_USER });
+    const kubeconfig = await api.writeKubeconfig({ user: GUARD_USER });
     return startGuard({
       program: inject('program'),
       guards: null,
@@ -85,8 +85,8 @@ describe('the self-managed certificate, with two replicas and the shipped permis
   }
 
   /** The texts in the Secret. */
-  async function stored(): Promise<Readonly<Record<string, string>>> {
-    const { data } = secretSchema.parse(JSON.parse(await api.admin.text('GET', SECRET)));
+  async function readStored(): Promise<Readonly<Record<string, string>>> {
+    const { data } = secretSchema.parse(JSON.parse(await api.admin.requestText('GET', SECRET)));
     return Object.fromEntries(
       Object.entries(data).map(([key, value]) => [key, Buffer.from(value, 'base64').toString()]),
     );
@@ -101,20 +101,22 @@ describe('the self-managed certificate, with two replicas and the shipped permis
     await api.admin.patch(SECRET, { data: Object.fromEntries(encoded) });
   }
 
-  async function caBundle(): Promise<string> {
-    const { webhooks } = configurationSchema.parse(JSON.parse(await api.admin.text('GET', CONFIGURATION)));
+  async function readCaBundle(): Promise<string> {
+    const { webhooks } = configurationSchema.parse(JSON.parse(await api.admin.requestText('GET', CONFIGURATION)));
     return Buffer.from(webhooks[0]?.clientConfig.caBundle ?? '', 'base64').toString();
   }
 
   /** A request that goes through the webhook and changes nothing. */
   async function review(): Promise<void> {
     // Beside a body the API server ignores the query.
-    await api.admin.text('DELETE', '/api/v1/namespaces/default/pods/web', { dryRun: ['All'] });
+    await api.admin.requestText('DELETE', '/api/v1/namespaces/default/pods/web', { dryRun: ['All'] });
   }
 
   /** Reviews that the replicas have answered. */
-  async function answered(): Promise<number> {
-    const counts = await Promise.all(replicas.map((replica) => replica.samples('etcdguard_admission_requests_total{')));
+  async function countAnswered(): Promise<number> {
+    const counts = await Promise.all(
+      replicas.map((replica) => replica.readSamples('etcdguard_admission_requests_total{')),
+    );
     return counts.flatMap((one) => Object.values(one)).reduce((sum, count) => sum + count, 0);
   }
 
@@ -123,9 +125,9 @@ describe('the self-managed certificate, with two replicas and the shipped permis
     await until(
       'the API server reaches the guard',
       async () => {
-        const before = await answered();
+        const before = await countAnswered();
         await review();
-        return (await answered()) > before;
+        return (await countAnswered()) > before;
       },
       PATIENT,
     );
@@ -136,10 +138,10 @@ describe('the self-managed certificate, with two replicas and the shipped permis
     await until(
       'both replicas serve the certificate of the Secret',
       async () => {
-        const { 'tls.crt': cert = '', 'ca.crt': ca = '' } = await stored();
+        const { 'tls.crt': cert = '', 'ca.crt': ca = '' } = await readStored();
         const leaf = new X509Certificate(cert);
-        const served = await Promise.all(ports.map((port) => servedBy(port)));
-        return condition(leaf) && served.every((one) => one === leaf.fingerprint256) && (await caBundle()) === ca;
+        const served = await Promise.all(ports.map((port) => readServedFingerprint(port)));
+        return condition(leaf) && served.every((one) => one === leaf.fingerprint256) && (await readCaBundle()) === ca;
       },
       { timeoutMs: 100_000, intervalMs: 200 },
     );
@@ -160,27 +162,27 @@ describe('the self-managed certificate, with two replicas and the shipped permis
   }
 
   /** Of the configuration that is not the guard's. */
-  async function bundles(): Promise<readonly string[]> {
+  async function readBundles(): Promise<readonly string[]> {
     const { webhooks } = configurationSchema.parse(
-      JSON.parse(await api.admin.text('GET', `${CONFIGURATIONS}/by-hand`)),
+      JSON.parse(await api.admin.requestText('GET', `${CONFIGURATIONS}/by-hand`)),
     );
     return webhooks.map(({ clientConfig: { caBundle: one } }) => Buffer.from(one, 'base64').toString());
   }
 
-  it('is shared by replicas that start at the same time, and the API server trusts it', async () => {
-    const { 'tls.crt': cert = '', 'ca.crt': ca = '' } = await stored();
+  test('is shared by replicas that start at the same time, and the API server trusts it', async () => {
+    const { 'tls.crt': cert = '', 'ca.crt': ca = '' } = await readStored();
     const leaf = new X509Certificate(cert);
-    expect(await Promise.all(ports.map((port) => servedBy(port)))).toStrictEqual([
+    expect(await Promise.all(ports.map((port) => readServedFingerprint(port)))).toStrictEqual([
       leaf.fingerprint256,
       leaf.fingerprint256,
     ]);
     expect(leaf.checkIP('127.0.0.1')).toBe('127.0.0.1');
     expect(leaf.checkHost('etcd-guard.etcd-guard.svc')).toBe('etcd-guard.etcd-guard.svc');
     await isTrusted();
-    expect(await caBundle()).toBe(ca);
+    expect(await readCaBundle()).toBe(ca);
     for (const replica of replicas) {
       expect(await (await fetch(`${replica.url}/readyz`)).text()).toBe('ok\n');
-      expect(await replica.samples('etcdguard_certificate_expiry')).toStrictEqual({
+      expect(await replica.readSamples('etcdguard_certificate_expiry')).toStrictEqual({
         etcdguard_certificate_expiry_timestamp_seconds: leaf.validToDate.getTime() / 1000,
       });
       expect(replica.log.filter(({ level }) => level === 'error')).toStrictEqual([]);
@@ -189,39 +191,39 @@ describe('the self-managed certificate, with two replicas and the shipped permis
     expect(made).toHaveLength(1);
   });
 
-  it('is trusted again when somebody wipes the caBundle', async () => {
-    const before = await caBundle();
+  test('is trusted again when somebody wipes the caBundle', async () => {
+    const before = await readCaBundle();
     await kubectl(
       'patch',
       'validatingwebhookconfiguration/etcd-guard',
       '--type=json',
       '--patch=[{"op": "remove", "path": "/webhooks/0/clientConfig/caBundle"}]',
     );
-    await until('the caBundle is back', async () => (await caBundle()) !== '');
-    expect(await caBundle()).toBe(before);
+    await until('the caBundle is back', async () => (await readCaBundle()) !== '');
+    expect(await readCaBundle()).toBe(before);
     await isTrusted();
   });
 
-  function writes(): number {
+  function countWrites(): number {
     return replicas.flatMap(({ log }) => log).filter(({ msg }) => msg === 'wrote the caBundle').length;
   }
 
   // As a job does that deploys again and again: more often than a rival's caBundle is written over at once.
-  itOnce('is trusted again within a second, however often the webhook configuration is replaced', async () => {
+  testOnce('is trusted again within a second, however often the webhook configuration is replaced', async () => {
     const configuration = JSON.stringify(webhookConfiguration(balancer.port, ''));
-    const before = writes();
+    const before = countWrites();
     for (let time = 0; time < 7; time += 1) {
       const replaced = await api.kubectlWith(configuration, 'replace', '-f', '-');
       expect(replaced.exitCode).toBe(0);
-      const isWritten = async (): Promise<boolean> => (await caBundle()).includes('BEGIN');
+      const isWritten = async (): Promise<boolean> => (await readCaBundle()).includes('BEGIN');
       await until('the caBundle is written', isWritten, { timeoutMs: 1_000, intervalMs: 20 });
     }
     await isTrusted();
     // Replicas see each other's writes, and leave them as they are.
-    expect(writes()).toBe(before + 7);
+    expect(countWrites()).toBe(before + 7);
   });
 
-  it('is trusted again when the webhook configuration is deleted and recreated', async () => {
+  test('is trusted again when the webhook configuration is deleted and recreated', async () => {
     await api.admin.delete(CONFIGURATION);
     await until('both miss it', () =>
       replicas.every(({ log }) =>
@@ -230,22 +232,22 @@ describe('the self-managed certificate, with two replicas and the shipped permis
     );
     await api.admin.create(CONFIGURATIONS, webhookConfiguration(balancer.port, ''));
     // For a moment the API server goes on with the configuration that is gone.
-    const isWritten = async (): Promise<boolean> => (await caBundle()).includes('BEGIN');
+    const isWritten = async (): Promise<boolean> => (await readCaBundle()).includes('BEGIN');
     await until('the caBundle is written', isWritten, PATIENT);
     await isTrusted();
-    expect(await caBundle()).toBe((await stored())['ca.crt']);
+    expect(await readCaBundle()).toBe((await readStored())['ca.crt']);
   });
 
-  itOnce('is restored unchanged when the Secret is deleted', async () => {
-    const before = await stored();
+  testOnce('is restored unchanged when the Secret is deleted', async () => {
+    const before = await readStored();
     await api.admin.delete(SECRET);
-    await until('the Secret is back', stored);
-    expect(await stored()).toStrictEqual(before);
+    await until('the Secret is back', readStored);
+    expect(await readStored()).toStrictEqual(before);
     await isTrusted();
   });
 
-  itOnce('is replaced when the Secret and all replicas are gone, and the old CA is no longer trusted', async () => {
-    const before = await stored();
+  testOnce('is replaced when the Secret and all replicas are gone, and the old CA is no longer trusted', async () => {
+    const before = await readStored();
     // What docs/certificates.md says to do about a key that has leaked.
     await api.admin.delete(CONFIGURATION);
     await Promise.all(replicas.map((replica) => replica.stop()));
@@ -254,37 +256,37 @@ describe('the self-managed certificate, with two replicas and the shipped permis
     replicas = await Promise.all([startReplica(ports[0]), startReplica(ports[1])]);
     await isSettled((leaf) => leaf.fingerprint256 !== fingerprint(before['tls.crt']));
     await isTrusted();
-    const after = await stored();
+    const after = await readStored();
     const old = new X509Certificate(before['ca.crt'] ?? '');
     expect(new X509Certificate(after['tls.crt'] ?? '').verify(old.publicKey)).toBe(false);
     expect(after['ca.crt']).not.toContain(before['ca.crt']?.trim());
     expect(after['ca.key']).not.toBe(before['ca.key']);
-    expect(await caBundle()).toBe(after['ca.crt']);
+    expect(await readCaBundle()).toBe(after['ca.crt']);
   });
 
-  it('is renewed with its CA under continuous requests, and no review fails', async () => {
+  test('is renewed with its CA under continuous requests, and no review fails', async () => {
     await isTrusted();
-    const load = new Load(ports, caBundle, review);
-    const before = await answered();
+    const load = new Load(ports, readCaBundle, review);
+    const before = await countAnswered();
     const running = load.run();
-    const first = await stored();
+    const first = await readStored();
     // No key for the authority: a new one, and the old one stays trusted.
     await store({ 'ca.key': null });
     await isSettled((leaf) => leaf.fingerprint256 !== fingerprint(first['tls.crt']));
     await load.stop(running);
-    const { 'ca.crt': authorities = '' } = await stored();
+    const { 'ca.crt': authorities = '' } = await readStored();
     expect(authorities).toContain(first['ca.crt']?.trim());
     expect(authorities.startsWith(first['ca.crt'] ?? '')).toBe(false);
     expect(load.failures).toStrictEqual([]);
     expect(Math.min(load.reviews, load.connections)).toBeGreaterThan(20);
     // Each of them came to a replica.
-    expect(await answered()).toBeGreaterThanOrEqual(before + load.reviews + load.connections);
+    expect(await countAnswered()).toBeGreaterThanOrEqual(before + load.reviews + load.connections);
   });
 
-  itOnce('keeps a replica unready until it is granted the permission to store the certificate', async () => {
+  testOnce('keeps a replica unready until it is granted the permission to store the certificate', async () => {
     const user = 'without-rights';
-    const kubeconfig = await api.kubeconfigFor({ user });
-    const http = await freePort();
+    const kubeconfig = await api.writeKubeconfig({ user });
+    const http = await findFreePort();
     const replica = await ManagedProcess.start(
       process.execPath,
       [
@@ -337,9 +339,9 @@ describe('the self-managed certificate, with two replicas and the shipped permis
       });
     });
 
-    it("scripts/patch-ca-bundle.sh writes the Secret's CA, and only to etcd-guard's webhooks", async () => {
+    test("scripts/patch-ca-bundle.sh writes the Secret's CA, and only to etcd-guard's webhooks", async () => {
       expect(await run('patch-ca-bundle.sh', ...NAME, '--check')).toMatchObject({ exitCode: 3 });
-      expect(await bundles()).toStrictEqual(['', '', '']);
+      expect(await readBundles()).toStrictEqual(['', '', '']);
       const written = await run('patch-ca-bundle.sh', ...NAME);
       expect(written).toMatchObject({
         exitCode: 0,
@@ -348,12 +350,12 @@ describe('the self-managed certificate, with two replicas and the shipped permis
           'patch-ca-bundle.sh: 2 of 2 in by-hand now trust ca.crt of Secret etcd-guard/etcd-guard-tls',
         ].join('\n'),
       });
-      const { 'ca.crt': ca = '' } = await stored();
-      expect(await bundles()).toStrictEqual([ca, '', ca]);
+      const { 'ca.crt': ca = '' } = await readStored();
+      expect(await readBundles()).toStrictEqual([ca, '', ca]);
       expect(await run('patch-ca-bundle.sh', ...NAME, '--check')).toMatchObject({ exitCode: 0 });
     });
 
-    it('scripts/patch-ca-bundle.sh refuses a file that is missing, is not a CA, or holds a private key', async () => {
+    test('scripts/patch-ca-bundle.sh refuses a file that is missing, is not a CA, or holds a private key', async () => {
       const authority = await CertificateAuthority.create('mine');
       const { cert } = await authority.issue({ commonName: 'leaf' });
       await writeFile(path('rubbish'), 'rubbish');
@@ -371,7 +373,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
       }
     });
 
-    it('scripts/webhook-certs.sh creates a certificate that etcd-guard and patch-ca-bundle.sh accept', async () => {
+    test('scripts/webhook-certs.sh creates a certificate that etcd-guard and patch-ca-bundle.sh accept', async () => {
       const made = join(directory.path, 'own');
       const result = await run('webhook-certs.sh', '--name', '127.0.0.1', '--secret', 'by-hand', made);
       expect(result).toMatchObject({ exitCode: 0 });
@@ -379,7 +381,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
         exitCode: 0,
       });
       const ca = await readFile(join(made, 'ca.crt'), 'utf8');
-      expect(await bundles()).toStrictEqual([ca, '', ca]);
+      expect(await readBundles()).toStrictEqual([ca, '', ca]);
       const guard = await startGuard({
         program: inject('program'),
         guards: null,
@@ -389,11 +391,11 @@ describe('the self-managed certificate, with two replicas and the shipped permis
       await guard.stop();
       const { type } = z
         .object({ type: z.string() })
-        .parse(JSON.parse(await api.admin.text('GET', '/api/v1/namespaces/etcd-guard/secrets/by-hand')));
+        .parse(JSON.parse(await api.admin.requestText('GET', '/api/v1/namespaces/etcd-guard/secrets/by-hand')));
       expect(type).toBe('kubernetes.io/tls');
     });
 
-    it('scripts/webhook-certs.sh gets the certificate signed by a signer in the cluster', async () => {
+    test('scripts/webhook-certs.sh gets the certificate signed by a signer in the cluster', async () => {
       const authority = await CertificateAuthority.create('signer of this cluster');
       const ca = await authority.writeTo(directory.path, 'signer.crt');
       const made = join(directory.path, 'signed');
@@ -423,7 +425,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
       expect(await api.admin.list(requests)).toStrictEqual([]);
     });
 
-    it('scripts/webhook-certs.sh explains why Kubernetes’ built-in signers can’t be used', async () => {
+    test('scripts/webhook-certs.sh explains why Kubernetes’ built-in signers can’t be used', async () => {
       const result = await run(
         'webhook-certs.sh',
         '--signer',
@@ -460,7 +462,7 @@ class Load {
   }
 
   run(): readonly Promise<void>[] {
-    return [this.#byApiServer(), ...this.#ports.map((port) => this.#byClient(port))];
+    return [this.#sendViaApiServer(), ...this.#ports.map((port) => this.#sendDirectly(port))];
   }
 
   async stop(running: readonly Promise<void>[]): Promise<void> {
@@ -468,16 +470,16 @@ class Load {
     await Promise.all(running);
   }
 
-  async #byApiServer(): Promise<void> {
+  async #sendViaApiServer(): Promise<void> {
     while (!this.#stopped) {
-      await this.#noted('review', this.#review);
+      await this.#recordFailure('review', this.#review);
       this.reviews += 1;
       await delay(PAUSE_MS);
     }
   }
 
   /** A connection each time, trusting what was in force up to three seconds before. */
-  async #byClient(port: number): Promise<void> {
+  async #sendDirectly(port: number): Promise<void> {
     let readAtMs = Number.NEGATIVE_INFINITY;
     let ca = '';
     while (!this.#stopped) {
@@ -485,7 +487,7 @@ class Load {
         readAtMs = performance.now();
         ca = await this.#caBundle();
       }
-      await this.#noted(`connection to ${port}`, async () => {
+      await this.#recordFailure(`connection to ${port}`, async () => {
         const status = await ask(`127.0.0.1:${port}`, ca);
         if (status !== 200) throw new Error(`HTTP ${status}`);
       });
@@ -494,7 +496,7 @@ class Load {
     }
   }
 
-  async #noted(what: string, action: () => Promise<void>): Promise<void> {
+  async #recordFailure(what: string, action: () => Promise<void>): Promise<void> {
     try {
       await action();
     } catch (error) {
@@ -519,7 +521,7 @@ async function ask(address: string, ca: string): Promise<number> {
 }
 
 /** The SHA-256 of the leaf that is served at this port of 127.0.0.1. */
-async function servedBy(port: number): Promise<string | undefined> {
+async function readServedFingerprint(port: number): Promise<string | undefined> {
   const socket = connect({ host: '127.0.0.1', port, rejectUnauthorized: false });
   await once(socket, 'secureConnect');
   const { fingerprint256 } = socket.getPeerX509Certificate() ?? {};

@@ -1,21 +1,21 @@
 import { execa } from 'execa';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { z } from 'zod';
-import { CHART, generated } from '../../scripts/chart/files.ts';
-import { identityOf } from '../../scripts/chart/merge.ts';
-import { components, objectsIn, renderWith, type Objects } from '../../scripts/chart/samples.ts';
+import { CHART, generateFiles } from '../../scripts/chart/files.ts';
+import { getIdentity } from '../../scripts/chart/merge.ts';
+import { listComponents, parseObjects, renderWith, type Objects } from '../../scripts/chart/samples.ts';
 import { hasSwitch } from '../../scripts/chart/template.ts';
-import { put, switchOf } from '../../scripts/chart/values.ts';
-import { DEPLOY, only, renderTogether, ROOT, type Manifest } from '../deploy/manifests.ts';
+import { put, getSwitchName } from '../../scripts/chart/values.ts';
+import { DEPLOY, findOnly, renderTogether, ROOT, type Manifest } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
-import { currentKubectl } from '../harness/current-kubectl.ts';
-import { helmBinary } from '../harness/helm.ts';
+import { findCurrentKubectl } from '../harness/current-kubectl.ts';
+import { findHelmBinary } from '../harness/helm.ts';
 
-const [kubectl, helm] = await Promise.all([currentKubectl(), helmBinary()]);
-const switches = (await components(ROOT)).filter(hasSwitch);
+const [kubectl, helm] = await Promise.all([findCurrentKubectl(), findHelmBinary()]);
+const switches = (await listComponents(ROOT)).filter(hasSwitch);
 
 /** What the chart has where nothing is said. */
 const DEFAULTS = ['match-conditions', 'deletion-protection', 'etcd-only'];
@@ -29,7 +29,7 @@ interface Release {
 }
 
 /** What `helm template` makes of the chart; throws with its message if it refuses. */
-async function text({ values = {}, kubernetes = '1.36.0', namespace = 'default' }: Release = {}) {
+async function renderText({ values = {}, kubernetes = '1.36.0', namespace = 'default' }: Release = {}) {
   const flags = [`--kube-version=${kubernetes}`, `--namespace=${namespace}`, '--values=-'];
   const { stdout } = await execa(helm, ['template', 'etcd-guard', join(ROOT, CHART), ...flags], {
     input: stringify(values),
@@ -37,12 +37,12 @@ async function text({ values = {}, kubernetes = '1.36.0', namespace = 'default' 
   return stdout;
 }
 
-async function chart(release?: Release): Promise<Objects> {
-  return objectsIn(await text(release));
+async function renderChart(release?: Release): Promise<Objects> {
+  return parseObjects(await renderText(release));
 }
 
-async function manifests(release?: Release): Promise<readonly Manifest[]> {
-  return Object.values(await chart(release));
+async function renderManifests(release?: Release): Promise<readonly Manifest[]> {
+  return Object.values(await renderChart(release));
 }
 
 /** By names with dots. */
@@ -56,7 +56,7 @@ function set(...entries: readonly (readonly [string, unknown])[]): Values {
 const HELM = new Set(['helm.sh/chart', 'app.kubernetes.io/managed-by', 'helm.sh/resource-policy']);
 
 /** The objects without what Helm adds; the order of fields, objects and volumes says nothing. */
-function plain(objects: Objects): unknown {
+function normalize(objects: Objects): unknown {
   const own = Object.fromEntries(
     Object.entries(objects).map(([key, { metadata, ...rest }]) => {
       const { labels, annotations, ...others } = metadata;
@@ -67,7 +67,7 @@ function plain(objects: Objects): unknown {
   );
   return JSON.parse(JSON.stringify(own), (key, value: unknown) =>
     Array.isArray(value) && key.startsWith('volume')
-      ? value.toSorted((one, other) => (identityOf(one) < identityOf(other) ? -1 : 1))
+      ? value.toSorted((one, other) => (getIdentity(one) < getIdentity(other) ? -1 : 1))
       : value,
   );
 }
@@ -98,47 +98,49 @@ function lockRule(group: string, name: string) {
 }
 
 describe('the chart', () => {
-  it('matches the output of `npm run chart`', { timeout: 600_000 }, async () => {
-    for (const [path, content] of await generated(ROOT, kubectl)) {
+  test('matches the output of `npm run chart`', { timeout: 600_000 }, async () => {
+    for (const [path, content] of await generateFiles(ROOT, kubectl)) {
       expect(await readFile(join(ROOT, path), 'utf8'), `in ${path}`).toBe(content);
     }
   });
 
-  it('renders the same as kubectl apply -k deploy by default', async () => {
-    const objects = await chart();
+  test('renders the same as kubectl apply -k deploy by default', async () => {
+    const objects = await renderChart();
     const { stdout } = await execa(kubectl, ['kustomize', DEPLOY]);
-    expect(plain(objects)).toEqual(plain(objectsIn(stdout)));
+    expect(normalize(objects)).toEqual(normalize(parseObjects(stdout)));
     for (const { metadata } of Object.values(objects)) {
       expect(metadata['labels']).toMatchObject({ 'app.kubernetes.io/managed-by': 'Helm' });
     }
   });
 
-  it.each(switches)('has a value that renders the same as the component %s', async (name) => {
-    const values = set([switchOf(name), true]);
-    expect(plain(await chart({ values }))).toEqual(plain(await renderWith(ROOT, kubectl, [...DEFAULTS, name])));
-  });
-
-  it('maps autoProtect.secrets to its component, and refuses auto-protect before Kubernetes 1.30', async () => {
-    const values = { autoProtect: { enabled: true, secrets: true } };
-    expect(plain(await chart({ values }))).toEqual(
-      plain(await renderWith(ROOT, kubectl, [...DEFAULTS, 'auto-protect', 'auto-protect-secrets'])),
+  test.each(switches)('has a value that renders the same as the component %s', async (name) => {
+    const values = set([getSwitchName(name), true]);
+    expect(normalize(await renderChart({ values }))).toEqual(
+      normalize(await renderWith(ROOT, kubectl, [...DEFAULTS, name])),
     );
-    await expect(chart({ values, kubernetes: '1.29.0' })).rejects.toThrow('needs Kubernetes 1.30');
   });
 
-  it('maps autoProtect.deletionProtection to its component, which requires the admission policy', async () => {
+  test('maps autoProtect.secrets to its component, and refuses auto-protect before Kubernetes 1.30', async () => {
+    const values = { autoProtect: { enabled: true, secrets: true } };
+    expect(normalize(await renderChart({ values }))).toEqual(
+      normalize(await renderWith(ROOT, kubectl, [...DEFAULTS, 'auto-protect', 'auto-protect-secrets'])),
+    );
+    await expect(renderChart({ values, kubernetes: '1.29.0' })).rejects.toThrow('needs Kubernetes 1.30');
+  });
+
+  test('maps autoProtect.deletionProtection to its component, which requires the admission policy', async () => {
     const flag = 'auto-protect-deletion-protection';
     const values = { autoProtect: { enabled: true, deletionProtection: true } };
-    const objects = await chart({ values });
-    expect(plain(objects)).toEqual(plain(await renderWith(ROOT, kubectl, [...DEFAULTS, 'auto-protect', flag])));
-    expect(workload(only(Object.values(objects), 'Deployment')).container.args).toContain(`--${flag}`);
-    await expect(chart({ values, kubernetes: '1.29.0' })).rejects.toThrow('needs Kubernetes 1.30');
+    const objects = await renderChart({ values });
+    expect(normalize(objects)).toEqual(normalize(await renderWith(ROOT, kubectl, [...DEFAULTS, 'auto-protect', flag])));
+    expect(workload(findOnly(Object.values(objects), 'Deployment')).container.args).toContain(`--${flag}`);
+    await expect(renderChart({ values, kubernetes: '1.29.0' })).rejects.toThrow('needs Kubernetes 1.30');
     const component = [`webhook/components/${flag}`];
     await expect(renderTogether(kubectl, ['webhook'], component)).rejects.toThrow('deletion-protection.etcd-guard.io');
     await expect(renderTogether(kubectl, ['.'], component)).resolves.toBeDefined();
   });
 
-  it.each([
+  test.each([
     [{}, DEFAULTS],
     [set(['webhook.etcdOnly', false]), ['match-conditions', 'deletion-protection']],
     [
@@ -146,25 +148,25 @@ describe('the chart', () => {
       [...DEFAULTS, 'evictions-by-budget', 'hibernation', 'restarts'],
     ],
   ])('with FailForEtcd and %j renders the same as fail-for-etcd, whose webhooks come last', async (others, names) => {
-    const objects = await chart({ values: { ...others, ...FAIL_FOR_ETCD } });
-    expect(plain(objects)).toEqual(plain(await renderWith(ROOT, kubectl, [...names, 'fail-for-etcd'])));
+    const objects = await renderChart({ values: { ...others, ...FAIL_FOR_ETCD } });
+    expect(normalize(objects)).toEqual(normalize(await renderWith(ROOT, kubectl, [...names, 'fail-for-etcd'])));
     expect([...listPolicies(objects).keys()]).toEqual([
-      ...listPolicies(await chart({ values: others })).keys(),
+      ...listPolicies(await renderChart({ values: others })).keys(),
       'other-pods.auto',
       'other-claims.auto',
     ]);
   });
 
-  it.each<Release>([
+  test.each<Release>([
     { kubernetes: '1.29.9' },
     { kubernetes: '1.29.9', values: set(['matchConditions.enabled', true]) },
     { values: set(['matchConditions.enabled', false]) },
   ])('refuses FailForEtcd without match conditions: %j', async (release) => {
     const values = { ...release.values, ...FAIL_FOR_ETCD };
-    await expect(text({ ...release, values })).rejects.toThrow('FailForEtcd needs Kubernetes 1.30');
+    await expect(renderText({ ...release, values })).rejects.toThrow('FailForEtcd needs Kubernetes 1.30');
   });
 
-  it.each([
+  test.each([
     [undefined, []],
     ['FailForEtcd', ['pods.auto', 'claims.auto']],
     ['Fail', ['pods.auto', 'claims.auto', 'restarts.auto']],
@@ -176,30 +178,34 @@ describe('the chart', () => {
         webhook: { failurePolicy: 'Ignore' },
         restarts: { enabled: true },
       };
-      const policies = [...listPolicies(await chart({ values }))];
+      const policies = [...listPolicies(await renderChart({ values }))];
       expect(policies.filter(([, policy]) => policy !== 'Ignore')).toEqual(closed.map((name) => [name, 'Fail']));
     },
   );
 
-  it('renders all components together', async () => {
-    const values = set(...switches.map((name) => [switchOf(name), true] as const));
-    expect(plain(await chart({ values }))).toEqual(plain(await renderWith(ROOT, kubectl, [...DEFAULTS, ...switches])));
+  test('renders all components together', async () => {
+    const values = set(...switches.map((name) => [getSwitchName(name), true] as const));
+    expect(normalize(await renderChart({ values }))).toEqual(
+      normalize(await renderWith(ROOT, kubectl, [...DEFAULTS, ...switches])),
+    );
   });
 
-  it.each([
+  test.each([
     ['cert-manager', 'cert-manager'],
     ['secret', 'given-certificate'],
   ])('with certificate.source %s renders the same as %s', async (source, name) => {
     const values = set(['certificate.source', source]);
-    expect(plain(await chart({ values }))).toEqual(plain(await renderWith(ROOT, kubectl, [...DEFAULTS, name])));
+    expect(normalize(await renderChart({ values }))).toEqual(
+      normalize(await renderWith(ROOT, kubectl, [...DEFAULTS, name])),
+    );
   });
 
-  it('renders the same as the legacy overlay for a server older than 1.25', async () => {
+  test('renders the same as the legacy overlay for a server older than 1.25', async () => {
     const old = await renderWith(ROOT, kubectl, ['legacy']);
-    expect(plain(await chart({ kubernetes: '1.24.17' }))).toEqual(plain(old));
+    expect(normalize(await renderChart({ kubernetes: '1.24.17' }))).toEqual(normalize(old));
   });
 
-  it.each<[Values, string, readonly string[]]>([
+  test.each<[Values, string, readonly string[]]>([
     [{}, '1.29.9', []],
     [{}, '1.30.0-eks-1', DEFAULTS],
     [set(['matchConditions.enabled', true]), '1.29.9', ['match-conditions', 'etcd-only']],
@@ -207,29 +213,31 @@ describe('the chart', () => {
     [set(['webhook.etcdOnly', false]), '1.36.0', ['match-conditions', 'deletion-protection']],
     [set(['webhook.evictionFailurePolicy', 'Ignore']), '1.29.9', ['evictions-by-budget']],
   ])('with %j on Kubernetes %s has the components %j', async (values, kubernetes, names) => {
-    expect(plain(await chart({ values, kubernetes }))).toEqual(plain(await renderWith(ROOT, kubectl, names)));
+    expect(normalize(await renderChart({ values, kubernetes }))).toEqual(
+      normalize(await renderWith(ROOT, kubectl, names)),
+    );
   });
 
-  it('omits the Namespace when it is the namespace of the release', async () => {
-    const { 'Namespace/etcd-guard': namespace, ...rest } = await chart();
+  test('omits the Namespace when it is the namespace of the release', async () => {
+    const { 'Namespace/etcd-guard': namespace, ...rest } = await renderChart();
     expect(namespace).toBeDefined();
-    expect(await chart({ namespace: 'etcd-guard' })).toEqual(rest);
+    expect(await renderChart({ namespace: 'etcd-guard' })).toEqual(rest);
   });
 });
 
 describe("the chart's values", () => {
   const digest = `sha256:${'0123456789abcdef'.repeat(4)}`;
 
-  it.each([
+  test.each([
     [{ repository: 'registry.example.com:5000/etcd-guard' }, /^registry.example.com:5000\/etcd-guard:\d/],
     [{ tag: '1.2.3' }, /^etcd-guard:1\.2\.3$/],
     [{ tag: '1.2.3', digest }, new RegExp(`^etcd-guard@${digest}$`)],
   ])('%j sets the image', async (image, expected) => {
-    const { container } = workload(only(await manifests({ values: { image } }), 'Deployment'));
+    const { container } = workload(findOnly(await renderManifests({ values: { image } }), 'Deployment'));
     expect(container.image).toMatch(expected);
   });
 
-  it('set where and how the pods run', async () => {
+  test('set where and how the pods run', async () => {
     const values = {
       replicaCount: 3,
       imagePullSecrets: [{ name: 'registry' }],
@@ -243,7 +251,7 @@ describe("the chart's values", () => {
       extraArgs: ['--log-level=debug'],
       image: { pullPolicy: 'Always' },
     };
-    const { spec, pod, container } = workload(only(await manifests({ values }), 'Deployment'));
+    const { spec, pod, container } = workload(findOnly(await renderManifests({ values }), 'Deployment'));
     const { replicaCount, podLabels, podAnnotations, extraArgs, image, resources, ...ofPod } = values;
     expect(spec.replicas).toBe(replicaCount);
     const tolerations = [{ tolerationSeconds: 30 }, { tolerationSeconds: 30 }, ...values.tolerations];
@@ -258,17 +266,19 @@ describe("the chart's values", () => {
     expect(container.resources).toMatchObject(resources);
   });
 
-  it('replace the priority class in the pods and the quota, or omit both', async () => {
-    const other = await chart({ values: { priorityClassName: 'important' } });
+  test('replace the priority class in the pods and the quota, or omit both', async () => {
+    const other = await renderChart({ values: { priorityClassName: 'important' } });
     expect(JSON.stringify(other)).not.toContain('system-cluster-critical');
     expect(JSON.stringify(other['ResourceQuota/critical-pods'])).toContain('"important"');
-    expect(await chart({ values: { priorityClassName: '' } })).not.toHaveProperty(['ResourceQuota/critical-pods']);
+    expect(await renderChart({ values: { priorityClassName: '' } })).not.toHaveProperty([
+      'ResourceQuota/critical-pods',
+    ]);
   });
 
-  it("set the webhook's failure policy, timeout and port", async () => {
+  test("set the webhook's failure policy, timeout and port", async () => {
     const webhook = { failurePolicy: 'Ignore', timeoutSeconds: 7, port: 8443 };
-    const objects = await manifests({ values: { webhook } });
-    expect(only(objects, 'ValidatingWebhookConfiguration')['webhooks']).toMatchObject([
+    const objects = await renderManifests({ values: { webhook } });
+    expect(findOnly(objects, 'ValidatingWebhookConfiguration')['webhooks']).toMatchObject([
       { name: 'pods.etcd-guard.io', failurePolicy: 'Ignore', timeoutSeconds: 7 },
       // Changes of StatefulSets never wait longer, whatever is set.
       { name: 'statefulsets.etcd-guard.io', failurePolicy: 'Ignore', timeoutSeconds: 5 },
@@ -278,23 +288,23 @@ describe("the chart's values", () => {
       { name: 'statefulsets.auto.etcd-guard.io', failurePolicy: 'Ignore', timeoutSeconds: 5 },
       { name: 'claims.auto.etcd-guard.io', failurePolicy: 'Ignore', timeoutSeconds: 7 },
     ]);
-    const { container } = workload(only(objects, 'Deployment'));
+    const { container } = workload(findOnly(objects, 'Deployment'));
     expect(container.args).toContain('--listen=:8443');
     expect(container.ports[0]).toEqual({ name: 'https', containerPort: 8443 });
   });
 
-  it('set which namespaces are protected, and which etcd-guard may connect to', async () => {
+  test('set which namespaces are protected, and which etcd-guard may connect to', async () => {
     const namespaceSelector = {
       matchLabels: { 'etcd-guard.io/protect': null, tier: 'data' },
       matchExpressions: [{ key: 'env', operator: 'NotIn', values: ['test'] }],
     };
-    const objects = await manifests({ values: { namespaceSelector } });
+    const objects = await renderManifests({ values: { namespaceSelector } });
     const own = { key: 'kubernetes.io/metadata.name', operator: 'NotIn', values: ['etcd-guard'] };
     const automatic = { key: 'etcd-guard.io/protect', operator: 'In', values: ['auto'] };
     const protectedOnes = {
       matchExpressions: [{ key: 'tier', operator: 'In', values: ['data'] }, ...namespaceSelector.matchExpressions, own],
     };
-    expect(only(objects, 'ValidatingWebhookConfiguration')['webhooks']).toMatchObject([
+    expect(findOnly(objects, 'ValidatingWebhookConfiguration')['webhooks']).toMatchObject([
       { namespaceSelector: protectedOnes },
       { namespaceSelector: protectedOnes },
       { namespaceSelector: protectedOnes },
@@ -304,7 +314,7 @@ describe("the chart's values", () => {
         namespaceSelector: { matchExpressions: [automatic, own] },
       })),
     ]);
-    expect(only(objects, 'NetworkPolicy').spec?.['egress']).toMatchObject([
+    expect(findOnly(objects, 'NetworkPolicy').spec?.['egress']).toMatchObject([
       {
         to: [
           { namespaceSelector: { ...namespaceSelector, matchLabels: { tier: 'data' } } },
@@ -316,27 +326,27 @@ describe("the chart's values", () => {
     ]);
   });
 
-  it("put the CA of a given certificate, or cert-manager's, into every webhook", async () => {
+  test("put the CA of a given certificate, or cert-manager's, into every webhook", async () => {
     const all = { exclusiveLocks: { enabled: true }, injection: { enabled: true } };
-    const configurations = async (certificate: Values) => {
-      const objects = await manifests({ values: { ...all, certificate } });
+    const renderConfigurations = async (certificate: Values) => {
+      const objects = await renderManifests({ values: { ...all, certificate } });
       return objects.filter(({ kind }) => kind.endsWith('WebhookConfiguration'));
     };
-    const given = await configurations({ source: 'secret', caBundle: 'PEM', secretName: 'mine' });
+    const given = await renderConfigurations({ source: 'secret', caBundle: 'PEM', secretName: 'mine' });
     const bundles = JSON.stringify(given).match(/"caBundle":"UEVN"/g);
     expect(bundles).toHaveLength(JSON.stringify(given).match(/"clientConfig"/g)?.length ?? 0);
-    for (const { metadata } of await configurations({ source: 'cert-manager' })) {
+    for (const { metadata } of await renderConfigurations({ source: 'cert-manager' })) {
       expect(metadata.annotations).toEqual({
         'cert-manager.io/inject-ca-from': 'etcd-guard/etcd-guard',
       });
     }
-    expect(await configurations({ source: 'self' })).toHaveLength(3);
-    expect(JSON.stringify(await configurations({ source: 'self' }))).not.toContain('caBundle');
+    expect(await renderConfigurations({ source: 'self' })).toHaveLength(3);
+    expect(JSON.stringify(await renderConfigurations({ source: 'self' }))).not.toContain('caBundle');
   });
 
-  it('add lockable resources, and let etcd-guard read them, except for Secrets', async () => {
+  test('add lockable resources, and let etcd-guard read them, except for Secrets', async () => {
     const resources = ['cronjobs.batch', 'secrets', 'ingresses.networking.k8s.io'];
-    const objects = await chart({ values: { exclusiveLocks: { enabled: true, resources } } });
+    const objects = await renderChart({ values: { exclusiveLocks: { enabled: true, resources } } });
     const rules = [lockRule('batch', 'cronjobs'), lockRule('', 'secrets'), lockRule('networking.k8s.io', 'ingresses')];
     expect(objects['ValidatingWebhookConfiguration/etcd-guard-locks']).toMatchObject({
       webhooks: [{ rules: expect.arrayContaining(rules) }, {}],
@@ -347,12 +357,12 @@ describe("the chart's values", () => {
     expect(JSON.stringify(rights)).not.toContain('secrets');
   });
 
-  it('label and annotate all objects', async () => {
+  test('label and annotate all objects', async () => {
     const values = {
       commonLabels: { team: 'storage' },
       commonAnnotations: { 'example.com/a': 'b' },
     };
-    for (const { metadata } of await manifests({ values })) {
+    for (const { metadata } of await renderManifests({ values })) {
       expect(metadata).toMatchObject({
         labels: values.commonLabels,
         annotations: values.commonAnnotations,
@@ -360,48 +370,48 @@ describe("the chart's values", () => {
     }
   });
 
-  it('keep the CRDs on uninstall by default, and can delete or omit them', async () => {
+  test('keep the CRDs on uninstall by default, and can delete or omit them', async () => {
     const definition = 'CustomResourceDefinition/etcdguards.etcd-guard.io';
     const keep = 'helm.sh/resource-policy';
-    expect((await chart())[definition]?.metadata['annotations']).toEqual({ [keep]: 'keep' });
-    const going = await chart({ values: set(['crds.keep', false]) });
+    expect((await renderChart())[definition]?.metadata['annotations']).toEqual({ [keep]: 'keep' });
+    const going = await renderChart({ values: set(['crds.keep', false]) });
     expect(going[definition]?.metadata['annotations']).toBeUndefined();
-    expect(await chart({ values: set(['crds.enabled', false]) })).not.toHaveProperty([definition]);
+    expect(await renderChart({ values: set(['crds.enabled', false]) })).not.toHaveProperty([definition]);
   });
 
-  it.each([
+  test.each([
     [{ replicas: 3 }, /replicas/],
     [{ webhook: { failurePolicy: 'Fial' } }, /failurePolicy/],
     [{ webhook: { timeoutSeconds: 31 } }, /timeoutSeconds/],
     [{ image: { digest: 'latest' } }, /digest/],
     [{ podLabels: { 'app.kubernetes.io/name': 'other' } }, /'app.kubernetes.io\/name'/],
   ])('%j is refused', async (values, why) => {
-    await expect(text({ values })).rejects.toThrow(why);
+    await expect(renderText({ values })).rejects.toThrow(why);
   });
 });
 
 /** As Argo CD renders it for a cluster that has EtcdGuards: by its API alone. */
-async function unseen(...more: readonly string[]): Promise<string> {
+async function renderUnseen(...more: readonly string[]): Promise<string> {
   const flags = ['--kube-version=1.34.0', '--api-versions=etcd-guard.io/v1alpha1/EtcdGuard'];
   const args = ['template', 'etcd-guard', join(ROOT, CHART), ...flags, ...more];
   return (await execa(helm, args)).stdout;
 }
 
-it('reviews all pods in an upgrade rendered without seeing the cluster, unless webhook.etcdOnly is set', async () => {
-  expect(await unseen()).not.toContain('name: looks-like-etcd');
-  expect(await unseen('--set=webhook.etcdOnly=true')).toContain('name: looks-like-etcd');
-  expect(await text()).toContain('name: looks-like-etcd');
+test('reviews all pods in an upgrade rendered without seeing the cluster, unless webhook.etcdOnly is set', async () => {
+  expect(await renderUnseen()).not.toContain('name: looks-like-etcd');
+  expect(await renderUnseen('--set=webhook.etcdOnly=true')).toContain('name: looks-like-etcd');
+  expect(await renderText()).toContain('name: looks-like-etcd');
 });
 
-it('keeps the match conditions of the lock webhook, whatever webhook.etcdOnly is', async () => {
+test('keeps the match conditions of the lock webhook, whatever webhook.etcdOnly is', async () => {
   const name = 'ValidatingWebhookConfiguration/etcd-guard-locks';
   const values = set(['exclusiveLocks.enabled', true]);
-  const usual = (await chart({ values }))[name];
+  const usual = (await renderChart({ values }))[name];
   expect(JSON.stringify(usual)).toContain('"last-delete"');
   for (const flags of [[], ['--set=webhook.etcdOnly=false']]) {
-    const rendered = await unseen('--set=exclusiveLocks.enabled=true', ...flags);
-    expect(objectsIn(rendered)[name]).toEqual(usual);
+    const rendered = await renderUnseen('--set=exclusiveLocks.enabled=true', ...flags);
+    expect(parseObjects(rendered)[name]).toEqual(usual);
   }
-  const old = await chart({ values, kubernetes: '1.29.0' });
+  const old = await renderChart({ values, kubernetes: '1.29.0' });
   expect(JSON.stringify(old[name])).not.toContain('matchConditions');
 });

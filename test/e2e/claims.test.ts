@@ -1,16 +1,16 @@
 import { rm } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Etcd3 } from 'etcd3';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
-import { bindClaim, CLAIM_PROTECTION, claimOf, CLAIMS, onClaims } from '../harness/claims.ts';
+import { bindClaim, CLAIM_PROTECTION, getClaimName, CLAIMS, onClaims } from '../harness/claims.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';
-import { claim as claimManifest, runsMembersOf } from '../harness/etcd-pods.ts';
+import { claim as claimManifest, createMemberRunner } from '../harness/etcd-pods.ts';
 import { GuardedCluster } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
 import type { KubeObject } from '../harness/kube-client.ts';
 import type { KubeletOptions } from '../harness/kubelet.ts';
-import { addMember, memberList, removeMember } from '../harness/member-list.ts';
+import { addMember, readMemberList, removeMember } from '../harness/member-list.ts';
 import { RunbookShell } from '../harness/runbook-shell.ts';
 import { StatefulEtcd } from '../harness/stateful-etcd.ts';
 import { until } from '../harness/until.ts';
@@ -35,7 +35,7 @@ async function rejoin(etcd: EtcdCluster, name: string): Promise<void> {
     if (exitCode !== 0) throw new Error(stderr);
     return stdout;
   };
-  const listed = (await memberList(etcdctl)).find((one) => one.name === name);
+  const listed = (await readMemberList(etcdctl)).find((one) => one.name === name);
   // Whoever took it off the list adds it again.
   if (listed === undefined) return;
   await removeMember(etcdctl, listed.id);
@@ -77,7 +77,7 @@ describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
       await rm(etcd.member(name).dataDir, { recursive: true, force: true });
       await rejoin(etcd, name);
     };
-    running ??= onClaims({ api, replace, start: runsMembersOf(etcd) });
+    running ??= onClaims({ api, replace, start: createMemberRunner(etcd) });
     return running;
   }
 
@@ -95,8 +95,8 @@ describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
     return api.admin.delete(`${CLAIMS}/${claim}`, DRY_RUN).then(() => '', String);
   }
 
-  it('are protected in phase Lost while their members are serving', async () => {
-    const claims = db.etcd.members.map(({ name }) => claimOf(name));
+  test('are protected in phase Lost while their members are serving', async () => {
+    const claims = db.etcd.members.map(({ name }) => getClaimName(name));
     const setPhase = (phase: string) =>
       Promise.all(claims.map((name) => api.admin.patch(`${CLAIMS}/${name}/status`, { status: { phase } })));
     await setPhase('Lost');
@@ -107,8 +107,8 @@ describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
     }
   });
 
-  it('can be replaced with the commands that the refusal prints', async () => {
-    const [follower] = await db.etcd.followers();
+  test('can be replaced with the commands that the refusal prints', async () => {
+    const [follower] = await db.etcd.listFollowers();
     const { name = '', id = '' } = follower ?? {};
     await db.etcd.put('before', 'kept');
     const refusal = await remove(`data-${name}`);
@@ -119,12 +119,12 @@ describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
     const replace = async (): Promise<boolean> => (await shell.run(commands, '')).exitCode === 0;
     await until('the member is replaced', replace, { timeoutMs: 60_000 });
     await shell.close();
-    await db.rolledOut();
+    await db.waitForRollout();
     expect(db.etcd.member(name).id).not.toBe(id);
     expect(await db.etcd.get('before')).toBe('kept');
   });
 
-  it('survive kubectl delete pvc --all in a loop during rolling updates and drains', async () => {
+  test('survive kubectl delete pvc --all in a loop during rolling updates and drains', async () => {
     const written: string[] = [];
     const said: string[] = [];
     const over = new AbortController();
@@ -144,14 +144,14 @@ describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
       }
       client.close();
     };
-    const slip = async (): Promise<void> => {
+    const deleteClaimsByMistake = async (): Promise<void> => {
       for (let n = 0; n < SLIPS; n += 1) {
         const { stdout, stderr } = await api.kubectl('delete', 'pvc', '--all', '--wait=false');
         said.push(stdout, stderr);
         await delay(500);
       }
     };
-    const care = async (): Promise<void> => {
+    const keepReplacing = async (): Promise<void> => {
       while (!over.signal.aborted) {
         await replaceThose(await api.admin.list(CLAIMS));
         // Its controller waits longer after each claim that it finds Terminating, up to a quarter of an hour.
@@ -160,9 +160,9 @@ describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
         await delay(1_000);
       }
     };
-    const beside = [write(), care()];
+    const beside = [write(), keepReplacing()];
     try {
-      const slips = slip();
+      const slips = deleteClaimsByMistake();
       await api.kubectl('rollout', 'restart', 'statefulset/db');
       for (const { name } of db.etcd.members) {
         await until(`${name} is evicted`, () => evict(name), { timeoutMs: 120_000 });
@@ -180,7 +180,7 @@ describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
     expect(written.filter((key) => !kept.has(key))).toEqual([]);
   });
 
-  it('are protected from the deletion of a StatefulSet that was stopped under suspend', async () => {
+  test('are protected from the deletion of a StatefulSet that was stopped under suspend', async () => {
     const stopped = await StatefulEtcd.start(api, {
       name: 'stopped',
       firstHost: 217,
@@ -191,7 +191,7 @@ describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
     const setPolicy = (whenDeleted: string) =>
       api.admin.patch(set, { spec: { persistentVolumeClaimRetentionPolicy: { whenDeleted } } });
     const isOwned = async () =>
-      (await api.admin.text('GET', `${CLAIMS}/data-stopped-0`)).includes('"kind":"StatefulSet"');
+      (await api.admin.requestText('GET', `${CLAIMS}/data-stopped-0`)).includes('"kind":"StatefulSet"');
     try {
       await stopped.apply();
       await setPolicy('Delete');
@@ -199,7 +199,7 @@ describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
       await until('a quorum was seen', async () => (await api.admin.get(guard)).status?.['voters']);
       await api.admin.patch(guard, { spec: { suspend: true } });
       await api.admin.patch(set, { spec: { replicas: 0 } });
-      await until('no pod is left', async () => (await stopped.pods()).length === 0);
+      await until('no pod is left', async () => (await stopped.listPods()).length === 0);
       await api.admin.patch(guard, { spec: { suspend: false } });
       for (const whenDeleted of ['Delete', 'Retain']) {
         await setPolicy(whenDeleted);
@@ -211,14 +211,14 @@ describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
     }
   });
 
-  function mayGo(pod: string): Promise<boolean> {
+  function canDelete(pod: string): Promise<boolean> {
     return api.admin.delete(`${PODS}/${pod}`, DRY_RUN).then(
       () => true,
       () => false,
     );
   }
 
-  it('do not include those of ordinary pods whose EtcdGuard is only for injection', async () => {
+  test('do not include those of ordinary pods whose EtcdGuard is only for injection', async () => {
     const labels = { app: 'web' };
     const container = {
       name: 'web',
@@ -265,7 +265,7 @@ describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
       await down.apply();
       await down.etcd.killMember('down-1');
       await down.etcd.killMember('down-2');
-      await until('dead members may be replaced', async () => (await mayGo('down-1')) && mayGo('down-2'));
+      await until('dead members may be replaced', async () => (await canDelete('down-1')) && canDelete('down-2'));
       // While no guard runs, only the deletions of pods wait for it.
       const { webhooks } = configurationSchema.parse(await api.admin.get(CONFIGURATION));
       await api.admin.patch(CONFIGURATION, {
@@ -275,19 +275,19 @@ describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
 
     afterAll(() => down?.stop());
 
-    it("a dead member's pod is kept when a scale-down would delete its PVC too", async () => {
+    test("a dead member's pod is kept when a scale-down would delete its PVC too", async () => {
       const since = new Date();
       const spec = { replicas: 2, persistentVolumeClaimRetentionPolicy: { whenScaled: 'Delete' } };
       await until('it passes unjudged', () => api.admin.patch(`${STATEFUL_SETS}/down`, { spec }));
-      expect(await cluster.decided('down-2', since)).toMatchObject({
+      expect(await cluster.waitForDecision('down-2', since)).toMatchObject({
         user: 'system:serviceaccount:kube-system:statefulset-controller',
         decision: 'deny',
       });
     });
 
-    it("a dead member's pod is kept when its PVC is Terminating", async () => {
-      expect(await mayGo('down-1')).toBe(true);
-      await until('it passes unjudged', () => api.admin.text('DELETE', `${CLAIMS}/data-down-1`));
+    test("a dead member's pod is kept when its PVC is Terminating", async () => {
+      expect(await canDelete('down-1')).toBe(true);
+      await until('it passes unjudged', () => api.admin.requestText('DELETE', `${CLAIMS}/data-down-1`));
       expect(await api.kubectl('delete', 'pod', 'down-1')).toMatchObject({
         exitCode: 1,
         stderr: expect.stringContaining('PVC data-down-1'),
@@ -313,7 +313,7 @@ describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
 
   async function evict(name: string): Promise<boolean> {
     const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name } };
-    await api.admin.text('POST', `${PODS}/${name}/eviction`, eviction);
+    await api.admin.requestText('POST', `${PODS}/${name}/eviction`, eviction);
     return true;
   }
 });

@@ -6,8 +6,8 @@ import { PROTECTED, webhookConfiguration } from '../harness/admission-webhook.ts
 import { CertificateAuthority } from '../harness/certificates.ts';
 import { deleteReview, guardFile, startGuard, type GuardProcess } from '../harness/guard-process.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
-import { freePort } from '../harness/loopback.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { findFreePort } from '../harness/loopback.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { until } from '../harness/until.ts';
 
 const PODS = '/api/v1/namespaces/default/pods';
@@ -28,20 +28,20 @@ describe('an API server that presents a client certificate', () => {
 
   /** As docs/security.md says: an AdmissionConfiguration, and in it a kubeconfig with a user for each webhook. */
   beforeAll(async () => {
-    directory = await temporaryDirectory('client-certificate');
+    directory = await createTemporaryDirectory('client-certificate');
     authority = await CertificateAuthority.create('callers of webhooks');
     caFile = await authority.writeTo(directory.path);
-    const port = await freePort();
+    const port = await findFreePort();
     const { certFile, keyFile } = await authority.issueFiles(directory.path, 'apiserver', {
       commonName: NAME,
     });
     const user = { 'client-certificate': certFile, 'client-key': keyFile };
-    const kubeConfigFile = await written('webhooks.kubeconfig', {
+    const kubeConfigFile = await writeTempFile('webhooks.kubeconfig', {
       apiVersion: 'v1',
       kind: 'Config',
       users: [{ name: `127.0.0.1:${port}`, user }],
     });
-    const configuration = await written('admission.yaml', {
+    const configuration = await writeTempFile('admission.yaml', {
       apiVersion: 'apiserver.config.k8s.io/v1',
       kind: 'AdmissionConfiguration',
       plugins: [
@@ -77,8 +77,8 @@ describe('an API server that presents a client certificate', () => {
       metadata: { ...namespace.metadata, ...merge.metadata },
     });
     await until('the webhook is asked', async () => {
-      await kubernetes.admin.request('POST', PODS, podOf('probe')).catch(() => undefined);
-      const sentence = await refusalOf('etcd-0');
+      await kubernetes.admin.request('POST', PODS, buildPod('probe')).catch(() => undefined);
+      const sentence = await getRefusal('etcd-0');
       return sentence.includes('denied the request');
     });
   });
@@ -88,15 +88,15 @@ describe('an API server that presents a client certificate', () => {
     await directory?.remove();
   });
 
-  async function written(name: string, content: unknown): Promise<string> {
+  async function writeTempFile(name: string, content: unknown): Promise<string> {
     const path = join(directory.path, name);
     await writeFile(path, stringify(content));
     return path;
   }
 
   /** What deleting a pod of this name is answered with; it is made first. */
-  async function refusalOf(name: string): Promise<string> {
-    await kubernetes.admin.request('POST', PODS, podOf(name)).catch(() => undefined);
+  async function getRefusal(name: string): Promise<string> {
+    await kubernetes.admin.request('POST', PODS, buildPod(name)).catch(() => undefined);
     try {
       await kubernetes.admin.delete(`${PODS}/${name}`, { gracePeriodSeconds: 0 });
       return 'deleted';
@@ -106,8 +106,8 @@ describe('an API server that presents a client certificate', () => {
   }
 
   test('is accepted, and its requests are reviewed', async () => {
-    expect(await refusalOf('web-0')).toBe('deleted');
-    expect(await refusalOf('etcd-0')).toMatch(
+    expect(await getRefusal('web-0')).toBe('deleted');
+    expect(await getRefusal('etcd-0')).toMatch(
       /admission webhook "pods\.etcd-guard\.io" denied the request: etcd-guard can't reach/,
     );
   });
@@ -130,15 +130,15 @@ describe('an API server that presents a client certificate', () => {
     const other = await CertificateAuthority.create('somebody else');
     await other.writeTo(directory.path, 'next.crt');
     await rename(join(directory.path, 'next.crt'), caFile);
-    await guard.logged('the new authority of clients is in force');
-    expect(await refusalOf('web-1')).toMatch(/failed calling webhook "pods\.etcd-guard\.io"/);
+    await guard.waitForLog('the new authority of clients is in force');
+    expect(await getRefusal('web-1')).toMatch(/failed calling webhook "pods\.etcd-guard\.io"/);
     await authority.writeTo(directory.path, 'next.crt');
     await rename(join(directory.path, 'next.crt'), caFile);
-    await until('let in again', async () => (await refusalOf('web-1')) === 'deleted');
+    await until('let in again', async () => (await getRefusal('web-1')) === 'deleted');
   });
 });
 
-function podOf(name: string): unknown {
+function buildPod(name: string): unknown {
   const containers = [{ name: 'etcd', image: 'etcd' }];
   return { metadata: { name }, spec: { containers, nodeName: 'node-1' } };
 }

@@ -1,11 +1,11 @@
 import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
-import { afterAll, beforeAll, beforeEach, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import { PROTECTED, REFUSED } from '../harness/admission-webhook.ts';
 import { CertificateAuthority } from '../harness/certificates.ts';
 import type { CommandResult, EtcdCluster, EtcdMember } from '../harness/etcd-cluster.ts';
-import { runsMembersOf } from '../harness/etcd-pods.ts';
+import { createMemberRunner } from '../harness/etcd-pods.ts';
 import {
   deleteReview,
   evictionReview,
@@ -14,7 +14,7 @@ import {
   type GuardProcess,
   type LogLine,
 } from '../harness/guard-process.ts';
-import { GuardedCluster, ledgerIn, nodeOf, type Entry, type GuardedEtcd } from '../harness/guarded-cluster.ts';
+import { GuardedCluster, parseLedger, getNode, type Entry, type GuardedEtcd } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
 import { KubeError, type KubeObject } from '../harness/kube-client.ts';
 import type { KubeletOptions } from '../harness/kubelet.ts';
@@ -56,15 +56,15 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
   const written = new Map<string, Entry>();
   const watching = new AbortController();
 
-  function noteEntries(object: KubeObject): void {
-    for (const [uid, entry] of Object.entries(ledgerIn(object))) written.set(uid, entry);
+  function recordEntries(object: KubeObject): void {
+    for (const [uid, entry] of Object.entries(parseLedger(object))) written.set(uid, entry);
   }
 
   beforeAll(async () => {
     cluster = await GuardedCluster.start(inject('program'));
     ({ api, replicas } = cluster);
     etcd = await cluster.addEtcd({ name: 'etcd', firstHost: 11 });
-    const handlers = { synced: () => undefined, changed: noteEntries, deleted: () => undefined };
+    const handlers = { synced: () => undefined, changed: recordEntries, deleted: () => undefined };
     void api.admin.watch(GUARDS, handlers, watching.signal).catch(() => undefined);
   });
 
@@ -78,33 +78,33 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
   });
 
   function drain(member: EtcdMember, ...args: readonly string[]): Promise<CommandResult> {
-    return api.kubectl('drain', nodeOf(member.name), '--force', '--ignore-daemonsets', ...args);
+    return api.kubectl('drain', getNode(member.name), '--force', '--ignore-daemonsets', ...args);
   }
 
-  async function stays({ name }: EtcdMember): Promise<void> {
-    const pod = await etcd.pod(name);
+  async function expectToStay({ name }: EtcdMember): Promise<void> {
+    const pod = await etcd.readPod(name);
     expect(pod?.metadata.name).toBe(name);
     expect(pod?.metadata.deletionTimestamp).toBeUndefined();
     expect(etcd.etcd.member(name).process.running).toBe(true);
   }
 
-  async function entries(): Promise<readonly Entry[]> {
-    return Object.values(await etcd.ledger());
+  async function readEntries(): Promise<readonly Entry[]> {
+    return Object.values(await etcd.readLedger());
   }
 
   /** All of guard and pods that only requests change: their status is kept meanwhile, as at any time. */
-  async function standing(): Promise<unknown> {
+  async function readStanding(): Promise<unknown> {
     const paths = [etcd.guardPath, ...etcd.etcd.members.map(({ name }) => etcd.podPath(name))];
     const objects = await Promise.all(paths.map((path) => api.admin.get(path)));
     const kept = objects.map(({ metadata, spec }) => ({
       spec,
       metadata: Object.entries(metadata).filter(([key]) => !OF_STATUS_TOO.has(key)),
     }));
-    return { kept, ledger: await etcd.ledger() };
+    return { kept, ledger: await etcd.readLedger() };
   }
 
   /** Whether the guard may do this to any object of any namespace. */
-  async function may(verb: string, what: string): Promise<boolean> {
+  async function isAllowed(verb: string, what: string): Promise<boolean> {
     const [resource, subresource] = what.split('/');
     const group = resource === 'etcdguards' ? 'etcd-guard.io' : '';
     const { status } = await api.admin.create('/apis/authorization.k8s.io/v1/subjectaccessreviews', {
@@ -116,15 +116,15 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
   }
 
   /** The review that the API server would send for a DELETE of this pod as it is now. */
-  async function reviewOf({ name }: EtcdMember, options: DeletionOptions = {}): Promise<unknown> {
+  async function buildReview({ name }: EtcdMember, options: DeletionOptions = {}): Promise<unknown> {
     const { metadata } = await api.admin.get(etcd.podPath(name));
     const { uid = '', labels } = metadata;
     return deleteReview(name, { uid, metadata: { labels }, ...options });
   }
 
   /** All that the guard has written about this object, as it is now. */
-  async function eventsOf(uid: string): Promise<readonly Event[]> {
-    const text = await api.admin.text('GET', EVENTS);
+  async function listEvents(uid: string): Promise<readonly Event[]> {
+    const text = await api.admin.requestText('GET', EVENTS);
     const { items } = z.object({ items: z.array(z.unknown()) }).parse(JSON.parse(text));
     return items
       .flatMap((item) => eventSchema.safeParse(item).data ?? [])
@@ -133,27 +133,27 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
   }
 
   /** Reads those of them that are not there now. */
-  async function newEventsOf(uid: string): Promise<() => Promise<readonly Event[]>> {
-    const old = new Set((await eventsOf(uid)).map(({ metadata }) => metadata.name));
-    return async () => (await eventsOf(uid)).filter(({ metadata }) => !old.has(metadata.name));
+  async function watchNewEvents(uid: string): Promise<() => Promise<readonly Event[]>> {
+    const old = new Set((await listEvents(uid)).map(({ metadata }) => metadata.name));
+    return async () => (await listEvents(uid)).filter(({ metadata }) => !old.has(metadata.name));
   }
 
-  async function uidOf(path: string): Promise<string> {
+  async function readUid(path: string): Promise<string> {
     const { metadata } = await api.admin.get(path);
     return metadata.uid ?? '';
   }
 
-  async function uids({ name }: Pick<EtcdMember, 'name'>): Promise<{ pod: string; guard: string }> {
-    const [pod, guard] = await Promise.all([uidOf(etcd.podPath(name)), uidOf(etcd.guardPath)]);
+  async function readUids({ name }: Pick<EtcdMember, 'name'>): Promise<{ pod: string; guard: string }> {
+    const [pod, guard] = await Promise.all([readUid(etcd.podPath(name)), readUid(etcd.guardPath)]);
     return { pod, guard };
   }
 
   /** Waits for an Event of this reason on the object. */
-  function event(uid: string, reason: string): Promise<Event> {
-    return until(`an Event ${reason}`, async () => (await eventsOf(uid)).find((one) => one.reason === reason));
+  function waitForEvent(uid: string, reason: string): Promise<Event> {
+    return until(`an Event ${reason}`, async () => (await listEvents(uid)).find((one) => one.reason === reason));
   }
 
-  it('grants the permissions that etcd-guard uses, and no others', async () => {
+  test('grants the permissions that etcd-guard uses, and no others', async () => {
     const asked = [
       ['list', 'etcdguards'],
       ['get', 'etcdguards'],
@@ -181,24 +181,24 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
       ['watch', 'nodes'],
     ] as const;
     const answers = await Promise.all(
-      asked.map(async ([verb, what]) => ((await may(verb, what)) ? [`${verb} ${what}`] : [])),
+      asked.map(async ([verb, what]) => ((await isAllowed(verb, what)) ? [`${verb} ${what}`] : [])),
     );
     expect(answers.flat()).toStrictEqual(asked.slice(0, 14).map(([verb, what]) => `${verb} ${what}`));
   });
 
   describe('Events', () => {
-    it('report a refusal, and kubectl describe shows it', async () => {
-      const { leader } = await etcd.roles();
-      const { pod, guard } = await uids(leader);
+    test('report a refusal, and kubectl describe shows it', async () => {
+      const { leader } = await etcd.readRoles();
+      const { pod, guard } = await readUids(leader);
       expect(await etcd.remove(leader.name)).toMatchObject({ exitCode: 1 });
       const said = `Delete of ${leader.name} by kubernetes-admin refused: ${leader.name} leads etcd cluster default/etcd`;
-      expect(await event(pod, 'LeaderProtected')).toMatchObject({
+      expect(await waitForEvent(pod, 'LeaderProtected')).toMatchObject({
         type: 'Warning',
         message: expect.stringContaining(said),
         action: 'Refused',
         reportingComponent: 'etcd-guard',
       });
-      expect(await event(guard, 'LeaderProtected')).toMatchObject({
+      expect(await waitForEvent(guard, 'LeaderProtected')).toMatchObject({
         type: 'Warning',
         message: expect.stringContaining(said),
       });
@@ -210,15 +210,15 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
       expect(stdout).toMatch(/Warning +LeaderProtected +etcdguard\/etcd +Delete of/);
     });
 
-    it('are flushed before a replica exits', async () => {
-      const { leader } = await etcd.roles();
-      const { pod } = await uids(leader);
-      const review = await reviewOf(leader);
+    test('are flushed before a replica exits', async () => {
+      const { leader } = await etcd.readRoles();
+      const { pod } = await readUids(leader);
+      const review = await buildReview(leader);
       const other = await cluster.startReplica();
       try {
-        const ofPod = await newEventsOf(pod);
+        const ofPod = await watchNewEvents(pod);
         for (let turn = 0; turn < 7; turn += 1) await other.review(review);
-        other.process.signal('SIGTERM');
+        other.process.sendSignal('SIGTERM');
         await other.process.exit;
         expect(await ofPod()).toMatchObject([{ reason: 'LeaderProtected', count: 7 }]);
       } finally {
@@ -226,27 +226,27 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
       }
     });
 
-    it("that can't be written change no decision, and one warning is logged", async () => {
+    test("that can't be written change no decision, and one warning is logged", async () => {
       const { rules } = roleSchema.parse(await api.admin.get(ROLE));
       const without = rules.filter(({ resources }) => !resources.includes('events'));
       expect(without).toHaveLength(rules.length - 1);
       await api.admin.patch(ROLE, { rules: without });
       const other = await cluster.startReplica();
       try {
-        const { leader, first } = await etcd.roles();
-        const [refused, allowed] = await Promise.all([reviewOf(leader), reviewOf(first)]);
+        const { leader, first } = await etcd.readRoles();
+        const [refused, allowed] = await Promise.all([buildReview(leader), buildReview(first)]);
         const expected = await other.review(refused);
         expect(expected).toMatchObject({ allowed: false, status: { code: 403 } });
-        await other.logged('could not write Events; no answer depends on them');
+        await other.waitForLog('could not write Events; no answer depends on them');
         for (let turn = 0; turn < 3; turn += 1) {
           const { status } = await other.review(refused);
           // Its words tell whose answer came in time.
           expect(status).toStrictEqual({ ...expected.status, message: status?.message });
         }
         expect(await other.review(allowed)).toMatchObject({ allowed: true });
-        other.process.signal('SIGTERM');
+        other.process.sendSignal('SIGTERM');
         await other.process.exit;
-        const lines = spoken(other);
+        const lines = listLogLines(other);
         expect(lines).toMatchObject([{ level: 'warn', msg: 'could not write Events; no answer depends on them' }]);
         expect(JSON.stringify(lines)).toMatch(/missing permission .*\\"create\\" on \\"events\\"/);
       } finally {
@@ -257,8 +257,8 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
   });
 
   describe('kubectl delete pod', () => {
-    it('refuses the leader, and says why and what to do', async () => {
-      const { leader, first, second } = await etcd.roles();
+    test('refuses the leader, and says why and what to do', async () => {
+      const { leader, first, second } = await etcd.readRoles();
       const refusal = await etcd.remove(leader.name);
       expect(refusal).toMatchObject({ exitCode: 1, stdout: '' });
       expect(refusal.stderr).toContain(
@@ -266,12 +266,12 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
       );
       expect(refusal.stderr).toMatch(new RegExp(`\\[member ${leader.id}, term \\d+; 3/3 voters healthy, quorum 2]$`));
       expect(refusal.stderr).toContain(`Or delete a follower: ${first.name}, ${second.name}.`);
-      expect(await entries()).toStrictEqual([]);
-      await stays(leader);
+      expect(await readEntries()).toStrictEqual([]);
+      await expectToStay(leader);
     });
 
-    it('allows deleting one follower, and no other member until it is back', async () => {
-      const { leader, first, second } = await etcd.roles();
+    test('allows deleting one follower, and no other member until it is back', async () => {
+      const { leader, first, second } = await etcd.readRoles();
       const { metadata } = await api.admin.get(etcd.podPath(first.name));
       const startedMs = Date.now();
       expect(await etcd.remove(first.name, '--timeout=30s')).toMatchObject({
@@ -287,39 +287,39 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
       expect(refused.stderr).toContain(`Error from server (Forbidden): ${REFUSED}${second.name} `);
       expect(refused.stderr).toContain(`Without ${second.name}, etcd cluster default/etcd would keep 1 `);
       expect((await etcd.remove(leader.name)).stderr).toContain(`${leader.name} leads`);
-      await stays(second);
-      await stays(leader);
+      await expectToStay(second);
+      await expectToStay(leader);
 
       await etcd.bringBack(first);
       expect(await etcd.remove(second.name, '--timeout=30s')).toMatchObject({ exitCode: 0 });
       // The entry of a pod that is gone goes with it.
-      await until('no entry', async () => (await entries()).length === 0);
+      await until('no entry', async () => (await readEntries()).length === 0);
       expect(etcd.refusals).toStrictEqual([]);
     });
 
-    it('reserves nothing in a dry run, and changes neither the EtcdGuard nor the pods', async () => {
-      const { leader, first, second } = await etcd.roles();
-      const before = await standing();
+    test('reserves nothing in a dry run, and changes neither the EtcdGuard nor the pods', async () => {
+      const { leader, first, second } = await etcd.readRoles();
+      const before = await readStanding();
       expect(await etcd.remove(leader.name, '--dry-run=server')).toMatchObject({ exitCode: 1 });
       for (const { name } of [first, second]) {
         expect(await etcd.remove(name, '--dry-run=server')).toMatchObject({ exitCode: 0 });
       }
       await etcd.evict(leader.name, { dryRun: ['All'] });
       await etcd.evict(first.name, { dryRun: ['All'] });
-      expect((await etcd.etcd.leader()).id).toBe(leader.id);
-      expect(await standing()).toStrictEqual(before);
-      await Promise.all([leader, first, second].map((member) => stays(member)));
+      expect((await etcd.etcd.waitForLeader()).id).toBe(leader.id);
+      expect(await readStanding()).toStrictEqual(before);
+      await Promise.all([leader, first, second].map((member) => expectToStay(member)));
     });
 
-    it('leaves a stale precondition to the API server, and reviews a deletion whose precondition holds', async () => {
-      const { leader } = await etcd.roles();
+    test('leaves a stale precondition to the API server, and reviews a deletion whose precondition holds', async () => {
+      const { leader } = await etcd.readRoles();
       const path = etcd.podPath(leader.name);
       const since = new Date();
       const stale = { preconditions: { uid: 'of-another-pod' } };
       // Of a DELETE the API server minds it before it asks the guard, of an eviction after.
       await expect(api.admin.delete(path, stale)).rejects.toMatchObject({ code: 409 });
       await expect(etcd.evict(leader.name, stale)).rejects.toMatchObject({ code: 409 });
-      expect(await cluster.decided(leader.name, since)).toMatchObject({
+      expect(await cluster.waitForDecision(leader.name, since)).toMatchObject({
         operation: 'eviction',
         reason: 'PreconditionStale',
       });
@@ -328,23 +328,23 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
         code: 403,
         reason: 'Forbidden',
       });
-      expect(await entries()).toStrictEqual([]);
-      await stays(leader);
+      expect(await readEntries()).toStrictEqual([]);
+      await expectToStay(leader);
     });
   });
 
   describe('eviction', () => {
-    it('of the leader hands leadership over', async () => {
-      const { leader } = await etcd.roles();
+    test('of the leader hands leadership over', async () => {
+      const { leader } = await etcd.readRoles();
       const { metadata } = await api.admin.get(etcd.podPath(leader.name));
       const since = new Date();
       await etcd.evict(leader.name);
       await etcd.isGone(leader.name);
-      const next = await etcd.etcd.leader();
+      const next = await etcd.etcd.waitForLeader();
       expect(next.id).not.toBe(leader.id);
       const entry = await until('its reservation', () => written.get(metadata.uid ?? ''));
       expect(entry).toMatchObject({ pod: leader.name, by: 'kubernetes-admin', reason: 'Spared' });
-      expect(await cluster.decided(leader.name, since)).toMatchObject({
+      expect(await cluster.waitForDecision(leader.name, since)).toMatchObject({
         reason: 'Spared',
         handOff: 'moved',
       });
@@ -353,21 +353,21 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
         action: 'MovedLeadership',
         message: `Eviction of ${leader.name} by kubernetes-admin: leadership of etcd cluster default/etcd was moved from ${leader.name} to ${next.name} first.`,
       };
-      expect(await event(metadata.uid ?? '', 'LeadershipMoved')).toMatchObject(moved);
-      expect(await event(await uidOf(etcd.guardPath), 'LeadershipMoved')).toMatchObject(moved);
+      expect(await waitForEvent(metadata.uid ?? '', 'LeadershipMoved')).toMatchObject(moved);
+      expect(await waitForEvent(await readUid(etcd.guardPath), 'LeadershipMoved')).toMatchObject(moved);
     });
 
-    it('of the leader without a hand-off gets 429, and a drain retries until it is allowed', async () => {
+    test('of the leader without a hand-off gets 429, and a drain retries until it is allowed', async () => {
       await etcd.applyGuard({ policy: { handOff: [] } });
-      const { leader, first } = await etcd.roles();
+      const { leader, first } = await etcd.readRoles();
       await expect(etcd.evict(leader.name)).rejects.toMatchObject({
         code: 429,
         reason: 'TooManyRequests',
       });
-      await stays(leader);
+      await expectToStay(leader);
       const since = new Date();
       const patient = drain(leader, '--timeout=60s');
-      await until('the drain was refused', () => cluster.decisions(leader.name, since).length > 0);
+      await until('the drain was refused', () => cluster.listDecisions(leader.name, since).length > 0);
       await etcd.etcd.moveLeader(first.name);
       const { exitCode, stderr } = await patient;
       expect(stderr).toContain('will retry after 5s');
@@ -379,9 +379,9 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
   describe('bursts', () => {
     const ROUNDS = 3;
 
-    it('of 60 deletions over several rounds remove one follower per round, never the leader', async () => {
+    test('of 60 deletions over several rounds remove one follower per round, never the leader', async () => {
       for (let round = 1; round <= ROUNDS; round += 1) {
-        const { leader, first, second } = await etcd.roles();
+        const { leader, first, second } = await etcd.readRoles();
         const targets = Array.from({ length: 20 }, (_, at) => {
           if (at % 10 === 9) return leader;
           return at % 2 === 0 ? first : second;
@@ -392,36 +392,42 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
         expect(gone).not.toContain(leader.name);
         await etcd.isGone(gone[0] ?? '');
         const kept = etcd.etcd.members.filter(({ name }) => name !== gone[0]);
-        await Promise.all(kept.map((member) => stays(member)));
+        await Promise.all(kept.map((member) => expectToStay(member)));
         await etcd.makeWhole();
       }
       // The API server asked both.
       for (const { log } of replicas) expect(log.length).toBeGreaterThan(ROUNDS);
     });
 
-    it('of 50 reviews to both replicas allow exactly one follower', async () => {
-      const { first, second } = await etcd.roles();
-      const reviews = await Promise.all([reviewOf(first), reviewOf(second)]);
+    test('of 50 reviews to both replicas allow exactly one follower', async () => {
+      const { first, second } = await etcd.readRoles();
+      const reviews = await Promise.all([buildReview(first), buildReview(second)]);
       const names = [first.name, second.name];
       const answers = await Promise.all(Array.from({ length: 50 }, (_, at) => ask(at >> 1, reviews[at % 2])));
       const granted = names.filter((_, which) => answers.some(({ allowed }, at) => at % 2 === which && allowed));
       expect(granted).toHaveLength(1);
-      expect(await entries()).toMatchObject([{ pod: granted[0], reason: 'Spared' }]);
+      expect(await readEntries()).toMatchObject([{ pod: granted[0], reason: 'Spared' }]);
     });
 
-    it.each([1, 2])('of evictions of the leader and deletions of followers allow at most one (round %i)', async () => {
-      const { leader, first, second } = await etcd.roles();
-      const reviews = [evictionReview(leader.name), ...(await Promise.all([reviewOf(first), reviewOf(second)]))];
-      const answers = await Promise.all(
-        Array.from({ length: 30 }, (_, at) => ask(Math.floor(at / 3), reviews[at % 3])),
-      );
-      const granted = [leader, first, second].filter((_, which) =>
-        answers.some(({ allowed }, at) => at % 3 === which && allowed),
-      );
-      expect(granted.length).toBeLessThanOrEqual(1);
-      const reserved = await entries();
-      expect(reserved.map(({ pod }) => pod)).toStrictEqual(granted.map(({ name }) => name));
-    });
+    test.each([1, 2])(
+      'of evictions of the leader and deletions of followers allow at most one (round %i)',
+      async () => {
+        const { leader, first, second } = await etcd.readRoles();
+        const reviews = [
+          evictionReview(leader.name),
+          ...(await Promise.all([buildReview(first), buildReview(second)])),
+        ];
+        const answers = await Promise.all(
+          Array.from({ length: 30 }, (_, at) => ask(Math.floor(at / 3), reviews[at % 3])),
+        );
+        const granted = [leader, first, second].filter((_, which) =>
+          answers.some(({ allowed }, at) => at % 3 === which && allowed),
+        );
+        expect(granted.length).toBeLessThanOrEqual(1);
+        const reserved = await readEntries();
+        expect(reserved.map(({ pod }) => pod)).toStrictEqual(granted.map(({ name }) => name));
+      },
+    );
   });
 
   /** To one replica or the other. */
@@ -441,18 +447,18 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
   }
 
   describe('when the API server stops responding', () => {
-    it('between the read and the reservation, the deletion is refused in time with the cause', async () => {
-      const { first, second } = await etcd.roles();
-      const review = await reviewOf(first);
+    test('between the read and the reservation, the deletion is refused in time with the cause', async () => {
+      const { first, second } = await etcd.readRoles();
+      const review = await buildReview(first);
       // Both have a connection to every member: a paused one is waited for.
       await ask(0, evictionReview(first.name, DRY));
-      const asked = await statusRequests();
+      const asked = await countStatusRequests();
       const startedMs = performance.now();
       etcd.etcd.pauseMember(second.name);
       const answering = replicas[0].review(review);
       try {
         // The others have answered, so guards and pods have been read.
-        await until('etcd is asked', async () => (await statusRequests()) >= asked + 2);
+        await until('etcd is asked', async () => (await countStatusRequests()) >= asked + 2);
         api.process.pause();
         etcd.etcd.resumeMember(second.name);
         const { allowed, status } = await answering;
@@ -469,14 +475,14 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
   });
 
   /** How many Status requests the first replica has had answered. */
-  async function statusRequests(): Promise<number> {
-    const samples = await replicas[0].samples('etcdguard_etcd_request_duration_seconds_count');
+  async function countStatusRequests(): Promise<number> {
+    const samples = await replicas[0].readSamples('etcdguard_etcd_request_duration_seconds_count');
     return samples['etcdguard_etcd_request_duration_seconds_count{method="Status",outcome="ok"}'] ?? 0;
   }
 
   /** Waits until both replicas refuse this deletion in these words: rights take effect with a delay. */
-  async function bothSay(member: EtcdMember, words: string): Promise<void> {
-    const review = await reviewOf(member, DRY);
+  async function expectBothToSay(member: EtcdMember, words: string): Promise<void> {
+    const review = await buildReview(member, DRY);
     for (const turn of [0, 1]) {
       await until(`replica ${turn} says ${words}`, async () => {
         const { allowed, status, warnings } = await ask(turn, review);
@@ -500,7 +506,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
         clientCertAuth: true,
         guard: { members: { tls } },
       });
-      ({ leader, first: follower } = await secure.roles());
+      ({ leader, first: follower } = await secure.readRoles());
     });
 
     async function writeSecret(files: Readonly<Record<string, string>>): Promise<void> {
@@ -508,14 +514,14 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
       await api.apply({ apiVersion: 'v1', kind: 'Secret', metadata, stringData: files });
     }
 
-    it("has its deletions refused while its Secret can't be read or does not exist", async () => {
-      await bothSay(follower, `Secret default/${SECRET} (spec.members.tls) can't be read`);
+    test("has its deletions refused while its Secret can't be read or does not exist", async () => {
+      await expectBothToSay(follower, `Secret default/${SECRET} (spec.members.tls) can't be read`);
       const { exitCode } = await api.kubectl('apply', '-f', `${MANIFESTS}components/secrets/secrets-role.yaml`);
       expect(exitCode).toBe(0);
-      await bothSay(follower, `Secret default/${SECRET} (spec.members.tls) does not exist`);
+      await expectBothToSay(follower, `Secret default/${SECRET} (spec.members.tls) does not exist`);
     });
 
-    it('is queried with the current Secret, however often that is rotated', async () => {
+    test('is queried with the current Secret, however often that is rotated', async () => {
       const { caFile, certFile, keyFile } = secure.etcd.certificates ?? {};
       if (!caFile || !certFile || !keyFile) throw new Error('no certificates');
       const [ca, crt, key] = await Promise.all([caFile, certFile, keyFile].map((file) => readFile(file, 'utf8')));
@@ -524,14 +530,14 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
       const strange = await stranger.issue({ commonName: 'client' });
 
       await writeSecret({ ...right, 'tls.crt': 'no certificate' });
-      await bothSay(follower, 'tls.crt');
+      await expectBothToSay(follower, 'tls.crt');
       await writeSecret({ ...right, 'ca.crt': stranger.cert });
-      await bothSay(follower, `etcd-guard can't reach etcd cluster default/secure`);
+      await expectBothToSay(follower, `etcd-guard can't reach etcd cluster default/secure`);
       await writeSecret(right);
-      await bothSay(leader, `${leader.name} leads etcd cluster default/secure`);
-      expect(await ask(0, await reviewOf(follower, DRY))).toMatchObject({ allowed: true });
+      await expectBothToSay(leader, `${leader.name} leads etcd cluster default/secure`);
+      expect(await ask(0, await buildReview(follower, DRY))).toMatchObject({ allowed: true });
       await writeSecret({ ...right, 'tls.crt': strange.cert, 'tls.key': strange.key });
-      await bothSay(follower, `etcd-guard can't reach etcd cluster default/secure`);
+      await expectBothToSay(follower, `etcd-guard can't reach etcd cluster default/secure`);
       await writeSecret(right);
       expect(await etcd.remove(leader.name)).toMatchObject({ exitCode: 1 });
       expect(await etcd.remove(follower.name, '--timeout=30s')).toMatchObject({ exitCode: 0 });
@@ -556,7 +562,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
 
     /** Remembers who was left when a member had stopped, and that they still took a write. */
     function runDb(members: EtcdCluster): KubeletOptions['run'] {
-      const run = runsMembersOf(members);
+      const run = createMemberRunner(members);
       return async (pod) => {
         const running = await run(pod);
         let ended = false;
@@ -577,19 +583,19 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
       };
     }
 
-    it('replace all members of a StatefulSet one at a time, and leadership is handed over', async () => {
+    test('replace all members of a StatefulSet one at a time, and leadership is handed over', async () => {
       await db.etcd.moveLeader('db-1');
       stopped.length = 0;
       const since = new Date();
       const { exitCode } = await api.kubectl('rollout', 'restart', 'statefulset/db');
       expect(exitCode).toBe(0);
-      await db.rolledOut();
+      await db.waitForRollout();
       expect(stopped).toStrictEqual([
         { pod: 'db-2', left: 2 },
         { pod: 'db-1', left: 2 },
         { pod: 'db-0', left: 2 },
       ]);
-      expect(cluster.decisions('db-1', since)).toContainEqual(
+      expect(cluster.listDecisions('db-1', since)).toContainEqual(
         expect.objectContaining({
           user: 'system:serviceaccount:kube-system:statefulset-controller',
           reason: 'Spared',
@@ -598,20 +604,20 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
       );
     });
 
-    it('can’t scale a StatefulSet down below the quorum of the member list', async () => {
+    test('can’t scale a StatefulSet down below the quorum of the member list', async () => {
       await db.etcd.moveLeader('db-0');
       await api.kubectl('scale', 'statefulset/db', '--replicas=1');
       await until('db-2 is gone and db-1 refused', async () => {
         const { stdout } = await api.kubectl('get', 'events', '-o', 'yaml');
-        const gone = (await etcd.pod('db-2')) === undefined;
+        const gone = (await etcd.readPod('db-2')) === undefined;
         return gone && stdout.includes('Without db-1, etcd cluster default/db');
       });
-      expect(await etcd.pod('db-1')).toMatchObject({ metadata: { name: 'db-1' } });
+      expect(await etcd.readPod('db-1')).toMatchObject({ metadata: { name: 'db-1' } });
       await api.kubectl('scale', 'statefulset/db', '--replicas=3');
-      await db.rolledOut();
+      await db.waitForRollout();
     });
 
-    it('can delete a namespace together with its EtcdGuard and its etcd', async () => {
+    test('can delete a namespace together with its EtcdGuard and its etcd', async () => {
       const namespace = 'doomed';
       await api.apply({
         apiVersion: 'v1',
@@ -619,7 +625,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
         metadata: { name: namespace, labels: PROTECTED },
       });
       const doomed = await cluster.addEtcd({ name: 'doomed', firstHost: 41, namespace });
-      const { leader } = await doomed.roles();
+      const { leader } = await doomed.readRoles();
       const refused = await doomed.remove(leader.name);
       expect(refused.stderr).toContain(`${leader.name} leads etcd cluster doomed/doomed`);
       const deleted = await api.kubectl('delete', 'namespace', namespace, '--timeout=60s');
@@ -630,6 +636,6 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
 });
 
 /** What a replica has logged about Events. */
-function spoken({ log }: GuardProcess): readonly LogLine[] {
+function listLogLines({ log }: GuardProcess): readonly LogLine[] {
   return log.filter(({ msg }) => /Events/.test(String(msg)));
 }

@@ -1,7 +1,7 @@
 import { execa } from 'execa';
 import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { delimiter, dirname, join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { parse, parseAllDocuments, stringify } from 'yaml';
 import { z } from 'zod';
 import { PROTECTED, REFUSED, webhookConfiguration } from '../harness/admission-webhook.ts';
@@ -11,11 +11,11 @@ import { etcdPod } from '../harness/etcd-pods.ts';
 import { startGuard, type GuardProcess } from '../harness/guard-process.ts';
 import { GUARD_USER, install } from '../harness/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
-import { door, freePort, type Door } from '../harness/loopback.ts';
+import { startGate, findFreePort, type Gate } from '../harness/loopback.ts';
 import { ManagedProcess } from '../harness/managed-process.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { requireBinary } from '../harness/require-binary.ts';
-import { budgetVersion } from '../harness/server-abilities.ts';
+import { readBudgetVersion } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
 
 const NAMESPACE = 'shop';
@@ -65,7 +65,7 @@ describe('the command line against a cluster', () => {
   let api: KubeApiserver;
   let guard: GuardProcess;
   let home: TemporaryDirectory;
-  let doors: readonly Door[];
+  let doors: readonly Gate[];
   /** Admin's, with its context in the namespace of the pods, and one in another. */
   let kubeconfig: string;
 
@@ -73,25 +73,25 @@ describe('the command line against a cluster', () => {
     [etcd, api, home] = await Promise.all([
       startEtcdCluster({
         hosts: ['127.0.0.31', '127.0.0.32', '127.0.0.33'],
-        clientPort: await freePort('127.0.0.31'),
+        clientPort: await findFreePort('127.0.0.31'),
       }),
       startKubeApiserver(),
-      temporaryDirectory('command-line-home'),
+      createTemporaryDirectory('command-line-home'),
     ]);
     await install(api, []);
     await api.apply(namespace(NAMESPACE, PROTECTED), namespace('bare', {}));
-    await api.apply(guardOf('etcd', 'etcd'), ...etcd.members.map((one) => podOf(one)));
-    for (const member of etcd.members) await runs(member);
+    await api.apply(buildGuard('etcd', 'etcd'), ...etcd.members.map((one) => buildPod(one)));
+    for (const member of etcd.members) await markRunning(member);
     guard = await startGuard({
       program: inject('program'),
       guards: null,
-      args: [`--kubeconfig=${await api.kubeconfigFor({ user: GUARD_USER })}`],
+      args: [`--kubeconfig=${await api.writeKubeconfig({ user: GUARD_USER })}`],
     });
     const port = Number(guard.https.split(':').at(-1));
     await api.apply(webhookConfiguration(port, guard.ca));
     kubeconfig = join(home.path, 'config');
     await contexts(api.kubeconfig, kubeconfig);
-    const { name } = await etcd.leader();
+    const { name } = await etcd.waitForLeader();
     await until('the webhook is in force', async () => {
       const { stderr } = await api.kubectl('delete', 'pod', name, `--namespace=${NAMESPACE}`, '--dry-run=server');
       return stderr.includes(REFUSED);
@@ -107,7 +107,7 @@ describe('the command line against a cluster', () => {
   });
 
   /** There is no kubelet here, since nothing is really deleted. */
-  async function runs({ name, host }: EtcdMember, of = NAMESPACE): Promise<void> {
+  async function markRunning({ name, host }: EtcdMember, of = NAMESPACE): Promise<void> {
     await api.admin.patch(`/api/v1/namespaces/${of}/pods/${name}/status`, {
       status: {
         phase: 'Running',
@@ -127,7 +127,7 @@ describe('the command line against a cluster', () => {
     });
   }
 
-  function etcdGuard(
+  function runEtcdGuard(
     args: readonly string[],
     environment: Readonly<Record<string, string>> = { KUBECONFIG: kubeconfig },
   ): Promise<CommandResult> {
@@ -135,7 +135,7 @@ describe('the command line against a cluster', () => {
   }
 
   /** With the rights of these rules in the namespace of the pods, and no others. */
-  async function userWith(user: string, ...rules: readonly unknown[]): Promise<string> {
+  async function createUserWith(user: string, ...rules: readonly unknown[]): Promise<string> {
     await api.apply(
       {
         apiVersion: 'rbac.authorization.k8s.io/v1',
@@ -152,36 +152,36 @@ describe('the command line against a cluster', () => {
       },
     );
     const file = join(home.path, `${user}.kubeconfig`);
-    await contexts(await api.kubeconfigFor({ user }), file);
+    await contexts(await api.writeKubeconfig({ user }), file);
     return file;
   }
 
-  async function roles(): Promise<{ leader: EtcdMember; follower: EtcdMember }> {
-    const leader = await etcd.leader();
+  async function readRoles(): Promise<{ leader: EtcdMember; follower: EtcdMember }> {
+    const leader = await etcd.waitForLeader();
     const follower = etcd.members.find(({ id }) => id !== leader.id);
     if (follower === undefined) throw new Error('three members are needed');
     return { leader, follower };
   }
 
   /** What a dry run must leave as it is: the pods, whom the guard selects, and its reservations. */
-  async function everything(): Promise<unknown> {
+  async function readEverything(): Promise<unknown> {
     const { spec, status } = await api.admin.get(`${GUARDS}/etcd`);
     const pods = etcd.members.map(({ name }) => api.admin.get(`${PODS}/${name}`));
     return { pods: await Promise.all(pods), spec, reserved: status?.['disruptedPods'] };
   }
 
-  async function uidOf(name: string): Promise<string> {
+  async function readUid(name: string): Promise<string> {
     return (await api.admin.get(`${PODS}/${name}`)).metadata.uid ?? '';
   }
 
   async function reserve(name: string, more: object = {}): Promise<void> {
     const entry = { pod: name, time: new Date().toISOString(), by: 'alice', reason: 'Spared' };
     await api.admin.patch(`${GUARDS}/etcd/status`, {
-      status: { disruptedPods: { [await uidOf(name)]: { ...entry, ...more } } },
+      status: { disruptedPods: { [await readUid(name)]: { ...entry, ...more } } },
     });
   }
 
-  async function ledger(): Promise<unknown> {
+  async function readLedger(): Promise<unknown> {
     return (await api.admin.get(`${GUARDS}/etcd`)).status?.['disruptedPods'] ?? {};
   }
 
@@ -190,8 +190,8 @@ describe('the command line against a cluster', () => {
   }
 
   describe('status', () => {
-    it('prints EtcdGuards with their metadata and spec, and the live state of etcd', async () => {
-      const { leader } = await roles();
+    test('prints EtcdGuards with their metadata and spec, and the live state of etcd', async () => {
+      const { leader } = await readRoles();
       const since = '2020-01-02T03:04:05Z';
       const conditions = [
         {
@@ -211,7 +211,7 @@ describe('the command line against a cluster', () => {
       ];
       await api.admin.patch(`${GUARDS}/etcd/status`, { status: { conditions } });
       const object = await api.admin.get(`${GUARDS}/etcd`);
-      const result = await etcdGuard(['status', '-o', 'json']);
+      const result = await runEtcdGuard(['status', '-o', 'json']);
       expect(result).toMatchObject({ exitCode: 0, stderr: '' });
       const { items } = itemsSchema.parse(JSON.parse(result.stdout));
       expect(items).toMatchObject([
@@ -240,37 +240,37 @@ describe('the command line against a cluster', () => {
       });
     });
 
-    it('takes namespace and context as kubectl does', async () => {
+    test('takes namespace and context as kubectl does', async () => {
       const title = /^shop\/etcd +etcd-\d +3\/3 +2 +1$/m;
-      expect((await etcdGuard(['status'])).stdout).toMatch(title);
-      expect((await etcdGuard(['status', 'etcd', '-A', '--context=bare'])).stdout).toMatch(title);
-      const named = await etcdGuard(['status', '-n', NAMESPACE, '--context=bare', `--kubeconfig=${kubeconfig}`], {});
+      expect((await runEtcdGuard(['status'])).stdout).toMatch(title);
+      expect((await runEtcdGuard(['status', 'etcd', '-A', '--context=bare'])).stdout).toMatch(title);
+      const named = await runEtcdGuard(['status', '-n', NAMESPACE, '--context=bare', `--kubeconfig=${kubeconfig}`], {});
       expect(named.stdout).toMatch(title);
-      expect(await etcdGuard(['status', '--context=bare'])).toStrictEqual({
+      expect(await runEtcdGuard(['status', '--context=bare'])).toStrictEqual({
         exitCode: 0,
         stdout: '',
         stderr: 'etcd-guard: no EtcdGuard in namespace bare (-A for all)\n',
       });
-      expect(await etcdGuard(['status', 'none'])).toStrictEqual({
+      expect(await runEtcdGuard(['status', 'none'])).toStrictEqual({
         exitCode: 4,
         stdout: '',
         stderr: "etcd-guard: no EtcdGuard 'none' in namespace shop (-A for all)\n",
       });
     });
 
-    it('finds ~/.kube/config', async () => {
-      const directory = await temporaryDirectory('command-line-own-home');
+    test('finds ~/.kube/config', async () => {
+      const directory = await createTemporaryDirectory('command-line-own-home');
       await mkdir(join(directory.path, '.kube'));
       await contexts(api.kubeconfig, join(directory.path, '.kube', 'config'));
-      const result = await etcdGuard(['status'], { HOME: directory.path });
+      const result = await runEtcdGuard(['status'], { HOME: directory.path });
       expect(result).toMatchObject({ exitCode: 0, stderr: '' });
       await directory.remove();
     });
 
-    it('--via=webhook asks the API server about each pod', async () => {
-      const { leader } = await roles();
-      const before = await everything();
-      const result = await etcdGuard(['status', '--via=webhook', '-o', 'json']);
+    test('--via=webhook asks the API server about each pod', async () => {
+      const { leader } = await readRoles();
+      const before = await readEverything();
+      const result = await runEtcdGuard(['status', '--via=webhook', '-o', 'json']);
       expect(result).toMatchObject({ exitCode: 0, stderr: '' });
       const [item] = itemsSchema.parse(JSON.parse(result.stdout)).items;
       expect(item?.pods).toMatchObject(
@@ -280,20 +280,20 @@ describe('the command line against a cluster', () => {
             : { pod: name, decision: 'allow', reason: 'Spared' },
         ),
       );
-      expect(await everything()).toStrictEqual(before);
+      expect(await readEverything()).toStrictEqual(before);
     });
 
-    it('reports what is wrong with an EtcdGuard', async () => {
-      await api.apply(guardOf('empty', 'nobody'));
-      const result = await etcdGuard(['status', 'empty']);
+    test('reports what is wrong with an EtcdGuard', async () => {
+      await api.apply(buildGuard('empty', 'nobody'));
+      const result = await runEtcdGuard(['status', 'empty']);
       expect(result).toMatchObject({ exitCode: 3, stderr: '' });
       expect(result.stdout).toContain('\nshop/empty: No pod of this namespace matches spec.selector (app=nobody).\n');
       await api.admin.delete(`${GUARDS}/empty`);
     });
 
-    it('names an overlapping EtcdGuard and allows no disruption, as kubectl also shows', async () => {
-      await api.apply(guardOf('second', 'etcd'));
-      const result = await etcdGuard(['status', 'etcd']);
+    test('names an overlapping EtcdGuard and allows no disruption, as kubectl also shows', async () => {
+      await api.apply(buildGuard('second', 'etcd'));
+      const result = await runEtcdGuard(['status', 'etcd']);
       expect(result).toMatchObject({ exitCode: 0, stderr: '' });
       expect(result.stdout).toMatch(/^shop\/etcd +etcd-\d +3\/3 +2 +0$/m);
       expect(result.stdout).toContain(
@@ -309,14 +309,14 @@ describe('the command line against a cluster', () => {
   });
 
   describe('check', () => {
-    it('denies the leader and allows a follower, in the same words as the webhook', async () => {
-      const { leader, follower } = await roles();
-      const before = await everything();
+    test('denies the leader and allows a follower, in the same words as the webhook', async () => {
+      const { leader, follower } = await readRoles();
+      const before = await readEverything();
       for (const [{ name }, exitCode] of [
         [leader, 1],
         [follower, 0],
       ] as const) {
-        const direct = await etcdGuard(['check', name, '-o', 'json']);
+        const direct = await runEtcdGuard(['check', name, '-o', 'json']);
         expect(direct).toMatchObject({ exitCode, stderr: '' });
         expect(report(direct)).toMatchObject({
           pod: name,
@@ -328,7 +328,7 @@ describe('the command line against a cluster', () => {
           voters: 3,
           quorum: 2,
         });
-        const through = await etcdGuard(['check', name, '-o', 'json', '--via=webhook']);
+        const through = await runEtcdGuard(['check', name, '-o', 'json', '--via=webhook']);
         expect(through).toMatchObject({ exitCode, stderr: '' });
         const { decision, reason, message, warnings } = report(direct);
         expect(report(through)).toStrictEqual({
@@ -348,27 +348,27 @@ describe('the command line against a cluster', () => {
           via: 'webhook',
         });
       }
-      expect(await everything()).toStrictEqual(before);
-      expect((await etcd.leader()).id).toBe(leader.id);
+      expect(await readEverything()).toStrictEqual(before);
+      expect((await etcd.waitForLeader()).id).toBe(leader.id);
     });
 
-    it('of an eviction says that leadership would be moved, directly and via the webhook', async () => {
-      const { leader } = await roles();
-      const before = await everything();
+    test('of an eviction says that leadership would be moved, directly and via the webhook', async () => {
+      const { leader } = await readRoles();
+      const before = await readEverything();
       for (const via of ['direct', 'webhook']) {
         const args = ['check', leader.name, '--eviction', '-o', 'json', `--via=${via}`];
-        const result = await etcdGuard(args);
+        const result = await runEtcdGuard(args);
         expect(result).toMatchObject({ exitCode: 0, stderr: '' });
         expect(report(result).warnings.join(' ')).toContain('would be moved from');
       }
-      expect(await everything()).toStrictEqual(before);
-      expect((await etcd.leader()).id).toBe(leader.id);
+      expect(await readEverything()).toStrictEqual(before);
+      expect((await etcd.waitForLeader()).id).toBe(leader.id);
     });
 
-    it('reports a refusal by a PDB', async () => {
-      const { follower } = await roles();
+    test('reports a refusal by a PDB', async () => {
+      const { follower } = await readRoles();
       // No controller works out what it allows, so it allows nothing.
-      const version = await budgetVersion(api);
+      const version = await readBudgetVersion(api);
       const budgets = `/apis/${version}/namespaces/${NAMESPACE}/poddisruptionbudgets`;
       await api.admin.create(budgets, {
         apiVersion: version,
@@ -377,7 +377,7 @@ describe('the command line against a cluster', () => {
         spec: { minAvailable: 3, selector: { matchLabels: { app: 'etcd' } } },
       });
       const args = ['check', follower.name, '--eviction', '-o', 'json', '--via=webhook'];
-      const result = await etcdGuard(args);
+      const result = await runEtcdGuard(args);
       await api.admin.delete(`${budgets}/etcd`);
       expect(result).toMatchObject({ exitCode: 1, stderr: '' });
       expect(report(result)).toMatchObject({
@@ -387,15 +387,15 @@ describe('the command line against a cluster', () => {
       });
     });
 
-    it('handles a missing, unprotected, break-glass or terminating pod', async () => {
-      const { leader } = await roles();
-      expect(await etcdGuard(['check', 'etcd-9'])).toStrictEqual({
+    test('handles a missing, unprotected, break-glass or terminating pod', async () => {
+      const { leader } = await readRoles();
+      expect(await runEtcdGuard(['check', 'etcd-9'])).toStrictEqual({
         exitCode: 4,
         stdout: '',
         stderr: 'etcd-guard: there is no pod etcd-9 in namespace shop\n',
       });
       await api.apply(pod('web', 'web'), pod('going', 'etcd'));
-      const web = await etcdGuard(['check', 'web', '-o', 'json']);
+      const web = await runEtcdGuard(['check', 'web', '-o', 'json']);
       expect(web.exitCode).toBe(0);
       expect(report(web)).toMatchObject({ reason: 'NotGuarded', guard: null, warnings: [] });
 
@@ -405,7 +405,7 @@ describe('the command line against a cluster', () => {
           metadata: { annotations: { [annotation]: reason } },
         });
       await annotate('the disk burns');
-      const glass = await etcdGuard(['check', leader.name]);
+      const glass = await runEtcdGuard(['check', leader.name]);
       await annotate(null);
       expect(glass).toMatchObject({ exitCode: 0, stderr: '' });
       expect(glass.stdout).toContain('allow (BreakGlass): ');
@@ -414,7 +414,7 @@ describe('the command line against a cluster', () => {
         metadata: { annotations: { [annotation]: 'test' }, finalizers: ['example.com/hold'] },
       });
       await api.admin.delete(`${PODS}/going`);
-      const going = await etcdGuard(['check', 'going']);
+      const going = await runEtcdGuard(['check', 'going']);
       await api.admin.patch(`${PODS}/going`, { metadata: { finalizers: null } });
       // There is no kubelet that would end it.
       await api.admin.delete(`${PODS}/going`, { gracePeriodSeconds: 0 });
@@ -422,11 +422,11 @@ describe('the command line against a cluster', () => {
       expect(going.stdout).toContain('allow (AlreadyGoing): ');
     });
 
-    it('answers Unverifiable in a namespace that no webhook covers', async () => {
-      await api.apply(guardOf('etcd', 'etcd', 'bare'), pod('etcd-0', 'etcd', 'bare'));
+    test('answers Unverifiable in a namespace that no webhook covers', async () => {
+      await api.apply(buildGuard('etcd', 'etcd', 'bare'), pod('etcd-0', 'etcd', 'bare'));
       const words = `etcd-0 is not protected, so it would be deleted. ${NOT_LABELLED}`;
       for (const via of ['webhook', 'direct', 'auto']) {
-        const result = await etcdGuard(['check', 'etcd-0', '-n', 'bare', `--via=${via}`]);
+        const result = await runEtcdGuard(['check', 'etcd-0', '-n', 'bare', `--via=${via}`]);
         expect(result.exitCode).toBe(3);
         expect(result.stdout).toContain(`allow (Unverifiable): ${words}`);
       }
@@ -434,12 +434,12 @@ describe('the command line against a cluster', () => {
       const args = ['delete', 'pod', 'etcd-0', '--namespace=bare', '--dry-run=server'];
       expect(await api.kubectl(...args)).toMatchObject({ exitCode: 0 });
       for (const via of ['webhook', 'direct', 'auto']) {
-        const { stdout, exitCode } = await etcdGuard(['status', '-n', 'bare', `--via=${via}`]);
+        const { stdout, exitCode } = await runEtcdGuard(['status', '-n', 'bare', `--via=${via}`]);
         expect(exitCode).toBe(3);
         expect(stdout).toMatch(/^etcd-0 .* allow \(Unverifiable\)$/m);
         expect(stdout.split(`bare/etcd: ${NOT_LABELLED}\n`)).toHaveLength(2);
       }
-      const asJson = await etcdGuard(['status', '-n', 'bare', '-o', 'json']);
+      const asJson = await runEtcdGuard(['status', '-n', 'bare', '-o', 'json']);
       const [item] = itemsSchema.parse(JSON.parse(asJson.stdout)).items;
       expect(item?.status.conditions?.[2]).toMatchObject({
         type: 'Accepted',
@@ -449,8 +449,8 @@ describe('the command line against a cluster', () => {
       await api.admin.delete('/apis/etcd-guard.io/v1alpha1/namespaces/bare/etcdguards/etcd');
     });
 
-    it('reports a namespace that does not exist', async () => {
-      expect(await etcdGuard(['status', '-n', 'nowhere'])).toStrictEqual({
+    test('reports a namespace that does not exist', async () => {
+      expect(await runEtcdGuard(['status', '-n', 'nowhere'])).toStrictEqual({
         exitCode: 0,
         stdout: '',
         stderr: 'etcd-guard: there is no namespace nowhere (-A for all)\n',
@@ -459,15 +459,15 @@ describe('the command line against a cluster', () => {
   });
 
   /** Those of a namespace whose members have one each. */
-  function nodesOf(of: string): readonly string[] {
+  function listNodes(of: string): readonly string[] {
     return etcd.members.map(({ name }) => `${of}-${name}`);
   }
 
   function checkNodes(nodes: readonly string[], ...more: readonly string[]): Promise<CommandResult> {
-    return etcdGuard(['check', ...nodes.map((node) => `node/${node}`), ...more]);
+    return runEtcdGuard(['check', ...nodes.map((node) => `node/${node}`), ...more]);
   }
 
-  async function nodesReport(nodes: readonly string[], ...more: readonly string[]) {
+  async function readNodesReport(nodes: readonly string[], ...more: readonly string[]) {
     return nodesSchema.parse(JSON.parse((await checkNodes(nodes, ...more, '-o', 'json')).stdout));
   }
 
@@ -476,55 +476,55 @@ describe('the command line against a cluster', () => {
     const SPREAD = ['east', 'west'];
 
     beforeAll(async () => {
-      const nodes = ['node', ...SPREAD.flatMap(nodesOf)];
+      const nodes = ['node', ...SPREAD.flatMap(listNodes)];
       await api.apply(
         ...nodes.map((name) => ({ apiVersion: 'v1', kind: 'Node', metadata: { name } })),
         ...SPREAD.flatMap((of) => [
           namespace(of, PROTECTED),
-          guardOf('etcd', 'etcd', of),
+          buildGuard('etcd', 'etcd', of),
           ...etcd.members.map((one) => etcdPod(one, { nodeName: `${of}-${one.name}`, namespace: of })),
         ]),
       );
-      for (const of of SPREAD) for (const member of etcd.members) await runs(member, of);
+      for (const of of SPREAD) for (const member of etcd.members) await markRunning(member, of);
     });
 
     afterAll(() => api.kubectl('delete', 'etcdguards', '-A', '--field-selector=metadata.namespace!=shop'));
 
-    it("names the next leader, puts the leader's node last, and does not move leadership", async () => {
-      const { name: leader } = await etcd.leader();
-      const followers = (await etcd.followers()).map(({ name }) => name).toSorted();
-      const { exitCode, stdout } = await checkNodes(nodesOf('east'));
+    test("names the next leader, puts the leader's node last, and does not move leadership", async () => {
+      const { name: leader } = await etcd.waitForLeader();
+      const followers = (await etcd.listFollowers()).map(({ name }) => name).toSorted();
+      const { exitCode, stdout } = await checkNodes(listNodes('east'));
       expect(exitCode).toBe(0);
       expect(stdout).toContain(
         `Order: east-${followers[0]}, then east-${followers[1]}, then east-${leader}, each once all members are healthy again.`,
       );
-      const [only] = (await nodesReport([`east-${leader}`])).nodes[0]?.pods ?? [];
+      const [only] = (await readNodesReport([`east-${leader}`])).nodes[0]?.pods ?? [];
       expect(only).toMatchObject({ pod: leader, reason: 'Spared' });
       expect(followers).toContain(only?.successor);
-      expect((await etcd.leader()).name).toBe(leader);
+      expect((await etcd.waitForLeader()).name).toBe(leader);
     });
 
-    it('puts nodes of different etcd clusters in the same step', async () => {
-      const { order } = await nodesReport(SPREAD.flatMap(nodesOf));
+    test('puts nodes of different etcd clusters in the same step', async () => {
+      const { order } = await readNodesReport(SPREAD.flatMap(listNodes));
       expect(order.map(({ length }) => length)).toEqual([2, 2, 2]);
     });
 
-    it('orders the nodes one at a time with --via=webhook', async () => {
-      const { leader, follower } = await roles();
+    test('orders the nodes one at a time with --via=webhook', async () => {
+      const { leader, follower } = await readRoles();
       const nodes = [leader, follower].map(({ name }) => `east-${name}`);
-      expect((await nodesReport(nodes, '--via=webhook')).order).toEqual([[nodes[1]], [nodes[0]]]);
+      expect((await readNodesReport(nodes, '--via=webhook')).order).toEqual([[nodes[1]], [nodes[0]]]);
     });
 
-    it('does not count a refused pod as gone when all members share a node', async () => {
+    test('does not count a refused pod as gone when all members share a node', async () => {
       const message: unknown = expect.stringMatching(/2(\/| of )3 /);
-      const { nodes } = await nodesReport(['node'], '-n', NAMESPACE);
+      const { nodes } = await readNodesReport(['node'], '-n', NAMESPACE);
       expect(nodes[0]?.pods).toMatchObject([{ reason: 'Spared' }, { message }, { message }]);
       const { exitCode, stdout } = await checkNodes(['node'], '-n', NAMESPACE);
       expect(exitCode).toBe(1);
       expect(stdout).toContain('no (QuorumAtRisk)');
     });
 
-    it('exits with 4 if the node does not exist', async () => {
+    test('exits with 4 if the node does not exist', async () => {
       expect(await checkNodes(['nowhere'])).toStrictEqual({
         exitCode: 4,
         stdout: '',
@@ -538,12 +538,12 @@ describe('the command line against a cluster', () => {
 
     beforeAll(async () => {
       const file = join(home.path, 'pod.kubeconfig');
-      await contexts(await api.kubeconfigFor({ user: GUARD_USER }), file, 'etcd-guard');
+      await contexts(await api.writeKubeconfig({ user: GUARD_USER }), file, 'etcd-guard');
       // What the image gives a command: a quarter of the container's 384 MiB.
       own = { KUBECONFIG: file, NODE_OPTIONS: '--max-old-space-size=96' };
     });
 
-    it.each([
+    test.each([
       ['status -A', 0, /^shop\/etcd +LEADER +3\/3 +2 +1$/m],
       ['check LEADER -n shop', 1, /^deny \(LeaderProtected\): LEADER leads/],
       ['check node/node -n shop', 1, /^node +shop\/LEADER +no /m],
@@ -551,23 +551,23 @@ describe('the command line against a cluster', () => {
       ['wait LEADER -n shop --for=healthy', 0, /^LEADER is healthy; 3\/3 voters are healthy\n$/],
       ['handoff LEADER -n shop --yes', 0, /^shop\/etcd: leadership moved from LEADER to /],
     ])('%s', async (line, exitCode, printed) => {
-      const { leader, follower } = await roles();
-      const named = (text: string): string =>
+      const { leader, follower } = await readRoles();
+      const fillInNames = (text: string): string =>
         text.replaceAll('LEADER', leader.name).replaceAll('FOLLOWER', follower.name);
-      const result = await runProgram(named(line).split(' '), own);
+      const result = await runProgram(fillInNames(line).split(' '), own);
       expect(result).toMatchObject({ exitCode, stderr: '' });
-      expect(result.stdout).toMatch(new RegExp(named(printed.source), printed.flags));
+      expect(result.stdout).toMatch(new RegExp(fillInNames(printed.source), printed.flags));
     });
 
-    it('points to the kubectl plugin when more permissions are needed', async () => {
-      const result = await etcdGuard(['check', 'etcd-0', '-n', NAMESPACE, '--via=webhook'], own);
+    test('points to the kubectl plugin when more permissions are needed', async () => {
+      const result = await runEtcdGuard(['check', 'etcd-0', '-n', NAMESPACE, '--via=webhook'], own);
       expect(result).toMatchObject({ exitCode: 3, stdout: '' });
       expect(result.stderr).toMatch(
         /^etcd-guard: missing permission "delete" .*"\. Run it with your own permissions \(the plugin: kubectl etcd-guard\); /,
       );
     });
 
-    it('init prints an EtcdGuard, and says what it could not read', async () => {
+    test('init prints an EtcdGuard, and says what it could not read', async () => {
       await api.apply(namespace('vault', {}), ...['kv-0', 'kv-1', 'kv-2'].map(podWithTls));
       const { exitCode, stdout, stderr } = await runProgram(['init', '-n', 'vault'], own);
       expect(exitCode).toBe(0);
@@ -584,32 +584,32 @@ describe('the command line against a cluster', () => {
       { apiGroups: [''], resources: ['pods'], verbs: ['get', 'list'] },
     ];
 
-    it('who may read EtcdGuards and pods gets answers from status and check', async () => {
-      const { leader } = await roles();
-      const reader = { KUBECONFIG: await userWith('reader', ...READS) };
-      expect(await etcdGuard(['status'], reader)).toMatchObject({ exitCode: 0, stderr: '' });
-      expect(await etcdGuard(['check', leader.name], reader)).toMatchObject({ exitCode: 1 });
-      const through = await etcdGuard(['check', leader.name, '--via=webhook'], reader);
+    test('who may read EtcdGuards and pods gets answers from status and check', async () => {
+      const { leader } = await readRoles();
+      const reader = { KUBECONFIG: await createUserWith('reader', ...READS) };
+      expect(await runEtcdGuard(['status'], reader)).toMatchObject({ exitCode: 0, stderr: '' });
+      expect(await runEtcdGuard(['check', leader.name], reader)).toMatchObject({ exitCode: 1 });
+      const through = await runEtcdGuard(['check', leader.name, '--via=webhook'], reader);
       expect(through).toMatchObject({ exitCode: 3, stdout: '' });
       expect(through.stderr).toMatch(
         /^etcd-guard: missing permission "delete" on "pods" in namespace shop: .* docs\/command-line\.md lists/,
       );
     });
 
-    it('who may read nothing is told which permission is missing', async () => {
-      const nobody = { KUBECONFIG: await userWith('nobody') };
-      const status = await etcdGuard(['status'], nobody);
+    test('who may read nothing is told which permission is missing', async () => {
+      const nobody = { KUBECONFIG: await createUserWith('nobody') };
+      const status = await runEtcdGuard(['status'], nobody);
       expect(status).toMatchObject({ exitCode: 3, stdout: '' });
       expect(status.stderr).toMatch(
         /^etcd-guard: missing permission "list" on "etcdguards" of API group etcd-guard\.io in namespace shop: /,
       );
-      const check = await etcdGuard(['check', 'etcd-0'], nobody);
+      const check = await runEtcdGuard(['check', 'etcd-0'], nobody);
       expect(check).toMatchObject({ exitCode: 3, stdout: '' });
       expect(check.stderr).toMatch(/^etcd-guard: missing permission "get" on "pods" in namespace shop: /);
     });
 
-    it('who may not read the Secret gets the answer through the API server', async () => {
-      const { leader } = await roles();
+    test('who may not read the Secret gets the answer through the API server', async () => {
+      const { leader } = await readRoles();
       await api.apply({
         apiVersion: 'v1',
         kind: 'Secret',
@@ -620,10 +620,10 @@ describe('the command line against a cluster', () => {
         spec: { members: { auth: { secretName: 'etcd-auth' } } },
       });
       const deletes = { apiGroups: [''], resources: ['pods'], verbs: ['delete'] };
-      const one = { KUBECONFIG: await userWith('deleter', ...READS, deletes) };
+      const one = { KUBECONFIG: await createUserWith('deleter', ...READS, deletes) };
       const cause =
         'Secret shop/etcd-auth (spec.members.auth) can\'t be read: no permission "get" on it (deploy/webhook/components/secrets gives it to etcd-guard)';
-      const check = await etcdGuard(['check', leader.name, '-o', 'json'], one);
+      const check = await runEtcdGuard(['check', leader.name, '-o', 'json'], one);
       // Nor may the guard read it here: so its own answer is the same.
       expect(check.exitCode).toBe(3);
       expect(check.stderr).toBe(
@@ -635,14 +635,14 @@ describe('the command line against a cluster', () => {
         via: 'webhook',
       });
 
-      const without = { KUBECONFIG: await userWith('reader-again', ...READS) };
-      const neither = await etcdGuard(['check', leader.name], without);
+      const without = { KUBECONFIG: await createUserWith('reader-again', ...READS) };
+      const neither = await runEtcdGuard(['check', leader.name], without);
       expect(neither.exitCode).toBe(3);
       expect(neither.stdout).toContain(cause);
       expect(neither.stderr).toContain(
         'etcd-guard: asking the API server instead failed: missing permission "delete" on "pods"',
       );
-      const direct = await etcdGuard(['status', '--via=direct'], without);
+      const direct = await runEtcdGuard(['status', '--via=direct'], without);
       expect(direct.exitCode).toBe(3);
       expect(direct.stdout).toContain(`shop/etcd: It can't be asked: ${cause}`);
       await api.admin.patch(`${GUARDS}/etcd`, { spec: { members: { auth: null } } });
@@ -650,7 +650,7 @@ describe('the command line against a cluster', () => {
   });
 
   describe('an unusable configuration', () => {
-    it.each<[string, string[], Readonly<Record<string, string>>, RegExp]>([
+    test.each<[string, string[], Readonly<Record<string, string>>, RegExp]>([
       [
         'no configuration at all',
         ['status'],
@@ -664,13 +664,13 @@ describe('the command line against a cluster', () => {
         /^etcd-guard: can't use the kubeconfig \/nowhere\/config: there is no such file; give --kubeconfig FILE, set KUBECONFIG, or use --guards FILE\n$/,
       ],
     ])('%s: exit code 2', async (_, args, environment, stderr) => {
-      const result = await etcdGuard(args, environment);
+      const result = await runEtcdGuard(args, environment);
       expect(result).toMatchObject({ exitCode: 2, stdout: '' });
       expect(result.stderr).toMatch(stderr);
     });
 
-    it('a context that does not exist: exit code 2', async () => {
-      const result = await etcdGuard(['status', '--context=prod']);
+    test('a context that does not exist: exit code 2', async () => {
+      const result = await runEtcdGuard(['status', '--context=prod']);
       expect(result).toStrictEqual({
         exitCode: 2,
         stdout: '',
@@ -678,9 +678,9 @@ describe('the command line against a cluster', () => {
       });
     });
 
-    it('an unreachable API server: exit code 3', async () => {
+    test('an unreachable API server: exit code 3', async () => {
       const file = join(home.path, 'away.kubeconfig');
-      const server = `https://127.0.0.1:${await freePort()}`;
+      const server = `https://127.0.0.1:${await findFreePort()}`;
       await writeFile(
         file,
         JSON.stringify({
@@ -690,7 +690,7 @@ describe('the command line against a cluster', () => {
         }),
       );
       for (const args of [['status'], ['check', 'etcd-0'], ['check', 'etcd-0', '--via=webhook']]) {
-        const result = await etcdGuard(args, { KUBECONFIG: file });
+        const result = await runEtcdGuard(args, { KUBECONFIG: file });
         expect(result).toMatchObject({ exitCode: 3, stdout: '' });
         expect(result.stderr).toMatch(
           /^etcd-guard: can't reach the API server at https:\/\/127\.0\.0\.1:\d+ .*ECONNREFUSED.*\. Is it up, and is it the right cluster\?/,
@@ -699,8 +699,8 @@ describe('the command line against a cluster', () => {
     });
   });
 
-  it('runs as the plugin kubectl etcd-guard', async () => {
-    const { leader } = await roles();
+  test('runs as the plugin kubectl etcd-guard', async () => {
+    const { leader } = await readRoles();
     const bin = join(home.path, 'bin');
     await mkdir(bin);
     await symlink(inject('program'), join(bin, 'kubectl-etcd_guard'));
@@ -717,16 +717,16 @@ describe('the command line against a cluster', () => {
   });
 
   describe('handoff', () => {
-    it('moves leadership, and leaves no entry in the ledger', async () => {
-      const { leader, follower } = await roles();
-      const result = await etcdGuard(['handoff', leader.name, `--to=${follower.name}`, '--yes']);
+    test('moves leadership, and leaves no entry in the ledger', async () => {
+      const { leader, follower } = await readRoles();
+      const result = await runEtcdGuard(['handoff', leader.name, `--to=${follower.name}`, '--yes']);
       expect(result).toStrictEqual({
         exitCode: 0,
         stdout: `shop/etcd: leadership moved from ${leader.name} to ${follower.name}\n`,
         stderr: '',
       });
-      expect((await etcd.leader()).id).toBe(follower.id);
-      expect(await ledger()).toStrictEqual({});
+      expect((await etcd.waitForLeader()).id).toBe(follower.id);
+      expect(await readLedger()).toStrictEqual({});
       const told = ['get', 'events', '-n', NAMESPACE, '-o', 'json'];
       const { items } = eventsSchema.parse(JSON.parse((await api.kubectl(...told)).stdout));
       const words = `was moved from ${leader.name} to ${follower.name} by hand (etcd-guard handoff).`;
@@ -739,10 +739,10 @@ describe('the command line against a cluster', () => {
       );
     });
 
-    it('refuses a target whose deletion was allowed, and a second concurrent hand-off', async () => {
-      const { leader, follower } = await roles();
+    test('refuses a target whose deletion was allowed, and a second concurrent hand-off', async () => {
+      const { leader, follower } = await readRoles();
       await reserve(follower.name);
-      const to = await etcdGuard(['handoff', `--to=${follower.name}`, '-y']);
+      const to = await runEtcdGuard(['handoff', `--to=${follower.name}`, '-y']);
       expect(to).toMatchObject({ exitCode: 1, stdout: '' });
       expect(to.stderr).toMatch(
         new RegExp(
@@ -751,33 +751,33 @@ describe('the command line against a cluster', () => {
       );
       await clearLedger();
       await reserve(leader.name, { handOffTo: follower.id });
-      const beside = await etcdGuard(['handoff', '-y']);
+      const beside = await runEtcdGuard(['handoff', '-y']);
       expect(beside).toMatchObject({ exitCode: 1, stdout: '' });
       expect(beside.stderr).toMatch(
         new RegExp(`a hand-off from ${leader.name} is under way already \\(for \\d+ s\\); try again later\n$`),
       );
-      expect((await etcd.leader()).id).toBe(leader.id);
+      expect((await etcd.waitForLeader()).id).toBe(leader.id);
       await clearLedger();
     });
 
-    it('needs the permission to write the ledger, and names it', async () => {
-      const { leader } = await roles();
-      const file = await userWith(
+    test('needs the permission to write the ledger, and names it', async () => {
+      const { leader } = await readRoles();
+      const file = await createUserWith(
         'looker',
         { apiGroups: ['etcd-guard.io'], resources: ['etcdguards'], verbs: ['get', 'list'] },
         { apiGroups: [''], resources: ['pods'], verbs: ['get', 'list'] },
       );
-      const result = await etcdGuard(['handoff', '-y'], { KUBECONFIG: file });
+      const result = await runEtcdGuard(['handoff', '-y'], { KUBECONFIG: file });
       expect(result).toMatchObject({ exitCode: 1, stdout: '' });
       expect(result.stderr).toMatch(
         /^etcd-guard: leadership was not moved: .*etcdguards\/status.*docs\/command-line\.md/,
       );
-      expect((await etcd.leader()).id).toBe(leader.id);
+      expect((await etcd.waitForLeader()).id).toBe(leader.id);
     });
   });
 
-  it('wait times out for a pod that does not exist', async () => {
-    const none = await etcdGuard(['wait', 'etcd-9', '--for=deletable', '--timeout=0']);
+  test('wait times out for a pod that does not exist', async () => {
+    const none = await runEtcdGuard(['wait', 'etcd-9', '--for=deletable', '--timeout=0']);
     expect(none).toStrictEqual({
       exitCode: 1,
       stdout: '',
@@ -786,7 +786,7 @@ describe('the command line against a cluster', () => {
     });
   });
 
-  it.each([
+  test.each([
     ['check', 'etcd-0\netcd-1\netcd-2'],
     ['status', 'etcd'],
     ['init', 'etcd'],
@@ -797,21 +797,21 @@ describe('the command line against a cluster', () => {
 
   describe('when the members can’t be reached from the command line', () => {
     beforeAll(async () => {
-      doors = await Promise.all(etcd.members.map(({ address }) => door(address)));
+      doors = await Promise.all(etcd.members.map(({ address }) => startGate(address)));
       const addresses = Object.fromEntries(etcd.members.map(({ name }, index) => [name, doors[index]?.address]));
       await api.admin.patch(`${GUARDS}/etcd`, { spec: { members: { addresses } } });
       // The guard goes in before the doors are shut.
-      const { leader } = await roles();
+      const { leader } = await readRoles();
       await until('the guard has connected', async () => {
-        const result = await etcdGuard(['check', leader.name, '--via=webhook']);
+        const result = await runEtcdGuard(['check', leader.name, '--via=webhook']);
         return result.exitCode === 1 && doors.every((one) => one.connections() > 0);
       });
       for (const one of doors) one.shut();
     });
 
-    it('check asks the API server, and says so', async () => {
-      const { leader, follower } = await roles();
-      const refused = await etcdGuard(['check', leader.name, '-o', 'json']);
+    test('check asks the API server, and says so', async () => {
+      const { leader, follower } = await readRoles();
+      const refused = await runEtcdGuard(['check', leader.name, '-o', 'json']);
       expect(refused.exitCode).toBe(1);
       expect(refused.stderr).toMatch(
         /^etcd-guard: it can't be judged from here: etcd-guard can't reach etcd cluster shop\/etcd \(.+\), so etcd-\d stays\.\netcd-guard: so the API server was asked, which says:\n$/,
@@ -823,17 +823,17 @@ describe('the command line against a cluster', () => {
         message: expect.stringContaining(`${leader.name} leads etcd cluster shop/etcd.\nNext: evict it`),
         via: 'webhook',
       });
-      const allowed = await etcdGuard(['check', follower.name]);
+      const allowed = await runEtcdGuard(['check', follower.name]);
       expect(allowed.exitCode).toBe(0);
       expect(allowed.stdout).toMatch(
         /^allow \(Spared\): The API server .*\nWarning: Don't delete another member of etcd cluster shop\/etcd/,
       );
-      const direct = await etcdGuard(['check', leader.name, '--via=direct']);
+      const direct = await runEtcdGuard(['check', leader.name, '--via=direct']);
       expect(direct).toMatchObject({ exitCode: 3, stderr: '' });
     });
 
-    it('status shows what etcd-guard has recorded, and says so', async () => {
-      const { leader } = await roles();
+    test('status shows what etcd-guard has recorded, and says so', async () => {
+      const { leader } = await readRoles();
       const status = {
         leader: leader.name,
         voters: 3,
@@ -849,7 +849,7 @@ describe('the command line against a cluster', () => {
         })),
       };
       await api.admin.patch(`${GUARDS}/etcd/status`, { status });
-      const shown = await etcdGuard(['status']);
+      const shown = await runEtcdGuard(['status']);
       expect(shown).toMatchObject({ exitCode: 3, stderr: '' });
       expect(shown.stdout).toMatch(new RegExp(`^shop/etcd +${leader.name} +3/3 +2 +1$`, 'm'));
       expect(shown.stdout).toMatch(new RegExp(`^${leader.name} +Leader +Healthy +\\S+ +\\?$`, 'm'));
@@ -857,7 +857,7 @@ describe('the command line against a cluster', () => {
         /\nshop\/etcd: No member answers from here \(etcd-0: .+\)\. This is what etcd-guard has recorded, \d+ s ago\.\n/,
       );
       expect(shown.stdout).toContain('etcd-guard status --via=webhook');
-      const asJson = await etcdGuard(['status', '-o', 'json']);
+      const asJson = await runEtcdGuard(['status', '-o', 'json']);
       const [item] = itemsSchema.parse(JSON.parse(asJson.stdout)).items;
       expect(item).toMatchObject({
         status,
@@ -871,16 +871,16 @@ describe('the command line against a cluster', () => {
           reason: 'Unverifiable',
         })),
       });
-      const through = await etcdGuard(['status', '--via=webhook']);
+      const through = await runEtcdGuard(['status', '--via=webhook']);
       expect(through).toMatchObject({ exitCode: 0, stderr: '' });
       expect(through.stdout).toMatch(
         new RegExp(`^${leader.name} +Leader +Healthy +\\S+ +deny \\(LeaderProtected\\)$`, 'm'),
       );
     });
 
-    it('handoff prints what to run instead, and wait reports that no member answers', async () => {
-      const { leader } = await roles();
-      const result = await etcdGuard(['handoff', '--yes']);
+    test('handoff prints what to run instead, and wait reports that no member answers', async () => {
+      const { leader } = await readRoles();
+      const result = await runEtcdGuard(['handoff', '--yes']);
       expect(result).toMatchObject({ exitCode: 3, stdout: '' });
       expect(result.stderr).toMatch(
         new RegExp(
@@ -888,18 +888,18 @@ describe('the command line against a cluster', () => {
         ),
       );
       const args = ['wait', leader.name, '--for=healthy', '--timeout=0'];
-      const waited = await etcdGuard(args);
+      const waited = await runEtcdGuard(args);
       expect(waited).toMatchObject({ exitCode: 1, stdout: '' });
       expect(waited.stderr).toMatch(/^etcd-guard: waiting: no member answers from here /);
     });
 
-    it('status works again once the members can be reached', async () => {
+    test('status works again once the members can be reached', async () => {
       await api.admin.patch(`${GUARDS}/etcd`, { spec: { members: { addresses: null } } });
-      expect(await etcdGuard(['status'])).toMatchObject({ exitCode: 0 });
+      expect(await runEtcdGuard(['status'])).toMatchObject({ exitCode: 0 });
     });
   });
 
-  it('status --watch survives a restart of the API server', async () => {
+  test('status --watch survives a restart of the API server', async () => {
     const watching = await ManagedProcess.start(process.execPath, [inject('program'), 'status', '--watch'], {
       env: { ...process.env, KUBECONFIG: kubeconfig },
     });
@@ -911,11 +911,11 @@ describe('the command line against a cluster', () => {
     await expect(watching.kill('SIGINT')).resolves.toStrictEqual({ code: 130, signal: null });
   });
 
-  it('shows what is left of a cluster that has lost its quorum', async () => {
+  test('shows what is left of a cluster that has lost its quorum', async () => {
     const [survivor, ...others] = etcd.members;
     for (const { name } of others) await etcd.member(name).process.stop();
     const lost = await until('nobody leads', async () => {
-      const result = await etcdGuard(['status']);
+      const result = await runEtcdGuard(['status']);
       // The look at the cluster comes before those at its pods, and may still see a leader named.
       return /names no leader.*QuorumLost/.test(result.stdout) ? result : undefined;
     });
@@ -931,23 +931,23 @@ describe('the command line against a cluster', () => {
     );
   });
 
-  it('says what to look at while etcd-guard hangs', async () => {
+  test('says what to look at while etcd-guard hangs', async () => {
     const configuration = `${CONFIGURATIONS}/etcd-guard`;
     const { webhooks } = webhooksSchema.parse(await api.admin.get(configuration));
     await api.admin.patch(configuration, {
       webhooks: webhooks.map((one) => ({ ...one, timeoutSeconds: 1 })),
     });
     guard.process.pause();
-    const result = await etcdGuard(['check', 'etcd-0', '--via=webhook']);
+    const result = await runEtcdGuard(['check', 'etcd-0', '--via=webhook']);
     guard.process.resume();
     expect(result).toMatchObject({ exitCode: 3, stderr: '' });
     expect(result.stdout).toMatch(/^deny \(Unverifiable\): .*failed calling webhook/);
     expect(result.stdout).toContain('What to look at: kubectl -n etcd-guard get pods; ');
   });
 
-  it('reports Unverifiable while the webhook is down', async () => {
+  test('reports Unverifiable while the webhook is down', async () => {
     await guard.stop();
-    const result = await etcdGuard(['check', 'etcd-0', '--via=webhook', '-o', 'json']);
+    const result = await runEtcdGuard(['check', 'etcd-0', '--via=webhook', '-o', 'json']);
     expect(result).toMatchObject({ exitCode: 3, stderr: '' });
     expect(report(result)).toMatchObject({
       decision: 'deny',
@@ -975,7 +975,7 @@ function namespace(name: string, labels: Readonly<Record<string, string>>): unkn
   return { apiVersion: 'v1', kind: 'Namespace', metadata: { name, labels } };
 }
 
-function podOf(member: EtcdMember): unknown {
+function buildPod(member: EtcdMember): unknown {
   return etcdPod(member, { nodeName: 'node', namespace: NAMESPACE });
 }
 
@@ -1012,7 +1012,7 @@ function podWithTls(name: string): unknown {
   };
 }
 
-function guardOf(name: string, app: string, of = NAMESPACE): unknown {
+function buildGuard(name: string, app: string, of = NAMESPACE): unknown {
   return {
     apiVersion: 'etcd-guard.io/v1alpha1',
     kind: 'EtcdGuard',

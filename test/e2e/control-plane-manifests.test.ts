@@ -1,8 +1,8 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { SETTINGS_BY_DISTRIBUTION } from '../../src/addons/discovery/init/distributions.ts';
 import { buildWebhookInstallPatches } from '../../src/addons/discovery/init/stand-ins.ts';
-import { only, renderTogether } from '../deploy/manifests.ts';
-import { currentKubectl } from '../harness/current-kubectl.ts';
+import { findOnly, renderTogether } from '../deploy/manifests.ts';
+import { findCurrentKubectl } from '../harness/current-kubectl.ts';
 import { parseDeployment, parseNamespace } from '../../src/objects/kinds.ts';
 
 const PLANE = {
@@ -13,24 +13,24 @@ const PLANE = {
   obstacles: [],
 } as const;
 
-it('the component control-plane changes the installation in the same way as init', async () => {
-  const kubectl = await currentKubectl();
+test('the component control-plane changes the installation in the same way as init', async () => {
+  const kubectl = await findCurrentKubectl();
   const rendered = await renderTogether(kubectl, ['webhook'], ['webhook/components/control-plane']);
   const before = await renderTogether(kubectl, ['webhook'], []);
-  const applied = (kind: string) => {
-    const object = only(before, kind, 'etcd-guard');
+  const buildApplied = (kind: string) => {
+    const object = findOnly(before, kind, 'etcd-guard');
     const annotation = JSON.stringify(object);
     const annotations = { 'kubectl.kubernetes.io/last-applied-configuration': annotation };
     return { ...object, metadata: { ...object.metadata, annotations } };
   };
   const live = {
-    namespace: parseNamespace(applied('Namespace')),
-    deployment: parseDeployment(applied('Deployment')),
+    namespace: parseNamespace(buildApplied('Namespace')),
+    deployment: parseDeployment(buildApplied('Deployment')),
   };
   const printed = buildWebhookInstallPatches(PLANE, live);
   expect(printed).toEqual([
-    only(rendered, 'Namespace', 'etcd-guard'),
-    only(rendered, 'Deployment', 'etcd-guard'),
-    only(rendered, 'NetworkPolicy', 'etcd-guard-control-plane'),
+    findOnly(rendered, 'Namespace', 'etcd-guard'),
+    findOnly(rendered, 'Deployment', 'etcd-guard'),
+    findOnly(rendered, 'NetworkPolicy', 'etcd-guard-control-plane'),
   ]);
 });

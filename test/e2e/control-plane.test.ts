@@ -1,8 +1,8 @@
 import { execa } from 'execa';
 import { setTimeout as delay } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { ControlPlane } from '../harness/control-plane.ts';
-import { budgetVersion } from '../harness/server-abilities.ts';
+import { readBudgetVersion } from '../harness/server-abilities.ts';
 
 const WRITE_EVERY_MS = 150;
 const CONFIG_MAPS = '/api/v1/namespaces/default/configmaps';
@@ -19,7 +19,7 @@ class Writer {
     this.#writing = this.#write();
   }
 
-  async lost(): Promise<readonly string[]> {
+  async findLostWrites(): Promise<readonly string[]> {
     this.#stopped.abort();
     await this.#writing;
     const there = await this.#plane.cluster.api.admin.list(CONFIG_MAPS);
@@ -59,21 +59,21 @@ describe(
     async function maintain(node: string): Promise<void> {
       const { exitCode, stderr } = await plane.drain(node);
       expect({ node, exitCode, stderr }).toMatchObject({ exitCode: 0 });
-      expect((await plane.etcd.leader()).name).not.toBe(node);
+      expect((await plane.etcd.waitForLeader()).name).not.toBe(node);
       await plane.reboot(node);
     }
 
-    it('loses neither its quorum nor a write when all nodes are drained and rebooted at once', async () => {
+    test('loses neither its quorum nor a write when all nodes are drained and rebooted at once', async () => {
       const writer = new Writer(plane);
       await Promise.all(plane.etcd.members.map(({ name }) => maintain(name)));
       expect(plane.fewest).toBe(2);
-      expect(await writer.lost()).toEqual([]);
+      expect(await writer.findLostWrites()).toEqual([]);
       expect(writer.acknowledged.length).toBeGreaterThan(20);
       await plane.isWhole();
     });
 
-    it('gets a drain order from check, with the leader last', async () => {
-      const { name: leader } = await plane.etcd.leader();
+    test('gets a drain order from check, with the leader last', async () => {
+      const { name: leader } = await plane.etcd.waitForLeader();
       const nodes = plane.etcd.members.map(({ name }) => `node/${name}`);
       const { exitCode, stdout } = await execa(
         process.execPath,
@@ -84,9 +84,9 @@ describe(
       expect(stdout).toMatch(new RegExp(`^Order: cp-\\d, then cp-\\d, then ${leader}, each once`, 'm'));
     });
 
-    it('is recognised by init, whose output the API server accepts', async () => {
+    test('is recognised by init, whose output the API server accepts', async () => {
       const { api } = plane.cluster;
-      const budgets = await budgetVersion(api);
+      const budgets = await readBudgetVersion(api);
       const { stdout, stderr } = plane.proposal;
       expect(stderr).toContain('control plane: etcd of kubeadm on cp-1, cp-2, cp-3\n');
       const applied = await api.kubectlWith(stdout, 'apply', '--dry-run=server', '-f', '-');
@@ -102,12 +102,12 @@ describe(
       ]);
     });
 
-    it('refuses a drain while another member is down, even if that node was not drained', async () => {
-      const leader = await plane.etcd.leader();
+    test('refuses a drain while another member is down, even if that node was not drained', async () => {
+      const leader = await plane.etcd.waitForLeader();
       const [down, other] = plane.etcd.members.filter(({ id }) => id !== leader.id);
       if (down === undefined || other === undefined) throw new Error('three members are needed');
       await plane.etcd.killMember(down.name);
-      const refusal = await plane.evictionFrom(other.name);
+      const refusal = await plane.tryEvictionFrom(other.name);
       expect(refusal).toContain(`Node ${other.name} can't be drained yet: `);
       expect(refusal).toContain('would keep 1 healthy voter and needs 2');
       await plane.etcd.restartMember(down.name);

@@ -1,8 +1,8 @@
 import { execa } from 'execa';
-import { afterAll, beforeAll, beforeEach, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
 import { REFUSED, PROTECTED } from '../harness/admission-webhook.ts';
 import { isGone } from '../harness/gone.ts';
-import { GuardedCluster, nodeOf, type GuardedEtcd } from '../harness/guarded-cluster.ts';
+import { GuardedCluster, getNode, type GuardedEtcd } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
 import type { ManagedProcess } from '../harness/managed-process.ts';
 import { requireBinary } from '../harness/require-binary.ts';
@@ -27,7 +27,7 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
   });
 
   describe('a namespace', () => {
-    it('does not get stuck when its pods are deleted before its EtcdGuard, as in Kubernetes 1.33 and later', async () => {
+    test('does not get stuck when its pods are deleted before its EtcdGuard, as in Kubernetes 1.33 and later', async () => {
       const namespace = 'ordered';
       await api.apply({
         apiVersion: 'v1',
@@ -35,8 +35,8 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
         metadata: { name: namespace, labels: PROTECTED },
       });
       const guarded = await cluster.addEtcd({ name: 'etcd', firstHost: 141, namespace });
-      const { leader } = await guarded.roles();
-      const controller = await api.client({ user: NAMESPACE_CONTROLLER });
+      const { leader } = await guarded.readRoles();
+      const controller = await api.createClient({ user: NAMESPACE_CONTROLLER });
       const pods = `/api/v1/namespaces/${namespace}/pods`;
       // Who asks is not what counts.
       await expect(controller.delete(`${pods}/${leader.name}`)).rejects.toMatchObject({
@@ -59,7 +59,7 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
   });
 
   /** Up to 1.28 it is a part of another one; since then it needs an index that the one of DaemonSets makes. */
-  async function taintControllers(): Promise<readonly string[]> {
+  async function listTaintControllers(): Promise<readonly string[]> {
     const program = requireBinary('kube-controller-manager', api.binaries);
     const { stdout } = await execa(program, ['--help']);
     const name = 'taint-eviction-controller';
@@ -67,7 +67,7 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
   }
 
   async function taint(pod: string, taints: string): Promise<void> {
-    const changed = await api.kubectl('taint', 'node', nodeOf(pod), taints, '--overwrite');
+    const changed = await api.kubectl('taint', 'node', getNode(pod), taints, '--overwrite');
     expect(changed).toMatchObject({ exitCode: 0 });
   }
 
@@ -77,17 +77,17 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
 
     beforeAll(async () => {
       guarded = await cluster.addEtcd({ name: 'tainted', firstHost: 146 });
-      manager = await api.startControllerManager(await taintControllers());
+      manager = await api.startControllerManager(await listTaintControllers());
     });
 
     afterAll(async () => {
       await manager?.kill();
     });
 
-    it.each(['node', 'replicaset', 'daemon-set', 'job'])(
+    test.each(['node', 'replicaset', 'daemon-set', 'job'])(
       'would get a hand-off when the %s controller deletes the leader',
       async (name) => {
-        const { leader } = await guarded.roles();
+        const { leader } = await guarded.readRoles();
         const as = `--as=system:serviceaccount:kube-system:${name}-controller`;
         expect(await guarded.remove(leader.name, '--dry-run=server', as)).toMatchObject({
           exitCode: 0,
@@ -95,14 +95,14 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
       },
     );
 
-    it("loses the leader's pod after leadership is handed over", async () => {
-      const { leader } = await guarded.roles();
+    test("loses the leader's pod after leadership is handed over", async () => {
+      const { leader } = await guarded.readRoles();
       const since = new Date();
       await taint(leader.name, 'retired=yes:NoExecute');
       await guarded.isGone(leader.name);
-      expect((await guarded.etcd.leader()).id).not.toBe(leader.id);
+      expect((await guarded.etcd.waitForLeader()).id).not.toBe(leader.id);
       // It was the first try: there are no more than five, within 50 ms.
-      expect(cluster.decisions(leader.name, since)[0]).toMatchObject({
+      expect(cluster.listDecisions(leader.name, since)[0]).toMatchObject({
         user: TAINTS,
         decision: 'allow',
         handOff: 'moved',
@@ -111,15 +111,15 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
       await guarded.bringBack(leader);
     });
 
-    it('keeps a member that the quorum needs, until the taint is changed', async () => {
-      const { first, second } = await guarded.roles();
+    test('keeps a member that the quorum needs, until the taint is changed', async () => {
+      const { first, second } = await guarded.readRoles();
       await guarded.etcd.killMember(second.name);
       const since = new Date();
       await taint(first.name, 'retired=yes:NoExecute');
       // Its tries follow one another within milliseconds; some servers ask twice for each.
       let before = 0;
       const hasGivenUp = (): boolean => {
-        const { length } = cluster.decisions(first.name, since);
+        const { length } = cluster.listDecisions(first.name, since);
         const isOver = length >= 5 && length === before;
         before = length;
         return isOver;
@@ -127,7 +127,7 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
       await until('the controller has given up', hasGivenUp, { intervalMs: 1_000 });
       await guarded.etcd.restartMember(second.name);
       await guarded.etcd.waitHealthy();
-      const { metadata } = (await guarded.pod(first.name)) ?? {};
+      const { metadata } = (await guarded.readPod(first.name)) ?? {};
       expect(metadata).toMatchObject({ name: first.name });
       expect(metadata?.deletionTimestamp).toBeUndefined();
       await taint(first.name, 'retired=again:NoExecute');
@@ -137,9 +137,9 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
   });
 
   /** Why each of the garbage collector's tries since then was refused, in order. */
-  function refusalsOf(pod: string, since: Date): readonly unknown[] {
+  function listRefusals(pod: string, since: Date): readonly unknown[] {
     return cluster
-      .decisions(pod, since)
+      .listDecisions(pod, since)
       .filter(({ user }) => user === COLLECTOR)
       .map(({ decision, reason }) => (decision === 'deny' ? reason : decision));
   }
@@ -165,62 +165,62 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
     });
 
     /** Waits until the garbage collector took one member and was refused the others; gives who stays. */
-    async function oneIsTaken(since: Date): Promise<readonly string[]> {
-      await until('one of three pods is gone', async () => (await db.pods()).length === 2);
-      const left = (await db.pods()).map(({ metadata: { name } }) => name);
-      const { name: leader } = await db.etcd.leader();
+    async function waitForOneEviction(since: Date): Promise<readonly string[]> {
+      await until('one of three pods is gone', async () => (await db.listPods()).length === 2);
+      const left = (await db.listPods()).map(({ metadata: { name } }) => name);
+      const { name: leader } = await db.etcd.waitForLeader();
       expect(left).toContain(leader);
       for (const name of left) {
         const reason = name === leader ? 'LeaderProtected' : 'QuorumAtRisk';
-        await until(`${name} is refused with ${reason}`, () => refusalsOf(name, since).includes(reason));
-        const reasons = refusalsOf(name, since);
+        await until(`${name} is refused with ${reason}`, () => listRefusals(name, since).includes(reason));
+        const reasons = listRefusals(name, since);
         const first = reasons.indexOf(reason);
         // A proof needs the member that has just been let go, and finds it stopping.
         const before = name === leader ? [] : reasons.slice(0, first).map(() => 'Unverifiable');
         const after = reasons.slice(first).map(() => reason);
         expect({ name, reasons }).toStrictEqual({ name, reasons: [...before, ...after] });
       }
-      for (const { metadata } of await db.pods()) expect(metadata.deletionTimestamp).toBeUndefined();
+      for (const { metadata } of await db.listPods()) expect(metadata.deletionTimestamp).toBeUndefined();
       await db.etcd.put('still', 'writable');
       return left;
     }
 
-    it('that is deleted by mistake loses one member, and recovers when it is applied again', async () => {
+    test('that is deleted by mistake loses one member, and recovers when it is applied again', async () => {
       const since = new Date();
       expect(await api.kubectl('delete', 'statefulset', 'db')).toMatchObject({ exitCode: 0 });
-      const left = await oneIsTaken(since);
+      const left = await waitForOneEviction(since);
       // The garbage collector goes on trying, and two of three are left with nobody to replace the third.
       const remove = JSON.stringify([{ op: 'remove', path: '/metadata/ownerReferences' }]);
       const disowned = await api.kubectl('patch', 'pod', ...left, '--type=json', '-p', remove);
       expect(disowned).toMatchObject({ exitCode: 0 });
       await db.apply();
-      expect((await db.pods()).map(({ metadata: { name } }) => name).toSorted()).toStrictEqual([
+      expect((await db.listPods()).map(({ metadata: { name } }) => name).toSorted()).toStrictEqual([
         'db-0',
         'db-1',
         'db-2',
       ]);
     });
 
-    it('that is deleted with --cascade=orphan leaves its pods for a new one to adopt', async () => {
-      const before = (await db.pods()).map(({ metadata: { uid } }) => uid);
+    test('that is deleted with --cascade=orphan leaves its pods for a new one to adopt', async () => {
+      const before = (await db.listPods()).map(({ metadata: { uid } }) => uid);
       const orphaned = await api.kubectl('delete', 'statefulset', 'db', '--cascade=orphan');
       expect(orphaned).toMatchObject({ exitCode: 0 });
       await db.apply();
-      expect((await db.pods()).map(({ metadata: { uid } }) => uid)).toStrictEqual(before);
+      expect((await db.listPods()).map(({ metadata: { uid } }) => uid)).toStrictEqual(before);
     });
 
-    it('that is deleted in the foreground waits until its EtcdGuard is deleted, then finishes', async () => {
+    test('that is deleted in the foreground waits until its EtcdGuard is deleted, then finishes', async () => {
       const since = new Date();
       const cascade = ['--cascade=foreground', '--wait=false'];
       await api.kubectl('delete', 'statefulset', 'db', ...cascade);
-      await oneIsTaken(since);
+      await waitForOneEviction(since);
       const path = '/apis/apps/v1/namespaces/default/statefulsets/db';
       const { metadata } = await api.admin.get(path);
       expect(metadata.deletionTimestamp).toBeDefined();
 
       await api.kubectl('delete', 'etcdguard', 'db');
       await isGone(api, path, 90_000);
-      expect(await db.pods()).toStrictEqual([]);
+      expect(await db.listPods()).toStrictEqual([]);
       expect(db.refusals).toStrictEqual([]);
     });
   });

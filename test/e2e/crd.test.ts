@@ -1,14 +1,14 @@
 import { copyFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import type { KubernetesObject } from '../../src/kubernetes/api/api.ts';
 import { parseGuard, type GuardStatus } from '../../src/kubernetes/guards/guard-resource.ts';
 import { parseMemberId } from '../../src/decision/member-id.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import { KubeError, type KubeObject } from '../harness/kube-client.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { hasCel } from '../harness/server-abilities.ts';
 import { DEFAULT_SPEC, FULL_SPEC, INVALID_SPECS } from '../kubernetes/guards/guard-resource-specs.ts';
 
@@ -27,7 +27,7 @@ function guard(name: string, spec: unknown = { selector }): Readonly<Record<stri
 }
 
 /** The API server's answer as the program gets it. */
-function asRead(object: KubeObject): KubernetesObject {
+function toKubernetesObject(object: KubeObject): KubernetesObject {
   const { metadata, ...rest } = object;
   const { uid = '', resourceVersion = '' } = metadata;
   return { ...rest, metadata: { ...metadata, uid, resourceVersion } };
@@ -44,7 +44,7 @@ describe('EtcdGuards on a real API server', () => {
   let keepsCel: boolean;
 
   beforeAll(async () => {
-    [api, directory] = await Promise.all([startKubeApiserver(), temporaryDirectory('crd')]);
+    [api, directory] = await Promise.all([startKubeApiserver(), createTemporaryDirectory('crd')]);
     keepsCel = await hasCel(api);
     await copyFile(join(MANIFESTS, '10-crd.yaml'), join(directory.path, '10-crd.yaml'));
     await copyFile(
@@ -80,11 +80,11 @@ describe('EtcdGuards on a real API server', () => {
     return exitCode === 0 ? stdout : stderr;
   }
 
-  it('are tested on a server without CEL in the project "oldest"', ({ task }) => {
+  test('are tested on a server without CEL in the project "oldest"', ({ task }) => {
     expect([task.file.projectName, keepsCel]).not.toEqual(['oldest', true]);
   });
 
-  it('have a CRD that is established and structural', async () => {
+  test('have a CRD that is established and structural', async () => {
     const established = await api.kubectl(
       'wait',
       '--for=condition=Established',
@@ -97,7 +97,7 @@ describe('EtcdGuards on a real API server', () => {
     expect(crd.stdout).not.toContain('NonStructural');
   });
 
-  it('have CEL rules, which kubectl sends only to an API server that supports CEL', async () => {
+  test('have CEL rules, which kubectl sends only to an API server that supports CEL', async () => {
     const file = join(MANIFESTS, '10-crd.yaml');
     const sent = await api.kubectl('apply', '-f', file, '--dry-run=server');
     expect(sent.stdout + sent.stderr).toContain(
@@ -106,7 +106,7 @@ describe('EtcdGuards on a real API server', () => {
     expect(sent.exitCode).toBe(keepsCel ? 0 : 1);
   });
 
-  it('lose their CEL rules on an API server without CEL', async () => {
+  test('lose their CEL rules on an API server without CEL', async () => {
     const file = join(MANIFESTS, '10-crd.yaml');
     expect(await api.kubectl('apply', '-f', file, '--validate=false')).toMatchObject({
       exitCode: 0,
@@ -117,22 +117,22 @@ describe('EtcdGuards on a real API server', () => {
     expect(JSON.stringify(spec).includes('x-kubernetes-validations')).toBe(keepsCel);
   });
 
-  it('get their defaults', async () => {
+  test('get their defaults', async () => {
     const minimal = await api.admin.create(GUARDS, guard('minimal'));
     expect(minimal.spec).toEqual({ selector, ...DEFAULT_SPEC });
     const partial = await api.admin.create(GUARDS, guard('partial', { selector, policy: { quorum: 'Warn' } }));
     expect(partial.spec?.['policy']).toEqual({ ...DEFAULT_SPEC.policy, quorum: 'Warn' });
   });
 
-  it('keep every field', async () => {
+  test('keep every field', async () => {
     const full = await api.admin.create(GUARDS, guard('full', FULL_SPEC));
     expect(full.spec).toEqual(FULL_SPEC);
-    expect(parseGuard(asRead(full)).guard?.spec).toEqual(FULL_SPEC);
+    expect(parseGuard(toKubernetesObject(full)).guard?.spec).toEqual(FULL_SPEC);
   });
 
-  it('are parsed by etcd-guard as they are stored', async () => {
+  test('are parsed by etcd-guard as they are stored', async () => {
     const { metadata } = await api.admin.create(GUARDS, guard('understood'));
-    const { guard: read } = parseGuard(asRead(await api.admin.get(`${GUARDS}/understood`)));
+    const { guard: read } = parseGuard(toKubernetesObject(await api.admin.get(`${GUARDS}/understood`)));
     expect(read).toEqual({
       name: 'understood',
       namespace: 'default',
@@ -153,13 +153,13 @@ describe('EtcdGuards on a real API server', () => {
     return withoutIndexes(await creating.then(() => 'created', String));
   }
 
-  it.each(INVALID_SPECS.filter(({ cel }) => cel === undefined))('are refused with $name', async ({ spec, field }) => {
+  test.each(INVALID_SPECS.filter(({ cel }) => cel === undefined))('are refused with $name', async ({ spec, field }) => {
     const answer = await answerTo(spec);
     expect(answer).toContain('EtcdGuard.etcd-guard.io "invalid" is invalid: ');
     expect(answer).toContain(withoutIndexes(`${field}: `));
   });
 
-  it.each(INVALID_SPECS.filter(({ cel }) => cel === true))(
+  test.each(INVALID_SPECS.filter(({ cel }) => cel === true))(
     'are refused by CEL, or else by the program, with $name',
     async ({ spec, field }) => {
       const refusal = expect.stringContaining(withoutIndexes(`${field}: Invalid value`));
@@ -167,14 +167,14 @@ describe('EtcdGuards on a real API server', () => {
     },
   );
 
-  it.each([
+  test.each([
     { given: undefined, callers: ['Evictions', 'Controllers'] },
     { given: [], callers: [] },
     { given: ['kate'], callers: ['kate'] },
     { given: ['kate', 'Controllers'], callers: ['kate', 'Controllers'] },
   ])('keep the handOff callers of each server-side apply, starting from $given', async ({ given, callers }) => {
     const name = `applied-${callers.length}-${given?.length ?? 'default'}`;
-    const applied = async (handOff: readonly string[] | undefined): Promise<unknown> => {
+    const applyWithHandOff = async (handOff: readonly string[] | undefined): Promise<unknown> => {
       const document = guard(name, { selector, ...(handOff && { policy: { handOff } }) });
       const asked = await api.kubectlWith(
         JSON.stringify(document),
@@ -186,14 +186,14 @@ describe('EtcdGuards on a real API server', () => {
       expect(asked).toMatchObject({ exitCode: 0 });
       return JSON.parse(asked.stdout);
     };
-    expect(await applied(given)).toEqual(callers);
+    expect(await applyWithHandOff(given)).toEqual(callers);
     for (const next of [['jane'], ['Controllers', 'jane'], [], ['Evictions']]) {
-      expect(await applied(next)).toEqual(next);
+      expect(await applyWithHandOff(next)).toEqual(next);
     }
-    expect(await applied(given)).toEqual(callers);
+    expect(await applyWithHandOff(given)).toEqual(callers);
   });
 
-  it('with a misspelt field are refused by kubectl, and pruned by the API server', async () => {
+  test('with a misspelt field are refused by kubectl, and pruned by the API server', async () => {
     const misspelt = guard('misspelt', { selector, policy: { quorom: 'Warn' }, polcy: {} });
     expect(await apply(misspelt)).toMatch(/unknown field .*quorom/);
     const { spec } = await api.admin.create(GUARDS, misspelt);
@@ -251,7 +251,7 @@ describe('EtcdGuards on a real API server', () => {
       ],
     };
 
-    it('is written separately from the spec, and neither changes the other', async () => {
+    test('is written separately from the spec, and neither changes the other', async () => {
       const created = await api.admin.create(GUARDS, { ...guard('apart'), status });
       expect(created.status).toBeUndefined();
       const written = await putStatus('apart', { ...status, unheardOf: 1 });
@@ -262,19 +262,19 @@ describe('EtcdGuards on a real API server', () => {
         status: { leader: 'nobody' },
       });
       expect(changed.status).toEqual(status);
-      const decoded = parseGuard(asRead(changed)).guard;
+      const decoded = parseGuard(toKubernetesObject(changed)).guard;
       const { disruptedPods, ...shown } = status;
       expect(decoded).toMatchObject({ generation: 2, ledger: disruptedPods, status: shown });
     });
 
-    it("can't be written with a stale resourceVersion", async () => {
+    test("can't be written with a stale resourceVersion", async () => {
       const read = await api.admin.create(GUARDS, guard('swapped'));
       await putStatus('swapped', { leader: 'etcd-0' });
       const late = api.admin.request('PUT', `${GUARDS}/swapped/status`, { ...read, status });
       await expect(late).rejects.toMatchObject({ code: 409, reason: 'Conflict' });
     });
 
-    it.each([
+    test.each([
       ['an entry without a time', { disruptedPods: { a: { pod: 'a', by: 'b', reason: 'C' } } }],
       ['an entry with an invalid time', { disruptedPods: { a: { pod: 'a', by: 'b', reason: 'C', time: 'today' } } }],
       ['a member with an invalid health value', { members: [{ health: 'Fine' }] }],
@@ -286,7 +286,7 @@ describe('EtcdGuards on a real API server', () => {
       await expect(refused).rejects.toMatchObject({ code: 422 });
     });
 
-    it('is what kubectl get prints', async () => {
+    test('is what kubectl get prints', async () => {
       await api.admin.create(GUARDS, guard('printed'));
       const lastCheckTime = new Date(Date.now() - 12 * 60_000).toISOString();
       await putStatus('printed', { ...status, lastCheckTime });
@@ -302,12 +302,12 @@ describe('EtcdGuards on a real API server', () => {
     });
   });
 
-  it('are not in the category "all", so kubectl delete all skips them', async () => {
+  test('are not in the category "all", so kubectl delete all skips them', async () => {
     const { stdout } = await api.kubectl('get', 'all', '-o', 'name');
     expect(stdout).not.toContain('etcdguard');
   });
 
-  it('are described by kubectl explain', async () => {
+  test('are described by kubectl explain', async () => {
     const policy = await api.kubectl('explain', 'etcdguard.spec.policy');
     const text = policy.stdout.replaceAll(/\s+/g, ' ');
     expect(text).toContain('What is refused, and to whom. Every field has a default.');

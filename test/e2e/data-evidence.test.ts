@@ -1,15 +1,15 @@
 import { readFile, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { afterAll, afterEach, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, inject, test, onTestFinished } from 'vitest';
 import { CertificateAuthority } from '../harness/certificates.ts';
-import { bindClaim, CLAIM_PROTECTION, claimOf, CLAIMS, onClaims } from '../harness/claims.ts';
+import { bindClaim, CLAIM_PROTECTION, getClaimName, CLAIMS, onClaims } from '../harness/claims.ts';
 import { raiseAlarm } from '../harness/etcd-alarms.ts';
 import type { EtcdCluster, EtcdMember } from '../harness/etcd-cluster.ts';
-import { becomeReady, runsMembersOf } from '../harness/etcd-pods.ts';
+import { waitUntilReady, createMemberRunner } from '../harness/etcd-pods.ts';
 import { GUARD_USER, GuardedCluster } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
 import type { KubeObject } from '../harness/kube-client.ts';
-import { roundRobin } from '../harness/loopback.ts';
+import { startRoundRobin } from '../harness/loopback.ts';
 import { addMember, removeMember, type Etcdctl } from '../harness/member-list.ts';
 import { StatefulEtcd, type StatefulEtcdOptions } from '../harness/stateful-etcd.ts';
 import { until } from '../harness/until.ts';
@@ -60,7 +60,7 @@ async function startEtcd(name: string, options: Partial<StatefulEtcdOptions> = {
   running = { name, set };
   await set.apply();
   await expect.poll(() => readHealth(name), PATIENT).toMatchObject({ status: 'True' });
-  const [follower] = await set.etcd.followers();
+  const [follower] = await set.etcd.listFollowers();
   if (follower === undefined) throw new Error('etcd has no follower');
   return { etcd: set.etcd, follower };
 }
@@ -74,7 +74,7 @@ async function readHealth(guard: string): Promise<unknown> {
 
 /** Deletes a member's claim as a dry run. Returns the denial, or ALLOWED. */
 function tryDeleteClaim({ name }: EtcdMember): Promise<string> {
-  return api.admin.delete(`${CLAIMS}/${claimOf(name)}`, { dryRun: ['All'] }).then(() => ALLOWED, String);
+  return api.admin.delete(`${CLAIMS}/${getClaimName(name)}`, { dryRun: ['All'] }).then(() => ALLOWED, String);
 }
 
 /** Returns the denial, or else the guard's logged reasons for allowing it: without a webhook there are none. */
@@ -83,7 +83,7 @@ async function readAllowReasons(member: EtcdMember): Promise<readonly unknown[]>
   if (answer !== ALLOWED) return [answer];
   return cluster.replicas
     .flatMap(({ log }) => log)
-    .filter((line) => line['claim'] === claimOf(member.name) && line['decision'] === 'allow')
+    .filter((line) => line['claim'] === getClaimName(member.name) && line['decision'] === 'allow')
     .map((line) => line['reason']);
 }
 
@@ -158,7 +158,7 @@ async function applyReadableConfigMap(name: string, data: object): Promise<void>
 }
 
 describe('the PVC of a member that does not answer etcd-guard', () => {
-  it('is kept while the member serves clients with a certificate from another CA', async () => {
+  test('is kept while the member serves clients with a certificate from another CA', async () => {
     const set = await StatefulEtcd.start(api, {
       name: 'tls',
       firstHost: 51,
@@ -173,25 +173,25 @@ describe('the PVC of a member that does not answer etcd-guard', () => {
     await set.apply();
     await expect.poll(() => readHealth('tls'), PATIENT).toMatchObject({ status: 'True' });
 
-    const { name } = (await etcd.followers())[0] ?? { name: '' };
+    const { name } = (await etcd.listFollowers())[0] ?? { name: '' };
     const authority = await CertificateAuthority.create('another authority');
     await authority.issueFiles(dirname(caFile), name, {
       commonName: name,
       names: listDnsNames(name),
     });
     const { process: oldProcess } = etcd.member(name);
-    await until('the pod is deleted', () => api.admin.text('DELETE', `${PODS}/${name}`));
+    await until('the pod is deleted', () => api.admin.requestText('DELETE', `${PODS}/${name}`));
     await until('etcd restarts', () => etcd.member(name).process !== oldProcess, {
       timeoutMs: 60_000,
     });
-    await becomeReady(api, `${PODS}/${name}`);
+    await waitUntilReady(api, `${PODS}/${name}`);
 
     expect(await etcd.etcdctlAt([name], 'put', 'key', 'value')).toMatchObject({ exitCode: 0 });
     await expectClaimDenied(etcd.member(name), READY);
     expect(await tryDeleteClaim(etcd.member(name))).toContain('certificate');
   });
 
-  it('is kept while the member hangs in a Ready pod, and may be deleted after member remove', async () => {
+  test('is kept while the member hangs in a Ready pod, and may be deleted after member remove', async () => {
     const { etcd, follower } = await startEtcd('hung');
     etcd.pauseMember(follower.name);
     await expectClaimDenied(follower, READY);
@@ -199,9 +199,9 @@ describe('the PVC of a member that does not answer etcd-guard', () => {
     await expect.poll(() => readAllowReasons(follower), PATIENT).toContain('NotAMember');
   });
 
-  it('may be deleted if the pod is dead behind a proxy that still accepts connections', async () => {
+  test('may be deleted if the pod is dead behind a proxy that still accepts connections', async () => {
     const { etcd, follower } = await startEtcd('proxied');
-    const proxy = await roundRobin([follower.address]);
+    const proxy = await startRoundRobin([follower.address]);
     onTestFinished(() => proxy.close());
     const members = { addresses: { [follower.name]: proxy.address } };
     await api.admin.patch(`${GUARDS}/proxied`, { spec: { members } });
@@ -212,7 +212,7 @@ describe('the PVC of a member that does not answer etcd-guard', () => {
 });
 
 describe('PVCs on which etcd-guard sees no data', () => {
-  it('are kept if the official image gets its data directory through envFrom', async () => {
+  test('are kept if the official image gets its data directory through envFrom', async () => {
     const metadata = { name: 'settings', namespace: 'default' };
     await api.apply({
       apiVersion: 'v1',
@@ -236,11 +236,12 @@ describe('PVCs on which etcd-guard sees no data', () => {
     for (const member of etcd.members) expect(await tryDeleteClaim(member)).toContain(IN_USE);
   });
 
-  it('are kept if a scale-down would delete them while all pods are Pending', async () => {
+  test('are kept if a scale-down would delete them while all pods are Pending', async () => {
     let canStart = true;
     const { etcd } = await startEtcd('pending', {
       guard: UNTIL_SEEN,
-      run: (members) => (pod) => (canStart ? runsMembersOf(members)(pod) : Promise.reject(new Error('no sandbox'))),
+      run: (members) => (pod) =>
+        canStart ? createMemberRunner(members)(pod) : Promise.reject(new Error('no sandbox')),
     });
     const path = `${STATEFUL_SETS}/pending`;
     const setRetention = (whenScaled: string) =>
@@ -251,7 +252,7 @@ describe('PVCs on which etcd-guard sees no data', () => {
     canStart = false;
     await setSuspended('pending', true);
     for (const { name } of etcd.members) {
-      await until('the pod is deleted', () => api.admin.text('DELETE', `${PODS}/${name}`));
+      await until('the pod is deleted', () => api.admin.requestText('DELETE', `${PODS}/${name}`));
     }
     await expect.poll(() => listPhases('pending'), PATIENT).toEqual(['Pending', 'Pending', 'Pending']);
     await setSuspended('pending', false);
@@ -263,11 +264,11 @@ describe('PVCs on which etcd-guard sees no data', () => {
     expect(denial).toContain('The PVCs of its pods would be deleted with them');
   });
 
-  it('are kept if the EtcdGuard is recreated while one member survives without a leader', async () => {
+  test('are kept if the EtcdGuard is recreated while one member survives without a leader', async () => {
     const { etcd, follower: survivor } = await startEtcd('outage');
     for (const { name } of etcd.members) if (name !== survivor.name) await etcd.killMember(name);
     await until('the survivor has no leader', async () => {
-      const status = await etcd.status(survivor.name);
+      const status = await etcd.readStatus(survivor.name);
       return status !== undefined && status.leader === undefined;
     });
     await api.admin.delete(`${GUARDS}/outage`);
@@ -279,7 +280,7 @@ describe('PVCs on which etcd-guard sees no data', () => {
 });
 
 describe('alarms', () => {
-  it("CORRUPT without a member ID protects each voter's PVC until that voter is removed", async () => {
+  test("CORRUPT without a member ID protects each voter's PVC until that voter is removed", async () => {
     const { etcd, follower } = await startEtcd('unnamed');
     await etcd.killMember(follower.name);
     await expect.poll(() => readAllowReasons(follower), PATIENT).toContain('NothingToLose');
@@ -296,11 +297,11 @@ describe('alarms', () => {
     await expect.poll(() => readAllowReasons(follower), PATIENT).toContain('NotAMember');
   });
 
-  it('CORRUPT of one member does not keep that member from being replaced', async () => {
+  test('CORRUPT of one member does not keep that member from being replaced', async () => {
     const { etcd, follower } = await startEtcd('damaged', {
       run: (members) => {
         const replace = (name: string) => rm(members.member(name).dataDir, { recursive: true, force: true });
-        return onClaims({ api, replace, start: runsMembersOf(members), signal: ended.signal });
+        return onClaims({ api, replace, start: createMemberRunner(members), signal: ended.signal });
       },
     });
     await etcd.put('before', 'kept');
@@ -309,7 +310,7 @@ describe('alarms', () => {
 
     await removeFromEtcd(etcd, follower);
     await expect.poll(() => readAllowReasons(follower), PATIENT).toContain('NotAMember');
-    await api.admin.delete(`${CLAIMS}/${claimOf(follower.name)}`);
+    await api.admin.delete(`${CLAIMS}/${getClaimName(follower.name)}`);
     await api.admin.delete(`${PODS}/${follower.name}`);
     const etcdctl = buildEtcdctl(etcd, follower);
     const id = await until('it is added', () => addMember(etcdctl, follower), {
@@ -322,7 +323,7 @@ describe('alarms', () => {
     expect((await etcd.etcdctlAt([follower.name], 'get', 'before')).stdout).toContain('kept');
   });
 
-  it('NOSPACE of a removed member is shown in the status', async () => {
+  test('NOSPACE of a removed member is shown in the status', async () => {
     const { etcd, follower } = await startEtcd('full');
     await raiseAlarm(etcd, 'NOSPACE', follower.id);
     await removeFromEtcd(etcd, follower);
@@ -352,7 +353,7 @@ async function storeWithoutAdvice(guard: ReturnType<typeof buildGuard>): Promise
 
 describe('an invalid EtcdGuard for other pods', () => {
   // When a review fails, the guard falls back on whether the claim is named like one of etcd.
-  it.each(['store', 'etcd'])('has no effect on the PVCs of the StatefulSet %s', async (name) => {
+  test.each(['store', 'etcd'])('has no effect on the PVCs of the StatefulSet %s', async (name) => {
     const { etcd, follower } = await startEtcd(name);
     await storeWithoutAdvice(buildGuard('other', { members: { addresses: { 'other-0': 'host:99999' } } }));
     onTestFinished(() => api.admin.delete(`${GUARDS}/other`));
@@ -364,7 +365,7 @@ describe('an invalid EtcdGuard for other pods', () => {
     await expectClaimDenied(follower, IN_USE);
 
     const annotations = { 'etcd-guard.io/break-glass': 'the disk is replaced' };
-    await api.admin.patch(`${CLAIMS}/${claimOf(follower.name)}`, { metadata: { annotations } });
+    await api.admin.patch(`${CLAIMS}/${getClaimName(follower.name)}`, { metadata: { annotations } });
     await expect.poll(() => readAllowReasons(follower), PATIENT).toContain('BreakGlass');
   });
 });

@@ -1,13 +1,13 @@
 import { execa } from 'execa';
 import { delimiter, dirname, join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CHART } from '../../scripts/chart/files.ts';
 import { GARBAGE_COLLECTOR } from '../../src/decision/callers.ts';
 import { BREAK_GLASS_ANNOTATION, BREAK_GLASS_UNTIL_ANNOTATION } from '../../src/decision/rules/break-glass.ts';
-import { objectsIn, only, ROOT } from '../deploy/manifests.ts';
+import { parseObjects, findOnly, ROOT } from '../deploy/manifests.ts';
 import { installChart } from '../harness/auto-protected.ts';
 import { GUARD_USER } from '../harness/guarded-cluster.ts';
-import { helmBinary } from '../harness/helm.ts';
+import { findHelmBinary } from '../harness/helm.ts';
 import { readOffSwitchArguments } from '../harness/installation-pages.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import { requireBinary } from '../harness/require-binary.ts';
@@ -130,7 +130,7 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
   const LEADS = { leader: 'etcd-0' };
   const NOT_THE_CLAIM = ['namespace', 'guard'];
 
-  it('is in force after a first helm install, which creates it together with the CRD', async () => {
+  test('is in force after a first helm install, which creates it together with the CRD', async () => {
     const etcd = await createEtcd();
     await expectRefused(etcd);
     for (const kind of KINDS) {
@@ -138,7 +138,7 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     }
   });
 
-  it.each<[string, Setup, readonly string[]]>([
+  test.each<[string, Setup, readonly string[]]>([
     ['that has a leader', { status: LEADS }, NOT_THE_CLAIM],
     [
       'that has a leader, in a namespace labelled enabled',
@@ -173,14 +173,14 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     expect(await listRefused(etcd)).toEqual(kinds);
   });
 
-  it('is not lifted by suspend', async () => {
+  test('is not lifted by suspend', async () => {
     const etcd = await createEtcd();
     await api.admin.patch(etcd.guard, { spec: { suspend: true, policy: { shutdown: 'Allow' } } });
     await settle();
     expect(await listRefused(etcd)).toEqual(KINDS);
   });
 
-  it.each<[string, readonly string[], readonly string[]]>([
+  test.each<[string, readonly string[], readonly string[]]>([
     ['alice', [], []],
     ['bob', ['storage'], []],
     ['storage', ['alice'], KINDS],
@@ -195,29 +195,29 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
       guard: { labels: { 'etcd-guard.io/made-by': 'auto-protect' }, ownerReferences: [SET, CLAIM] },
     });
     await expectRefused(etcd);
-    const client = await api.client({ user, groups: [...groups, 'system:masters'] });
+    const client = await api.createClient({ user, groups: [...groups, 'system:masters'] });
     const refused = await listRefused(etcd, client).finally(() => client.close());
     expect(refused).toEqual(kinds);
   });
 
-  it('tells Argo CD, whose refused prune holds up a revert, how to start etcd again', async () => {
+  test('tells Argo CD, whose refused prune holds up a revert, how to start etcd again', async () => {
     const etcd = await createEtcd();
     await expectRefused(etcd);
     const user = 'system:serviceaccount:argocd:argocd-application-controller';
-    const client = await api.client({ user, groups: ['system:masters'] });
+    const client = await api.createClient({ user, groups: ['system:masters'] });
     const refusal = await tryDelete(etcd.claim, client).finally(() => client.close());
     expect(refusal).toMatch(/sync once without pruning.* To delete only this PVC/);
     expect(await tryDelete(etcd.claim)).not.toContain('Argo CD');
   });
 
-  it('does not let the garbage collector delete an EtcdGuard that its PVCs do not own yet', async () => {
+  test('does not let the garbage collector delete an EtcdGuard that its PVCs do not own yet', async () => {
     const etcd = await createEtcd({ guard: { ownerReferences: [SET] } });
     await expectRefused(etcd);
-    const collector = await api.client({ user: GARBAGE_COLLECTOR, groups: ['system:masters'] });
+    const collector = await api.createClient({ user: GARBAGE_COLLECTOR, groups: ['system:masters'] });
     expect(await listRefused(etcd, collector).finally(() => collector.close())).toEqual(KINDS);
   });
 
-  it('judges each etcd of a namespace by its own EtcdGuard, also in a collection', async () => {
+  test('judges each etcd of a namespace by its own EtcdGuard, also in a collection', async () => {
     const open = await createEtcd({ policy: { deletionProtection: false } });
     const kept = await addEtcd(`shop-${count}`, 'kv', {});
     await expectRefused(kept);
@@ -228,14 +228,14 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     }
   });
 
-  it('allows deleting objects that are already terminating, and everything in a terminating namespace', async () => {
+  test('allows deleting objects that are already terminating, and everything in a terminating namespace', async () => {
     const etcd = await createEtcd({
       ...breakGlass('x'),
       guard: { finalizers: ['example.com/a'], ownerReferences: [CLAIM] },
     });
     await api.admin.delete(etcd.claim);
     await api.admin.patch(etcd.claim, { metadata: { annotations: null } });
-    const collector = await api.client({ user: GARBAGE_COLLECTOR, groups: ['system:masters'] });
+    const collector = await api.createClient({ user: GARBAGE_COLLECTOR, groups: ['system:masters'] });
     await collector.delete(etcd.guard).finally(() => collector.close());
     await settle();
     expect(await listRefused(etcd)).toEqual(['namespace']);
@@ -249,7 +249,7 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     expect(await listRefused(leaving)).toEqual([]);
   });
 
-  it.each(KINDS)('refuses to delete the %s in one line, with a command that lifts the protection', async (kind) => {
+  test.each(KINDS)('refuses to delete the %s in one line, with a command that lifts the protection', async (kind) => {
     const etcd = await createEtcd();
     await expectRefused(etcd);
     const refusal = await tryDelete(etcd[kind]);
@@ -259,7 +259,7 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     await expectRefused(etcd, []);
   });
 
-  it.each<Fields>([
+  test.each<Fields>([
     { annotations: { 'meta.helm.sh/release-name': 'shop' } },
     { annotations: { 'argocd.argoproj.io/tracking-id': 'shop' } },
     { labels: { 'app.kubernetes.io/instance': 'shop' } },
@@ -270,7 +270,7 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     for (const kind of KINDS) expect(await tryDelete(etcd[kind])).toContain('in an earlier commit');
   });
 
-  it('says why it keeps a PVC, and how to renew break-glass', async () => {
+  test('says why it keeps a PVC, and how to renew break-glass', async () => {
     const setup = { ...breakGlass('x', '2020-01-01T00:00:00Z'), labels: {} };
     const etcd = await createEtcd(setup);
     await expectRefused(etcd);
@@ -281,16 +281,16 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     await expectRefused(etcd, NOT_THE_CLAIM);
   });
 
-  it('tells the garbage collector how to remove the owner of a PVC', async () => {
+  test('tells the garbage collector how to remove the owner of a PVC', async () => {
     const etcd = await createEtcd({ claim: { ownerReferences: [SET] } });
     await expectRefused(etcd);
-    const collector = await api.client({ user: GARBAGE_COLLECTOR, groups: ['system:masters'] });
+    const collector = await api.createClient({ user: GARBAGE_COLLECTOR, groups: ['system:masters'] });
     const refusal = await tryDelete(etcd.claim, collector).finally(() => collector.close());
     await paste(refusal, 'kubectl patch pvc');
     expect((await api.admin.get(etcd.claim)).metadata).not.toHaveProperty('ownerReferences');
   });
 
-  it('passes the type check of Kubernetes', async () => {
+  test('passes the type check of Kubernetes', async () => {
     const manager = await api.startControllerManager(['validatingadmissionpolicy-status-controller']);
     const readCheck = async () =>
       (await api.admin.get(`${ADMISSION}/validatingadmissionpolicies/${POLICY}`)).status?.['typeChecking'];
@@ -299,7 +299,7 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     expect(await readCheck()).toEqual({});
   });
 
-  it("follows the chart's namespaceSelector", async () => {
+  test("follows the chart's namespaceSelector", async () => {
     const namespaceSelector = {
       matchLabels: { [LABEL]: null, tier: 'data' },
       matchExpressions: [
@@ -310,8 +310,8 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     };
     const args = ['template', join(ROOT, CHART), '--kube-version=1.30.0', '--values=-'];
     const input = JSON.stringify({ namespaceSelector });
-    const { stdout } = await execa(await helmBinary(), args, { input });
-    await api.apply(only(objectsIn(stdout), 'ValidatingAdmissionPolicy', POLICY));
+    const { stdout } = await execa(await findHelmBinary(), args, { input });
+    await api.apply(findOnly(parseObjects(stdout), 'ValidatingAdmissionPolicy', POLICY));
     const selected = { tier: 'data', team: 'a' };
     for (const [labels, kinds] of [
       [{ [LABEL]: 'enabled' }, KINDS],
@@ -327,7 +327,7 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     }
   });
 
-  it('is turned off by the off switch, and by helm uninstall', async () => {
+  test('is turned off by the off switch, and by helm uninstall', async () => {
     const etcd = await createEtcd();
     await expectRefused(etcd);
     expect(await api.kubectl(...readOffSwitchArguments(true))).toMatchObject({ exitCode: 0 });
@@ -339,7 +339,7 @@ describe('the deletion protection policy, while etcd-guard is not running', { ti
     await api.admin.delete(`${ADMISSION}/validatingwebhookconfigurations/etcd-guard`);
     await expect.poll(() => tryDelete(etcd.namespace), POLL).not.toBe('');
     const uninstall = ['uninstall', 'etcd-guard', '-n=etcd-guard', '--wait', '--timeout=60s'];
-    await execa(await helmBinary(), [...uninstall, `--kubeconfig=${api.kubeconfig}`]);
+    await execa(await findHelmBinary(), [...uninstall, `--kubeconfig=${api.kubeconfig}`]);
     await expect.poll(() => tryDelete(etcd.namespace), POLL).toBe('');
   });
 });

@@ -2,15 +2,15 @@ import { execa } from 'execa';
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
-import { components } from '../../scripts/chart/samples.ts';
+import { listComponents } from '../../scripts/chart/samples.ts';
 import { parseConfig } from '../../src/cli/options.ts';
 import {
   DEPLOY,
-  kustomizations,
-  objectsIn,
-  only,
+  listKustomizations,
+  parseObjects,
+  findOnly,
   render,
   renderText,
   renderTogether,
@@ -18,13 +18,13 @@ import {
   type Manifest,
 } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
-import { currentKubectl } from '../harness/current-kubectl.ts';
+import { findCurrentKubectl } from '../harness/current-kubectl.ts';
 import type { CommandResult } from '../harness/etcd-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
-import { freePort } from '../harness/loopback.ts';
+import { findFreePort } from '../harness/loopback.ts';
 import { ManagedProcess } from '../harness/managed-process.ts';
 import { casesOnce, describeOnce } from '../harness/once.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { requireBinary } from '../harness/require-binary.ts';
 import { hasCel, hasMatchConditions } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
@@ -46,22 +46,22 @@ const itemsSchema = z.object({
   items: z.array(z.looseObject({ metadata: z.record(z.string(), z.unknown()) })),
 });
 
-const kubectl = await currentKubectl();
+const kubectl = await findCurrentKubectl();
 
 const rendered = new Map<string, Promise<readonly Manifest[]>>();
 
 /** What a folder of deploy/ renders, rendered once. */
-function of(path: string): Promise<readonly Manifest[]> {
+function renderPath(path: string): Promise<readonly Manifest[]> {
   const found = rendered.get(path) ?? render(kubectl, join(DEPLOY, path));
   rendered.set(path, found);
   return found;
 }
 
 describeOnce('the rendered kustomizations', () => {
-  it.each(kustomizations().filter(({ kind }) => kind === 'Kustomization'))(
+  test.each(listKustomizations().filter(({ kind }) => kind === 'Kustomization'))(
     '$path has objects, and no duplicates',
     async ({ path }) => {
-      const names = (await of(path)).map(
+      const names = (await renderPath(path)).map(
         ({ kind, metadata }) => `${kind} ${metadata.namespace ?? ''} ${metadata.name}`,
       );
       expect(names.length).toBeGreaterThan(0);
@@ -69,43 +69,43 @@ describeOnce('the rendered kustomizations', () => {
     },
   );
 
-  it('of fail-open differ from the base in failurePolicy alone', async () => {
+  test('of fail-open differ from the base in failurePolicy alone', async () => {
     const base = await renderText(kubectl, join(DEPLOY, 'webhook'));
     expect(await renderText(kubectl, join(DEPLOY, 'overlays/webhook/fail-open'))).toBe(
       base.replace('failurePolicy: Fail', 'failurePolicy: Ignore'),
     );
   });
 
-  it('of cert-manager serve its certificate, and omit the permissions for a self-managed one', async () => {
-    const objects = await of('overlays/webhook/cert-manager');
-    const { container, pod } = workload(only(objects, 'Deployment'));
+  test('of cert-manager serve its certificate, and omit the permissions for a self-managed one', async () => {
+    const objects = await renderPath('overlays/webhook/cert-manager');
+    const { container, pod } = workload(findOnly(objects, 'Deployment'));
     expect(container.args.slice(-2)).toEqual([
       '--tls-cert=/etc/etcd-guard/tls/tls.crt',
       '--tls-key=/etc/etcd-guard/tls/tls.key',
     ]);
     expect(container.volumeMounts).toEqual([{ name: 'tls', mountPath: '/etc/etcd-guard/tls', readOnly: true }]);
-    const serving = only(objects, 'Certificate', 'etcd-guard').spec;
+    const serving = findOnly(objects, 'Certificate', 'etcd-guard').spec;
     expect(pod.volumes).toEqual([{ name: 'tls', secret: { secretName: serving?.['secretName'] } }]);
     expect(serving?.['dnsNames']).toContain('etcd-guard.etcd-guard.svc');
-    expect(only(objects, 'ValidatingWebhookConfiguration').metadata.annotations).toEqual({
+    expect(findOnly(objects, 'ValidatingWebhookConfiguration').metadata.annotations).toEqual({
       'cert-manager.io/inject-ca-from': 'etcd-guard/etcd-guard',
     });
     const rights = objects.filter(({ metadata }) => metadata.name === 'etcd-guard-certificate');
     expect(rights).toEqual([]);
-    expect(only(objects, 'ClusterRole', 'etcd-guard')).toBeDefined();
+    expect(findOnly(objects, 'ClusterRole', 'etcd-guard')).toBeDefined();
   });
 
-  it.each([
+  test.each([
     ['webhook', 'Deployment', 'registry.example.com/etcd-guard'],
     ['etcd', 'StatefulSet', 'registry.example.com/etcd'],
   ])('of %s for a private registry name the registry and the pull secret', async (path, kind, image) => {
-    const objects = await of(`overlays/${path}/private-registry`);
-    const { container, pod } = workload(only(objects, kind));
+    const objects = await renderPath(`overlays/${path}/private-registry`);
+    const { container, pod } = workload(findOnly(objects, kind));
     expect(container.image.replace(/:[^:]+$/, '')).toBe(image);
     expect(pod.imagePullSecrets).toEqual([{ name: 'registry' }]);
   });
 
-  it('of both legacy overlays have no policy/v1 and no CEL', async () => {
+  test('of both legacy overlays have no policy/v1 and no CEL', async () => {
     const texts = [
       await renderText(kubectl, join(DEPLOY, 'overlays/webhook/legacy')),
       await renderText(kubectl, join(DEPLOY, 'overlays/etcd/legacy')),
@@ -117,13 +117,13 @@ describeOnce('the rendered kustomizations', () => {
     }
   });
 
-  it('accept the components match-conditions, monitoring, dashboard and secrets', async () => {
+  test('accept the components match-conditions, monitoring, dashboard and secrets', async () => {
     const objects = await renderTogether(
       kubectl,
       ['webhook'],
       ['match-conditions', 'monitoring', 'dashboard', 'secrets'].map((name) => `webhook/components/${name}`),
     );
-    expect(only(objects, 'ValidatingWebhookConfiguration')['webhooks']).toMatchObject([
+    expect(findOnly(objects, 'ValidatingWebhookConfiguration')['webhooks']).toMatchObject([
       { matchConditions: [{ name: 'not-terminating-already' }] },
       { matchConditions: [{ name: 'takes-pods' }] },
       { name: 'claims.etcd-guard.io' },
@@ -132,9 +132,9 @@ describeOnce('the rendered kustomizations', () => {
       { name: 'statefulsets.auto.etcd-guard.io', matchConditions: [{ name: 'takes-pods' }] },
       { name: 'claims.auto.etcd-guard.io' },
     ]);
-    expect(only(objects, 'PodMonitor').metadata.namespace).toBe('etcd-guard');
-    expect(only(objects, 'PrometheusRule').metadata.namespace).toBe('etcd-guard');
-    expect(only(objects, 'ConfigMap')).toMatchObject({
+    expect(findOnly(objects, 'PodMonitor').metadata.namespace).toBe('etcd-guard');
+    expect(findOnly(objects, 'PrometheusRule').metadata.namespace).toBe('etcd-guard');
+    expect(findOnly(objects, 'ConfigMap')).toMatchObject({
       metadata: {
         name: 'etcd-guard-dashboard',
         namespace: 'etcd-guard',
@@ -142,12 +142,12 @@ describeOnce('the rendered kustomizations', () => {
       },
       data: { 'etcd-guard.json': expect.stringContaining('"title": "etcd-guard"') },
     });
-    expect(only(objects, 'Role', 'etcd-guard-secrets')).toBeDefined();
+    expect(findOnly(objects, 'Role', 'etcd-guard-secrets')).toBeDefined();
   });
 
-  it('with host-network have matching ports, Pod Security level and update strategy', async () => {
+  test('with host-network have matching ports, Pod Security level and update strategy', async () => {
     const objects = await renderTogether(kubectl, ['webhook'], ['webhook/components/host-network']);
-    const { container, spec, pod } = workload(only(objects, 'Deployment'));
+    const { container, spec, pod } = workload(findOnly(objects, 'Deployment'));
     expect(pod).toMatchObject({ hostNetwork: true, dnsPolicy: 'ClusterFirstWithHostNet' });
     const [https, metrics] = container.ports.map(({ containerPort }) => containerPort);
     expect(parseConfig(container.args)).toMatchObject({
@@ -155,7 +155,7 @@ describeOnce('the rendered kustomizations', () => {
       metricsListen: { port: metrics },
     });
     expect(spec['strategy']).toMatchObject({ rollingUpdate: { maxUnavailable: 1, maxSurge: 0 } });
-    const { labels } = only(objects, 'Namespace').metadata;
+    const { labels } = findOnly(objects, 'Namespace').metadata;
     expect(labels).toEqual({
       'kubernetes.io/metadata.name': 'etcd-guard',
       'pod-security.kubernetes.io/enforce': 'privileged',
@@ -163,15 +163,15 @@ describeOnce('the rendered kustomizations', () => {
     });
   });
 
-  it('of etcd accept the components tls, five and one-per-node together', async () => {
+  test('of etcd accept the components tls, five and one-per-node together', async () => {
     const objects = await renderTogether(
       kubectl,
       ['etcd'],
       ['tls', 'five', 'one-per-node'].map((name) => `etcd/components/${name}`),
     );
-    const { container, spec, pod } = workload(only(objects, 'StatefulSet'));
+    const { container, spec, pod } = workload(findOnly(objects, 'StatefulSet'));
     expect(spec.replicas).toBe(5);
-    const settings = expanded(container.env, 'etcd-4');
+    const settings = expandVariables(container.env, 'etcd-4');
     expect(settings['ETCD_INITIAL_CLUSTER']?.split(',')).toHaveLength(5);
     const urls = Object.entries(settings).filter(([name]) => name.endsWith('_URLS'));
     expect(urls.filter(([, url]) => !url.startsWith('https://'))).toEqual([
@@ -188,16 +188,16 @@ describeOnce('the rendered kustomizations', () => {
       { name: 'peer-tls', secret: { secretName: 'etcd-peer-tls' } },
     ]);
     expect(JSON.stringify(pod.affinity)).toContain('requiredDuringScheduling');
-    expect(only(objects, 'EtcdGuard').spec).toMatchObject({
+    expect(findOnly(objects, 'EtcdGuard').spec).toMatchObject({
       members: { tls: { secretName: 'etcd-client-tls', serverName: '{pod}.etcd.etcd.svc' } },
     });
-    expect(JSON.stringify(only(objects, 'Role', 'etcd-guard-client-tls'))).toContain(
+    expect(JSON.stringify(findOnly(objects, 'Role', 'etcd-guard-client-tls'))).toContain(
       '"resourceNames":["etcd-client-tls"]',
     );
   });
 
-  it('of etcd accept the permission for other Secrets next to the one for TLS', async () => {
-    const copy = await temporaryDirectory('my-secrets');
+  test('of etcd accept the permission for other Secrets next to the one for TLS', async () => {
+    const copy = await createTemporaryDirectory('my-secrets');
     const component = join(DEPLOY, 'webhook/components/secrets');
     await cp(component, copy.path, { recursive: true });
     // As the component itself says.
@@ -214,10 +214,10 @@ describeOnce('the rendered kustomizations', () => {
     ]);
   });
 
-  it('create nothing outside the namespace that uninstall.sh does not remove', async () => {
+  test('create nothing outside the namespace that uninstall.sh does not remove', async () => {
     const { stdout } = await execa(UNINSTALL, ['--dry-run']);
     const names = stdout.split(/\s+/);
-    const all = [...(await components(ROOT)), 'secrets'];
+    const all = [...(await listComponents(ROOT)), 'secrets'];
     const objects = await renderTogether(
       kubectl,
       ['webhook'],
@@ -231,7 +231,7 @@ describeOnce('the rendered kustomizations', () => {
   });
 });
 
-function inOrder(objects: readonly Manifest[]): readonly Manifest[] {
+function sortObjects(objects: readonly Manifest[]): readonly Manifest[] {
   return objects.toSorted((one, other) => (JSON.stringify(one) < JSON.stringify(other) ? -1 : 1));
 }
 
@@ -241,7 +241,7 @@ interface Variable {
 }
 
 /** The environment of a pod, with $(…) replaced as the kubelet does. */
-function expanded(env: readonly Variable[], pod: string): Readonly<Record<string, string>> {
+function expandVariables(env: readonly Variable[], pod: string): Readonly<Record<string, string>> {
   const values: Record<string, string> = {};
   const fields: Readonly<Record<string, string>> = { ETCD_NAME: pod, POD_NAMESPACE: 'etcd' };
   for (const { name, value } of env) {
@@ -257,7 +257,7 @@ describeOnce('the StatefulSet’s settings', () => {
   const members: ManagedProcess[] = [];
 
   beforeAll(async () => {
-    directory = await temporaryDirectory('statefulset');
+    directory = await createTemporaryDirectory('statefulset');
   });
 
   afterAll(async () => {
@@ -265,15 +265,15 @@ describeOnce('the StatefulSet’s settings', () => {
     await directory.remove();
   });
 
-  it('start a healthy cluster of real etcds, which recognize every setting', async () => {
+  test('start a healthy cluster of real etcds, which recognize every setting', async () => {
     const manifest = await readFile(join(DEPLOY, 'etcd/30-statefulset.yaml'), 'utf8');
-    const { container } = workload(only(objectsIn(manifest), 'StatefulSet'));
+    const { container } = workload(findOnly(parseObjects(manifest), 'StatefulSet'));
     const etcd = requireBinary('etcd');
     const ports = await Promise.all(
       pods.map(async () => ({
-        '2379': await freePort(),
-        '2380': await freePort(),
-        '2381': await freePort(),
+        '2379': await findFreePort(),
+        '2380': await findFreePort(),
+        '2381': await findFreePort(),
       })),
     );
     // Only where they listen and find each other is not as in the pod.
@@ -284,7 +284,7 @@ describeOnce('the StatefulSet’s settings', () => {
           `127.0.0.1:${ports[Number(ordinal ?? own)]?.[port]}`,
       );
     for (const [own, pod] of pods.entries()) {
-      const settings = Object.entries(expanded(container.env, pod)).map(([name, value]) => [
+      const settings = Object.entries(expandVariables(container.env, pod)).map(([name, value]) => [
         name,
         name === 'ETCD_DATA_DIR' ? join(directory.path, pod) : onLoopback(value, own),
       ]);
@@ -305,7 +305,7 @@ describeOnce('the StatefulSet’s settings', () => {
 });
 
 describeOnce('what is copied into the image', () => {
-  it('is at most 5 MB compressed', async () => {
+  test('is at most 5 MB compressed', async () => {
     const { stdout } = await execa(
       'tar',
       ['-cf', '-', '-C', dirname(inject('program')), '.', '-C', ROOT, 'LICENSE', 'package.json'],
@@ -324,7 +324,7 @@ describe('on a real API server', () => {
   let keepsMatchConditions: boolean;
 
   beforeAll(async () => {
-    [api, directory] = await Promise.all([startKubeApiserver(), temporaryDirectory('deploy')]);
+    [api, directory] = await Promise.all([startKubeApiserver(), createTemporaryDirectory('deploy')]);
     await api.startControllerManager([
       'namespace',
       'deployment',
@@ -348,15 +348,15 @@ describe('on a real API server', () => {
     await directory.remove();
   });
 
-  async function done(...args: readonly string[]): Promise<string> {
+  async function runOrFail(...args: readonly string[]): Promise<string> {
     const { exitCode, stdout, stderr } = await api.kubectl(...args);
     if (exitCode !== 0) throw new Error(`kubectl ${args.join(' ')}: ${stderr}`);
     return stdout;
   }
 
   async function install(): Promise<void> {
-    await done('apply', '-k', webhook);
-    await done('wait', '--for=condition=Established', 'crd/etcdguards.etcd-guard.io');
+    await runOrFail('apply', '-k', webhook);
+    await runOrFail('wait', '--for=condition=Established', 'crd/etcdguards.etcd-guard.io');
     await until('the API server has the new resource', async () => {
       const { exitCode } = await api.kubectl('apply', '-k', etcd);
       return exitCode === 0;
@@ -364,8 +364,8 @@ describe('on a real API server', () => {
   }
 
   /** The objects of deploy/webhook as they are, but for what writes without a change would change. */
-  async function installed(): Promise<readonly unknown[]> {
-    const { items } = itemsSchema.parse(JSON.parse(await done('get', '-k', webhook, '-o', 'json')));
+  async function listInstalled(): Promise<readonly unknown[]> {
+    const { items } = itemsSchema.parse(JSON.parse(await runOrFail('get', '-k', webhook, '-o', 'json')));
     return items.map(({ metadata, ...rest }) => ({
       ...rest,
       metadata: { ...metadata, resourceVersion: null, managedFields: null },
@@ -387,15 +387,15 @@ describe('on a real API server', () => {
 
   /** A Role in the namespace etcd, and a binding of that name for these service accounts. */
   async function grant(name: string, ...accounts: readonly string[]): Promise<void> {
-    await done('create', 'role', name, '-n=etcd', '--verb=get', '--resource=secrets');
+    await runOrFail('create', 'role', name, '-n=etcd', '--verb=get', '--resource=secrets');
     const subjects = accounts.map((account) => `--serviceaccount=${account}`);
-    await done('create', 'rolebinding', name, '-n=etcd', `--role=${name}`, ...subjects);
+    await runOrFail('create', 'rolebinding', name, '-n=etcd', `--role=${name}`, ...subjects);
   }
 
   /** Until etcd's pods are there, made by the StatefulSet controller; nothing runs them. */
-  async function etcdPods(): Promise<void> {
+  async function waitForEtcdPods(): Promise<void> {
     await until('etcd has its three pods', async () => {
-      const pods = await done('get', 'pods', '-n', 'etcd', '-o', 'name');
+      const pods = await runOrFail('get', 'pods', '-n', 'etcd', '-o', 'name');
       return pods.split('\n').length === 3;
     });
   }
@@ -405,39 +405,39 @@ describe('on a real API server', () => {
   }
 
   /** A deleted webhook configuration is called for a moment longer. */
-  async function becomesDeletable(): Promise<void> {
+  async function waitUntilDeletable(): Promise<void> {
     await until('etcd-0 can be deleted', async () => (await deletePod()).exitCode === 0, {
       timeoutMs: 60_000,
     });
   }
 
-  it(
+  test(
     'two commands install etcd-guard and etcd, and the controllers create the pods',
     async () => {
       await install();
       await until('the guard has its two pods', async () => {
-        const pods = await done('get', 'pods', '-n', 'etcd-guard', '-o', 'name');
+        const pods = await runOrFail('get', 'pods', '-n', 'etcd-guard', '-o', 'name');
         return pods.split('\n').length === 2;
       });
-      await etcdPods();
-      const pod = await done('get', 'pods', '-n', 'etcd-guard', '-o', 'json');
+      await waitForEtcdPods();
+      const pod = await runOrFail('get', 'pods', '-n', 'etcd-guard', '-o', 'json');
       // The API server has put in what the class stands for: so it knows the class, and the quota lets it.
       expect(pod).toContain('"priority": 2000000000');
     },
     STAGE_MS,
   );
 
-  it.each(['webhook', 'etcd', 'overlays/webhook/legacy', 'overlays/etcd/legacy'])(
+  test.each(['webhook', 'etcd', 'overlays/webhook/legacy', 'overlays/etcd/legacy'])(
     "%s renders the same with this server's kubectl as with a current one",
     async (path) => {
       const folder = join(DEPLOY, path);
       const here = await render(requireBinary('kubectl', api.binaries), folder);
-      expect(inOrder(here)).toEqual(inOrder(await of(path)));
+      expect(sortObjects(here)).toEqual(sortObjects(await renderPath(path)));
     },
   );
 
-  it('a second apply changes nothing, and keeps the caBundle that was written meanwhile', async () => {
-    await done(
+  test('a second apply changes nothing, and keeps the caBundle that was written meanwhile', async () => {
+    await runOrFail(
       'patch',
       'validatingwebhookconfiguration',
       'etcd-guard',
@@ -451,11 +451,11 @@ describe('on a real API server', () => {
         },
       ]),
     );
-    const before = await installed();
+    const before = await listInstalled();
     // Its own words don't tell: it calls every PodDisruptionBudget of policy/v1 configured.
-    await done('apply', '-k', webhook);
-    expect(await installed()).toEqual(before);
-    const configuration = await done(
+    await runOrFail('apply', '-k', webhook);
+    expect(await listInstalled()).toEqual(before);
+    const configuration = await runOrFail(
       'get',
       'validatingwebhookconfiguration',
       'etcd-guard',
@@ -475,10 +475,10 @@ describe('on a real API server', () => {
     await Promise.all(
       ['etcd-guard', 'etcd', 'etcd-control-plane'].map((name) => api.kubectl('create', 'namespace', name)),
     );
-    return (await done('api-resources', '--no-headers')).split('\n');
+    return (await runOrFail('api-resources', '--no-headers')).split('\n');
   }
 
-  it.each(kustomizations())(
+  test.each(listKustomizations())(
     '$path passes a server-side dry run, for the kinds that this server has',
     async ({ path, kind: kindOfFolder }) => {
       const served = await (readyForDryRuns ??= prepareDryRuns());
@@ -494,7 +494,7 @@ describe('on a real API server', () => {
       const base = path.startsWith('etcd') ? 'etcd' : 'webhook';
       const all =
         kindOfFolder === 'Kustomization'
-          ? await of(path)
+          ? await renderPath(path)
           : await renderTogether(kubectl, [base], [...(NEEDED[path] ?? []), path]);
       const objects = all.filter(
         (object) =>
@@ -508,12 +508,12 @@ describe('on a real API server', () => {
       if (items.length === 0) return;
       const file = join(directory.path, 'objects.json');
       await writeFile(file, JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
-      await done('apply', '--dry-run=server', '-f', file);
+      await runOrFail('apply', '--dry-run=server', '-f', file);
       for (const object of items) taken.add(JSON.stringify(object));
     },
   );
 
-  it.each([
+  test.each([
     ['get etcdguards.etcd-guard.io -n etcd'],
     ['list etcdguards.etcd-guard.io -A'],
     ['update etcdguards.etcd-guard.io --subresource=status -n etcd'],
@@ -535,7 +535,7 @@ describe('on a real API server', () => {
     expect([stdout.trim(), exitCode]).toEqual(['yes', 0]);
   });
 
-  it.each(
+  test.each(
     casesOnce<[string]>([
       ['* * -A'],
       ['update etcdguards.etcd-guard.io -n etcd'],
@@ -580,12 +580,12 @@ describe('on a real API server', () => {
     expect([stdout.trim().replace(/^no .*/, 'no'), exitCode]).toEqual(['no', 1]);
   });
 
-  it(
+  test(
     'while etcd-guard is down, pods can be deleted only outside protected namespaces',
     async () => {
-      await done('create', 'namespace', 'elsewhere');
-      await done('run', 'other', '-n', 'elsewhere', '--image=none.invalid/none:1');
-      await done('delete', 'pod', 'other', '-n', 'elsewhere');
+      await runOrFail('create', 'namespace', 'elsewhere');
+      await runOrFail('run', 'other', '-n', 'elsewhere', '--image=none.invalid/none:1');
+      await runOrFail('delete', 'pod', 'other', '-n', 'elsewhere');
       const refused = await deletePod();
       expect(refused.exitCode).toBe(1);
       expect(refused.stderr).toContain(NO_ANSWER);
@@ -593,80 +593,81 @@ describe('on a real API server', () => {
     STAGE_MS,
   );
 
-  it(
+  test(
     'the deletion of the namespace etcd finishes once the webhook configuration is deleted',
     async () => {
-      await done('delete', '-k', etcd, '--wait=false');
+      await runOrFail('delete', '-k', etcd, '--wait=false');
       await until(
         'the namespace says what it waits for',
-        async () => (await done('get', 'namespace', 'etcd', '-o', 'json')).includes(NO_ANSWER.replaceAll('"', '\\"')),
+        async () =>
+          (await runOrFail('get', 'namespace', 'etcd', '-o', 'json')).includes(NO_ANSWER.replaceAll('"', '\\"')),
         { timeoutMs: 60_000 },
       );
       // The two-line rescue: this, and apply it again when the guard is back.
-      await done('delete', 'validatingwebhookconfiguration', 'etcd-guard');
+      await runOrFail('delete', 'validatingwebhookconfiguration', 'etcd-guard');
       await until(
         'the namespace is gone',
         async () => (await api.kubectl('get', 'namespace', 'etcd')).stderr.includes('NotFound'),
         { timeoutMs: 120_000 },
       );
-      expect(await done('get', 'pods', '-A', '-o', 'name')).not.toContain('etcd-0');
-      await done('apply', '-k', webhook);
+      expect(await runOrFail('get', 'pods', '-A', '-o', 'name')).not.toContain('etcd-0');
+      await runOrFail('apply', '-k', webhook);
     },
     STAGE_MS,
   );
 
-  it(
+  test(
     'kubectl delete -k of etcd-guard alone finishes, and nothing is refused afterwards',
     async () => {
       await install();
-      await etcdPods();
+      await waitForEtcdPods();
       expect((await deletePod()).stderr).toContain(NO_ANSWER);
-      await done('delete', '-k', webhook, '--timeout=120s');
+      await runOrFail('delete', '-k', webhook, '--timeout=120s');
       expect((await api.kubectl('get', 'namespace', 'etcd-guard')).stderr).toContain('NotFound');
-      await becomesDeletable();
+      await waitUntilDeletable();
     },
     STAGE_MS,
   );
 
-  it(
+  test(
     'uninstall.sh removes what is left after the namespace was deleted first, and can be run twice',
     async () => {
       await install();
-      await etcdPods();
-      await done('label', 'pod', '-n', 'etcd', 'etcd-1', 'etcd-guard.io/role=leader');
-      await done('delete', 'namespace', 'etcd-guard', '--timeout=120s');
+      await waitForEtcdPods();
+      await runOrFail('label', 'pod', '-n', 'etcd', 'etcd-1', 'etcd-guard.io/role=leader');
+      await runOrFail('delete', 'namespace', 'etcd-guard', '--timeout=120s');
       expect((await deletePod()).stderr).toContain(NO_ANSWER);
 
       expect(await uninstall('--keep-guards')).toContain('EtcdGuards are still there');
-      await becomesDeletable();
-      expect(await done('get', 'etcdguards', '-n', 'etcd', '-o', 'name')).toContain('etcd');
+      await waitUntilDeletable();
+      expect(await runOrFail('get', 'etcdguards', '-n', 'etcd', '-o', 'name')).toContain('etcd');
 
-      await done('label', 'pod', '-n', 'etcd', 'etcd-1', 'etcd-guard.io/injected=true');
+      await runOrFail('label', 'pod', '-n', 'etcd', 'etcd-1', 'etcd-guard.io/injected=true');
       // As init prints it, and two that people have made.
       await grant('etcd-guard-kv', 'etcd-guard:etcd-guard');
       await grant('etcd-guard-shared', 'etcd-guard:etcd-guard', 'backup:backup');
       await grant('mine', 'etcd-guard:etcd-guard');
       const first = await uninstall();
-      expect((await done('get', 'roles,rolebindings', '-n=etcd', '-o=name')).split('\n')).toEqual(
+      expect((await runOrFail('get', 'roles,rolebindings', '-n=etcd', '-o=name')).split('\n')).toEqual(
         ['role', 'rolebinding'].flatMap((kind) =>
           ['etcd-guard-shared', 'mine'].map((name) => `${kind}.rbac.authorization.k8s.io/${name}`),
         ),
       );
       expect(first).toContain('until they are replaced: 1. They');
       expect(first).toContain('etcd-guard is gone, and nothing else of it is left');
-      await done('label', 'pod', '-n', 'etcd', 'etcd-1', 'etcd-guard.io/injected-');
+      await runOrFail('label', 'pod', '-n', 'etcd', 'etcd-1', 'etcd-guard.io/injected-');
       expect(await uninstall()).toBe('uninstall.sh: etcd-guard is gone, and nothing of it is left');
       for (const kind of ['crd', 'clusterrole', 'clusterrolebinding', 'validatingwebhookconfiguration', 'namespace']) {
-        expect(await done('get', kind, '-o', 'name')).not.toContain('etcd-guard');
+        expect(await runOrFail('get', kind, '-o', 'name')).not.toContain('etcd-guard');
       }
-      expect(await done('get', 'namespaces', '-l', 'etcd-guard.io/protect', '-o', 'name')).toBe('');
-      expect(await done('get', 'pods', '-A', '-l', 'etcd-guard.io/role', '-o', 'name')).toBe('');
-      await done('delete', 'namespace', 'etcd', '--timeout=120s');
+      expect(await runOrFail('get', 'namespaces', '-l', 'etcd-guard.io/protect', '-o', 'name')).toBe('');
+      expect(await runOrFail('get', 'pods', '-A', '-l', 'etcd-guard.io/role', '-o', 'name')).toBe('');
+      await runOrFail('delete', 'namespace', 'etcd', '--timeout=120s');
     },
     STAGE_MS,
   );
 
-  it('uninstall.sh changes nothing if the API server does not answer', async () => {
+  test('uninstall.sh changes nothing if the API server does not answer', async () => {
     const { exitCode, stderr } = await execa(UNINSTALL, [], {
       reject: false,
       env: {

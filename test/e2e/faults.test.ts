@@ -1,15 +1,15 @@
 import { readFile, rm } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { afterAll, beforeAll, beforeEach, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
 import { REFUSED } from '../harness/admission-webhook.ts';
 import type { EtcdMember } from '../harness/etcd-cluster.ts';
-import { claim, runsMembersOf } from '../harness/etcd-pods.ts';
+import { claim, createMemberRunner } from '../harness/etcd-pods.ts';
 import { deleteReview, evictionReview, type GuardProcess, type ReviewResponse } from '../harness/guard-process.ts';
-import { GuardedCluster, nodeOf, type GuardedEtcd } from '../harness/guarded-cluster.ts';
-import { alias } from '../harness/loopback.ts';
+import { GuardedCluster, getNode, type GuardedEtcd } from '../harness/guarded-cluster.ts';
+import { startAlias } from '../harness/loopback.ts';
 import { ManagedProcess } from '../harness/managed-process.ts';
-import { budgetVersion } from '../harness/server-abilities.ts';
+import { readBudgetVersion } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
 
 const FORBIDDEN = `Error from server (Forbidden): ${REFUSED}`;
@@ -39,19 +39,21 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       await etcd.makeWhole();
     });
 
-    it('a pod that crash-loops from its first start may be deleted, so that it can be repaired', async () => {
-      const { leader, first, second } = await etcd.roles();
-      etcd.insteadOf.set(first.name, async () => crashing(first));
+    test('a pod that crash-loops from its first start may be deleted, so that it can be repaired', async () => {
+      const { leader, first, second } = await etcd.readRoles();
+      etcd.insteadOf.set(first.name, async () => startCrashingProcess(first));
       expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0 });
       await etcd.replace(first);
       await etcd.isDown(first.name);
 
       const refused = await etcd.remove(second.name);
       expect(refused.exitCode).toBe(1);
-      expect(refused.stderr).toMatch(new RegExp(`^${escaped(FORBIDDEN)}${second.name} ${waitsFor(first.name)}$`));
+      expect(refused.stderr).toMatch(
+        new RegExp(`^${escapeRegExp(FORBIDDEN)}${second.name} ${waitPattern(first.name)}$`),
+      );
       const leading = await etcd.remove(leader.name);
       expect(leading.stderr).toMatch(
-        new RegExp(`${leader.name} leads etcd cluster default/etcd and ${waitsFor(first.name)}$`),
+        new RegExp(`${leader.name} leads etcd cluster default/etcd and ${waitPattern(first.name)}$`),
       );
 
       // As often as it takes, without waiting for an entry to end.
@@ -59,7 +61,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
         if (fixed) etcd.insteadOf.clear();
         const since = new Date();
         expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0, stderr: '' });
-        expect(await cluster.decided(first.name, since)).toMatchObject({ reason: 'KnownDown' });
+        expect(await cluster.waitForDecision(first.name, since)).toMatchObject({ reason: 'KnownDown' });
         await etcd.replace(first);
         if (!fixed) await etcd.isDown(first.name);
       }
@@ -67,7 +69,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       expect(await etcd.remove(second.name)).toMatchObject({ exitCode: 0 });
     });
 
-    it('all pods may be deleted when all are down because their image can’t be pulled', async () => {
+    test('all pods may be deleted when all are down because their image can’t be pulled', async () => {
       const all = etcd.etcd.members;
       const names = all.map(({ name }) => name);
       for (const { name } of all) {
@@ -80,23 +82,23 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
         const since = new Date();
         expect(await etcd.remove(...names)).toMatchObject({ exitCode: 0, stderr: '' });
         for (const name of names) {
-          expect(await cluster.decided(name, since)).toMatchObject({ reason: 'KnownDown' });
+          expect(await cluster.waitForDecision(name, since)).toMatchObject({ reason: 'KnownDown' });
         }
         await etcd.replace(...all);
       }
       await etcd.bringBack(...all);
-      const { leader } = await etcd.roles();
+      const { leader } = await etcd.readRoles();
       expect((await etcd.remove(leader.name)).stderr).toContain(`${leader.name} leads`);
     });
 
-    it('a member on a NotReady node may be partitioned, so the remaining members decide', async () => {
-      const { leader, first, second } = await etcd.roles();
+    test('a member on a NotReady node may be partitioned, so the remaining members decide', async () => {
+      const { leader, first, second } = await etcd.readRoles();
       await etcd.etcd.killMember(first.name);
       await etcd.isDown(first.name);
       await setNodeReady(cluster, first.name, 'Unknown');
       const since = new Date();
       expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0 });
-      expect(await cluster.decided(first.name, since)).toMatchObject({ reason: 'NothingToLose' });
+      expect(await cluster.waitForDecision(first.name, since)).toMatchObject({ reason: 'NothingToLose' });
       await etcd.makeWhole();
 
       await Promise.all([first, second].map(({ name }) => etcd.etcd.killMember(name)));
@@ -109,25 +111,25 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       );
       await setNodeReady(cluster, first.name, 'True');
       expect(await etcd.remove(first.name, second.name)).toMatchObject({ exitCode: 0 });
-      expect((await etcd.pod(leader.name))?.metadata.deletionTimestamp).toBeUndefined();
+      expect((await etcd.readPod(leader.name))?.metadata.deletionTimestamp).toBeUndefined();
     });
 
-    it('a member whose pod comes back at another address is queried there at once', async () => {
-      const { leader, first } = await etcd.roles();
-      const formerly = await alias('127.0.0.69', first.address);
-      const run = runsMembersOf(etcd.etcd);
+    test('a member whose pod comes back at another address is queried there at once', async () => {
+      const { leader, first } = await etcd.readRoles();
+      const formerly = await startAlias('127.0.0.69', first.address);
+      const run = createMemberRunner(etcd.etcd);
       etcd.insteadOf.set(first.name, async (pod) => ({
         ...(await run(pod)),
         podIP: formerly.host,
       }));
-      const review = await reviewOf(etcd, leader.name);
-      const bothAdviseToEvict = async (): Promise<void> => {
+      const review = await buildReview(etcd, leader.name);
+      const expectBothToAdviseEviction = async (): Promise<void> => {
         for (const replica of cluster.replicas) {
-          const { message } = await refusal(replica, review);
+          const { message } = await getRefusal(replica, review);
           expect(message).toMatch(/\nNext: evict it, .+ 3\/3 voters healthy, quorum 2]$/s);
         }
       };
-      const replaced = async (): Promise<void> => {
+      const replaceFirst = async (): Promise<void> => {
         expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0 });
         await etcd.bringBack(first);
         // On a busy machine a member that restarts may start an election.
@@ -137,26 +139,28 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
           return status?.['leader'] === leader.name && status['disruptedPods'] === undefined;
         });
       };
-      await replaced();
-      await bothAdviseToEvict();
+      await replaceFirst();
+      await expectBothToAdviseEviction();
       etcd.insteadOf.clear();
       await formerly.close();
-      await replaced();
-      await bothAdviseToEvict();
+      await replaceFirst();
+      await expectBothToAdviseEviction();
     });
 
-    it('a pod without an address is treated like a member that does not answer', async () => {
-      const { leader, first, second } = await etcd.roles();
+    test('a pod without an address is treated like a member that does not answer', async () => {
+      const { leader, first, second } = await etcd.readRoles();
       const starting = Promise.withResolvers<never>();
       etcd.insteadOf.set(first.name, () => starting.promise);
       expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0 });
       await etcd.replace(first);
       const refused = await etcd.remove(second.name);
-      expect(refused.stderr).toMatch(new RegExp(`^${escaped(FORBIDDEN)}${second.name} ${waitsFor(first.name)}$`));
+      expect(refused.stderr).toMatch(
+        new RegExp(`^${escapeRegExp(FORBIDDEN)}${second.name} ${waitPattern(first.name)}$`),
+      );
       expect((await etcd.remove(leader.name)).stderr).toContain(`${leader.name} leads`);
       const since = new Date();
       expect(await etcd.remove(first.name, '--wait=false')).toMatchObject({ exitCode: 0 });
-      expect(await cluster.decided(first.name, since)).toMatchObject({ reason: 'NothingToLose' });
+      expect(await cluster.waitForDecision(first.name, since)).toMatchObject({ reason: 'NothingToLose' });
       starting.reject(new Error('given up'));
       await etcd.isGone(first.name);
     });
@@ -173,28 +177,28 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       await etcd.makeWhole();
     });
 
-    it('prefer a node that is not cordoned', async () => {
+    test('prefer a node that is not cordoned', async () => {
       for (const spared of [0, 1] as const) {
         await etcd.makeWhole();
-        const { leader, first, second } = await etcd.roles();
+        const { leader, first, second } = await etcd.readRoles();
         const [to, cordoned] = spared === 0 ? [first, second] : [second, first];
-        await cluster.api.kubectl('cordon', nodeOf(leader.name), nodeOf(cordoned.name));
+        await cluster.api.kubectl('cordon', getNode(leader.name), getNode(cordoned.name));
         await etcd.evict(leader.name);
-        expect((await etcd.etcd.leader()).name).toBe(to.name);
+        expect((await etcd.etcd.waitForLeader()).name).toBe(to.name);
         await etcd.isGone(leader.name);
       }
     });
 
-    it('still work when all nodes are cordoned', async () => {
-      const { leader } = await etcd.roles();
-      await cluster.api.kubectl('cordon', ...etcd.etcd.members.map(({ name }) => nodeOf(name)));
+    test('still work when all nodes are cordoned', async () => {
+      const { leader } = await etcd.readRoles();
+      await cluster.api.kubectl('cordon', ...etcd.etcd.members.map(({ name }) => getNode(name)));
       await etcd.evict(leader.name);
-      expect((await etcd.etcd.leader()).name).not.toBe(leader.name);
+      expect((await etcd.etcd.waitForLeader()).name).not.toBe(leader.name);
       await etcd.isGone(leader.name);
     });
 
-    it.each([1, 2, 3])('racing with deletions of followers let at most one pod be removed (round %i)', async () => {
-      const { leader, first, second } = await etcd.roles();
+    test.each([1, 2, 3])('racing with deletions of followers let at most one pod be removed (round %i)', async () => {
+      const { leader, first, second } = await etcd.readRoles();
       const [evicted, ...deleted] = await Promise.allSettled([
         etcd.evict(leader.name),
         ...[first, second].map(({ name }) => cluster.api.admin.delete(etcd.podPath(name))),
@@ -210,35 +214,35 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
         });
       }
       // The entry of a pod that has gone may have been cleared away already.
-      const reserved = Object.values(await etcd.ledger()).map(({ pod }) => pod);
+      const reserved = Object.values(await etcd.readLedger()).map(({ pod }) => pod);
       expect(gone.map(({ name }) => name)).toEqual(expect.arrayContaining(reserved));
       await etcd.etcd.put('still', 'writable');
     });
 
-    it('keep their reservation when the replica is killed, and another replica continues', async () => {
+    test('keep their reservation when the replica is killed, and another replica continues', async () => {
       const doomed = await cluster.startReplica();
       const [other] = cluster.replicas;
-      const { leader } = await etcd.roles();
+      const { leader } = await etcd.readRoles();
       // A connection to every member, so that it is the hand-off that takes time.
       await doomed.review(evictionReview(leader.name, DRY));
       const answering = doomed.review(evictionReview(leader.name)).catch(() => 'killed');
       try {
         await until(
           'a hand-off is under way',
-          async () => Object.values(await etcd.ledger()).some(({ handOffTo }) => handOffTo),
+          async () => Object.values(await etcd.readLedger()).some(({ handOffTo }) => handOffTo),
           { intervalMs: 1 },
         );
       } finally {
         await doomed.stop();
       }
       expect(await answering).toBe('killed');
-      const [entry] = Object.values(await etcd.ledger());
+      const [entry] = Object.values(await etcd.readLedger());
       expect(entry).toMatchObject({ pod: leader.name, by: 'alice', reason: 'Spared' });
       const candidate = etcd.etcd.members.find(({ id }) => id === entry?.handOffTo);
       if (candidate === undefined) throw new Error('no candidate');
 
       // The move itself may have been asked for, or not yet.
-      const { message } = await refusal(other, await reviewOf(etcd, candidate.name));
+      const { message } = await getRefusal(other, await buildReview(etcd, candidate.name));
       expect(message).toMatch(
         new RegExp(
           `^(${candidate.name} leads|Leadership of) etcd cluster default/moving( is being handed to ` +
@@ -247,14 +251,14 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       );
       await etcd.etcd.moveLeader(candidate.name);
       const third = etcd.etcd.members.find(({ name }) => name !== leader.name && name !== candidate.name);
-      const needed = await refusal(other, await reviewOf(etcd, third?.name ?? ''));
+      const needed = await getRefusal(other, await buildReview(etcd, third?.name ?? ''));
       expect(needed.message).toContain(`Without ${third?.name}, etcd cluster default/moving`);
       await etcd.evict(leader.name);
       await etcd.isGone(leader.name);
     });
 
-    it('whose replica was killed half a minute ago are started again by another replica', async () => {
-      const { leader, first, second } = await etcd.roles();
+    test('whose replica was killed half a minute ago are started again by another replica', async () => {
+      const { leader, first, second } = await etcd.readRoles();
       const { metadata } = await cluster.api.admin.get(etcd.podPath(leader.name));
       await etcd.reserve(leader.name, 36, { handOffTo: first.id });
       const since = new Date();
@@ -262,35 +266,35 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
         allowed: true,
         auditAnnotations: { reason: 'Spared' },
       });
-      expect(cluster.decisions(leader.name, since)).toMatchObject([{ handOff: 'moved' }]);
-      const next = await etcd.etcd.leader();
+      expect(cluster.listDecisions(leader.name, since)).toMatchObject([{ handOff: 'moved' }]);
+      const next = await etcd.etcd.waitForLeader();
       expect([first.id, second.id]).toContain(next.id);
-      const { time, ...entry } = (await etcd.ledger())[metadata.uid ?? ''] ?? { time: '' };
+      const { time, ...entry } = (await etcd.readLedger())[metadata.uid ?? ''] ?? { time: '' };
       expect(Date.parse(time)).toBeGreaterThanOrEqual(since.getTime());
       expect(entry).toMatchObject({ pod: leader.name, reason: 'Spared', handOffTo: next.id });
     });
 
-    it('that are abandoned protect their candidate for two minutes, and no longer', async () => {
-      const { leader, first, second } = await etcd.roles();
+    test('that are abandoned protect their candidate for two minutes, and no longer', async () => {
+      const { leader, first, second } = await etcd.readRoles();
       await etcd.reserve(leader.name, 1, { handOffTo: first.id });
-      const waiting = await refusal(cluster.replicas[0], await reviewOf(etcd, first.name));
+      const waiting = await getRefusal(cluster.replicas[0], await buildReview(etcd, first.name));
       expect(waiting.message).toMatch(
         new RegExp(
           `^Leadership of etcd cluster default/moving is being handed to ${first.name}\\.\nNext: retry in a few seconds\\.\n${FACTS}$`,
         ),
       );
       const startedMs = performance.now();
-      const late = await refusal(cluster.replicas[1], evictionReview(leader.name));
+      const late = await getRefusal(cluster.replicas[1], evictionReview(leader.name));
       expect(performance.now() - startedMs).toBeLessThan(10_000);
       expect(late).toMatchObject({ code: 429, reason: 'TooManyRequests' });
       expect(late.message).toContain('Moving leadership failed (no new leader was confirmed in time).');
 
       await etcd.reserve(leader.name, 121, { handOffTo: first.id });
-      expect(await cluster.replicas[0].review(await reviewOf(etcd, first.name, DRY))).toMatchObject({
+      expect(await cluster.replicas[0].review(await buildReview(etcd, first.name, DRY))).toMatchObject({
         allowed: true,
       });
       await etcd.evict(leader.name);
-      expect([first.id, second.id]).toContain((await etcd.etcd.leader()).id);
+      expect([first.id, second.id]).toContain((await etcd.etcd.waitForLeader()).id);
       await etcd.isGone(leader.name);
     });
   });
@@ -302,15 +306,15 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
     beforeAll(async () => {
       etcd = await cluster.addEtcd({ name: 'slots', firstHost: 81 });
       await cluster.api.startControllerManager(['disruption']);
-      budgets = `/apis/${await budgetVersion(cluster.api)}/namespaces/default/poddisruptionbudgets`;
+      budgets = `/apis/${await readBudgetVersion(cluster.api)}/namespaces/default/poddisruptionbudgets`;
     });
 
     beforeEach(async () => {
       await etcd.makeWhole();
     });
 
-    it('expire when a PDB keeps refusing the eviction', async () => {
-      const { first, second } = await etcd.roles();
+    test('expire when a PDB keeps refusing the eviction', async () => {
+      const { first, second } = await etcd.readRoles();
       await createBudget();
       try {
         const budget = {
@@ -318,10 +322,10 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
           message: expect.stringMatching(/^Cannot evict pod as it would violate/),
         };
         await expect(etcd.evict(first.name)).rejects.toMatchObject(budget);
-        const ledger = await etcd.ledger();
+        const ledger = await etcd.readLedger();
         expect(Object.values(ledger)).toMatchObject([{ pod: first.name, reason: 'Spared' }]);
         await expect(etcd.evict(first.name)).rejects.toMatchObject(budget);
-        expect(await etcd.ledger()).toStrictEqual(ledger);
+        expect(await etcd.readLedger()).toStrictEqual(ledger);
 
         await etcd.reserve(first.name, 75);
         await expect(etcd.evict(first.name)).rejects.toMatchObject({
@@ -329,7 +333,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
           reason: 'TooManyRequests',
           message: expect.stringMatching(
             new RegExp(
-              `^${escaped(REFUSED)}The deletion of ${first.name} was allowed 7\\d s ago, but ` +
+              `^${escapeRegExp(REFUSED)}The deletion of ${first.name} was allowed 7\\d s ago, but ` +
                 'a PodDisruptionBudget or another webhook refused it\\.\nNext: look at the PDBs, and retry in 4\\d s:\n  kubectl get pdb -n default\n',
             ),
           ),
@@ -344,7 +348,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
         // A DELETE minds no budget.
         const since = new Date();
         expect(await etcd.remove(second.name)).toMatchObject({ exitCode: 0 });
-        expect(await cluster.decided(second.name, since)).toMatchObject({ reason: 'Spared' });
+        expect(await cluster.waitForDecision(second.name, since)).toMatchObject({ reason: 'Spared' });
       } finally {
         await cluster.api.kubectl('delete', 'poddisruptionbudget', 'slots');
       }
@@ -353,7 +357,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
     async function createBudget(): Promise<void> {
       const { members } = etcd.etcd;
       await cluster.api.admin.create(budgets, {
-        apiVersion: await budgetVersion(cluster.api),
+        apiVersion: await readBudgetVersion(cluster.api),
         kind: 'PodDisruptionBudget',
         metadata: { name: 'slots' },
         spec: { minAvailable: members.length, selector: { matchLabels: { app: 'slots' } } },
@@ -364,28 +368,28 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       });
     }
 
-    it.each([
+    test.each([
       ['half a minute ahead', -30],
       ['half a minute behind', 30],
     ])('by a replica whose clock is %s still block other deletions', async (_what, agoSeconds) => {
-      const { first, second } = await etcd.roles();
+      const { first, second } = await etcd.readRoles();
       await etcd.reserve(first.name, agoSeconds);
-      const ledger = await etcd.ledger();
-      const held = await refusal(cluster.replicas[0], await reviewOf(etcd, second.name));
+      const ledger = await etcd.readLedger();
+      const held = await getRefusal(cluster.replicas[0], await buildReview(etcd, second.name));
       expect(held).toMatchObject({ code: 403, reason: 'Forbidden' });
-      expect(held.message).toMatch(new RegExp(`^${second.name} ${waitsFor(first.name)}$`));
+      expect(held.message).toMatch(new RegExp(`^${second.name} ${waitPattern(first.name)}$`));
       for (const replica of cluster.replicas) {
-        expect(await replica.review(await reviewOf(etcd, first.name))).toMatchObject({
+        expect(await replica.review(await buildReview(etcd, first.name))).toMatchObject({
           allowed: true,
           auditAnnotations: { reason: 'Spared' },
         });
       }
-      expect(await etcd.ledger()).toStrictEqual(ledger);
+      expect(await etcd.readLedger()).toStrictEqual(ledger);
     });
 
-    it('are made or refused in time during a burst of conflicting writes, and made afterwards', async () => {
-      const { first } = await etcd.roles();
-      const review = await reviewOf(etcd, first.name);
+    test('are made or refused in time during a burst of conflicting writes, and made afterwards', async () => {
+      const { first } = await etcd.readRoles();
+      const review = await buildReview(etcd, first.name);
       const storm = new AbortController();
       const writing = Array.from({ length: 3 }, async (_, writer) => {
         for (let turn = 0; !storm.signal.aborted; turn += 1) {
@@ -406,17 +410,17 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       for (const { allowed, status } of answers) {
         expect(allowed ? 'allowed' : status?.message).toMatch(
           new RegExp(
-            `^allowed$|^Can't tell whether etcd cluster default/slots can spare ${first.name}: .+\nNext: .+\n${override(first.name)}`,
+            `^allowed$|^Can't tell whether etcd cluster default/slots can spare ${first.name}: .+\nNext: .+\n${overridePattern(first.name)}`,
           ),
         );
       }
       expect(await cluster.replicas[0].review(review)).toMatchObject({ allowed: true });
-      expect(Object.values(await etcd.ledger())).toMatchObject([{ pod: first.name }]);
+      expect(Object.values(await etcd.readLedger())).toMatchObject([{ pod: first.name }]);
     });
 
-    it('are refused in time, with the cause, while the API server hangs for half a minute', async () => {
-      const { first } = await etcd.roles();
-      const review = await reviewOf(etcd, first.name);
+    test('are refused in time, with the cause, while the API server hangs for half a minute', async () => {
+      const { first } = await etcd.readRoles();
+      const review = await buildReview(etcd, first.name);
       const eviction = evictionReview(first.name);
       const { process } = cluster.api;
       const standsStill = delay(30_000);
@@ -424,7 +428,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       try {
         for (const asked of [review, eviction, review]) {
           const startedMs = performance.now();
-          const { code, reason, message } = await refusal(cluster.replicas[0], asked);
+          const { code, reason, message } = await getRefusal(cluster.replicas[0], asked);
           expect(performance.now() - startedMs).toBeLessThan(10_000);
           expect({ code, reason }).toStrictEqual(
             asked === eviction ? { code: 429, reason: 'TooManyRequests' } : { code: 500, reason: 'InternalError' },
@@ -441,29 +445,29 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0 });
     });
 
-    it('are not made by a dry run, whether it is set in the query or in the eviction', async () => {
-      const { leader, first } = await etcd.roles();
+    test('are not made by a dry run, whether it is set in the query or in the eviction', async () => {
+      const { leader, first } = await etcd.readRoles();
       for (const { name } of [leader, first]) {
         await etcd.evict(name, {}, '?dryRun=All');
         await etcd.evict(name, { dryRun: ['All'] });
         await etcd.evict(name, { dryRun: ['All'] }, '?dryRun=All');
       }
-      expect(await etcd.ledger()).toStrictEqual({});
-      expect((await etcd.etcd.leader()).name).toBe(leader.name);
+      expect(await etcd.readLedger()).toStrictEqual({});
+      expect((await etcd.etcd.waitForLeader()).name).toBe(leader.name);
     });
 
-    it('are made for an eviction only if its precondition names the current pod', async () => {
-      const { first } = await etcd.roles();
-      const pod = await etcd.pod(first.name);
+    test('are made for an eviction only if its precondition names the current pod', async () => {
+      const { first } = await etcd.readRoles();
+      const pod = await etcd.readPod(first.name);
       await expect(etcd.evict(first.name, { preconditions: { uid: 'of-another-pod' } })).rejects.toMatchObject({
         code: 409,
         reason: 'Conflict',
       });
-      expect(await etcd.ledger()).toStrictEqual({});
+      expect(await etcd.readLedger()).toStrictEqual({});
       const since = new Date();
       await etcd.evict(first.name, { preconditions: { uid: pod?.metadata.uid } });
       await etcd.isGone(first.name);
-      expect(await cluster.decided(first.name, since)).toMatchObject({ reason: 'Spared' });
+      expect(await cluster.waitForDecision(first.name, since)).toMatchObject({ reason: 'Spared' });
     });
   });
 
@@ -484,8 +488,8 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       });
     });
 
-    it('is lost with its pod, with a warning, and other deletions are refused until the member is back', async () => {
-      const { leader, first, second } = await etcd.roles();
+    test('is lost with its pod, with a warning, and other deletions are refused until the member is back', async () => {
+      const { leader, first, second } = await etcd.readRoles();
       const gone = await etcd.remove(first.name);
       expect(gone).toMatchObject({ exitCode: 0 });
       expect(gone.stderr.split('\n')).toStrictEqual([
@@ -497,7 +501,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       await etcd.replace(first);
       await etcd.isDown(first.name);
       const held = await etcd.remove(second.name);
-      expect(held.stderr).toMatch(new RegExp(`^${escaped(FORBIDDEN)}${second.name} ${waitsFor(first.name)}$`));
+      expect(held.stderr).toMatch(new RegExp(`^${escapeRegExp(FORBIDDEN)}${second.name} ${waitPattern(first.name)}$`));
       expect((await etcd.remove(leader.name)).stderr).toContain(`${leader.name} leads`);
 
       // Its repair: a new member in its place, then a new pod.
@@ -510,14 +514,14 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       });
       const since = new Date();
       expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0 });
-      expect(await cluster.decided(first.name, since)).toMatchObject({ reason: 'KnownDown' });
+      expect(await cluster.waitForDecision(first.name, since)).toMatchObject({ reason: 'KnownDown' });
       await rm(first.dataDir, { recursive: true, force: true });
       await etcd.bringBack(first);
       expect(etcd.etcd.member(first.name).id).not.toBe(first.id);
       expect(await etcd.remove(second.name, '--dry-run=server')).toMatchObject({ exitCode: 0 });
     });
 
-    it('keeps the pods from being deleted when all members are down, until break-glass is set', async () => {
+    test('keeps the pods from being deleted when all members are down, until break-glass is set', async () => {
       await etcd.makeWhole();
       const names = etcd.etcd.members.map(({ name }) => name);
       await Promise.all(names.map((name) => etcd.etcd.killMember(name)));
@@ -526,9 +530,9 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       expect(refused.exitCode).toBe(1);
       expect(refused.stderr).toMatch(
         new RegExp(
-          `^${escaped(FORBIDDEN)}etcd-guard can't reach etcd cluster default/scratch \\(.+\\), so ${names[0]} stays\\.\n` +
+          `^${escapeRegExp(FORBIDDEN)}etcd-guard can't reach etcd cluster default/scratch \\(.+\\), so ${names[0]} stays\\.\n` +
             'It is down, but its data would go with it \\(on an emptyDir\\)\\.\n' +
-            `Next: check etcd's pods\\. .+\n${override(names[0] ?? '')}\n\\[${names.map((name) => `${name} at \\S+:\\d+.*`).join(', ')}]$`,
+            `Next: check etcd's pods\\. .+\n${overridePattern(names[0] ?? '')}\n\\[${names.map((name) => `${name} at \\S+:\\d+.*`).join(', ')}]$`,
         ),
       );
       const glass = 'etcd-guard.io/break-glass=all data is lost';
@@ -541,7 +545,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
     });
   });
 
-  it('dead pods with data on a PVC may be deleted despite other mounts, unless the PVC is being deleted', async () => {
+  test('dead pods with data on a PVC may be deleted despite other mounts, unless the PVC is being deleted', async () => {
     await cluster.api.apply(claim('data'));
     const etcd = await cluster.addEtcd({
       name: 'kept',
@@ -560,7 +564,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
         },
       },
     });
-    const { leader, first, second } = await etcd.roles();
+    const { leader, first, second } = await etcd.readRoles();
     const dead = [leader.name, first.name];
     await Promise.all(dead.map((name) => etcd.etcd.killMember(name)));
     await Promise.all(dead.map((name) => etcd.isDown(name)));
@@ -584,7 +588,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       await cluster.api.kubectl('apply', '-f', ROLE);
     });
 
-    it('for TLS that are expired, lack a key or hold no certificate each get their own message', async () => {
+    test('for TLS that are expired, lack a key or hold no certificate each get their own message', async () => {
       const tls = { secretName: 'etcd-client-tls', serverName: '{pod}.etcd.default.svc' };
       const secure = await cluster.addEtcd({
         name: 'secure',
@@ -592,14 +596,14 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
         clientCertAuth: true,
         guard: { members: { tls } },
       });
-      const { leader, first } = await secure.roles();
+      const { leader, first } = await secure.readRoles();
       const title = 'Secret default/etcd-client-tls \\(spec\\.members\\.tls\\)';
       const mend = 'fix that, then retry';
-      await bothSay(
+      await expectBothToSay(
         cluster.replicas,
         secure,
         first.name,
-        cantTell(secure, first.name, `${title} does not exist; it must have the keys .+`, mend),
+        unverifiablePattern(secure, first.name, `${title} does not exist; it must have the keys .+`, mend),
       );
       const { caFile = '' } = secure.etcd.certificates ?? {};
       const ca = await readFile(caFile, 'utf8');
@@ -607,18 +611,23 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       const right = { 'ca.crt': ca, 'tls.crt': good.cert, 'tls.key': good.key };
 
       await writeSecret(cluster, 'etcd-client-tls', { 'ca.crt': ca, 'tls.crt': good.cert });
-      await bothSay(
+      await expectBothToSay(
         cluster.replicas,
         secure,
         first.name,
-        cantTell(secure, first.name, `${title} lacks tls\\.key \\(it has ca\\.crt, tls\\.crt\\)`, mend),
+        unverifiablePattern(secure, first.name, `${title} lacks tls\\.key \\(it has ca\\.crt, tls\\.crt\\)`, mend),
       );
       await writeSecret(cluster, 'etcd-client-tls', { ...right, 'ca.crt': 'no certificate' });
       const noAuthority = `${title} has an unusable ca\\.crt: it holds no certificate`;
-      await bothSay(cluster.replicas, secure, first.name, cantTell(secure, first.name, noAuthority, mend));
+      await expectBothToSay(
+        cluster.replicas,
+        secure,
+        first.name,
+        unverifiablePattern(secure, first.name, noAuthority, mend),
+      );
       await writeSecret(cluster, 'etcd-client-tls', { ...right, 'tls.key': 'no key' });
       const noKey = `${title} has an unusable tls\\.key: .+`;
-      await bothSay(cluster.replicas, secure, first.name, cantTell(secure, first.name, noKey, mend));
+      await expectBothToSay(cluster.replicas, secure, first.name, unverifiablePattern(secure, first.name, noKey, mend));
 
       const old = await secure.etcd.issue({
         commonName: 'client',
@@ -634,10 +643,10 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       const unreached = new RegExp(
         `^etcd-guard can't reach etcd cluster default/secure \\(${refuses}\\), so ${first.name} stays`,
       );
-      await bothSay(cluster.replicas, secure, first.name, unreached);
+      await expectBothToSay(cluster.replicas, secure, first.name, unreached);
 
       await writeSecret(cluster, 'etcd-client-tls', right);
-      await bothSay(
+      await expectBothToSay(
         cluster.replicas,
         secure,
         leader.name,
@@ -646,7 +655,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       expect(await secure.remove(first.name)).toMatchObject({ exitCode: 0 });
     });
 
-    it('for authentication that are wrong each get their own message, and can be rotated without a restart', async () => {
+    test('for authentication that are wrong each get their own message, and can be rotated without a restart', async () => {
       const auth = { secretName: 'etcd-auth' };
       const locked = await cluster.addEtcd({
         name: 'locked',
@@ -654,29 +663,29 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
         auth: { username: 'root', password: 'right' },
         guard: { members: { auth } },
       });
-      const { leader, first } = await locked.roles();
+      const { leader, first } = await locked.readRoles();
       const title = 'Secret default/etcd-auth \\(spec\\.members\\.auth\\)';
       const mend = 'fix that, then retry';
-      await bothSay(
+      await expectBothToSay(
         cluster.replicas,
         locked,
         first.name,
-        cantTell(locked, first.name, `${title} does not exist; it must have the keys .+`, mend),
+        unverifiablePattern(locked, first.name, `${title} does not exist; it must have the keys .+`, mend),
       );
       await writeSecret(cluster, 'etcd-auth', { username: 'root' });
-      await bothSay(
+      await expectBothToSay(
         cluster.replicas,
         locked,
         first.name,
-        cantTell(locked, first.name, `${title} lacks password \\(it has username\\)`, mend),
+        unverifiablePattern(locked, first.name, `${title} lacks password \\(it has username\\)`, mend),
       );
       await writeSecret(cluster, 'etcd-auth', { username: 'root', password: 'wrong' });
       // What etcd asks for depends on its version. Where none of it needs a user, the guard can judge.
-      const wrong = await cluster.replicas[0].review(await reviewOf(locked, first.name, DRY));
+      const wrong = await cluster.replicas[0].review(await buildReview(locked, first.name, DRY));
       const said = wrong.allowed ? 'allowed' : wrong.status?.message;
       expect(said).toMatch(/^allowed$|invalid user ID or password/);
       await writeSecret(cluster, 'etcd-auth', { username: 'root', password: 'right\n' });
-      await bothSay(
+      await expectBothToSay(
         cluster.replicas,
         locked,
         leader.name,
@@ -684,14 +693,14 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       );
       await locked.evict(leader.name);
       await locked.isGone(leader.name);
-      expect((await locked.etcd.leader()).name).not.toBe(leader.name);
+      expect((await locked.etcd.waitForLeader()).name).not.toBe(leader.name);
     });
   });
 
   describe('an EtcdGuard that selects nothing', () => {
-    it('protects nothing and blocks nothing', async () => {
+    test('protects nothing and blocks nothing', async () => {
       const bare = await cluster.addEtcd({ name: 'bare', firstHost: 121 });
-      const { leader, first } = await bare.roles();
+      const { leader, first } = await bare.readRoles();
       await cluster.api.apply({
         apiVersion: 'etcd-guard.io/v1alpha1',
         kind: 'EtcdGuard',
@@ -709,13 +718,13 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
 });
 
 /** Ends at once, with an error. */
-async function crashing({ host }: EtcdMember) {
+async function startCrashingProcess({ host }: EtcdMember) {
   const process = await ManagedProcess.start('false', []);
   return { podIP: host, exit: process.exit, stop: () => process.stop(0) };
 }
 
 /** What the others are told while that member alone is not healthy. */
-function waitsFor(name: string): string {
+function waitPattern(name: string): string {
   return [
     `(can't be deleted|has to wait): (the deletion of )?${name} [^;\n]+`,
     'Without .+ would keep 1 healthy voter and needs 2\\.',
@@ -724,36 +733,36 @@ function waitsFor(name: string): string {
   ].join('\n');
 }
 
-function override(pod: string): string {
+function overridePattern(pod: string): string {
   return `Override .+:\n  kubectl annotate pod ${pod} -n default etcd-guard\\.io/break-glass="REASON"`;
 }
 
-function escaped(text: string): string {
+function escapeRegExp(text: string): string {
   return text.replaceAll(/[.*+?^${}()|[\]\\]/g, String.raw`\$&`);
 }
 
 /** The review that the API server would send for a DELETE of this pod as it is now. */
-async function reviewOf(guarded: GuardedEtcd, name: string, options = {}): Promise<unknown> {
-  const pod = await guarded.pod(name);
+async function buildReview(guarded: GuardedEtcd, name: string, options = {}): Promise<unknown> {
+  const pod = await guarded.readPod(name);
   const { uid = '', labels } = pod?.metadata ?? {};
   return deleteReview(name, { uid, metadata: { labels }, ...options });
 }
 
 /** What a replica says against a review, which it has to refuse. */
-async function refusal(replica: GuardProcess, review: unknown): Promise<NonNullable<ReviewResponse['status']>> {
+async function getRefusal(replica: GuardProcess, review: unknown): Promise<NonNullable<ReviewResponse['status']>> {
   const { allowed, status } = await replica.review(review);
   if (allowed || status === undefined) throw new Error('it was allowed');
   return status;
 }
 
 /** What both replicas say, which has to be the same, once rights and Secret are there. */
-async function bothSay(
+async function expectBothToSay(
   replicas: GuardedCluster['replicas'],
   guarded: GuardedEtcd,
   pod: string,
   words: RegExp,
 ): Promise<void> {
-  const review = await reviewOf(guarded, pod, DRY);
+  const review = await buildReview(guarded, pod, DRY);
   for (const replica of replicas) {
     await until(`a replica says ${words.source}`, async () => {
       const { status } = await replica.review(review);
@@ -763,17 +772,17 @@ async function bothSay(
   }
 }
 
-function cantTell({ guardPath }: GuardedEtcd, pod: string, why: string, then: string): RegExp {
+function unverifiablePattern({ guardPath }: GuardedEtcd, pod: string, why: string, then: string): RegExp {
   const name = guardPath.split('/').at(-1) ?? '';
   return new RegExp(
-    `^Can't tell whether etcd cluster default/${name} can spare ${pod}: ${why}\\.\nNext: ${then}\\.\n${override(pod)}$`,
+    `^Can't tell whether etcd cluster default/${name} can spare ${pod}: ${why}\\.\nNext: ${then}\\.\n${overridePattern(pod)}$`,
   );
 }
 
 async function setNodeReady({ api }: GuardedCluster, member: string, status: string): Promise<void> {
   const now = new Date().toISOString();
   const ready = { type: 'Ready', status, lastHeartbeatTime: now, lastTransitionTime: now };
-  await api.admin.patch(`/api/v1/nodes/${nodeOf(member)}/status`, {
+  await api.admin.patch(`/api/v1/nodes/${getNode(member)}/status`, {
     status: { conditions: [{ ...ready, reason: 'Test', message: 'test' }] },
   });
 }

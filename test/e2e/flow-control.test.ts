@@ -1,16 +1,16 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
 import type { Reply } from '../../src/webhook/admission/response.ts';
 import { checkCertificate } from '../../src/webhook/server/certificate.ts';
-import { DEPLOY, objectsIn } from '../deploy/manifests.ts';
+import { DEPLOY, parseObjects } from '../deploy/manifests.ts';
 import { PROTECTED, webhookConfiguration } from '../harness/admission-webhook.ts';
 import { CertificateAuthority } from '../harness/certificates.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import type { KubeClient } from '../harness/kube-client.ts';
-import { evictionVersion, hasFlowControl } from '../harness/server-abilities.ts';
+import { readEvictionVersion, hasFlowControl } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
 import { startWebhook } from '../webhook/server/client.ts';
 
@@ -43,8 +43,8 @@ describe('an API server that is saturated by evictions waiting for etcd-guard', 
     api = await startKubeApiserver({
       args: ['--max-requests-inflight=10', '--max-mutating-requests-inflight=10'],
     });
-    drainer = await api.client(DRAINER);
-    guard = await api.client(GUARD);
+    drainer = await api.createClient(DRAINER);
+    guard = await api.createClient(GUARD);
     await api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: PROTECTED } });
     await api.apply(
       {
@@ -81,27 +81,27 @@ describe('an API server that is saturated by evictions waiting for etcd-guard', 
 
   async function evict(): Promise<void> {
     const body = {
-      apiVersion: await evictionVersion(api),
+      apiVersion: await readEvictionVersion(api),
       kind: 'Eviction',
       metadata: { name: 'etcd-0', namespace: 'default' },
     };
     const path = '/api/v1/namespaces/default/pods/etcd-0/eviction';
     for (let sent = 0; sent < EVICTIONS; sent += 1) {
-      drainer.text('POST', path, body).catch(() => undefined);
+      drainer.requestText('POST', path, body).catch(() => undefined);
     }
   }
 
   /** Whether a request of the guard's comes through at once. */
   async function isHeard(): Promise<boolean> {
-    const request = guard.text('GET', '/version').then(() => true);
+    const request = guard.requestText('GET', '/version').then(() => true);
     return Promise.race([request, pause(1_500, false)]);
   }
 
-  it('still serves etcd-guard if the component gives it its own priority level', async () => {
+  test('still serves etcd-guard if the component gives it its own priority level', async () => {
     const offered = await hasFlowControl(api);
     await evict();
     await until('evictions take all places', async () => asked > 3 && !(await isHeard()));
-    if (offered) await api.apply(...objectsIn(readFileSync(COMPONENT, 'utf8')));
+    if (offered) await api.apply(...parseObjects(readFileSync(COMPONENT, 'utf8')));
     const heard = await until('the guard is heard', isHeard, { timeoutMs: 6_000 }).catch(() => false);
     expect(heard).toBe(offered);
   });

@@ -2,20 +2,20 @@ import { execa } from 'execa';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { CHART } from '../../scripts/chart/files.ts';
-import { objectsIn, only, render, renderTogether, ROOT } from '../deploy/manifests.ts';
+import { parseObjects, findOnly, render, renderTogether, ROOT } from '../deploy/manifests.ts';
 import { PROTECTED } from '../harness/admission-webhook.ts';
-import { currentKubectl } from '../harness/current-kubectl.ts';
-import { earlierTree, FIRST_CHART, LAST_RELEASE, RELEASED } from '../harness/earlier-program.ts';
-import { helmBinary } from '../harness/helm.ts';
+import { findCurrentKubectl } from '../harness/current-kubectl.ts';
+import { unpackEarlierTree, FIRST_CHART, LAST_RELEASE, RELEASED } from '../harness/earlier-program.ts';
+import { findHelmBinary } from '../harness/helm.ts';
 import { readOffSwitchArguments } from '../harness/installation-pages.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import type { KubeClient } from '../harness/kube-client.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
-import { budgetVersion, evictionVersion, hasMatchConditions } from '../harness/server-abilities.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { readBudgetVersion, readEvictionVersion, hasMatchConditions } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
-import { MEMBERS, OTHERS, podOf, type Shape } from '../pods/shapes.ts';
+import { MEMBERS, OTHERS, buildPod, type Shape } from '../pods/shapes.ts';
 
 const PODS = '/api/v1/namespaces/default/pods';
 const DOWN = 'failed calling webhook "pods.etcd-guard.io"';
@@ -41,7 +41,7 @@ afterAll(async () => {
 
 async function create(shape: Shape): Promise<string> {
   pods += 1;
-  const { metadata, spec } = podOf(shape);
+  const { metadata, spec } = buildPod(shape);
   const name = `pod-${pods}`;
   await api.apply({
     apiVersion: 'v1',
@@ -53,7 +53,7 @@ async function create(shape: Shape): Promise<string> {
 }
 
 /** Whether a pod can be deleted. */
-async function goes(shape: Shape): Promise<boolean> {
+async function canDelete(shape: Shape): Promise<boolean> {
   return canGo(await create(shape));
 }
 
@@ -71,65 +71,65 @@ async function canGo(name: string, options: object = { gracePeriodSeconds: 0 }):
 async function applyWebhooks(name: string, ...flags: readonly string[]): Promise<void> {
   const version = `--kube-version=${looks ? '1.34.3' : '1.20.2'}`;
   const all = ['template', join(ROOT, CHART), version, ...flags];
-  const { stdout } = await execa(await helmBinary(), all);
-  await api.apply(only(objectsIn(stdout), 'ValidatingWebhookConfiguration', name));
+  const { stdout } = await execa(await findHelmBinary(), all);
+  await api.apply(findOnly(parseObjects(stdout), 'ValidatingWebhookConfiguration', name));
 }
 
 /** What stands in the way of an eviction; empty: nothing. */
-async function eviction(name: string): Promise<string> {
-  const apiVersion = await evictionVersion(api);
+async function tryEviction(name: string): Promise<string> {
+  const apiVersion = await readEvictionVersion(api);
   const body = { apiVersion, kind: 'Eviction', metadata: { name, namespace: 'default' } };
-  return api.admin.text('POST', `${PODS}/${name}/eviction`, body).then(() => '', String);
+  return api.admin.requestText('POST', `${PODS}/${name}/eviction`, body).then(() => '', String);
 }
 
 describe("with the chart's defaults, while etcd-guard is down", () => {
   beforeAll(async () => {
     await applyWebhooks('etcd-guard');
-    await until('the webhook is in force', async () => !(await goes(MEMBER)));
+    await until('the webhook is in force', async () => !(await canDelete(MEMBER)));
   });
 
   afterAll(async () => {
     await api.kubectl('delete', 'validatingwebhookconfiguration', 'etcd-guard');
-    await until('no webhook is in force', () => goes(MEMBER));
+    await until('no webhook is in force', () => canDelete(MEMBER));
   });
 
-  it.each(MEMBERS)("an etcd member can't be deleted: %s", async (_name, shape) => {
-    expect(await goes(shape)).toBe(false);
+  test.each(MEMBERS)("an etcd member can't be deleted: %s", async (_name, shape) => {
+    expect(await canDelete(shape)).toBe(false);
   });
 
-  it.each(OTHERS)('another pod can be deleted: %s', async (_name, shape) => {
-    expect(await goes(shape)).toBe(looks);
+  test.each(OTHERS)('another pod can be deleted: %s', async (_name, shape) => {
+    expect(await canDelete(shape)).toBe(looks);
   });
 
-  it.each([
+  test.each([
     ['one of 200 kB', ['x'.repeat(200_000)]],
     ['as many as a pod can have', Array.from({ length: 7 }, () => 'x'.repeat(200_000))],
   ])('a pod with long arguments can be deleted: %s', async (_name, args) => {
-    expect(await goes({ containers: [{ name: 'web', image: 'web', args }] })).toBe(looks);
+    expect(await canDelete({ containers: [{ name: 'web', image: 'web', args }] })).toBe(looks);
   });
 });
 
 describe('evictions while etcd-guard is down', () => {
   afterAll(async () => {
     await api.kubectl('delete', 'validatingwebhookconfiguration', 'etcd-guard');
-    await until('no webhook is in force', () => goes(MEMBER));
+    await until('no webhook is in force', () => canDelete(MEMBER));
   });
 
-  it('are refused by default, and left to the PDBs with webhook.evictionFailurePolicy=Ignore', async () => {
+  test('are refused by default, and left to the PDBs with webhook.evictionFailurePolicy=Ignore', async () => {
     const free = await create(MEMBER);
     const budgeted = await create({ ...MEMBER, labels: { app: 'kv' } });
     // A budget is for pods that have started.
     await api.admin.patch(`${PODS}/${budgeted}/status`, { status: { phase: 'Running' } });
-    const apiVersion = await budgetVersion(api);
+    const apiVersion = await readBudgetVersion(api);
     const spec = { minAvailable: 1, selector: { matchLabels: { app: 'kv' } } };
     await api.apply({ apiVersion, kind: 'PodDisruptionBudget', metadata: { name: 'kv' }, spec });
     await applyWebhooks('etcd-guard');
-    await until('they wait', async () => (await eviction(free)).includes(DOWN));
-    expect(await eviction(budgeted)).toContain(DOWN);
+    await until('they wait', async () => (await tryEviction(free)).includes(DOWN));
+    expect(await tryEviction(budgeted)).toContain(DOWN);
 
     await applyWebhooks('etcd-guard', '--set=webhook.evictionFailurePolicy=Ignore');
-    await until('they go on', async () => (await eviction(free)) === '');
-    expect(await eviction(budgeted)).toContain('disruption budget');
+    await until('they go on', async () => (await tryEviction(free)) === '');
+    expect(await tryEviction(budgeted)).toContain('disruption budget');
     expect(await canGo(budgeted)).toBe(false);
   });
 });
@@ -150,7 +150,7 @@ describe('in a namespace with exclusive locks, while etcd-guard is down', () => 
     await api.kubectl('delete', 'validatingwebhookconfiguration', 'etcd-guard-locks');
   });
 
-  it('changes are refused, but the kubelet can finish deleting a terminating pod', async () => {
+  test('changes are refused, but the kubelet can finish deleting a terminating pod', async () => {
     const pod = '/api/v1/namespaces/locked/pods/ending';
     const spec = { nodeName: 'a', containers: [{ name: 'web', image: 'web' }] };
     const metadata = { name: 'ending', namespace: 'locked' };
@@ -158,10 +158,13 @@ describe('in a namespace with exclusive locks, while etcd-guard is down', () => 
     await api.admin.delete(pod);
     await applyWebhooks('etcd-guard-locks', '--set=exclusiveLocks.enabled=true');
     const change = { metadata: { labels: { aura: 'red' } } };
-    const refusal = () => api.admin.patch('/api/v1/namespaces/locked/configmaps/one', change).then(() => '', String);
-    await until('changes wait', async () => (await refusal()).includes('failed calling webhook "locks.etcd-guard.io"'));
+    const patchLocked = () =>
+      api.admin.patch('/api/v1/namespaces/locked/configmaps/one', change).then(() => '', String);
+    await until('changes wait', async () =>
+      (await patchLocked()).includes('failed calling webhook "locks.etcd-guard.io"'),
+    );
 
-    const kubelet = await api.client({ user: 'system:node:a', groups: ['system:nodes'] });
+    const kubelet = await api.createClient({ user: 'system:node:a', groups: ['system:nodes'] });
     clients.push(kubelet);
     const ended = await kubelet.delete(pod, { gracePeriodSeconds: 0 }).then(() => '', String);
     expect(ended === '').toBe(looks);
@@ -174,8 +177,8 @@ describe('the off switch, while etcd-guard is down', () => {
   let directory: TemporaryDirectory;
 
   beforeAll(async () => {
-    directory = await temporaryDirectory('off-switch');
-    await earlierTree(LAST_RELEASE, 'deploy', directory.path);
+    directory = await createTemporaryDirectory('off-switch');
+    await unpackEarlierTree(LAST_RELEASE, 'deploy', directory.path);
   });
 
   afterAll(async () => {
@@ -185,19 +188,19 @@ describe('the off switch, while etcd-guard is down', () => {
     await directory?.remove();
   });
 
-  it.each([
+  test.each([
     ['this version', () => ROOT],
     ['the last release', () => directory.path],
   ])('lets pods be created and deleted again with all components of %s', async (_name, root) => {
     const pod = await create(leader);
     const parts = ['exclusiveLocks', 'injection', ...(looks ? ['roleFloor', 'autoProtect'] : [])];
-    const { stdout } = await execa(await helmBinary(), [
+    const { stdout } = await execa(await findHelmBinary(), [
       'template',
       join(root(), CHART),
       `--kube-version=${looks ? '1.34.3' : '1.20.2'}`,
       ...parts.map((part) => `--set=${part}.enabled=true`),
     ]);
-    await api.apply(...objectsIn(stdout).filter(({ apiVersion }) => apiVersion.startsWith('admission')));
+    await api.apply(...parseObjects(stdout).filter(({ apiVersion }) => apiVersion.startsWith('admission')));
     await api.kubectl('label', 'namespace', 'default', 'etcd-guard.io/lock=enabled');
     const attempt = (): Promise<string> => create(MEMBER).then(() => '', String);
     await until('no pod can be made', async () => (await attempt()).includes('locks.etcd-guard.io'));
@@ -217,7 +220,7 @@ describe('the off switch, while etcd-guard is down', () => {
   });
 });
 
-async function status(): Promise<string> {
+async function readStatus(): Promise<string> {
   const args = [inject('program'), 'status', `--kubeconfig=${api.kubeconfig}`, '-n', 'default'];
   return (await execa(process.execPath, args, { reject: false, all: true })).all;
 }
@@ -228,10 +231,10 @@ describe('an upgrade keeps protecting a selected pod that does not look like etc
   let hidden: string;
 
   beforeAll(async () => {
-    directory = await temporaryDirectory('upgrade');
+    directory = await createTemporaryDirectory('upgrade');
     for (const revision of [RELEASED, FIRST_CHART]) {
       await mkdir(join(directory.path, revision));
-      await earlierTree(revision, 'deploy', join(directory.path, revision));
+      await unpackEarlierTree(revision, 'deploy', join(directory.path, revision));
     }
     hidden = await create({ labels: { app: 'kv' }, containers: [{ name: 'kv', image: 'kv' }] });
   });
@@ -243,11 +246,11 @@ describe('an upgrade keeps protecting a selected pod that does not look like etc
   async function helm(...args: readonly string[]): Promise<string> {
     const all = [...args, '--namespace=etcd-guard'];
     const env = { KUBECONFIG: api.kubeconfig, HOME: directory.path };
-    return (await execa(await helmBinary(), all, { env })).stdout;
+    return (await execa(await findHelmBinary(), all, { env })).stdout;
   }
 
   /** As a guard of that version has written it. */
-  async function guardIt(): Promise<void> {
+  async function createGuard(): Promise<void> {
     const path = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards/kv';
     await api.apply({
       apiVersion: 'etcd-guard.io/v1alpha1',
@@ -259,9 +262,9 @@ describe('an upgrade keeps protecting a selected pod that does not look like etc
     await api.admin.patch(`${path}/status`, { status: { members } });
   }
 
-  it('with the chart, which narrows the webhook only once the pod is labelled', async () => {
+  test('with the chart, which narrows the webhook only once the pod is labelled', async () => {
     await helm('install', 'etcd-guard', join(directory.path, FIRST_CHART, CHART), '--create-namespace');
-    await until('the guard is taken', () => guardIt().then(() => true));
+    await until('the guard is taken', () => createGuard().then(() => true));
     await until('it is protected', async () => !(await canGo(hidden, dryRun)));
 
     const notes = await helm('upgrade', 'etcd-guard', join(ROOT, CHART));
@@ -271,27 +274,27 @@ describe('an upgrade keeps protecting a selected pod that does not look like etc
 
     // Whoever insists is told what is not protected then, and how to put it right.
     await helm('upgrade', 'etcd-guard', join(ROOT, CHART), `--set=webhook.etcdOnly=${looks}`);
-    const [command = ''] = /kubectl label pod [^,]*=etcd/.exec(await status()) ?? [];
+    const [command = ''] = /kubectl label pod [^,]*=etcd/.exec(await readStatus()) ?? [];
     expect(command !== '').toBe(looks);
     if (looks) await api.kubectl(...command.split(' ').slice(1));
-    expect(await status()).not.toContain('kubectl label pod');
+    expect(await readStatus()).not.toContain('kubectl label pod');
     expect(await helm('upgrade', 'etcd-guard', join(ROOT, CHART))).not.toContain("don't look");
     await delay(SETTLED_MS);
-    expect(await goes({ containers: [{ name: 'web', image: 'web' }] })).toBe(looks);
+    expect(await canDelete({ containers: [{ name: 'web', image: 'web' }] })).toBe(looks);
     expect(await canGo(hidden, dryRun)).toBe(false);
     await api.kubectl('label', 'pod', hidden, 'etcd-guard.io/runs-');
     await helm('uninstall', 'etcd-guard');
   });
 
-  it('with the folder webhook, with or without the component match-conditions', async () => {
-    const kubectl = await currentKubectl();
+  test('with the folder webhook, with or without the component match-conditions', async () => {
+    const kubectl = await findCurrentKubectl();
     const ways = [
       await render(kubectl, join(directory.path, RELEASED, 'deploy/webhook')),
       await renderTogether(kubectl, ['webhook'], []),
       await renderTogether(kubectl, ['webhook'], ['webhook/components/match-conditions']),
     ];
     for (const objects of ways) {
-      await api.apply(only(objects, 'ValidatingWebhookConfiguration'));
+      await api.apply(findOnly(objects, 'ValidatingWebhookConfiguration'));
       await until('it is protected', async () => !(await canGo(hidden, dryRun)));
       await delay(SETTLED_MS);
       expect(await canGo(hidden, dryRun)).toBe(false);

@@ -1,9 +1,9 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { isGone } from '../harness/gone.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';
-import { etcdPod, runsMembersOf } from '../harness/etcd-pods.ts';
+import { etcdPod, createMemberRunner } from '../harness/etcd-pods.ts';
 import { startKubelet, type Kubelet } from '../harness/kubelet.ts';
 import { ManagedProcess } from '../harness/managed-process.ts';
 import { until } from '../harness/until.ts';
@@ -54,7 +54,7 @@ describe('a real API server with a stand-in kubelet', () => {
     await api.stop();
   });
 
-  async function becomesReady(name: string): Promise<ManagedProcess> {
+  async function waitUntilReady(name: string): Promise<ManagedProcess> {
     await api.apply(pod(name));
     const waited = await api.kubectl('wait', '--for=condition=Ready', `pod/${name}`, '--timeout=20s');
     expect(waited).toMatchObject({ exitCode: 0 });
@@ -63,13 +63,13 @@ describe('a real API server with a stand-in kubelet', () => {
     return process;
   }
 
-  it('registers its node', async () => {
+  test('registers its node', async () => {
     const { stdout } = await api.kubectl('get', 'nodes', '--no-headers');
     expect(stdout).toMatch(/^node-1 +Ready/);
   });
 
-  it('runs a pod, and ends its process before the pod is gone', async () => {
-    const process = await becomesReady('short');
+  test('runs a pod, and ends its process before the pod is gone', async () => {
+    const process = await waitUntilReady('short');
     expect(process.running).toBe(true);
     const deleted = await api.kubectl('delete', 'pod', 'short', '--timeout=30s');
     expect(deleted).toMatchObject({ exitCode: 0, stderr: '' });
@@ -77,15 +77,15 @@ describe('a real API server with a stand-in kubelet', () => {
     expect(process.exited).toStrictEqual({ code: null, signal: 'SIGTERM' });
   });
 
-  it('ends the process of a pod that was deleted by force', async () => {
-    const process = await becomesReady('forced');
+  test('ends the process of a pod that was deleted by force', async () => {
+    const process = await waitUntilReady('forced');
     await api.kubectl('delete', 'pod', 'forced', '--force', '--grace-period=0');
     await process.exit;
     expect(process.running).toBe(false);
   });
 
-  it('reports a process that dies', async () => {
-    const process = await becomesReady('crashing');
+  test('reports a process that dies', async () => {
+    const process = await waitUntilReady('crashing');
     await process.kill();
     const status = await until('the report', async () => {
       const { status: latest } = await api.admin.get('/api/v1/namespaces/default/pods/crashing');
@@ -95,9 +95,9 @@ describe('a real API server with a stand-in kubelet', () => {
     expect(status).toMatchObject({ phase: 'Running', podIP: '127.0.0.1' });
   });
 
-  it('tries again when its final delete is refused', async () => {
-    await becomesReady('witness');
-    await becomesReady('kept');
+  test('tries again when its final delete is refused', async () => {
+    await waitUntilReady('witness');
+    await waitUntilReady('kept');
     await api.kubectl('delete', 'pod', 'kept', '--wait=false');
     // Nobody serves it, so it refuses every delete, the kubelet's included.
     await api.apply({
@@ -126,18 +126,18 @@ describe('a real API server with a stand-in kubelet', () => {
     await isGone(api, '/api/v1/namespaces/default/pods/kept');
   });
 
-  it('runs etcd members as pods', async () => {
+  test('runs etcd members as pods', async () => {
     const etcd = await startEtcdCluster();
-    const members = await startKubelet({ api, nodeName: 'etcd-node', run: runsMembersOf(etcd) });
+    const members = await startKubelet({ api, nodeName: 'etcd-node', run: createMemberRunner(etcd) });
     const manifests = etcd.members.map((member) => etcdPod(member, { nodeName: 'etcd-node' }));
     await api.apply(...manifests);
     const ready = ['wait', '--for=condition=Ready', 'pod', '--selector=app=etcd', '--timeout=20s'];
     await expect(api.kubectl(...ready)).resolves.toMatchObject({ exitCode: 0 });
 
-    const leader = await etcd.leader();
+    const leader = await etcd.waitForLeader();
     await api.kubectl('delete', 'pod', leader.name);
     expect(etcd.member(leader.name).process.running).toBe(false);
-    const next = await etcd.leader();
+    const next = await etcd.waitForLeader();
     expect(next.name).not.toBe(leader.name);
 
     await api.apply(...manifests);
@@ -148,7 +148,7 @@ describe('a real API server with a stand-in kubelet', () => {
     await etcd.stop();
   });
 
-  it('runs the controller manager on request', async () => {
+  test('runs the controller manager on request', async () => {
     await api.startControllerManager();
     await api.apply({
       apiVersion: 'apps/v1',

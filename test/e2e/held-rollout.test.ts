@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { afterAll, beforeAll, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import { deleteReview } from '../harness/guard-process.ts';
 import { GuardedCluster } from '../harness/guarded-cluster.ts';
 import { RunbookShell } from '../harness/runbook-shell.ts';
@@ -40,17 +40,17 @@ async function run(command: string): Promise<string> {
 
 const readStatus = async () => (await cluster.api.admin.get(GUARD)).status;
 
-it('reports a missing Service with the shipped permissions', async () => {
+test('reports a missing Service with the shipped permissions', async () => {
   await run('kubectl delete service db');
   await expect.poll(readStatus, PATIENT).toMatchObject({ reason: 'ServiceMissing', health: '3/3' });
   await cluster.api.apply(headlessService('db'));
   await expect.poll(readStatus, PATIENT).toMatchObject(AT_REST);
 }, 200_000);
 
-it("reports a rollout that is held up while etcd can't be reached, and its command makes the controller retry", async () => {
+test("reports a rollout that is held up while etcd can't be reached, and its command makes the controller retry", async () => {
   const { admin } = cluster.api;
   const since = new Date();
-  const countDenials = () => cluster.decisions('db-2', since).filter(({ decision }) => decision === 'deny').length;
+  const countDenials = () => cluster.listDecisions('db-2', since).filter(({ decision }) => decision === 'deny').length;
   await admin.patch(GUARD, { spec: { members: { tls: { insecureSkipVerify: true } } } });
   await run('kubectl rollout restart statefulset db');
   // Each refusal doubles the controller's wait. After these it is at its maximum of 1,000 s.
@@ -78,15 +78,15 @@ it("reports a rollout that is held up while etcd can't be reached, and its comma
   const readRevision = () => run('kubectl get statefulset db -o jsonpath={.metadata.generation}');
   const generation = await readRevision();
   await run(retry);
-  await db.rolledOut();
+  await db.waitForRollout();
   expect(await readRevision()).toBe(generation);
   await expect.poll(readStatus, PATIENT).toMatchObject(AT_REST);
 }, 400_000);
 
-it('shows the denials of all replicas with the command from docs/metrics.md', async () => {
+test('shows the denials of all replicas with the command from docs/metrics.md', async () => {
   const page = readFileSync(new URL('../../docs/metrics.md', import.meta.url), 'utf8');
   const [, command = ''] = /## Denials without Prometheus.*?```sh\n(.*?)```/s.exec(page) ?? [];
-  const { name } = await db.etcd.leader();
+  const { name } = await db.etcd.waitForLeader();
   const { metadata } = await cluster.api.admin.get(`/api/v1/namespaces/default/pods/${name}`);
   // Each replica denies once. The API server would send all reviews to the same one.
   const review = deleteReview(name, { metadata });
@@ -95,7 +95,7 @@ it('shows the denials of all replicas with the command from docs/metrics.md', as
   const addresses = cluster.replicas.map(({ url }) => new URL(url).host);
   const kubectl = `kubectl() { if [ "$1" = get ]; then echo ${addresses.join(' ')}; else "$NODE" "$7" "\${8/127.0.0.1:8080/$4}"; fi; }`;
   const lines = (await run(`${kubectl}\n${command}`)).split('\n');
-  const samples = await Promise.all(cluster.replicas.map((replica) => replica.samples('etcdguard_denials_total')));
+  const samples = await Promise.all(cluster.replicas.map((replica) => replica.readSamples('etcdguard_denials_total')));
   const counts = samples.flatMap((series) => Object.values(series)).filter((count) => count > 0);
   expect(lines.map((line) => Number(line.split(' ').at(-1)))).toEqual(counts);
   const ofLeader = lines.filter((line) => /denials_total\{.*reason="LeaderProtected"/.test(line));

@@ -1,12 +1,12 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import { stringify } from 'yaml';
 import type { CommandResult } from '../harness/etcd-cluster.ts';
 import { GuardedCluster } from '../harness/guarded-cluster.ts';
-import { helmBinary } from '../harness/helm.ts';
+import { findHelmBinary } from '../harness/helm.ts';
 import { readBlocks } from '../harness/installation-pages.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { RunbookShell } from '../harness/runbook-shell.ts';
 import { headlessService, StatefulEtcd, statefulSet } from '../harness/stateful-etcd.ts';
 
@@ -34,10 +34,10 @@ beforeAll(async () => {
   db = await StatefulEtcd.start(api, { name: 'db', firstHost: 191 });
   await api.startControllerManager(['statefulset', 'garbagecollector']);
   shell = await RunbookShell.open(api, db.etcd, inject('program'));
-  chart = await temporaryDirectory('etcd-chart');
+  chart = await createTemporaryDirectory('etcd-chart');
   await writeChart(chart.path);
   await run(`helm install db ${chart.path}`);
-  await db.rolledOut();
+  await db.waitForRollout();
   await api.apply({
     apiVersion: 'etcd-guard.io/v1alpha1',
     kind: 'EtcdGuard',
@@ -72,7 +72,7 @@ async function writeChart(path: string): Promise<void> {
 
 /** Stops at the first command that fails. Does not throw. */
 async function paste(commands: string): Promise<CommandResult> {
-  return shell.run(`set -e; helm() { '${await helmBinary()}' "$@"; }\n${commands}`, '');
+  return shell.run(`set -e; helm() { '${await findHelmBinary()}' "$@"; }\n${commands}`, '');
 }
 
 async function run(commands: string): Promise<string> {
@@ -82,10 +82,10 @@ async function run(commands: string): Promise<string> {
 }
 
 const readStatus = async () => (await cluster.api.admin.get(GUARD)).status;
-const listPodUids = async () => (await db.pods()).map(({ metadata }) => metadata.uid);
+const listPodUids = async () => (await db.listPods()).map(({ metadata }) => metadata.uid);
 const listReleased = () => run('kubectl get service/db statefulset/db --ignore-not-found -o name');
 
-it('an uninstall that etcd-guard stopped halfway shows in REASON, and the documented rollback undoes it', async () => {
+test('an uninstall that etcd-guard stopped halfway shows in REASON, and the documented rollback undoes it', async () => {
   const tryDeletion = async () => (await paste('kubectl delete statefulset db --dry-run=server')).stderr;
   await expect.poll(tryDeletion, POLL).toContain('would stop etcd cluster default/db');
   const pods = await listPodUids();
@@ -101,7 +101,7 @@ it('an uninstall that etcd-guard stopped halfway shows in REASON, and the docume
   expect(await listPodUids()).toEqual(pods);
 });
 
-it('the documented uninstall leaves nothing', async () => {
+test('the documented uninstall leaves nothing', async () => {
   await run(UNINSTALL);
   expect(await listReleased()).toBe('');
   await expect.poll(listPodUids, POLL).toEqual([]);

@@ -1,6 +1,6 @@
 import { execa } from 'execa';
 import { readFile } from 'node:fs/promises';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import {
   CertificateAuthority,
@@ -9,15 +9,15 @@ import {
   type CertificateFiles,
 } from '../harness/certificates.ts';
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
-import { becomeReady, runsMembersOf } from '../harness/etcd-pods.ts';
+import { waitUntilReady, createMemberRunner } from '../harness/etcd-pods.ts';
 import { GuardedCluster } from '../harness/guarded-cluster.ts';
 import { isGone } from '../harness/gone.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
 import type { KubeObject } from '../harness/kube-client.ts';
 import { startKubelet, type Kubelet } from '../harness/kubelet.ts';
-import { freePort } from '../harness/loopback.ts';
-import { allocateAddresses, runsCommands, schedules } from '../harness/pod-processes.ts';
-import { evictionVersion } from '../harness/server-abilities.ts';
+import { findFreePort } from '../harness/loopback.ts';
+import { allocateAddresses, createCommandRunner, runScheduler } from '../harness/pod-processes.ts';
+import { readEvictionVersion } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
 
 const NETWORK = '127.0.7';
@@ -188,7 +188,7 @@ const ONE_MEMBER: Readonly<Record<string, Installation>> = {
   'deployment-with-ids-of-its-own': workload(
     'Deployment',
     1,
-    ...peering('kv', '$(POD_IP)'),
+    ...buildPeerFlags('kv', '$(POD_IP)'),
     '--initial-cluster=kv=http://$(POD_IP):2380',
   ),
   statefulset: workload('StatefulSet', 1),
@@ -197,7 +197,7 @@ const ONE_MEMBER: Readonly<Record<string, Installation>> = {
 const TWO_MEMBERS = workload(
   'StatefulSet',
   2,
-  ...peering('$(POD_NAME)', '$(POD_NAME).kv'),
+  ...buildPeerFlags('$(POD_NAME)', '$(POD_NAME).kv'),
   '--initial-cluster=kv-0=http://kv-0.kv:2380,kv-1=http://kv-1.kv:2380',
 );
 
@@ -217,21 +217,21 @@ beforeAll(async () => {
   secure = await startEtcdCluster({
     names: ['kv-0', 'kv-1', 'kv-2'],
     hosts,
-    clientPort: await freePort(hosts[0]),
+    clientPort: await findFreePort(hosts[0]),
     clientCertAuth: true,
     certificateNames: () => ['*.kv.secure.svc'],
     auth: { username: 'root', password: PASSWORD },
   });
-  const commands = runsCommands(api, { addressOf: allocateAddresses(NETWORK), image: IMAGE });
-  const run = (pod: KubeObject) => (pod.metadata.namespace === 'secure' ? runsMembersOf(secure) : commands)(pod);
+  const commands = createCommandRunner(api, { getAddress: allocateAddresses(NETWORK), image: IMAGE });
+  const run = (pod: KubeObject) => (pod.metadata.namespace === 'secure' ? createMemberRunner(secure) : commands)(pod);
   kubelets = await Promise.all(NODES.map((nodeName) => startKubelet({ api, nodeName, run })));
-  void schedules(api, NODES, ended.signal);
+  void runScheduler(api, NODES, ended.signal);
   const all = {
     ...REACHED,
     ...LEFT_OUT,
     ...ONE_MEMBER,
     two: TWO_MEMBERS,
-    secure: await demanding(secure),
+    secure: await installWithAuth(secure),
   };
   await Promise.all([...Object.entries(all).map((one) => install(...one)), installOperated()]);
 
@@ -248,32 +248,32 @@ afterAll(async () => {
 });
 
 describe('etcd-guard init | kubectl apply -f -', () => {
-  it.each(Object.entries(REACHED))('reaches the etcd of the installation %s', async (namespace, { members }) => {
-    expect(saidOf(namespace)).toContain('tried from here: 1/1 healthy');
+  test.each(Object.entries(REACHED))('reaches the etcd of the installation %s', async (namespace, { members }) => {
+    expect(findMessage(namespace)).toContain('tried from here: 1/1 healthy');
     const { spec } = await isReached(namespace, 1);
     expect(spec?.['members'] ?? {}).toEqual(members ?? {});
     expect(spec?.['policy']).toMatchObject({ quorum: 'Warn' });
   });
 
-  it.each(Object.entries(LEFT_OUT))('prints nothing for %s, and says why', (namespace, { why }) => {
-    expect(saidOf(namespace)).toContain(why);
+  test.each(Object.entries(LEFT_OUT))('prints nothing for %s, and says why', (namespace, { why }) => {
+    expect(findMessage(namespace)).toContain(why);
     expect(proposal.stdout).not.toContain(namespace);
   });
 
-  it('lets an operator replace pods that are never restarted, including the leader', async () => {
-    expect(saidOf('operated')).toContain('tried from here: 3/3 healthy');
-    expect(saidOf('operated')).toContain('that operator is warned, not refused (shutdown: Allow)');
+  test('lets an operator replace pods that are never restarted, including the leader', async () => {
+    expect(findMessage('operated')).toContain('tried from here: 3/3 healthy');
+    expect(findMessage('operated')).toContain('that operator is warned, not refused (shutdown: Allow)');
     const path = await until('the leader is kept from others', async () => {
       const leader = String((await isReached('operated', 3)).status?.['leader']);
-      return (await answerTo('operated', leader)).includes(`${leader} leads`) && podIn('operated', leader);
+      return (await answerTo('operated', leader)).includes(`${leader} leads`) && getPodPath('operated', leader);
     });
-    const operator = await api.client({ user: ACCOUNT });
+    const operator = await api.createClient({ user: ACCOUNT });
     await operator.delete(path);
     operator.close();
     await isGone(api, path);
   });
 
-  it('warns, as the status does, that the data is lost with the pods and that one node runs a quorum', async () => {
+  test('warns, as the status does, that the data is lost with the pods and that one node runs a quorum', async () => {
     const sentences = [
       'the data of kv-0, kv-1, kv-2 is on no volume that outlives its pod',
       'etcd loses its quorum with node node-a, which runs 3 of its 3 voters',
@@ -282,27 +282,27 @@ describe('etcd-guard init | kubectl apply -f -', () => {
     // This installation has no Service, which is worse.
     expect(status).toMatchObject({ reason: 'ServiceMissing', disruptionsAllowed: 1 });
     // It rejects unless the exit code is 0.
-    const shown = await etcdGuard('status', '--namespace=secure');
+    const shown = await runEtcdGuard('status', '--namespace=secure');
     for (const sentence of sentences) {
-      expect(saidOf('secure')).toContain(sentence);
+      expect(findMessage('secure')).toContain(sentence);
       expect(JSON.stringify(status)).toContain(sentence);
       expect(shown.stdout.toLowerCase()).toContain(sentence);
     }
   });
 
-  it('allows evicting either member of a two-member etcd', async () => {
-    expect(saidOf('two')).toContain('has two members, and stops without either');
+  test('allows evicting either member of a two-member etcd', async () => {
+    expect(findMessage('two')).toContain('has two members, and stops without either');
     await isReached('two', 2);
-    const eviction = { apiVersion: await evictionVersion(api), kind: 'Eviction' };
+    const eviction = { apiVersion: await readEvictionVersion(api), kind: 'Eviction' };
     for (const name of ['kv-0', 'kv-1']) {
-      await api.admin.text('POST', `${podIn('two', name)}/eviction?dryRun=All`, {
+      await api.admin.requestText('POST', `${getPodPath('two', name)}/eviction?dryRun=All`, {
         ...eviction,
         metadata: { name },
       });
     }
   });
 
-  it('protects the leader of an etcd that requires a certificate and a password, and follows its Secret', async () => {
+  test('protects the leader of an etcd that requires a certificate and a password, and follows its Secret', async () => {
     const { spec } = await isReached('secure', 3);
     expect(spec?.['members']).toMatchObject({
       tls: {
@@ -311,7 +311,7 @@ describe('etcd-guard init | kubectl apply -f -', () => {
       },
       auth: { password: { name: 'kv', key: 'root-password' } },
     });
-    const { name: leader } = await secure.leader();
+    const { name: leader } = await secure.waitForLeader();
     const answerWith = async (notAfter: Date): Promise<string> => {
       const { cert, key } = await secure.issue({
         commonName: 'client',
@@ -326,9 +326,9 @@ describe('etcd-guard init | kubectl apply -f -', () => {
     expect(await answerWith(new Date(Date.now() + 3_600_000))).toContain(`${leader} leads`);
   });
 
-  it('lets drains and rollouts finish, with one member and with three', async () => {
+  test('lets drains and rollouts finish, with one member and with three', async () => {
     for (const namespace of Object.keys(ONE_MEMBER)) {
-      expect(saidOf(namespace)).toContain('has one member, and stops without it');
+      expect(findMessage(namespace)).toContain('has one member, and stops without it');
       await isReached(namespace, 1);
     }
     await isReached('secure', 3);
@@ -341,15 +341,15 @@ describe('etcd-guard init | kubectl apply -f -', () => {
     const template = { metadata: { annotations: { restarted: 'once' } } };
     await Promise.all(
       Object.entries(going).map(async ([namespace, { kind }]) => {
-        await api.admin.patch(workloadIn(namespace, kind), { spec: { template } });
-        await rolledOut(namespace, kind);
+        await api.admin.patch(getWorkloadPath(namespace, kind), { spec: { template } });
+        await waitForRollout(namespace, kind);
       }),
     );
   });
 
-  it('prints the same after its output is applied, and exits with 4 if it prints nothing', async () => {
+  test('prints the same after its output is applied, and exits with 4 if it prints nothing', async () => {
     await isReached('secure', 3);
-    const again = documentsIn((await init('--namespace=secure')).stdout);
+    const again = parseDocuments((await init('--namespace=secure')).stdout);
     expect(again.map(({ kind }) => kind)).toEqual([
       'Namespace',
       'PodDisruptionBudget',
@@ -357,7 +357,7 @@ describe('etcd-guard init | kubectl apply -f -', () => {
       'RoleBinding',
       'EtcdGuard',
     ]);
-    expect(documentsIn(proposal.stdout)).toEqual(expect.arrayContaining(again));
+    expect(parseDocuments(proposal.stdout)).toEqual(expect.arrayContaining(again));
     await expect(init('--namespace=kube-system')).rejects.toMatchObject({
       exitCode: 4,
       stdout: '',
@@ -365,48 +365,48 @@ describe('etcd-guard init | kubectl apply -f -', () => {
   });
 });
 
-function etcdGuard(...args: readonly string[]) {
+function runEtcdGuard(...args: readonly string[]) {
   return execa(process.execPath, [inject('program'), ...args, '--kubeconfig', api.kubeconfig]);
 }
 
 function init(place: string) {
-  return etcdGuard('init', place);
+  return runEtcdGuard('init', place);
 }
 
-function documentsIn(text: string): KubeObject[] {
+function parseDocuments(text: string): KubeObject[] {
   return parseAllDocuments(text).map((one) => one.toJS());
 }
 
-function saidOf(namespace: string): string | undefined {
+function findMessage(namespace: string): string | undefined {
   return proposal.stderr.split(/^(?=\S)/m).find((text) => text.startsWith(`${namespace}/`));
 }
 
 /** Its guard, once that reaches so many members. */
 function isReached(namespace: string, members: number): Promise<KubeObject> {
   const path = `/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards/kv`;
-  const reached = async () => {
+  const hasReachedEtcd = async () => {
     const guard = await api.admin.get(path);
     return guard.status?.['health'] === `${members}/${members}` && guard;
   };
-  return until(`the guard reaches ${namespace}`, reached, PATIENT);
+  return until(`the guard reaches ${namespace}`, hasReachedEtcd, PATIENT);
 }
 
 /** What a dry run of its deletion is told. */
 function answerTo(namespace: string, pod: string): Promise<string> {
-  return api.admin.delete(podIn(namespace, pod), { dryRun: ['All'] }).then(() => 'allowed', String);
+  return api.admin.delete(getPodPath(namespace, pod), { dryRun: ['All'] }).then(() => 'allowed', String);
 }
 
-function podIn(namespace: string, name: string): string {
+function getPodPath(namespace: string, name: string): string {
   return `/api/v1/namespaces/${namespace}/pods/${name}`;
 }
 
-function workloadIn(namespace: string, kind: string): string {
+function getWorkloadPath(namespace: string, kind: string): string {
   return `/apis/apps/v1/namespaces/${namespace}/${kind.toLowerCase()}s/kv`;
 }
 
-async function rolledOut(namespace: string, kind: string): Promise<void> {
+async function waitForRollout(namespace: string, kind: string): Promise<void> {
   const isDone = async (): Promise<boolean> => {
-    const text = await api.admin.text('GET', workloadIn(namespace, kind));
+    const text = await api.admin.requestText('GET', getWorkloadPath(namespace, kind));
     const { metadata, spec, status } = JSON.parse(text);
     const counts = [status.replicas, status.updatedReplicas, status.readyReplicas];
     return status.observedGeneration === metadata.generation && counts.every((count) => count === spec.replicas);
@@ -437,7 +437,7 @@ async function install(namespace: string, installation: Installation): Promise<v
   if (kind === undefined) {
     const pod = { name: 'kv-0', namespace, labels };
     await api.apply({ apiVersion: 'v1', kind: 'Pod', metadata: pod, spec });
-    return becomeReady(api, podIn(namespace, 'kv-0'));
+    return waitUntilReady(api, getPodPath(namespace, 'kv-0'));
   }
   await api.apply({
     apiVersion: 'apps/v1',
@@ -450,7 +450,7 @@ async function install(namespace: string, installation: Installation): Promise<v
       template: { metadata: { labels }, spec },
     },
   });
-  await rolledOut(namespace, kind);
+  await waitForRollout(namespace, kind);
 }
 
 /** Its data is gone with its pods. */
@@ -459,10 +459,10 @@ function workload(kind: 'Deployment' | 'StatefulSet', replicas: number, ...args:
 }
 
 /** As charts keep their material: the CA in a ConfigMap, the rest under keys of their own. */
-async function demanding(etcd: EtcdCluster): Promise<Installation> {
+async function installWithAuth(etcd: EtcdCluster): Promise<Installation> {
   const { members, certificates } = etcd;
   const { serverCertificate, port } = etcd.member('kv-0');
-  const client = await pairIn(certificates);
+  const client = await readKeyPair(certificates);
   const listens = `--listen-client-urls=https://0.0.0.0:${port}`;
   const peers = members.map(({ name }) => `${name}=http://${name}.kv:2380`);
   return {
@@ -472,13 +472,13 @@ async function demanding(etcd: EtcdCluster): Promise<Installation> {
       args: [listens, ...TLS.slice(2), '--trusted-ca-file=/config/bundle.crt', `--initial-cluster=${peers.join()}`],
       env: [{ name: 'ETCD_ROOT_PASSWORD_FILE', value: '/pki/root-password' }],
     },
-    files: { ...pair(await pairIn(serverCertificate)), 'root-password': PASSWORD },
+    files: { ...pair(await readKeyPair(serverCertificate)), 'root-password': PASSWORD },
     secrets: { client: { 'cert.pem': client.cert, 'key.pem': client.key } },
     config: { 'bundle.crt': await read(certificates?.caFile) },
   };
 }
 
-async function pairIn(files?: CertificateFiles) {
+async function readKeyPair(files?: CertificateFiles) {
   return { cert: await read(files?.certFile), key: await read(files?.keyFile) };
 }
 
@@ -498,7 +498,7 @@ async function installOperated(): Promise<void> {
   );
   const names = ['kv-0', 'kv-1', 'kv-2'];
   await api.apply(...names.map((name) => ownedMember(name, names, owner)));
-  await becomeReady(api, ...names.map((name) => podIn('operated', name)));
+  await waitUntilReady(api, ...names.map((name) => getPodPath('operated', name)));
 }
 
 function withCertificateOf(name: string): object {
@@ -508,7 +508,7 @@ function withCertificateOf(name: string): object {
 }
 
 /** How a member of that name is reached by others. */
-function peering(name: string, host: string): readonly string[] {
+function buildPeerFlags(name: string, host: string): readonly string[] {
   return [
     `--name=${name}`,
     '--listen-peer-urls=http://0.0.0.0:2380',
@@ -582,7 +582,7 @@ function ownedMember(name: string, names: readonly string[], owner: KubeObject):
             'etcd',
             CLIENT,
             `--advertise-client-urls=http://${name}.kv:2379`,
-            ...peering(name, `${name}.kv`),
+            ...buildPeerFlags(name, `${name}.kv`),
             `--initial-cluster=${peers.join(',')}`,
           ],
         },

@@ -1,7 +1,7 @@
 import { Etcd3 } from 'etcd3';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
-import { runsMembersOf } from '../harness/etcd-pods.ts';
+import { createMemberRunner } from '../harness/etcd-pods.ts';
 import { GuardedCluster } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
 import type { KubeObject } from '../harness/kube-client.ts';
@@ -59,7 +59,7 @@ describe('injection, with two replicas and the shipped permissions', { timeout: 
       }),
     );
     await until('the webhook is in force', async () => {
-      const made = await api.admin.text('POST', `${PODS}?dryRun=All`, podOf('probe', { app: 'web' }));
+      const made = await api.admin.requestText('POST', `${PODS}?dryRun=All`, buildPod('probe', { app: 'web' }));
       return made.includes('etcd-guard.io/injected');
     });
   });
@@ -69,8 +69,8 @@ describe('injection, with two replicas and the shipped permissions', { timeout: 
   });
 
   /** kubectl create, which shows warnings. */
-  async function created(...given: Parameters<typeof podOf>) {
-    const pod = JSON.stringify(podOf(...given));
+  async function create(...given: Parameters<typeof buildPod>) {
+    const pod = JSON.stringify(buildPod(...given));
     const args = ['create', '--validate=false', '-o', 'json', '-f', '-'];
     const { exitCode, stdout, stderr } = await api.kubectlWith(pod, ...args);
     expect({ exitCode, stderr: exitCode === 0 ? '' : stderr }).toEqual({
@@ -81,8 +81,8 @@ describe('injection, with two replicas and the shipped permissions', { timeout: 
     return { object, pod: podSchema.parse(object).spec, warnings: stderr.trim() };
   }
 
-  it('a pod with the label is given the files, the gate, the grace period and a label', async () => {
-    const { object, pod, warnings } = await created(
+  test('a pod with the label is given the files, the gate, the grace period and a label', async () => {
+    const { object, pod, warnings } = await create(
       'generated-',
       { app: 'web' },
       {
@@ -103,8 +103,8 @@ describe('injection, with two replicas and the shipped permissions', { timeout: 
     expect(pod.terminationGracePeriodSeconds).toBe(60);
   });
 
-  it('a pod without the label is left unchanged', async () => {
-    const { object, pod, warnings } = await created('without', {
+  test('a pod without the label is left unchanged', async () => {
+    const { object, pod, warnings } = await create('without', {
       app: 'web',
       'etcd-guard.io/inject': 'disabled',
     });
@@ -115,10 +115,10 @@ describe('injection, with two replicas and the shipped permissions', { timeout: 
     expect(pod.terminationGracePeriodSeconds).toBe(30);
   });
 
-  it('a missing ConfigMap does not stop a pod from being created or started', async () => {
+  test('a missing ConfigMap does not stop a pod from being created or started', async () => {
     const files = [{ configMap: 'none.such', mountPath: '/etc/none' }];
     await api.apply(guard('missing', { files }));
-    const { pod, warnings } = await created('missing', { app: 'missing' });
+    const { pod, warnings } = await create('missing', { app: 'missing' });
     expect(warnings).toBe('Warning: ConfigMap default/none.such does not exist: /etc/none is empty until it does.');
     expect(pod.volumes).toContainEqual(
       expect.objectContaining({
@@ -127,25 +127,25 @@ describe('injection, with two replicas and the shipped permissions', { timeout: 
     );
   });
 
-  async function condition(pod: string, type: string) {
+  async function readCondition(pod: string, type: string) {
     const { status } = await api.admin.get(`${PODS}/${pod}`);
     return conditionsSchema.parse(status).conditions.find((one) => one.type === type);
   }
 
-  async function conditionIs(pod: string, status: string, reason: string): Promise<void> {
+  async function waitForCondition(pod: string, status: string, reason: string): Promise<void> {
     await until(
       `${pod} is ${status} ${reason}`,
       async () => {
-        const found = await condition(pod, GATE.conditionType);
+        const found = await readCondition(pod, GATE.conditionType);
         return found?.status === status && found.reason === reason;
       },
       LONG,
     );
   }
 
-  async function readiness(pod: string) {
-    const containers = (await condition(pod, 'ContainersReady'))?.status;
-    return { containers, pod: (await condition(pod, 'Ready'))?.status };
+  async function readReadiness(pod: string) {
+    const containers = (await readCondition(pod, 'ContainersReady'))?.status;
+    return { containers, pod: (await readCondition(pod, 'Ready'))?.status };
   }
 
   describe('a rolling update of pods with the gate', () => {
@@ -163,7 +163,7 @@ describe('injection, with two replicas and the shipped permissions', { timeout: 
         labels: ASKING,
         guard: { policy: { maxRaftLag: LAG }, inject: { readinessGate: true } },
         run: (etcd) => async (pod) => {
-          const running = await runsMembersOf(etcd)(pod);
+          const running = await createMemberRunner(etcd)(pod);
           const { name } = pod.metadata;
           if (toBeSlow.delete(name)) {
             const { process } = etcd.member(name);
@@ -182,11 +182,11 @@ describe('injection, with two replicas and the shipped permissions', { timeout: 
       await db?.stop();
     });
 
-    it('waits for a member that is slow to catch up, and then continues', async () => {
-      for (const name of NAMES) await conditionIs(name, 'True', 'HealthyVoter');
-      const before = await uids();
-      const others = async () => {
-        const now = await uids();
+    test('waits for a member that is slow to catch up, and then continues', async () => {
+      for (const name of NAMES) await waitForCondition(name, 'True', 'HealthyVoter');
+      const before = await readUids();
+      const readOtherUids = async () => {
+        const now = await readUids();
         return [now['db-1'], now['db-0']];
       };
       const untouched = [before['db-1'], before['db-0']];
@@ -197,20 +197,20 @@ describe('injection, with two replicas and the shipped permissions', { timeout: 
       const member = await until('db-2 runs again', () => slow.get('db-2'), LONG);
 
       // Its port takes connections, its container runs: all that a probe of the port would ask.
-      await conditionIs('db-2', 'False', 'NoAnswer');
-      expect(await readiness('db-2')).toEqual({ containers: 'True', pod: 'False' });
+      await waitForCondition('db-2', 'False', 'NoAnswer');
+      expect(await readReadiness('db-2')).toEqual({ containers: 'True', pod: 'False' });
 
       await writeMuch();
-      expect(await others()).toEqual(untouched);
+      expect(await readOtherUids()).toEqual(untouched);
 
       // It gets a few milliseconds in a hundred, and has all of that to catch up with.
-      const sluggish = crawl(member);
+      const sluggish = throttle(member);
       const whileWaiting: unknown[] = [];
       await until(
         'db-2 is in sync',
         async () => {
-          const seen = await others();
-          const found = await condition('db-2', GATE.conditionType);
+          const seen = await readOtherUids();
+          const found = await readCondition('db-2', GATE.conditionType);
           // Read in this order: as long as it is not in sync, nothing else has been touched before.
           if (found?.status !== 'True') whileWaiting.push(seen);
           return found?.status === 'True';
@@ -221,16 +221,16 @@ describe('injection, with two replicas and the shipped permissions', { timeout: 
       for (const seen of whileWaiting) expect(seen).toEqual(untouched);
 
       member.resume();
-      await db.rolledOut();
-      const after = await uids();
+      await db.waitForRollout();
+      const after = await readUids();
       for (const name of NAMES) {
         expect(after[name]).not.toBe(before[name]);
-        await conditionIs(name, 'True', 'HealthyVoter');
+        await waitForCondition(name, 'True', 'HealthyVoter');
       }
       expect(db.refusals).toEqual([]);
     });
 
-    it("keeps a ready pod ready when etcd-guard can't reach its member", async () => {
+    test("keeps a ready pod ready when etcd-guard can't reach its member", async () => {
       const [first] = db.etcd.members;
       first?.process.pause();
       await until(
@@ -241,14 +241,14 @@ describe('injection, with two replicas and the shipped permissions', { timeout: 
         },
         LONG,
       );
-      await conditionIs('db-0', 'True', 'HealthyVoter');
-      expect(await readiness('db-0')).toEqual({ containers: 'True', pod: 'True' });
+      await waitForCondition('db-0', 'True', 'HealthyVoter');
+      expect(await readReadiness('db-0')).toEqual({ containers: 'True', pod: 'True' });
       first?.process.resume();
       await db.etcd.waitHealthy();
     });
 
-    async function uids(): Promise<Readonly<Record<string, string | undefined>>> {
-      const pods = await db.pods();
+    async function readUids(): Promise<Readonly<Record<string, string | undefined>>> {
+      const pods = await db.listPods();
       return Object.fromEntries(pods.map(({ metadata: { name, uid } }) => [name, uid]));
     }
 
@@ -268,9 +268,9 @@ describe('injection, with two replicas and the shipped permissions', { timeout: 
     }
   });
 
-  it('pods are created unchanged while etcd-guard is down', async () => {
+  test('pods are created unchanged while etcd-guard is down', async () => {
     await Promise.all(cluster.replicas.map((replica) => replica.process.stop()));
-    const { object, pod, warnings } = await created('alone', { app: 'web' });
+    const { object, pod, warnings } = await create('alone', { app: 'web' });
     expect(warnings).toBe('');
     expect(object.metadata.labels).toEqual({ app: 'web', ...ASKING });
     expect(JSON.stringify(pod)).not.toContain('etcd-guard-hello');
@@ -286,7 +286,7 @@ const BEHIND = 1_000;
 const AT_ONCE = 50;
 
 /** A pod that asks, unless its labels say otherwise. */
-function podOf(name: string, labels: Readonly<Record<string, string>>, spec: object = {}): unknown {
+function buildPod(name: string, labels: Readonly<Record<string, string>>, spec: object = {}): unknown {
   const metadata = name.endsWith('-') ? { generateName: name } : { name };
   return {
     apiVersion: 'v1',
@@ -306,7 +306,7 @@ function guard(app: string, injection: object): unknown {
 }
 
 /** Lets a process run for a few milliseconds in a hundred, until it is stopped. */
-function crawl(process: ManagedProcess): { stop(): void } {
+function throttle(process: ManagedProcess): { stop(): void } {
   let timer: NodeJS.Timeout | undefined;
   const run = (): void => {
     process.resume();

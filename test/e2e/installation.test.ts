@@ -3,26 +3,26 @@ import { cp, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { stringify } from 'yaml';
 import { z } from 'zod';
 import packageJson from '../../package.json' with { type: 'json' };
 import { CHART } from '../../scripts/chart/files.ts';
 import { DEPLOY, renderText, renderTogether, ROOT } from '../deploy/manifests.ts';
 import { PROTECTED, REFUSED } from '../harness/admission-webhook.ts';
-import { currentKubectl } from '../harness/current-kubectl.ts';
-import { earlierProgram, earlierTree, LAST_RELEASE, RELEASED } from '../harness/earlier-program.ts';
-import { GuardedEtcd, nodeOf } from '../harness/guarded-cluster.ts';
-import { helmBinary } from '../harness/helm.ts';
+import { findCurrentKubectl } from '../harness/current-kubectl.ts';
+import { buildEarlierProgram, unpackEarlierTree, LAST_RELEASE, RELEASED } from '../harness/earlier-program.ts';
+import { GuardedEtcd, getNode } from '../harness/guarded-cluster.ts';
+import { findHelmBinary } from '../harness/helm.ts';
 import { readOffSwitchArguments, readUpgradeBlocks } from '../harness/installation-pages.ts';
 import { InstalledGuard } from '../harness/installed-guard.ts';
-import { casesOnce, itOnce } from '../harness/once.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { casesOnce, testOnce } from '../harness/once.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { ReviewStream } from '../harness/review-stream.ts';
 import { hasCel, hasMatchConditions } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
 
-const [kubectl, helm] = await Promise.all([currentKubectl(), helmBinary()]);
+const [kubectl, helm] = await Promise.all([findCurrentKubectl(), findHelmBinary()]);
 const SECRET = '/api/v1/namespaces/etcd-guard/secrets/etcd-guard-tls';
 const CONFIGURATION = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard';
 const MINUTES_MS = 300_000;
@@ -53,8 +53,8 @@ describe('an installation', () => {
   const images: Record<string, string> = {};
 
   beforeAll(async () => {
-    const released = await earlierProgram({ revision: RELEASED });
-    directory = await temporaryDirectory('installation');
+    const released = await buildEarlierProgram({ revision: RELEASED });
+    directory = await createTemporaryDirectory('installation');
     Object.assign(images, { released, [packageJson.version]: inject('program') });
     cluster = await InstalledGuard.start(images);
     await cp(DEPLOY, join(directory.path, 'checkout/deploy'), { recursive: true });
@@ -63,14 +63,14 @@ describe('an installation', () => {
     });
     folder = (await hasCel(cluster.api)) ? 'webhook' : 'overlays/webhook/legacy';
     await mkdir(join(directory.path, 'released'));
-    await earlierTree(RELEASED, 'deploy', join(directory.path, 'released'));
+    await unpackEarlierTree(RELEASED, 'deploy', join(directory.path, 'released'));
     const earlier = await renderText(kubectl, join(directory.path, 'released/deploy', folder));
     manifests = {
       released: earlier.replace(/(image: etcd-guard):\S+/, '$1:released'),
       current: await renderText(kubectl, join(DEPLOY, folder)),
     };
     await apply(manifests.released);
-    await cluster.rolledOut();
+    await cluster.waitForRollout();
     etcd = await GuardedEtcd.start(cluster, { name: 'etcd', firstHost: 141 });
     await etcd.isWatched();
   }, MINUTES_MS);
@@ -94,21 +94,21 @@ describe('an installation', () => {
   }
 
   /** What a change must not lose. */
-  async function kept() {
+  async function readKept() {
     const { admin } = cluster.api;
     const { metadata, spec } = await admin.get(etcd.guardPath);
     // The released commit has fewer webhooks.
     const bundles = JSON.stringify(await admin.get(CONFIGURATION)).match(/"caBundle":"[^"]+"/g);
     return {
       guard: { uid: metadata.uid, spec },
-      reservations: await etcd.ledger(),
-      certificate: secretSchema.parse(JSON.parse(await admin.text('GET', SECRET))),
+      reservations: await etcd.readLedger(),
+      certificate: secretSchema.parse(JSON.parse(await admin.requestText('GET', SECRET))),
       authorities: [...new Set(bundles)],
     };
   }
 
   /** Asks for members to be deleted all the while, in dry runs; gives what no guard has decided. */
-  async function undecided(change: () => Promise<unknown>): Promise<readonly string[]> {
+  async function findUndecided(change: () => Promise<unknown>): Promise<readonly string[]> {
     const faults = new Set<string>();
     const ended = new AbortController();
     const asking = (async () => {
@@ -128,23 +128,23 @@ describe('an installation', () => {
   }
 
   /** What goes wrong in a change with a reservation under way: deletions that no guard decides, what is lost. */
-  async function faultsOf(change: () => Promise<unknown>): Promise<readonly string[]> {
+  async function findFaults(change: () => Promise<unknown>): Promise<readonly string[]> {
     await etcd.makeWhole();
     await etcd.reserve('etcd-0', 0);
-    const before = await kept();
+    const before = await readKept();
     expect(before).toMatchObject({ authorities: [expect.stringContaining('caBundle')] });
-    const faults = await undecided(change);
-    const after: Readonly<Record<string, unknown>> = await kept();
+    const faults = await findUndecided(change);
+    const after: Readonly<Record<string, unknown>> = await readKept();
     const lost = Object.entries(before).filter(([key, one]) => !isDeepStrictEqual(one, after[key]));
     return [...faults, ...lost.map(([key, one]) => `${key}: ${JSON.stringify([one, after[key]])}`)];
   }
 
-  async function becomesTheChart(): Promise<void> {
+  async function upgradeToChart(): Promise<void> {
     await apply(manifests.current);
-    await cluster.rolledOut();
+    await cluster.waitForRollout();
     await apply(manifests.current, '--server-side', '--field-manager=helm', '--force-conflicts');
     await runHelm('install', 'etcd-guard', join(ROOT, CHART), '--take-ownership');
-    await cluster.rolledOut();
+    await cluster.waitForRollout();
   }
 
   /** Runs commands of docs/upgrading.md in a checkout. Docker and kind only print their arguments. */
@@ -181,10 +181,10 @@ describe('an installation', () => {
     return [...new Set((await cluster.api.kubectl(...args)).stdout.trim().split(' '))];
   }
 
-  it(
+  test(
     'from the released manifests is migrated to the chart, and loses nothing',
     async () => {
-      expect(await faultsOf(becomesTheChart)).toEqual([]);
+      expect(await findFaults(upgradeToChart)).toEqual([]);
       await until('the released program is gone', async () => {
         const pods = await cluster.api.kubectl('get', 'pods', '-n', 'etcd-guard', '-o', 'yaml');
         expect(pods.stdout).toContain(`image: etcd-guard:${packageJson.version}`);
@@ -194,14 +194,14 @@ describe('an installation', () => {
     MINUTES_MS,
   );
 
-  it.each(APPLIES)(
+  test.each(APPLIES)(
     'from the chart is upgraded %s, and loses nothing',
     async (name, how) => {
       const values = `--set=podAnnotations.changed=${name}`;
-      const faults = await faultsOf(async () => {
+      const faults = await findFaults(async () => {
         const notes = await runHelm('upgrade', 'etcd-guard', join(ROOT, CHART), ...how, values);
         expect(notes).toContain('protects each etcd that has an EtcdGuard');
-        await cluster.rolledOut();
+        await cluster.waitForRollout();
       });
       expect(faults).toEqual([]);
     },
@@ -212,7 +212,7 @@ describe('an installation', () => {
   async function upgradeAndRollBack(earlierTag: string): Promise<readonly string[]> {
     const [upgrade = '', rollback = ''] = readUpgradeBlocks('With Helm');
     const tag = await buildImage();
-    return faultsOf(async () => {
+    return findFaults(async () => {
       expect(await paste(`tag=${tag}\n${upgrade}`)).not.toContain(SAME_IMAGE);
       expect(await listRunningImages()).toEqual([`etcd-guard:${tag}`]);
       await paste(rollback);
@@ -220,7 +220,7 @@ describe('an installation', () => {
     });
   }
 
-  itOnce(
+  testOnce(
     'from the chart runs a new build after the documented upgrade, and the earlier one after the rollback',
     async () => {
       const notes = await runHelm('upgrade', 'etcd-guard', join(ROOT, CHART), '--dry-run=server');
@@ -230,37 +230,37 @@ describe('an installation', () => {
     MINUTES_MS,
   );
 
-  itOnce(
+  testOnce(
     'from the last release’s chart is upgraded and rolled back as documented, and loses nothing',
     async () => {
       const checkout = join(directory.path, 'last-release');
       await mkdir(checkout);
-      await earlierTree(LAST_RELEASE, CHART, checkout);
-      images['0.1.0'] = await earlierProgram({ revision: LAST_RELEASE });
+      await unpackEarlierTree(LAST_RELEASE, CHART, checkout);
+      images['0.1.0'] = await buildEarlierProgram({ revision: LAST_RELEASE });
       await runHelm('upgrade', 'etcd-guard', join(checkout, CHART), '--reset-values', '--wait');
       expect(await upgradeAndRollBack('0.1.0')).toEqual([]);
     },
     MINUTES_MS,
   );
 
-  it('from the chart refuses controlPlane.enabled when there are no control-plane nodes', async () => {
+  test('from the chart refuses controlPlane.enabled when there are no control-plane nodes', async () => {
     const change = ['upgrade', 'etcd-guard', join(ROOT, CHART), '--set=controlPlane.enabled=true'];
     await expect(runHelm(...change)).rejects.toThrow(
       'no node of this cluster has the label node-role.kubernetes.io/control-plane',
     );
-    const node = `/api/v1/nodes/${nodeOf('etcd-0')}`;
+    const node = `/api/v1/nodes/${getNode('etcd-0')}`;
     const role = 'node-role.kubernetes.io/control-plane';
     await cluster.api.admin.patch(node, { metadata: { labels: { [role]: '' } } });
     expect(await runHelm(...change, '--dry-run=server')).toContain('node-etcd');
     await cluster.api.admin.patch(node, { metadata: { labels: { [role]: null } } });
   });
 
-  it(
+  test(
     'from the chart is uninstalled without a failed webhook call, and keeps the EtcdGuards',
     async () => {
-      const { guard } = await kept();
-      const leader = await etcd.etcd.leader();
-      const undecidedOnes = await undecided(async () => {
+      const { guard } = await readKept();
+      const leader = await etcd.etcd.waitForLeader();
+      const undecidedOnes = await findUndecided(async () => {
         await runHelm('uninstall', 'etcd-guard', '--wait');
         await until('the leader can be deleted', async () => {
           await cluster.api.admin.delete(etcd.podPath(leader.name), { dryRun: ['All'] });
@@ -293,18 +293,18 @@ describe('an installation', () => {
     MINUTES_MS,
   );
 
-  it(
+  test(
     'from the released manifests is upgraded to the current ones while pods are being deleted',
     async () => {
       await apply(manifests.released);
-      await cluster.rolledOut();
+      await cluster.waitForRollout();
       await etcd.isWatched();
       const stream = ReviewStream.start(cluster.api, etcd);
       try {
-        await stream.goesOn({ asked: 10, deleted: 1 });
+        await stream.waitForProgress({ asked: 10, deleted: 1 });
         await apply(manifests.current);
-        await cluster.rolledOut();
-        await stream.goesOn({ asked: 10, deleted: 1, evicted: 1 });
+        await cluster.waitForRollout();
+        await stream.waitForProgress({ asked: 10, deleted: 1, evicted: 1 });
       } finally {
         await stream.stop();
       }
@@ -313,15 +313,15 @@ describe('an installation', () => {
     MINUTES_MS,
   );
 
-  it.each(casesOnce(['host-network', 'openshift']))(
+  test.each(casesOnce(['host-network', 'openshift']))(
     'loses nothing when the component %s is added and removed',
     async (component) => {
       const objects = await renderTogether(kubectl, [folder], [`webhook/components/${component}`]);
       const changed = objects.map((object) => stringify(object)).join('---\n');
-      const faults = await faultsOf(async () => {
+      const faults = await findFaults(async () => {
         for (const text of [changed, manifests.current]) {
           await apply(text);
-          await cluster.rolledOut();
+          await cluster.waitForRollout();
         }
       });
       expect(faults).toEqual([]);
@@ -329,7 +329,7 @@ describe('an installation', () => {
     MINUTES_MS,
   );
 
-  it.each([
+  test.each([
     ['kubectl apply, and Argo CD by default', []],
     ['Argo CD with ServerSideApply', ['argocd-controller']],
     ['Flux', ['kustomize-controller']],
@@ -337,33 +337,33 @@ describe('an installation', () => {
     'loses nothing when it is synchronized again by %s',
     async (_who, managers) => {
       const flags = managers.map((name) => ['--server-side', '--force-conflicts', `--field-manager=${name}`]);
-      const faults = await faultsOf(async () => {
+      const faults = await findFaults(async () => {
         // The first time takes the fields over, the second one is what goes on for ever.
         await apply(manifests.current, ...flags.flat());
         await apply(manifests.current, ...flags.flat());
-        await cluster.rolledOut();
+        await cluster.waitForRollout();
       });
       expect(faults).toEqual([]);
     },
     MINUTES_MS,
   );
 
-  itOnce(
+  testOnce(
     'from manifests runs a new build of the same version after the documented upgrade',
     async () => {
       const tag = await buildImage();
       const [upgrade = ''] = readUpgradeBlocks('With kubectl');
       const commands = `tag=${tag}\n${upgrade.replace('../deploy', `../deploy/${folder}`)}`;
-      expect(await faultsOf(() => paste(commands))).toEqual([]);
+      expect(await findFaults(() => paste(commands))).toEqual([]);
       expect(await listRunningImages()).toEqual([`etcd-guard:${tag}`]);
     },
     MINUTES_MS,
   );
 
-  it(
+  test(
     'from manifests is uninstalled as documented without a failed webhook call',
     async () => {
-      const undecidedOnes = await undecided(async () => {
+      const undecidedOnes = await findUndecided(async () => {
         const args = readOffSwitchArguments(await hasMatchConditions(cluster.api));
         const off = await cluster.api.kubectl(...args);
         expect(off.stdout).toContain('"etcd-guard" deleted');
@@ -376,13 +376,13 @@ describe('an installation', () => {
     MINUTES_MS,
   );
 
-  it(
+  test(
     'takes two commands on an empty cluster: helm install, and applying what init prints',
     async () => {
       await cluster.api.kubectl('label', 'namespace', 'default', 'etcd-guard.io/protect-');
       const notes = await runHelm('install', 'etcd-guard', join(ROOT, CHART), '--create-namespace');
       expect(notes).toContain('protects no etcd yet');
-      await cluster.rolledOut();
+      await cluster.waitForRollout();
       const { stdout } = await execa(process.execPath, [
         inject('program'),
         'init',

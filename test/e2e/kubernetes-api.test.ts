@@ -2,18 +2,18 @@ import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
 import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { ApiError, type KubernetesObject, type Resource } from '../../src/kubernetes/api/api.ts';
 import { connectKubernetes, type KubernetesConnection } from '../../src/kubernetes/api/client.ts';
 import type { ClusterAccess } from '../../src/kubernetes/api/kube-config.ts';
 import { getBoundAddress } from '../../src/webhook/server/listen.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { until } from '../harness/until.ts';
 import { parseGuard } from '../../src/kubernetes/guards/guard-resource.ts';
 import { ResourceLedger } from '../../src/kubernetes/guards/resource-ledger.ts';
-import { newerCrd } from '../harness/newer-crd.ts';
+import { buildNewerCrd } from '../harness/newer-crd.ts';
 import { untypedResource } from '../../src/kubernetes/api/resources.ts';
 
 const MAPS: Resource = untypedResource('/api/v1', 'configmaps', 'default');
@@ -29,7 +29,7 @@ const RESERVATION = {
 
 const tokenSchema = z.looseObject({ status: z.looseObject({ token: z.string() }) });
 
-async function failureOf(promise: Promise<unknown>): Promise<ApiError> {
+async function catchFailure(promise: Promise<unknown>): Promise<ApiError> {
   const failure: unknown = await promise.then(
     () => undefined,
     (error: unknown) => error,
@@ -43,7 +43,7 @@ function configMap(name: string, data: Readonly<Record<string, string>> = {}): u
 }
 
 /** A port that leads to the API server, and counts connections. */
-async function forwarder(server: string): Promise<{
+async function startForwarder(server: string): Promise<{
   readonly port: number;
   connections(): number;
   close(): void;
@@ -78,11 +78,11 @@ describe('the Kubernetes client on a real API server', () => {
   let api: KubernetesConnection;
 
   beforeAll(async () => {
-    directory = await temporaryDirectory('kubernetes-api');
+    directory = await createTemporaryDirectory('kubernetes-api');
     server = await startKubeApiserver();
     api = await connectKubernetes({ kind: 'kubeconfig', files: [server.kubeconfig] });
     const definitions = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
-    await server.admin.create(definitions, await newerCrd());
+    await server.admin.create(definitions, await buildNewerCrd());
     await until('the CRD is served', async () => (await api.list(GUARDS, {}, MS)).length === 0);
   });
   afterAll(async () => {
@@ -95,29 +95,29 @@ describe('the Kubernetes client on a real API server', () => {
     await server.admin.delete(`${path}?labelSelector=test%3De2e`);
   });
 
-  it('reports a conflict when two writers change the same object', async () => {
+  test('reports a conflict when two writers change the same object', async () => {
     const created = await api.create(MAPS, configMap('a', { by: 'nobody' }), MS);
     expect(await api.get(MAPS, 'a', MS)).toEqual(created);
-    expect(await failureOf(api.create(MAPS, configMap('a'), MS))).toMatchObject({
+    expect(await catchFailure(api.create(MAPS, configMap('a'), MS))).toMatchObject({
       code: 'exists',
       message: 'can\'t create configmaps in namespace default: configmaps "a" already exists',
     });
     const first = await api.replace(MAPS, { ...created, data: { by: 'first' } }, { timeoutMs: MS });
     const second = api.replace(MAPS, { ...created, data: { by: 'second' } }, { timeoutMs: MS });
-    expect((await failureOf(second)).code).toBe('conflict');
+    expect((await catchFailure(second)).code).toBe('conflict');
     expect(await api.get(MAPS, 'a', MS)).toEqual(first);
     const patched = await api.patch(MAPS, 'a', { data: { by: null, more: 'x' } }, { timeoutMs: MS });
     expect(patched).toMatchObject({ data: { more: 'x' } });
     // It rests on a version, and so on a life: another object of that name is none of its business.
     await server.admin.delete('/api/v1/namespaces/default/configmaps/a');
     expect(await api.get(MAPS, 'a', MS)).toBe(null);
-    const gone = await failureOf(api.replace(MAPS, patched, { timeoutMs: MS }));
+    const gone = await catchFailure(api.replace(MAPS, patched, { timeoutMs: MS }));
     expect(['conflict', 'not-found']).toContain(gone.code);
     await api.create(MAPS, configMap('a'), MS);
-    expect((await failureOf(api.replace(MAPS, patched, { timeoutMs: MS }))).code).toBe('conflict');
+    expect((await catchFailure(api.replace(MAPS, patched, { timeoutMs: MS }))).code).toBe('conflict');
   });
 
-  it('replaces the status of an EtcdGuard only at the version that was read', async () => {
+  test('replaces the status of an EtcdGuard only at the version that was read', async () => {
     const spec = { selector: { matchLabels: { app: 'etcd' } }, members: { port: 2379 } };
     const own = { apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard' };
     const created = await api.create(GUARDS, { ...own, metadata: { name: 'etcd' }, spec }, MS);
@@ -125,7 +125,7 @@ describe('the Kubernetes client on a real API server', () => {
     const next = { ...created, spec: {}, status: { leader: 'etcd-0' } };
     const swapped = await api.replace(GUARDS, next, swap);
     expect(swapped).toMatchObject({ spec, status: { leader: 'etcd-0' } });
-    expect((await failureOf(api.replace(GUARDS, next, swap))).code).toBe('conflict');
+    expect((await catchFailure(api.replace(GUARDS, next, swap))).code).toBe('conflict');
     // From a list an object is as it is from a get, and can be written like it.
     expect(await api.list(GUARDS, {}, MS)).toEqual([swapped]);
   });
@@ -138,7 +138,7 @@ describe('the Kubernetes client on a real API server', () => {
     return { object, guard, pods: PODS, readAtMs: Date.now() };
   }
 
-  it('keeps the fields of a newer version when a reservation is made and released', async () => {
+  test('keeps the fields of a newer version when a reservation is made and released', async () => {
     const path = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards';
     const newer = {
       pod: 'etcd-1',
@@ -172,20 +172,20 @@ describe('the Kubernetes client on a real API server', () => {
     expect(Object.keys(after.guard.ledger)).toEqual(['b']);
   });
 
-  it('names a missing CRD or namespace', async () => {
+  test('names a missing CRD or namespace', async () => {
     const unserved = { ...GUARDS, plural: 'etcdlocks' };
-    expect((await failureOf(api.get(unserved, 'a', MS))).message).toMatch(
+    expect((await catchFailure(api.get(unserved, 'a', MS))).message).toMatch(
       /does not serve etcdlocks at \/apis\/etcd-guard.io\/v1alpha1; is their CustomResourceDefinition/,
     );
     const nowhere = { ...MAPS, namespace: 'nowhere' };
     expect(await api.get(nowhere, 'a', MS)).toBe(null);
-    expect(await failureOf(api.create(nowhere, configMap('a'), MS))).toMatchObject({
+    expect(await catchFailure(api.create(nowhere, configMap('a'), MS))).toMatchObject({
       code: 'not-found',
       message: 'can\'t create configmaps in namespace nowhere: namespaces "nowhere" not found',
     });
   });
 
-  it('lists more than one page', async () => {
+  test('lists more than one page', async () => {
     const names = Array.from({ length: 505 }, (_, index) => `many-${1_000 + index}`);
     // In batches: a request's timeout includes its wait for a connection.
     for (let start = 0; start < names.length; start += 25) {
@@ -197,8 +197,8 @@ describe('the Kubernetes client on a real API server', () => {
     expect(listed[0]).toMatchObject({ apiVersion: 'v1', kind: 'ConfigMap' });
   });
 
-  it('reuses its connection', async () => {
-    const way = await forwarder(server.server);
+  test('reuses its connection', async () => {
+    const way = await startForwarder(server.server);
     const config = await readFile(server.kubeconfig, 'utf8');
     const kubeconfig = join(directory.path, 'forwarded.kubeconfig');
     await writeFile(kubeconfig, config.replace(server.server, `https://127.0.0.1:${way.port}`));
@@ -209,8 +209,8 @@ describe('the Kubernetes client on a real API server', () => {
     way.close();
   });
 
-  it('names the permission that a user lacks', async () => {
-    const kubeconfig = await server.kubeconfigFor({ user: 'nobody' });
+  test('names the permission that a user lacks', async () => {
+    const kubeconfig = await server.writeKubeconfig({ user: 'nobody' });
     const restricted = await connectKubernetes({ kind: 'kubeconfig', files: [kubeconfig] });
     const failures: string[] = [];
     const watch = restricted.watch(
@@ -223,7 +223,7 @@ describe('the Kubernetes client on a real API server', () => {
         onFailed: ({ code, message }) => failures.push(`${code}: ${message}`),
       },
     );
-    expect(await failureOf(restricted.get(MAPS, 'a', MS))).toMatchObject({
+    expect(await catchFailure(restricted.get(MAPS, 'a', MS))).toMatchObject({
       code: 'forbidden',
       message:
         'missing permission "get" on "configmaps" in namespace default: configmaps "a" is forbidden: User "nobody" cannot get resource "configmaps" in API group "" in the namespace "default"',
@@ -234,7 +234,7 @@ describe('the Kubernetes client on a real API server', () => {
       metadata: { name: 'etcd', namespace: 'default', uid: '1', resourceVersion: '1' },
     };
     const update = restricted.replace(GUARDS, guard, { subresource: 'status', timeoutMs: MS });
-    expect((await failureOf(update)).message).toMatch(
+    expect((await catchFailure(update)).message).toMatch(
       /^missing permission "update" on "etcdguards\/status" of API group etcd-guard.io in namespace default: /,
     );
     const [failed] = await until('the watch fails', () => failures.length > 0 && failures);
@@ -245,39 +245,39 @@ describe('the Kubernetes client on a real API server', () => {
     restricted.close();
   });
 
-  it('authenticates as a service account, and follows its rotated token', async () => {
-    const token = async (account: string): Promise<string> => {
+  test('authenticates as a service account, and follows its rotated token', async () => {
+    const createToken = async (account: string): Promise<string> => {
       const accounts = '/api/v1/namespaces/default/serviceaccounts';
       await server.admin.create(accounts, { metadata: { name: account } });
-      const request = await server.admin.text('POST', `${accounts}/${account}/token`, { spec: {} });
+      const request = await server.admin.requestText('POST', `${accounts}/${account}/token`, { spec: {} });
       return tokenSchema.parse(JSON.parse(request)).status.token;
     };
     await writeFile(join(directory.path, 'ca.crt'), server.ca);
-    await writeFile(join(directory.path, 'token'), await token('one'));
+    await writeFile(join(directory.path, 'token'), await createToken('one'));
     const access: ClusterAccess = {
       kind: 'service-account',
       server: server.server,
       directory: directory.path,
     };
     const inside = await connectKubernetes(access);
-    const who = async (): Promise<string> =>
-      /User "([^"]*)"/.exec((await failureOf(inside.get(MAPS, 'a', MS))).message)?.[1] ?? '';
-    expect(await who()).toBe('system:serviceaccount:default:one');
-    const second = await token('two');
+    const readUsername = async (): Promise<string> =>
+      /User "([^"]*)"/.exec((await catchFailure(inside.get(MAPS, 'a', MS))).message)?.[1] ?? '';
+    expect(await readUsername()).toBe('system:serviceaccount:default:one');
+    const second = await createToken('two');
     await writeFile(join(directory.path, 'token'), 'made up');
-    await until('that is refused', async () => (await who()) === '');
-    expect((await failureOf(inside.get(MAPS, 'a', MS))).message).toBe(
+    await until('that is refused', async () => (await readUsername()) === '');
+    expect((await catchFailure(inside.get(MAPS, 'a', MS))).message).toBe(
       'the API server does not accept our credentials (get configmaps a in namespace default: Unauthorized)',
     );
     await writeFile(join(directory.path, 'token'), second);
-    expect(await who()).toBe('system:serviceaccount:default:two');
+    expect(await readUsername()).toBe('system:serviceaccount:default:two');
     inside.close();
   });
 
-  it('times out while the server hangs, and resumes its watch after the server restarts', async () => {
+  test('times out while the server hangs, and resumes its watch after the server restarts', async () => {
     const seen = new Map<string, string>();
     const failures: ApiError[] = [];
-    const note = ({ metadata }: KubernetesObject): void => {
+    const record = ({ metadata }: KubernetesObject): void => {
       seen.set(metadata.name, metadata.resourceVersion);
     };
     const watch = api.watch(
@@ -286,14 +286,14 @@ describe('the Kubernetes client on a real API server', () => {
       {
         onListed: (objects) => {
           seen.clear();
-          objects.forEach(note);
+          objects.forEach(record);
         },
-        onChanged: note,
+        onChanged: record,
         onDeleted: ({ metadata }) => seen.delete(metadata.name),
         onFailed: (failure) => failures.push(failure),
       },
     );
-    const seesAll = async (): Promise<boolean> => {
+    const hasSeenAll = async (): Promise<boolean> => {
       const now = await server.admin.list('/api/v1/configmaps?labelSelector=test%3De2e');
       return (
         now.length === seen.size && now.every(({ metadata }) => seen.get(metadata.name) === metadata.resourceVersion)
@@ -302,11 +302,11 @@ describe('the Kubernetes client on a real API server', () => {
     await api.create(MAPS, configMap('a'), MS);
     await api.create(MAPS, configMap('b'), MS);
     await api.patch(MAPS, 'a', { data: { x: 'y' } }, { timeoutMs: MS });
-    await until('it sees all', async () => seen.size === 2 && (await seesAll()));
+    await until('it sees all', async () => seen.size === 2 && (await hasSeenAll()));
 
     server.process.pause();
     const began = performance.now();
-    expect(await failureOf(api.get(MAPS, 'a', 300))).toMatchObject({ code: 'timeout' });
+    expect(await catchFailure(api.get(MAPS, 'a', 300))).toMatchObject({ code: 'timeout' });
     expect(performance.now() - began).toBeLessThan(1_500);
     server.process.resume();
     expect((await api.get(MAPS, 'a', MS))?.metadata.name).toBe('a');
@@ -314,13 +314,13 @@ describe('the Kubernetes client on a real API server', () => {
 
     const restarting = server.restart();
     await until('it is gone', async () => {
-      return (await failureOf(api.get(MAPS, 'a', 1_000))).code === 'unreachable';
+      return (await catchFailure(api.get(MAPS, 'a', 1_000))).code === 'unreachable';
     });
     await restarting;
     expect(failures.map(({ code }) => code)).toContain('unreachable');
     await api.create(MAPS, configMap('c'), MS);
     await server.admin.delete('/api/v1/namespaces/default/configmaps/a');
-    await until('it sees all', async () => seen.size === 2 && (await seesAll()), {
+    await until('it sees all', async () => seen.size === 2 && (await hasSeenAll()), {
       timeoutMs: 30_000,
     });
     watch.stop();

@@ -1,6 +1,6 @@
-import { afterAll, beforeAll, describe, expect, inject, it, type TestContext } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test, type TestContext } from 'vitest';
 import { z } from 'zod';
-import { CLAIM_PROTECTION, claimOf, CLAIMS } from '../harness/claims.ts';
+import { CLAIM_PROTECTION, getClaimName, CLAIMS } from '../harness/claims.ts';
 import { isGone } from '../harness/gone.ts';
 import { GuardedCluster } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
@@ -76,7 +76,7 @@ async function waitForRecords(etcd: RecoverableEtcd, matches: (raftIndex: number
 }
 
 function getClaim(etcd: RecoverableEtcd, ordinal: number): string {
-  return `${CLAIMS}/${claimOf(etcd.getPodName(ordinal))}`;
+  return `${CLAIMS}/${getClaimName(etcd.getPodName(ordinal))}`;
 }
 
 function getPod(etcd: RecoverableEtcd, ordinal: number): string {
@@ -107,7 +107,7 @@ function runKubectl(...args: readonly string[]): Promise<string> {
 
 /** Deletes a member's claim, and returns the warnings. */
 function deleteClaim(etcd: RecoverableEtcd, ordinal: number, ...flags: readonly string[]): Promise<string> {
-  return runKubectl('delete', 'pvc', claimOf(etcd.getPodName(ordinal)), '--wait=false', ...flags);
+  return runKubectl('delete', 'pvc', getClaimName(etcd.getPodName(ordinal)), '--wait=false', ...flags);
 }
 
 /** Scales the StatefulSet, and waits until the surplus pods are gone and the others serve. */
@@ -146,21 +146,21 @@ async function restartFirstAloneAndEmpty(etcd: RecoverableEtcd): Promise<void> {
 }
 
 describe.concurrent('after a full outage', () => {
-  it('PVCs are kept when one member comes back empty as a new cluster', async (context) => {
+  test('PVCs are kept when one member comes back empty as a new cluster', async (context) => {
     const etcd = await startEtcd(context, 'alone');
     await restartFirstAloneAndEmpty(etcd);
     expect(await expectDenied(getClaim(etcd, 1), LAST_COPY)).toMatch(OTHER_CLUSTER);
     expect(await expectDenied(getClaim(etcd, 2), LAST_COPY)).toMatch(OTHER_CLUSTER);
   });
 
-  it('pods on emptyDirs are kept when one member comes back empty as a new cluster', async (context) => {
+  test('pods on emptyDirs are kept when one member comes back empty as a new cluster', async (context) => {
     const etcd = await startEtcd(context, 'ephemeral', 'emptyDirs');
     await restartFirstAloneAndEmpty(etcd);
     expect(await expectDenied(getPod(etcd, 1), LAST_COPY)).toMatch(OTHER_CLUSTER);
     expect(await expectDenied(getPod(etcd, 2), LAST_COPY)).toMatch(OTHER_CLUSTER);
   });
 
-  it('the third PVC is kept when two members come back empty with their old IDs', async (context) => {
+  test('the third PVC is kept when two members come back empty with their old IDs', async (context) => {
     const etcd = await startEtcd(context, 'wiped');
     const { clusterId } = await etcd.readStatus(0);
     await etcd.crash(...ALL);
@@ -170,7 +170,7 @@ describe.concurrent('after a full outage', () => {
     expect(await expectDenied(getClaim(etcd, 2), LAST_COPY)).toMatch(OTHERS_BEHIND);
   });
 
-  it('a pod on an emptyDir is kept when it was frozen and now follows two empty members', async (context) => {
+  test('a pod on an emptyDir is kept when it was frozen and now follows two empty members', async (context) => {
     const etcd = await startEtcd(context, 'frozen', 'emptyDirs');
     const { term } = await etcd.readStatus(2);
     const thaw = etcd.freeze(2);
@@ -185,14 +185,14 @@ describe.concurrent('after a full outage', () => {
     thaw();
     await etcd.waitServing(2);
     expect(await expectDenied(getPod(etcd, 2), LAST_COPY)).toMatch(OTHERS_BEHIND);
-    const showsIt = async (): Promise<boolean> =>
+    const isShown = async (): Promise<boolean> =>
       JSON.stringify(await api.admin.get(`${GUARDS}/${etcd.name}`)).includes('is ahead of the leader');
-    await until('the status names the member', showsIt, WAIT);
+    await until('the status names the member', isShown, WAIT);
   });
 });
 
 describe.concurrent('a PVC without a pod', () => {
-  it('is treated like that of an unresponsive member until the member is removed', async (context) => {
+  test('is treated like that of an unresponsive member until the member is removed', async (context) => {
     const etcd = await startEtcd(context, 'absent');
     await scale(etcd, 2);
     expect(await deleteClaim(etcd, 2, '--dry-run=server')).toContain(OTHERS_HAVE_IT);
@@ -205,7 +205,7 @@ describe.concurrent('a PVC without a pod', () => {
 });
 
 describe.concurrent('a repair is possible', () => {
-  it('by restoring a snapshot into three members', async (context) => {
+  test('by restoring a snapshot into three members', async (context) => {
     const etcd = await startEtcd(context, 'three');
     const snapshot = await etcd.saveSnapshot();
     await etcd.crash(...ALL);
@@ -215,7 +215,7 @@ describe.concurrent('a repair is possible', () => {
     expect(await loseLastMember(etcd)).toContain(OTHERS_HAVE_IT);
   });
 
-  it('by restoring a snapshot into one member, with the suspend command that the denial prints', async (context) => {
+  test('by restoring a snapshot into one member, with the suspend command that the denial prints', async (context) => {
     const etcd = await startEtcd(context, 'one');
     const snapshot = await etcd.saveSnapshot();
     await etcd.crash(...ALL);
@@ -228,7 +228,7 @@ describe.concurrent('a repair is possible', () => {
     expect(await deleteClaim(etcd, 2)).toContain('its EtcdGuard is suspended');
   });
 
-  it('by --force-new-cluster', async (context) => {
+  test('by --force-new-cluster', async (context) => {
     const etcd = await startEtcd(context, 'forced');
     await etcd.crash(...ALL);
     await etcd.restart([0], '--force-new-cluster');
@@ -237,7 +237,7 @@ describe.concurrent('a repair is possible', () => {
     await expectDenied(getClaim(etcd, 0), /which needs it/);
   });
 
-  it('by reinstalling on the old PVCs', async (context) => {
+  test('by reinstalling on the old PVCs', async (context) => {
     const etcd = await startEtcd(context, 'reused');
     await runKubectl('delete', 'statefulset', etcd.name);
     await waitForPodsGone(etcd, ALL);
@@ -245,7 +245,7 @@ describe.concurrent('a repair is possible', () => {
     expect(await loseLastMember(etcd)).toContain(OTHERS_HAVE_IT);
   });
 
-  it('by reinstalling on new PVCs', async (context) => {
+  test('by reinstalling on new PVCs', async (context) => {
     const etcd = await startEtcd(context, 'fresh');
     await runKubectl('delete', 'statefulset', etcd.name);
     await waitForPodsGone(etcd, ALL);
@@ -255,7 +255,7 @@ describe.concurrent('a repair is possible', () => {
     expect(await loseLastMember(etcd)).toContain(OTHERS_HAVE_IT);
   });
 
-  it('by scaling to 0, deleting the PVCs, and growing from one member to three', async (context) => {
+  test('by scaling to 0, deleting the PVCs, and growing from one member to three', async (context) => {
     const etcd = await startEtcd(context, 'regrown');
     await scale(etcd, 0);
     await deleteAllClaims(etcd);
@@ -269,7 +269,7 @@ describe.concurrent('a repair is possible', () => {
     expect(await loseLastMember(etcd)).toContain(OTHERS_HAVE_IT);
   });
 
-  it('by a scale-down that deletes the PVC of a removed member', async (context) => {
+  test('by a scale-down that deletes the PVC of a removed member', async (context) => {
     const etcd = await startEtcd(context, 'shrunk');
     const spec = { persistentVolumeClaimRetentionPolicy: { whenScaled: 'Delete' } };
     await api.admin.patch(`${STATEFUL_SETS}/${etcd.name}`, { spec });

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { RULES } from '../../scripts/monitoring/files.ts';
-import { alertsIn } from '../../scripts/monitoring/rules.ts';
+import { readAlerts } from '../../scripts/monitoring/rules.ts';
 import { ROOT } from '../deploy/manifests.ts';
 import { parseExpression } from '../deploy/promql.ts';
 import type { AutoProtected } from '../harness/auto-protected.ts';
-import { BEFORE_FAIL_FOR_ETCD, earlierProgram } from '../harness/earlier-program.ts';
+import { BEFORE_FAIL_FOR_ETCD, buildEarlierProgram } from '../harness/earlier-program.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';
 import type { KubeClient } from '../harness/kube-client.ts';
 import { until } from '../harness/until.ts';
@@ -47,7 +47,7 @@ const getAnswer = (request: Promise<unknown>) => request.then(() => 'allowed', S
 const tryDelete = (path: string, client = admin) => getAnswer(client.delete(path, DRY_RUN));
 const tryEvict = (pod: string, client = admin) =>
   getAnswer(
-    client.text('POST', `${pod}/eviction?dryRun=All`, {
+    client.requestText('POST', `${pod}/eviction?dryRun=All`, {
       metadata: { name: pod.split('/').at(-1) },
     }),
   );
@@ -56,7 +56,7 @@ const tryEvict = (pod: string, client = admin) =>
 async function readCounts(metric: string): Promise<ReadonlyMap<string, number>> {
   const lines = new RegExp(`^${metric}{.*?name="(.+?)\\.etcd-guard\\.io".*} (\\d+)$`, 'gm');
   const counts = new Map<string, number>();
-  for (const [, name = '', count] of (await admin.text('GET', '/metrics')).matchAll(lines)) {
+  for (const [, name = '', count] of (await admin.requestText('GET', '/metrics')).matchAll(lines)) {
     counts.set(name, (counts.get(name) ?? 0) + Number(count));
   }
   return counts;
@@ -74,17 +74,17 @@ async function traceCalls(request: () => Promise<string>) {
 }
 
 describe('with autoProtect.failurePolicy=FailForEtcd', { timeout: 180_000 }, () => {
-  it('a rollback to the previous release, and the next upgrade, keep the protection', async () => {
+  test('a rollback to the previous release, and the next upgrade, keep the protection', async () => {
     const isServed = async () => {
-      const text = await admin.text('GET', CONFIGURATION);
+      const text = await admin.requestText('GET', CONFIGURATION);
       return text.match(/"caBundle":/g)?.length === text.match(/"clientConfig":/g)?.length;
     };
     await expect.poll(isServed, POLL).toBe(true);
     await cluster.stopReplica();
     await upgraded.paste('helm rollback etcd-guard -n etcd-guard');
-    expect(await admin.text('GET', CONFIGURATION)).not.toMatch(/other-|-for-guard/);
+    expect(await admin.requestText('GET', CONFIGURATION)).not.toMatch(/other-|-for-guard/);
     await expect.poll(() => tryDelete(`${SHOP}/pods/etcd-0`), POLL).toBe('allowed');
-    await cluster.startReplica(await earlierProgram({ revision: BEFORE_FAIL_FOR_ETCD }));
+    await cluster.startReplica(await buildEarlierProgram({ revision: BEFORE_FAIL_FOR_ETCD }));
     await expect.poll(() => tryDelete(`${SHOP}/pods/etcd-0`), POLL).toMatch(LEADER_DENIED);
 
     // The earlier replicas answer until the rollout has replaced them.
@@ -96,7 +96,7 @@ describe('with autoProtect.failurePolicy=FailForEtcd', { timeout: 180_000 }, () 
     await expect.poll(() => tryDelete(`${SHOP}/pods/etcd-0`), POLL).toMatch(LEADER_DENIED);
   });
 
-  it('a retrying drain and a PVC deletion remove nothing that the quorum needs while etcd-guard hangs', async () => {
+  test('a retrying drain and a PVC deletion remove nothing that the quorum needs while etcd-guard hangs', async () => {
     const [pod, claim] = [`${SHOP}/pods/etcd-1`, `${SHOP}/persistentvolumeclaims/data-etcd-1`];
     await etcd.killMember('etcd-2');
     await admin.create('/api/v1/nodes', { metadata: { name: 'node-1' } });
@@ -213,7 +213,7 @@ async function createPod(namespace: string, name: string, pod: (typeof PODS)[str
 }
 
 async function send([user, request, name]: Case): Promise<string> {
-  const client = await cluster.api.client({ user, groups: ['system:masters'] });
+  const client = await cluster.api.createClient({ user, groups: ['system:masters'] });
   return REQUESTS[request](name, client).finally(() => {
     client.close();
   });
@@ -247,27 +247,27 @@ describe('while etcd-guard is down', { timeout: 120_000 }, () => {
     for (const [name, metadata] of Object.entries(CLAIMS)) await upgraded.createClaim(MIXED, { name, ...metadata });
   }, 120_000);
 
-  it.each(CLOSED)('FailForEtcd does not let %s %s %s', async (...request) => {
+  test.each(CLOSED)('FailForEtcd does not let %s %s %s', async (...request) => {
     const { answer, calls } = await traceCalls(() => send(request));
     expect(answer).toContain(`failed calling webhook "${getWebhook(request)}.etcd-guard.io"`);
     expect(calls).toEqual([getWebhook(request)]);
   });
 
-  it.each(OPEN)('FailForEtcd lets %s %s %s', async (...request) => {
+  test.each(OPEN)('FailForEtcd lets %s %s %s', async (...request) => {
     expect(await traceCalls(() => send(request))).toEqual({
       answer: 'allowed',
       calls: [`other-${getWebhook(request)}`],
     });
   });
 
-  it('FailForEtcd allows image changes, and the series that the alert reads starts at 1', async () => {
+  test('FailForEtcd allows image changes, and the series that the alert reads starts at 1', async () => {
     expect((await readCounts(FAILED_OPEN)).get('restarts.auto')).toBeUndefined();
     expect(await traceCalls(tryRestart)).toEqual({ answer: 'allowed', calls: ['restarts.auto'] });
     expect((await readCounts(FAILED_OPEN)).get('restarts.auto')).toBe(1);
   });
 
-  it('the alert selects each webhook that has failed open', async () => {
-    const alerts = await alertsIn(join(ROOT, RULES));
+  test('the alert selects each webhook that has failed open', async () => {
+    const alerts = await readAlerts(join(ROOT, RULES));
     const { expr = '' } = alerts.find(({ alert }) => alert === 'EtcdGuardReviewSkipped') ?? {};
     const [selector] = parseExpression(expr).selectors;
     const selected = new RegExp(`^(?:${selector?.matchers[0]?.value})$`);
@@ -277,7 +277,7 @@ describe('while etcd-guard is down', { timeout: 120_000 }, () => {
     );
   });
 
-  it("etcd-guard's own pods can be deleted, even if their namespace has the label", async () => {
+  test("etcd-guard's own pods can be deleted, even if their namespace has the label", async () => {
     const own = '/api/v1/namespaces/etcd-guard';
     await admin.patch(own, { metadata: { labels } });
     await createPod(own, 'etcd-guard-abc', {});
@@ -285,7 +285,7 @@ describe('while etcd-guard is down', { timeout: 120_000 }, () => {
     expect(await tryDelete(`${own}/pods/etcd-guard-abc`)).toBe('allowed');
   });
 
-  it('Fail refuses all that FailForEtcd does, and also other evictions, PVC deletions and image changes', async () => {
+  test('Fail refuses all that FailForEtcd does, and also other evictions, PVC deletions and image changes', async () => {
     await cluster.upgrade('autoProtect.failurePolicy=Fail', 'restarts.enabled=true');
     await expect.poll(tryRestart, POLL).toContain('failed calling webhook');
     const others: readonly Case[] = [

@@ -1,18 +1,18 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { execa } from 'execa';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import { DEFAULT_RESOURCES } from '../../src/addons/locks/cluster/schema.ts';
 import { PROTECTED } from '../harness/admission-webhook.ts';
-import { consoleSteps, blocksOf } from '../harness/console.ts';
+import { parseConsoleSteps, listBlocks } from '../harness/console.ts';
 import type { CommandResult } from '../harness/etcd-cluster.ts';
 import { isGone } from '../harness/gone.ts';
 import { KubeError, type KubeClient, type KubeObject } from '../harness/kube-client.ts';
 import { LockedCluster, LOCK_CONFIGURATION, LOCK_WEBHOOK } from '../harness/locked-cluster.ts';
 import { ManagedProcess } from '../harness/managed-process.ts';
-import { describeOnce, itOnce } from '../harness/once.ts';
-import { temporaryDirectory } from '../harness/reaper.ts';
+import { describeOnce, testOnce } from '../harness/once.ts';
+import { createTemporaryDirectory } from '../harness/reaper.ts';
 import { until } from '../harness/until.ts';
 
 const PAGE = new URL('../../docs/locks.md', import.meta.url);
@@ -81,7 +81,7 @@ function deployment(namespace: string, name: string) {
 }
 
 /** A namespace of its own for each test. */
-class Room {
+class TestNamespace {
   readonly name: string;
   readonly #cluster: LockedCluster;
 
@@ -90,20 +90,20 @@ class Room {
     this.name = name;
   }
 
-  static async open(cluster: LockedCluster, name: string, ...objects: readonly unknown[]): Promise<Room> {
+  static async open(cluster: LockedCluster, name: string, ...objects: readonly unknown[]): Promise<TestNamespace> {
     await cluster.api.apply({
       apiVersion: 'v1',
       kind: 'Namespace',
       metadata: { name, labels: { 'etcd-guard.io/lock': 'enabled' } },
     });
-    const room = new Room(cluster, name);
+    const room = new TestNamespace(cluster, name);
     await room.apply(...objects);
     return room;
   }
 
   async apply(...objects: readonly unknown[]): Promise<void> {
     await this.#cluster.api.apply(...objects);
-    await this.#cluster.locksHoldIn(this.name);
+    await this.#cluster.waitUntilLocksEnforced(this.name);
   }
 
   /** `pods/my-pod` */
@@ -127,7 +127,7 @@ class Room {
   }
 
   /** As an actor whom the locks of these tests let pass. */
-  asJonny(...args: readonly string[]): Promise<CommandResult> {
+  runAsJonny(...args: readonly string[]): Promise<CommandResult> {
     return this.kubectl(...args, `--as=system:serviceaccount:${this.name}:jonny-op`, `--as-group=${MASTERS}`);
   }
 
@@ -141,7 +141,7 @@ class Room {
   }
 
   /** The same as the API server says it, to the letter. */
-  said(operation: string, resource: string): string {
+  refusalText(operation: string, resource: string): string {
     return `403 ${REFUSED}${this.name}/red (aura=red): only ServiceAccount ${this.name}/jonny-op may ${operation} ${resource} here${advice(this.name)}`;
   }
 }
@@ -163,8 +163,8 @@ const statusSchema = z.object({
 });
 
 /** The condition of this type as `status reason: message`, once it has this reason. */
-function condition(
-  room: Room,
+function waitForCondition(
+  room: TestNamespace,
   name: string,
   [type, reason]: readonly [type: string, reason: string],
   { timeoutMs } = { timeoutMs: 45_000 },
@@ -183,11 +183,11 @@ function condition(
 }
 
 /** Without what kubectl says of a deletion since 1.34 only. */
-function plain(output: string): string {
+function normalizeOutput(output: string): string {
   return output.replaceAll(/(?<=" deleted) from \S+ namespace$/gm, '');
 }
 
-async function rejection(work: Promise<unknown>): Promise<string> {
+async function catchRejection(work: Promise<unknown>): Promise<string> {
   const error = await work.then(
     () => null,
     (caught: unknown) => caught,
@@ -196,7 +196,7 @@ async function rejection(work: Promise<unknown>): Promise<string> {
   throw error instanceof Error ? error : new Error('it was not refused');
 }
 
-function denialsOf(operation: string, resource: string): string {
+function denialSeries(operation: string, resource: string): string {
   return `etcdguard_lock_denials_total{lock="red",namespace="dry",operation="${operation}",resource="${resource}"}`;
 }
 
@@ -212,10 +212,10 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     await cluster?.stop();
   });
 
-  it('behave exactly as the walkthrough in docs/locks.md shows', async () => {
+  test('behave exactly as the walkthrough in docs/locks.md shows', async () => {
     const page = await readFile(PAGE, 'utf8');
-    const directory = await temporaryDirectory('locks-page');
-    const manifests = blocksOf(page, 'yaml').filter((block) => /^kind:/m.test(block));
+    const directory = await createTemporaryDirectory('locks-page');
+    const manifests = listBlocks(page, 'yaml').filter((block) => /^kind:/m.test(block));
     expect(manifests).toHaveLength(1);
     await writeFile(join(directory.path, 'lock.yaml'), manifests[0] ?? '');
     const { api } = cluster;
@@ -224,7 +224,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       HOME: directory.path,
       PATH: `${api.binaries}${delimiter}${process.env['PATH'] ?? ''}`,
     };
-    const steps = consoleSteps(page);
+    const steps = parseConsoleSteps(page);
     expect(steps.length).toBeGreaterThan(10);
     for (const { command, output } of steps) {
       const options = {
@@ -235,14 +235,14 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
         env,
       } as const;
       const { all } = await execa(command, options);
-      if (command.startsWith('kubectl apply')) await cluster.locksHoldIn('default');
-      expect({ command, output: plain(all) }).toEqual({ command, output: plain(output) });
+      if (command.startsWith('kubectl apply')) await cluster.waitUntilLocksEnforced('default');
+      expect({ command, output: normalizeOutput(all) }).toEqual({ command, output: normalizeOutput(output) });
     }
     await directory.remove();
   });
 
-  it('refuse label changes that move an object into or out of the lock', async () => {
-    const room = await Room.open(
+  test('refuse label changes that move an object into or out of the lock', async () => {
+    const room = await TestNamespace.open(
       cluster,
       'slips',
       configMap('slips', 'held'),
@@ -251,13 +251,13 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     );
     const label = (name: string, aura: string | null): Promise<unknown> =>
       room.admin.patch(room.path(`configmaps/${name}`), { metadata: { labels: { aura } } });
-    expect(await rejection(label('held', null))).toBe(room.said('UPDATE', 'configmaps'));
-    expect(await rejection(label('free', 'red'))).toBe(room.said('UPDATE', 'configmaps'));
+    expect(await catchRejection(label('held', null))).toBe(room.refusalText('UPDATE', 'configmaps'));
+    expect(await catchRejection(label('free', 'red'))).toBe(room.refusalText('UPDATE', 'configmaps'));
     await label('free', 'blue');
   });
 
-  it('refuse every way of deleting or changing an object', async () => {
-    const room = await Room.open(
+  test('refuse every way of deleting or changing an object', async () => {
+    const room = await TestNamespace.open(
       cluster,
       'ways',
       pod('ways', 'my-pod'),
@@ -267,77 +267,79 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     );
     const { admin } = cluster.api;
     const pods = room.path('pods');
-    const said = room.said('DELETE', 'pods');
-    expect(await rejection(admin.delete(`${pods}/my-pod`))).toBe(said);
-    expect(await rejection(admin.delete(`${pods}/my-pod`, { gracePeriodSeconds: 0 }))).toBe(said);
-    expect(await rejection(admin.delete(`${pods}?labelSelector=aura%3Dred`))).toBe(said);
+    const said = room.refusalText('DELETE', 'pods');
+    expect(await catchRejection(admin.delete(`${pods}/my-pod`))).toBe(said);
+    expect(await catchRejection(admin.delete(`${pods}/my-pod`, { gracePeriodSeconds: 0 }))).toBe(said);
+    expect(await catchRejection(admin.delete(`${pods}?labelSelector=aura%3Dred`))).toBe(said);
     const eviction = {
       apiVersion: 'policy/v1beta1',
       kind: 'Eviction',
       metadata: { name: 'my-pod', namespace: 'ways' },
     };
-    expect(await rejection(admin.text('POST', `${pods}/my-pod/eviction`, eviction))).toBe(said);
+    expect(await catchRejection(admin.requestText('POST', `${pods}/my-pod/eviction`, eviction))).toBe(said);
 
     const scaled = room.refusal('UPDATE', 'deployments.apps');
     const scale = ['scale', 'deployment', 'my-app', '--replicas=2'];
     expect(await room.kubectl(...scale)).toMatchObject(scaled);
-    expect(await room.asJonny(...scale)).toMatchObject(DONE);
+    expect(await room.runAsJonny(...scale)).toMatchObject(DONE);
 
-    const directory = await temporaryDirectory('locks-ways');
+    const directory = await createTemporaryDirectory('locks-ways');
     const file = join(directory.path, 'my-cm.json');
     await writeFile(file, JSON.stringify(configMap('ways', 'my-cm', {}, { a: 'b' })));
     const changed = room.refusal('UPDATE', 'configmaps');
     const apply = ['apply', '--server-side', '--force-conflicts', '-f', file];
     expect(await room.kubectl(...apply)).toMatchObject(changed);
-    const replacing = admin.text('PUT', room.path('configmaps/my-cm'), configMap('ways', 'my-cm'));
-    expect(await rejection(replacing)).toBe(room.said('UPDATE', 'configmaps'));
+    const replacing = admin.requestText('PUT', room.path('configmaps/my-cm'), configMap('ways', 'my-cm'));
+    expect(await catchRejection(replacing)).toBe(room.refusalText('UPDATE', 'configmaps'));
     expect(await room.kubectl('replace', '--force', '-f', file)).toMatchObject(room.refusal('DELETE', 'configmaps'));
-    expect(await room.asJonny(...apply)).toMatchObject(DONE);
+    expect(await room.runAsJonny(...apply)).toMatchObject(DONE);
     await directory.remove();
   });
 
-  it('take their lists from a server-side apply without merging in the defaults', async () => {
-    await Room.open(cluster, 'applied');
-    const applied = async (spec: Readonly<Record<string, unknown>>): Promise<KubeObject> => {
+  test('take their lists from a server-side apply without merging in the defaults', async () => {
+    await TestNamespace.open(cluster, 'applied');
+    const applyLock = async (spec: Readonly<Record<string, unknown>>): Promise<KubeObject> => {
       const document = JSON.stringify(lock('applied', 'red', spec));
       const apply = ['apply', '--server-side', '--filename=-'];
       expect(await cluster.api.kubectlWith(document, ...apply)).toMatchObject(DONE);
       return cluster.api.admin.get('/apis/etcd-guard.io/v1alpha1/namespaces/applied/exclusivelocks/red');
     };
     const byDefault = { operations: ['UPDATE', 'DELETE'], resources: DEFAULT_RESOURCES };
-    expect(await applied({})).toMatchObject({ spec: byDefault });
+    expect(await applyLock({})).toMatchObject({ spec: byDefault });
     const named = { operations: ['DELETE'], resources: ['secrets', 'jobs.batch'] };
-    expect(await applied(named)).toMatchObject({ spec: named });
-    expect(await applied({})).toMatchObject({ spec: byDefault });
+    expect(await applyLock(named)).toMatchObject({ spec: named });
+    expect(await applyLock({})).toMatchObject({ spec: byDefault });
   });
 
-  it('lock objects of a megabyte, and never log the content of a Secret', async () => {
+  test('lock objects of a megabyte, and never log the content of a Secret', async () => {
     const secret = {
       ...configMap('large', 'my-secret'),
       kind: 'Secret',
       data: { key: Buffer.from('hidden-from-logs').toString('base64') },
     };
     const large = configMap('large', 'large', {}, { text: 'x'.repeat(1_000_000) });
-    const room = await Room.open(cluster, 'large', secret, lock('large', 'red'));
+    const room = await TestNamespace.open(cluster, 'large', secret, lock('large', 'red'));
     const { admin } = room;
     await admin.create(room.path('configmaps'), large);
-    expect(await rejection(admin.patch(room.path('configmaps/large'), LABELLING))).toBe(
-      room.said('UPDATE', 'configmaps'),
+    expect(await catchRejection(admin.patch(room.path('configmaps/large'), LABELLING))).toBe(
+      room.refusalText('UPDATE', 'configmaps'),
     );
-    expect(await rejection(admin.delete(room.path('secrets/my-secret')))).toBe(room.said('DELETE', 'secrets'));
+    expect(await catchRejection(admin.delete(room.path('secrets/my-secret')))).toBe(
+      room.refusalText('DELETE', 'secrets'),
+    );
     await until('it is logged', () => cluster.guard.process.output.includes('"name":"my-secret"'));
     const logs = cluster.guard.process.output;
     expect(logs).not.toContain('hidden-from-logs');
     expect(logs).not.toContain(Buffer.from('hidden-from-logs').toString('base64'));
   });
 
-  itOnce('match actors by their full name, and are all checked', async () => {
+  testOnce('match actors by their full name, and are all checked', async () => {
     const exclusive = [
       { kind: 'ServiceAccount', name: 'jonny-op' },
       { kind: 'User', name: 'oidc:https://id.example:alice' },
       { kind: 'Group', name: 'ops:etcd' },
     ];
-    const room = await Room.open(
+    const room = await TestNamespace.open(
       cluster,
       'actors',
       configMap('actors', 'held'),
@@ -345,7 +347,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       lock('actors', 'a-first', { exclusive }),
     );
     const label = async (user: string, ...groups: readonly string[]): Promise<string> => {
-      const client = await cluster.api.client({ user, groups: [...groups, MASTERS] });
+      const client = await cluster.api.createClient({ user, groups: [...groups, MASTERS] });
       const labelling = client.patch(room.path('configmaps/held?dryRun=All'), LABELLING);
       const said = await labelling.then(() => 'passes', String);
       client.close();
@@ -357,25 +359,30 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     expect(await label('system:serviceaccount:default:jonny-op')).toBe('actors/a-first');
   });
 
-  it('answer a dry run like the real change, and do not count it', async () => {
-    const room = await Room.open(
+  test('answer a dry run like the real change, and do not count it', async () => {
+    const room = await TestNamespace.open(
       cluster,
       'dry',
       configMap('dry', 'held'),
       lock('dry', 'red', { operations: ['CREATE', 'DELETE'] }),
     );
     const { admin } = room;
-    const remove = (options: object) => rejection(admin.delete(room.path('configmaps/held'), options));
-    expect(await remove({ dryRun: ['All'] })).toBe(room.said('DELETE', 'configmaps'));
-    expect(await denials('dry')).toEqual({});
-    expect(await remove({})).toBe(room.said('DELETE', 'configmaps'));
-    expect(await rejection(admin.create(room.path('pods'), pod('dry', 'made')))).toBe(room.said('CREATE', 'pods'));
-    const counted = await denials('dry');
-    expect(Object.keys(counted).toSorted()).toEqual([denialsOf('CREATE', 'pods'), denialsOf('DELETE', 'configmaps')]);
+    const remove = (options: object) => catchRejection(admin.delete(room.path('configmaps/held'), options));
+    expect(await remove({ dryRun: ['All'] })).toBe(room.refusalText('DELETE', 'configmaps'));
+    expect(await readDenials('dry')).toEqual({});
+    expect(await remove({})).toBe(room.refusalText('DELETE', 'configmaps'));
+    expect(await catchRejection(admin.create(room.path('pods'), pod('dry', 'made')))).toBe(
+      room.refusalText('CREATE', 'pods'),
+    );
+    const counted = await readDenials('dry');
+    expect(Object.keys(counted).toSorted()).toEqual([
+      denialSeries('CREATE', 'pods'),
+      denialSeries('DELETE', 'configmaps'),
+    ]);
     // API servers before 1.23 ask twice about a DELETE that is refused.
-    expect([1, 2]).toContain(counted[denialsOf('DELETE', 'configmaps')]);
+    expect([1, 2]).toContain(counted[denialSeries('DELETE', 'configmaps')]);
     await until('Events on the object and on the lock', async () => {
-      const { items } = eventsSchema.parse(JSON.parse(await admin.text('GET', room.path('events'))));
+      const { items } = eventsSchema.parse(JSON.parse(await admin.requestText('GET', room.path('events'))));
       const told = items.map(
         ({ involvedObject: { kind, apiVersion, name }, reason }) => `${kind} ${apiVersion} ${name} ${reason}`,
       );
@@ -385,14 +392,14 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     });
   });
 
-  async function denials(namespace: string): Promise<Readonly<Record<string, number>>> {
-    const all = Object.entries(await cluster.guard.samples('etcdguard_lock_denials_total{'));
+  async function readDenials(namespace: string): Promise<Readonly<Record<string, number>>> {
+    const all = Object.entries(await cluster.guard.readSamples('etcdguard_lock_denials_total{'));
     return Object.fromEntries(all.filter(([series]) => series.includes(`namespace="${namespace}"`)));
   }
 
   describeOnce('their status', () => {
-    it('shows what they lock, who may change it, and who was refused', async () => {
-      const room = await Room.open(
+    test('shows what they lock, who may change it, and who was refused', async () => {
+      const room = await TestNamespace.open(
         cluster,
         'shown',
         configMap('shown', 'one'),
@@ -401,10 +408,10 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
         configMap('shown', 'other', { labels: {} }),
         lock('shown', 'red', { until: '2099-01-01T00:00:00Z' }),
       );
-      expect(await condition(room, 'red', ['InForce', 'Enforced'])).toBe(
+      expect(await waitForCondition(room, 'red', ['InForce', 'Enforced'])).toBe(
         'True Enforced: changes by others are refused',
       );
-      expect(await condition(room, 'red', ['Counted', 'NotCounted'])).toBe(
+      expect(await waitForCondition(room, 'red', ['Counted', 'NotCounted'])).toBe(
         'False NotCounted: matched leaves out secrets (no permission to list them); these are locked, too',
       );
       const kubeconfig = `--kubeconfig=${cluster.api.kubeconfig}`;
@@ -417,9 +424,9 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       expect(told.stdout).toMatch(
         /^LOCK .*\nshown\/red +aura=red +ServiceAccount shown\/jonny-op +3 +2099-01-01T00:00:00Z +yes \(Enforced\)$/,
       );
-      const alice = await cluster.api.client({ user: 'oidc:alice', groups: [MASTERS] });
+      const alice = await cluster.api.createClient({ user: 'oidc:alice', groups: [MASTERS] });
       for (const name of ['one', 'two', 'one', 'two']) {
-        await rejection(alice.patch(room.path(`configmaps/${name}`), LABELLING));
+        await catchRejection(alice.patch(room.path(`configmaps/${name}`), LABELLING));
       }
       const { stdout } = await room.kubectl('get', 'exclusivelocks');
       const [header = '', row = ''] = stdout.split('\n');
@@ -427,7 +434,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       expect(row).toMatch(/^red +3 +ServiceAccount shown\/jonny-op +2099-01-01T00:00:00Z +\d+s +\d+s *$/);
       const path = '/apis/etcd-guard.io/v1alpha1/namespaces/shown/exclusivelocks/red';
       // API servers may ask twice about one request.
-      const counted = Object.values(await denials('shown')).reduce((sum, one) => sum + one, 0);
+      const counted = Object.values(await readDenials('shown')).reduce((sum, one) => sum + one, 0);
       expect(counted).toBeGreaterThanOrEqual(4);
       await until('all denials are written down', async () => {
         const { status } = await cluster.api.admin.get(path);
@@ -438,9 +445,9 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       });
     });
 
-    it('is followed by status --watch until the lock is deleted', async () => {
-      const room = await Room.open(cluster, 'watched', lock('watched', 'red'));
-      await condition(room, 'red', ['InForce', 'Enforced']);
+    test('is followed by status --watch until the lock is deleted', async () => {
+      const room = await TestNamespace.open(cluster, 'watched', lock('watched', 'red'));
+      await waitForCondition(room, 'red', ['InForce', 'Enforced']);
       const kubeconfig = `--kubeconfig=${cluster.api.kubeconfig}`;
       const args = [inject('program'), 'status', '--watch', kubeconfig, '--namespace=watched'];
       const watching = await ManagedProcess.start(process.execPath, args);
@@ -453,12 +460,12 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       await expect(watching.kill('SIGINT')).resolves.toStrictEqual({ code: 130, signal: null });
     });
 
-    it('reports locks that have less effect than they seem to', async () => {
+    test('reports locks that have less effect than they seem to', async () => {
       const impossible = {
         matchLabels: RED,
         matchExpressions: [{ key: 'aura', operator: 'DoesNotExist' }],
       };
-      const room = await Room.open(
+      const room = await TestNamespace.open(
         cluster,
         'verdicts',
         configMap('verdicts', 'held'),
@@ -467,16 +474,16 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
         lock('verdicts', 'unasked', { resources: ['endpoints', 'pods'] }),
         lock('verdicts', 'over', { until: '2020-01-01T00:00:00Z' }),
       );
-      expect(await condition(room, 'impossible', ['Accepted', 'ImpossibleSelector'])).toBe(
+      expect(await waitForCondition(room, 'impossible', ['Accepted', 'ImpossibleSelector'])).toBe(
         'False ImpossibleSelector: spec.selector: no object can meet all of its requirements for the label aura; so the lock has no effect',
       );
-      expect(await condition(room, 'unknown', ['Accepted', 'UnknownResource'])).toBe(
+      expect(await waitForCondition(room, 'unknown', ['Accepted', 'UnknownResource'])).toBe(
         'False UnknownResource: the API server has no such namespaced resource: statefulsets (is statefulsets.apps meant?), gizmos.example.com',
       );
-      expect(await condition(room, 'unasked', ['InForce', 'ResourceNotAsked'])).toBe(
+      expect(await waitForCondition(room, 'unasked', ['InForce', 'ResourceNotAsked'])).toBe(
         'False ResourceNotAsked: the rules of ValidatingWebhookConfiguration etcd-guard-locks do not name endpoints, so they are not locked: add them to exclusiveLocks.resources of the chart, or to your kustomization',
       );
-      expect(await condition(room, 'over', ['InForce', 'Expired'])).toMatch(
+      expect(await waitForCondition(room, 'over', ['InForce', 'Expired'])).toMatch(
         /^False Expired: it ended at 2020-01-01T00:00:00.000Z/,
       );
       await room.admin.patch(room.path('configmaps/held'), LABELLING);
@@ -487,12 +494,16 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       ]);
     });
 
-    it("has conditions that agree on what is locked, and follows the webhook's rules at once", async () => {
-      const room = await Room.open(cluster, 'jobs', lock('jobs', 'red', { resources: ['cronjobs.batch', 'secrets'] }));
-      expect(await condition(room, 'red', ['InForce', 'ResourceNotAsked'])).toContain(
+    test("has conditions that agree on what is locked, and follows the webhook's rules at once", async () => {
+      const room = await TestNamespace.open(
+        cluster,
+        'jobs',
+        lock('jobs', 'red', { resources: ['cronjobs.batch', 'secrets'] }),
+      );
+      expect(await waitForCondition(room, 'red', ['InForce', 'ResourceNotAsked'])).toContain(
         'do not name cronjobs.batch, so they are not locked',
       );
-      expect(await condition(room, 'red', ['Counted', 'NotCounted'])).toBe(
+      expect(await waitForCondition(room, 'red', ['Counted', 'NotCounted'])).toBe(
         'False NotCounted: matched leaves out secrets (no permission to list them); these are locked, too',
       );
       const rule = {
@@ -506,26 +517,26 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       const [first, ...others] = webhooks;
       const more = [{ ...first, rules: [...first.rules, rule] }, ...others];
       await room.admin.patch(LOCK_CONFIGURATION, { webhooks: more });
-      await condition(room, 'red', ['InForce', 'Enforced'], SOON);
+      await waitForCondition(room, 'red', ['InForce', 'Enforced'], SOON);
       await room.admin.patch(LOCK_CONFIGURATION, { webhooks });
     });
 
-    it('follows the label of their namespace at once, and names it when it is missing', async () => {
-      const room = await Room.open(cluster, 'relabelled', lock('relabelled', 'red'));
-      await condition(room, 'red', ['InForce', 'Enforced']);
+    test('follows the label of their namespace at once, and names it when it is missing', async () => {
+      const room = await TestNamespace.open(cluster, 'relabelled', lock('relabelled', 'red'));
+      await waitForCondition(room, 'red', ['InForce', 'Enforced']);
       await room.label(null);
-      expect(await condition(room, 'red', ['InForce', 'NamespaceNotLabelled'], SOON)).toBe(
+      expect(await waitForCondition(room, 'red', ['InForce', 'NamespaceNotLabelled'], SOON)).toBe(
         'False NamespaceNotLabelled: namespace relabelled is not labelled etcd-guard.io/lock=enabled, so the lock has no effect there: kubectl label namespace relabelled etcd-guard.io/lock=enabled',
       );
       await room.label('enabled');
-      await condition(room, 'red', ['InForce', 'Enforced'], SOON);
+      await waitForCondition(room, 'red', ['InForce', 'Enforced'], SOON);
     });
   });
 
-  itOnce('print their reason without control characters wherever it is shown', async () => {
+  testOnce('print their reason without control characters wherever it is shown', async () => {
     const reason = 'do not\u001B[2J\u202E touch\nit';
     const shown = 'configmaps here; do not [2J touch it';
-    const room = await Room.open(
+    const room = await TestNamespace.open(
       cluster,
       'text',
       configMap('text', 'denied'),
@@ -538,26 +549,26 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       }),
     );
     const denied = room.admin.patch(room.path('configmaps/denied'), LABELLING);
-    expect(await rejection(denied)).toContain(shown);
+    expect(await catchRejection(denied)).toContain(shown);
     // API servers drop a warning with control characters.
     expect(await room.kubectl('label', 'cm', 'warned', 'a=b')).toMatchObject({
       exitCode: 0,
       stderr: expect.stringContaining(shown),
     });
     await until('both Events are there', async () => {
-      const events = await room.admin.text('GET', room.path('events'));
+      const events = await room.admin.requestText('GET', room.path('events'));
       return events.split(shown).length > 2;
     });
   });
 
-  itOnce('do not count as protection of an etcd, although their webhook also reviews pods', async () => {
+  testOnce('do not count as protection of an etcd, although their webhook also reviews pods', async () => {
     const etcdGuard = {
       apiVersion: 'etcd-guard.io/v1alpha1',
       kind: 'EtcdGuard',
       metadata: { name: 'etcd', namespace: 'unguarded' },
       spec: { selector: { matchLabels: RED } },
     };
-    await Room.open(cluster, 'unguarded', pod('unguarded', 'etcd-0'), etcdGuard);
+    await TestNamespace.open(cluster, 'unguarded', pod('unguarded', 'etcd-0'), etcdGuard);
     const kubeconfig = `--kubeconfig=${cluster.api.kubeconfig}`;
     const args = [inject('program'), 'check', 'etcd-0', kubeconfig, '--namespace=unguarded'];
     expect(await execa(process.execPath, args, { reject: false })).toMatchObject({
@@ -574,14 +585,14 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
 
     beforeAll(async () => {
       await cluster.api.apply({ apiVersion: 'v1', kind: 'Node', metadata: { name: 'node-a' } });
-      kubelet = await cluster.api.client({
+      kubelet = await cluster.api.createClient({
         user: 'system:node:node-a',
         groups: ['system:nodes'],
       });
     });
 
-    it('the kubelet’s status updates, and its final DELETE of a terminating pod', async () => {
-      const room = await Room.open(cluster, 'nodes', pod('nodes', 'my-pod'));
+    test('the kubelet’s status updates, and its final DELETE of a terminating pod', async () => {
+      const room = await TestNamespace.open(cluster, 'nodes', pod('nodes', 'my-pod'));
       await room.admin.delete(room.path('pods/my-pod'));
       await room.apply(pod('nodes', 'other'), lock('nodes', 'red', LOCKED));
       const path = '/api/v1/namespaces/nodes/pods';
@@ -589,23 +600,23 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       await kubelet.patch(`${path}/other/status`, status);
       const refused = `403 ${REFUSED.replace(LOCK_WEBHOOK, `status.${LOCK_WEBHOOK}`)}nodes/red (aura=red): nobody may UPDATE pods here${advice('nodes')}`;
       const { admin } = cluster.api;
-      expect(await rejection(admin.patch(`${path}/other/status`, status))).toBe(refused);
+      expect(await catchRejection(admin.patch(`${path}/other/status`, status))).toBe(refused);
       await kubelet.delete(`${path}/my-pod`, { gracePeriodSeconds: 0 });
       await until('my-pod is gone', async () =>
         (await admin.list(path)).every(({ metadata }) => metadata.name !== 'my-pod'),
       );
       // It is nobody's privilege to delete what is not terminating.
-      expect(await rejection(kubelet.delete(`${path}/other`))).toContain('nobody may DELETE pods');
+      expect(await catchRejection(kubelet.delete(`${path}/other`))).toContain('nobody may DELETE pods');
     });
 
-    it('garbage collection of an object whose owner was deleted', async () => {
-      const room = await Room.open(cluster, 'garbage', configMap('garbage', 'owner', { labels: {} }));
+    test('garbage collection of an object whose owner was deleted', async () => {
+      const room = await TestNamespace.open(cluster, 'garbage', configMap('garbage', 'owner', { labels: {} }));
       const { admin } = cluster.api;
       const configMaps = '/api/v1/namespaces/garbage/configmaps';
       const owner = await admin.get(`${configMaps}/owner`);
       const ownerReferences = [{ apiVersion: 'v1', kind: 'ConfigMap', name: 'owner', uid: owner.metadata.uid }];
       await room.apply(configMap('garbage', 'owned', { ownerReferences }), lock('garbage', 'red', LOCKED));
-      expect(await rejection(admin.delete(`${configMaps}/owned`))).toContain(REFUSED);
+      expect(await catchRejection(admin.delete(`${configMaps}/owned`))).toContain(REFUSED);
       await admin.delete(`${configMaps}/owner`);
       await until(
         'the owned one is collected',
@@ -614,8 +625,8 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       );
     });
 
-    it('the deletion of a namespace, whatever is locked in it', async () => {
-      const room = await Room.open(
+    test('the deletion of a namespace, whatever is locked in it', async () => {
+      const room = await TestNamespace.open(
         cluster,
         'ending',
         configMap('ending', 'held'),
@@ -627,14 +638,14 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
           }),
         ),
       );
-      expect(await rejection(room.admin.delete(room.path('exclusivelocks/red')))).toContain(REFUSED);
+      expect(await catchRejection(room.admin.delete(room.path('exclusivelocks/red')))).toContain(REFUSED);
       await room.admin.delete('/api/v1/namespaces/ending');
       await isGone(cluster.api, '/api/v1/namespaces/ending', 180_000);
     });
   });
 
-  it("can lock themselves, and are released by removing the namespace's label", async () => {
-    const room = await Room.open(
+  test("can lock themselves, and are released by removing the namespace's label", async () => {
+    const room = await TestNamespace.open(
       cluster,
       'itself',
       lock('itself', 'red', {
@@ -644,23 +655,23 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     );
     const { admin } = room;
     const labelling = admin.patch(room.path('exclusivelocks/red'), { metadata: { labels: RED } });
-    expect(await rejection(labelling)).toContain('nobody may UPDATE exclusivelocks.etcd-guard.io here');
+    expect(await catchRejection(labelling)).toContain('nobody may UPDATE exclusivelocks.etcd-guard.io here');
     await room.apply(labelled(lock('itself', 'own', { exclusive: [], resources: ['exclusivelocks.etcd-guard.io'] })));
     const remove = () => admin.delete(room.path('exclusivelocks/own')).then(() => true);
-    expect(await rejection(remove())).toContain(REFUSED);
+    expect(await catchRejection(remove())).toContain(REFUSED);
     await room.label(null);
     await until('the lock can be deleted', remove);
   });
 
-  it('ignore namespaces without the label, and refuse all changes in the others while etcd-guard is down', async () => {
-    const room = await Room.open(cluster, 'alone', configMap('alone', 'held', { labels: {} }));
+  test('ignore namespaces without the label, and refuse all changes in the others while etcd-guard is down', async () => {
+    const room = await TestNamespace.open(cluster, 'alone', configMap('alone', 'held', { labels: {} }));
     const { admin } = room;
     const outside = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'outside' } };
     await cluster.api.apply(outside, configMap('outside', 'held'), lock('outside', 'red'));
     await cluster.guard.process.stop();
     await admin.patch('/api/v1/namespaces/outside/configmaps/held', LABELLING);
     const label = () => admin.patch(room.path('configmaps/held'), LABELLING);
-    expect(await rejection(label())).toContain(`failed calling webhook "${LOCK_WEBHOOK}"`);
+    expect(await catchRejection(label())).toContain(`failed calling webhook "${LOCK_WEBHOOK}"`);
     await admin.delete(LOCK_CONFIGURATION);
     await until('all locks are lifted', label);
   });
@@ -676,7 +687,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
   describe('when their component is not installed', () => {
     beforeAll(() => cluster.removeComponent());
 
-    it('are created with a warning, and report that they have no effect', async () => {
+    test('are created with a warning, and report that they have no effect', async () => {
       const { api } = cluster;
       await until('the author is warned', async () => {
         const document = JSON.stringify(lock('default', 'red'));
@@ -690,7 +701,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       await hasReason('exclusivelocks/red', 'WebhookNotRegistered');
     });
 
-    it('spec.inject of an EtcdGuard also warns and reports that it has no effect', async () => {
+    test('spec.inject of an EtcdGuard also warns and reports that it has no effect', async () => {
       const { api } = cluster;
       const labels = { app: 'web' };
       const guard = {
@@ -708,9 +719,9 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       await hasReason('etcdguards/web', 'InjectionNotInstalled');
     });
 
-    it('can be read, like EtcdGuards, by all who may view the namespace, but changed only with etcd-guard-edit', async () => {
+    test('can be read, like EtcdGuards, by all who may view the namespace, but changed only with etcd-guard-edit', async () => {
       const { api } = cluster;
-      const may = async (user: string, verb: string, resource: string): Promise<boolean> => {
+      const isAllowed = async (user: string, verb: string, resource: string): Promise<boolean> => {
         const resourceAttributes = { namespace: 'default', group: 'etcd-guard.io', resource, verb };
         const { status } = await api.admin.create('/apis/authorization.k8s.io/v1/subjectaccessreviews', {
           spec: { user, resourceAttributes },
@@ -728,11 +739,11 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       }
       for (const type of ['etcdguards', 'exclusivelocks']) {
         for (const user of ['view', 'edit', 'admin']) {
-          await until(`${user} sees ${type}`, () => may(user, 'list', type));
-          expect(await may(user, 'update', type)).toBe(false);
+          await until(`${user} sees ${type}`, () => isAllowed(user, 'list', type));
+          expect(await isAllowed(user, 'update', type)).toBe(false);
         }
       }
-      await until('its own role may write', () => may('etcd-guard-edit', 'create', 'etcdguards'));
+      await until('its own role may write', () => isAllowed('etcd-guard-edit', 'create', 'etcdguards'));
     });
   });
 });

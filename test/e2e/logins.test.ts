@@ -1,7 +1,7 @@
-import { afterAll, beforeAll, expect, inject, it } from 'vitest';
-import { bindClaim, claimOf, CLAIMS } from '../harness/claims.ts';
+import { afterAll, beforeAll, expect, inject, test } from 'vitest';
+import { bindClaim, getClaimName, CLAIMS } from '../harness/claims.ts';
 import { GuardedCluster } from '../harness/guarded-cluster.ts';
-import { loginEtcd } from '../harness/login-etcd.ts';
+import { findLoginEtcd } from '../harness/login-etcd.ts';
 import { StatefulEtcd } from '../harness/stateful-etcd.ts';
 import { until } from '../harness/until.ts';
 
@@ -37,7 +37,7 @@ beforeAll(async () => {
     name: 'db',
     firstHost: 237,
     claims: true,
-    etcd: { binaries: await loginEtcd(), auth: ROOT, args: ['--bcrypt-cost=4'] },
+    etcd: { binaries: await findLoginEtcd(), auth: ROOT, args: ['--bcrypt-cost=4'] },
     guard: { members: { auth: { secretName: metadata.name } } },
   });
   await api.startControllerManager(['statefulset']);
@@ -55,9 +55,9 @@ function tryDelete(path: string): Promise<string> {
   return cluster.api.admin.delete(path, { dryRun: ['All'] }).then(() => 'allowed', String);
 }
 
-it("keeps the PVC of a healthy member that has forgotten etcd-guard's token", async () => {
-  const { name = '' } = (await db.etcd.followers())[0] ?? {};
-  const claim = `${CLAIMS}/${claimOf(name)}`;
+test("keeps the PVC of a healthy member that has forgotten etcd-guard's token", async () => {
+  const { name = '' } = (await db.etcd.listFollowers())[0] ?? {};
+  const claim = `${CLAIMS}/${getClaimName(name)}`;
   await until('the guard has logged in', async () => {
     expect(await tryDelete(claim)).toContain('to replace the member');
     return true;
@@ -67,7 +67,7 @@ it("keeps the PVC of a healthy member that has forgotten etcd-guard's token", as
 
   expect(await tryDelete(claim)).toContain(DENIED);
   // The guard counts on the restarted member again, so a rollout goes on.
-  const other = (await db.etcd.followers()).find((member) => member.name !== name);
+  const other = (await db.etcd.listFollowers()).find((member) => member.name !== name);
   const pod = `/api/v1/namespaces/default/pods/${other?.name}`;
   await until('another follower may go', async () => (await tryDelete(pod)) === 'allowed');
 }, 120_000);

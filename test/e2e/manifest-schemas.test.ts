@@ -1,16 +1,16 @@
 import { readFileSync } from 'node:fs';
 import { cp, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { z } from 'zod';
-import { DEPLOY, kustomizations, objectsIn, render, type Manifest } from '../deploy/manifests.ts';
-import { faultsOf, misspellings, wrong } from '../deploy/schemas.ts';
-import { currentKubectl } from '../harness/current-kubectl.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { DEPLOY, listKustomizations, parseObjects, render, type Manifest } from '../deploy/manifests.ts';
+import { findFaults, listMisspellings, misspellWord } from '../deploy/schemas.ts';
+import { findCurrentKubectl } from '../harness/current-kubectl.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 
-const kubectl = await currentKubectl();
-const textOf = (file: string): string => readFileSync(join(DEPLOY, file), 'utf8');
+const kubectl = await findCurrentKubectl();
+const readText = (file: string): string => readFileSync(join(DEPLOY, file), 'utf8');
 
 const operationsSchema = z.array(z.looseObject({ op: z.string(), path: z.string() }));
 
@@ -38,10 +38,10 @@ interface Mistake {
 }
 
 /** Each field that kustomizations have, misspelt where it first occurs. */
-const IN_KUSTOMIZATIONS: readonly Mistake[] = firstOfEach(
-  kustomizations().flatMap(({ path, kind }) => {
+const IN_KUSTOMIZATIONS: readonly Mistake[] = pickFirstOfEach(
+  listKustomizations().flatMap(({ path, kind }) => {
     const file = join(path, 'kustomization.yaml');
-    return misspellings(parse(textOf(file))).map((one): readonly [string, Mistake] => [
+    return listMisspellings(parse(readText(file))).map((one): readonly [string, Mistake] => [
       `${kind} ${one.path.replaceAll(/\d+/g, 'N')}`,
       {
         kustomization: path,
@@ -53,7 +53,7 @@ const IN_KUSTOMIZATIONS: readonly Mistake[] = firstOfEach(
   }),
 );
 
-function firstOfEach(entries: readonly (readonly [string, Mistake])[]): readonly Mistake[] {
+function pickFirstOfEach(entries: readonly (readonly [string, Mistake])[]): readonly Mistake[] {
   // Of several with one key a Map keeps the last.
   return [...new Map(entries.toReversed()).values()];
 }
@@ -64,11 +64,11 @@ interface Patch {
   readonly operations: z.infer<typeof operationsSchema>;
 }
 
-const PATCHES: readonly Patch[] = kustomizations().flatMap(({ path, patches, patchesJson6902 }) =>
+const PATCHES: readonly Patch[] = listKustomizations().flatMap(({ path, patches, patchesJson6902 }) =>
   [...patches, ...patchesJson6902].flatMap(({ path: name }) => {
     if (name === undefined) return [];
     const file = join(path, name);
-    return { kustomization: path, file, operations: operationsSchema.parse(parse(textOf(file))) };
+    return { kustomization: path, file, operations: operationsSchema.parse(parse(readText(file))) };
   }),
 );
 
@@ -79,7 +79,7 @@ const PATCHES: readonly Patch[] = kustomizations().flatMap(({ path, patches, pat
 const IN_PATCHES: readonly Mistake[] = PATCHES.flatMap(({ kustomization, file, operations }) =>
   operations.flatMap((operation, index) => {
     if (operation.path.startsWith('/metadata/labels/')) return [];
-    const path = operation.path.replace(/[A-Za-z]+(?=[-\d/]*$)/, wrong);
+    const path = operation.path.replace(/[A-Za-z]+(?=[-\d/]*$)/, misspellWord);
     const text = stringify(operations.with(index, { ...operation, path }));
     return { kustomization, file, text, what: `${file} ${path}` };
   }),
@@ -92,13 +92,13 @@ describe('the schema check of the deploy folder', () => {
   let directory: TemporaryDirectory;
 
   beforeAll(async () => {
-    directory = await temporaryDirectory('misspelt');
+    directory = await createTemporaryDirectory('misspelt');
     await cp(DEPLOY, join(directory.path, 'deploy'), { recursive: true });
     // These are applied by hand.
-    const all = [...objectsIn(textOf('etcd/components/tls/certificates.yaml'))];
-    for (const { path } of kustomizations()) all.push(...(await renderHere(path)));
+    const all = [...parseObjects(readText('etcd/components/tls/certificates.yaml'))];
+    for (const { path } of listKustomizations()) all.push(...(await renderHere(path)));
     objects = [...new Map(all.map((object) => [JSON.stringify(object), object])).values()];
-    definitions = objectsIn(textOf('webhook/10-crd.yaml'));
+    definitions = parseObjects(readText('webhook/10-crd.yaml'));
   });
 
   afterAll(async () => {
@@ -107,7 +107,7 @@ describe('the schema check of the deploy folder', () => {
 
   /** What the copy of deploy renders; a component with what it is for. */
   async function renderHere(path: string): Promise<readonly Manifest[]> {
-    const found = kustomizations().find((one) => one.path === path);
+    const found = listKustomizations().find((one) => one.path === path);
     if (found?.kind === 'Kustomization') return render(kubectl, join(directory.path, 'deploy', path));
     const base = path.startsWith('etcd') ? 'etcd' : 'webhook';
     const components = [...(ADDS_TO[path] ?? []), path].map((name) => `deploy/${name}`);
@@ -117,7 +117,7 @@ describe('the schema check of the deploy folder', () => {
   }
 
   /** Mistakes that kustomize renders without a word, with what comes of each. */
-  async function rendered(mistakes: readonly Mistake[]): Promise<ReadonlyMap<string, readonly Manifest[]>> {
+  async function renderMistakes(mistakes: readonly Mistake[]): Promise<ReadonlyMap<string, readonly Manifest[]>> {
     const results = new Map<string, readonly Manifest[]>();
     for (const { kustomization, file, text, what } of mistakes) {
       const copy = join(directory.path, 'deploy', file);
@@ -127,18 +127,18 @@ describe('the schema check of the deploy folder', () => {
       } catch {
         // That is its notice.
       } finally {
-        await writeFile(copy, textOf(file));
+        await writeFile(copy, readText(file));
       }
     }
     return results;
   }
 
-  it('finds no errors', async () => {
-    const faults = await faultsOf(objects, definitions);
+  test('finds no errors', async () => {
+    const faults = await findFaults(objects, definitions);
     expect([...faults].map(([index, why]) => [objects[index]?.kind, why])).toEqual([]);
   });
 
-  it('covers kinds and fields that the test API servers do not serve', () => {
+  test('covers kinds and fields that the test API servers do not serve', () => {
     const kinds = new Set(objects.map(({ apiVersion, kind }) => `${apiVersion} ${kind}`));
     for (const kind of [
       'admissionregistration.k8s.io/v1 ValidatingAdmissionPolicy',
@@ -155,22 +155,22 @@ describe('the schema check of the deploy folder', () => {
     expect(JSON.stringify(objects)).toContain('"matchConditions":[{"expression":');
   });
 
-  it('catches a misspelling of any field', async () => {
+  test('catches a misspelling of any field', async () => {
     // Each field of each kind once, whichever object, entry of a list or property of a schema has it.
     const byField = new Map(
       objects.flatMap((object) =>
-        misspellings(object).map(({ document, path }) => {
+        listMisspellings(object).map(({ document, path }) => {
           const field = path.replaceAll(/(?<=\.)\d+\b|(?<=\.properties\.)[^.]+(?=\.)/g, '*');
           return [`${object.apiVersion} ${object.kind} ${field}`, document];
         }),
       ),
     );
-    const faults = await faultsOf([...byField.values()], definitions);
+    const faults = await findFaults([...byField.values()], definitions);
     expect(byField.size).toBeGreaterThan(600);
     expect([...byField.keys()].filter((_, index) => !faults.has(index))).toEqual([]);
   });
 
-  it('catches wrong and missing values', async () => {
+  test('catches wrong and missing values', async () => {
     const wrongly: readonly (readonly [string, Readonly<Record<string, unknown>>])[] = [
       ['Deployment', { spec: { replicas: '2' } }],
       ['ValidatingWebhookConfiguration', { webhooks: [{ failurePolicy: 'Fial' }] }],
@@ -187,30 +187,30 @@ describe('the schema check of the deploy folder', () => {
       const { spec: _spec, ...rest } = found;
       return { ...rest, ...parts };
     });
-    const faults = await faultsOf(all, definitions);
+    const faults = await findFaults(all, definitions);
     expect([...faults.keys()].toSorted((one, other) => one - other)).toEqual([...all.keys()]);
   });
 
-  it('catches a misspelling of any kind of field in a kustomization', async () => {
+  test('catches a misspelling of any kind of field in a kustomization', async () => {
     expect(IN_KUSTOMIZATIONS.length).toBeGreaterThan(20);
-    expect([...(await rendered(IN_KUSTOMIZATIONS)).keys()]).toEqual([]);
+    expect([...(await renderMistakes(IN_KUSTOMIZATIONS)).keys()]).toEqual([]);
   });
 
-  it.each(PATCHES)('$file has only complete operations, since one without its value is silently skipped', (patch) => {
+  test.each(PATCHES)('$file has only complete operations, since one without its value is silently skipped', (patch) => {
     for (const operation of patch.operations) {
       const fields = FIELDS_WITHOUT_VALUE[operation.op] ?? ['op', 'path', 'value'];
       expect(Object.keys(operation).toSorted()).toEqual(fields);
     }
   });
 
-  it('catches a patch that misses its field', async () => {
+  test('catches a patch that misses its field', async () => {
     expect(IN_PATCHES.length).toBeGreaterThan(25);
-    const results = [...(await rendered(IN_PATCHES))];
+    const results = [...(await renderMistakes(IN_PATCHES))];
     const faultless = new Set(objects.map((object) => JSON.stringify(object)));
     const all = results
       .flatMap(([what, made]) => made.map((object) => ({ what, object })))
       .filter(({ object }) => !faultless.has(JSON.stringify(object)));
-    const faults = await faultsOf(
+    const faults = await findFaults(
       all.map(({ object }) => object),
       definitions,
     );

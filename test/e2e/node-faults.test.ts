@@ -1,6 +1,6 @@
-import { afterAll, beforeAll, describe, expect, inject, it, type TestContext } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test, type TestContext } from 'vitest';
 import { askGateway } from '../harness/etcd-gateway.ts';
-import { GuardedCluster, nodeOf, type GuardedEtcd } from '../harness/guarded-cluster.ts';
+import { GuardedCluster, getNode, type GuardedEtcd } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
 import { markUnreachable, NODE_CONTROLLER, TAINT_CONTROLLERS } from '../harness/lost-node.ts';
 import { stallDisk, WITH_FSYNC } from '../harness/stalled-disk.ts';
@@ -27,13 +27,13 @@ async function loseTwoMembers(name: string, firstHost: number, volume: object) {
   };
   const data = { volumes: [{ name: 'data', ...volume }], container };
   const guarded = await cluster.addEtcd({ name, firstHost, data });
-  const { leader, first, second } = await guarded.roles();
+  const { leader, first, second } = await guarded.readRoles();
   for (const member of [first, second]) {
     await member.process.kill();
-    await markUnreachable(api, nodeOf(member.name));
+    await markUnreachable(api, getNode(member.name));
   }
   const hasNoLeader = async (): Promise<boolean> => {
-    const status = await guarded.etcd.status(leader.name);
+    const status = await guarded.etcd.readStatus(leader.name);
     return status !== undefined && status.leader === undefined;
   };
   await until('the survivor names no leader', hasNoLeader, WAIT);
@@ -48,26 +48,26 @@ async function expectDenied(guarded: GuardedEtcd, pod: string): Promise<string> 
 }
 
 describe.concurrent('two of three members are on lost nodes', () => {
-  it('the taint controller deletes their pods, and the survivor is kept', async () => {
+  test('the taint controller deletes their pods, and the survivor is kept', async () => {
     const nfs = { server: '127.0.0.1', path: '/etcd' };
     const { guarded, survivor, lost } = await loseTwoMembers('moving', 161, { nfs });
     expect(await expectDenied(guarded, survivor)).toContain('has no leader');
     const since = new Date();
     for (const pod of lost) {
       // Pods tolerate a lost node for five minutes, and this taint not at all.
-      await api.kubectl('taint', 'node', nodeOf(pod), 'lost=yes:NoExecute');
+      await api.kubectl('taint', 'node', getNode(pod), 'lost=yes:NoExecute');
       await guarded.isGone(pod);
-      expect(cluster.decisions(pod, since)).toContainEqual(
+      expect(cluster.listDecisions(pod, since)).toContainEqual(
         expect.objectContaining({ user: NODE_CONTROLLER, decision: 'allow', reason: 'KnownDown' }),
       );
     }
   });
 
-  it('pods on a hostPath are kept until the command from the denial is run', async () => {
+  test('pods on a hostPath are kept until the command from the denial is run', async () => {
     const hostPath = { path: '/var/lib/etcd' };
     const { guarded, lost } = await loseTwoMembers('local', 165, { hostPath });
     const denial = await expectDenied(guarded, lost[0]);
-    expect(denial).toContain(`Its node ${nodeOf(lost[0])} is not Ready, but the data is on a hostPath`);
+    expect(denial).toContain(`Its node ${getNode(lost[0])} is not Ready, but the data is on a hostPath`);
     const [, command = ''] = /kubectl (taint node .+)/.exec(denial) ?? [];
     expect(await api.kubectl(...command.split(' '))).toMatchObject({ exitCode: 0 });
     await guarded.isGone(lost[0]);
@@ -75,7 +75,7 @@ describe.concurrent('two of three members are on lost nodes', () => {
   });
 });
 
-it("leadership is not moved while a follower's disk is stalled, and that member is not shown as healthy", async ({
+test("leadership is not moved while a follower's disk is stalled, and that member is not shown as healthy", async ({
   onTestFinished,
 }: TestContext) => {
   const guarded = await cluster.addEtcd({
@@ -85,7 +85,7 @@ it("leadership is not moved while a follower's disk is stalled, and that member 
     // Long enough for a busy machine: the healthy follower alone keeps the leader in office.
     electionTimeoutMs: 3_000,
   });
-  const { leader, first: stalled, second: healthy } = await guarded.roles();
+  const { leader, first: stalled, second: healthy } = await guarded.readRoles();
   const disk = await stallDisk(stalled.process.pid);
   onTestFinished(() => disk.end());
   const write = () => askGateway([leader.clientUrl], 'kv/put', { key: btoa('key') });
@@ -97,14 +97,14 @@ it("leadership is not moved while a follower's disk is stalled, and that member 
     code: 429,
     message: expect.stringMatching(new RegExp(`${cause}.*2/3 voters healthy`, 's')),
   });
-  expect(await cluster.decided(leader.name, since)).not.toHaveProperty('handOff', 'failed');
+  expect(await cluster.waitForDecision(leader.name, since)).not.toHaveProperty('handOff', 'failed');
   expect(leader.process.output).not.toContain('starts to transfer leadership');
 
   const denial = await expectDenied(guarded, leader.name);
   expect(denial).toContain(cause);
   expect(denial).not.toContain(healthy.name);
-  const showsTwo = async () => (await api.admin.get(guarded.guardPath)).status?.['health'] === '2/3';
-  await until('the status shows 2/3', showsTwo, WAIT);
+  const isShowingTwo = async () => (await api.admin.get(guarded.guardPath)).status?.['health'] === '2/3';
+  await until('the status shows 2/3', isShowingTwo, WAIT);
   expect(await guarded.remove(stalled.name, '--dry-run=server')).toMatchObject({ exitCode: 0 });
 
   await disk.end();

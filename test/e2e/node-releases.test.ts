@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { runProgram } from '../harness/command-line.ts';
 import type { CommandResult } from '../harness/etcd-cluster.ts';
 import { GUARD_USER, GuardedCluster, type GuardedEtcd } from '../harness/guarded-cluster.ts';
 import { deleteReview } from '../harness/guard-process.ts';
-import { otherNode } from '../harness/other-node.ts';
+import { findOtherNode } from '../harness/other-node.ts';
 import { until } from '../harness/until.ts';
 
 const SECRET = 'etcd-client-tls';
@@ -15,7 +15,7 @@ describe('a cluster with one replica on Node 22, one on Node 26, and members tha
   let nodes: readonly [string, string];
 
   beforeAll(async () => {
-    nodes = await Promise.all([otherNode(22), otherNode(26)]);
+    nodes = await Promise.all([findOtherNode(22), findOtherNode(26)]);
     cluster = await GuardedCluster.start(inject('program'), { nodes });
     etcd = await cluster.addEtcd({
       name: 'etcd',
@@ -28,7 +28,7 @@ describe('a cluster with one replica on Node 22, one on Node 26, and members tha
 
   afterAll(() => cluster?.stop());
 
-  async function deletionOf(name: string): Promise<unknown> {
+  async function buildDeletion(name: string): Promise<unknown> {
     const { metadata } = await cluster.api.admin.get(etcd.podPath(name));
     const { uid = '', labels } = metadata;
     return deleteReview(name, { uid, metadata: { labels }, dryRun: true });
@@ -62,30 +62,30 @@ describe('a cluster with one replica on Node 22, one on Node 26, and members tha
     return runProgram(args, { KUBECONFIG: cluster.api.kubeconfig }, node);
   }
 
-  it("both replicas refuse the leader's deletion and allow a follower's", async () => {
-    const { leader, first } = await etcd.roles();
+  test("both replicas refuse the leader's deletion and allow a follower's", async () => {
+    const { leader, first } = await etcd.readRoles();
     for (const replica of cluster.replicas) {
       await until('it has read the Secret', async () => {
-        const { status } = await replica.review(await deletionOf(leader.name));
+        const { status } = await replica.review(await buildDeletion(leader.name));
         return status?.message.includes(`${leader.name} leads`);
       });
-      expect(await replica.review(await deletionOf(first.name))).toMatchObject({ allowed: true });
+      expect(await replica.review(await buildDeletion(first.name))).toMatchObject({ allowed: true });
     }
-    const versions = await Promise.all(cluster.replicas.map((replica) => replica.metrics()));
+    const versions = await Promise.all(cluster.replicas.map((replica) => replica.readMetrics()));
     expect(versions.map((text) => /node="v(\d+)\./.exec(text)?.[1])).toEqual(['22', '26']);
   });
 
-  it('hands leadership over when the leader is evicted', async () => {
-    const { leader } = await etcd.roles();
+  test('hands leadership over when the leader is evicted', async () => {
+    const { leader } = await etcd.readRoles();
     await etcd.evict(leader.name);
     await etcd.isGone(leader.name);
-    expect((await etcd.etcd.leader()).name).not.toBe(leader.name);
+    expect((await etcd.etcd.waitForLeader()).name).not.toBe(leader.name);
     await etcd.makeWhole();
   });
 
-  it.each([0, 1] as const)('works with status, check and handoff on each Node version (%i)', async (at) => {
+  test.each([0, 1] as const)('works with status, check and handoff on each Node version (%i)', async (at) => {
     const node = nodes[at];
-    const { leader, first } = await etcd.roles();
+    const { leader, first } = await etcd.readRoles();
     const status = await run(node, 'status');
     expect(status).toMatchObject({ exitCode: 0, stderr: '' });
     expect(status.stdout).toMatch(new RegExp(`^default/etcd +${leader.name} +3/3 +2 +1$`, 'm'));
@@ -93,6 +93,6 @@ describe('a cluster with one replica on Node 22, one on Node 26, and members tha
     expect(asked).toMatchObject({ exitCode: 0, stderr: '' });
     const moved = await run(node, 'handoff', '--yes', `--to=${first.name}`);
     expect(moved).toMatchObject({ exitCode: 0 });
-    expect((await etcd.etcd.leader()).name).toBe(first.name);
+    expect((await etcd.etcd.waitForLeader()).name).toBe(first.name);
   });
 });

@@ -2,13 +2,13 @@ import { execa } from 'execa';
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import { ROOT } from '../deploy/manifests.ts';
 import { WEBHOOK } from '../harness/admission-webhook.ts';
 import { GuardedCluster, type GuardedEtcd } from '../harness/guarded-cluster.ts';
 import type { GuardProcess } from '../harness/guard-process.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { requireBinary } from '../harness/require-binary.ts';
 import { until } from '../harness/until.ts';
 
@@ -25,7 +25,7 @@ const auditSchema = z.looseObject({
 });
 
 /** As they stand in the log. */
-function notes(decision: string, reason: string, member: string) {
+function auditAnnotations(decision: string, reason: string, member: string) {
   return {
     [`${WEBHOOK}/decision`]: decision,
     [`${WEBHOOK}/reason`]: reason,
@@ -35,13 +35,13 @@ function notes(decision: string, reason: string, member: string) {
 }
 
 /** Its labels in order. */
-async function sample(replica: GuardProcess, series: string): Promise<number | undefined> {
+async function readSample(replica: GuardProcess, series: string): Promise<number | undefined> {
   const [name = ''] = series.split('{', 1);
-  return (await replica.samples(name))[series];
+  return (await replica.readSamples(name))[series];
 }
 
-async function keeps(replica: GuardProcess): Promise<boolean> {
-  return (await sample(replica, 'etcdguard_keeps_status')) === 1;
+async function isStatusKeeper(replica: GuardProcess): Promise<boolean> {
+  return (await readSample(replica, 'etcdguard_keeps_status')) === 1;
 }
 
 describe('observing etcd-guard in a cluster', () => {
@@ -53,7 +53,7 @@ describe('observing etcd-guard in a cluster', () => {
   beforeAll(async () => {
     // What is in the docs runs it.
     requireBinary('jq');
-    directory = await temporaryDirectory('audit');
+    directory = await createTemporaryDirectory('audit');
     auditLog = join(directory.path, 'audit.log');
     const policy = join(directory.path, 'policy.yaml');
     await writeFile(policy, POLICY);
@@ -69,7 +69,7 @@ describe('observing etcd-guard in a cluster', () => {
   });
 
   /** Of requests that were meant, about this pod, that are there now. */
-  function audited(pod: string) {
+  function readAuditEvents(pod: string) {
     return readFileSync(auditLog, 'utf8')
       .split('\n')
       .filter((line) => line !== '' && !line.includes('dryRun=All'))
@@ -78,10 +78,10 @@ describe('observing etcd-guard in a cluster', () => {
   }
 
   /** The two, the one that keeps the status first. */
-  async function inOrder(): Promise<readonly [GuardProcess, GuardProcess]> {
+  async function orderReplicas(): Promise<readonly [GuardProcess, GuardProcess]> {
     const [a, b] = cluster.replicas;
     return until('one keeps the status', async () => {
-      const [first, second] = await Promise.all([keeps(a), keeps(b)]);
+      const [first, second] = await Promise.all([isStatusKeeper(a), isStatusKeeper(b)]);
       if (first === second) return undefined;
       return first ? ([a, b] as const) : ([b, a] as const);
     });
@@ -92,22 +92,22 @@ describe('observing etcd-guard in a cluster', () => {
       await etcd.makeWhole();
     });
 
-    it('records the decision and its reason for a refusal, an eviction and break-glass', async () => {
-      const { leader, first, second } = await etcd.roles();
+    test('records the decision and its reason for a refusal, an eviction and break-glass', async () => {
+      const { leader, first, second } = await etcd.readRoles();
       expect(await etcd.remove(leader.name)).toMatchObject({ exitCode: 1 });
-      expect(audited(leader.name).at(-1)).toMatchObject({
+      expect(readAuditEvents(leader.name).at(-1)).toMatchObject({
         level: 'Metadata',
         verb: 'delete',
         responseStatus: { code: 403 },
-        annotations: notes('deny', 'LeaderProtected', leader.id),
+        annotations: auditAnnotations('deny', 'LeaderProtected', leader.id),
       });
 
       await etcd.evict(first.name);
-      expect(audited(first.name).find(({ verb }) => verb === 'create')).toMatchObject({
+      expect(readAuditEvents(first.name).find(({ verb }) => verb === 'create')).toMatchObject({
         level: 'Metadata',
         objectRef: { subresource: 'eviction' },
         responseStatus: { code: 201 },
-        annotations: notes('allow', 'Spared', first.id),
+        annotations: auditAnnotations('allow', 'Spared', first.id),
       });
       await etcd.isGone(first.name);
 
@@ -115,7 +115,7 @@ describe('observing etcd-guard in a cluster', () => {
       const annotations = { 'etcd-guard.io/break-glass': 'fire drill' };
       await admin.patch(etcd.podPath(second.name), { metadata: { annotations } });
       expect(await etcd.remove(second.name, '--wait=false')).toMatchObject({ exitCode: 0 });
-      const broken = audited(second.name).find(({ verb }) => verb === 'delete');
+      const broken = readAuditEvents(second.name).find(({ verb }) => verb === 'delete');
       expect(broken).toMatchObject({
         responseStatus: { code: 200 },
         annotations: {
@@ -154,24 +154,24 @@ describe('observing etcd-guard in a cluster', () => {
 
     const LEADS = 'etcdguard_cluster_has_leader{guard="etcd",namespace="default"}';
 
-    it('report each cluster only from the replica that writes the status, and the counters from both', async () => {
-      const [keeper, other] = await inOrder();
+    test('report each cluster only from the replica that writes the status, and the counters from both', async () => {
+      const [keeper, other] = await orderReplicas();
       await until('the cluster was looked at', async () => {
-        return (await sample(keeper, LEADS)) === 1;
+        return (await readSample(keeper, LEADS)) === 1;
       });
       for (const name of ['etcdguard_cluster_', 'etcdguard_reservations', 'etcdguard_guarded_pods']) {
-        expect(Object.keys(await keeper.samples(name)).length).toBeGreaterThan(0);
-        expect(await other.samples(name)).toStrictEqual({});
+        expect(Object.keys(await keeper.readSamples(name)).length).toBeGreaterThan(0);
+        expect(await other.readSamples(name)).toStrictEqual({});
       }
       for (const replica of cluster.replicas) {
-        const own = await replica.samples('etcdguard_break_glass_total{');
+        const own = await replica.readSamples('etcdguard_break_glass_total{');
         expect(Object.keys(own)).toStrictEqual(['etcdguard_break_glass_total{guard="etcd",namespace="default"}']);
-        expect(await replica.samples('etcdguard_ready')).toStrictEqual({ etcdguard_ready: 1 });
+        expect(await replica.readSamples('etcdguard_ready')).toStrictEqual({ etcdguard_ready: 1 });
       }
     });
 
-    it('count pods that look like etcd and have no EtcdGuard, with the shipped permissions', async () => {
-      const [keeper, other] = await inOrder();
+    test('count pods that look like etcd and have no EtcdGuard, with the shipped permissions', async () => {
+      const [keeper, other] = await orderReplicas();
       const stray = {
         apiVersion: 'v1',
         kind: 'Pod',
@@ -184,20 +184,20 @@ describe('observing etcd-guard in a cluster', () => {
       };
       await cluster.api.apply(stray);
       const counted = 'etcdguard_unguarded_pods{namespace="default"}';
-      await until('it is counted', async () => (await sample(keeper, counted)) === 1);
-      expect(await other.samples('etcdguard_unguarded_pods{')).toStrictEqual({});
+      await until('it is counted', async () => (await readSample(keeper, counted)) === 1);
+      expect(await other.readSamples('etcdguard_unguarded_pods{')).toStrictEqual({});
     });
 
-    it('come from the other replica after the one that writes the status dies', async () => {
-      const [keeper, other] = await inOrder();
+    test('come from the other replica after the one that writes the status dies', async () => {
+      const [keeper, other] = await orderReplicas();
       await keeper.process.kill();
       await until(
         'the other looks at the cluster',
-        async () => (await keeps(other)) && (await sample(other, LEADS)) === 1,
+        async () => (await isStatusKeeper(other)) && (await readSample(other, LEADS)) === 1,
         { timeoutMs: 60_000 },
       );
       const voters = 'etcdguard_cluster_voters{guard="etcd",health="healthy",namespace="default"}';
-      expect(await sample(other, voters)).toBe(3);
+      expect(await readSample(other, voters)).toBe(3);
     });
   });
 });

@@ -1,7 +1,7 @@
-import { afterAll, beforeAll, describe, inject, it, type ExpectStatic } from 'vitest';
+import { afterAll, beforeAll, describe, inject, test, type ExpectStatic } from 'vitest';
 import { z } from 'zod';
 import { AutoProtected } from '../harness/auto-protected.ts';
-import { claimOf, CLAIMS } from '../harness/claims.ts';
+import { getClaimName, CLAIMS } from '../harness/claims.ts';
 import { isGone } from '../harness/gone.ts';
 import type { KubeClient } from '../harness/kube-client.ts';
 import { CLUSTERS, GROUP, INSTALLATION, MEMBERS } from '../harness/operator/manifests.ts';
@@ -39,7 +39,7 @@ beforeAll(async () => {
   await cluster.api.kubectl(
     ...`create clusterrolebinding deployer --clusterrole=cluster-admin --user=${user}`.split(' '),
   );
-  deployer = await cluster.api.client({ user, groups: ['system:serviceaccounts'] });
+  deployer = await cluster.api.createClient({ user, groups: ['system:serviceaccounts'] });
   const pipelineUser = 'system:serviceaccount:tools:pipeline';
   await cluster.api.apply({
     apiVersion: 'rbac.authorization.k8s.io/v1',
@@ -50,7 +50,7 @@ beforeAll(async () => {
   await cluster.api.kubectl(
     ...`create clusterrolebinding pipeline --clusterrole=pipeline --user=${pipelineUser}`.split(' '),
   );
-  pipeline = await cluster.api.client({ user: pipelineUser, groups: ['system:serviceaccounts'] });
+  pipeline = await cluster.api.createClient({ user: pipelineUser, groups: ['system:serviceaccounts'] });
 });
 
 afterAll(async () => {
@@ -97,7 +97,7 @@ describe.concurrent.each([
     const pods = await etcd.waitForVoters(voters);
     const isSettled = async (): Promise<boolean> => {
       const claims = await listNames(CLAIMS, name);
-      if (claims.join() !== pods.map(claimOf).join()) throw new Error(`claims: ${claims.join()}`);
+      if (claims.join() !== pods.map(getClaimName).join()) throw new Error(`claims: ${claims.join()}`);
       const status = statusSchema.parse((await admin.get(guard)).status);
       return status.health === `${voters}/${voters}` && Object.keys(status.volumes).length >= voters;
     };
@@ -105,7 +105,7 @@ describe.concurrent.each([
     return pods;
   }
 
-  it('is protected automatically', inOrder, async ({ expect }) => {
+  test('is protected automatically', inOrder, async ({ expect }) => {
     await settle(3);
     await expect
       .poll(() => admin.get(guard), POLL)
@@ -115,22 +115,22 @@ describe.concurrent.each([
       });
   });
 
-  it('has its leader and its PVCs protected from a user', inOrder, async ({ expect }) => {
+  test('has its leader and its PVCs protected from a user', inOrder, async ({ expect }) => {
     const pods = await settle(3);
     const leader = await etcd.findLeader();
     expect(await tryToDelete(`${PODS}/${leader}`)).toContain(`${leader} leads etcd cluster`);
-    for (const pod of pods) expect(await tryToDelete(`${CLAIMS}/${claimOf(pod)}`)).toMatch(DENIED);
+    for (const pod of pods) expect(await tryToDelete(`${CLAIMS}/${getClaimName(pod)}`)).toMatch(DENIED);
   });
 
-  it('does not treat an account with a wildcard permission as its operator', inOrder, async ({ expect }) => {
+  test('does not treat an account with a wildcard permission as its operator', inOrder, async ({ expect }) => {
     for (const pod of await settle(3)) {
-      expect(await tryToDelete(`${CLAIMS}/${claimOf(pod)}`, pipeline)).toContain(
+      expect(await tryToDelete(`${CLAIMS}/${getClaimName(pod)}`, pipeline)).toContain(
         `is the operator of EtcdMember ${pod}, add it to policy.exempt`,
       );
     }
   });
 
-  it('moves leadership for a drain', inOrder, async ({ expect }) => {
+  test('moves leadership for a drain', inOrder, async ({ expect }) => {
     const leader = await etcd.findLeader();
     const { spec } = await admin.get(`${PODS}/${leader}`);
     const node = String(spec?.['nodeName']);
@@ -142,7 +142,7 @@ describe.concurrent.each([
     await settle(3);
   });
 
-  it('moves leadership when an automated client deletes the leader', inOrder, async ({ expect }) => {
+  test('moves leadership when an automated client deletes the leader', inOrder, async ({ expect }) => {
     const pods = await settle(3);
     const handOffs = await Promise.all(pods.map(countHandOffs));
     const leader = pods[handOffs.indexOf(0)] ?? '';
@@ -153,7 +153,7 @@ describe.concurrent.each([
     await settle(3);
   });
 
-  it(
+  test(
     'scales up, and scales down by removing its leader, even with deletion protection',
     inOrder,
     async ({ expect }) => {
@@ -161,7 +161,7 @@ describe.concurrent.each([
       const before = await settle(3);
       await etcd.change({ size: 4 });
       const added = (await settle(4)).at(-1) ?? '';
-      expect(await tryToDelete(`${CLAIMS}/${claimOf(added)}`)).toMatch(DENIED);
+      expect(await tryToDelete(`${CLAIMS}/${getClaimName(added)}`)).toMatch(DENIED);
       await etcd.moveLeadership(added);
       await etcd.change({ size: 3 });
       expect(await settle(3)).toEqual(before);
@@ -169,12 +169,12 @@ describe.concurrent.each([
     },
   );
 
-  it('has its leader replaced without a change to the EtcdGuard', inOrder, async ({ expect }) => {
+  test('has its leader replaced without a change to the EtcdGuard', inOrder, async ({ expect }) => {
     const { spec, metadata } = await admin.get(guard);
     const leader = await etcd.findLeader();
     const { uid = '' } = (await admin.get(`${MEMBERS}/${leader}`)).metadata;
     await etcd.change({ replace: uid });
-    await expect.poll(() => admin.text('GET', MEMBERS), POLL).not.toContain(uid);
+    await expect.poll(() => admin.requestText('GET', MEMBERS), POLL).not.toContain(uid);
     await settle(3);
     const { generation } = z.object({ generation: z.number() }).parse(metadata);
     expect(await admin.get(guard)).toMatchObject({
@@ -186,7 +186,7 @@ describe.concurrent.each([
     await setPolicy({ deletionProtection: false });
   });
 
-  it(
+  test(
     'has its quorum and the PVCs of absent pods protected from everyone but the operator',
     inOrder,
     async ({ expect }) => {
@@ -204,14 +204,14 @@ describe.concurrent.each([
       await admin.patch(`${PODS}/${second}`, { metadata: { annotations } });
       await admin.delete(`${PODS}/${second}`);
       await isGone(cluster.api, `${PODS}/${second}`, WAIT.timeoutMs);
-      for (const pod of pods) expect(await tryToDelete(`${CLAIMS}/${claimOf(pod)}`)).toMatch(DENIED);
+      for (const pod of pods) expect(await tryToDelete(`${CLAIMS}/${getClaimName(pod)}`)).toMatch(DENIED);
 
       etcd.operator.start();
       await settle(3);
     },
   );
 
-  it('is paused, and comes back with its data', inOrder, async ({ expect }) => {
+  test('is paused, and comes back with its data', inOrder, async ({ expect }) => {
     const [last] = await settle(3);
     // The operator does not wait for the garbage collector, which may so find etcd stopped.
     await cluster.withControllersPaused(async () => {
@@ -232,7 +232,7 @@ describe.concurrent.each([
     await settle(3);
     await setPolicy({ shutdown: 'Deny' });
     await admin.delete(`${CLUSTERS}/${name}`);
-    const readEvents = () => admin.text('GET', `${EVENTS}?fieldSelector=involvedObject.name=${name}`);
+    const readEvents = () => admin.requestText('GET', `${EVENTS}?fieldSelector=involvedObject.name=${name}`);
     await expect.poll(readEvents, POLL).toMatch(/garbage-collector refused/);
     await expect
       .poll(() => admin.get(guard), POLL)
@@ -246,7 +246,7 @@ describe.concurrent.each([
     await setPolicy({ deletionProtection: false });
   }
 
-  it('is deleted, and nothing is left behind', inOrder, async ({ expect }) => {
+  test('is deleted, and nothing is left behind', inOrder, async ({ expect }) => {
     if (teardown === 'GarbageCollector') await deleteStepByStep(expect);
     else await admin.delete(`${CLUSTERS}/${name}`);
     const paths = [CLUSTERS, MEMBERS, SERVICES, PODS, CLAIMS, GUARDS];

@@ -2,7 +2,7 @@ import { execa } from 'execa';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { z } from 'zod';
 import { connectKubernetes } from '../../src/kubernetes/api/client.ts';
@@ -10,8 +10,8 @@ import { findClusterAccess } from '../../src/kubernetes/api/kube-config.ts';
 import { runCommand, runProgram } from '../harness/command-line.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import { requirePlatform } from '../harness/platform.ts';
-import { connectProxy, socksProxy, type Proxy } from '../harness/proxies.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { connectProxy, startSocksProxy, type Proxy } from '../harness/proxies.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { requireBinary } from '../harness/require-binary.ts';
 import { untypedResource } from '../../src/kubernetes/api/resources.ts';
 
@@ -38,13 +38,13 @@ describe('an API server behind a proxy', () => {
 
   beforeAll(async () => {
     requirePlatform('linux');
-    [api, home] = await Promise.all([startKubeApiserver(), temporaryDirectory('proxy')]);
+    [api, home] = await Promise.all([startKubeApiserver(), createTemporaryDirectory('proxy')]);
     const { host, port: own } = new URL(api.server);
     port = own;
     const names = { [NAME]: host, [HERE]: host };
     proxy = await connectProxy(names);
     guarded = await connectProxy(names, LOGIN);
-    socks = await socksProxy(names);
+    socks = await startSocksProxy(names);
     await api.kubectl('apply', '--validate=false', '-f', CRD);
     await api.kubectl('wait', '--for=condition=Established', 'crd/etcdguards.etcd-guard.io');
   });
@@ -56,7 +56,7 @@ describe('an API server behind a proxy', () => {
   });
 
   /** The administrator's, with other fields of the cluster. */
-  async function kubeconfig(host: string, cluster: Variables = {}): Promise<string> {
+  async function writeKubeconfig(host: string, cluster: Variables = {}): Promise<string> {
     const config = configSchema.parse(parse(await readFile(api.kubeconfig, 'utf8')));
     Object.assign(config.clusters[0].cluster, { server: `https://${host}:${port}`, ...cluster });
     const file = join(home.path, 'config');
@@ -65,7 +65,7 @@ describe('an API server behind a proxy', () => {
   }
 
   /** What both make of the same configuration and environment: the exit codes, and what we print. */
-  async function bothWith(file: string, variables: Variables, run = runCommand) {
+  async function runBothWith(file: string, variables: Variables, run = runCommand) {
     const env = { HOME: home.path, KUBECONFIG: file, ...variables };
     const options = { reject: false, extendEnv: false, env };
     const kubectl = requireBinary('kubectl', api.binaries);
@@ -76,46 +76,46 @@ describe('an API server behind a proxy', () => {
 
   const FINE = { theirs: 0, ours: 0, said: 'etcd-guard: no EtcdGuard in any namespace\n' };
 
-  it.each(['HTTPS_PROXY', 'https_proxy'])(
+  test.each(['HTTPS_PROXY', 'https_proxy'])(
     'is reached through the proxy in %s, by kubectl and by etcd-guard',
     async (name) => {
       const before = proxy.asked.length;
-      const found = await bothWith(await kubeconfig(NAME), { [name]: `http://${proxy.address}` });
+      const found = await runBothWith(await writeKubeconfig(NAME), { [name]: `http://${proxy.address}` });
       expect(found).toEqual(FINE);
       expect(proxy.asked.slice(before).every((asked) => asked === `${NAME}:${port}`)).toBe(true);
       expect(proxy.asked.length).toBeGreaterThanOrEqual(before + 2);
     },
   );
 
-  it('is reached directly if NO_PROXY covers its address', async () => {
-    const file = await kubeconfig(HERE, { 'tls-server-name': NAME });
+  test('is reached directly if NO_PROXY covers its address', async () => {
+    const file = await writeKubeconfig(HERE, { 'tls-server-name': NAME });
     const variables = { HTTPS_PROXY: `http://${proxy.address}` };
     const before = proxy.asked.length;
-    expect(await bothWith(file, { ...variables, NO_PROXY: 'example.com, 0.0.0.0/8' })).toEqual(FINE);
+    expect(await runBothWith(file, { ...variables, NO_PROXY: 'example.com, 0.0.0.0/8' })).toEqual(FINE);
     expect(proxy.asked).toHaveLength(before);
-    expect(await bothWith(file, { ...variables, NO_PROXY: '10.0.0.0/8' })).toEqual(FINE);
+    expect(await runBothWith(file, { ...variables, NO_PROXY: '10.0.0.0/8' })).toEqual(FINE);
     expect(proxy.asked.length).toBeGreaterThanOrEqual(before + 2);
   });
 
-  it("is reached through the kubeconfig's proxy rather than the environment's", async () => {
+  test("is reached through the kubeconfig's proxy rather than the environment's", async () => {
     const variables = { HTTPS_PROXY: 'http://127.0.0.1:1', NO_PROXY: '*' };
-    const http = await kubeconfig(NAME, { 'proxy-url': `http://me:p%40ss@${guarded.address}` });
-    expect(await bothWith(http, variables)).toEqual(FINE);
+    const http = await writeKubeconfig(NAME, { 'proxy-url': `http://me:p%40ss@${guarded.address}` });
+    expect(await runBothWith(http, variables)).toEqual(FINE);
     const before = socks.asked.length;
-    const other = await kubeconfig(NAME, { 'proxy-url': `socks5://${socks.address}` });
+    const other = await writeKubeconfig(NAME, { 'proxy-url': `socks5://${socks.address}` });
     // By the program, whose bundle has to have the agent for it.
-    expect(await bothWith(other, variables, runProgram)).toEqual(FINE);
+    expect(await runBothWith(other, variables, runProgram)).toEqual(FINE);
     expect(socks.asked.length).toBeGreaterThanOrEqual(before + 2);
   });
 
-  it('on loopback is never reached through a proxy', async () => {
-    const found = await bothWith(api.kubeconfig, { HTTPS_PROXY: 'http://127.0.0.1:1' });
+  test('on loopback is never reached through a proxy', async () => {
+    const found = await runBothWith(api.kubeconfig, { HTTPS_PROXY: 'http://127.0.0.1:1' });
     expect(found).toEqual(FINE);
   });
 
-  it("is not reached if the proxy refuses, and the error omits the proxy's password", async () => {
+  test("is not reached if the proxy refuses, and the error omits the proxy's password", async () => {
     const variables = { HTTPS_PROXY: `http://me:wrong@${guarded.address}` };
-    const { ours, said } = await bothWith(await kubeconfig(NAME), variables);
+    const { ours, said } = await runBothWith(await writeKubeconfig(NAME), variables);
     expect(ours).toBe(3);
     expect(said).toMatch(
       `can't reach the API server at https://${NAME}:${port} through the proxy http://${guarded.address} `,
@@ -124,7 +124,7 @@ describe('an API server behind a proxy', () => {
     expect(said).not.toContain('wrong');
   });
 
-  it("is also reached through the environment's proxy from inside a pod", async () => {
+  test("is also reached through the environment's proxy from inside a pod", async () => {
     const directory = join(home.path, 'serviceaccount');
     await mkdir(directory);
     await writeFile(join(directory, 'ca.crt'), api.ca);

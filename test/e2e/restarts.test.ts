@@ -1,7 +1,7 @@
-import { afterAll, beforeAll, beforeEach, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import type { CommandResult } from '../harness/etcd-cluster.ts';
-import { GuardedCluster, nodeOf, type GuardedEtcd } from '../harness/guarded-cluster.ts';
+import { GuardedCluster, getNode, type GuardedEtcd } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
 import { hasPodResize, hasResize } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
@@ -32,7 +32,7 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
         },
       },
     });
-    const { first } = await db.roles();
+    const { first } = await db.readRoles();
     await until('updates of pods are judged', async () => {
       const { stderr } = await setImage(first.name, '--dry-run=server');
       return stderr.includes('etcd-guard would let');
@@ -48,7 +48,7 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
   });
 
   /** As a kubelet says that can resize containers. */
-  async function offersResize(pod: string): Promise<void> {
+  async function canResize(pod: string): Promise<void> {
     const { status } = await api.admin.get(db.podPath(pod));
     const { containerStatuses } = statusSchema.parse(status);
     const resources = { requests: REQUESTS };
@@ -62,12 +62,12 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
     return api.kubectl('set', 'image', `pod/${pod}`, `etcd=etcd:${images}`, ...more);
   }
 
-  it('moves leadership first, and is allowed for one member at a time', async () => {
-    const { leader, first } = await db.roles();
+  test('moves leadership first, and is allowed for one member at a time', async () => {
+    const { leader, first } = await db.readRoles();
     const since = new Date();
     expect(await setImage(leader.name)).toMatchObject({ exitCode: 0 });
-    expect((await db.etcd.leader()).name).not.toBe(leader.name);
-    expect(await cluster.decided(leader.name, since)).toMatchObject({
+    expect((await db.etcd.waitForLeader()).name).not.toBe(leader.name);
+    expect(await cluster.waitForDecision(leader.name, since)).toMatchObject({
       operation: 'eviction',
       restart: true,
       handOff: 'moved',
@@ -77,20 +77,20 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
     expect(next.stderr).toMatch(/denied the request: db-\d .+\nWithout .+ would keep 1 healthy voter/);
   });
 
-  it('does not include a label change, which is not reviewed', async () => {
+  test('does not include a label change, which is not reviewed', async () => {
     const since = new Date();
-    const { leader } = await db.roles();
+    const { leader } = await db.readRoles();
     const labelled = await api.kubectl('label', 'pod', leader.name, `seen=${images}`, '--overwrite');
     expect(labelled).toMatchObject({ exitCode: 0, stderr: '' });
-    expect(cluster.decisions(leader.name, since)).toStrictEqual([]);
+    expect(cluster.listDecisions(leader.name, since)).toStrictEqual([]);
   });
 
   function endAfter(pod: string, activeDeadlineSeconds: number): Promise<CommandResult> {
     return api.kubectl('patch', 'pod', pod, '-p', JSON.stringify({ spec: { activeDeadlineSeconds } }));
   }
 
-  it('includes setting a deadline that ends the pod', async () => {
-    const { leader, first } = await db.roles();
+  test('includes setting a deadline that ends the pod', async () => {
+    const { leader, first } = await db.readRoles();
     const since = new Date();
     await api.admin.patch(db.guardPath, { spec: { policy: { handOff: [] } } });
     const refused = await endAfter(leader.name, 1);
@@ -101,28 +101,28 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
     const later = await endAfter(first.name, 100_000_000);
     expect(later.stderr).toContain('would end the pod later, without a check');
     expect(await endAfter(first.name, 1)).toMatchObject({ exitCode: 0 });
-    expect(await cluster.decided(first.name, since)).toMatchObject({ deadline: true });
+    expect(await cluster.waitForDecision(first.name, since)).toMatchObject({ deadline: true });
     expect((await endAfter(leader.name, 1)).stderr).toContain('denied the request');
   });
 
-  it('includes a resize whose policy is to restart the container', async () => {
-    const { leader, first } = await db.roles();
+  test('includes a resize whose policy is to restart the container', async () => {
+    const { leader, first } = await db.readRoles();
     const resize = (pod: string, requests: object): Promise<CommandResult> => {
       const spec = { containers: [{ name: 'etcd', resources: { requests } }] };
       return api.kubectl('patch', 'pod', pod, '--subresource=resize', '-p', JSON.stringify({ spec }));
     };
-    await offersResize(leader.name);
-    await offersResize(first.name);
+    await canResize(leader.name);
+    await canResize(first.name);
     const since = new Date();
     const resized = await resize(leader.name, { cpu: '200m' });
     expect(resized).toMatchObject({ exitCode: (await hasResize(api)) ? 0 : 1 });
     if (resized.exitCode !== 0) return;
-    expect(await cluster.decided(leader.name, since)).toMatchObject({ handOff: 'moved' });
+    expect(await cluster.waitForDecision(leader.name, since)).toMatchObject({ handOff: 'moved' });
     expect(await resize(first.name, { memory: '65Mi' })).toMatchObject({ exitCode: 0 });
     expect((await resize(first.name, { cpu: '200m' })).stderr).toContain('denied the request');
   });
 
-  it('includes a resize of the pod-level memory limit if the container has none', async () => {
+  test('includes a resize of the pod-level memory limit if the container has none', async () => {
     const whole = await cluster.addEtcd({
       name: 'whole',
       firstHost: 184,
@@ -138,16 +138,16 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
       },
     });
     for (const { name } of whole.etcd.members) {
-      await api.admin.patch(`/api/v1/nodes/${nodeOf(name)}/status`, {
+      await api.admin.patch(`/api/v1/nodes/${getNode(name)}/status`, {
         status: { declaredFeatures: ['InPlacePodLevelResourcesVerticalScaling'] },
       });
     }
     const resize = async (pod: string): Promise<string> => {
-      await offersResize(pod);
+      await canResize(pod);
       const spec = { resources: { limits: { memory: '2Gi' } } };
       return api.admin.patch(`${whole.podPath(pod)}/resize`, { spec }).then(() => 'resized', String);
     };
-    const { leader, first, second } = await whole.roles();
+    const { leader, first, second } = await whole.readRoles();
     const answers = [await resize(leader.name), await resize(first.name), await resize(second.name)];
     // Before 1.36 the server refuses it by itself, so no member is restarted unjudged there either.
     const expected = (await hasPodResize(api))

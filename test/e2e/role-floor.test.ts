@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { GuardedCluster, type GuardedEtcd } from '../harness/guarded-cluster.ts';
 import { until } from '../harness/until.ts';
 
@@ -22,12 +22,12 @@ describe('role labels, with the permissions of the component role-floor', { time
   });
 
   /** Waits until every pod is labelled with what its member is. */
-  async function labelsFollow(): Promise<void> {
+  async function waitForRoleLabels(): Promise<void> {
     await until(
       'the labels are those of the members',
       async () => {
-        const { name: leader } = await etcd.etcd.leader();
-        const pods = await Promise.all(etcd.etcd.members.map(({ name }) => etcd.pod(name)));
+        const { name: leader } = await etcd.etcd.waitForLeader();
+        const pods = await Promise.all(etcd.etcd.members.map(({ name }) => etcd.readPod(name)));
         const labelled = pods.map((pod) => pod?.metadata.labels?.[ROLE]);
         const right = etcd.etcd.members.map(({ name }) => (name === leader ? 'leader' : 'follower'));
         return labelled.join() === right.join();
@@ -36,16 +36,16 @@ describe('role labels, with the permissions of the component role-floor', { time
     );
   }
 
-  it('follow the leadership, also after a hand-off', async () => {
-    await labelsFollow();
-    const { leader, first } = await etcd.roles();
+  test('follow the leadership, also after a hand-off', async () => {
+    await waitForRoleLabels();
+    const { leader, first } = await etcd.readRoles();
     await etcd.etcd.moveLeader(first.name);
-    await labelsFollow();
+    await waitForRoleLabels();
     await etcd.evict(first.name);
     await etcd.isGone(first.name);
     await etcd.bringBack(first);
-    await labelsFollow();
-    expect((await etcd.etcd.leader()).name).not.toBe(first.name);
-    expect((await etcd.pod(leader.name))?.metadata.labels?.['app']).toBe('etcd');
+    await waitForRoleLabels();
+    expect((await etcd.etcd.waitForLeader()).name).not.toBe(first.name);
+    expect((await etcd.readPod(leader.name))?.metadata.labels?.['app']).toBe('etcd');
   });
 });

@@ -1,8 +1,8 @@
-import { afterAll, beforeAll, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import { PROTECTED } from '../harness/admission-webhook.ts';
 import { DELETION_PROTECTION, type AutoProtected } from '../harness/auto-protected.ts';
-import { BEFORE_FAIL_FOR_ETCD, earlierProgram, FIRST_CHART } from '../harness/earlier-program.ts';
+import { BEFORE_FAIL_FOR_ETCD, buildEarlierProgram, FIRST_CHART } from '../harness/earlier-program.ts';
 import { isGone } from '../harness/gone.ts';
 import { readUpgradeBlocks } from '../harness/installation-pages.ts';
 import { UpgradedCluster } from '../harness/upgraded-cluster.ts';
@@ -36,7 +36,7 @@ function tryDelete(namespace: string, pod: string): Promise<string> {
   return cluster.api.admin.delete(path, { dryRun: ['All'] }).then(() => 'allowed', String);
 }
 
-it('a rollback to the release before auto-protect, and the next upgrade, do what docs/upgrading.md says', async () => {
+test('a rollback to the release before auto-protect, and the next upgrade, do what docs/upgrading.md says', async () => {
   await upgraded.runEtcd(AUTO);
   await upgraded.runEtcd(ENABLED, PROTECTED);
   for (const namespace of [AUTO, ENABLED]) {
@@ -46,7 +46,7 @@ it('a rollback to the release before auto-protect, and the next upgrade, do what
   const { spec } = await readGuard(AUTO);
   expect(spec).toHaveProperty('policy.shutdown', 'Allow');
 
-  await upgraded.changeVersion(ROLLBACK, await earlierProgram({ revision: FIRST_CHART }));
+  await upgraded.changeVersion(ROLLBACK, await buildEarlierProgram({ revision: FIRST_CHART }));
   await expect.poll(() => tryDelete(AUTO, 'etcd-0'), POLL).toBe('allowed');
   await expect.poll(() => tryDelete(ENABLED, 'etcd-1'), POLL).toContain('policy.unknown');
   await expect.poll(() => readGuard(AUTO), POLL).not.toHaveProperty('spec.policy.shutdown');
@@ -102,9 +102,9 @@ const tryRemove = (path: string, options?: unknown) =>
   cluster.api.admin.delete(path, options).then(() => 'allowed', String);
 const getClaimsPath = (namespace: string) => `/api/v1/namespaces/${namespace}/persistentvolumeclaims`;
 
-it('the upgrade from the release before deletion protection, and its rollback, lose nothing and orphan no EtcdGuard', async () => {
+test('the upgrade from the release before deletion protection, and its rollback, lose nothing and orphan no EtcdGuard', async () => {
   const { api } = cluster;
-  const earlier = await earlierProgram({ revision: BEFORE_FAIL_FOR_ETCD });
+  const earlier = await buildEarlierProgram({ revision: BEFORE_FAIL_FOR_ETCD });
   const chart = await upgraded.unpackChart(BEFORE_FAIL_FOR_ETCD);
   const install = `helm upgrade etcd-guard ${chart} -n etcd-guard --reset-values --set autoProtect.enabled=true`;
   const upgrade = `${UPGRADE.trim()} --set ${DELETION_PROTECTION}`;

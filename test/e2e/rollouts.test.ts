@@ -1,18 +1,18 @@
 import { execa } from 'execa';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
-import { DEPLOY, kustomization, only, ownObjects, renderTogether } from '../deploy/manifests.ts';
-import { currentKubectl } from '../harness/current-kubectl.ts';
+import { DEPLOY, readKustomization, findOnly, readOwnObjects, renderTogether } from '../deploy/manifests.ts';
+import { findCurrentKubectl } from '../harness/current-kubectl.ts';
 import { install } from '../harness/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import type { KubeObject } from '../harness/kube-client.ts';
 import { startKubelet, type Kubelet, type RunningPod } from '../harness/kubelet.ts';
-import { budgetVersion, evictionVersion, hasEvictionPolicies } from '../harness/server-abilities.ts';
+import { readBudgetVersion, readEvictionVersion, hasEvictionPolicies } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
 
-const kubectl = await currentKubectl();
+const kubectl = await findCurrentKubectl();
 const NAMESPACE = '/api/v1/namespaces/etcd-guard';
 const DEPLOYMENT = '/apis/apps/v1/namespaces/etcd-guard/deployments/etcd-guard';
 const CONTROL_PLANE = 'node-role.kubernetes.io/control-plane';
@@ -44,12 +44,12 @@ const rolloutSchema = z.object({
 const rendered = new Map<string, readonly unknown[]>();
 
 /** The Namespace and the Deployment of the guard with these components. */
-async function guardWith(...components: readonly string[]): Promise<readonly unknown[]> {
+async function renderGuardWith(...components: readonly string[]): Promise<readonly unknown[]> {
   const known = rendered.get(components.join());
   if (known !== undefined) return known;
   const folders = components.map((name) => `webhook/components/${name}`);
   const objects = await renderTogether(kubectl, ['webhook'], folders);
-  const items = ['Namespace', 'Deployment'].map((kind) => only(objects, kind, 'etcd-guard'));
+  const items = ['Namespace', 'Deployment'].map((kind) => findOnly(objects, kind, 'etcd-guard'));
   rendered.set(components.join(), items);
   return items;
 }
@@ -62,7 +62,7 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
     api = await startKubeApiserver();
     await Promise.all([api.startControllerManager(['deployment', 'replicaset']), api.startScheduler()]);
     await addNode('worker');
-    await api.apply(...(await guardWith()));
+    await api.apply(...(await renderGuardWith()));
   });
 
   afterAll(async () => {
@@ -88,36 +88,36 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
   }
 
   async function apply(...components: readonly string[]): Promise<void> {
-    const [namespace, deployment] = await guardWith(...components);
+    const [namespace, deployment] = await renderGuardWith(...components);
     await api.apply(namespace);
-    await api.admin.text('PUT', DEPLOYMENT, deployment);
+    await api.admin.requestText('PUT', DEPLOYMENT, deployment);
   }
 
   /** As `kubectl rollout status`. */
-  function outcome(path = DEPLOYMENT): Promise<string> {
-    const ended = async (): Promise<string | false> => {
-      const { metadata, spec, status } = rolloutSchema.parse(JSON.parse(await api.admin.text('GET', path)));
+  function getOutcome(path = DEPLOYMENT): Promise<string> {
+    const readEnd = async (): Promise<string | false> => {
+      const { metadata, spec, status } = rolloutSchema.parse(JSON.parse(await api.admin.requestText('GET', path)));
       if (status.observedGeneration !== metadata.generation) return false;
       if (status.conditions.some(({ reason }) => reason === 'ProgressDeadlineExceeded')) return 'failed';
       const counts = [status.replicas, status.updatedReplicas, status.availableReplicas];
       return counts.every((count) => count === spec.replicas) && 'finished';
     };
-    return until('the rollout ends', ended, { timeoutMs: 60_000 });
+    return until('the rollout ends', readEnd, { timeoutMs: 60_000 });
   }
 
   /** For a moment its status still tells of the rollout that failed before. */
   async function reset(): Promise<void> {
     await apply();
-    await until('the guard runs without components', async () => (await outcome()) === 'finished');
+    await until('the guard runs without components', async () => (await getOutcome()) === 'finished');
   }
 
-  async function nodesOfReplicas(): Promise<readonly unknown[]> {
+  async function listNodesOfReplicas(): Promise<readonly unknown[]> {
     const pods = await api.admin.list(`${NAMESPACE}/pods`);
     const staying = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
     return staying.map(({ spec }) => spec?.['nodeName']);
   }
 
-  it('finishes with all components that have no prerequisites', async () => {
+  test('finishes with all components that have no prerequisites', async () => {
     const all = join(DEPLOY, 'webhook/components');
     const others = readdirSync(all)
       .filter((name) => !Object.hasOwn(LACKING, name))
@@ -125,10 +125,10 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
     expect(others).toContain('openshift');
     // One of them needs the policy.
     await apply('deletion-protection', ...others);
-    expect(await outcome()).toBe('finished');
+    expect(await getOutcome()).toBe('finished');
   });
 
-  it.each(Object.entries(LACKING))(
+  test.each(Object.entries(LACKING))(
     'fails at its deadline if %s lacks a prerequisite, says why, and keeps etcd-guard available',
     async (component, why) => {
       await reset();
@@ -137,19 +137,19 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
         progressDeadlineSeconds: 120,
       });
       await until(why, async () => {
-        const pods = await api.admin.text('GET', `${NAMESPACE}/pods`);
+        const pods = await api.admin.requestText('GET', `${NAMESPACE}/pods`);
         return pods.replaceAll('\\"', '"').includes(why);
       });
       // As if that time had passed.
       await api.admin.patch(DEPLOYMENT, { spec: { progressDeadlineSeconds: 1 } });
-      expect(await outcome()).toBe('failed');
+      expect(await getOutcome()).toBe('failed');
       await expect
         .poll(async () => (await api.admin.get(DEPLOYMENT)).status, { timeout: 15_000 })
         .toMatchObject({ availableReplicas: component === 'host-network' ? 1 : 2 });
     },
   );
 
-  it.each([
+  test.each([
     ['EKS', 'eks.amazonaws.com/nodegroup'],
     ['GKE', 'cloud.google.com/gke-boot-disk'],
     ['AKS', 'kubernetes.azure.com/agentpool'],
@@ -157,11 +157,11 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
     await reset();
     await api.admin.patch('/api/v1/nodes/worker', { metadata: { labels: { [label]: 'any' } } });
     await apply('control-plane');
-    expect(await outcome()).toBe('finished');
+    expect(await getOutcome()).toBe('finished');
     await api.admin.patch('/api/v1/nodes/worker', { metadata: { labels: { [label]: null } } });
   });
 
-  it('puts no replica on a worker if there is a control-plane node, even a full one', async () => {
+  test('puts no replica on a worker if there is a control-plane node, even a full one', async () => {
     await reset();
     await addNode('cp', CONTROL_PLANE);
     await api.admin.create('/api/v1/namespaces/default/pods', {
@@ -174,15 +174,15 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
       },
     });
     await apply('control-plane');
-    expect(await outcome()).toBe('finished');
-    expect(await nodesOfReplicas()).toEqual(['cp', 'cp']);
+    expect(await getOutcome()).toBe('finished');
+    expect(await listNodesOfReplicas()).toEqual(['cp', 'cp']);
   });
 
-  it('finishes with what init prints for RKE2 with the profile cis and a custom data-dir', async () => {
+  test('finishes with what init prints for RKE2 with the profile cis and a custom data-dir', async () => {
     await reset();
     await install(api, []);
     // What init prints rests on what kubectl has applied.
-    const list = JSON.stringify({ apiVersion: 'v1', kind: 'List', items: await guardWith() });
+    const list = JSON.stringify({ apiVersion: 'v1', kind: 'List', items: await renderGuardWith() });
     expect(await api.kubectlWith(list, 'apply', '-f', '-')).toMatchObject({ exitCode: 0 });
     const args = JSON.stringify(['server', '--profile', 'cis', '--data-dir', '/data/rke2']);
     for (const name of ['server-1', 'server-2', 'server-3']) {
@@ -195,24 +195,24 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
     const line = ['init', '--namespace=kube-system', `--kubeconfig=${api.kubeconfig}`];
     const { stdout } = await execa(process.execPath, [inject('program'), ...line]);
     expect(await api.kubectlWith(stdout, 'apply', '-f', '-')).toMatchObject({ exitCode: 0 });
-    expect(await outcome()).toBe('finished');
-    expect((await nodesOfReplicas()).join()).toMatch(/^server-\d,server-\d$/);
-    const pods = await api.admin.text('GET', `${NAMESPACE}/pods`);
+    expect(await getOutcome()).toBe('finished');
+    expect((await listNodesOfReplicas()).join()).toMatch(/^server-\d,server-\d$/);
+    const pods = await api.admin.requestText('GET', `${NAMESPACE}/pods`);
     expect(pods).toContain('"path":"/data/rke2/server/tls/etcd"');
     expect(pods).toContain('"type":"spc_t"');
     // With that profile only the user etcd may read server-ca.crt.
     expect(pods).toContain('--control-plane-ca=/etc/etcd-guard/node/client.crt');
     const standIns = '/apis/apps/v1/namespaces/etcd-control-plane/deployments/etcd-stand-in';
-    expect(await outcome(standIns)).toBe('finished');
+    expect(await getOutcome(standIns)).toBe('finished');
   });
 
-  it('allows evicting unready replicas if the API server supports unhealthyPodEvictionPolicy', async () => {
+  test('allows evicting unready replicas if the API server supports unhealthyPodEvictionPolicy', async () => {
     const guard = 'etcd-guard';
     const name = `${guard}-0`;
-    const budget = only(ownObjects(kustomization('webhook')), 'PodDisruptionBudget');
+    const budget = findOnly(readOwnObjects(readKustomization('webhook')), 'PodDisruptionBudget');
     await api.apply(
       { apiVersion: 'v1', kind: 'Namespace', metadata: { name: guard } },
-      { ...budget, apiVersion: await budgetVersion(api) },
+      { ...budget, apiVersion: await readBudgetVersion(api) },
       {
         apiVersion: 'v1',
         kind: 'Pod',
@@ -226,8 +226,8 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
       status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'False' }] },
     });
     const evicted = await api.admin
-      .text('POST', `${pod}/eviction`, {
-        apiVersion: await evictionVersion(api),
+      .requestText('POST', `${pod}/eviction`, {
+        apiVersion: await readEvictionVersion(api),
         kind: 'Eviction',
         metadata: { name, namespace: guard },
       })

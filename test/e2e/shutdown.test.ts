@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import type { CommandResult } from '../harness/etcd-cluster.ts';
 import { isGone } from '../harness/gone.ts';
 import { GuardedCluster } from '../harness/guarded-cluster.ts';
@@ -47,27 +47,27 @@ describe('a StatefulSet that would lose pods', { timeout: 180_000 }, () => {
     await api.admin.patch(GUARD, { spec: { suspend: value } });
   }
 
-  async function replicas(): Promise<unknown> {
+  async function readReplicas(): Promise<unknown> {
     return (await api.admin.get(STATEFUL_SET)).spec?.['replicas'];
   }
 
-  it('is refused an accidental scale to zero at once', async () => {
+  test('is refused an accidental scale to zero at once', async () => {
     const { exitCode, stderr } = await scale(0);
     expect(exitCode).toBe(1);
     expect(stderr).toContain(
       `${REFUSED}Scaling StatefulSet db from 3 to 0 would stop etcd cluster default/db.\nAll of its data would be lost: it is in its container, on no volume.\nNext: if you mean to stop etcd and lose its data, `,
     );
     expect(stderr.trim().split('\n')).toHaveLength(5);
-    expect(await replicas()).toBe(3);
-    expect(await db.pods()).toHaveLength(3);
+    expect(await readReplicas()).toBe(3);
+    expect(await db.listPods()).toHaveLength(3);
     const fields = 'involvedObject.kind=StatefulSet,reason=QuorumAtRisk';
     await until('an Event tells of it', async () => {
       const path = `/api/v1/namespaces/default/events?fieldSelector=${fields}`;
-      return (await api.admin.text('GET', path)).includes('Scale-down of StatefulSet db by');
+      return (await api.admin.requestText('GET', path)).includes('Scale-down of StatefulSet db by');
     });
   });
 
-  it("can't be deleted with its pods or edited below the quorum, but accepts other changes", async () => {
+  test("can't be deleted with its pods or edited below the quorum, but accepts other changes", async () => {
     const deleted = await api.kubectl('delete', 'statefulset', 'db');
     expect(deleted.stderr).toContain(`${REFUSED}Deleting StatefulSet db with its pods`);
     const patch = (change: object): Promise<CommandResult> =>
@@ -78,25 +78,25 @@ describe('a StatefulSet that would lose pods', { timeout: 180_000 }, () => {
       exitCode: 0,
       stderr: '',
     });
-    expect(await db.pods()).toHaveLength(3);
+    expect(await db.listPods()).toHaveLength(3);
   });
 
-  it("can't have its ordinals shifted so far that all pods are removed", async () => {
+  test("can't have its ordinals shifted so far that all pods are removed", async () => {
     if (!(await hasOrdinals(api))) return;
-    const from = (start: number, ...more: readonly string[]): Promise<CommandResult> => {
+    const setOrdinalsStart = (start: number, ...more: readonly string[]): Promise<CommandResult> => {
       const patch = JSON.stringify({ spec: { ordinals: { start } } });
       return api.kubectl('patch', 'statefulset', 'db', '-p', patch, ...more);
     };
-    const refused = await from(3);
+    const refused = await setOrdinalsStart(3);
     expect(refused.exitCode).toBe(1);
     expect(refused.stderr).toContain(`${REFUSED}Changing the ordinals of StatefulSet db from 0-2 to 3-5 would stop `);
-    const allowed = await from(1, '--dry-run=server');
+    const allowed = await setOrdinalsStart(1, '--dry-run=server');
     expect(allowed).toMatchObject({ exitCode: 0 });
     expect(allowed.stderr).toContain('still counts db-0');
-    expect(await db.pods()).toHaveLength(3);
+    expect(await db.listPods()).toHaveLength(3);
   });
 
-  it("can't be given an invalid EtcdGuard, which would refuse everything", async () => {
+  test("can't be given an invalid EtcdGuard, which would refuse everything", async () => {
     const patch = JSON.stringify({
       spec: { policy: { exempt: ['“system:serviceaccount:op:op”'] } },
     });
@@ -104,25 +104,25 @@ describe('a StatefulSet that would lose pods', { timeout: 180_000 }, () => {
     expect(stderr).toContain('spec.policy.exempt[0]: has a typographic quote');
   });
 
-  it('may be deleted without its pods', async () => {
+  test('may be deleted without its pods', async () => {
     const args = ['delete', 'statefulset', 'db', '--cascade=orphan', '--dry-run=server'];
     expect(await api.kubectl(...args)).toMatchObject({ exitCode: 0, stderr: '' });
   });
 
-  it('scales from three to two, with a warning that etcd still counts the third', async () => {
+  test('scales from three to two, with a warning that etcd still counts the third', async () => {
     const scaled = await scale(2);
     expect(scaled).toMatchObject({ exitCode: 0 });
     expect(scaled.stderr).toContain('Warning: etcd cluster default/db still counts db-2');
-    await until('two pods are left', async () => (await db.pods()).length === 2);
+    await until('two pods are left', async () => (await db.listPods()).length === 2);
     expect((await scale(1)).stderr).toContain('[1 of 3 voters would stay healthy; it needs 2]');
   });
 
-  it('is shut down on purpose with two commands, and its EtcdGuard shows Suspended', async () => {
+  test('is shut down on purpose with two commands, and its EtcdGuard shows Suspended', async () => {
     await suspend(true);
     const scaled = await scale(0);
     expect(scaled).toMatchObject({ exitCode: 0 });
     expect(scaled.stderr).toContain('Warning: Scaling StatefulSet db from 2 to 0 is allowed');
-    await until('no pod is left', async () => (await db.pods()).length === 0);
+    await until('no pod is left', async () => (await db.listPods()).length === 0);
     expect(db.refusals).toStrictEqual([]);
     const row = await until('the guard says so', async () => {
       const { stdout } = await api.kubectl('get', 'eg', 'db', '--no-headers');
@@ -133,7 +133,7 @@ describe('a StatefulSet that would lose pods', { timeout: 180_000 }, () => {
     expect(JSON.stringify(status)).not.toContain('disruptedPods');
   });
 
-  it('keeps running when its owner is deleted, until its EtcdGuard is suspended', async () => {
+  test('keeps running when its owner is deleted, until its EtcdGuard is suspended', async () => {
     await suspend(false);
     await db.apply();
     const owner = { apiVersion: 'v1', kind: 'ConfigMap', name: 'owner' };
@@ -148,11 +148,11 @@ describe('a StatefulSet that would lose pods', { timeout: 180_000 }, () => {
         .flatMap(({ log }) => log)
         .some(({ statefulSet, user, decision }) => statefulSet === 'db' && user === COLLECTOR && decision === 'deny'),
     );
-    expect(await db.pods()).toHaveLength(3);
+    expect(await db.listPods()).toHaveLength(3);
 
     await suspend(true);
     await isGone(api, STATEFUL_SET, 90_000);
-    await until('its pods are gone', async () => (await db.pods()).length === 0, {
+    await until('its pods are gone', async () => (await db.listPods()).length === 0, {
       timeoutMs: 90_000,
     });
   });

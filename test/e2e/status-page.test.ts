@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import { GuardedCluster, type GuardedEtcd } from '../harness/guarded-cluster.ts';
 import { until } from '../harness/until.ts';
@@ -21,7 +21,7 @@ const statusSchema = z.looseObject({
   decisions: z.array(z.looseObject({ pod: z.string(), reason: z.string() })),
 });
 
-async function statusOf(url: string): Promise<z.infer<typeof statusSchema>> {
+async function readStatus(url: string): Promise<z.infer<typeof statusSchema>> {
   return statusSchema.parse(await (await fetch(`${url}/api/status`)).json());
 }
 
@@ -41,11 +41,11 @@ describe('the status page of two replicas', () => {
   });
   afterAll(() => cluster.stop());
 
-  it('is the same on both, whichever writes the status', async () => {
-    const { leader } = await etcd.roles();
+  test('is the same on both, whichever writes the status', async () => {
+    const { leader } = await etcd.readRoles();
     for (const { url } of cluster.replicas) {
       const [item] = await until('a look', async () => {
-        const { items } = await statusOf(url);
+        const { items } = await readStatus(url);
         return items[0]?.status?.leader === leader.name && items;
       });
       expect(item).toMatchObject({ metadata: { name: 'paged' }, failure: null });
@@ -55,28 +55,28 @@ describe('the status page of two replicas', () => {
       const page = await (await fetch(url)).text();
       expect(page).toContain(`${leader.name} leads. 3 of 3 voters are healthy`);
       // By what whoever holds the Lease has written.
-      await until('its standing is known', async () => (await statusOf(url)).counts['fine'] === 1);
+      await until('its standing is known', async () => (await readStatus(url)).counts['fine'] === 1);
     }
   });
 
-  it('shows the decisions of the replica that made them', async () => {
-    const { leader } = await etcd.roles();
+  test('shows the decisions of the replica that made them', async () => {
+    const { leader } = await etcd.readRoles();
     await expect(etcd.evict(leader.name, { dryRun: ['All'] })).resolves.toBeUndefined();
-    const all = await Promise.all(cluster.replicas.map(({ url }) => statusOf(url)));
+    const all = await Promise.all(cluster.replicas.map(({ url }) => readStatus(url)));
     const made = all.map(({ decisions }) => decisions.filter(({ pod }) => pod === leader.name));
     expect(made.flat().length).toBeGreaterThan(0);
   });
 
-  it('reports a namespace that no webhook covers, even if the cluster is healthy', async () => {
+  test('reports a namespace that no webhook covers, even if the cluster is healthy', async () => {
     await label(cluster, null);
     for (const { url } of cluster.replicas) {
-      await until('it is in trouble', async () => (await statusOf(url)).counts['trouble'] === 1);
+      await until('it is in trouble', async () => (await readStatus(url)).counts['trouble'] === 1);
       const page = await until('the page says so', async () => {
         const text = await (await fetch(url)).text();
         return text.includes('These pods are not protected now') && text;
       });
       expect(page).not.toContain('must stay');
-      const [item] = (await statusOf(url)).items;
+      const [item] = (await readStatus(url)).items;
       expect(item?.pods.map(({ decision, reason }) => `${decision} ${reason}`)).toEqual(
         Array.from({ length: 3 }, () => 'allow Unverifiable'),
       );
@@ -86,17 +86,17 @@ describe('the status page of two replicas', () => {
     }
     await label(cluster, 'enabled');
     for (const { url } of cluster.replicas) {
-      await until('it is fine again', async () => (await statusOf(url)).counts['fine'] === 1);
+      await until('it is fine again', async () => (await readStatus(url)).counts['fine'] === 1);
       await until('the page no longer says so', async () => {
         return !(await (await fetch(url)).text()).includes('These pods are not protected now');
       });
     }
   });
 
-  it('counts the EtcdGuards that have problems without being asked to check them', async () => {
+  test('counts the EtcdGuards that have problems without being asked to check them', async () => {
     await etcd.applyGuard({ selector: { matchLabels: { app: 'nobody' } } });
     for (const { url } of cluster.replicas) {
-      await until('it is in trouble', async () => (await statusOf(url)).counts['trouble'] === 1);
+      await until('it is in trouble', async () => (await readStatus(url)).counts['trouble'] === 1);
       expect(await (await fetch(url)).text()).toContain('No pod matches its selector.');
     }
   });

@@ -1,12 +1,12 @@
 import { rm } from 'node:fs/promises';
 import { execa } from 'execa';
-import { afterAll, beforeAll, beforeEach, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import { claim, etcdPod } from '../harness/etcd-pods.ts';
 import { deleteReview, type GuardProcess } from '../harness/guard-process.ts';
 import { GuardedCluster, type GuardedEtcd } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
-import { freePort } from '../harness/loopback.ts';
+import { findFreePort } from '../harness/loopback.ts';
 import { until } from '../harness/until.ts';
 
 const GUARD = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards/etcd';
@@ -59,7 +59,7 @@ async function read() {
   return statusSchema.parse(status ?? {});
 }
 
-async function shows(expected: Readonly<Record<string, unknown>>, timeoutMs = 15_000): Promise<void> {
+async function waitForStatus(expected: Readonly<Record<string, unknown>>, timeoutMs = 15_000): Promise<void> {
   await until(
     `status ${JSON.stringify(expected)}`,
     async () => {
@@ -72,7 +72,7 @@ async function shows(expected: Readonly<Record<string, unknown>>, timeoutMs = 15
 }
 
 /** The one that holds the Lease now, and the other. */
-async function holder(): Promise<{ holds: GuardProcess; waits: GuardProcess }> {
+async function findHolder(): Promise<{ holds: GuardProcess; waits: GuardProcess }> {
   const alive = cluster.replicas.filter(({ process }) => process.running);
   const [holds] = await until('one replica holds the Lease', () => {
     const holding = alive.filter(({ log }) => log.some(({ msg }) => msg === KEEPS));
@@ -84,38 +84,38 @@ async function holder(): Promise<{ holds: GuardProcess; waits: GuardProcess }> {
 }
 
 /** The row of `kubectl get eg etcd`. */
-async function row(): Promise<string> {
+async function readRow(): Promise<string> {
   return (await api.kubectl('get', 'eg', 'etcd', '--no-headers')).stdout;
 }
 
 /** What `etcd-guard status etcd` prints. */
-async function printed(): Promise<string> {
+async function readPrinted(): Promise<string> {
   const args = [inject('program'), 'status', 'etcd', `--kubeconfig=${api.kubeconfig}`];
   return (await execa(process.execPath, args, { reject: false })).stdout;
 }
 
 /** Of whichever replica keeps the status. */
-async function samples(prefix: string): Promise<Readonly<Record<string, number>>> {
-  const all = await Promise.all(cluster.replicas.map((one) => one.samples(prefix)));
+async function readSamples(prefix: string): Promise<Readonly<Record<string, number>>> {
+  const all = await Promise.all(cluster.replicas.map((one) => one.readSamples(prefix)));
   return Object.assign({}, ...all);
 }
 
-async function inForce(): Promise<readonly number[]> {
-  const all = Object.entries(await samples('etcdguard_in_force{'));
+async function readInForce(): Promise<readonly number[]> {
+  const all = Object.entries(await readSamples('etcdguard_in_force{'));
   return all.flatMap(([series, value]) => (series.includes('guard="etcd"') ? [value] : []));
 }
 
 async function makeWhole(): Promise<void> {
   await etcd.makeWhole();
-  await shows({ health: '3/3' });
+  await waitForStatus({ health: '3/3' });
 }
 
 describe('the status of an EtcdGuard, with two replicas', () => {
   beforeEach(makeWhole);
 
-  it('shows the leader and the number of healthy voters in kubectl', async () => {
-    const { name } = await etcd.etcd.leader();
-    await shows({ leader: name, disruptionsAllowed: 1 });
+  test('shows the leader and the number of healthy voters in kubectl', async () => {
+    const { name } = await etcd.etcd.waitForLeader();
+    await waitForStatus({ leader: name, disruptionsAllowed: 1 });
     const { stdout } = await api.kubectl('get', 'etcdguards');
     const [head = '', line = ''] = stdout.split('\n');
     expect(head.split(/ {2,}/)).toStrictEqual([
@@ -147,13 +147,13 @@ describe('the status of an EtcdGuard, with two replicas', () => {
     ]);
   });
 
-  it('names the new leader, as the role labels do, once a review has seen it', async () => {
-    const [follower] = await etcd.etcd.followers();
+  test('names the new leader, as the role labels do, once a review has seen it', async () => {
+    const [follower] = await etcd.etcd.listFollowers();
     await etcd.etcd.moveLeader(follower?.name ?? '');
     for (const replica of cluster.replicas) {
       await replica.review(deleteReview('etcd-0', { dryRun: true, metadata: { labels: { app: 'etcd' } } }));
     }
-    await shows({ leader: follower?.name }, 5_000);
+    await waitForStatus({ leader: follower?.name }, 5_000);
     await until('the labels follow', async () => {
       const pods = await api.admin.list(PODS);
       const roles = pods.map(({ metadata }) => [metadata.name, metadata.labels?.['etcd-guard.io/role']]);
@@ -164,17 +164,17 @@ describe('the status of an EtcdGuard, with two replicas', () => {
     });
   });
 
-  it('counts a reservation, whichever replica wrote it, and drops one that has ended', async () => {
-    const [follower] = await etcd.etcd.followers();
+  test('counts a reservation, whichever replica wrote it, and drops one that has ended', async () => {
+    const [follower] = await etcd.etcd.listFollowers();
     const name = follower?.name ?? '';
-    const { waits } = await holder();
+    const { waits } = await findHolder();
     const { metadata } = await api.admin.get(`${PODS}/${name}`);
     const review = deleteReview(name, {
       uid: metadata.uid ?? '',
       metadata: { labels: { app: 'etcd' } },
     });
     expect((await waits.review(review)).allowed).toBe(true);
-    await shows({ health: '2/3', disruptionsAllowed: 0 }, 5_000);
+    await waitForStatus({ health: '2/3', disruptionsAllowed: 0 }, 5_000);
     expect(Object.keys((await read()).disruptedPods ?? {})).toStrictEqual([metadata.uid]);
     await api.admin.delete(`${PODS}/${name}`);
     await until('its entry is gone', async () => {
@@ -183,9 +183,9 @@ describe('the status of an EtcdGuard, with two replicas', () => {
     });
   });
 
-  it('reports an unlabelled namespace, with the command that labels it', async () => {
+  test('reports an unlabelled namespace, with the command that labels it', async () => {
     await api.admin.patch(NAMESPACE, { metadata: { labels: { 'etcd-guard.io/protect': null } } });
-    await shows({ reason: 'NamespaceNotLabelled', health: '3/3' }, 5_000);
+    await waitForStatus({ reason: 'NamespaceNotLabelled', health: '3/3' }, 5_000);
     const { stdout } = await api.kubectl('get', 'etcdguards');
     expect(stdout).toMatch(/^etcd +etcd-\d +3\/3 +2 +1 +\S+ +NamespaceNotLabelled +\S+ *$/m);
     const status = await read();
@@ -199,7 +199,7 @@ describe('the status of an EtcdGuard, with two replicas', () => {
     });
   });
 
-  it('names a selector that matches no pod, and its gauges are removed with the EtcdGuard', async () => {
+  test('names a selector that matches no pod, and its gauges are removed with the EtcdGuard', async () => {
     await api.apply({
       apiVersion: 'etcd-guard.io/v1alpha1',
       kind: 'EtcdGuard',
@@ -215,7 +215,7 @@ describe('the status of an EtcdGuard, with two replicas', () => {
       );
       return true;
     });
-    const { holds } = await holder();
+    const { holds } = await findHolder();
     const gauges = [
       'etcdguard_cluster_voters{',
       'etcdguard_cluster_has_leader{',
@@ -223,27 +223,27 @@ describe('the status of an EtcdGuard, with two replicas', () => {
       'etcdguard_reservations{',
       'etcdguard_guarded_pods{',
     ];
-    const ofEmpty = async (gauge: string): Promise<readonly string[]> =>
-      Object.keys(await holds.samples(gauge)).filter((series) => series.includes('"empty"'));
-    for (const gauge of gauges) expect(await ofEmpty(gauge)).not.toStrictEqual([]);
+    const readEmptyGuardSamples = async (gauge: string): Promise<readonly string[]> =>
+      Object.keys(await holds.readSamples(gauge)).filter((series) => series.includes('"empty"'));
+    for (const gauge of gauges) expect(await readEmptyGuardSamples(gauge)).not.toStrictEqual([]);
     await api.admin.delete(GUARD.replace(/etcd$/, 'empty'));
     for (const gauge of gauges) {
-      await until(`${gauge} is gone`, async () => (await ofEmpty(gauge)).length === 0);
+      await until(`${gauge} is gone`, async () => (await readEmptyGuardSamples(gauge)).length === 0);
     }
   });
 
-  it('is exported as gauges by only one replica', async () => {
-    const { holds, waits } = await holder();
+  test('is exported as gauges by only one replica', async () => {
+    const { holds, waits } = await findHolder();
     const gauges = ['etcdguard_cluster_', 'etcdguard_reservations{', 'etcdguard_guarded_pods{'];
     for (const gauge of gauges) {
-      expect(Object.keys(await holds.samples(gauge)).length).toBeGreaterThan(0);
-      expect(await waits.samples(gauge)).toStrictEqual({});
+      expect(Object.keys(await holds.readSamples(gauge)).length).toBeGreaterThan(0);
+      expect(await waits.readSamples(gauge)).toStrictEqual({});
     }
-    expect(await holds.samples('etcdguard_guarded_pods{')).toStrictEqual({
+    expect(await holds.readSamples('etcdguard_guarded_pods{')).toStrictEqual({
       'etcdguard_guarded_pods{guard="etcd",namespace="default"}': 3,
     });
     for (const replica of [holds, waits]) {
-      const counted = Object.keys(await replica.samples('etcdguard_denials_total{'));
+      const counted = Object.keys(await replica.readSamples('etcdguard_denials_total{'));
       expect(counted.some((series) => series.includes('guard="etcd"'))).toBe(true);
     }
   });
@@ -252,26 +252,26 @@ describe('the status of an EtcdGuard, with two replicas', () => {
 describe('problems that the count of healthy voters does not show, or that waiting does not fix', () => {
   beforeEach(makeWhole);
 
-  it('a learner that never starts is named by kubectl, status, the status page and a metric', async () => {
+  test('a learner that never starts is named by kubectl, status, the status page and a metric', async () => {
     // Else the status is half a minute behind, twice.
     const annotations = {
       'etcd-guard.io/watch-until': new Date(Date.now() + 60_000).toISOString(),
     };
     await api.admin.patch(etcd.guardPath, { metadata: { annotations } });
-    const url = `http://127.0.0.104:${await freePort('127.0.0.104')}`;
+    const url = `http://127.0.0.104:${await findFreePort('127.0.0.104')}`;
     const added = await until('the learner is added', async () => {
       const { exitCode, stdout } = await etcd.etcd.etcdctl('member', 'add', 'late', '--learner', `--peer-urls=${url}`);
       return exitCode === 0 && stdout;
     });
     const [, id = ''] = /^Member +([0-9a-f]+) added/.exec(added) ?? [];
-    await shows({ health: '3/3', disruptionsAllowed: 1, reason: 'LearnerNotInSync' });
-    expect(await row()).toMatch(/^etcd +etcd-\d +3\/3 +2 +1 +\S+ +LearnerNotInSync +\S+ *$/);
+    await waitForStatus({ health: '3/3', disruptionsAllowed: 1, reason: 'LearnerNotInSync' });
+    expect(await readRow()).toMatch(/^etcd +etcd-\d +3\/3 +2 +1 +\S+ +LearnerNotInSync +\S+ *$/);
     const said = `learner ${id} has never started: it has no pod`;
     expect((await read()).conditions.find(({ type }) => type === 'Resilient')?.message).toBe(said);
-    expect(await samples('etcdguard_cluster_learner_in_sync{')).toStrictEqual({
+    expect(await readSamples('etcdguard_cluster_learner_in_sync{')).toStrictEqual({
       [`etcdguard_cluster_learner_in_sync{guard="etcd",member="${id}",namespace="default"}`]: 0,
     });
-    expect(await printed()).toContain(`default/etcd: L${said.slice(1)}.`);
+    expect(await readPrinted()).toContain(`default/etcd: L${said.slice(1)}.`);
     const [{ url: page }] = cluster.replicas;
     await until('the page says so', async () => {
       const response = await fetch(`${page}/api/status?guard=default%2Fetcd`);
@@ -285,8 +285,8 @@ describe('problems that the count of healthy voters does not show, or that waiti
     await api.admin.patch(GUARD, { metadata: { annotations: null } });
   });
 
-  it('the refusal says that a member has exited and, after many restarts, how to replace it', async () => {
-    const { first, second } = await etcd.roles();
+  test('the refusal says that a member has exited and, after many restarts, how to replace it', async () => {
+    const { first, second } = await etcd.readRoles();
     await etcd.etcd.killMember(first.name);
     await etcd.isDown(first.name);
     const ended = `${first.name} is down (its container has ended with exit code 137).`;
@@ -297,7 +297,7 @@ describe('problems that the count of healthy voters does not show, or that waiti
 
     // Its data is lost, and minutes go by in which the kubelet starts it again and again.
     await rm(first.dataDir, { recursive: true });
-    const pod = await etcd.pod(first.name);
+    const pod = await etcd.readPod(first.name);
     const { containerStatuses } = podSchema.parse(pod?.status);
     await api.admin.patch(`${etcd.podPath(first.name)}/status`, {
       status: { containerStatuses: containerStatuses.map((one) => ({ ...one, restartCount: 7 })) },
@@ -318,15 +318,15 @@ describe('problems that the count of healthy voters does not show, or that waiti
     expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0 });
     await etcd.isGone(first.name);
     await etcd.bringBack(first);
-    await shows({ health: '3/3' });
+    await waitForStatus({ health: '3/3' });
     expect(await etcd.remove(second.name, '--dry-run=server')).toMatchObject({ exitCode: 0 });
   });
 
-  it('a single member whose image puts its data on no volume gets a warning that the data is lost', async () => {
+  test('a single member whose image puts its data on no volume gets a warning that the data is lost', async () => {
     await api.apply(claim('data'));
     const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
     const volumeMounts = [{ name: 'data', mountPath: '/var/lib/etcd' }];
-    const warningOf = async (name: string, firstHost: number, image: string): Promise<string> => {
+    const readWarning = async (name: string, firstHost: number, image: string): Promise<string> => {
       const data = { volumes, container: { image, volumeMounts } };
       const one = await cluster.addEtcd({ name, firstHost, members: 1, data });
       await api.admin.patch(one.guardPath, { spec: { policy: { quorum: 'Warn' } } });
@@ -334,16 +334,16 @@ describe('problems that the count of healthy voters does not show, or that waiti
       expect(exitCode).toBe(0);
       return stderr;
     };
-    expect(await warningOf('old', 151, 'quay.io/coreos/etcd:v3.5.6')).toContain(
+    expect(await readWarning('old', 151, 'quay.io/coreos/etcd:v3.5.6')).toContain(
       'etcd stops, and its data is lost with the pod, as it is in its container, on no volume',
     );
-    expect(await warningOf('new', 152, 'quay.io/coreos/etcd:v3.5.7')).toContain(
+    expect(await readWarning('new', 152, 'quay.io/coreos/etcd:v3.5.7')).toContain(
       'etcd stops until its pod is back (policy',
     );
   });
 
-  it('the refusal says to uncordon the only node that a drained member can run on', async () => {
-    const { first, second } = await etcd.roles();
+  test('the refusal says to uncordon the only node that a drained member can run on', async () => {
+    const { first, second } = await etcd.readRoles();
     expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0 });
     await etcd.isGone(first.name);
     await api.apply(etcdPod(first, { nodeName: '' }));
@@ -370,17 +370,17 @@ describe('an EtcdGuard with unknown: AllowUntilSeen', () => {
 
   beforeAll(async () => {
     await makeWhole();
-    wrong = { members: { port: await freePort('127.0.0.131') }, policy };
+    wrong = { members: { port: await findFreePort('127.0.0.131') }, policy };
   });
 
-  it('blocks nothing before it has reached its etcd, and says why', async () => {
+  test('blocks nothing before it has reached its etcd, and says why', async () => {
     await api.admin.delete(GUARD);
     await etcd.applyGuard(wrong);
-    await shows({ reason: 'NotInForceConnectionRefused' });
-    expect(await row()).toContain(' NotInForceConnectionRefused ');
-    expect(await inForce()).toEqual([0]);
+    await waitForStatus({ reason: 'NotInForceConnectionRefused' });
+    expect(await readRow()).toContain(' NotInForceConnectionRefused ');
+    expect(await readInForce()).toEqual([0]);
 
-    const { leader, first } = await etcd.roles();
+    const { leader, first } = await etcd.readRoles();
     const removed = await etcd.remove(leader.name, '--dry-run=server');
     expect(removed.exitCode).toBe(0);
     expect(removed.stderr).toContain(
@@ -391,7 +391,7 @@ describe('an EtcdGuard with unknown: AllowUntilSeen', () => {
     await etcd.bringBack(first);
   });
 
-  it('blocks no ordinary pod that is selected only for injection, whatever the policy', async () => {
+  test('blocks no ordinary pod that is selected only for injection, whatever the policy', async () => {
     const labels = { app: 'web' };
     await api.apply(
       {
@@ -412,19 +412,19 @@ describe('an EtcdGuard with unknown: AllowUntilSeen', () => {
     expect(removed.stderr).not.toContain('etcd');
   });
 
-  it('is in force once it has reached its etcd, and stays so when etcd is unreachable', async () => {
+  test('is in force once it has reached its etcd, and stays so when etcd is unreachable', async () => {
     await etcd.applyGuard({ policy });
     const waited = await api.kubectl('wait', '--for=condition=InForce', 'eg/etcd', '--timeout=60s');
     expect(waited).toMatchObject({ exitCode: 0 });
-    await until('the metric says so', async () => (await inForce()).join() === '1');
+    await until('the metric says so', async () => (await readInForce()).join() === '1');
 
     await etcd.applyGuard(wrong);
-    const { leader, second } = await etcd.roles();
+    const { leader, second } = await etcd.readRoles();
     expect((await etcd.remove(leader.name)).stderr).toContain("etcd-guard can't reach etcd cluster");
     await expect(etcd.evict(second.name)).rejects.toThrow(/etcd-guard can't reach etcd cluster/);
-    await shows({ health: '0/3', quorum: 2, voters: 3, reason: 'NoAgreedMemberList' });
-    expect(await row()).toMatch(/^etcd +0\/3 +2 +0 +\S+ +NoAgreedMemberList +\S+ *$/);
-    expect(await samples('etcdguard_cluster_voters{')).toMatchObject({
+    await waitForStatus({ health: '0/3', quorum: 2, voters: 3, reason: 'NoAgreedMemberList' });
+    expect(await readRow()).toMatch(/^etcd +0\/3 +2 +0 +\S+ +NoAgreedMemberList +\S+ *$/);
+    expect(await readSamples('etcdguard_cluster_voters{')).toMatchObject({
       'etcdguard_cluster_voters{guard="etcd",health="healthy",namespace="default"}': 0,
       'etcdguard_cluster_voters{guard="etcd",health="unhealthy",namespace="default"}': 0,
       'etcdguard_cluster_voters{guard="etcd",health="unknown",namespace="default"}': 3,
@@ -435,26 +435,26 @@ describe('an EtcdGuard with unknown: AllowUntilSeen', () => {
 describe('when replicas stop', () => {
   beforeAll(makeWhole);
 
-  it('the other replica takes over the status at once after a graceful stop', async () => {
-    const { holds, waits } = await holder();
-    holds.process.signal('SIGTERM');
+  test('the other replica takes over the status at once after a graceful stop', async () => {
+    const { holds, waits } = await findHolder();
+    holds.process.sendSignal('SIGTERM');
     await until('the other keeps it', () => waits.log.some(({ msg }) => msg === KEEPS), {
       timeoutMs: 5_000,
     });
-    const { first } = await etcd.roles();
+    const { first } = await etcd.readRoles();
     await etcd.etcd.moveLeader(first.name);
     await waits.review(deleteReview('etcd-0', { dryRun: true, metadata: { labels: { app: 'etcd' } } }));
-    await shows({ leader: first.name }, 5_000);
+    await waitForStatus({ leader: first.name }, 5_000);
     const { spec } = await api.admin.get(LEASE);
     expect(spec?.['holderIdentity']).not.toBe('');
   });
 
-  it('kubectl and the status command show how long ago the last check was', async () => {
+  test('kubectl and the status command show how long ago the last check was', async () => {
     await Promise.all(cluster.replicas.map((replica) => replica.stop()));
     // What the last look of ten minutes ago would have left.
     const lastCheckTime = new Date(Date.now() - 11 * 60_000).toISOString();
     await api.admin.patch(`${GUARD}/status`, { status: { lastCheckTime, health: '2/3' } });
-    expect(await row()).toMatch(/^etcd +etcd-\d +2\/3 +2 +1 +\S+ +11m *$/);
-    expect(await printed()).toContain('default/etcd: It has not been checked for 11 min: ');
+    expect(await readRow()).toMatch(/^etcd +etcd-\d +2\/3 +2 +1 +\S+ +11m *$/);
+    expect(await readPrinted()).toContain('default/etcd: It has not been checked for 11 min: ');
   });
 });

@@ -1,19 +1,19 @@
 import { readFile } from 'node:fs/promises';
-import { afterAll, beforeAll, beforeEach, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
-import { earlierFile } from '../harness/earlier-program.ts';
+import { readEarlierFile } from '../harness/earlier-program.ts';
 import type { EtcdMember } from '../harness/etcd-cluster.ts';
 import {
   deleteReview,
   evictionReview,
-  inOrder,
+  sortLabels,
   type GuardProcess,
   type ReviewResponse,
 } from '../harness/guard-process.ts';
 import type { Entry, GuardedEtcd } from '../harness/guarded-cluster.ts';
 import type { KubeObject } from '../harness/kube-client.ts';
 import { MixedCluster, type Age } from '../harness/mixed-cluster.ts';
-import { newerCrd } from '../harness/newer-crd.ts';
+import { buildNewerCrd } from '../harness/newer-crd.ts';
 import { ReviewStream } from '../harness/review-stream.ts';
 import { until } from '../harness/until.ts';
 
@@ -31,7 +31,7 @@ const statusSchema = z.looseObject({
   conditions: z.array(z.record(z.string(), z.unknown())).default([]),
 });
 /** Without what two versions may say in different words, for people, and what only the newer one says. */
-function wordless(status: z.infer<typeof statusSchema>): unknown {
+function stripMessages(status: z.infer<typeof statusSchema>): unknown {
   const common = status.conditions.filter(({ type }) => type !== 'Resilient');
   return {
     ...status,
@@ -44,18 +44,18 @@ function wordless(status: z.infer<typeof statusSchema>): unknown {
 
 const leaseSchema = z.looseObject({ holderIdentity: z.string().default('') });
 
-function other(age: Age): Age {
+function getOtherAge(age: Age): Age {
   return age === 'old' ? 'new' : 'old';
 }
 
-function refusal({ allowed, status }: ReviewResponse): string {
+function getRefusal({ allowed, status }: ReviewResponse): string {
   expect(allowed).toBe(false);
   return status?.message ?? '';
 }
 
 /** All that it has decided, and how much of that it could not decide. */
-async function decisionsOf(guard: GuardProcess): Promise<{ all: number; errors: number }> {
-  const samples = Object.entries(await guard.samples(`${ADMISSIONS}{`));
+async function countDecisions(guard: GuardProcess): Promise<{ all: number; errors: number }> {
+  const samples = Object.entries(await guard.readSamples(`${ADMISSIONS}{`));
   const sum = (counted: typeof samples): number => counted.reduce((all, [, one]) => all + one, 0);
   return {
     all: sum(samples),
@@ -70,14 +70,14 @@ interface Shape {
 }
 
 /** By the name of the metric. */
-async function shapesOf(guard: GuardProcess): Promise<ReadonlyMap<string, Shape>> {
-  const text = await guard.metrics();
+async function readShapes(guard: GuardProcess): Promise<ReadonlyMap<string, Shape>> {
+  const text = await guard.readMetrics();
   const types = [...text.matchAll(/^# TYPE (etcdguard_\w+) (\w+)$/gm)];
   return new Map(
     types.map(([, name = '', type = '']) => {
       const ofIt = new RegExp(`^${name}(?<kind>_bucket|_sum|_count)?(?<series>\\{.*\\}) \\S+$`, 'gm');
       const labels = [...text.matchAll(ofIt)].map(({ groups }) => {
-        const names = [...inOrder(groups?.['series'] ?? '').matchAll(/(\w+)="/g)];
+        const names = [...sortLabels(groups?.['series'] ?? '').matchAll(/(\w+)="/g)];
         return `${groups?.['kind'] ?? ''}{${names.map(([, label]) => label).join()}}`;
       });
       return [name, { type, labels: [...new Set(labels)].sort() }];
@@ -85,10 +85,10 @@ async function shapesOf(guard: GuardProcess): Promise<ReadonlyMap<string, Shape>
   );
 }
 
-async function keeperIs(guard: GuardProcess): Promise<void> {
+async function waitForKeeper(guard: GuardProcess): Promise<void> {
   await until(
     'it keeps the status',
-    async () => (await guard.samples('etcdguard_keeps_status'))['etcdguard_keeps_status'] === 1,
+    async () => (await guard.readSamples('etcdguard_keeps_status'))['etcdguard_keeps_status'] === 1,
     { timeoutMs: 40_000 },
   );
 }
@@ -112,35 +112,35 @@ describe('an earlier version running next to this one', () => {
   });
 
   /** The review that the API server would send for a DELETE of this pod as it is now. */
-  async function reviewOf({ name }: EtcdMember, options = {}): Promise<unknown> {
+  async function buildReview({ name }: EtcdMember, options = {}): Promise<unknown> {
     const { metadata } = await cluster.api.admin.get(etcd.podPath(name));
     const { uid = '', labels } = metadata;
     return deleteReview(name, { uid, metadata: { labels }, ...options });
   }
 
-  async function pair(): Promise<Readonly<Record<Age, GuardProcess>>> {
+  async function startPair(): Promise<Readonly<Record<Age, GuardProcess>>> {
     const [old, fresh] = await cluster.run('old', 'new');
     if (old === undefined || fresh === undefined) throw new Error('two replicas are needed');
     return { old, new: fresh };
   }
 
-  async function guardObject(): Promise<KubeObject> {
+  async function readGuardObject(): Promise<KubeObject> {
     return cluster.api.admin.get(etcd.guardPath);
   }
 
-  async function status(): Promise<z.infer<typeof statusSchema>> {
-    return statusSchema.parse((await guardObject()).status ?? {});
+  async function readStatus(): Promise<z.infer<typeof statusSchema>> {
+    return statusSchema.parse((await readGuardObject()).status ?? {});
   }
 
   /** A change that the keeper writes, and that ends as it began. */
   async function isKept(): Promise<void> {
-    const [follower] = await etcd.etcd.followers();
+    const [follower] = await etcd.etcd.listFollowers();
     const name = follower?.name ?? '';
     await etcd.etcd.killMember(name);
-    await until('2/3', async () => (await status()).health === '2/3', { timeoutMs: 40_000 });
+    await until('2/3', async () => (await readStatus()).health === '2/3', { timeoutMs: 40_000 });
     await cluster.api.kubectl('delete', 'pod', name, '--force', '--grace-period=0');
     await etcd.bringBack(etcd.etcd.member(name));
-    await until('3/3', async () => (await status()).health === '3/3', { timeoutMs: 40_000 });
+    await until('3/3', async () => (await readStatus()).health === '3/3', { timeoutMs: 40_000 });
   }
 
   /** Once it is applied it still takes a moment until it is in force. */
@@ -150,21 +150,21 @@ describe('an earlier version running next to this one', () => {
   }
 
   /** A replica of this version alone keeps the leader and the quorum, and the status. */
-  async function judges(age: Age): Promise<void> {
+  async function expectToJudge(age: Age): Promise<void> {
     const [guard] = await cluster.run(age);
     if (guard === undefined) throw new Error('a replica is needed');
-    const { leader, first, second } = await etcd.roles();
-    expect(refusal(await guard.review(await reviewOf(leader)))).toContain(`${leader.name} leads`);
-    expect(await guard.review(await reviewOf(first))).toMatchObject({ allowed: true });
-    expect(refusal(await guard.review(await reviewOf(second)))).toMatch(needs(second));
-    await until('its status', async () => (await status()).health === '2/3', {
+    const { leader, first, second } = await etcd.readRoles();
+    expect(getRefusal(await guard.review(await buildReview(leader)))).toContain(`${leader.name} leads`);
+    expect(await guard.review(await buildReview(first))).toMatchObject({ allowed: true });
+    expect(getRefusal(await guard.review(await buildReview(second)))).toMatch(quorumPattern(second));
+    await until('its status', async () => (await readStatus()).health === '2/3', {
       timeoutMs: 40_000,
     });
   }
 
   /** That of the one pod that is reserved. */
-  async function entryOf(name: string): Promise<Entry> {
-    const entry = Object.values(await etcd.ledger()).find(({ pod }) => pod === name);
+  async function readEntry(name: string): Promise<Entry> {
+    const entry = Object.values(await etcd.readLedger()).find(({ pod }) => pod === name);
     if (entry === undefined) throw new Error(`${name} is not reserved`);
     return entry;
   }
@@ -175,31 +175,31 @@ describe('an earlier version running next to this one', () => {
       cluster.shutdownDelay = 'short';
     });
 
-    it.each(BOTH_WAYS)(
+    test.each(BOTH_WAYS)(
       'from %s to %s decides every deletion in a stream, and never allows two voters at once',
       async (from, to) => {
         await cluster.run(from, from);
         const stream = ReviewStream.start(cluster.api, etcd);
         try {
-          await stream.goesOn({ asked: 10, deleted: 1, evicted: 1 });
+          await stream.waitForProgress({ asked: 10, deleted: 1, evicted: 1 });
           while (cluster.rotation.some(({ age }) => age === from)) {
             const leaving = cluster.rotation.find(({ age }) => age === from);
             if (leaving === undefined) throw new Error('nobody is left to be replaced');
             await cluster.add(to);
-            await stream.goesOn({ asked: 10 });
-            expect(await decisionsOf(leaving.guard)).toMatchObject({ errors: 0 });
+            await stream.waitForProgress({ asked: 10 });
+            expect(await countDecisions(leaving.guard)).toMatchObject({ errors: 0 });
             expect(await cluster.remove(leaving)).toStrictEqual({ code: 0, signal: null });
             const guards = cluster.rotation.map(({ guard }) => guard);
-            const before = await Promise.all(guards.map(decisionsOf));
-            await stream.goesOn({ asked: 10, deleted: 2, evicted: 2 });
+            const before = await Promise.all(guards.map(countDecisions));
+            await stream.waitForProgress({ asked: 10, deleted: 2, evicted: 2 });
             for (const [at, guard] of guards.entries()) {
               const isAsked = async (): Promise<boolean> => {
-                if ((await decisionsOf(guard)).all > (before[at]?.all ?? Infinity)) return true;
-                await stream.opensConnections();
+                if ((await countDecisions(guard)).all > (before[at]?.all ?? Infinity)) return true;
+                await stream.openConnections();
                 return false;
               };
               await until('each replica is asked', isAsked, { timeoutMs: 60_000 });
-              expect(await decisionsOf(guard)).toMatchObject({ errors: 0 });
+              expect(await countDecisions(guard)).toMatchObject({ errors: 0 });
             }
           }
           expect(cluster.rotation.map(({ age }) => age)).toStrictEqual([to, to]);
@@ -216,57 +216,58 @@ describe('an earlier version running next to this one', () => {
   });
 
   describe.each(BOTH_WAYS)('what the %s version writes is honoured by the %s one', (writer, reader) => {
-    it('a reservation', async () => {
-      const guards = await pair();
-      const { first, second } = await etcd.roles();
-      expect(await guards[writer].review(await reviewOf(first))).toMatchObject({
+    test('a reservation', async () => {
+      const guards = await startPair();
+      const { first, second } = await etcd.readRoles();
+      expect(await guards[writer].review(await buildReview(first))).toMatchObject({
         allowed: true,
         auditAnnotations: { reason: 'Spared' },
       });
-      const entry = await entryOf(first.name);
-      expect(refusal(await guards[reader].review(await reviewOf(second)))).toMatch(needs(second));
+      const entry = await readEntry(first.name);
+      expect(getRefusal(await guards[reader].review(await buildReview(second)))).toMatch(quorumPattern(second));
       // The API server may ask twice, and the second time somebody else: it is the same deletion.
-      expect(await guards[reader].review(await reviewOf(first))).toMatchObject({
+      expect(await guards[reader].review(await buildReview(first))).toMatchObject({
         allowed: true,
         auditAnnotations: { reason: 'Spared' },
       });
-      expect(await entryOf(first.name)).toStrictEqual(entry);
+      expect(await readEntry(first.name)).toStrictEqual(entry);
     });
 
-    it('the end of a reservation', async () => {
-      const guards = await pair();
-      const { first, second } = await etcd.roles();
-      await guards[writer].review(await reviewOf(first));
+    test('the end of a reservation', async () => {
+      const guards = await startPair();
+      const { first, second } = await etcd.readRoles();
+      await guards[writer].review(await buildReview(first));
       await cluster.api.admin.delete(etcd.podPath(first.name));
       await etcd.isGone(first.name);
       await etcd.bringBack(first);
-      expect(await guards[reader].review(await reviewOf(second))).toMatchObject({ allowed: true });
-      expect(Object.values(await etcd.ledger()).map(({ pod }) => pod)).toStrictEqual([second.name]);
+      expect(await guards[reader].review(await buildReview(second))).toMatchObject({ allowed: true });
+      expect(Object.values(await etcd.readLedger()).map(({ pod }) => pod)).toStrictEqual([second.name]);
     });
 
-    it('a hand-off', async () => {
-      const guards = await pair();
-      const { leader } = await etcd.roles();
+    test('a hand-off', async () => {
+      const guards = await startPair();
+      const { leader } = await etcd.readRoles();
       expect(await guards[writer].review(evictionReview(leader.name))).toMatchObject({
         allowed: true,
         auditAnnotations: { reason: 'Spared' },
       });
-      const next = await etcd.etcd.leader();
-      expect(await entryOf(leader.name)).toMatchObject({ handOffTo: next.id });
+      const next = await etcd.etcd.waitForLeader();
+      expect(await readEntry(leader.name)).toMatchObject({ handOffTo: next.id });
       const third = etcd.etcd.members.find(({ id }) => id !== leader.id && id !== next.id);
       if (third === undefined) throw new Error('three members are needed');
-      const ask = async (member: EtcdMember): Promise<ReviewResponse> => guards[reader].review(await reviewOf(member));
-      expect(refusal(await ask(next))).toContain(`${next.name} leads etcd cluster default/etcd`);
-      expect(refusal(await ask(third))).toMatch(needs(third));
+      const ask = async (member: EtcdMember): Promise<ReviewResponse> =>
+        guards[reader].review(await buildReview(member));
+      expect(getRefusal(await ask(next))).toContain(`${next.name} leads etcd cluster default/etcd`);
+      expect(getRefusal(await ask(third))).toMatch(quorumPattern(third));
       expect(await guards[reader].review(evictionReview(leader.name))).toMatchObject({
         allowed: true,
       });
-      expect((await etcd.etcd.leader()).id).toBe(next.id);
+      expect((await etcd.etcd.waitForLeader()).id).toBe(next.id);
     });
 
-    it('a hand-off that was interrupted by a kill, which the other version starts again', async () => {
-      const guards = await pair();
-      const { leader } = await etcd.roles();
+    test('a hand-off that was interrupted by a kill, which the other version starts again', async () => {
+      const guards = await startPair();
+      const { leader } = await etcd.readRoles();
       const doomed = await cluster.startReplica(writer);
       // A connection to every member, so that it is the hand-off that takes time.
       await doomed.review(evictionReview(leader.name, DRY));
@@ -274,23 +275,23 @@ describe('an earlier version running next to this one', () => {
       try {
         await until(
           'a hand-off is under way',
-          async () => Object.values(await etcd.ledger()).some(({ handOffTo }) => handOffTo),
+          async () => Object.values(await etcd.readLedger()).some(({ handOffTo }) => handOffTo),
           { intervalMs: 1 },
         );
       } finally {
         await doomed.process.kill();
       }
       expect(await answering).toBe('killed');
-      const { handOffTo } = await entryOf(leader.name);
+      const { handOffTo } = await readEntry(leader.name);
       const candidate = etcd.etcd.members.find(({ id }) => id === handOffTo);
       if (candidate === undefined) throw new Error('no candidate');
-      expect(refusal(await guards[reader].review(await reviewOf(candidate)))).toMatch(
+      expect(getRefusal(await guards[reader].review(await buildReview(candidate)))).toMatch(
         new RegExp(`^(${candidate.name} leads|Leadership of) etcd cluster default/etcd `),
       );
 
       // As if the move had never been asked for, and 35 s had gone by.
       await etcd.etcd.moveLeader(leader.name);
-      const [uid = ''] = Object.keys(await etcd.ledger());
+      const [uid = ''] = Object.keys(await etcd.readLedger());
       const time = new Date(Date.now() - 36_000).toISOString();
       await cluster.api.admin.patch(`${etcd.guardPath}/status`, {
         status: { disruptedPods: { [uid]: { time } } },
@@ -299,29 +300,29 @@ describe('an earlier version running next to this one', () => {
         allowed: true,
         auditAnnotations: { reason: 'Spared' },
       });
-      expect(await entryOf(leader.name)).toMatchObject({
-        handOffTo: (await etcd.etcd.leader()).id,
+      expect(await readEntry(leader.name)).toMatchObject({
+        handOffTo: (await etcd.etcd.waitForLeader()).id,
       });
     });
   });
 
   describe('metrics', () => {
-    it('of both versions have the same names, types and labels, so dashboards and alerts keep working', async () => {
+    test('of both versions have the same names, types and labels, so dashboards and alerts keep working', async () => {
       // Of some there are series only at the one that keeps the status: each keeps it in its turn.
       const [alone] = await cluster.run('old');
       if (alone === undefined) throw new Error('a replica is needed');
-      await keeperIs(alone);
-      const guards = await pair();
-      const { leader, first } = await etcd.roles();
+      await waitForKeeper(alone);
+      const guards = await startPair();
+      const { leader, first } = await etcd.readRoles();
       const series: Record<Age, readonly string[]> = { old: [], new: [] };
       for (const age of ['old', 'new'] as const) {
         const guard = guards[age];
-        await guard.review(await reviewOf(leader));
-        await guard.review(await reviewOf(first, DRY));
+        await guard.review(await buildReview(leader));
+        await guard.review(await buildReview(first, DRY));
         await guard.review(evictionReview(first.name, DRY));
         const counted = await Promise.all(
           [`${ADMISSIONS}{`, 'etcdguard_denials_total{', 'etcdguard_handoffs_total{'].map((prefix) =>
-            guard.samples(prefix),
+            guard.readSamples(prefix),
           ),
         );
         series[age] = counted.flatMap((samples) => Object.keys(samples).filter((one) => one.includes('guard="etcd"')));
@@ -335,10 +336,10 @@ describe('an earlier version running next to this one', () => {
         expect(series[age]).toEqual(expect.arrayContaining(decided));
       }
       await until('the older one has counted voters', async () => {
-        const voters = await guards.old.samples('etcdguard_cluster_voters{');
+        const voters = await guards.old.readSamples('etcdguard_cluster_voters{');
         return Object.keys(voters).length > 0;
       });
-      const before = await shapesOf(guards.old);
+      const before = await readShapes(guards.old);
       expect([...before.keys()]).toEqual(
         expect.arrayContaining([
           ADMISSIONS,
@@ -354,11 +355,11 @@ describe('an earlier version running next to this one', () => {
         labels: ['_bucket{decision,le,operation}', '_count{decision,operation}', '_sum{decision,operation}'],
       });
       await cluster.run('new');
-      await keeperIs(guards.new);
+      await waitForKeeper(guards.new);
       await until(
         'the newer one has them all',
         async () => {
-          const now = await shapesOf(guards.new);
+          const now = await readShapes(guards.new);
           const same = [...before.keys()].map((name) => [name, now.get(name)]);
           expect(Object.fromEntries(same)).toStrictEqual(Object.fromEntries(before));
           return true;
@@ -371,21 +372,21 @@ describe('an earlier version running next to this one', () => {
   describe('a rollback that includes the CRD', () => {
     const FILE = 'deploy/webhook/10-crd.yaml';
 
-    it('drops the newer fields from the EtcdGuard, and both versions keep working', async () => {
-      const [older, newer] = await Promise.all([earlierFile(FILE), readFile(FILE, 'utf8')]);
+    test('drops the newer fields from the EtcdGuard, and both versions keep working', async () => {
+      const [older, newer] = await Promise.all([readEarlierFile(FILE), readFile(FILE, 'utf8')]);
       await etcd.applyGuard({ inject: { terminationGracePeriodSeconds: 60 } });
-      expect((await guardObject()).spec).toHaveProperty('inject');
+      expect((await readGuardObject()).spec).toHaveProperty('inject');
       try {
         await applyCrd(older);
         await until('it is in force', async () => {
-          return !Object.hasOwn((await guardObject()).spec ?? {}, 'inject');
+          return !Object.hasOwn((await readGuardObject()).spec ?? {}, 'inject');
         });
-        await judges('old');
+        await expectToJudge('old');
       } finally {
         await applyCrd(newer);
       }
       await etcd.clearLedger();
-      await judges('new');
+      await expectToJudge('new');
     });
   });
 
@@ -394,14 +395,14 @@ describe('an earlier version running next to this one', () => {
 
     beforeAll(async () => {
       const { metadata } = await cluster.api.admin.get(CRD);
-      const crd = z.looseObject({ metadata: z.looseObject({}) }).parse(await newerCrd());
+      const crd = z.looseObject({ metadata: z.looseObject({}) }).parse(await buildNewerCrd());
       await cluster.api.admin.request('PUT', CRD, {
         ...crd,
         metadata: { ...crd.metadata, resourceVersion: metadata.resourceVersion },
       });
       await until('it is in force', async () => {
         await cluster.api.admin.patch(`${etcd.guardPath}/status`, { status: MARK });
-        return (await guardObject()).status?.['promises'] !== undefined;
+        return (await readGuardObject()).status?.['promises'] !== undefined;
       });
       // Which fields there are kubectl is told later.
       await until(
@@ -414,26 +415,26 @@ describe('an earlier version running next to this one', () => {
       );
     });
 
-    it.each(BOTH_WAYS)(
+    test.each(BOTH_WAYS)(
       'the status passes from the %s replica to the %s one without losing anything',
       async (from, to) => {
         const [leaving] = await cluster.run(from);
         if (leaving === undefined) throw new Error('a replica is needed');
-        await keeperIs(leaving);
+        await waitForKeeper(leaving);
         await cluster.add(to);
         await cluster.api.admin.patch(`${etcd.guardPath}/status`, { status: MARK });
         await isKept();
         // What a version to come adds to an entry, of a pod that is there and so keeps it.
-        const { first } = await etcd.roles();
+        const { first } = await etcd.readRoles();
         await etcd.reserve(first.name, 1);
-        const [uid = ''] = Object.keys(await etcd.ledger());
+        const [uid = ''] = Object.keys(await etcd.readLedger());
         await cluster.api.admin.patch(`${etcd.guardPath}/status`, {
           status: { disruptedPods: { [uid]: { zones: { from: 'a', to: ['b'] } } } },
         });
-        await until('it is counted', async () => (await status()).health === '2/3', {
+        await until('it is counted', async () => (await readStatus()).health === '2/3', {
           timeoutMs: 40_000,
         });
-        const before = await status();
+        const before = await readStatus();
         expect(before).toMatchObject(MARK);
         expect(JSON.stringify(before['disruptedPods'])).toContain('"zones":{"from":"a","to":["b"]}');
 
@@ -442,24 +443,24 @@ describe('an earlier version running next to this one', () => {
         const next = cluster.rotation.find(({ guard }) => guard !== leaving);
         if (last === undefined || next === undefined) throw new Error('two replicas are needed');
         await cluster.remove(last);
-        await keeperIs(next.guard);
+        await waitForKeeper(next.guard);
         const { spec: holds } = await cluster.api.admin.get(LEASE);
         expect(leaseSchema.parse(holds).holderIdentity).not.toBe(leaseSchema.parse(held).holderIdentity);
         // Every write of the next one rests on what the last one left.
-        await next.guard.review(await reviewOf(first, DRY));
+        await next.guard.review(await buildReview(first, DRY));
         await until('it has looked', async () => {
-          const seen = await next.guard.samples('etcdguard_cluster_has_leader{');
+          const seen = await next.guard.readSamples('etcdguard_cluster_has_leader{');
           return Object.values(seen).includes(1);
         });
-        expect(wordless(await status())).toStrictEqual(wordless(before));
+        expect(stripMessages(await readStatus())).toStrictEqual(stripMessages(before));
         await etcd.clearLedger();
         await isKept();
-        expect(await status()).toMatchObject(MARK);
+        expect(await readStatus()).toMatchObject(MARK);
       },
       240_000,
     );
 
-    it.each(['old', 'new'] as const)(
+    test.each(['old', 'new'] as const)(
       'the %s version ignores unknown fields of an EtcdGuard, and decides by the known ones',
       async (age) => {
         const [guard] = await cluster.run(age);
@@ -469,59 +470,59 @@ describe('an earlier version running next to this one', () => {
           inject: { readinessGate: true, terminationGracePeriodSeconds: 60 },
           backups: { before: ['Delete'] },
         });
-        const { leader, first, second } = await etcd.roles();
-        expect(refusal(await guard.review(await reviewOf(leader)))).toContain(
+        const { leader, first, second } = await etcd.readRoles();
+        expect(getRefusal(await guard.review(await buildReview(leader)))).toContain(
           `${leader.name} leads etcd cluster default/etcd`,
         );
-        expect(await guard.review(await reviewOf(first))).toMatchObject({ allowed: true });
-        expect(refusal(await guard.review(await reviewOf(second)))).toMatch(needs(second));
-        expect((await guardObject()).spec).toMatchObject({
+        expect(await guard.review(await buildReview(first))).toMatchObject({ allowed: true });
+        expect(getRefusal(await guard.review(await buildReview(second)))).toMatch(quorumPattern(second));
+        expect((await readGuardObject()).spec).toMatchObject({
           policy: { drain: 'Slowly' },
           backups: { before: ['Delete'] },
         });
         await until(
           'the status says so',
-          async () => JSON.stringify((await status()).conditions).includes('"FieldsIgnored"'),
+          async () => JSON.stringify((await readStatus()).conditions).includes('"FieldsIgnored"'),
           { timeoutMs: 40_000 },
         );
         expect(guard.process.running).toBe(true);
       },
     );
 
-    it.each(['old', 'new'] as const)(
+    test.each(['old', 'new'] as const)(
       'the %s version refuses deletions if a known field has an unknown value',
       async (age) => {
         const [guard] = await cluster.run(age);
         if (guard === undefined) throw new Error('a replica is needed');
-        const { leader, first } = await etcd.roles();
+        const { leader, first } = await etcd.readRoles();
         await etcd.applyGuard({ policy: { quorum: 'Ask' } });
         for (const member of [leader, first]) {
-          const said = refusal(await guard.review(await reviewOf(member)));
+          const said = getRefusal(await guard.review(await buildReview(member)));
           expect(said).toContain('policy.quorum');
         }
         // Without that value it is as it was.
         await cluster.api.admin.patch(etcd.guardPath, { spec: { policy: { quorum: null } } });
-        expect(await guard.review(await reviewOf(first))).toMatchObject({ allowed: true });
+        expect(await guard.review(await buildReview(first))).toMatchObject({ allowed: true });
         expect(guard.process.running).toBe(true);
       },
     );
 
-    it('an upgrade and a rollback leave the other version’s fields unchanged', async () => {
+    test('an upgrade and a rollback leave the other version’s fields unchanged', async () => {
       await etcd.applyGuard({ policy: { drain: 'Slowly' } });
-      const written = (await guardObject()).spec;
+      const written = (await readGuardObject()).spec;
       for (const age of ['old', 'new', 'old'] as const) {
-        const [guard] = await cluster.run(age, other(age));
+        const [guard] = await cluster.run(age, getOtherAge(age));
         if (guard === undefined) throw new Error('a replica is needed');
         await etcd.clearLedger();
-        const { first } = await etcd.roles();
-        expect(await guard.review(await reviewOf(first))).toMatchObject({ allowed: true });
-        expect((await guardObject()).spec).toStrictEqual(written);
+        const { first } = await etcd.readRoles();
+        expect(await guard.review(await buildReview(first))).toMatchObject({ allowed: true });
+        expect((await readGuardObject()).spec).toStrictEqual(written);
       }
     });
   });
 });
 
 /** In the words of either version. */
-function needs({ name }: EtcdMember): RegExp {
+function quorumPattern({ name }: EtcdMember): RegExp {
   return new RegExp(`(${name} is needed by|Without ${name},) etcd cluster default/etcd`);
 }

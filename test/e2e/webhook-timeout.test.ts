@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
 import { createDeadline } from '../../src/webhook/admission/deadline.ts';
 import { denied, buildMalformedReply } from '../../src/webhook/admission/response.ts';
@@ -8,7 +8,7 @@ import type { ReviewHandler } from '../../src/webhook/admission/review-handler.t
 import { PROTECTED, webhookConfiguration } from '../harness/admission-webhook.ts';
 import { CertificateAuthority } from '../harness/certificates.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
-import { evictionVersion } from '../harness/server-abilities.ts';
+import { readEvictionVersion } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
 import { decodeReview } from '../webhook/admission/decode-review.ts';
 import { startWebhook } from '../webhook/server/client.ts';
@@ -46,12 +46,12 @@ describe('an answer that comes at the last moment', () => {
       webhookConfiguration(webhook.port, authority.cert),
     );
     eviction = {
-      apiVersion: await evictionVersion(api),
+      apiVersion: await readEvictionVersion(api),
       kind: 'Eviction',
       metadata: { name: 'etcd-0', namespace: 'default' },
     };
     // The first reviews have all the time that the webhook is configured with.
-    await until('the webhook is asked', async () => (await refusal('')).includes('last moment'), {
+    await until('the webhook is asked', async () => (await getRefusal('')).includes('last moment'), {
       timeoutMs: 60_000,
     });
   });
@@ -62,13 +62,13 @@ describe('an answer that comes at the last moment', () => {
   });
 
   /** An eviction: it is reviewed once, while some versions have a deletion reviewed twice. */
-  async function refusal(query: string): Promise<string> {
+  async function getRefusal(query: string): Promise<string> {
     const path = `/api/v1/namespaces/default/pods/etcd-0/eviction?dryRun=All${query}`;
-    return api.admin.text('POST', path, eviction).catch(String);
+    return api.admin.requestText('POST', path, eviction).catch(String);
   }
 
   // The API server asks with 4s, and waits for 3.2 s less what it has used itself.
-  it("reaches a caller whose timeout is shorter than the webhook's", async () => {
-    expect(await refusal('&timeout=3200ms')).toContain('at the last moment');
+  test("reaches a caller whose timeout is shorter than the webhook's", async () => {
+    expect(await getRefusal('&timeout=3200ms')).toContain('at the last moment');
   });
 });

@@ -1,22 +1,22 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { afterAll, beforeAll, beforeEach, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import { leaderRefusal, PROTECTED, REFUSED, WEBHOOK, webhookConfiguration } from '../harness/admission-webhook.ts';
 import { startEtcdCluster, type CommandResult, type EtcdCluster, type EtcdMember } from '../harness/etcd-cluster.ts';
-import { becomeReady, etcdPod, runsMembersOf } from '../harness/etcd-pods.ts';
+import { waitUntilReady, etcdPod, createMemberRunner } from '../harness/etcd-pods.ts';
 import { guardFile, guardFor, startGuard, type GuardOptions, type GuardProcess } from '../harness/guard-process.ts';
 import { isGone } from '../harness/gone.ts';
 import { uncordon } from '../harness/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import { KubeError, type KubeObject } from '../harness/kube-client.ts';
 import { startKubelet, type Kubelet } from '../harness/kubelet.ts';
-import { freePort } from '../harness/loopback.ts';
-import { describeOnce, itOnce } from '../harness/once.ts';
+import { findFreePort } from '../harness/loopback.ts';
+import { describeOnce, testOnce } from '../harness/once.ts';
 import { startPrometheus } from '../harness/prometheus.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
-import { evictionVersion } from '../harness/server-abilities.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { readEvictionVersion } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
 
 const PODS = '/api/v1/namespaces/default/pods';
@@ -52,7 +52,7 @@ describe('behind a real API server', () => {
   let logged: number;
 
   beforeAll(async () => {
-    directory = await temporaryDirectory('webhook-test');
+    directory = await createTemporaryDirectory('webhook-test');
     const auditPolicy = join(directory.path, 'audit-policy.yaml');
     auditLog = join(directory.path, 'audit.log');
     await writeFile(auditPolicy, AUDIT_POLICY);
@@ -61,9 +61,9 @@ describe('behind a real API server', () => {
       args: [`--audit-policy-file=${auditPolicy}`, `--audit-log-path=${auditLog}`, '--audit-log-mode=blocking-strict'],
     });
     kubelets = await Promise.all(
-      etcd.members.map(({ name }) => startKubelet({ api, nodeName: nodeOf(name), run: runsMembersOf(etcd) })),
+      etcd.members.map(({ name }) => startKubelet({ api, nodeName: getNode(name), run: createMemberRunner(etcd) })),
     );
-    port = await freePort();
+    port = await findFreePort();
     await api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: PROTECTED } });
     guard = await startGuardWith();
     await registerWebhook();
@@ -79,7 +79,7 @@ describe('behind a real API server', () => {
 
   beforeEach(async () => {
     await makeWhole();
-    if ((await guard.reservations()) > 0) await restartGuard();
+    if ((await guard.countReservations()) > 0) await restartGuard();
     logged = guard.log.length;
   });
 
@@ -90,11 +90,11 @@ describe('behind a real API server', () => {
       const broken = await isBroken(metadata.name);
       if (broken) await deletePastTheGuard(metadata.name);
     }
-    await api.apply(...etcd.members.map((member) => podOf(member)));
-    await becomeReady(api, ...etcd.members.map(({ name }) => `${PODS}/${name}`));
+    await api.apply(...etcd.members.map((member) => buildPod(member)));
+    await waitUntilReady(api, ...etcd.members.map(({ name }) => `${PODS}/${name}`));
     await etcd.waitHealthy();
-    await etcd.leader();
-    for (const { name } of etcd.members) await uncordon(api, nodeOf(name));
+    await etcd.waitForLeader();
+    for (const { name } of etcd.members) await uncordon(api, getNode(name));
   }
 
   /** A pod whose process has ended stays down: the stand-in kubelet restarts nothing. */
@@ -114,8 +114,8 @@ describe('behind a real API server', () => {
 
   /** As a controller would: the pod again, and wait until its member is a healthy voter. */
   async function bringBack(name: string): Promise<void> {
-    await api.apply(podOf(etcd.member(name)));
-    await becomeReady(api, `${PODS}/${name}`);
+    await api.apply(buildPod(etcd.member(name)));
+    await waitUntilReady(api, `${PODS}/${name}`);
     await etcd.waitHealthy();
   }
 
@@ -138,7 +138,7 @@ describe('behind a real API server', () => {
   async function registerWebhook(): Promise<void> {
     await api.apply(webhookConfiguration(port, guard.ca));
     // The API server follows its configurations with a delay: once a refusal comes, it is in force.
-    const leader = await etcd.leader();
+    const leader = await etcd.waitForLeader();
     await until('the webhook is in force', async () => {
       const probe = await remove(leader.name, '--dry-run=server');
       return probe.stderr.includes(REFUSED) || probe.stderr.includes('NotFound');
@@ -150,26 +150,29 @@ describe('behind a real API server', () => {
   }
 
   function drain(member: EtcdMember, ...args: readonly string[]): Promise<CommandResult> {
-    return api.kubectl('drain', nodeOf(member.name), '--force', '--ignore-daemonsets', ...args);
+    return api.kubectl('drain', getNode(member.name), '--force', '--ignore-daemonsets', ...args);
   }
 
   /** What a metric counted meanwhile: the same process may have served earlier tests. */
-  async function counted(metric: string, meanwhile: () => Promise<void>): Promise<Readonly<Record<string, number>>> {
-    const before = await guard.samples(metric);
+  async function countDuring(
+    metric: string,
+    meanwhile: () => Promise<void>,
+  ): Promise<Readonly<Record<string, number>>> {
+    const before = await guard.readSamples(metric);
     await meanwhile();
-    const after = Object.entries(await guard.samples(metric));
+    const after = Object.entries(await guard.readSamples(metric));
     return Object.fromEntries(after.map(([series, value]) => [series, value - (before[series] ?? 0)]));
   }
 
-  async function refusedEvictions(): Promise<number> {
+  async function countRefusedEvictions(): Promise<number> {
     const series =
       'etcdguard_denials_total{guard="etcd",namespace="default",operation="eviction",reason="LeaderProtected"}';
-    return (await guard.samples('etcdguard_denials_total'))[series] ?? 0;
+    return (await guard.readSamples('etcdguard_denials_total'))[series] ?? 0;
   }
 
   async function evict(name: string, deleteOptions: unknown = {}): Promise<void> {
-    await api.admin.text('POST', `${PODS}/${name}/eviction`, {
-      apiVersion: await evictionVersion(api),
+    await api.admin.requestText('POST', `${PODS}/${name}/eviction`, {
+      apiVersion: await readEvictionVersion(api),
       kind: 'Eviction',
       metadata: { name, namespace: 'default' },
       deleteOptions,
@@ -189,38 +192,38 @@ describe('behind a real API server', () => {
     }
   }
 
-  async function stays(member: EtcdMember): Promise<void> {
+  async function expectToStay(member: EtcdMember): Promise<void> {
     expect((await get(member.name))?.metadata.deletionTimestamp).toBeUndefined();
     expect(etcd.member(member.name).process.running).toBe(true);
   }
 
-  async function roles(): Promise<{
+  async function readRoles(): Promise<{
     leader: EtcdMember;
     first: EtcdMember;
     second: EtcdMember;
   }> {
-    const leader = await etcd.leader();
+    const leader = await etcd.waitForLeader();
     const [first, second] = etcd.members.filter(({ id }) => id !== leader.id);
     if (first === undefined || second === undefined) throw new Error('three members are needed');
     return { leader, first, second };
   }
 
-  async function audited(pod: string): Promise<readonly z.infer<typeof auditSchema>[]> {
+  async function readAuditEvents(pod: string): Promise<readonly z.infer<typeof auditSchema>[]> {
     const lines = (await readFile(auditLog, 'utf8')).split('\n').filter((line) => line !== '');
     return lines.map((line) => auditSchema.parse(JSON.parse(line))).filter(({ objectRef }) => objectRef.name === pod);
   }
 
   describe('kubectl delete pod', () => {
-    it('refuses the leader, and says why and what to do', async () => {
-      const { leader, first, second } = await roles();
-      const { term } = (await etcd.status(leader.name)) ?? {};
-      const before = (await audited(leader.name)).length;
+    test('refuses the leader, and says why and what to do', async () => {
+      const { leader, first, second } = await readRoles();
+      const { term } = (await etcd.readStatus(leader.name)) ?? {};
+      const before = (await readAuditEvents(leader.name)).length;
       const refusal = await remove(leader.name);
       const sentence = `Error from server (Forbidden): ${REFUSED}${leaderRefusal(leader, term, [first, second])}`;
       expect(refusal).toMatchObject({ exitCode: 1, stdout: '', stderr: sentence });
-      await stays(leader);
+      await expectToStay(leader);
 
-      const events = (await audited(leader.name)).slice(before);
+      const events = (await readAuditEvents(leader.name)).slice(before);
       expect(events).toHaveLength(1);
       expect(events[0]).toMatchObject({
         verb: 'delete',
@@ -234,14 +237,14 @@ describe('behind a real API server', () => {
       });
     });
 
-    it('refuses the leader with a command that moves leadership and needs only permissions on pods', async () => {
+    test('refuses the leader with a command that moves leadership and needs only permissions on pods', async () => {
       const user = 'pods-alone';
-      await api.apply(...rightsOnPods(user));
-      const KUBECONFIG = await api.kubeconfigFor({ user });
-      const { leader } = await roles();
+      await api.apply(...grantOnPods(user));
+      const KUBECONFIG = await api.writeKubeconfig({ user });
+      const { leader } = await readRoles();
       const refusal = await remove(leader.name);
       const [command = ''] = /^ {2}echo .+$/m.exec(refusal.stderr) ?? [];
-      await stays(leader);
+      await expectToStay(leader);
 
       const PATH = `${api.binaries}:${process.env['PATH'] ?? ''}`;
       const evicted = await execa('sh', ['-c', command], {
@@ -250,8 +253,8 @@ describe('behind a real API server', () => {
       });
       expect(evicted).toMatchObject({ exitCode: 0 });
       await isGone(api, `${PODS}/${leader.name}`);
-      expect((await etcd.leader()).id).not.toBe(leader.id);
-      expect(await decisions()).toContainEqual({
+      expect((await etcd.waitForLeader()).id).not.toBe(leader.id);
+      expect(await readDecisions()).toContainEqual({
         user,
         pod: leader.name,
         reason: 'Spared',
@@ -259,16 +262,16 @@ describe('behind a real API server', () => {
       });
     });
 
-    it('refuses a forced deletion of the leader', async () => {
-      const { leader } = await roles();
+    test('refuses a forced deletion of the leader', async () => {
+      const { leader } = await readRoles();
       const refusal = await remove(leader.name, '--grace-period=0', '--force');
       expect(refusal).toMatchObject({ exitCode: 1 });
       expect(refusal.stderr).toContain(`${REFUSED}${leader.name} leads etcd cluster default/etcd`);
-      await stays(leader);
+      await expectToStay(leader);
     });
 
-    it('allows deleting one follower, and no other member until it is back', async () => {
-      const { leader, first, second } = await roles();
+    test('allows deleting one follower, and no other member until it is back', async () => {
+      const { leader, first, second } = await readRoles();
       const allowed = await remove(first.name, '--timeout=30s');
       expect(allowed).toMatchObject({
         exitCode: 0,
@@ -282,8 +285,8 @@ describe('behind a real API server', () => {
         signal: 'SIGTERM',
       });
       expect(kubelets.flatMap(({ refusals }) => refusals)).toStrictEqual([]);
-      expect(await decisions()).toContainEqual({
-        user: `system:node:${nodeOf(first.name)}`,
+      expect(await readDecisions()).toContainEqual({
+        user: `system:node:${getNode(first.name)}`,
         pod: first.name,
         reason: 'AlreadyGoing',
       });
@@ -294,18 +297,18 @@ describe('behind a real API server', () => {
       expect(refused.stderr).toContain(`would keep 1 healthy voter and needs 2.`);
       expect(refused.stderr).toContain(`[member ${second.id}, `);
       expect(refused.stderr).toContain('2/3 voters healthy, quorum 2]');
-      await stays(second);
+      await expectToStay(second);
       expect((await remove(leader.name)).stderr).toContain(`${leader.name} leads`);
-      await stays(leader);
+      await expectToStay(leader);
 
       await bringBack(first.name);
-      await until('the reservation has ended', async () => (await guard.reservations()) === 0);
+      await until('the reservation has ended', async () => (await guard.countReservations()) === 0);
       expect(await remove(second.name, '--timeout=30s')).toMatchObject({ exitCode: 0 });
       await bringBack(second.name);
     });
 
-    it('allows only one of two concurrent deletions of followers', async () => {
-      const { first, second } = await roles();
+    test('allows only one of two concurrent deletions of followers', async () => {
+      const { first, second } = await readRoles();
       const outcomes = await Promise.all([remove(first.name, '--timeout=30s'), remove(second.name, '--timeout=30s')]);
       expect(outcomes.filter(({ exitCode }) => exitCode === 0)).toHaveLength(1);
       const refusal = outcomes.find(({ exitCode }) => exitCode === 1);
@@ -313,13 +316,13 @@ describe('behind a real API server', () => {
       expect(await api.admin.list(PODS)).toHaveLength(2);
     });
 
-    itOnce('with a selector or --all deletes at most one follower, and never the leader', async () => {
+    testOnce('with a selector or --all deletes at most one follower, and never the leader', async () => {
       for (const which of ['--selector=app=etcd', '--all']) {
-        const { leader } = await roles();
+        const { leader } = await readRoles();
         const outcome = await api.kubectl('delete', 'pods', which, '--timeout=30s');
         expect(outcome).toMatchObject({ exitCode: 1 });
         expect(outcome.stderr.split('denied the request')).toHaveLength(3);
-        await stays(leader);
+        await expectToStay(leader);
         // Once one delete of several is refused, kubectl waits for none of the others.
         const staying = (await api.admin.list(PODS)).filter(
           ({ metadata: { deletionTimestamp } }) => deletionTimestamp === undefined,
@@ -331,24 +334,24 @@ describe('behind a real API server', () => {
       }
     });
 
-    it('in a dry run reserves nothing', async () => {
-      const { leader, first, second } = await roles();
-      const denials = await counted('etcdguard_denials_total', async () => {
+    test('in a dry run reserves nothing', async () => {
+      const { leader, first, second } = await readRoles();
+      const denials = await countDuring('etcdguard_denials_total', async () => {
         expect(await remove(leader.name, '--dry-run=server')).toMatchObject({ exitCode: 1 });
         for (const { name } of [first, second]) {
           expect(await remove(name, '--dry-run=server')).toMatchObject({ exitCode: 0 });
         }
       });
-      expect(await guard.reservations()).toBe(0);
-      await Promise.all([leader, first, second].map((member) => stays(member)));
+      expect(await guard.countReservations()).toBe(0);
+      await Promise.all([leader, first, second].map((member) => expectToStay(member)));
       expect(Object.keys(denials)).toContain(
         'etcdguard_denials_total{guard="etcd",namespace="default",operation="delete",reason="LeaderProtected"}',
       );
       expect(Object.values(denials).every((count) => count === 0)).toBe(true);
     });
 
-    it('by a controller that replaces pods hands leadership over', async () => {
-      const { leader } = await roles();
+    test('by a controller that replaces pods hands leadership over', async () => {
+      const { leader } = await readRoles();
       const deleted = await remove(
         leader.name,
         '--as=system:serviceaccount:kube-system:statefulset-controller',
@@ -356,8 +359,8 @@ describe('behind a real API server', () => {
         '--timeout=30s',
       );
       expect(deleted).toMatchObject({ exitCode: 0 });
-      expect((await etcd.leader()).id).not.toBe(leader.id);
-      expect(await decisions()).toContainEqual({
+      expect((await etcd.waitForLeader()).id).not.toBe(leader.id);
+      expect(await readDecisions()).toContainEqual({
         user: 'system:serviceaccount:kube-system:statefulset-controller',
         pod: leader.name,
         reason: 'Spared',
@@ -365,8 +368,8 @@ describe('behind a real API server', () => {
       });
     });
 
-    it('leaves a stale precondition to the API server, and reviews a deletion whose precondition holds', async () => {
-      const { leader } = await roles();
+    test('leaves a stale precondition to the API server, and reviews a deletion whose precondition holds', async () => {
+      const { leader } = await readRoles();
       const path = `${PODS}/${leader.name}`;
       await expect(api.admin.delete(path, { preconditions: { uid: 'of-another-pod' } })).rejects.toMatchObject({
         code: 409,
@@ -377,32 +380,32 @@ describe('behind a real API server', () => {
         code: 403,
         reason: 'Forbidden',
       });
-      await stays(leader);
+      await expectToStay(leader);
     });
   });
 
-  it('a collection is deleted up to the first refusal', async () => {
+  test('a collection is deleted up to the first refusal', async () => {
     const [zero, one, two] = etcd.members;
     if (zero === undefined || one === undefined || two === undefined) throw new Error('three');
 
     await etcd.moveLeader(zero.name);
     await expect(deleteCollection()).rejects.toMatchObject({ code: 403, reason: 'Forbidden' });
-    await Promise.all([zero, one, two].map((member) => stays(member)));
+    await Promise.all([zero, one, two].map((member) => expectToStay(member)));
 
     await etcd.moveLeader(one.name);
     await expect(deleteCollection()).rejects.toMatchObject({ code: 403, reason: 'Forbidden' });
     await isGone(api, `${PODS}/${zero.name}`);
-    await Promise.all([one, two].map((member) => stays(member)));
+    await Promise.all([one, two].map((member) => expectToStay(member)));
   });
 
   describe('eviction', () => {
-    it('hands leadership over, so that a drain of the leader’s node completes', async () => {
-      const { leader } = await roles();
-      const handOffs = await counted('etcdguard_handoffs_total{', async () => {
+    test('hands leadership over, so that a drain of the leader’s node completes', async () => {
+      const { leader } = await readRoles();
+      const handOffs = await countDuring('etcdguard_handoffs_total{', async () => {
         expect(await drain(leader, '--timeout=60s')).toMatchObject({ exitCode: 0 });
       });
       await isGone(api, `${PODS}/${leader.name}`);
-      const next = await etcd.leader();
+      const next = await etcd.waitForLeader();
       expect(next.id).not.toBe(leader.id);
       expect(handOffs).toStrictEqual({
         'etcdguard_handoffs_total{guard="etcd",namespace="default",outcome="moved"}': 1,
@@ -410,15 +413,15 @@ describe('behind a real API server', () => {
         'etcdguard_handoffs_total{guard="etcd",namespace="default",outcome="refused"}': 0,
       });
       // Asked to go by itself, etcd would have handed over too: the guard did so before.
-      expect((await decisions()).filter(({ handOff }) => handOff !== undefined)).toStrictEqual([
+      expect((await readDecisions()).filter(({ handOff }) => handOff !== undefined)).toStrictEqual([
         { user: 'kubernetes-admin', pod: leader.name, reason: 'Spared', handOff: 'moved' },
       ]);
     });
 
     // Not with `kubectl drain --dry-run=server`, which some versions refuse ("doesn't support
     // dry-run"), but as it asks: only deleteOptions say so.
-    it('in a dry run neither moves leadership nor reserves anything', async () => {
-      const { leader, first } = await roles();
+    test('in a dry run neither moves leadership nor reserves anything', async () => {
+      const { leader, first } = await readRoles();
       await evict(leader.name, { dryRun: ['All'] });
       await evict(first.name, { dryRun: ['All'] });
       expect(guard.log.findLast(({ pod }) => pod === leader.name)).toMatchObject({
@@ -427,29 +430,29 @@ describe('behind a real API server', () => {
         decision: 'allow',
         reason: 'Spared',
       });
-      expect((await etcd.leader()).id).toBe(leader.id);
-      expect(await guard.reservations()).toBe(0);
-      await stays(leader);
-      await stays(first);
+      expect((await etcd.waitForLeader()).id).toBe(leader.id);
+      expect(await guard.countReservations()).toBe(0);
+      await expectToStay(leader);
+      await expectToStay(first);
     });
 
-    it('of the leader without a hand-off gets 429, and a drain retries until it is allowed', async () => {
+    test('of the leader without a hand-off gets 429, and a drain retries until it is allowed', async () => {
       await restartGuard({ policy: { handOff: [] } });
-      const { leader, first } = await roles();
+      const { leader, first } = await readRoles();
       await expect(evict(leader.name)).rejects.toMatchObject({
         code: 429,
         reason: 'TooManyRequests',
       });
-      await stays(leader);
+      await expectToStay(leader);
 
       const hasty = await drain(leader, '--timeout=1s');
       expect(hasty.exitCode).toBe(1);
       expect(hasty.stderr).toContain(`${REFUSED}${leader.name} leads etcd cluster default/etcd`);
-      await stays(leader);
+      await expectToStay(leader);
 
-      const before = await refusedEvictions();
+      const before = await countRefusedEvictions();
       const patient = drain(leader, '--timeout=60s');
-      await until('the drain was refused', async () => (await refusedEvictions()) > before);
+      await until('the drain was refused', async () => (await countRefusedEvictions()) > before);
       await etcd.moveLeader(first.name);
       const { exitCode, stderr } = await patient;
       expect(stderr).toContain('will retry after 5s');
@@ -460,8 +463,8 @@ describe('behind a real API server', () => {
   });
 
   describe('pods that are not protected members', () => {
-    it('a pod in an unprotected namespace is not reviewed', async () => {
-      const { leader } = await roles();
+    test('a pod in an unprotected namespace is not reviewed', async () => {
+      const { leader } = await readRoles();
       await api.kubectl('create', 'namespace', 'elsewhere');
       const manifest = etcdPod(leader, { nodeName: 'nowhere', namespace: 'elsewhere' });
       await api.apply(manifest);
@@ -471,7 +474,7 @@ describe('behind a real API server', () => {
       await api.kubectl('delete', 'pod', leader.name, '--namespace=elsewhere', '--force', '--grace-period=0');
     });
 
-    it.each([
+    test.each([
       ['is deleted', { app: 'web' }, ''],
       [
         'is deleted with a warning if it looks like etcd',
@@ -488,10 +491,10 @@ describe('behind a real API server', () => {
       expect(await remove('other')).toMatchObject({ exitCode: 0, stderr });
     });
 
-    it('a protected pod that was never scheduled can be deleted', async () => {
+    test('a protected pod that was never scheduled can be deleted', async () => {
       const [member] = etcd.members;
       if (member === undefined) throw new Error('no member');
-      const { spec, ...rest } = podOf(member);
+      const { spec, ...rest } = buildPod(member);
       const unscheduled = z.looseObject({}).parse(spec);
       await api.apply({
         ...rest,
@@ -500,7 +503,7 @@ describe('behind a real API server', () => {
       });
       expect(await remove('etcd-9')).toMatchObject({ exitCode: 0 });
       await isGone(api, `${PODS}/etcd-9`);
-      expect(await decisions()).toContainEqual({
+      expect(await readDecisions()).toContainEqual({
         user: 'kubernetes-admin',
         pod: 'etcd-9',
         reason: 'NotRunningHere',
@@ -509,10 +512,10 @@ describe('behind a real API server', () => {
   });
 
   describeOnce('break-glass', () => {
-    it('allows deleting the leader, with a warning', async () => {
-      const { leader } = await roles();
+    test('allows deleting the leader, with a warning', async () => {
+      const { leader } = await readRoles();
       await api.kubectl('annotate', 'pod', leader.name, 'etcd-guard.io/break-glass=disk is dying');
-      const used = await counted('etcdguard_break_glass_total', async () => {
+      const used = await countDuring('etcdguard_break_glass_total', async () => {
         expect(await remove(leader.name, '--timeout=30s')).toMatchObject({
           exitCode: 0,
           stderr: `Warning: etcd-guard lets ${leader.name} go unchecked: etcd-guard.io/break-glass is set.`,
@@ -523,8 +526,8 @@ describe('behind a real API server', () => {
       });
     });
 
-    it('has no effect once it has expired, and the refusal says so and how to renew it', async () => {
-      const { leader } = await roles();
+    test('has no effect once it has expired, and the refusal says so and how to renew it', async () => {
+      const { leader } = await readRoles();
       await api.kubectl(
         'annotate',
         'pod',
@@ -539,7 +542,7 @@ describe('behind a real API server', () => {
         /^Its break-glass is not in force: it ended at 2026-01-01T00:00:00Z \(\d+ days ago\)\.$[^]+^Override .+:\n {2}kubectl (.+)$/m.exec(
           refusal.stderr,
         ) ?? [];
-      await stays(leader);
+      await expectToStay(leader);
 
       const words = command.replace('"REASON"', 'again').split(' ');
       expect(await api.kubectl(...words)).toMatchObject({ exitCode: 0 });
@@ -547,10 +550,10 @@ describe('behind a real API server', () => {
     });
   });
 
-  itOnce('the protection moves with the leadership when the leader is killed', async () => {
-    const { leader } = await roles();
+  testOnce('the protection moves with the leadership when the leader is killed', async () => {
+    const { leader } = await readRoles();
     await etcd.killMember(leader.name);
-    const next = await etcd.leader();
+    const next = await etcd.waitForLeader();
     expect(next.id).not.toBe(leader.id);
     const refusal = await remove(next.name);
     expect(refusal).toMatchObject({ exitCode: 1 });
@@ -559,18 +562,18 @@ describe('behind a real API server', () => {
     );
     expect(refusal.stderr).toContain(`[member ${next.id}, `);
     expect(refusal.stderr).toContain('2/3 voters healthy, quorum 2]');
-    await stays(next);
+    await expectToStay(next);
     // The one that is dead has nothing to lose.
     expect(await remove(leader.name, '--timeout=30s')).toMatchObject({ exitCode: 0 });
-    expect(await decisions()).toContainEqual({
+    expect(await readDecisions()).toContainEqual({
       user: 'kubernetes-admin',
       pod: leader.name,
       reason: 'NothingToLose',
     });
   });
 
-  it('no pod can be deleted or evicted while etcd-guard is down', async () => {
-    const { first } = await roles();
+  test('no pod can be deleted or evicted while etcd-guard is down', async () => {
+    const { first } = await readRoles();
     await guard.stop();
     const refusal = await remove(first.name);
     expect(refusal).toMatchObject({ exitCode: 1 });
@@ -581,17 +584,17 @@ describe('behind a real API server', () => {
           `.*connect: connection refused$`,
       ),
     );
-    await stays(first);
+    await expectToStay(first);
     const drained = await drain(first, '--timeout=5s');
     expect(drained.exitCode).toBe(1);
-    await stays(first);
+    await expectToStay(first);
     guard = await startGuardWith();
     await registerWebhook();
   });
 
-  it('Prometheus counts the refusals', async () => {
+  test('Prometheus counts the refusals', async () => {
     await restartGuard();
-    const { leader } = await roles();
+    const { leader } = await readRoles();
     const prometheus = await startPrometheus({
       scrapeConfigs: [
         {
@@ -613,7 +616,7 @@ describe('behind a real API server', () => {
   });
 
   /** What the guard's log says of this test's real requests. */
-  async function decisions(): Promise<readonly Readonly<Record<string, unknown>>[]> {
+  async function readDecisions(): Promise<readonly Readonly<Record<string, unknown>>[]> {
     return guard.log
       .slice(logged)
       .filter(({ msg, dryRun }) => msg === 'decided' && dryRun !== true)
@@ -626,16 +629,16 @@ describe('behind a real API server', () => {
   }
 });
 
-function nodeOf(member: string): string {
+function getNode(member: string): string {
   return `node-of-${member}`;
 }
 
-function podOf(member: EtcdMember): Record<string, unknown> {
-  return etcdPod(member, { nodeName: nodeOf(member.name) });
+function buildPod(member: EtcdMember): Record<string, unknown> {
+  return etcdPod(member, { nodeName: getNode(member.name) });
 }
 
 /** To look at pods, delete and evict them, and nothing else. */
-function rightsOnPods(user: string): readonly unknown[] {
+function grantOnPods(user: string): readonly unknown[] {
   const rbac = 'rbac.authorization.k8s.io';
   const metadata = { name: user, namespace: 'default' };
   return [

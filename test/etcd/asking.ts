@@ -22,21 +22,21 @@ export class Observations implements EtcdRequestObserver {
 }
 
 /** Members as endpoints, each a pod of its own name. */
-export function endpointsOf(
+export function listEndpoints(
   members: readonly { readonly name: string; readonly address: string }[],
 ): readonly MemberEndpoint[] {
   return members.map(({ name, address }) => ({ pod: name, address }));
 }
 
 /** The answer of a pod's member; throws unless it is a Status. */
-export function statusOf(answers: ReadonlyMap<string, Answer>, pod: string): StatusAnswer {
+export function getStatus(answers: ReadonlyMap<string, Answer>, pod: string): StatusAnswer {
   const answer = answers.get(pod);
   if (answer?.kind !== 'status') throw new Error(`${pod}: ${JSON.stringify(answer)}`);
   return answer;
 }
 
 /** `status`, or the kind with its cause, by pod. */
-export function kindsOf(answers: ReadonlyMap<string, Answer>): Readonly<Record<string, string>> {
+export function listKinds(answers: ReadonlyMap<string, Answer>): Readonly<Record<string, string>> {
   return Object.fromEntries(
     [...answers].map(([pod, answer]) => [
       pod,
@@ -52,7 +52,7 @@ export function describeOutcome(outcome: Outcome<unknown> | undefined): string |
 }
 
 /** How long something took, beside what it gave. */
-export async function timed<T>(work: () => Promise<T>): Promise<{ result: T; ms: number }> {
+export async function measureTime<T>(work: () => Promise<T>): Promise<{ result: T; ms: number }> {
   const startMs = performance.now();
   const result = await work();
   return { result, ms: performance.now() - startMs };

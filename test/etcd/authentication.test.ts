@@ -1,5 +1,5 @@
 import { Etcd3 } from 'etcd3';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 
 import { Authentication } from '../../src/etcd/authentication.ts';
 import type { Requester } from '../../src/etcd/authentication.ts';
@@ -63,14 +63,14 @@ function ask(
 }
 
 describe('Authentication', () => {
-  it('does not authenticate when etcd does not require it', async () => {
+  test('does not authenticate when etcd does not require it', async () => {
     const member = new FakeMember();
     const outcome = await ask(new Authentication(CREDENTIALS, systemClock), member);
     expect(outcome).toMatchObject({ ok: true });
     expect(member.log).toEqual(['without token']);
   });
 
-  it.each(['user name is empty', 'user name not found', 'permission denied'])(
+  test.each(['user name is empty', 'user name not found', 'permission denied'])(
     'authenticates once after "%s", and reports that the member has answered',
     async (message) => {
       const authentication = new Authentication(CREDENTIALS, systemClock);
@@ -85,14 +85,14 @@ describe('Authentication', () => {
     },
   );
 
-  it('shares one authentication among the requests to a member', async () => {
+  test('shares one authentication among the requests to a member', async () => {
     const authentication = new Authentication(CREDENTIALS, systemClock);
     const member = new FakeMember('user name is empty', 'user name is empty');
     await Promise.all([ask(authentication, member), ask(authentication, member)]);
     expect(member.log.filter((entry) => entry === 'authenticate')).toHaveLength(1);
   });
 
-  it('does not wait for the authentication of another member', async () => {
+  test('does not wait for the authentication of another member', async () => {
     const authentication = new Authentication(CREDENTIALS, systemClock);
     const hung = new FakeMember('user name is empty');
     hung.authenticate = () => Promise.withResolvers<null>().promise;
@@ -102,7 +102,7 @@ describe('Authentication', () => {
     });
   });
 
-  it.each(['invalid auth token', 'revision of auth store is old'])(
+  test.each(['invalid auth token', 'revision of auth store is old'])(
     'authenticates again after "%s"',
     async (message) => {
       const authentication = new Authentication(CREDENTIALS, systemClock);
@@ -113,7 +113,7 @@ describe('Authentication', () => {
     },
   );
 
-  it('gives up on a member that rejects every token', async () => {
+  test('gives up on a member that rejects every token', async () => {
     const refusals = Array.from({ length: 9 }, () => 'invalid auth token');
     const member = new FakeMember(...refusals);
     expect(describeOutcome(await ask(new Authentication(CREDENTIALS, systemClock), member))).toBe(
@@ -122,14 +122,14 @@ describe('Authentication', () => {
     expect(member.log.filter((entry) => entry === 'authenticate')).toHaveLength(2);
   });
 
-  it('says which permission is missing', async () => {
+  test('says which permission is missing', async () => {
     const member = new FakeMember('permission denied', 'permission denied');
     expect(describeOutcome(await ask(new Authentication(CREDENTIALS, systemClock), member))).toBe(
       "error: user 'guard' lacks the root role, which this etcd wants for Status (permission denied)",
     );
   });
 
-  it.each([
+  test.each([
     ['user name is empty', 'this etcd wants a user for Status, and none is configured (user name is empty)'],
     [
       'user name not found',
@@ -140,7 +140,7 @@ describe('Authentication', () => {
     expect(describeOutcome(await ask(new Authentication(null, systemClock), member))).toBe(`error: ${said}`);
   });
 
-  it.each(['user name not found', 'permission denied'])(
+  test.each(['user name not found', 'permission denied'])(
     'does not reveal a hidden user name after "%s"',
     async (message) => {
       const hidden = new Authentication({ ...CREDENTIALS, shownAs: 'hidden' }, systemClock);
@@ -149,7 +149,7 @@ describe('Authentication', () => {
     },
   );
 
-  it('says when etcd does not know the user', async () => {
+  test('says when etcd does not know the user', async () => {
     const member = new FakeMember('user name is empty', 'user name not found');
     expect(describeOutcome(await ask(new Authentication(CREDENTIALS, systemClock), member))).toBe(
       "error: this etcd has no user 'guard' (user name not found)",
@@ -157,7 +157,7 @@ describe('Authentication', () => {
   });
 
   describe('at a learner', () => {
-    it('uses the token of a voter that is asked at the same time', async () => {
+    test('uses the token of a voter that is asked at the same time', async () => {
       const authentication = new Authentication(CREDENTIALS, systemClock);
       const voter = new FakeMember('user name is empty');
       const silent = new FakeMember('user name is empty');
@@ -168,14 +168,14 @@ describe('Authentication', () => {
       expect(voter.log.filter((entry) => entry === 'authenticate')).toHaveLength(1);
     });
 
-    it('fails when no voter is asked', async () => {
+    test('fails when no voter is asked', async () => {
       expect(describeOutcome(await ask(new Authentication(CREDENTIALS, systemClock), learner()))).toBe(
         "error: authentication as 'guard' failed: rpc not supported for learner",
       );
     });
   });
 
-  it('reports an error, not silence, when authenticating times out', async () => {
+  test('reports an error, not silence, when authenticating times out', async () => {
     const member = new FakeMember('user name is empty');
     member.authenticate = () => Promise.resolve(TIMED_OUT);
     expect(describeOutcome(await ask(new Authentication(CREDENTIALS, systemClock), member))).toBe(

@@ -1,8 +1,8 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 
 import { buildClientOptions } from '../../src/etcd/session.ts';
 
-it.each([
+test.each([
   ['10.0.0.1:2379', 'ipv4:10.0.0.1:2379'],
   ['[fd00::1]:2379', 'ipv6:[fd00::1]:2379'],
   ['etcd-0.etcd:2379', 'etcd-0.etcd:2379'],

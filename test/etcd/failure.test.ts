@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 
 import { classifyError, classifyLookupError, type Failure } from '../../src/etcd/failure.ts';
 import { describeCause } from '../../src/decision/messages/causes.ts';
@@ -11,7 +11,7 @@ function withMessage(failure: Failure) {
 }
 
 describe('classifyError', () => {
-  it('strips control characters from an error’s text, and truncates it', () => {
+  test('strips control characters from an error’s text, and truncates it', () => {
     const said = '2 UNKNOWN: etcdserver: \u001b[2Jgone\r\n\u202etxt\ud800';
     expect(describeCause(classifyError(new Error(said)).cause)).toBe('[2Jgone txt\ufffd');
     const long = new Error(`2 UNKNOWN: ${'x'.repeat(1e6)}`);
@@ -19,7 +19,7 @@ describe('classifyError', () => {
   });
 
   // As etcd3 1.1.2 on grpc-js 1.14 words them.
-  it.each([
+  test.each([
     ['error', 'permission denied', 'intact', '7 PERMISSION_DENIED: etcdserver: permission denied'],
     ['error', 'user name is empty', 'intact', '3 INVALID_ARGUMENT: etcdserver: user name is empty'],
     ['error', 'no leader', 'intact', '14 UNAVAILABLE: etcdserver: no leader'],
@@ -115,7 +115,7 @@ describe('classifyError', () => {
     });
   });
 
-  it.each([
+  test.each([
     ['login', '7 PERMISSION_DENIED: etcdserver: permission denied'],
     ['login', '3 INVALID_ARGUMENT: etcdserver: user name is empty'],
     ['login', '3 INVALID_ARGUMENT: etcdserver: authentication failed, invalid user ID or password'],
@@ -129,7 +129,7 @@ describe('classifyError', () => {
     expect(findRejectedSetting(classifyError(new Error(thrown)).cause)).toBe(rejected);
   });
 
-  it('accepts a thrown value that is not an Error', () => {
+  test('accepts a thrown value that is not an Error', () => {
     expect(classifyError('x')).toEqual({
       kind: 'error',
       cause: { kind: 'Other', text: 'x' },
@@ -137,14 +137,14 @@ describe('classifyError', () => {
     });
   });
 
-  it('does not mistake an answer that mentions a broken connection for silence', () => {
+  test('does not mistake an answer that mentions a broken connection for silence', () => {
     const answer = new Error('2 UNKNOWN: proxy: connect ECONNREFUSED');
     expect(classifyError(answer)).toMatchObject({ kind: 'error' });
   });
 });
 
 describe('classifyLookupError', () => {
-  it.each([
+  test.each([
     ['unreachable', 'ENOTFOUND', 'name does not resolve'],
     ['unreachable', 'EAI_AGAIN', 'name does not resolve (no name server answers)'],
     ['error', 'EMFILE', 'name look-up failed: EMFILE'],

@@ -1,19 +1,19 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { connectEtcd } from '../../src/etcd/connect.ts';
-import { endpointsOf, Observations } from './asking.ts';
+import { listEndpoints, Observations } from './asking.ts';
 
-it('runs one DNS lookup at a time for a name that members share, since a hanging one holds a thread', async () => {
+test('runs one DNS lookup at a time for a name that members share, since a hanging one holds a thread', async () => {
   const lookedUp: string[] = [];
-  const hangs = (host: string): Promise<never> => {
+  const hang = (host: string): Promise<never> => {
     lookedUp.push(host);
     return new Promise(() => undefined);
   };
-  const etcd = connectEtcd({ tls: null, auth: null }, new Observations(), { lookup: hangs });
+  const etcd = connectEtcd({ tls: null, auth: null }, new Observations(), { lookup: hang });
   const members = [2379, 2380, 2381].map((port) => ({
     name: `etcd-${port}`,
     address: `etcd.example:${port}`,
   }));
-  for (const withinMs of [10, 20]) await etcd.ask(endpointsOf(members), withinMs);
+  for (const withinMs of [10, 20]) await etcd.ask(listEndpoints(members), withinMs);
   expect(lookedUp).toEqual(['etcd.example']);
   etcd.close();
 });

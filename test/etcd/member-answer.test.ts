@@ -1,5 +1,5 @@
 import type { IMember, IStatusResponse } from 'etcd3';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 
 import { parseIdentity, parseMemberList, parseStatus } from '../../src/etcd/member-answer.ts';
 
@@ -33,7 +33,7 @@ function member(changes: Partial<IMember> = {}): IMember {
 }
 
 describe('parseStatus', () => {
-  it('keeps the precision of 64-bit numbers', () => {
+  test('keeps the precision of 64-bit numbers', () => {
     expect(parseStatus(STATUS)).toEqual({
       kind: 'status',
       id: '995ca',
@@ -48,12 +48,12 @@ describe('parseStatus', () => {
     });
   });
 
-  it('returns no leader when etcd reports 0', () => {
+  test('returns no leader when etcd reports 0', () => {
     const status = { ...STATUS, leader: '0', errors: ['etcdserver: no leader'] };
     expect(parseStatus(status)?.leader).toBeNull();
   });
 
-  it('reads alarms in each spelling that etcd has used', () => {
+  test('reads alarms in each spelling that etcd has used', () => {
     const errors = [
       'memberID:17 alarm:NOSPACE ',
       'memberID:255  alarm:CORRUPT',
@@ -66,7 +66,7 @@ describe('parseStatus', () => {
     });
   });
 
-  it.each([
+  test.each([
     ['alarm:CORRUPT ', true],
     ['memberID:0  alarm:CORRUPT', true],
     ['memberID:255 alarm:CORRUPT ', undefined],
@@ -75,7 +75,7 @@ describe('parseStatus', () => {
     expect(parseStatus({ ...STATUS, errors: [error] })?.hasCorruptAlarmWithoutMember).toBe(isUnnamed);
   });
 
-  it.each([
+  test.each([
     ['3.3.27', 9_007_199_254_740_993n],
     ['3.4.0', 0n],
     ['3.10.0', 0n],
@@ -85,7 +85,7 @@ describe('parseStatus', () => {
     expect(parseStatus(status)?.appliedIndex).toBe(appliedIndex);
   });
 
-  it.each([
+  test.each([
     ['names no member', { ...STATUS.header, member_id: '0' }],
     ['has no header at all', null],
   ])('rejects an answer that %s', (_what, header) => {
@@ -94,7 +94,7 @@ describe('parseStatus', () => {
     expect(parseIdentity(status)).toBeNull();
   });
 
-  it('ignores an alarm with an impossible member id', () => {
+  test('ignores an alarm with an impossible member id', () => {
     const errors = ['20', '40', '0'].map((digits) => `memberID:${'9'.repeat(Number(digits))} alarm:CORRUPT`);
     const read = parseStatus({
       ...STATUS,
@@ -105,7 +105,7 @@ describe('parseStatus', () => {
 });
 
 describe('parseMemberList', () => {
-  it('takes hosts and addresses from the URLs', () => {
+  test('takes hosts and addresses from the URLs', () => {
     const urls = {
       peerURLs: ['https://ETCD-0.etcd.default.svc:2380', 'http://[FE80::1]:2380', 'nonsense'],
       clientURLs: ['https://10.0.0.1', 'http://[fe80::1]:2379', 'http://h', 'unix://sock:1', ''],
@@ -122,13 +122,13 @@ describe('parseMemberList', () => {
     ]);
   });
 
-  it('drops URLs with shell metacharacters', () => {
+  test('drops URLs with shell metacharacters', () => {
     const peerURLs = ['http://$(reboot):2380', 'http://a;b:2380', "http://a'b:2380", 'http://a:1'];
     const [listed] = parseMemberList([member({ peerURLs })]) ?? [];
     expect(listed?.peerUrls).toEqual(['http://a:1']);
   });
 
-  it.each([
+  test.each([
     ['has a member without an id', [member(), member({ ID: '0' })]],
     ['has one member twice', [member(), member({ ID: '18' }), member({ name: 'etcd-1' })]],
     ['has more than 100 members', Array.from({ length: 101 }, (_, nth) => member({ ID: String(nth + 1) }))],

@@ -1,19 +1,19 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 
 import { createRequestWindow, type MemberRequest } from '../../src/etcd/member-connection.ts';
 import { MemberConnections, type IdlePool } from '../../src/etcd/member-connections.ts';
-import { silentListener } from '../harness/loopback.ts';
+import { startSilentListener } from '../harness/loopback.ts';
 import { FakeClock } from '../concurrency/fake-clock.ts';
 import { Observations } from './asking.ts';
 
 const ENDPOINT = { pod: 'etcd-0', address: '127.0.0.1:2379' };
 
 const lookup = () => Promise.resolve();
-const poolOf = (most: number): IdlePool => ({ idle: new Set(), maxIdle: most });
+const createPool = (most: number): IdlePool => ({ idle: new Set(), maxIdle: most });
 
-function cluster(pool = poolOf(10), serverName: string | null = null) {
+function cluster(pool = createPool(10), serverName: string | null = null) {
   const clock = new FakeClock();
   const tls = { ca: null, cert: null, key: null, serverName };
   const connections = new MemberConnections({ tls, clock, observer: new Observations(), lookup }, pool);
@@ -23,7 +23,7 @@ function cluster(pool = poolOf(10), serverName: string | null = null) {
 }
 
 describe('a connection to a member', () => {
-  it('is kept for the longest time that any use asked for', async () => {
+  test('is kept for the longest time that any use asked for', async () => {
     const { clock, use } = cluster();
     const first = await use(1000);
     await clock.advance(600);
@@ -35,16 +35,16 @@ describe('a connection to a member', () => {
     expect(clock.timers).toBe(0);
   });
 
-  it('is not shared by pods whose certificates have different names', async () => {
+  test('is not shared by pods whose certificates have different names', async () => {
     const twin = { ...ENDPOINT, pod: 'etcd-1' };
-    const named = cluster(poolOf(10), '{pod}.etcd.default.svc');
+    const named = cluster(createPool(10), '{pod}.etcd.default.svc');
     expect(await named.use(1)).not.toBe(await named.use(1, twin));
     const { use } = cluster();
     expect(await use(1)).toBe(await use(1, twin));
   });
 
-  it('is closed to make room for other clusters when it is the least recently used', async () => {
-    const pool = poolOf(2);
+  test('is closed to make room for other clusters when it is the least recently used', async () => {
+    const pool = createPool(2);
     const [one, two, three] = [cluster(pool), cluster(pool), cluster(pool)];
     const [recent, old] = [await one.use(1000), await two.use(1000)];
     await one.use(1000);
@@ -55,8 +55,8 @@ describe('a connection to a member', () => {
     expect(pool.idle.size).toBe(0);
   });
 
-  it('stays open while in use, even when it has expired or the pool is full', async () => {
-    const pool = poolOf(1);
+  test('stays open while in use, even when it has expired or the pool is full', async () => {
+    const pool = createPool(1);
     const { clock, connections, use } = cluster(pool);
     await use(10);
     await connections.use(ENDPOINT, 0, async (connection) => {
@@ -66,8 +66,8 @@ describe('a connection to a member', () => {
     });
   });
 
-  it('leaves no socket open for a request that comes after it was closed', async () => {
-    const listener = await silentListener();
+  test('leaves no socket open for a request that comes after it was closed', async () => {
+    const listener = await startSilentListener();
     const { clock, use } = cluster();
     const sockets: Socket[] = [];
     const request: MemberRequest<void> = {

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type Http2Server } from 'node:http2';
 import type { AddressInfo } from 'node:net';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import { parseMemberId } from '../../src/decision/member-id.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import { Observations } from './asking.ts';
@@ -13,7 +13,7 @@ afterEach(async () => {
   await once(server, 'close');
 });
 
-async function moved(words: string): Promise<unknown> {
+async function move(words: string): Promise<unknown> {
   server = createServer().on('stream', (stream) => {
     const failed = { 'grpc-status': '14', 'grpc-message': `etcdserver: ${words}` };
     stream.respond({ 'content-type': 'application/grpc', ...failed }, { endStream: true });
@@ -30,16 +30,16 @@ async function moved(words: string): Promise<unknown> {
   }
 }
 
-it('reports a timeout when the leader says that the transfer took too long', async () => {
-  const result = await moved('request timed out, leader transfer took too long');
+test('reports a timeout when the leader says that the transfer took too long', async () => {
+  const result = await move('request timed out, leader transfer took too long');
   expect(result).toMatchObject({
     code: 'timeout',
     message: 'MoveLeader at etcd-0: no answer within 5.0 s',
   });
 });
 
-it('passes on any other error of the leader', async () => {
-  expect(await moved('not leader')).toMatchObject({
+test('passes on any other error of the leader', async () => {
+  expect(await move('not leader')).toMatchObject({
     code: 'error',
     message: 'MoveLeader at etcd-0: not leader',
   });

@@ -1,5 +1,5 @@
 import { Etcd3 } from 'etcd3';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 
 import { Authentication } from '../../src/etcd/authentication.ts';
 import { classifyError } from '../../src/etcd/failure.ts';
@@ -27,7 +27,7 @@ function member(error: string) {
   };
 }
 
-async function served(message: string): Promise<boolean | undefined> {
+async function isServed(message: string): Promise<boolean | undefined> {
   const authentication = new Authentication(null, systemClock);
   const window = createRequestWindow(systemClock, systemClock.now() + 1000);
   const { promise: timeUp } = Promise.withResolvers<void>();
@@ -36,21 +36,21 @@ async function served(message: string): Promise<boolean | undefined> {
 }
 
 describe('a linearizable read that fails', () => {
-  it.each([
+  test.each([
     '7 PERMISSION_DENIED: etcdserver: permission denied',
     '3 INVALID_ARGUMENT: etcdserver: user name is empty',
     '3 INVALID_ARGUMENT: etcdserver: revision of auth store is old',
     '2 UNKNOWN: auth: revision in header is old',
   ])('still proves the quorum with "%s", which comes after the read index', async (error) => {
-    expect(await served(error)).toBe(true);
+    expect(await isServed(error)).toBe(true);
   });
 
-  it.each([
+  test.each([
     '14 UNAVAILABLE: etcdserver: request timed out',
     '14 UNAVAILABLE: etcdserver: leader changed',
     '9 FAILED_PRECONDITION: etcdserver: rpc not supported for learner',
     '4 DEADLINE_EXCEEDED: Deadline exceeded',
   ])('proves nothing with "%s"', async (error) => {
-    expect(await served(error)).toBe(false);
+    expect(await isServed(error)).toBe(false);
   });
 });

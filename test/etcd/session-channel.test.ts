@@ -1,9 +1,9 @@
 import { connectivityState, credentials } from '@grpc/grpc-js';
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 
 import { createSharedChannelFactory } from '../../src/etcd/session.ts';
 
-it('shares one channel among a client’s services, lets each close it, and then makes a new one', () => {
+test('shares one channel among a client’s services, lets each close it, and then makes a new one', () => {
   const factory = createSharedChannelFactory(null);
   const make = () => factory('ipv4:127.0.0.1:1', credentials.createInsecure(), {});
   const first = make();

@@ -1,14 +1,14 @@
 import { connect, type Socket } from 'node:net';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 
 import { Session } from '../../src/etcd/session.ts';
-import { silentListener } from '../harness/loopback.ts';
+import { startSilentListener } from '../harness/loopback.ts';
 import { until } from '../harness/until.ts';
 import { FakeClock } from '../concurrency/fake-clock.ts';
 
 /** A session whose client connects when it is told to, however late. */
-async function connectingWhenTold() {
-  const listener = await silentListener();
+async function createManualConnector() {
+  const listener = await startSilentListener();
   const clock = new FakeClock();
   const session = new Session({ hosts: listener.address }, clock);
   const told = Promise.withResolvers<void>();
@@ -16,17 +16,17 @@ async function connectingWhenTold() {
   await session.run(async () => {
     void told.promise.then(() => socket.resolve(connect(listener.port, listener.host)));
   });
-  const connected = async (): Promise<Socket> => {
+  const waitForConnection = async (): Promise<Socket> => {
     told.resolve();
     return socket.promise;
   };
-  return { listener, clock, session, connected };
+  return { listener, clock, session, waitForConnection };
 }
 
 describe('a session that is closed', () => {
-  it('gives a connection one second to close by itself', async () => {
-    const { listener, clock, session, connected } = await connectingWhenTold();
-    const socket = await connected();
+  test('gives a connection one second to close by itself', async () => {
+    const { listener, clock, session, waitForConnection } = await createManualConnector();
+    const socket = await waitForConnection();
     await until('connected', () => listener.connections() === 1);
     session.retire();
     await clock.advance(999);
@@ -36,14 +36,14 @@ describe('a session that is closed', () => {
     await listener.close();
   });
 
-  it.each([
+  test.each([
     { when: 'within that second', ms: 500 },
     { when: 'afterwards', ms: 1_500 },
   ])('destroys a connection that is opened $when', async ({ ms }) => {
-    const { listener, clock, session, connected } = await connectingWhenTold();
+    const { listener, clock, session, waitForConnection } = await createManualConnector();
     session.retire();
     await clock.advance(ms);
-    const socket = await connected();
+    const socket = await waitForConnection();
     await clock.advance(1_000);
     await until('destroyed', () => socket.destroyed);
     await until('closed', () => socket.closed);

@@ -1,11 +1,11 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { createDeadline } from '../../src/webhook/admission/deadline.ts';
 import { reviewPodRequest } from '../../src/webhook/admission/review.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import { deletion } from '../fakes/requests.ts';
-import { bytes, number, RogueMember } from '../fuzz/rogue-member.ts';
-import { Observations, statusOf } from './asking.ts';
-import { loadedGuard, sourceOf } from '../fakes/guards.ts';
+import { encodeBytes, encodeNumber, RogueMember } from '../fuzz/rogue-member.ts';
+import { Observations, getStatus } from './asking.ts';
+import { loadedGuard, createSource } from '../fakes/guards.ts';
 
 const CLUSTER = 99n;
 const INDEX = 5_000n;
@@ -13,9 +13,9 @@ const nowMs = (): number => performance.now();
 
 /** What a version to come may add anywhere: a field of each wire type. */
 const UNKNOWN = Buffer.concat([
-  number(90, 7n),
+  encodeNumber(90, 7n),
   Buffer.from([0xd9, 0x05, 1, 2, 3, 4, 5, 6, 7, 8]), // 91, eight bytes
-  bytes(92, bytes(1, 'a message')),
+  encodeBytes(92, encodeBytes(1, 'a message')),
   Buffer.from([0xed, 0x05, 1, 2, 3, 4]), // 93, four bytes
 ]);
 
@@ -27,22 +27,22 @@ interface Release {
   readonly unknown?: Buffer;
 }
 
-const downgradeInfo = bytes(13, Buffer.concat([number(1, 1n), bytes(2, '3.5.0')]));
+const downgradeInfo = encodeBytes(13, Buffer.concat([encodeNumber(1, 1n), encodeBytes(2, '3.5.0')]));
 const RELEASES: Readonly<Record<string, Release>> = {
   '3.4': { version: '3.4.23' },
   '3.5': { version: '3.5.16' },
-  '3.6': { version: '3.6.16', added: [bytes(11, '3.6.0'), number(12, 2_147_483_648n)] },
+  '3.6': { version: '3.6.16', added: [encodeBytes(11, '3.6.0'), encodeNumber(12, 2_147_483_648n)] },
   // storageVersion follows with a delay.
-  '3.6, just upgraded': { version: '3.6.16', added: [number(12, 2_147_483_648n)] },
+  '3.6, just upgraded': { version: '3.6.16', added: [encodeNumber(12, 2_147_483_648n)] },
   '3.6, to be downgraded': {
     version: '3.6.16',
-    added: [bytes(11, '3.5.0'), number(12, 2_147_483_648n), downgradeInfo],
+    added: [encodeBytes(11, '3.5.0'), encodeNumber(12, 2_147_483_648n), downgradeInfo],
   },
   'to come': { version: '4.0.0', added: [downgradeInfo], unknown: UNKNOWN },
 };
 
 /** What a member knows. Zero, empty and false are left out of messages, as protobuf has it. */
-interface Told {
+interface MemberStatus {
   readonly id: bigint;
   readonly leader: bigint;
   readonly applied?: bigint;
@@ -55,47 +55,47 @@ interface Told {
 }
 
 function header(id: bigint, { unknown = Buffer.alloc(0) }: Release): Buffer {
-  const fields = [number(1, CLUSTER), number(2, id), number(3, 1n), number(4, 2n), unknown];
-  return bytes(1, Buffer.concat(fields));
+  const fields = [encodeNumber(1, CLUSTER), encodeNumber(2, id), encodeNumber(3, 1n), encodeNumber(4, 2n), unknown];
+  return encodeBytes(1, Buffer.concat(fields));
 }
 
-function statusOfRelease(told: Told, release: Release): Buffer {
+function encodeStatus(told: MemberStatus, release: Release): Buffer {
   const { id, leader, applied = INDEX, errors = [], members } = told;
   const isLearner = members.some((member) => member.id === id && member.learner === true);
   return Buffer.concat([
     header(id, release),
-    bytes(2, release.version),
-    number(3, 20_480n),
-    ...(leader === 0n ? [] : [number(4, leader)]),
-    number(5, INDEX),
-    number(6, 2n),
-    ...(applied === 0n ? [] : [number(7, applied)]),
-    ...errors.map((error) => bytes(8, error)),
-    number(9, 16_384n),
-    ...(isLearner ? [number(10, 1n)] : []),
+    encodeBytes(2, release.version),
+    encodeNumber(3, 20_480n),
+    ...(leader === 0n ? [] : [encodeNumber(4, leader)]),
+    encodeNumber(5, INDEX),
+    encodeNumber(6, 2n),
+    ...(applied === 0n ? [] : [encodeNumber(7, applied)]),
+    ...errors.map((error) => encodeBytes(8, error)),
+    encodeNumber(9, 16_384n),
+    ...(isLearner ? [encodeNumber(10, 1n)] : []),
     ...(release.added ?? []),
     release.unknown ?? Buffer.alloc(0),
   ]);
 }
 
-function listOfRelease({ id, members }: Told, release: Release): Buffer {
+function listOfRelease({ id, members }: MemberStatus, release: Release): Buffer {
   const { unknown = Buffer.alloc(0) } = release;
   const listed = members.map((member) =>
     Buffer.concat([
-      number(1, member.id),
-      bytes(2, `etcd-${member.id}`),
-      bytes(3, `http://etcd-${member.id}.etcd:2380`),
-      bytes(4, `http://${member.address}`),
-      ...(member.learner === true ? [number(5, 1n)] : []),
+      encodeNumber(1, member.id),
+      encodeBytes(2, `etcd-${member.id}`),
+      encodeBytes(3, `http://etcd-${member.id}.etcd:2380`),
+      encodeBytes(4, `http://${member.address}`),
+      ...(member.learner === true ? [encodeNumber(5, 1n)] : []),
       unknown,
     ]),
   );
-  return Buffer.concat([header(id, release), ...listed.map((one) => bytes(2, one)), unknown]);
+  return Buffer.concat([header(id, release), ...listed.map((one) => encodeBytes(2, one)), unknown]);
 }
 
-function tell(member: RogueMember, told: Told, release: Release): void {
-  member.tell((path) => {
-    if (path.endsWith('/Status')) return statusOfRelease(told, release);
+function setStatus(member: RogueMember, told: MemberStatus, release: Release): void {
+  member.answerWith((path) => {
+    if (path.endsWith('/Status')) return encodeStatus(told, release);
     if (path.endsWith('/MemberList')) return listOfRelease(told, release);
     return Buffer.concat([header(told.id, release), release.unknown ?? Buffer.alloc(0)]);
   });
@@ -115,14 +115,14 @@ describe.each(Object.entries(RELEASES))('a member of etcd %s, over the wire,', (
     await member.close();
   });
 
-  async function ask(told: Partial<Told> = {}) {
+  async function ask(told: Partial<MemberStatus> = {}) {
     const { address } = member;
     const members = [{ id: 1n, address }];
-    tell(member, { id: 1n, leader: 1n, members, ...told }, release);
-    return statusOf(await etcd.ask([{ pod: 'etcd-1', address }], 10_000), 'etcd-1');
+    setStatus(member, { id: 1n, leader: 1n, members, ...told }, release);
+    return getStatus(await etcd.ask([{ pod: 'etcd-1', address }], 10_000), 'etcd-1');
   }
 
-  it('has its status and member list parsed completely', async () => {
+  test('has its status and member list parsed completely', async () => {
     const { address } = member;
     expect(await ask()).toStrictEqual({
       kind: 'status',
@@ -147,7 +147,7 @@ describe.each(Object.entries(RELEASES))('a member of etcd %s, over the wire,', (
     });
   });
 
-  it('reports no leader while there is none', async () => {
+  test('reports no leader while there is none', async () => {
     expect(await ask({ leader: 0n, errors: ['etcdserver: no leader'] })).toMatchObject({
       leader: null,
       corrupt: [],
@@ -155,12 +155,12 @@ describe.each(Object.entries(RELEASES))('a member of etcd %s, over the wire,', (
     });
   });
 
-  it('reports alarms', async () => {
+  test('reports alarms', async () => {
     const errors = ['memberID:1 alarm:NOSPACE ', 'memberID:2 alarm:CORRUPT '];
     expect(await ask({ errors })).toMatchObject({ noSpace: ['1'], corrupt: ['2'] });
   });
 
-  it('reports an applied index of 0 as a learner that has just joined', async () => {
+  test('reports an applied index of 0 as a learner that has just joined', async () => {
     const { address } = member;
     const members = [
       { id: 1n, address, learner: true },
@@ -173,7 +173,7 @@ describe.each(Object.entries(RELEASES))('a member of etcd %s, over the wire,', (
     });
   });
 
-  it('proves that it serves reads, and accepts a hand-off', async () => {
+  test('proves that it serves reads, and accepts a hand-off', async () => {
     await ask();
     const endpoint = { pod: 'etcd-1', address: member.address };
     const proof = await etcd.prove([endpoint], 10_000);
@@ -181,7 +181,7 @@ describe.each(Object.entries(RELEASES))('a member of etcd %s, over the wire,', (
       served: true,
       statusAfterRead: { id: '1', clusterId: '63', leader: '1' },
     });
-    const { memberList } = statusOf(await etcd.ask([endpoint], 10_000), 'etcd-1');
+    const { memberList } = getStatus(await etcd.ask([endpoint], 10_000), 'etcd-1');
     const [own] = memberList ?? [];
     if (own === undefined) throw new Error('no list');
     await expect(etcd.moveLeader(endpoint, own.id, 10_000)).resolves.toBeUndefined();
@@ -197,17 +197,17 @@ describe('a cluster in the middle of its own upgrade', () => {
     ['3.6', '3.6', 'to come'],
   ];
 
-  it.each(STEPS)('of %s, %s and %s is judged as any other', async (...names) => {
+  test.each(STEPS)('of %s, %s and %s is judged as any other', async (...names) => {
     const rogues = await Promise.all(names.map(() => RogueMember.start()));
     const members = rogues.map(({ address }, nth) => ({ id: BigInt(nth + 1), address }));
     for (const [nth, rogue] of rogues.entries()) {
       const release = RELEASES[names[nth] ?? ''];
       if (release === undefined) throw new Error(`no release ${names[nth]}`);
-      tell(rogue, { id: BigInt(nth + 1), leader: 1n, members }, release);
+      setStatus(rogue, { id: BigInt(nth + 1), leader: 1n, members }, release);
     }
     const addresses = Object.fromEntries(members.map(({ id, address }) => [`etcd-${id}`, address]));
     const etcd = connectEtcd({ tls: null, auth: null }, new Observations());
-    const source = sourceOf(etcd, loadedGuard({ addresses }));
+    const source = createSource(etcd, loadedGuard({ addresses }));
     const judge = async (pod: string): Promise<string> => {
       const deadline = createDeadline(10_000, nowMs(), nowMs);
       const { verdict } = await reviewPodRequest(deletion(pod), { guards: source, nowMs }, deadline);

@@ -75,7 +75,7 @@ export class FakeEtcd implements EtcdCluster {
   }
 
   get leader(): string | null {
-    return this.members.find(({ id }) => id === this.#leaderNow())?.pod ?? null;
+    return this.members.find(({ id }) => id === this.#getCurrentLeader())?.pod ?? null;
   }
 
   member(pod: string): FakeMember {
@@ -84,7 +84,7 @@ export class FakeEtcd implements EtcdCluster {
     return found;
   }
 
-  lead(pod: string): void {
+  setLeader(pod: string): void {
     this.#leader = this.member(pod).id;
   }
 
@@ -103,29 +103,29 @@ export class FakeEtcd implements EtcdCluster {
   }
 
   async ask(endpoints: readonly MemberEndpoint[], withinMs: number): Promise<ReadonlyMap<string, Answer>> {
-    const answerOf = (endpoint: MemberEndpoint): Answer => this.#answerOf(endpoint, withinMs);
-    return this.#round('ask', endpoints, withinMs, answerOf);
+    const buildAnswer = (endpoint: MemberEndpoint): Answer => this.#buildAnswer(endpoint, withinMs);
+    return this.#runRound('ask', endpoints, withinMs, buildAnswer);
   }
 
   async prove(endpoints: readonly MemberEndpoint[], withinMs: number): Promise<ReadonlyMap<string, ProofAnswer>> {
-    const answerOf = (endpoint: MemberEndpoint): ProofAnswer => this.#proofOf(endpoint, withinMs);
-    return this.#round('prove', endpoints, withinMs, answerOf);
+    const buildAnswer = (endpoint: MemberEndpoint): ProofAnswer => this.#buildProof(endpoint, withinMs);
+    return this.#runRound('prove', endpoints, withinMs, buildAnswer);
   }
 
   async moveLeader(leader: MemberEndpoint, to: MemberId, withinMs: number): Promise<void> {
     await this.#enter('moveLeader');
-    if (this.#at(leader)?.learner) throw buildMoveLeaderError('error', leader.pod, NOT_FOR_LEARNER);
+    if (this.#findMember(leader)?.learner) throw buildMoveLeaderError('error', leader.pod, NOT_FOR_LEARNER);
     if (this.whenMoved === 'fails') throw buildMoveLeaderError('error', leader.pod, NOT_LEADER);
     if (this.whenMoved !== 'hangs' && this.whenMoved !== 'ignores') {
       const target = this.members.find(({ id }) => id === to);
-      if (target === undefined || this.member(leader.pod).id !== this.#leaderNow()) {
+      if (target === undefined || this.member(leader.pod).id !== this.#getCurrentLeader()) {
         throw buildMoveLeaderError('error', leader.pod, NOT_LEADER);
       }
       this.#leader = to;
       this.moves.push(target.pod);
     }
     if (this.whenMoved === 'hangs' || this.whenMoved === 'losesItsAnswer') {
-      await passing(withinMs);
+      await sleep(withinMs);
       throw buildMoveLeaderError('timeout', leader.pod, { kind: 'Timeout', ms: withinMs });
     }
     await this.hold('moveLeader', 'end');
@@ -140,32 +140,32 @@ export class FakeEtcd implements EtcdCluster {
     await this.hold(call, 'start');
   }
 
-  async #round<T>(
+  async #runRound<T>(
     call: FakeCall,
     endpoints: readonly MemberEndpoint[],
     withinMs: number,
-    answerOf: (endpoint: MemberEndpoint) => T,
+    buildAnswer: (endpoint: MemberEndpoint) => T,
   ): Promise<ReadonlyMap<string, T>> {
     await this.#enter(call);
-    const answers = new Map(endpoints.map((endpoint) => [endpoint.pod, answerOf(endpoint)]));
-    if (endpoints.some((endpoint) => this.#hangs(endpoint, call))) await passing(withinMs);
+    const answers = new Map(endpoints.map((endpoint) => [endpoint.pod, buildAnswer(endpoint)]));
+    if (endpoints.some((endpoint) => this.#isHanging(endpoint, call))) await sleep(withinMs);
     await this.hold(call, 'end');
     return answers;
   }
 
-  #at({ pod, address }: MemberEndpoint): FakeMember | null {
+  #findMember({ pod, address }: MemberEndpoint): FakeMember | null {
     if (address === null) return null;
     return this.members.find((member) => member.pod === pod) ?? null;
   }
 
-  #hangs(endpoint: MemberEndpoint, call: FakeCall): boolean {
-    const member = this.#at(endpoint);
+  #isHanging(endpoint: MemberEndpoint, call: FakeCall): boolean {
+    const member = this.#findMember(endpoint);
     if (member?.running !== true) return false;
     return member.reach === 'hangs' || (member.reach === 'servesNoRead' && call === 'prove');
   }
 
-  #answerOf(endpoint: MemberEndpoint, ms: number): Answer {
-    const member = this.#at(endpoint);
+  #buildAnswer(endpoint: MemberEndpoint, ms: number): Answer {
+    const member = this.#findMember(endpoint);
     if (member?.running !== true) return { kind: 'silent', cause: explainAbsence(endpoint) };
     if (member.reach === 'hangs') return { kind: 'silent', cause: { kind: 'Timeout', ms }, timedOut: true };
     if (member.reach === 'forbids') return { kind: 'error', cause: FORBIDDEN };
@@ -174,7 +174,7 @@ export class FakeEtcd implements EtcdCluster {
       id: member.id,
       clusterId: CLUSTER_ID,
       memberList: member.learner ? null : this.#list(),
-      leader: this.#namedBy(member),
+      leader: this.#getNamedLeader(member),
       term: 7n,
       raftIndex: RAFT_INDEX,
       appliedIndex: RAFT_INDEX - BigInt(member.lagEntries),
@@ -184,15 +184,15 @@ export class FakeEtcd implements EtcdCluster {
     };
   }
 
-  #proofOf(endpoint: MemberEndpoint, ms: number): ProofAnswer {
-    const member = this.#at(endpoint);
+  #buildProof(endpoint: MemberEndpoint, ms: number): ProofAnswer {
+    const member = this.#findMember(endpoint);
     const unserved = { served: false, statusAfterRead: null };
     if (member?.running !== true) return { ...unserved, cause: explainAbsence(endpoint) };
     if (member.learner) return { ...unserved, cause: NOT_FOR_LEARNER };
-    if (this.#hangs(endpoint, 'prove') || this.#leaderNow() === null)
+    if (this.#isHanging(endpoint, 'prove') || this.#getCurrentLeader() === null)
       return { ...unserved, cause: { kind: 'Timeout', ms } };
     if (member.reach === 'forbids') return { served: true, statusAfterRead: null, cause: FORBIDDEN };
-    const leader = this.#namedBy(member);
+    const leader = this.#getNamedLeader(member);
     return {
       served: true,
       statusAfterRead: { id: member.id, clusterId: CLUSTER_ID, leader, raftIndex: RAFT_INDEX },
@@ -206,16 +206,16 @@ export class FakeEtcd implements EtcdCluster {
       name: pod,
       learner,
       ...(this.listsPeerUrls && { peerUrls: [`http://${pod}.etcd:2380`] }),
-      clientAddresses: [addressOf(pod)],
+      clientAddresses: [getAddress(pod)],
       hosts: [`${pod}.etcd`],
     }));
   }
 
-  #namedBy(member: FakeMember): MemberId | null {
-    return member.names === undefined ? this.#leaderNow() : member.names;
+  #getNamedLeader(member: FakeMember): MemberId | null {
+    return member.names === undefined ? this.#getCurrentLeader() : member.names;
   }
 
-  #leaderNow(): MemberId | null {
+  #getCurrentLeader(): MemberId | null {
     if (!this.hasQuorum()) return null;
     const leads = this.members.find(({ id }) => id === this.#leader);
     if (leads?.running !== true) {
@@ -226,7 +226,7 @@ export class FakeEtcd implements EtcdCluster {
 }
 
 /** Where the fake cluster's member of this pod serves clients. */
-export function addressOf(pod: string): string {
+export function getAddress(pod: string): string {
   return `${pod}.etcd:2379`;
 }
 
@@ -234,6 +234,6 @@ function explainAbsence({ address }: MemberEndpoint): Cause {
   return { kind: address === null ? 'NoAddress' : 'ConnectionRefused' };
 }
 
-function passing(ms: number): Promise<void> {
+function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }

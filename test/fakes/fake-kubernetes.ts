@@ -83,7 +83,7 @@ export class FakeKubernetes implements KubernetesApi {
   put(seed: Seed): KubernetesObject {
     const { prefix, plural } = KINDS[seed.kind ?? ''] ?? { prefix: '', plural: '' };
     const { namespace = null, name } = seed.metadata;
-    const key = keyOf({ prefix, plural, namespace }, name);
+    const key = getKey({ prefix, plural, namespace }, name);
     const uid = seed.metadata.uid ?? this.#objects.get(key)?.metadata.uid ?? `uid-of-${name}`;
     return this.#store(key, { ...seed, metadata: { ...seed.metadata, uid, resourceVersion: '' } });
   }
@@ -101,7 +101,7 @@ export class FakeKubernetes implements KubernetesApi {
   remove(kind: string, name: string): void {
     const { metadata } = this.at(kind, name);
     const { prefix, plural } = KINDS[kind] ?? { prefix: '', plural: '' };
-    const key = keyOf({ prefix, plural, namespace: metadata.namespace ?? null }, name);
+    const key = getKey({ prefix, plural, namespace: metadata.namespace ?? null }, name);
     this.#remove(key);
   }
 
@@ -127,7 +127,7 @@ export class FakeKubernetes implements KubernetesApi {
   async get<T extends KubernetesObject>(resource: Resource<T>, name: string, withinMs: number): Promise<T | null> {
     const { plural } = resource;
     return this.#serve({ verb: 'get', plural, name }, withinMs, () => {
-      const found = this.#objects.get(keyOf(resource, name));
+      const found = this.#objects.get(getKey(resource, name));
       return found === undefined ? null : deliver(resource, found);
     });
   }
@@ -140,8 +140,8 @@ export class FakeKubernetes implements KubernetesApi {
     const { labelSelector = '', cached } = options;
     const { plural } = resource;
     return this.#serve({ verb: 'list', plural, name: labelSelector, ...(cached && { cached }) }, withinMs, () => {
-      const meets = selectorIn(labelSelector);
-      const prefix = keyOf(resource, '');
+      const meets = parseSelector(labelSelector);
+      const prefix = getKey(resource, '');
       const listed = [...((cached ? this.#cache : null) ?? this.#objects)]
         .filter(([key, { metadata }]) => key.startsWith(prefix) && meets(metadata.labels ?? {}))
         .map(([, object]) => deliver(resource, object));
@@ -157,11 +157,11 @@ export class FakeKubernetes implements KubernetesApi {
     withinMs: number,
     { dryRun = false }: WriteParameters = {},
   ): Promise<T> {
-    const created = asObject(object);
+    const created = toObject(object);
     const { plural } = resource;
     const { name } = created.metadata;
     return this.#serve({ verb: 'create', plural, name }, withinMs, () => {
-      const key = keyOf(resource, name);
+      const key = getKey(resource, name);
       if (this.#objects.has(key)) throw new ApiError('exists', `${plural} ${name} exists`);
       const uid = `uid-of-${name}-${this.#version}`;
       const next = { ...created, metadata: { ...created.metadata, uid } };
@@ -176,7 +176,7 @@ export class FakeKubernetes implements KubernetesApi {
     const { plural } = resource;
     const { name } = metadata;
     await this.#serve({ verb: 'delete', plural, name }, withinMs, () => {
-      const key = keyOf(resource, name);
+      const key = getKey(resource, name);
       const before = this.#objects.get(key);
       if (before === undefined) return;
       if (before.metadata.resourceVersion !== metadata.resourceVersion) {
@@ -195,7 +195,7 @@ export class FakeKubernetes implements KubernetesApi {
     const { plural } = resource;
     const { name, uid, resourceVersion } = given.metadata;
     return this.#serve({ verb: 'replace', plural, name }, timeoutMs, () => {
-      const key = keyOf(resource, name);
+      const key = getKey(resource, name);
       const before = this.#objects.get(key);
       if (before === undefined) throw new ApiError('not-found', `there is no ${plural} ${name}`);
       if (before.kind !== given.kind || before.apiVersion !== given.apiVersion) {
@@ -226,15 +226,15 @@ export class FakeKubernetes implements KubernetesApi {
     const { plural } = resource;
     const part = subresource === undefined ? {} : { subresource };
     return this.#serve({ verb: 'patch', plural, name, ...part }, timeoutMs, () => {
-      const key = keyOf(resource, name);
+      const key = getKey(resource, name);
       const before = this.#objects.get(key);
       if (before === undefined) throw new ApiError('not-found', `there is no ${plural} ${name}`);
-      const next = subresource === 'status' ? statusPatched(before, patch) : merged(before, asObject(patch));
-      const { uid, resourceVersion } = asObject(next).metadata;
+      const next = subresource === 'status' ? patchStatus(before, patch) : mergePatch(before, toObject(patch));
+      const { uid, resourceVersion } = toObject(next).metadata;
       if (uid !== before.metadata.uid || resourceVersion !== before.metadata.resourceVersion) {
         throw new ApiError('conflict', `${plural} ${name} has been modified`);
       }
-      return deliver(resource, this.#store(key, asObject(next)));
+      return deliver(resource, this.#store(key, toObject(next)));
     });
   }
 
@@ -243,9 +243,9 @@ export class FakeKubernetes implements KubernetesApi {
     { labelSelector = '', transform = (object) => object }: ListOptions<T>,
     events: WatchEvents<T>,
   ): { stop(): void } {
-    const prefix = keyOf(resource, '');
-    const meets = selectorIn(labelSelector);
-    const concerns = ({ kind = '', metadata }: KubernetesObject): boolean =>
+    const prefix = getKey(resource, '');
+    const meets = parseSelector(labelSelector);
+    const isWatched = ({ kind = '', metadata }: KubernetesObject): boolean =>
       KINDS[kind]?.plural === resource.plural &&
       (resource.namespace === null || metadata.namespace === resource.namespace) &&
       meets(metadata.labels ?? {});
@@ -254,7 +254,7 @@ export class FakeKubernetes implements KubernetesApi {
       const { uid } = object.metadata;
       const known = shown.has(uid);
       // What no longer meets the selector is gone for whoever watches it.
-      if (gone || !concerns(object)) {
+      if (gone || !isWatched(object)) {
         if (!known) return;
         shown.delete(uid);
         events.onDeleted(deliver(resource, object));
@@ -265,7 +265,7 @@ export class FakeKubernetes implements KubernetesApi {
     };
     this.#watches.add(listener);
     const all = [...this.#objects].filter(([key]) => key.startsWith(prefix));
-    const listed = all.map(([, object]) => deliver(resource, object)).filter(concerns);
+    const listed = all.map(([, object]) => deliver(resource, object)).filter(isWatched);
     for (const { metadata } of listed) shown.add(metadata.uid);
     events.onListed(listed.map(transform));
     return { stop: () => void this.#watches.delete(listener) };
@@ -279,11 +279,11 @@ export class FakeKubernetes implements KubernetesApi {
     this.calls.push(call);
     const fault = this.fault(call);
     await this.hold(call, 'start');
-    if (withinMs <= 0) throw timeout(call);
+    if (withinMs <= 0) throw timeoutError(call);
     if (fault instanceof ApiError) throw fault;
-    if (fault === 'hangs') return late(call, withinMs);
+    if (fault === 'hangs') return rejectAfterTimeout(call, withinMs);
     const done = work();
-    if (fault === 'loses its answer') return late(call, withinMs);
+    if (fault === 'loses its answer') return rejectAfterTimeout(call, withinMs);
     await this.hold(call, 'end');
     return done;
   }
@@ -306,21 +306,21 @@ function deliver<T extends KubernetesObject>(resource: Resource<T>, object: Kube
   return parsed;
 }
 
-function keyOf({ prefix, plural, namespace }: Omit<Resource, 'parse'>, name: string): string {
+function getKey({ prefix, plural, namespace }: Omit<Resource, 'parse'>, name: string): string {
   const place = `${prefix}/${plural}/`;
   // All namespaces: every key begins like this.
   return namespace === null && name === '' ? place : `${place}${namespace ?? ''}/${name}`;
 }
 
-function timeout({ verb, plural }: FakeApiCall): ApiError {
+function timeoutError({ verb, plural }: FakeApiCall): ApiError {
   return new ApiError('timeout', `the API server did not answer in time (${verb} ${plural})`);
 }
 
-function late<T>(call: FakeApiCall, withinMs: number): Promise<T> {
-  return new Promise((_resolve, reject) => setTimeout(() => reject(timeout(call)), withinMs));
+function rejectAfterTimeout<T>(call: FakeApiCall, withinMs: number): Promise<T> {
+  return new Promise((_resolve, reject) => setTimeout(() => reject(timeoutError(call)), withinMs));
 }
 
-function asObject(value: unknown): KubernetesObject {
+function toObject(value: unknown): KubernetesObject {
   const copy: KubernetesObject = JSON.parse(JSON.stringify(value));
   return copy;
 }
@@ -329,8 +329,8 @@ const statusSchema = z.looseObject({
   conditions: z.array(z.looseObject({ type: z.string() })).default([]),
 });
 
-function statusPatched(before: KubernetesObject, patch: unknown): KubernetesObject {
-  const given = asObject(patch);
+function patchStatus(before: KubernetesObject, patch: unknown): KubernetesObject {
+  const given = toObject(patch);
   const metadata = { ...before.metadata, ...given.metadata };
   return { ...before, metadata, status: withConditions(before, given) };
 }
@@ -348,13 +348,13 @@ function withConditions(before: KubernetesObject, patch: KubernetesObject): unkn
 }
 
 /** RFC 7386 */
-function merged(before: unknown, patch: unknown): unknown {
+function mergePatch(before: unknown, patch: unknown): unknown {
   if (typeof patch !== 'object' || patch === null || Array.isArray(patch)) return patch;
   const base = typeof before === 'object' && before !== null ? { ...before } : {};
   const next: Record<string, unknown> = { ...base };
   for (const [key, value] of Object.entries(patch)) {
     if (value === null) delete next[key];
-    else next[key] = merged(next[key], value);
+    else next[key] = mergePatch(next[key], value);
   }
   return next;
 }
@@ -367,22 +367,22 @@ const EQUALS = /^(?<key>[^\s=!(),]+)\s*(?<not>!?)==?\s*(?<value>[^\s=!(),]*)$/;
 const IN = /^(?<key>[^\s=!(),]+)\s+(?<not>not)?in\s*\((?<values>[^()]*)\)$/;
 
 /** Reads the text form as the API server does, and refuses what it refuses. */
-function selectorIn(text: string): LabelTest {
+function parseSelector(text: string): LabelTest {
   const parts = text === '' ? [] : text.split(/,(?![^(]*\))/);
-  const tests = parts.map((part) => requirementIn(part.trim()));
+  const tests = parts.map((part) => parseRequirement(part.trim()));
   return (labels) => tests.every((test) => test(labels));
 }
 
-function requirementIn(part: string): LabelTest {
+function parseRequirement(part: string): LabelTest {
   const exists = EXISTS.exec(part)?.groups;
   if (exists !== undefined) {
-    const key = checkedKey(exists['key']);
+    const key = checkKey(exists['key']);
     return (labels) => Object.hasOwn(labels, key) === (exists['not'] === '');
   }
   const { key, not, value, values } = (EQUALS.exec(part) ?? IN.exec(part))?.groups ?? {};
   const listed = (value ?? values ?? '').split(',');
-  const wanted = new Set(listed.map((one) => checked(one.trim())));
-  const name = checkedKey(key);
+  const wanted = new Set(listed.map((one) => checkName(one.trim())));
+  const name = checkKey(key);
   const negative = not !== undefined && not !== '';
   return (labels) => {
     const label = Object.hasOwn(labels, name) ? labels[name] : undefined;
@@ -390,13 +390,13 @@ function requirementIn(part: string): LabelTest {
   };
 }
 
-function checkedKey(key = ''): string {
+function checkKey(key = ''): string {
   if (key === '') throw new ApiError('invalid', 'unable to parse a selector');
-  for (const part of key.split('/')) checked(part.slice(0, 63));
+  for (const part of key.split('/')) checkName(part.slice(0, 63));
   return key;
 }
 
-function checked(name: string): string {
+function checkName(name: string): string {
   if (NAME.test(name)) return name;
   throw new ApiError('invalid', `invalid label in a selector: ${name}`);
 }

@@ -9,7 +9,7 @@ import type { GuardSnapshot } from '../../src/status/observation.ts';
 import { buildGuardingCondition } from '../../src/status/accepted-condition.ts';
 import type { GuardedCluster, GuardSource, NewReservation } from '../../src/webhook/admission/guard-source.ts';
 import type { TargetPod } from '../../src/webhook/admission/request.ts';
-import { addressOf } from './etcd.ts';
+import { getAddress } from './etcd.ts';
 import { FakeLedger } from './ledger.ts';
 
 /** What a guard for a test differs in. */
@@ -35,7 +35,7 @@ export function loadedGuard(options: GuardOptions) {
     policy: policySchema.parse(policy),
     ...(suspend && { suspended: true }),
   };
-  return { guard, selector, pods: pods.map((pod) => podAt(pod, addresses[pod] ?? addressOf(pod))) };
+  return { guard, selector, pods: pods.map((pod) => podAt(pod, addresses[pod] ?? getAddress(pod))) };
 }
 
 type LoadedGuard = ReturnType<typeof loadedGuard>;
@@ -45,7 +45,7 @@ function podAt(name: string, address: string): PodFacts {
 }
 
 /** A GuardSource in memory, all of whose guards ask the given cluster. */
-export function sourceOf(etcd: EtcdCluster, ...loaded: readonly LoadedGuard[]) {
+export function createSource(etcd: EtcdCluster, ...loaded: readonly LoadedGuard[]) {
   const guards = loaded.map((one) => fakeGuard(one, etcd));
   return {
     guards,
@@ -92,7 +92,7 @@ function fakeGuard({ guard, selector, pods }: LoadedGuard, etcd: EtcdCluster) {
 }
 
 /** As it is for a process that is killed when it has written its entry. */
-export function endingAfterReserve(source: GuardSource): GuardSource {
+export function abortAfterReserve(source: GuardSource): GuardSource {
   return {
     async read(subject) {
       const found = await source.read(subject, 1_000);

@@ -56,7 +56,7 @@ export class Interleaving {
   }
 
   /** Goes on: what was logged before is told with it. */
-  fault(what: string): void {
+  recordFault(what: string): void {
     this.#faults.push([what, ...this.#log].join('\n'));
   }
 }

@@ -17,7 +17,7 @@ const STARTED = '2026-03-04T05:06:07Z';
 /** A pod as the API server gives it. */
 export function podObject(name: string, options: PodOptions = {}) {
   const { uid = `uid-of-${name}`, labels = { app: 'etcd' }, annotations = {} } = options;
-  const { ip = ipOf(name), terminating = false, spec, status } = options;
+  const { ip = getIp(name), terminating = false, spec, status } = options;
   const metadata = {
     name,
     namespace: 'default',
@@ -56,7 +56,7 @@ function ownedBy({ owner: name, ownerKind: kind = 'StatefulSet' }: PodOptions) {
 }
 
 /** `10.0.0.N` for `etcd-N` */
-export function ipOf(pod: string): string {
+export function getIp(pod: string): string {
   return `10.0.0.${/\d+$/.exec(pod)?.[0] ?? '99'}`;
 }
 

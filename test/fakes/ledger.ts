@@ -15,7 +15,7 @@ export class FakeLedger {
   #entries: readonly Entry[] = [];
 
   get size(): number {
-    return this.#active().size;
+    return this.#listActive().size;
   }
 
   clear(): void {
@@ -24,7 +24,7 @@ export class FakeLedger {
 
   read(target: string): LedgerPort {
     const version = this.#entries;
-    const active = this.#active();
+    const active = this.#listActive();
     return {
       reservations: [...active.values()].map(({ pod, reason, handOffTo, madeAtMs, endsAtMs }) => ({
         pod,
@@ -37,7 +37,7 @@ export class FakeLedger {
       reserve: async (entry) => (this.#entries === version ? this.#add(target, entry) : 'conflict'),
       confirmReservation: async () => {
         const own = active.get(target);
-        if (own === undefined || own !== this.#active().get(target)) return 'conflict';
+        if (own === undefined || own !== this.#listActive().get(target)) return 'conflict';
         own.isConfirmed = true;
         return 'persisted';
       },
@@ -57,7 +57,7 @@ export class FakeLedger {
     };
   }
 
-  #active(): ReadonlyMap<string, Entry> {
+  #listActive(): ReadonlyMap<string, Entry> {
     const active = this.#entries.filter(({ endsAtMs }) => endsAtMs > performance.now());
     return new Map(active.map((entry) => [entry.pod, entry]));
   }

@@ -5,14 +5,14 @@ import { z } from 'zod';
 import { createDeadline } from '../../src/webhook/admission/deadline.ts';
 import { reviewPodRequest, type ReviewResult } from '../../src/webhook/admission/review.ts';
 import { getQuorumSize } from '../../src/decision/cluster-view.ts';
-import { loadedGuard, sourceOf } from '../fakes/guards.ts';
+import { loadedGuard, createSource } from '../fakes/guards.ts';
 import { deletion, eviction } from '../fakes/requests.ts';
-import { LyingEtcd, type MadeMember } from './lying-etcd.ts';
-import { cases, FuzzError, must, Random, report, seedOf, Tally } from './random.ts';
+import { LyingEtcd, type GeneratedMember } from './lying-etcd.ts';
+import { countCases, FuzzError, assertThat, Random, report, getSeed, Tally } from './random.ts';
 import { hasOwnLinesOnly } from './own-lines.ts';
 
 const CORPUS = join(import.meta.dirname, 'corpus/etcd');
-const CASES = cases(10_000);
+const CASES = countCases(10_000);
 const AT_ONCE = 50;
 
 /** Seeds that once found something: each is the whole of its case. */
@@ -22,20 +22,20 @@ const FIXED = readdirSync(CORPUS)
     z.array(z.object({ seed: z.int(), found: z.string() })).parse(JSON.parse(readFileSync(join(CORPUS, file), 'utf8'))),
   );
 
-interface Made {
+interface Generated {
   readonly etcd: LyingEtcd;
-  readonly target: MadeMember;
+  readonly target: GeneratedMember;
   readonly result: ReviewResult;
 }
 
 const nowMs = (): number => performance.now();
 
-async function judged(seed: number): Promise<Made> {
+async function judgeSeed(seed: number): Promise<Generated> {
   const random = new Random(seed);
   const size = random.pick([1, 2, 3, 3, 3, 3, 4, 5, 5, 7]);
   const learners = random.oneIn(6) ? 1 : 0;
   const pods = Array.from({ length: size + learners }, (_, nth) => `etcd-${nth}`);
-  const members = pods.map((pod, nth): MadeMember => ({
+  const members = pods.map((pod, nth): GeneratedMember => ({
     pod,
     id: String(1_000 + nth),
     learner: nth >= size,
@@ -44,7 +44,7 @@ async function judged(seed: number): Promise<Made> {
   const target = random.pick(members);
   const etcd = new LyingEtcd(members, String(1_000 + random.below(size)), random);
   const quorum = random.oneIn(10) ? 'Warn' : 'Enforce';
-  const source = sourceOf(etcd, loadedGuard({ pods, policy: { quorum } }));
+  const source = createSource(etcd, loadedGuard({ pods, policy: { quorum } }));
   // A hand-off that nobody confirms is waited for: a few, and not for long.
   const [request, timeoutMs] = random.oneIn(40) ? [eviction(target.pod), 60] : [deletion(target.pod), 10_000];
   const result = await reviewPodRequest(request, { guards: source, nowMs }, createDeadline(timeoutMs, nowMs(), nowMs));
@@ -57,9 +57,9 @@ async function judged(seed: number): Promise<Made> {
  * honest that answer are no quorum, nothing that is said proves anything, and liars may agree on a
  * cluster without them; then only what they can't deny is checked.
  */
-function check({ etcd, target, result: { verdict } }: Made): string {
-  must(hasOwnLinesOnly(verdict.message), `a message with control characters: ${verdict.message}`);
-  must(verdict.message.length < 2_000, 'a message of more than 2,000 characters');
+function check({ etcd, target, result: { verdict } }: Generated): string {
+  assertThat(hasOwnLinesOnly(verdict.message), `a message with control characters: ${verdict.message}`);
+  assertThat(verdict.message.length < 2_000, 'a message of more than 2,000 characters');
   const { voters } = etcd;
   const quorum = getQuorumSize(voters.length);
   const honest = voters.filter(({ kind }) => kind === 'honest');
@@ -68,11 +68,11 @@ function check({ etcd, target, result: { verdict } }: Made): string {
   if (honest.length < quorum) return 'allowed where the honest are no quorum';
   if (target.learner) return 'allowed a learner';
   const left = voters.filter((one) => one !== target && one.kind !== 'silent').length;
-  must(isWarned || left >= quorum, `${left} of ${voters.length} voters would be left`);
+  assertThat(isWarned || left >= quorum, `${left} of ${voters.length} voters would be left`);
   if (target.kind !== 'liar') {
     const isOnlyVoter = voters.length === 1 && isWarned;
-    must(isOnlyVoter || target.id !== etcd.leader, 'the leader would go');
-    must(
+    assertThat(isOnlyVoter || target.id !== etcd.leader, 'the leader would go');
+    assertThat(
       ['Spared', 'NothingToLose', 'QuorumAtRisk'].includes(verdict.reason),
       `a voter is let go as ${verdict.reason}`,
     );
@@ -86,7 +86,7 @@ async function run(seed: number): Promise<string> {
     timer = setTimeout(() => reject(new Error('no verdict within 12 s')), 12_000);
   });
   try {
-    return check(await Promise.race([judged(seed), late]));
+    return check(await Promise.race([judgeSeed(seed), late]));
   } finally {
     clearTimeout(timer);
   }
@@ -100,7 +100,7 @@ test(`${CASES} clusters with lying members get no wrongly allowed deletion`, asy
   const tally = new Tally();
   for (let begun = 0; begun < CASES; begun += AT_ONCE) {
     const batch = Array.from({ length: Math.min(AT_ONCE, CASES - begun) }, async (_, nth) => {
-      const seed = seedOf(begun + nth);
+      const seed = getSeed(begun + nth);
       try {
         tally.add(await run(seed));
       } catch (error) {

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Json } from './mutate.ts';
-import { must } from './random.ts';
+import { assertThat } from './random.ts';
 
 const CORPUS = join(import.meta.dirname, 'corpus/guards');
 
@@ -51,29 +51,32 @@ export const WORDS: readonly Json[] = [
 ];
 
 /** `a.b[0] = value` for every value in it that holds no others. */
-export function leaves(value: unknown, path = '', into: Map<string, unknown> = new Map()) {
+export function collectLeaves(value: unknown, path = '', into: Map<string, unknown> = new Map()) {
   if (typeof value !== 'object' || value === null) {
     into.set(path, value);
   } else {
     const inner = Object.entries(value);
     if (inner.length === 0) into.set(path, Array.isArray(value) ? '[]' : '{}');
-    for (const [key, one] of inner) leaves(one, `${path}/${key}`, into);
+    for (const [key, one] of inner) collectLeaves(one, `${path}/${key}`, into);
   }
   return into;
 }
 
 /** All that was said stands, but for what may be said otherwise; what was not said is a default. */
 export function checkMeaning(said: unknown, understood: unknown, passedOver: readonly string[] = []): void {
-  const kept = leaves(understood);
-  for (const [path, value] of leaves(said)) {
+  const kept = collectLeaves(understood);
+  for (const [path, value] of collectLeaves(said)) {
     if (passedOver.some((one) => path === one || path.startsWith(`${one}/`))) continue;
     const is = kept.get(path);
-    must(isSame(path, is, value), `${path} was ${JSON.stringify(value)} and is understood as ${JSON.stringify(is)}`);
+    assertThat(
+      isSame(path, is, value),
+      `${path} was ${JSON.stringify(value)} and is understood as ${JSON.stringify(is)}`,
+    );
   }
-  const given = leaves(said);
+  const given = collectLeaves(said);
   for (const [path, value] of kept) {
     const isSaid = given.has(path) || value === '{}' || value === '[]';
-    must(isSaid || DEFAULTS[path] === value, `${path} came from nowhere: ${JSON.stringify(value)}`);
+    assertThat(isSaid || DEFAULTS[path] === value, `${path} came from nowhere: ${JSON.stringify(value)}`);
   }
 }
 
@@ -100,11 +103,11 @@ function isAddress(is: unknown, said: unknown): boolean {
 }
 
 export function checkProblem(path: string, message: string): void {
-  must(/\S/.test(message) && message.length < 1_500, `no sentence: ${message.slice(0, 100)}`);
-  must(!/\bundefined\b|\[object|^ZodError/.test(message), `no operator's words: ${message}`);
-  must(!message.includes('\n') && !path.includes('\n'), `more than a line: ${path}: ${message}`);
+  assertThat(/\S/.test(message) && message.length < 1_500, `no sentence: ${message.slice(0, 100)}`);
+  assertThat(!/\bundefined\b|\[object|^ZodError/.test(message), `no operator's words: ${message}`);
+  assertThat(!message.includes('\n') && !path.includes('\n'), `more than a line: ${path}: ${message}`);
 }
 
-export function specOf(content: unknown): unknown {
+export function getSpec(content: unknown): unknown {
   return typeof content === 'object' && content !== null && 'spec' in content ? content.spec : null;
 }

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { parseGuard, type EtcdGuard } from '../../src/kubernetes/guards/guard-resource.ts';
 import { junk, mutate, type Json } from './mutate.ts';
-import { cases, FuzzError, must, Random, report, seedOf, Tally } from './random.ts';
-import { checkMeaning, checkProblem, FIXED, specOf, WORDS } from './guard-meaning.ts';
+import { countCases, FuzzError, assertThat, Random, report, getSeed, Tally } from './random.ts';
+import { checkMeaning, checkProblem, FIXED, getSpec, WORDS } from './guard-meaning.ts';
 
-const OBJECTS = cases(20_000);
+const OBJECTS = countCases(20_000);
 
 const OBJECT: Json = {
   apiVersion: 'etcd-guard.io/v1alpha1',
@@ -47,19 +47,19 @@ const OBJECT: Json = {
 function checkObject(object: Json): string {
   const decoded = parseGuard(object);
   if (decoded.guard === undefined) {
-    must(decoded.problems.length > 0, 'neither a guard nor problems');
+    assertThat(decoded.problems.length > 0, 'neither a guard nor problems');
     for (const { path, message } of decoded.problems) checkProblem(path, message);
     if (decoded.selector !== null) checkSelector(object, decoded.selector);
     return 'objects with problems';
   }
-  checkMeaning(specOf(object), decoded.guard.spec, ignoredPaths(decoded.guard));
+  checkMeaning(getSpec(object), decoded.guard.spec, ignoredPaths(decoded.guard));
   return decoded.guard.ignoredFields.length > 0 ? 'objects with unknown fields' : 'objects with a guard';
 }
 
 function checkSelector(object: Json, selector: unknown): void {
-  const said = specOf(object);
+  const said = getSpec(object);
   const own = typeof said === 'object' && said !== null && 'selector' in said ? said.selector : null;
-  must(JSON.stringify(own) === JSON.stringify(selector), 'the selector is understood otherwise');
+  assertThat(JSON.stringify(own) === JSON.stringify(selector), 'the selector is understood otherwise');
 }
 
 /** `spec.policy["x y"]` as `/policy/x y` */
@@ -82,7 +82,7 @@ test.each(FIXED.filter(([file]) => file.endsWith('.object.json')))(
 test(`${OBJECTS} generated EtcdGuards are parsed correctly or have their problems reported`, () => {
   const tally = new Tally();
   for (let index = 0; index < OBJECTS; index += 1) {
-    const random = new Random(seedOf(index));
+    const random = new Random(getSeed(index));
     const object = random.oneIn(40) ? junk(random, 4) : mutate(structuredClone(OBJECT), random, WORDS);
     try {
       tally.add(checkObject(object));

@@ -6,11 +6,11 @@ import { classifyError, type Outcome } from '../../src/etcd/failure.ts';
 import { createRequestWindow, type MemberRequest } from '../../src/etcd/member-connection.ts';
 import { EtcdRequestError, type EtcdCluster, type MemberEndpoint } from '../../src/etcd/types.ts';
 import { systemClock } from '../../src/concurrency/clock.ts';
-import { addressOf } from '../fakes/etcd.ts';
+import { getAddress } from '../fakes/etcd.ts';
 import type { Random } from './random.ts';
 
 /** A member of a made cluster. A liar's process counts for nothing, and its words are made up. */
-export interface MadeMember {
+export interface GeneratedMember {
   readonly pod: string;
   /** Decimal, as gRPC gives it. */
   readonly id: string;
@@ -44,12 +44,12 @@ const ERRORS: readonly string[] = [
 
 /** Some members of a cluster tell the truth, and the others whatever does most harm, or anything. */
 export class LyingEtcd implements EtcdCluster {
-  readonly members: readonly MadeMember[];
+  readonly members: readonly GeneratedMember[];
   readonly #random: Random;
   readonly #context: Pick<RoundContext, 'authentication'>;
   leader: string;
 
-  constructor(members: readonly MadeMember[], leader: string, random: Random) {
+  constructor(members: readonly GeneratedMember[], leader: string, random: Random) {
     this.members = members;
     this.leader = leader;
     this.#random = random;
@@ -59,19 +59,19 @@ export class LyingEtcd implements EtcdCluster {
     };
   }
 
-  get voters(): readonly MadeMember[] {
+  get voters(): readonly GeneratedMember[] {
     return this.members.filter(({ learner }) => !learner);
   }
 
   async ask(endpoints: readonly MemberEndpoint[], withinMs: number) {
-    return this.#round(askStatus, endpoints, withinMs);
+    return this.#runRound(askStatus, endpoints, withinMs);
   }
 
   async prove(endpoints: readonly MemberEndpoint[], withinMs: number) {
-    return this.#round(askProof, endpoints, withinMs);
+    return this.#runRound(askProof, endpoints, withinMs);
   }
 
-  async #round<A>(question: MemberQuery<A>, endpoints: readonly MemberEndpoint[], withinMs: number) {
+  async #runRound<A>(question: MemberQuery<A>, endpoints: readonly MemberEndpoint[], withinMs: number) {
     const { promise: timeUp } = Promise.withResolvers<void>();
     const context = {
       ...this.#context,
@@ -79,7 +79,7 @@ export class LyingEtcd implements EtcdCluster {
       timeoutMs: withinMs,
       timeUp,
     };
-    const answers = this.#asked(endpoints).map(
+    const answers = this.#toAskedMembers(endpoints).map(
       async ({ pod, connection }) => [pod, await question(connection, context)] as const,
     );
     return new Map(await Promise.all(answers));
@@ -100,13 +100,13 @@ export class LyingEtcd implements EtcdCluster {
     return createRequestWindow(systemClock, systemClock.now() + withinMs);
   }
 
-  #member(pod: string): MadeMember {
+  #member(pod: string): GeneratedMember {
     const found = this.members.find((member) => member.pod === pod);
     if (found === undefined) throw new Error(`no member for ${pod}`);
     return found;
   }
 
-  #asked(endpoints: readonly MemberEndpoint[]) {
+  #toAskedMembers(endpoints: readonly MemberEndpoint[]) {
     return endpoints.map(({ pod }) => ({
       pod,
       connection: {
@@ -121,7 +121,7 @@ export class LyingEtcd implements EtcdCluster {
     }));
   }
 
-  #outcome(member: MadeMember, method: string | null): Outcome<unknown> {
+  #outcome(member: GeneratedMember, method: string | null): Outcome<unknown> {
     const random = this.#random;
     if (member.kind === 'silent') return { ok: false, failure: classifyError(new Error(ERRORS[1])) };
     if (member.kind === 'liar' && random.oneIn(12)) {
@@ -147,7 +147,7 @@ export class LyingEtcd implements EtcdCluster {
     return { ok: false, failure: classifyError(new Error(ERRORS[0])) };
   }
 
-  #status({ id }: MadeMember): IStatusResponse {
+  #status({ id }: GeneratedMember): IStatusResponse {
     const there = this.voters.filter(({ kind }) => kind === 'honest').length;
     const quorate = there >= getQuorumSize(this.voters.length);
     return {
@@ -168,14 +168,14 @@ export class LyingEtcd implements EtcdCluster {
     return this.members.map(({ pod, id, learner }) => ({
       ID: id,
       name: pod,
-      peerURLs: [`http://${addressOf(pod)}`],
-      clientURLs: [`http://${addressOf(pod)}`],
+      peerURLs: [`http://${getAddress(pod)}`],
+      clientURLs: [`http://${getAddress(pod)}`],
       isLearner: learner,
     }));
   }
 
   /** Mostly like the truth: what is nonsense throughout is easily told. */
-  #lyingStatus(member: MadeMember): unknown {
+  #lyingStatus(member: GeneratedMember): unknown {
     const random = this.#random;
     const truth = this.#status(member);
     const sane = { ...truth, leader: this.leader };
@@ -204,7 +204,7 @@ export class LyingEtcd implements EtcdCluster {
 
   #lyingErrors(): readonly string[] {
     const { id } = this.#random.pick(this.members);
-    return this.#random.some(
+    return this.#random.pickSome(
       [
         'etcdserver: no leader',
         `memberID:${id} alarm:CORRUPT `,
@@ -218,7 +218,7 @@ export class LyingEtcd implements EtcdCluster {
     );
   }
 
-  #lyingList(member: MadeMember): readonly IMember[] {
+  #lyingList(member: GeneratedMember): readonly IMember[] {
     const random = this.#random;
     const list = [...this.#list()];
     const own = list.filter(({ ID }) => ID === member.id);

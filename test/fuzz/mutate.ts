@@ -70,12 +70,12 @@ export function junk(random: Random, depth = 3): Json {
     case 6:
       return nested(random.pick([10, 100, 400]));
     default:
-      return objectOf(Array.from({ length: random.below(4) }, () => [random.pick(TEXTS), junk(random, depth - 1)]));
+      return buildObject(Array.from({ length: random.below(4) }, () => [random.pick(TEXTS), junk(random, depth - 1)]));
   }
 }
 
 /** As JSON.parse makes it: `__proto__` is a key like any other. */
-export function objectOf(entries: readonly (readonly [string, Json])[]): { [key: string]: Json } {
+export function buildObject(entries: readonly (readonly [string, Json])[]): { [key: string]: Json } {
   const made: { [key: string]: Json } = {};
   for (const [key, value] of entries) {
     Object.defineProperty(made, key, {
@@ -100,17 +100,17 @@ interface Place {
 }
 
 /** Every place in the value that can hold something else; not inside of what is very deep. */
-function placesIn(value: Json, into: Place[] = [], depth = 0): Place[] {
+function listPlaces(value: Json, into: Place[] = [], depth = 0): Place[] {
   if (typeof value !== 'object' || value === null || depth > 12) return into;
   const keys = Array.isArray(value) ? value.keys() : Object.keys(value);
   for (const key of keys) {
     into.push({ holder: value, key });
-    placesIn(held({ holder: value, key }), into, depth + 1);
+    listPlaces(getValue({ holder: value, key }), into, depth + 1);
   }
   return into;
 }
 
-function held({ holder, key }: Place): Json {
+function getValue({ holder, key }: Place): Json {
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- a key that is there
   return (holder as { [key: string]: Json })[key] as Json;
 }
@@ -129,7 +129,7 @@ export function mutate(root: Json, random: Random, words: readonly Json[]): Json
   const box: Json[] = [root];
   const times = 1 + random.below(random.oneIn(4) ? 8 : 2);
   for (let nth = 0; nth < times; nth += 1) {
-    const places = placesIn(box);
+    const places = listPlaces(box);
     // The first is the whole.
     const inner = places.length === 1 || random.oneIn(20) ? places : places.slice(1);
     if (inner.length > 0) change(random.pick(inner), places, random, words);
@@ -149,13 +149,13 @@ function change(place: Place, places: readonly Place[], random: Random, words: r
     case 2:
       return put(place, structuredClone(random.pick(words)));
     case 3:
-      return put(place, structuredClone(held(random.pick(places))));
+      return put(place, structuredClone(getValue(random.pick(places))));
     case 4:
-      return addTo(held(place), random, words);
+      return addTo(getValue(place), random, words);
     case 5:
-      return put(place, [held(place)]);
+      return put(place, [getValue(place)]);
     default:
-      return put(place, slightly(held(place), random));
+      return put(place, mutateSlightly(getValue(place), random));
   }
 }
 
@@ -174,7 +174,7 @@ function addTo(value: Json, random: Random, words: readonly Json[]): void {
 }
 
 /** Another value of the same kind. */
-function slightly(value: Json, random: Random): Json {
+function mutateSlightly(value: Json, random: Random): Json {
   if (typeof value === 'number') return random.pick([-value, value + 1, value * 1e9, value / 3]);
   if (typeof value === 'boolean') return !value;
   if (typeof value !== 'string') return 'object';

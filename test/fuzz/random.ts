@@ -25,18 +25,18 @@ export class Random {
     return chosen as T;
   }
 
-  some<T>(choices: readonly T[], inN: number): readonly T[] {
+  pickSome<T>(choices: readonly T[], inN: number): readonly T[] {
     return choices.filter(() => this.oneIn(inN));
   }
 }
 
 /** So many cases, or as many times that as FUZZ_TIMES says. */
-export function cases(count: number): number {
+export function countCases(count: number): number {
   return Math.ceil(count * Number(process.env['FUZZ_TIMES'] ?? 1));
 }
 
 /** Each case has a seed of its own, so that it can be repeated without those before it. */
-export function seedOf(index: number): number {
+export function getSeed(index: number): number {
   return (SEED + Math.imul(index, 0x9e3779b1)) | 0;
 }
 
@@ -69,6 +69,6 @@ export class Tally {
 }
 
 /** As an assertion, but a hundred thousand of them cost nothing. */
-export function must(holds: boolean, what: string): asserts holds {
+export function assertThat(holds: boolean, what: string): asserts holds {
   if (!holds) throw new Error(what);
 }

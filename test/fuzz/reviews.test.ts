@@ -6,13 +6,13 @@ import type { Reply } from '../../src/webhook/admission/response.ts';
 import { createLogger } from '../../src/telemetry/logger.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
 import { FakeEtcd } from '../fakes/etcd.ts';
-import { loadedGuard, sourceOf } from '../fakes/guards.ts';
+import { loadedGuard, createSource } from '../fakes/guards.ts';
 import { junk, mutate, type Json } from './mutate.ts';
-import { cases, FuzzError, must, Random, report, seedOf, Tally } from './random.ts';
+import { countCases, FuzzError, assertThat, Random, report, getSeed, Tally } from './random.ts';
 
 const CORPUS = join(import.meta.dirname, 'corpus/reviews');
 const FIXTURES = join(import.meta.dirname, '../fixtures/reviews');
-const CASES = cases(20_000);
+const CASES = countCases(20_000);
 const AT_ONCE = 50;
 const FRESH_EVERY = 500;
 const NOW_MS = Date.parse('2026-05-06T07:08:09Z');
@@ -68,7 +68,7 @@ function handler(): ReturnType<typeof createPodReviewHandler> {
   const two = ['etcd-0', 'etcd-1'];
   const etcd = new FakeEtcd(two);
   const selector = { matchLabels: { app: 'etcd' } };
-  const source = sourceOf(
+  const source = createSource(
     etcd,
     loadedGuard({ pods: two, selector }),
     loadedGuard({ namespace: 'other', pods: two, policy: { leader: 'HandOff' } }),
@@ -93,7 +93,7 @@ type Expected =
       readonly must: 'be allowed' | 'be unusable' | 'be refused' | 'be answered' | 'be judged';
     };
 
-function at(value: Json | undefined, ...path: readonly string[]): Json | undefined {
+function getAt(value: Json | undefined, ...path: readonly string[]): Json | undefined {
   let found = value;
   for (const step of path) {
     if (typeof found !== 'object' || found === null || Array.isArray(found)) return undefined;
@@ -115,43 +115,43 @@ function isNone(value: Json | undefined): boolean {
   return value === undefined || value === null || value === '';
 }
 
-function expectedOf(review: Json): Expected {
-  const [version, uid] = [at(review, 'apiVersion'), at(review, 'request', 'uid')];
-  const kind = at(review, 'kind') ?? 'AdmissionReview';
+function predictResponse(review: Json): Expected {
+  const [version, uid] = [getAt(review, 'apiVersion'), getAt(review, 'request', 'uid')];
+  const kind = getAt(review, 'kind') ?? 'AdmissionReview';
   const isKnown = version === 'admission.k8s.io/v1' || version === 'admission.k8s.io/v1beta1';
   if (!isKnown || kind !== 'AdmissionReview' || !isGiven(uid)) return { status: 400 };
-  return { status: 200, version, uid, must: mustOf(at(review, 'request')) };
+  return { status: 200, version, uid, must: predictForRequest(getAt(review, 'request')) };
 }
 
-function mustOf(request: Json | undefined): (Expected & { status: 200 })['must'] {
-  if (!isAboutPods(at(request, 'resource'))) return 'be allowed';
-  const [operation, sub] = [at(request, 'operation'), at(request, 'subResource')];
-  if (operation === 'DELETE' && (sub ?? '') === '') return mustOfDelete(request);
-  if (operation === 'UPDATE') return mustOfUpdate(request);
-  return operation === 'CREATE' && sub === 'eviction' ? mustOfEviction(request) : 'be allowed';
+function predictForRequest(request: Json | undefined): (Expected & { status: 200 })['must'] {
+  if (!isAboutPods(getAt(request, 'resource'))) return 'be allowed';
+  const [operation, sub] = [getAt(request, 'operation'), getAt(request, 'subResource')];
+  if (operation === 'DELETE' && (sub ?? '') === '') return predictForDelete(request);
+  if (operation === 'UPDATE') return predictForUpdate(request);
+  return operation === 'CREATE' && sub === 'eviction' ? predictForEviction(request) : 'be allowed';
 }
 
 /** One that restarts etcd is judged as an eviction, and none does that without a change of containers. */
-function mustOfUpdate(request: Json | undefined): (Expected & { status: 200 })['must'] {
-  const sub = at(request, 'subResource');
+function predictForUpdate(request: Json | undefined): (Expected & { status: 200 })['must'] {
+  const sub = getAt(request, 'subResource');
   if (typeof sub === 'string' && !['', 'resize'].includes(sub)) return 'be allowed';
   const [before, after] = ['oldObject', 'object'].map((side) =>
-    JSON.stringify(['containers', 'initContainers'].map((list) => at(request, side, 'spec', list))),
+    JSON.stringify(['containers', 'initContainers'].map((list) => getAt(request, side, 'spec', list))),
   );
-  const isChanged = before !== after && mustOfEviction(request) !== 'be allowed';
+  const isChanged = before !== after && predictForEviction(request) !== 'be allowed';
   return isChanged ? 'be judged' : 'be allowed';
 }
 
 function isAboutPods(resource: Json | undefined): boolean {
-  const version = at(resource, 'version') ?? 'v1';
-  return at(resource, 'resource') === 'pods' && isNone(at(resource, 'group')) && version === 'v1';
+  const version = getAt(resource, 'version') ?? 'v1';
+  return getAt(resource, 'resource') === 'pods' && isNone(getAt(resource, 'group')) && version === 'v1';
 }
 
-function mustOfEviction(request: Json | undefined): (Expected & { status: 200 })['must'] {
-  const own = at(request, 'object', 'metadata');
+function predictForEviction(request: Json | undefined): (Expected & { status: 200 })['must'] {
+  const own = getAt(request, 'object', 'metadata');
   const [name, namespace] = ['name', 'namespace'].map((field) => {
-    const said = at(request, field);
-    return isGiven(said) ? said : at(own, field);
+    const said = getAt(request, field);
+    return isGiven(said) ? said : getAt(own, field);
   });
   if (!isGiven(name) || !isGiven(namespace)) return 'be unusable';
   if (!isGuarded(namespace, name)) return 'be allowed';
@@ -163,13 +163,13 @@ function isGuarded(namespace: string, name: string): boolean {
   return ['default', 'other'].includes(namespace) && ['etcd-0', 'etcd-1'].includes(name);
 }
 
-function mustOfDelete(request: Json | undefined): (Expected & { status: 200 })['must'] {
-  const metadata = at(request, 'oldObject', 'metadata');
-  const name = at(metadata, 'name');
-  const inPod = at(metadata, 'namespace');
-  const namespace = isGiven(inPod) ? inPod : at(request, 'namespace');
+function predictForDelete(request: Json | undefined): (Expected & { status: 200 })['must'] {
+  const metadata = getAt(request, 'oldObject', 'metadata');
+  const name = getAt(metadata, 'name');
+  const inPod = getAt(metadata, 'namespace');
+  const namespace = isGiven(inPod) ? inPod : getAt(request, 'namespace');
   if (!isGiven(name) || !isGiven(namespace)) return 'be unusable';
-  const selected = namespace === 'default' && at(metadata, 'labels', 'app') === 'etcd';
+  const selected = namespace === 'default' && getAt(metadata, 'labels', 'app') === 'etcd';
   if (!isGuarded(namespace, name) && !selected) return 'be allowed';
   if (isExempt(request, metadata)) return 'be allowed';
   // What is selected, but no member; what may be handed over.
@@ -178,48 +178,48 @@ function mustOfDelete(request: Json | undefined): (Expected & { status: 200 })['
 
 /** Rows 2 to 6 of the table, from the pod alone; etcd-0 and etcd-1 answer, so row 5 needs more than a phase. */
 function isExempt(request: Json | undefined, metadata: Json | undefined): boolean {
-  const notes = at(metadata, 'annotations');
-  const spec = at(request, 'oldObject', 'spec');
-  const wanted = at(request, 'options', 'preconditions', 'uid');
-  const uid = at(metadata, 'uid');
+  const notes = getAt(metadata, 'annotations');
+  const spec = getAt(request, 'oldObject', 'spec');
+  const wanted = getAt(request, 'options', 'preconditions', 'uid');
+  const uid = getAt(metadata, 'uid');
   return (
-    isGiven(at(metadata, 'deletionTimestamp')) ||
-    typeof at(notes, 'kubernetes.io/config.mirror') === 'string' ||
-    (isObject(spec) && isNone(at(spec, 'nodeName'))) ||
+    isGiven(getAt(metadata, 'deletionTimestamp')) ||
+    typeof getAt(notes, 'kubernetes.io/config.mirror') === 'string' ||
+    (isObject(spec) && isNone(getAt(spec, 'nodeName'))) ||
     (isGiven(wanted) && isGiven(uid) && wanted !== uid) ||
     isGlassBroken(notes)
   );
 }
 
 function isGlassBroken(notes: Json | undefined): boolean {
-  const reason = at(notes, 'etcd-guard.io/break-glass');
+  const reason = getAt(notes, 'etcd-guard.io/break-glass');
   if (typeof reason !== 'string' || reason.trim() === '') return false;
-  const until = at(notes, 'etcd-guard.io/break-glass-until');
+  const until = getAt(notes, 'etcd-guard.io/break-glass-until');
   return typeof until !== 'string' || Date.parse(until) > NOW_MS;
 }
 
 /** Checks everything of the answer that docs promise, whatever was asked. */
 function check(review: Json, { status, body }: Reply): string {
-  const expected = expectedOf(review);
+  const expected = predictResponse(review);
   // As it goes over the wire.
   const answer: Json = JSON.parse(JSON.stringify(body));
-  must(status === expected.status, `HTTP ${status} instead of ${expected.status}`);
+  assertThat(status === expected.status, `HTTP ${status} instead of ${expected.status}`);
   if (expected.status === 400) {
-    must(isGiven(at(answer, 'error')), 'no sentence says what is wrong');
-    must(keysOf(answer) === 'error', `${keysOf(answer)} beside the error`);
+    assertThat(isGiven(getAt(answer, 'error')), 'no sentence says what is wrong');
+    assertThat(listKeys(answer) === 'error', `${listKeys(answer)} beside the error`);
     return 'malformed';
   }
   const { uid, version } = expected;
-  must(keysOf(answer) === 'apiVersion,kind,response', `an answer with ${keysOf(answer)}`);
-  must(at(answer, 'apiVersion') === version, 'another version than was asked in');
-  must(at(answer, 'kind') === 'AdmissionReview', 'another kind');
-  must(at(answer, 'response', 'uid') === uid, 'another uid');
-  checkStatus(at(answer, 'response'));
-  checkWarnings(at(answer, 'response', 'warnings'));
-  const code = at(answer, 'response', 'status', 'code');
+  assertThat(listKeys(answer) === 'apiVersion,kind,response', `an answer with ${listKeys(answer)}`);
+  assertThat(getAt(answer, 'apiVersion') === version, 'another version than was asked in');
+  assertThat(getAt(answer, 'kind') === 'AdmissionReview', 'another kind');
+  assertThat(getAt(answer, 'response', 'uid') === uid, 'another uid');
+  checkStatus(getAt(answer, 'response'));
+  checkWarnings(getAt(answer, 'response', 'warnings'));
+  const code = getAt(answer, 'response', 'status', 'code');
   const got = code === undefined ? 'allowed' : JSON.stringify(code);
   const fine = FITTING[expected.must];
-  must(fine.includes(got), `has to ${expected.must}, but was ${got}`);
+  assertThat(fine.includes(got), `has to ${expected.must}, but was ${got}`);
   return expected.must;
 }
 
@@ -232,7 +232,7 @@ const FITTING: Readonly<Record<(Expected & { status: 200 })['must'], readonly st
   'be judged': ['allowed', '400', '403', '429'],
 };
 
-function keysOf(value: Json): string {
+function listKeys(value: Json): string {
   return Object.keys(Object(value)).sort().join();
 }
 
@@ -244,20 +244,23 @@ const REASONS: Readonly<Record<string, number>> = {
 };
 
 function checkStatus(response: Json | undefined): void {
-  const [allowed, status] = [at(response, 'allowed'), at(response, 'status')];
-  must(typeof allowed === 'boolean', 'allowed is no boolean');
-  must(allowed === (status === undefined), 'a status says otherwise than allowed');
+  const [allowed, status] = [getAt(response, 'allowed'), getAt(response, 'status')];
+  assertThat(typeof allowed === 'boolean', 'allowed is no boolean');
+  assertThat(allowed === (status === undefined), 'a status says otherwise than allowed');
   if (allowed) return;
-  must(at(status, 'status') === 'Failure', 'the status is no failure');
-  must(isGiven(at(status, 'message')), 'no sentence says why');
-  const reason = at(status, 'reason');
-  must(typeof reason === 'string' && REASONS[reason] === at(status, 'code'), 'a reason with another code');
-  must(at(status, 'details', 'retryAfterSeconds') === undefined, 'client-go would retry silently');
+  assertThat(getAt(status, 'status') === 'Failure', 'the status is no failure');
+  assertThat(isGiven(getAt(status, 'message')), 'no sentence says why');
+  const reason = getAt(status, 'reason');
+  assertThat(typeof reason === 'string' && REASONS[reason] === getAt(status, 'code'), 'a reason with another code');
+  assertThat(getAt(status, 'details', 'retryAfterSeconds') === undefined, 'client-go would retry silently');
 }
 
 function checkWarnings(warnings: Json | undefined): void {
   for (const warning of Array.isArray(warnings) ? warnings : []) {
-    must(typeof warning === 'string' && /^[^\p{Cc}]{1,256}$/u.test(warning), `a warning: ${JSON.stringify(warning)}`);
+    assertThat(
+      typeof warning === 'string' && /^[^\p{Cc}]{1,256}$/u.test(warning),
+      `a warning: ${JSON.stringify(warning)}`,
+    );
   }
 }
 
@@ -267,14 +270,14 @@ function readAll(folder: string): readonly (readonly [string, Json])[] {
 
 const FIXED = [...readAll(CORPUS), ...readAll(FIXTURES)];
 
-function made(index: number): Json {
-  const random = new Random(seedOf(index));
+function generateReview(index: number): Json {
+  const random = new Random(getSeed(index));
   if (random.oneIn(50)) return junk(random, 5);
   const [, base] = random.pick(FIXED);
   return mutate(structuredClone(base), random, WORDS);
 }
 
-async function answered(review: Json, handle: ReturnType<typeof handler>): Promise<Reply> {
+async function sendReview(review: Json, handle: ReturnType<typeof handler>): Promise<Reply> {
   const context = { timeoutMs: 10_000, arrivedAtMs: performance.now() };
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_resolve, reject) => {
@@ -288,7 +291,7 @@ async function answered(review: Json, handle: ReturnType<typeof handler>): Promi
 }
 
 test.each(FIXED)('the stored review %s is answered correctly', async (_file, review) => {
-  expect(check(review, await answered(review, handler()))).toMatch(/^(be |malformed)/);
+  expect(check(review, await sendReview(review, handler()))).toMatch(/^(be |malformed)/);
 });
 
 test(`${CASES} generated reviews are answered correctly`, async () => {
@@ -298,9 +301,9 @@ test(`${CASES} generated reviews are answered correctly`, async () => {
     // Leadership that was handed over, and reservations, would go on to the cases after.
     if (begun % FRESH_EVERY === 0) handle = handler();
     const batch = Array.from({ length: Math.min(AT_ONCE, CASES - begun) }, async (_, nth) => {
-      const review = made(begun + nth);
+      const review = generateReview(begun + nth);
       try {
-        tally.add(check(review, await answered(review, handle)));
+        tally.add(check(review, await sendReview(review, handle)));
       } catch (error) {
         throw new FuzzError(begun + nth, JSON.stringify(review), error);
       }

@@ -5,12 +5,12 @@ import { connectEtcd } from '../../src/etcd/connect.ts';
 import { Observations } from '../etcd/asking.ts';
 import { deletion } from '../fakes/requests.ts';
 import { until } from '../harness/until.ts';
-import { cases, FuzzError, must, Random, report, seedOf, Tally } from './random.ts';
+import { countCases, FuzzError, assertThat, Random, report, getSeed, Tally } from './random.ts';
 import { RogueMember } from './rogue-member.ts';
 import { hasOwnLinesOnly } from './own-lines.ts';
-import { loadedGuard, sourceOf } from '../fakes/guards.ts';
+import { loadedGuard, createSource } from '../fakes/guards.ts';
 
-const CASES = cases(480);
+const CASES = countCases(480);
 const AT_ONCE = 12;
 /** A third of it is what a member gets. */
 const TIMEOUT_MS = 900;
@@ -21,14 +21,14 @@ const nowMs = (): number => performance.now();
 
 interface Place {
   readonly rogues: readonly RogueMember[];
-  readonly source: ReturnType<typeof sourceOf>;
+  readonly source: ReturnType<typeof createSource>;
 }
 
-async function placeOf(): Promise<Place> {
+async function startMembers(): Promise<Place> {
   const rogues = await Promise.all([0, 1, 2].map(() => RogueMember.start()));
   const addresses = Object.fromEntries(rogues.map(({ address }, nth) => [`etcd-${nth}`, address]));
   const settings = { tls: null, auth: { username: 'root', password: 'secret' } };
-  const source = sourceOf(connectEtcd(settings, new Observations()), loadedGuard({ addresses }));
+  const source = createSource(connectEtcd(settings, new Observations()), loadedGuard({ addresses }));
   return { rogues, source };
 }
 
@@ -52,13 +52,13 @@ async function play({ rogues, source }: Place, seed: number): Promise<string> {
     { guards: source, nowMs },
     createDeadline(TIMEOUT_MS, begunMs, nowMs),
   );
-  must(nowMs() - begunMs < TIMEOUT_MS + LATE_MS, `answered after ${nowMs() - begunMs} ms`);
-  must(hasOwnLinesOnly(verdict.message), `a message with control characters`);
+  assertThat(nowMs() - begunMs < TIMEOUT_MS + LATE_MS, `answered after ${nowMs() - begunMs} ms`);
+  assertThat(hasOwnLinesOnly(verdict.message), `a message with control characters`);
   if (verdict.kind === 'allow') {
-    must(target !== 0, 'the leader would go');
+    assertThat(target !== 0, 'the leader would go');
     // Liars that happen to tell the truth, two of three and to every question, are right as well.
     const believed = rogues.filter((rogue) => rogue.toldTheTruth).length;
-    must(truthful >= 1 || believed >= 2, 'let go on the word of nobody who is to be believed');
+    assertThat(truthful >= 1 || believed >= 2, 'let go on the word of nobody who is to be believed');
   }
   // They are the members that they seem to be: nothing forbids the first deletion but the faults.
   if (truthful === 3 && target !== 0) {
@@ -72,16 +72,16 @@ async function playAll(place: Place, indexes: readonly number[], tally: Tally): 
     // Reservations of one case are not the next one's.
     for (const { ledger } of place.source.guards) ledger.clear();
     try {
-      tally.add(await play(place, seedOf(index)));
+      tally.add(await play(place, getSeed(index)));
     } catch (error) {
-      throw new FuzzError(index, `seed ${seedOf(index)}`, error);
+      throw new FuzzError(index, `seed ${getSeed(index)}`, error);
     }
   }
 }
 
 test(`${CASES} rounds with rogue members finish in time, never allow the leader, and leak no connection`, async () => {
   const tally = new Tally();
-  const places = await Promise.all(Array.from({ length: AT_ONCE }, placeOf));
+  const places = await Promise.all(Array.from({ length: AT_ONCE }, startMembers));
   const indexes = Array.from({ length: CASES }, (_, index) => index);
   await Promise.all(
     places.map((place, nth) =>

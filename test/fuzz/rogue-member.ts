@@ -4,7 +4,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import type { Random } from './random.ts';
 
 /** What a member knows of its cluster; ids are decimal. */
-export interface Knowledge {
+export interface MemberState {
   readonly id: bigint;
   readonly leader: bigint;
   readonly members: readonly {
@@ -19,7 +19,7 @@ export interface Knowledge {
 const CLUSTER_ID = 99n;
 const INDEX = 5_000n;
 
-function varint(value: bigint): Buffer {
+function encodeVarint(value: bigint): Buffer {
   const octets: number[] = [];
   let rest = value;
   do {
@@ -31,68 +31,71 @@ function varint(value: bigint): Buffer {
 }
 
 /** A field of a protobuf message that holds a number. */
-export function number(field: number, value: bigint): Buffer {
-  return Buffer.concat([varint(BigInt(field * 8)), varint(value)]);
+export function encodeNumber(field: number, value: bigint): Buffer {
+  return Buffer.concat([encodeVarint(BigInt(field * 8)), encodeVarint(value)]);
 }
 
 /** A field of a protobuf message that holds a text or another message. */
-export function bytes(field: number, value: Buffer | string): Buffer {
+export function encodeBytes(field: number, value: Buffer | string): Buffer {
   const content = Buffer.from(value);
-  return Buffer.concat([varint(BigInt(field * 8 + 2)), varint(BigInt(content.length)), content]);
+  return Buffer.concat([encodeVarint(BigInt(field * 8 + 2)), encodeVarint(BigInt(content.length)), content]);
 }
 
-function header(id: bigint): Buffer {
-  return bytes(1, Buffer.concat([number(1, CLUSTER_ID), number(2, id), number(3, 1n), number(4, 2n)]));
+function encodeHeader(id: bigint): Buffer {
+  return encodeBytes(
+    1,
+    Buffer.concat([encodeNumber(1, CLUSTER_ID), encodeNumber(2, id), encodeNumber(3, 1n), encodeNumber(4, 2n)]),
+  );
 }
 
-function status({ id, leader, since36 }: Knowledge): Buffer {
+function encodeStatus({ id, leader, since36 }: MemberState): Buffer {
   const added = [
-    bytes(11, '3.6.0'),
-    number(12, 2_147_483_648n),
-    bytes(13, Buffer.concat([number(1, 1n), bytes(2, '3.5.0')])),
-    bytes(99, 'of a version to come'),
+    encodeBytes(11, '3.6.0'),
+    encodeNumber(12, 2_147_483_648n),
+    encodeBytes(13, Buffer.concat([encodeNumber(1, 1n), encodeBytes(2, '3.5.0')])),
+    encodeBytes(99, 'of a version to come'),
   ];
   return Buffer.concat([
-    header(id),
-    bytes(2, since36 ? '3.6.0' : '3.5.17'),
-    number(3, 20_480n),
-    number(4, leader),
-    number(5, INDEX),
-    number(6, 2n),
-    number(7, INDEX),
-    number(9, 16_384n),
+    encodeHeader(id),
+    encodeBytes(2, since36 ? '3.6.0' : '3.5.17'),
+    encodeNumber(3, 20_480n),
+    encodeNumber(4, leader),
+    encodeNumber(5, INDEX),
+    encodeNumber(6, 2n),
+    encodeNumber(7, INDEX),
+    encodeNumber(9, 16_384n),
     ...(since36 ? added : []),
   ]);
 }
 
-function memberList({ id, members }: Knowledge): Buffer {
+function encodeMemberList({ id, members }: MemberState): Buffer {
   return Buffer.concat([
-    header(id),
+    encodeHeader(id),
     ...members.map(({ id: listed, name, address }) =>
-      bytes(
+      encodeBytes(
         2,
         Buffer.concat([
-          number(1, listed),
-          bytes(2, name),
-          bytes(3, `http://${name}.etcd:2380`),
-          bytes(4, `http://${address}`),
+          encodeNumber(1, listed),
+          encodeBytes(2, name),
+          encodeBytes(3, `http://${name}.etcd:2380`),
+          encodeBytes(4, `http://${address}`),
         ]),
       ),
     ),
   ]);
 }
 
-function range({ id }: Knowledge): Buffer {
-  return header(id);
+function encodeRange({ id }: MemberState): Buffer {
+  return encodeHeader(id);
 }
 
 /** What is true, by the method's path. */
-function truth(path: string, knowledge: Knowledge): Buffer {
-  if (path.endsWith('/Status')) return status(knowledge);
-  return path.endsWith('/MemberList') ? memberList(knowledge) : range(knowledge);
+function encodeHonestAnswer(path: string, knowledge: MemberState): Buffer {
+  if (path.endsWith('/Status')) return encodeStatus(knowledge);
+  return path.endsWith('/MemberList') ? encodeMemberList(knowledge) : encodeRange(knowledge);
 }
 
-function frame(message: Buffer, length = message.length, compressed = 0): Buffer {
+function encodeFrame(message: Buffer, length = message.length, compressed = 0): Buffer {
   const prefix = Buffer.alloc(5);
   prefix.writeUInt8(compressed, 0);
   prefix.writeUInt32BE(length, 1);
@@ -114,7 +117,7 @@ function answer(
 interface Request {
   readonly stream: ServerHttp2Stream;
   readonly path: string;
-  readonly knowledge: Knowledge;
+  readonly knowledge: MemberState;
   readonly random: Random;
 }
 
@@ -125,22 +128,23 @@ function noise(random: Random, length: number): Buffer {
 /** Whatever goes wrong with a request to a member, and more than that. */
 const MISDEEDS: readonly ((request: Request) => void)[] = [
   // Another method's message, noise, truth with a changed byte.
-  ({ stream, knowledge, random }) => answer(stream, frame(random.pick([status, memberList, range])(knowledge))),
-  ({ stream, random }) => answer(stream, frame(noise(random, random.below(300)))),
+  ({ stream, knowledge, random }) =>
+    answer(stream, encodeFrame(random.pick([encodeStatus, encodeMemberList, encodeRange])(knowledge))),
+  ({ stream, random }) => answer(stream, encodeFrame(noise(random, random.below(300)))),
   ({ stream, path, knowledge, random }) => {
-    const message = Buffer.from(truth(path, knowledge));
+    const message = Buffer.from(encodeHonestAnswer(path, knowledge));
     message.writeUInt8(random.below(256), random.below(message.length));
-    answer(stream, frame(message));
+    answer(stream, encodeFrame(message));
   },
   // Frames that lie about their length or their content.
-  ({ stream, random }) => answer(stream, frame(Buffer.alloc(9), random.pick([0, 8, 10, 2 ** 32 - 1]))),
-  ({ stream, path, knowledge }) => answer(stream, frame(truth(path, knowledge), undefined, 1)),
+  ({ stream, random }) => answer(stream, encodeFrame(Buffer.alloc(9), random.pick([0, 8, 10, 2 ** 32 - 1]))),
+  ({ stream, path, knowledge }) => answer(stream, encodeFrame(encodeHonestAnswer(path, knowledge), undefined, 1)),
   ({ stream, path, knowledge }) => {
-    const message = frame(truth(path, knowledge));
+    const message = encodeFrame(encodeHonestAnswer(path, knowledge));
     answer(stream, Buffer.concat([message, message]));
   },
   ({ stream }) => answer(stream, Buffer.alloc(0)),
-  ({ stream }) => answer(stream, frame(Buffer.alloc(5 * 1024 * 1024))),
+  ({ stream }) => answer(stream, encodeFrame(Buffer.alloc(5 * 1024 * 1024))),
   ({ stream, random }) => answer(stream, noise(random, 3)),
   // An end that is none.
   ({ stream, random }) =>
@@ -150,7 +154,7 @@ const MISDEEDS: readonly ((request: Request) => void)[] = [
     }),
   ({ stream, path, knowledge }) => {
     stream.respond(GRPC);
-    stream.end(frame(truth(path, knowledge)));
+    stream.end(encodeFrame(encodeHonestAnswer(path, knowledge)));
   },
   ({ stream, random }) => {
     const other = random.pick([204, 301, 401, 404, 500, 503]);
@@ -163,11 +167,11 @@ const MISDEEDS: readonly ((request: Request) => void)[] = [
   ({ stream }) => stream.respond(GRPC),
   ({ stream, path, knowledge }) => {
     stream.respond(GRPC);
-    stream.write(frame(truth(path, knowledge)).subarray(0, 7));
+    stream.write(encodeFrame(encodeHonestAnswer(path, knowledge)).subarray(0, 7));
   },
   ({ stream, path, knowledge }) => {
     stream.respond(GRPC);
-    stream.write(frame(truth(path, knowledge)));
+    stream.write(encodeFrame(encodeHonestAnswer(path, knowledge)));
   },
   // The stream, the session and the connection, ended.
   ({ stream, random }) => stream.close(random.pick([0, 1, 2, 7, 8, 11])),
@@ -228,12 +232,12 @@ export class RogueMember {
   }
 
   /** One in `truthIn` answers is true; 1: all are. */
-  play(knowledge: Knowledge, random: Random, truthIn: number): void {
+  play(knowledge: MemberState, random: Random, truthIn: number): void {
     this.#lastTrue.clear();
     this.#behave = (stream, path) => {
       const isTrue = random.oneIn(truthIn);
       this.#lastTrue.set(path.split('/').at(-1) ?? '', isTrue);
-      if (isTrue) answer(stream, frame(truth(path, knowledge)));
+      if (isTrue) answer(stream, encodeFrame(encodeHonestAnswer(path, knowledge)));
       else random.pick(MISDEEDS)({ stream, path, knowledge, random });
     };
   }
@@ -244,8 +248,8 @@ export class RogueMember {
   }
 
   /** Answers each method with the message that is given for its path, from now on. */
-  tell(messageFor: (path: string) => Buffer): void {
-    this.#behave = (stream, path) => answer(stream, frame(messageFor(path)));
+  answerWith(messageFor: (path: string) => Buffer): void {
+    this.#behave = (stream, path) => answer(stream, encodeFrame(messageFor(path)));
   }
 
   async close(): Promise<void> {

@@ -4,15 +4,15 @@ import { z } from 'zod';
 import { CHART } from '../../scripts/chart/files.ts';
 import { ROOT } from '../deploy/manifests.ts';
 import { CLAIM_PROTECTION } from './claims.ts';
-import { containerEnvironment } from './container-environment.ts';
+import { readContainerEnvironment } from './container-environment.ts';
 import type { EtcdCluster } from './etcd-cluster.ts';
 import { GUARD_USER } from './guarded-cluster.ts';
-import { helmBinary } from './helm.ts';
+import { findHelmBinary } from './helm.ts';
 import { startKubeApiserver, type KubeApiserver } from './kube-apiserver.ts';
 import type { KubeObject } from './kube-client.ts';
-import { freePort } from './loopback.ts';
+import { findFreePort } from './loopback.ts';
 import { ManagedProcess } from './managed-process.ts';
-import { serviceNetwork, type ServiceNetwork } from './service-network.ts';
+import { startServiceNetwork, type ServiceNetwork } from './service-network.ts';
 
 const DEPLOYMENT = '/apis/apps/v1/namespaces/etcd-guard/deployments/etcd-guard';
 const workloadSchema = z.object({
@@ -37,7 +37,7 @@ export async function installChart(
   values: readonly string[],
   chart = join(ROOT, CHART),
 ): Promise<void> {
-  await execa(await helmBinary(), [
+  await execa(await findHelmBinary(), [
     ...'upgrade --install etcd-guard -n etcd-guard --create-namespace'.split(' '),
     chart,
     `--kubeconfig=${api.kubeconfig}`,
@@ -56,7 +56,7 @@ export async function startChartReplica(options: {
 }): Promise<{ process: ManagedProcess; reviews: string; metrics: string }> {
   const { template } = workloadSchema.parse((await options.api.admin.get(DEPLOYMENT)).spec);
   const chartArgs = template.spec.containers.flatMap(({ args }) => args);
-  const [reviews, metrics] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
+  const [reviews, metrics] = [`127.0.0.1:${await findFreePort()}`, `127.0.0.1:${await findFreePort()}`];
   const args = [
     ...chartArgs.filter((arg) => !/^--(?:listen|metrics-listen|shutdown-delay)=/.test(arg)),
     `--kubeconfig=${options.kubeconfig}`,
@@ -67,7 +67,7 @@ export async function startChartReplica(options: {
   ];
   const command = [...(options.execArgv ?? []), options.program, ...args];
   const replica = await ManagedProcess.start(process.execPath, command, {
-    env: { ...process.env, ...containerEnvironment(), POD_NAMESPACE: 'etcd-guard' },
+    env: { ...process.env, ...readContainerEnvironment(), POD_NAMESPACE: 'etcd-guard' },
     ready: async () => (await fetch(`http://${metrics}/readyz`)).ok,
     readyTimeoutMs: 60_000,
   });
@@ -98,7 +98,7 @@ export class AutoProtected {
     program: string,
     { prepare }: { readonly prepare?: (api: KubeApiserver) => Promise<void> } = {},
   ): Promise<AutoProtected> {
-    const network = await serviceNetwork();
+    const network = await startServiceNetwork();
     const api = await startKubeApiserver({ args: network.args });
     const cluster = new AutoProtected(program, api, network);
     await prepare?.(api);
@@ -123,7 +123,7 @@ export class AutoProtected {
     const { process, reviews, metrics } = await startChartReplica({
       api: this.api,
       program,
-      kubeconfig: await this.api.kubeconfigFor({ user: GUARD_USER }),
+      kubeconfig: await this.api.writeKubeconfig({ user: GUARD_USER }),
       logLevel: 'debug',
     });
     this.#url = `http://${metrics}`;
@@ -155,7 +155,7 @@ export class AutoProtected {
     return this.#replicas.map(({ output }) => output).join('\n');
   }
 
-  async metrics(): Promise<string> {
+  async readMetrics(): Promise<string> {
     return (await fetch(`${this.#url}/metrics`)).text();
   }
 

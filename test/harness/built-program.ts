@@ -2,7 +2,7 @@ import { execa } from 'execa';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { TestProject } from 'vitest/node';
-import { temporaryDirectory, type TemporaryDirectory } from './reaper.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from './reaper.ts';
 
 declare module 'vitest' {
   interface ProvidedContext {
@@ -18,7 +18,7 @@ const ROOT = fileURLToPath(new URL('../..', import.meta.url));
  * tests run.
  */
 export async function buildProgram(): Promise<TemporaryDirectory & { readonly program: string }> {
-  const directory = await temporaryDirectory('etcd-guard-build');
+  const directory = await createTemporaryDirectory('etcd-guard-build');
   await execa('rolldown', ['--config', 'rolldown.config.ts', '--dir', directory.path], {
     cwd: ROOT,
     preferLocal: true,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { changesTo } from './changes.ts';
+import { diffFields } from './changes.ts';
 
 describe('the changes of an apply', () => {
   test('are empty if the live object has all applied fields, whatever the server added', () => {
@@ -8,7 +8,7 @@ describe('the changes of an apply', () => {
       spec: { containers: [{ name: 'etcd', pull: 'Always' }], handOff: [] },
     };
     const said = { metadata: { name: 'a' }, spec: { containers: [{ name: 'etcd' }], handOff: [] } };
-    expect(changesTo(live, said, said)).toBeUndefined();
+    expect(diffFields(live, said, said)).toBeUndefined();
   });
 
   test('contain only the fields that are new or different', () => {
@@ -17,7 +17,7 @@ describe('the changes of an apply', () => {
       metadata: { name: 'a', labels: { app: 'y' } },
       spec: { replicas: 1, policy: {} },
     };
-    expect(changesTo(live, said)).toEqual({
+    expect(diffFields(live, said)).toEqual({
       metadata: { labels: { app: 'y' } },
       spec: { policy: {} },
     });
@@ -26,21 +26,21 @@ describe('the changes of an apply', () => {
   test('remove previously applied fields that are still there', () => {
     const live = { spec: { policy: { leader: 'Deny', drain: 'Slowly' }, set: 'by others' } };
     const before = { spec: { policy: { drain: 'Slowly' }, gone: 1 } };
-    expect(changesTo(live, { spec: { policy: {} } }, before)).toEqual({
+    expect(diffFields(live, { spec: { policy: {} } }, before)).toEqual({
       spec: { policy: { drain: null } },
     });
-    expect(changesTo(live, { spec: {} }, before)).toEqual({ spec: { policy: null } });
+    expect(diffFields(live, { spec: {} }, before)).toEqual({ spec: { policy: null } });
   });
 
   test('replace a list whole, whether the new one is shorter, longer or empty', () => {
     const live = { handOff: ['Evictions', 'Controllers'] };
     for (const handOff of [[], ['Evictions'], ['Controllers', 'Evictions'], [...live.handOff, 'x']]) {
-      expect(changesTo(live, { handOff })).toEqual({ handOff });
+      expect(diffFields(live, { handOff })).toEqual({ handOff });
     }
   });
 
   test('replace a value of a different type', () => {
-    expect(changesTo({ a: [1], b: 1, c: {} }, { a: {}, b: null, c: 'text' })).toEqual({
+    expect(diffFields({ a: [1], b: 1, c: {} }, { a: {}, b: null, c: 'text' })).toEqual({
       a: {},
       b: null,
       c: 'text',

@@ -8,7 +8,7 @@ export const CLAIMS = '/api/v1/namespaces/default/persistentvolumeclaims';
 export const CLAIM_PROTECTION = 'pvc-protection';
 
 /** The claim that a member's pod keeps its data on. */
-export function claimOf(member: string): string {
+export function getClaimName(member: string): string {
   return `data-${member}`;
 }
 
@@ -40,7 +40,7 @@ export function onClaims(init: {
   return (pod) => {
     const { name } = pod.metadata;
     const run = async () => {
-      const { uid } = (await api.admin.get(`${CLAIMS}/${claimOf(name)}`)).metadata;
+      const { uid } = (await api.admin.get(`${CLAIMS}/${getClaimName(name)}`)).metadata;
       if (used.has(name) && used.get(name) !== uid) await replace(name);
       used.set(name, uid);
       return start(pod);

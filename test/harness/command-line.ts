@@ -7,7 +7,7 @@ import { parseConfig, type Config } from '../../src/cli/options.ts';
 import { status } from '../../src/cli/status/status.ts';
 import type { CommandContext } from '../../src/cli/context.ts';
 import { wait } from '../../src/cli/wait/wait.ts';
-import { said } from '../cli/said.ts';
+import { captureOutput } from '../cli/said.ts';
 import type { CommandResult } from './etcd-cluster.ts';
 
 type Variables = Readonly<Record<string, string>>;
@@ -32,7 +32,7 @@ export async function runProgram(
 
 /** Runs a command that asks a cluster in this process, without add-ons: a start of the program costs a second. */
 export async function runCommand(args: readonly string[], environment: Variables): Promise<CommandResult> {
-  const { streams, out, err } = said();
+  const { streams, out, err } = captureOutput();
   const exitCode = await run(parseConfig(args), { streams, environment, addOns: [] });
   return { exitCode, stdout: out(), stderr: err() };
 }

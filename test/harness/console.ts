@@ -5,8 +5,8 @@ export interface ConsoleStep {
 }
 
 /** Every `$ command` with its output in the `console` blocks of a Markdown page, in order. */
-export function consoleSteps(markdown: string): readonly ConsoleStep[] {
-  return blocksOf(markdown, 'console').flatMap((block) =>
+export function parseConsoleSteps(markdown: string): readonly ConsoleStep[] {
+  return listBlocks(markdown, 'console').flatMap((block) =>
     block
       .split(/^\$ /m)
       .slice(1)
@@ -18,7 +18,7 @@ export function consoleSteps(markdown: string): readonly ConsoleStep[] {
 }
 
 /** The contents of all fenced blocks of this language. */
-export function blocksOf(markdown: string, language: string): readonly string[] {
+export function listBlocks(markdown: string, language: string): readonly string[] {
   const fenced = new RegExp(String.raw`^\`\`\`${language}\n(.*?)^\`\`\`$`, 'gms');
   return [...markdown.matchAll(fenced)].map(([, text]) => text ?? '');
 }

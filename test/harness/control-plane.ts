@@ -5,12 +5,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
 import { DEPLOY } from '../deploy/manifests.ts';
 import { startEtcdCluster, type CommandResult, type EtcdCluster, type EtcdMember } from './etcd-cluster.ts';
-import { becomeReady } from './etcd-pods.ts';
+import { waitUntilReady } from './etcd-pods.ts';
 import { GuardedCluster, uncordon } from './guarded-cluster.ts';
 import type { KubeObject } from './kube-client.ts';
 import { startKubelet, type Kubelet } from './kubelet.ts';
-import { freePort } from './loopback.ts';
-import { evictionVersion } from './server-abilities.ts';
+import { findFreePort } from './loopback.ts';
+import { readEvictionVersion } from './server-abilities.ts';
 import { until } from './until.ts';
 
 const NAMESPACE = 'etcd-control-plane';
@@ -53,10 +53,10 @@ export class ControlPlane {
     const etcd = await startEtcdCluster({
       names: hosts.map((_, at) => `cp-${at + 1}`),
       hosts,
-      clientPort: await freePort(hosts[0]),
+      clientPort: await findFreePort(hosts[0]),
       clientCertAuth: true,
     });
-    const { certFile, keyFile } = await filesOf(etcd);
+    const { certFile, keyFile } = await getCertificateFiles(etcd);
     const cluster = await GuardedCluster.start(program, {
       store: etcd,
       args: [`--control-plane-ca=${certFile}`, `--control-plane-cert=${certFile}`, `--control-plane-key=${keyFile}`],
@@ -85,15 +85,15 @@ export class ControlPlane {
   }
 
   /** What the eviction of its stand-in is told. */
-  async evictionFrom(node: string): Promise<string> {
+  async tryEvictionFrom(node: string): Promise<string> {
     const { api } = this.cluster;
-    const name = (await this.standIns()).find((pod) => nodeOf(pod) === node)?.metadata.name;
+    const name = (await this.listStandIns()).find((pod) => getNode(pod) === node)?.metadata.name;
     const eviction = {
-      apiVersion: await evictionVersion(api),
+      apiVersion: await readEvictionVersion(api),
       kind: 'Eviction',
       metadata: { name },
     };
-    return api.admin.text('POST', `${PODS}/${name}/eviction`, eviction).catch(String);
+    return api.admin.requestText('POST', `${PODS}/${name}/eviction`, eviction).catch(String);
   }
 
   /** Its member ends with the node, and comes back with it. */
@@ -108,14 +108,14 @@ export class ControlPlane {
   /** Each member has a stand-in that runs. */
   async isWhole(): Promise<void> {
     await until('a stand-in on each node', async () => {
-      const pods = await this.standIns();
-      return pods.filter((pod) => nodeOf(pod) !== undefined).length === this.etcd.members.length;
+      const pods = await this.listStandIns();
+      return pods.filter((pod) => getNode(pod) !== undefined).length === this.etcd.members.length;
     });
-    const pods = await this.standIns();
-    await becomeReady(this.cluster.api, ...pods.map(({ metadata }) => `${PODS}/${metadata.name}`));
+    const pods = await this.listStandIns();
+    await waitUntilReady(this.cluster.api, ...pods.map(({ metadata }) => `${PODS}/${metadata.name}`));
   }
 
-  standIns(): Promise<readonly KubeObject[]> {
+  listStandIns(): Promise<readonly KubeObject[]> {
     return this.cluster.api.admin.list(PODS);
   }
 
@@ -136,9 +136,9 @@ export class ControlPlane {
     const { api } = this.cluster;
     const deployment = join(DEPLOY, 'webhook/40-deployment.yaml');
     await api.kubectl('apply', '--validate=false', '-f', deployment);
-    await api.apply(...this.etcd.members.map(staticPodOf));
+    await api.apply(...this.etcd.members.map(buildStaticPod));
     const paths = this.etcd.members.map(({ name }) => `${KUBE_SYSTEM}/etcd-${name}`);
-    await becomeReady(api, ...paths);
+    await waitUntilReady(api, ...paths);
     const line = [program, 'init', '-n', 'kube-system', '--kubeconfig', api.kubeconfig];
     this.proposal = await execa(process.execPath, line);
     // The guard runs outside of the cluster here.
@@ -164,18 +164,18 @@ export class ControlPlane {
 
   async #bindNext(): Promise<void> {
     const { admin } = this.cluster.api;
-    const [pods, nodes] = await Promise.all([this.standIns(), admin.list('/api/v1/nodes')]);
-    const taken = new Set(pods.map(nodeOf));
+    const [pods, nodes] = await Promise.all([this.listStandIns(), admin.list('/api/v1/nodes')]);
+    const taken = new Set(pods.map(getNode));
     const free = nodes.find(
       ({ metadata, spec }) =>
         metadata.labels?.[CONTROL_PLANE] !== undefined &&
         !taken.has(metadata.name) &&
         specSchema.parse(spec ?? {}).unschedulable !== true,
     );
-    const pending = pods.find((pod) => nodeOf(pod) === undefined && pod.metadata.deletionTimestamp === undefined);
+    const pending = pods.find((pod) => getNode(pod) === undefined && pod.metadata.deletionTimestamp === undefined);
     if (free === undefined || pending === undefined) return;
     const { name } = pending.metadata;
-    await admin.text('POST', `${PODS}/${name}/binding`, {
+    await admin.requestText('POST', `${PODS}/${name}/binding`, {
       apiVersion: 'v1',
       kind: 'Binding',
       metadata: { name, namespace: NAMESPACE },
@@ -184,12 +184,12 @@ export class ControlPlane {
   }
 }
 
-function nodeOf({ spec }: KubeObject): string | undefined {
+function getNode({ spec }: KubeObject): string | undefined {
   return specSchema.parse(spec ?? {}).nodeName;
 }
 
 /** As k3s and RKE2 have them: the client certificate ends with the CA. */
-async function filesOf({ certificates }: EtcdCluster) {
+async function getCertificateFiles({ certificates }: EtcdCluster) {
   if (certificates === undefined) throw new Error('its clients need certificates');
   const { caFile, certFile: own, keyFile } = certificates;
   const certFile = join(dirname(own), 'client-with-ca.crt');
@@ -199,7 +199,7 @@ async function filesOf({ certificates }: EtcdCluster) {
 }
 
 /** The mirror of one, as the kubelet makes it for kubeadm's manifest. */
-function staticPodOf({ name, clientUrl, peerUrl }: EtcdMember): object {
+function buildStaticPod({ name, clientUrl, peerUrl }: EtcdMember): object {
   const command = [
     'etcd',
     `--listen-client-urls=https://127.0.0.1:2379,${clientUrl}`,

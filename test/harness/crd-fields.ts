@@ -13,17 +13,17 @@ const crdSchema = z.object({
 });
 
 /** A file below deploy/webhook. */
-export function manifest(name: string): unknown {
+export function readManifest(name: string): unknown {
   return parse(readFileSync(new URL(`../../deploy/webhook/${name}`, import.meta.url), 'utf8'));
 }
 
 /** Every schema of a CRD with one version. */
-export function fieldsOfCrd(crd: unknown): ReadonlyMap<string, Schema> {
-  return nested(crdSchema.parse(crd).spec.versions[0].schema.openAPIV3Schema);
+export function listCrdFields(crd: unknown): ReadonlyMap<string, Schema> {
+  return listNestedFields(crdSchema.parse(crd).spec.versions[0].schema.openAPIV3Schema);
 }
 
 /** Every schema in this one, by its path: `spec.policy.handOff[]`, `status.disruptedPods{}.pod`. */
-function nested(one: unknown, path = ''): ReadonlyMap<string, Schema> {
+function listNestedFields(one: unknown, path = ''): ReadonlyMap<string, Schema> {
   const found = new Map<string, Schema>();
   const visit = (value: unknown, at: string): void => {
     const parsed = schema.safeParse(value).data;
@@ -40,7 +40,7 @@ function nested(one: unknown, path = ''): ReadonlyMap<string, Schema> {
 }
 
 /** Those that `kubectl explain` would show without a word. */
-export function undescribed(fields: ReadonlyMap<string, Schema>): readonly string[] {
+export function findUndescribed(fields: ReadonlyMap<string, Schema>): readonly string[] {
   return [...fields]
     .filter(([path]) => /\w$/.test(path) && path !== 'metadata')
     .filter(([, { description }]) => typeof description !== 'string' || description.length < 9)

@@ -1,8 +1,8 @@
-import { provided } from './provided.ts';
+import { runProvider } from './provided.ts';
 
 /** A kubectl whose kustomize knows components. Throws, with what the script says, if there is none. */
-export async function currentKubectl(): Promise<string> {
-  const { exitCode, stdout, stderr } = await provided('kubectl.sh');
+export async function findCurrentKubectl(): Promise<string> {
+  const { exitCode, stdout, stderr } = await runProvider('kubectl.sh');
   if (exitCode === 0) return stdout;
   throw new Error(`no kubectl of 1.21 or newer; to get it: scripts/kubectl.sh (${stderr})`);
 }

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { temporaryDirectory } from './reaper.ts';
+import { createTemporaryDirectory } from './reaper.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -37,24 +37,24 @@ export interface EarlierProgramOptions {
 }
 
 /** main.js of an earlier revision, built as that one builds itself, with the packages of today. */
-export async function earlierProgram(options: EarlierProgramOptions = {}): Promise<string> {
-  const { revision = EARLIER_REVISION, repository = ROOT, cache = usualCache() } = options;
-  const commit = await commitOf(repository, revision);
-  const kept = join(cache, `program-${commit}-${await packagesOfToday()}`);
+export async function buildEarlierProgram(options: EarlierProgramOptions = {}): Promise<string> {
+  const { revision = EARLIER_REVISION, repository = ROOT, cache = getDefaultCache() } = options;
+  const commit = await resolveCommit(repository, revision);
+  const kept = join(cache, `program-${commit}-${await readCurrentPackages()}`);
   if (!existsSync(join(kept, 'main.js'))) await build({ repository, commit, kept });
   return join(kept, 'main.js');
 }
 
 /** A file of an earlier revision. */
-export async function earlierFile(path: string, revision = EARLIER_REVISION): Promise<string> {
-  const commit = await commitOf(ROOT, revision);
+export async function readEarlierFile(path: string, revision = EARLIER_REVISION): Promise<string> {
+  const commit = await resolveCommit(ROOT, revision);
   const { stdout } = await execa('git', ['show', `${commit}:${path}`], { cwd: ROOT });
   return stdout;
 }
 
 /** Puts a folder of that revision into another one. */
-export async function earlierTree(revision: string, path: string, into: string): Promise<void> {
-  const commit = await commitOf(ROOT, revision);
+export async function unpackEarlierTree(revision: string, path: string, into: string): Promise<void> {
+  const commit = await resolveCommit(ROOT, revision);
   const archive = `${into}.tar`;
   await execa('git', ['archive', `--output=${archive}`, commit, path], { cwd: ROOT });
   await execa('tar', ['-xf', archive, '-C', into]);
@@ -62,19 +62,19 @@ export async function earlierTree(revision: string, path: string, into: string):
 
 /** Throws where it is not there, as in a shallow clone. */
 export async function requireHistory(): Promise<void> {
-  await commitOf(ROOT, EARLIER_REVISION);
+  await resolveCommit(ROOT, EARLIER_REVISION);
 }
 
-function usualCache(): string {
+function getDefaultCache(): string {
   return join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'etcd-guard');
 }
 
-async function packagesOfToday(): Promise<string> {
+async function readCurrentPackages(): Promise<string> {
   const lock = await readFile(join(ROOT, 'package-lock.json'));
   return createHash('sha256').update(lock).digest('hex').slice(0, 12);
 }
 
-async function commitOf(repository: string, revision: string): Promise<string> {
+async function resolveCommit(repository: string, revision: string): Promise<string> {
   const { exitCode, stdout, stderr } = await execa(
     'git',
     ['rev-parse', '--verify', '--quiet', '--end-of-options', `${revision}^{commit}`],
@@ -93,7 +93,7 @@ async function build(at: {
   readonly kept: string;
 }): Promise<void> {
   const { repository, commit, kept } = at;
-  const work = await temporaryDirectory('earlier-program');
+  const work = await createTemporaryDirectory('earlier-program');
   try {
     const archive = join(work.path, 'source.tar');
     const source = join(work.path, 'source');

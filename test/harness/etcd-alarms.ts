@@ -6,7 +6,7 @@ import { until } from './until.ts';
 export async function raiseAlarm(cluster: EtcdCluster, alarm: 'CORRUPT' | 'NOSPACE', memberId: string): Promise<void> {
   const request = { action: 'ACTIVATE', alarm, memberID: BigInt(`0x${memberId}`).toString() };
   await until(`the ${alarm} alarm is raised`, async () => {
-    const { clientUrl } = await cluster.leader();
+    const { clientUrl } = await cluster.waitForLeader();
     return (await askGateway([clientUrl], 'maintenance/alarm', request)).length > 0;
   });
 }

@@ -9,9 +9,9 @@ import {
   type CertificateRequest,
 } from './certificates.ts';
 import { askGateway } from './etcd-gateway.ts';
-import { freePort } from './loopback.ts';
+import { findFreePort } from './loopback.ts';
 import { ManagedProcess } from './managed-process.ts';
-import { temporaryDirectory, type TemporaryDirectory } from './reaper.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from './reaper.ts';
 import { requireBinary } from './require-binary.ts';
 import { until } from './until.ts';
 
@@ -100,9 +100,9 @@ const statusesSchema = z
         }),
       })
       .transform(({ Status: status }): EtcdStatus => ({
-        memberId: hex(status.header.member_id),
-        clusterId: hex(status.header.cluster_id),
-        leader: status.leader === '0' ? undefined : hex(status.leader),
+        memberId: toHex(status.header.member_id),
+        clusterId: toHex(status.header.cluster_id),
+        leader: status.leader === '0' ? undefined : toHex(status.leader),
         term: status.header.raft_term,
         index: status.raftIndex,
         learner: status.isLearner,
@@ -111,7 +111,7 @@ const statusesSchema = z
   )
   .nullable();
 
-function hex(decimal: string): string {
+function toHex(decimal: string): string {
   return BigInt(decimal).toString(16);
 }
 
@@ -131,7 +131,7 @@ export function etcdEnvironment(): NodeJS.ProcessEnv {
   };
 }
 
-interface Blueprint {
+interface MemberPlan {
   readonly name: string;
   readonly host: string;
   readonly port: number;
@@ -141,7 +141,7 @@ interface Blueprint {
   readonly serverCertificate: CertificateFiles | undefined;
 }
 
-interface Started extends Blueprint {
+interface Started extends MemberPlan {
   id: string;
   learner: boolean;
   process: ManagedProcess;
@@ -201,7 +201,7 @@ export class EtcdCluster {
     const etcd = requireBinary('etcd', ...places);
     const etcdctl = requireBinary('etcdctl', ...places);
     const help = await execa(etcd, ['--help'], { reject: false, all: true });
-    const directory = await temporaryDirectory('etcd-cluster');
+    const directory = await createTemporaryDirectory('etcd-cluster');
     const tls = options.tls === true || options.clientCertAuth === true;
     const authority = tls ? await CertificateAuthority.create('etcd authority') : undefined;
     const certificates = authority && {
@@ -241,8 +241,8 @@ export class EtcdCluster {
   }
 
   /** What a member says of itself; undefined when it does not answer within two seconds. */
-  async status(name: string): Promise<EtcdStatus | undefined> {
-    const [status] = await this.#statuses([name]);
+  async readStatus(name: string): Promise<EtcdStatus | undefined> {
+    const [status] = await this.#readStatuses([name]);
     return status;
   }
 
@@ -250,19 +250,19 @@ export class EtcdCluster {
    * The leader, once it names itself and so does a quorum of all members: until an
    * election is over, survivors go on naming a leader that has died.
    */
-  async leader(timeoutMs = 15_000): Promise<EtcdMember> {
-    return until('a leader that a quorum agrees on', () => this.#agreedLeader(), { timeoutMs });
+  async waitForLeader(timeoutMs = 15_000): Promise<EtcdMember> {
+    return until('a leader that a quorum agrees on', () => this.#findAgreedLeader(), { timeoutMs });
   }
 
   /** The voters that run and do not lead. */
-  async followers(): Promise<readonly EtcdMember[]> {
-    const leader = await this.leader();
-    return this.#servingVoters().filter(({ id }) => id !== leader.id);
+  async listFollowers(): Promise<readonly EtcdMember[]> {
+    const leader = await this.waitForLeader();
+    return this.#listServingVoters().filter(({ id }) => id !== leader.id);
   }
 
   /** Waits until every running voter serves a linearizable read (learners never do). */
   async waitHealthy(timeoutMs = 30_000): Promise<void> {
-    const names = this.#servingVoters().map(({ name }) => name);
+    const names = this.#listServingVoters().map(({ name }) => name);
     const areHealthy = async (): Promise<boolean> => {
       if (!this.#isOpen()) return (await this.etcdctlAt(names, 'endpoint', 'health')).exitCode === 0;
       const answers = await this.#ask(names, 'kv/range', { key: btoa('health') });
@@ -294,7 +294,7 @@ export class EtcdCluster {
   async restartMember(name: string): Promise<EtcdMember> {
     const member = this.#find(name);
     await member.process.stop();
-    member.process = await this.#launch(member, 'existing', this.#initialCluster());
+    member.process = await this.#launch(member, 'existing', this.#formatInitialCluster());
     await this.#learnId(member);
     return describe(member);
   }
@@ -310,10 +310,10 @@ export class EtcdCluster {
     const member = await this.#plan(name, '127.0.0.1');
     // For its first five seconds etcd calls a cluster of several too unhealthy for that.
     await until('the learner is added', async () => {
-      await this.#command('member', 'add', name, '--learner', `--peer-urls=${member.peerUrl}`);
+      await this.#runCommand('member', 'add', name, '--learner', `--peer-urls=${member.peerUrl}`);
       return true;
     });
-    const initialCluster = `${this.#initialCluster()},${name}=${member.peerUrl}`;
+    const initialCluster = `${this.#formatInitialCluster()},${name}=${member.peerUrl}`;
     const process = await this.#launch(member, 'existing', initialCluster);
     const started = { ...member, id: '', learner: true, process };
     this.#members.set(name, started);
@@ -326,7 +326,7 @@ export class EtcdCluster {
     const { id, process, dataDir } = this.#find(name);
     this.#members.delete(name);
     await until('the member is removed', async () => {
-      await this.#command('member', 'remove', id);
+      await this.#runCommand('member', 'remove', id);
       return true;
     });
     await process.stop();
@@ -337,7 +337,7 @@ export class EtcdCluster {
   async promote(name: string): Promise<void> {
     const member = this.#find(name);
     await until('the promotion', async () => {
-      await this.#command('member', 'promote', member.id);
+      await this.#runCommand('member', 'promote', member.id);
       return true;
     });
     member.learner = false;
@@ -347,7 +347,7 @@ export class EtcdCluster {
   async moveLeader(name: string): Promise<EtcdMember> {
     const target = this.#find(name);
     return until('the move of the leadership', async () => {
-      const leader = await this.leader();
+      const leader = await this.waitForLeader();
       if (leader.id === target.id) return leader;
       await this.etcdctlAt([leader.name], 'move-leader', target.id);
       return undefined;
@@ -355,19 +355,19 @@ export class EtcdCluster {
   }
 
   async put(key: string, value: string): Promise<void> {
-    await this.#command('put', '--', key, value);
+    await this.#runCommand('put', '--', key, value);
   }
 
   /** The value, or undefined if there is none; a linearizable read. */
   async get(key: string): Promise<string | undefined> {
-    const stdout = await this.#command('get', '--write-out', 'simple', '--', key);
+    const stdout = await this.#runCommand('get', '--write-out', 'simple', '--', key);
     return stdout === '' ? undefined : stdout.slice(stdout.indexOf('\n') + 1);
   }
 
   /** Runs etcdctl against all running voters, as root where authentication is on. Does not throw. */
   async etcdctl(...args: readonly string[]): Promise<CommandResult> {
     return this.etcdctlAt(
-      this.#servingVoters().map(({ name }) => name),
+      this.#listServingVoters().map(({ name }) => name),
       ...args,
     );
   }
@@ -382,7 +382,7 @@ export class EtcdCluster {
         '--dial-timeout=2s',
         '--command-timeout=2s',
         ...(tls ? [`--cacert=${tls.caFile}`, `--cert=${tls.certFile}`, `--key=${tls.keyFile}`] : []),
-        ...this.#trusting(),
+        ...this.#buildTlsFlags(),
         ...(this.#rootPassword === undefined ? [] : [`--user=root:${this.#rootPassword}`]),
         ...args,
       ],
@@ -393,8 +393,8 @@ export class EtcdCluster {
 
   /** Adds a user and, where given, a role for it that exists (root is one). */
   async addUser({ username, password }: EtcdCredentials, role?: string): Promise<void> {
-    await this.#command('user', 'add', `${username}:${password}`);
-    if (role !== undefined) await this.#command('user', 'grant-role', username, role);
+    await this.#runCommand('user', 'add', `${username}:${password}`);
+    if (role !== undefined) await this.#runCommand('user', 'grant-role', username, role);
   }
 
   /** Another certificate of the authority that members and clients of a cluster with TLS share. */
@@ -423,7 +423,7 @@ export class EtcdCluster {
     if (this.#options.auth) await this.#enableAuth(this.#options.auth);
   }
 
-  async #planAll(): Promise<readonly Blueprint[]> {
+  async #planAll(): Promise<readonly MemberPlan[]> {
     const { names, hosts = [], members = names?.length ?? 3 } = this.#options;
     const all = Array.from({ length: members }, (_, ordinal) =>
       this.#plan(names?.[ordinal] ?? `etcd-${ordinal}`, hosts[ordinal] ?? '127.0.0.1'),
@@ -431,16 +431,16 @@ export class EtcdCluster {
     return Promise.all(all);
   }
 
-  async #plan(name: string, host: string): Promise<Blueprint> {
+  async #plan(name: string, host: string): Promise<MemberPlan> {
     const { selfSigned = false, certificateNames } = this.#options;
     const scheme = this.#authority || selfSigned ? 'https' : 'http';
-    const port = this.#options.clientPort ?? (await freePort(host));
+    const port = this.#options.clientPort ?? (await findFreePort(host));
     return {
       name,
       host,
       port,
       clientUrl: `${scheme}://${host}:${port}`,
-      peerUrl: `http://${host}:${await freePort(host)}`,
+      peerUrl: `http://${host}:${await findFreePort(host)}`,
       dataDir: join(this.#directory.path, name),
       serverCertificate: await this.#authority?.issueFiles(this.#directory.path, name, {
         commonName: name,
@@ -451,7 +451,7 @@ export class EtcdCluster {
     };
   }
 
-  async #launch(member: Blueprint, state: 'new' | 'existing', initialCluster: string): Promise<ManagedProcess> {
+  async #launch(member: MemberPlan, state: 'new' | 'existing', initialCluster: string): Promise<ManagedProcess> {
     const { serverCertificate: server } = member;
     const args = [
       `--name=${member.name}`,
@@ -481,8 +481,8 @@ export class EtcdCluster {
 
   /** A member answers Status only once it has joined: this is also the wait for readiness. */
   async #learnId(member: Started): Promise<void> {
-    const status = await member.process.orExplain('no answer to a status request', 30_000, () =>
-      this.status(member.name),
+    const status = await member.process.waitOrExplain('no answer to a status request', 30_000, () =>
+      this.readStatus(member.name),
     );
     member.id = status.memberId;
   }
@@ -491,19 +491,19 @@ export class EtcdCluster {
     await this.addUser({ username: 'root', password });
     // It may exist already; granting it tells.
     await this.etcdctl('role', 'add', 'root');
-    await this.#command('user', 'grant-role', 'root', 'root');
+    await this.#runCommand('user', 'grant-role', 'root', 'root');
     if (username !== 'root') await this.addUser({ username, password });
-    await this.#command('auth', 'enable');
+    await this.#runCommand('auth', 'enable');
     this.#rootPassword = password;
     await this.waitHealthy();
   }
 
-  #servingVoters(): readonly EtcdMember[] {
+  #listServingVoters(): readonly EtcdMember[] {
     return this.members.filter(({ learner, process }) => !learner && process.active);
   }
 
-  async #agreedLeader(): Promise<EtcdMember | undefined> {
-    const statuses = await this.#statuses(this.#servingVoters().map(({ name }) => name));
+  async #findAgreedLeader(): Promise<EtcdMember | undefined> {
+    const statuses = await this.#readStatuses(this.#listServingVoters().map(({ name }) => name));
     const own = statuses.find(({ memberId, leader }) => memberId === leader);
     const votes = statuses.filter(({ leader }) => leader === own?.memberId);
     const voters = this.members.filter(({ learner }) => !learner);
@@ -512,7 +512,7 @@ export class EtcdCluster {
   }
 
   /** Of those that answer: etcdctl fails if one does not, and prints what the others said. */
-  async #statuses(names: readonly string[]): Promise<readonly EtcdStatus[]> {
+  async #readStatuses(names: readonly string[]): Promise<readonly EtcdStatus[]> {
     if (this.#isOpen()) {
       const answers = await this.#ask(names, 'maintenance/status', {});
       return statusesSchema.parse(answers.map((Status) => ({ Status }))) ?? [];
@@ -536,19 +536,19 @@ export class EtcdCluster {
   }
 
   /** etcdctl asks by addresses, which not every certificate has. */
-  #trusting(): readonly string[] {
+  #buildTlsFlags(): readonly string[] {
     const { selfSigned = false, certificateNames } = this.#options;
     if (!selfSigned && certificateNames === undefined) return [];
     return ['--insecure-transport=false', '--insecure-skip-tls-verify'];
   }
 
-  async #command(...args: readonly string[]): Promise<string> {
+  async #runCommand(...args: readonly string[]): Promise<string> {
     const { exitCode, stdout, stderr } = await this.etcdctl(...args);
     if (exitCode !== 0) throw new Error(`etcdctl ${args.join(' ')}: ${stderr || stdout}`);
     return stdout;
   }
 
-  #initialCluster(): string {
+  #formatInitialCluster(): string {
     return this.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',');
   }
 

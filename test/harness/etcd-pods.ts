@@ -63,7 +63,7 @@ export function claim(name: string, namespace = 'default'): Record<string, unkno
  * Lets a stand-in kubelet run the cluster's members: the pod's end is its member's end, and
  * a new pod of that name starts the member again, on the data it had.
  */
-export function runsMembersOf(cluster: EtcdCluster): KubeletOptions['run'] {
+export function createMemberRunner(cluster: EtcdCluster): KubeletOptions['run'] {
   return async ({ metadata: { name } }) => {
     if (!cluster.member(name).process.running) await cluster.restartMember(name);
     const { host, process } = cluster.member(name);
@@ -72,7 +72,7 @@ export function runsMembersOf(cluster: EtcdCluster): KubeletOptions['run'] {
 }
 
 /** Waits until the pods at these paths of the API are ready. */
-export async function becomeReady({ admin }: KubeApiserver, ...paths: readonly string[]): Promise<void> {
+export async function waitUntilReady({ admin }: KubeApiserver, ...paths: readonly string[]): Promise<void> {
   for (const path of paths) {
     const isReady = async (): Promise<boolean> => {
       const { status = {} } = await admin.get(path);

@@ -9,7 +9,7 @@ import { z } from 'zod';
 import { CertificateAuthority, type CertificateFiles } from './certificates.ts';
 import type { EtcdCluster } from './etcd-cluster.ts';
 import { ManagedProcess } from './managed-process.ts';
-import { temporaryDirectory, type TemporaryDirectory } from './reaper.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from './reaper.ts';
 
 /** What tests vary in an EtcdGuard; the rest follows from the cluster. */
 export interface GuardOptions {
@@ -98,7 +98,7 @@ export type ReviewResponse = z.infer<typeof reviewSchema>['response'];
 
 /** Starts the built program as `serve`, and waits for its listening line. */
 export async function startGuard(options: GuardProcessOptions): Promise<GuardProcess> {
-  const directory = await temporaryDirectory('etcd-guard');
+  const directory = await createTemporaryDirectory('etcd-guard');
   try {
     return await GuardProcess.start(options, directory);
   } catch (error) {
@@ -145,13 +145,13 @@ export class GuardProcess {
     const { program, guards, args = [], port = 0, selfSigned = false } = options;
     const guardsFile = join(directory.path, 'guards.yaml');
     if (guards !== null) await writeFile(guardsFile, guards);
-    const authority = await authorityOf(options);
+    const authority = await getCa(options);
     const certificate = await authority.issueFiles(directory.path, 'serving', {
       commonName: 'etcd-guard',
       names: ['127.0.0.1', 'localhost'],
     });
     const started = await ManagedProcess.start(
-      nodeFor(options),
+      getNodeBinary(options),
       [
         program,
         'serve',
@@ -187,13 +187,15 @@ export class GuardProcess {
   }
 
   /** The first log line with this message, once there is one. */
-  async logged(msg: string): Promise<LogLine> {
-    return this.process.orExplain(`no log line '${msg}'`, 15_000, () => this.log.find((line) => line['msg'] === msg));
+  async waitForLog(msg: string): Promise<LogLine> {
+    return this.process.waitOrExplain(`no log line '${msg}'`, 15_000, () =>
+      this.log.find((line) => line['msg'] === msg),
+    );
   }
 
   /** What it has logged about the review of this uid, once it has. */
-  async decided(requestId: string): Promise<LogLine> {
-    return this.process.orExplain(`no log line about review ${requestId}`, 15_000, () =>
+  async waitForDecision(requestId: string): Promise<LogLine> {
+    return this.process.waitOrExplain(`no log line about review ${requestId}`, 15_000, () =>
       this.log.find((line) => line['requestId'] === requestId),
     );
   }
@@ -218,25 +220,25 @@ export class GuardProcess {
     return reviewSchema.parse(answer.body).response;
   }
 
-  async metrics(): Promise<string> {
+  async readMetrics(): Promise<string> {
     const response = await fetch(`${this.url}/metrics`);
     return response.text();
   }
 
   /** All samples whose name starts so, by their series: `name{a="…",b="…"}`, labels in order. */
-  async samples(prefix: string): Promise<Readonly<Record<string, number>>> {
-    const lines = (await this.metrics()).split('\n').filter((line) => line.startsWith(prefix));
+  async readSamples(prefix: string): Promise<Readonly<Record<string, number>>> {
+    const lines = (await this.readMetrics()).split('\n').filter((line) => line.startsWith(prefix));
     return Object.fromEntries(
       lines.map((line) => {
         const end = line.lastIndexOf(' ');
-        return [inOrder(line.slice(0, end)), Number(line.slice(end + 1))];
+        return [sortLabels(line.slice(0, end)), Number(line.slice(end + 1))];
       }),
     );
   }
 
   /** Live reservations of all guards. */
-  async reservations(): Promise<number> {
-    const values = Object.values(await this.samples('etcdguard_reservations{'));
+  async countReservations(): Promise<number> {
+    const values = Object.values(await this.readSamples('etcdguard_reservations{'));
     return values.reduce((sum, value) => sum + value, 0);
   }
 
@@ -247,16 +249,16 @@ export class GuardProcess {
   }
 }
 
-function nodeFor({ node }: GuardProcessOptions): string {
+function getNodeBinary({ node }: GuardProcessOptions): string {
   return node ?? process.execPath;
 }
 
-async function authorityOf({ authority }: GuardProcessOptions): Promise<CertificateAuthority> {
+async function getCa({ authority }: GuardProcessOptions): Promise<CertificateAuthority> {
   return authority ?? CertificateAuthority.create('etcd-guard authority');
 }
 
 /** The series with its labels sorted, as their order means nothing. */
-export function inOrder(series: string): string {
+export function sortLabels(series: string): string {
   const labels = series.match(/\w+="[^"]*"/g) ?? [];
   const [name] = series.split('{', 1);
   return labels.length === 0 ? series : `${name}{${labels.toSorted().join()}}`;
@@ -290,7 +292,7 @@ export interface DeletionOptions {
 /** The review of a DELETE of a running pod, as the API server sends it. */
 export function deleteReview(pod: string, options: DeletionOptions = {}): unknown {
   const { namespace = 'default', dryRun = false, user = 'alice' } = options;
-  return reviewOf({
+  return buildReview({
     operation: 'DELETE',
     name: pod,
     namespace,
@@ -311,7 +313,7 @@ export function deleteReview(pod: string, options: DeletionOptions = {}): unknow
 /** The review of an eviction, as the API server sends it. */
 export function evictionReview(pod: string, options: DeletionOptions = {}): unknown {
   const { namespace = 'default', dryRun = false, user = 'alice' } = options;
-  return reviewOf({
+  return buildReview({
     subResource: 'eviction',
     requestSubResource: 'eviction',
     operation: 'CREATE',
@@ -356,7 +358,7 @@ function updateReview(pod: string, change: Fields, before: Fields = {}, request:
   const metadata = { name: pod, namespace: 'default' };
   const spec = { containers: [{ name: 'etcd', image: 'etcd:1' }], ...before };
   const status = { startTime: '2026-01-02T03:04:05Z' };
-  return reviewOf({
+  return buildReview({
     operation: 'UPDATE',
     name: pod,
     namespace: 'default',
@@ -371,7 +373,7 @@ function updateReview(pod: string, change: Fields, before: Fields = {}, request:
 
 /** The review of a dry run that makes a ConfigMap with these labels. */
 export function creationReview(namespace: string, labels: Readonly<Record<string, string>>): unknown {
-  return reviewOf({
+  return buildReview({
     kind: { group: '', version: 'v1', kind: 'ConfigMap' },
     resource: { group: '', version: 'v1', resource: 'configmaps' },
     operation: 'CREATE',
@@ -385,7 +387,7 @@ export function creationReview(namespace: string, labels: Readonly<Record<string
   });
 }
 
-function reviewOf(request: Readonly<Record<string, unknown>>): unknown {
+function buildReview(request: Readonly<Record<string, unknown>>): unknown {
   serial += 1;
   return {
     apiVersion: 'admission.k8s.io/v1',

@@ -10,14 +10,14 @@ import {
   type EtcdClusterOptions,
   type EtcdMember,
 } from './etcd-cluster.ts';
-import { becomeReady, etcdPod, runsMembersOf } from './etcd-pods.ts';
+import { waitUntilReady, etcdPod, createMemberRunner } from './etcd-pods.ts';
 import { isGone } from './gone.ts';
 import { startGuard, type GuardProcess, type GuardProcessOptions, type LogLine } from './guard-process.ts';
 import { startKubeApiserver, type KubeApiserver } from './kube-apiserver.ts';
 import { KubeError, type KubeObject } from './kube-client.ts';
 import { startKubelet, type Kubelet, type KubeletOptions, type RunningPod } from './kubelet.ts';
-import { freePort, roundRobin, type Listener } from './loopback.ts';
-import { evictionVersion } from './server-abilities.ts';
+import { findFreePort, startRoundRobin, type Listener } from './loopback.ts';
+import { readEvictionVersion } from './server-abilities.ts';
 import { until } from './until.ts';
 
 const MANIFESTS = fileURLToPath(new URL('../../deploy/webhook/', import.meta.url));
@@ -120,7 +120,7 @@ export class GuardedCluster {
       await install(api, manifests);
       const start = (node?: string): Promise<GuardProcess> => startReplica(api, { program, args, node });
       const replicas = await Promise.all([start(nodes?.[0]), start(nodes?.[1])]);
-      const balancer = await roundRobin(replicas.map(({ https }) => https));
+      const balancer = await startRoundRobin(replicas.map(({ https }) => https));
       const authorities = replicas.map(({ ca }) => ca).join('\n');
       await api.apply(webhookConfiguration(balancer.port, authorities));
       return new GuardedCluster({ api, replicas, program, balancer });
@@ -143,7 +143,7 @@ export class GuardedCluster {
   /** A webhook configuration of deploy/webhook, but with the address at which the replicas are here. */
   async registerFrom(file: string): Promise<void> {
     const authorities = this.replicas.map(({ ca }) => ca).join('\n');
-    await this.api.apply(await shippedWebhooks(file, this.#balancer.port, authorities));
+    await this.api.apply(await readShippedWebhooks(file, this.#balancer.port, authorities));
   }
 
   /** Adds the webhooks of a component to the guard's own configuration, with the address of the first one. */
@@ -166,7 +166,7 @@ export class GuardedCluster {
   }
 
   /** What both replicas have logged since then of requests for this pod that were meant, in order. */
-  decisions(pod: string, since: Date): readonly LogLine[] {
+  listDecisions(pod: string, since: Date): readonly LogLine[] {
     return this.replicas
       .flatMap(({ log }) => log)
       .filter(({ msg, dryRun }) => msg === 'decided' && dryRun !== true)
@@ -176,8 +176,8 @@ export class GuardedCluster {
   }
 
   /** Waits for what the logs say first of this pod since then. */
-  async decided(pod: string, since: Date): Promise<LogLine> {
-    return until(`a decision about ${pod}`, () => this.decisions(pod, since)[0]);
+  async waitForDecision(pod: string, since: Date): Promise<LogLine> {
+    return until(`a decision about ${pod}`, () => this.listDecisions(pod, since)[0]);
   }
 
   async stop(): Promise<void> {
@@ -216,14 +216,14 @@ export class GuardedEtcd {
       ...options,
       names: hosts.map((_, ordinal) => `${name}-${ordinal}`),
       hosts,
-      clientPort: await freePort(hosts[0]),
+      clientPort: await findFreePort(hosts[0]),
     });
     const guarded = new GuardedEtcd(cluster, options, etcd);
     guarded.#kubelets = await Promise.all(
       etcd.members.map((member) =>
         startKubelet({
           api: cluster.api,
-          nodeName: nodeOf(member.name),
+          nodeName: getNode(member.name),
           run: (pod) => guarded.#run(pod),
         }),
       ),
@@ -260,7 +260,7 @@ export class GuardedEtcd {
 
   /** The API server follows its configurations with a delay: once a refusal comes, it is in force. */
   async isWatched(): Promise<void> {
-    const { name } = await this.etcd.leader();
+    const { name } = await this.etcd.waitForLeader();
     await until('the webhook is in force', async () => {
       const asked = this.#cluster.api.admin.delete(this.podPath(name), { dryRun: ['All'] });
       return asked.then(
@@ -270,8 +270,8 @@ export class GuardedEtcd {
     });
   }
 
-  async roles(): Promise<{ leader: EtcdMember; first: EtcdMember; second: EtcdMember }> {
-    const leader = await this.etcd.leader();
+  async readRoles(): Promise<{ leader: EtcdMember; first: EtcdMember; second: EtcdMember }> {
+    const leader = await this.etcd.waitForLeader();
     const [first, second] = this.etcd.members.filter(({ id }) => id !== leader.id);
     if (first === undefined || second === undefined) throw new Error('three members are needed');
     return { leader, first, second };
@@ -285,8 +285,8 @@ export class GuardedEtcd {
   /** POST pods/NAME/eviction; rejects with a KubeError. */
   async evict(name: string, deleteOptions: unknown = {}, query = ''): Promise<void> {
     const { api } = this.#cluster;
-    await api.admin.text('POST', `${this.podPath(name)}/eviction${query}`, {
-      apiVersion: await evictionVersion(api),
+    await api.admin.requestText('POST', `${this.podPath(name)}/eviction${query}`, {
+      apiVersion: await readEvictionVersion(api),
       kind: 'Eviction',
       metadata: { name, namespace: this.namespace },
       deleteOptions,
@@ -294,7 +294,7 @@ export class GuardedEtcd {
   }
 
   /** undefined: there is none. */
-  async pod(name: string): Promise<KubeObject | undefined> {
+  async readPod(name: string): Promise<KubeObject | undefined> {
     try {
       return await this.#cluster.api.admin.get(this.podPath(name));
     } catch (error) {
@@ -308,8 +308,8 @@ export class GuardedEtcd {
   }
 
   /** The ledger, by pod uid. */
-  async ledger(): Promise<Readonly<Record<string, Entry>>> {
-    return ledgerIn(await this.#cluster.api.admin.get(this.guardPath));
+  async readLedger(): Promise<Readonly<Record<string, Entry>>> {
+    return parseLedger(await this.#cluster.api.admin.get(this.guardPath));
   }
 
   async clearLedger(): Promise<void> {
@@ -332,23 +332,23 @@ export class GuardedEtcd {
     this.insteadOf.clear();
     await this.applyGuard();
     await this.clearLedger();
-    for (const { name } of this.etcd.members) await uncordon(this.#cluster.api, nodeOf(name));
+    for (const { name } of this.etcd.members) await uncordon(this.#cluster.api, getNode(name));
     await this.bringBack(...this.etcd.members);
   }
 
   /** As a controller would: the pods again, and wait until their members are healthy voters. */
   async bringBack(...members: readonly EtcdMember[]): Promise<void> {
     await this.replace(...members);
-    await becomeReady(this.#cluster.api, ...members.map(({ name }) => this.podPath(name)));
+    await waitUntilReady(this.#cluster.api, ...members.map(({ name }) => this.podPath(name)));
     await this.etcd.waitHealthy();
-    await this.etcd.leader();
+    await this.etcd.waitForLeader();
   }
 
   /** The pods again, whatever becomes of them. */
   async replace(...members: readonly EtcdMember[]): Promise<void> {
     for (const { name } of members) {
       await until(`${name} is not terminating`, async () => {
-        const pod = await this.pod(name);
+        const pod = await this.readPod(name);
         return pod?.metadata.deletionTimestamp === undefined;
       });
     }
@@ -358,7 +358,7 @@ export class GuardedEtcd {
   /** The reason that the API server has for a container that does not run, once it has one. */
   async isDown(name: string): Promise<void> {
     await until(`the container of ${name} is down`, async () => {
-      const pod = await this.pod(name);
+      const pod = await this.readPod(name);
       return /"(?:waiting|terminated)":/.test(JSON.stringify(pod?.status ?? {}));
     });
   }
@@ -369,7 +369,7 @@ export class GuardedEtcd {
   }
 
   #run(pod: KubeObject): Promise<RunningPod> {
-    const run = this.insteadOf.get(pod.metadata.name) ?? runsMembersOf(this.etcd);
+    const run = this.insteadOf.get(pod.metadata.name) ?? createMemberRunner(this.etcd);
     return run(pod);
   }
 
@@ -377,13 +377,13 @@ export class GuardedEtcd {
     const { name, data, subdomain } = this.#options;
     const { namespace } = this;
     const labels = { app: name };
-    const pod = etcdPod(member, { nodeName: nodeOf(member.name), namespace, labels, subdomain });
+    const pod = etcdPod(member, { nodeName: getNode(member.name), namespace, labels, subdomain });
     if (data === undefined) return pod;
     const ports = [{ name: 'client', containerPort: member.port }];
     return {
       ...pod,
       spec: {
-        nodeName: nodeOf(member.name),
+        nodeName: getNode(member.name),
         volumes: data.volumes,
         resources: data.resources,
         containers: [{ name: 'etcd', image: 'etcd:test', ports, ...data.container }],
@@ -393,7 +393,7 @@ export class GuardedEtcd {
 }
 
 /** A webhook configuration of deploy/webhook, but for what listens on this port of 127.0.0.1; `ca` is PEM. */
-export async function shippedWebhooks(file: string, port: number, ca: string) {
+export async function readShippedWebhooks(file: string, port: number, ca: string) {
   const text = await readFile(`${MANIFESTS}${file}`, 'utf8');
   const configuration = configurationSchema.parse(parse(text));
   const webhooks = configuration.webhooks.map(({ clientConfig, ...rest }) => ({
@@ -407,7 +407,7 @@ export async function shippedWebhooks(file: string, port: number, ca: string) {
 }
 
 /** The entries of an EtcdGuard, by pod uid. */
-export function ledgerIn({ status }: KubeObject): Readonly<Record<string, Entry>> {
+export function parseLedger({ status }: KubeObject): Readonly<Record<string, Entry>> {
   return statusSchema.parse(status ?? {}).disruptedPods ?? {};
 }
 
@@ -417,7 +417,7 @@ export async function uncordon(api: KubeApiserver, node: string): Promise<void> 
 }
 
 /** The node that a member's pod is bound to. */
-export function nodeOf(member: string): string {
+export function getNode(member: string): string {
   return `node-of-${member}`;
 }
 
@@ -425,7 +425,7 @@ async function startReplica(
   api: KubeApiserver,
   { args = [], ...options }: Omit<GuardProcessOptions, 'guards'>,
 ): Promise<GuardProcess> {
-  const kubeconfig = await api.kubeconfigFor({ user: GUARD_USER });
+  const kubeconfig = await api.writeKubeconfig({ user: GUARD_USER });
   return startGuard({ ...options, guards: null, args: [`--kubeconfig=${kubeconfig}`, ...args] });
 }
 

@@ -1,8 +1,8 @@
-import { provided } from './provided.ts';
+import { runProvider } from './provided.ts';
 
 /** A real Helm. Throws, with what the script says, if there is none. */
-export async function helmBinary(): Promise<string> {
-  const { exitCode, stdout, stderr } = await provided('helm.sh');
+export async function findHelmBinary(): Promise<string> {
+  const { exitCode, stdout, stderr } = await runProvider('helm.sh');
   if (exitCode === 0) return stdout;
   throw new Error(`no Helm; to get it: scripts/helm.sh (${stderr})`);
 }

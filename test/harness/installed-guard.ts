@@ -3,9 +3,9 @@ import { GUARD_USER } from './guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from './kube-apiserver.ts';
 import type { KubeObject } from './kube-client.ts';
 import { startKubelet, type Kubelet, type RunningPod } from './kubelet.ts';
-import { freePort } from './loopback.ts';
+import { findFreePort } from './loopback.ts';
 import { ManagedProcess } from './managed-process.ts';
-import { serviceNetwork, type ServiceNetwork } from './service-network.ts';
+import { startServiceNetwork, type ServiceNetwork } from './service-network.ts';
 
 const PODS = '/api/v1/namespaces/etcd-guard/pods';
 const NODE = 'node-of-the-guard';
@@ -46,7 +46,7 @@ export class InstalledGuard {
 
   /** With nothing installed yet. */
   static async start(images: Images): Promise<InstalledGuard> {
-    const network = await serviceNetwork();
+    const network = await startServiceNetwork();
     const api = await startKubeApiserver({ args: network.args });
     const cluster = new InstalledGuard(api, network, images);
     await api.startControllerManager(CONTROLLERS);
@@ -56,7 +56,7 @@ export class InstalledGuard {
   }
 
   /** Waits until the Deployment runs as it was applied last. */
-  async rolledOut(): Promise<void> {
+  async waitForRollout(): Promise<void> {
     const args = ['rollout', 'status', 'deployment/etcd-guard', '-n', 'etcd-guard'];
     const { exitCode, stdout, stderr } = await this.api.kubectl(...args, '--timeout=90s');
     if (exitCode !== 0) throw new Error(`${stdout}\n${stderr}`);
@@ -73,8 +73,8 @@ export class InstalledGuard {
     const [{ image, args }] = podSchema.parse(spec).containers;
     const program = this.#images[image.replace(/^.*:/, '')];
     if (program === undefined) throw new Error(`there is no image ${image}`);
-    const kubeconfig = await this.api.kubeconfigFor({ user: GUARD_USER });
-    const [reviews, metrics] = [await freePort(), await freePort()];
+    const kubeconfig = await this.api.writeKubeconfig({ user: GUARD_USER });
+    const [reviews, metrics] = [await findFreePort(), await findFreePort()];
     const replica = await ManagedProcess.start(
       process.execPath,
       [
@@ -108,7 +108,7 @@ export class InstalledGuard {
     const bind = ({ metadata: { name }, spec }: KubeObject): void => {
       if (spec?.['nodeName'] !== undefined) return;
       this.api.admin
-        .text('POST', `${PODS}/${name}/binding`, {
+        .requestText('POST', `${PODS}/${name}/binding`, {
           apiVersion: 'v1',
           kind: 'Binding',
           metadata: { name, namespace: 'etcd-guard' },

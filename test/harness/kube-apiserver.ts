@@ -6,10 +6,10 @@ import { stringify } from 'yaml';
 import { CertificateAuthority, type Certificate, type CertificateFiles } from './certificates.ts';
 import { startEtcdCluster, type CommandResult, type EtcdCluster } from './etcd-cluster.ts';
 import { KubeClient } from './kube-client.ts';
-import { kubernetesBinaries } from './kubernetes-binaries.ts';
-import { freePort } from './loopback.ts';
+import { findKubernetesBinaries } from './kubernetes-binaries.ts';
+import { findFreePort } from './loopback.ts';
 import { ManagedProcess } from './managed-process.ts';
-import { temporaryDirectory, type TemporaryDirectory } from './reaper.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from './reaper.ts';
 import { MissingBinary, requireBinary } from './require-binary.ts';
 import { storeEtcd } from './store-etcd.ts';
 
@@ -38,7 +38,7 @@ let found: Promise<string | undefined> | undefined;
 
 /** Starts an API server on loopback with an etcd of its own: empty, without any controller. */
 export async function startKubeApiserver(options: KubeApiserverOptions = {}): Promise<KubeApiserver> {
-  found ??= kubernetesBinaries();
+  found ??= findKubernetesBinaries();
   const binaries = await found;
   if (binaries === undefined) throw new MissingBinary('kube-apiserver');
   for (let attempt = 1; ; attempt += 1) {
@@ -88,16 +88,16 @@ export class KubeApiserver {
   }
 
   static async start(binaries: string, { args = [], store }: KubeApiserverOptions): Promise<KubeApiserver> {
-    const directory = await temporaryDirectory('kube-apiserver');
+    const directory = await createTemporaryDirectory('kube-apiserver');
     let etcd: EtcdCluster | undefined;
     try {
       if (store === undefined) etcd = await startStore(binaries);
       const authority = await CertificateAuthority.create('kubernetes');
-      const port = await freePort();
+      const port = await findFreePort();
       const server = `https://127.0.0.1:${port}`;
       const identity = await issueIdentity(authority, ADMIN);
       const admin = new KubeClient({ server, ca: authority.cert, identity });
-      const serving = await serverArguments({
+      const serving = await buildServerArguments({
         directory: directory.path,
         authority,
         etcd: store ?? etcd,
@@ -134,13 +134,13 @@ export class KubeApiserver {
   }
 
   /** A client that the API server knows by this name. */
-  async client(identity: Identity): Promise<KubeClient> {
+  async createClient(identity: Identity): Promise<KubeClient> {
     const certificate = await issueIdentity(this.#parts.authority, identity);
     return new KubeClient({ server: this.server, ca: this.ca, identity: certificate });
   }
 
   /** Writes a kubeconfig for another user, and returns its path. */
-  async kubeconfigFor(identity: Identity): Promise<string> {
+  async writeKubeconfig(identity: Identity): Promise<string> {
     const path = join(this.#parts.directory.path, `${identity.user.replaceAll(/[^\w.-]/g, '-')}.kubeconfig`);
     const certificate = await issueIdentity(this.#parts.authority, identity);
     await writeFile(path, kubeconfigText(this, certificate), { mode: 0o600 });
@@ -168,9 +168,9 @@ export class KubeApiserver {
     args: readonly string[] = [],
   ): Promise<ManagedProcess> {
     const { directory, authority } = this.#parts;
-    const own = (name: string): string => join(directory.path, name);
-    const kubeconfig = await this.kubeconfigFor({ user: 'system:kube-controller-manager' });
-    const port = await freePort();
+    const getOwnPath = (name: string): string => join(directory.path, name);
+    const kubeconfig = await this.writeKubeconfig({ user: 'system:kube-controller-manager' });
+    const port = await findFreePort();
     const serving = await authority.issueFiles(directory.path, 'kube-controller-manager', {
       commonName: 'kube-controller-manager',
       names: ['127.0.0.1'],
@@ -180,7 +180,7 @@ export class KubeApiserver {
       ca: this.ca,
       identity: await issueIdentity(authority, ADMIN),
     });
-    await writeFile(own('ca.key'), await authority.exportKey(), { mode: 0o600 });
+    await writeFile(getOwnPath('ca.key'), await authority.exportKey(), { mode: 0o600 });
     const program = requireBinary('kube-controller-manager', this.binaries);
     this.#controllerManager = await ManagedProcess.start(
       program,
@@ -191,20 +191,20 @@ export class KubeApiserver {
         `--controllers=${controllers.join(',')}`,
         '--bind-address=127.0.0.1',
         `--secure-port=${port}`,
-        ...(await withoutPlainPort(program)),
+        ...(await buildNoPlainPortFlags(program)),
         `--tls-cert-file=${serving.certFile}`,
         `--tls-private-key-file=${serving.keyFile}`,
         '--leader-elect=false',
         '--use-service-account-credentials',
-        `--service-account-private-key-file=${own('service-account.key')}`,
-        `--root-ca-file=${own('ca.crt')}`,
-        `--cluster-signing-cert-file=${own('ca.crt')}`,
-        `--cluster-signing-key-file=${own('ca.key')}`,
+        `--service-account-private-key-file=${getOwnPath('service-account.key')}`,
+        `--root-ca-file=${getOwnPath('ca.crt')}`,
+        `--cluster-signing-cert-file=${getOwnPath('ca.crt')}`,
+        `--cluster-signing-key-file=${getOwnPath('ca.key')}`,
         ...args,
       ],
       {
         env: { ...process.env, ...RARE_COLLECTION },
-        ready: async () => (await health.text('GET', '/healthz')) === 'ok',
+        ready: async () => (await health.requestText('GET', '/healthz')) === 'ok',
       },
     );
     health.close();
@@ -213,12 +213,12 @@ export class KubeApiserver {
 
   /** Starts kube-scheduler, which ends with the API server. */
   async startScheduler(): Promise<void> {
-    const kubeconfig = await this.kubeconfigFor({ user: 'system:kube-scheduler' });
+    const kubeconfig = await this.writeKubeconfig({ user: 'system:kube-scheduler' });
     const program = requireBinary('kube-scheduler', this.binaries);
     this.#scheduler = await ManagedProcess.start(program, [
       `--kubeconfig=${kubeconfig}`,
       '--secure-port=0',
-      ...(await withoutPlainPort(program)),
+      ...(await buildNoPlainPortFlags(program)),
       '--leader-elect=false',
     ]);
   }
@@ -258,7 +258,7 @@ const DEFAULT_CONTROLLERS: readonly string[] = [
 ];
 
 /** Older releases open a second, plain port on every address. */
-async function withoutPlainPort(program: string): Promise<readonly string[]> {
+async function buildNoPlainPortFlags(program: string): Promise<readonly string[]> {
   const { stdout: help } = await execa(program, ['--help']);
   return /^ +--port /m.test(help) ? ['--port=0'] : [];
 }
@@ -283,12 +283,12 @@ function storeArguments(etcd: EtcdCluster | undefined): readonly string[] {
 
 async function isReady(admin: KubeClient): Promise<boolean> {
   // Pods go into a namespace that a start-up hook creates after the server is ready.
-  await admin.text('GET', '/readyz');
+  await admin.requestText('GET', '/readyz');
   await admin.get('/api/v1/namespaces/default');
   return true;
 }
 
-async function serverArguments(init: {
+async function buildServerArguments(init: {
   readonly directory: string;
   readonly authority: CertificateAuthority;
   readonly etcd: EtcdCluster | undefined;

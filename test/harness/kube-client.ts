@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline';
 import { createSecureContext } from 'node:tls';
 import { z } from 'zod';
 import type { Certificate } from './certificates.ts';
-import { changesTo } from './changes.ts';
+import { diffFields } from './changes.ts';
 
 /** A Kubernetes object, with as much of its shape as tests rely on. */
 export interface KubeObject {
@@ -133,21 +133,21 @@ export class KubeClient {
   /** A strategic merge patch: conditions and the like are merged by their types. */
   async merge(path: string, patch: unknown): Promise<void> {
     const contentType = 'application/strategic-merge-patch+json';
-    await this.#text('PATCH', path, { body: patch, contentType });
+    await this.#requestText('PATCH', path, { body: patch, contentType });
   }
 
   /** As kubectl, but knows only what it has itself applied before. */
   async apply(object: unknown): Promise<void> {
     const said = objectFieldsSchema.parse(object);
     const { apiVersion, kind, metadata } = identitySchema.parse(object);
-    const collection = await this.#collection(apiVersion, kind);
+    const collection = await this.#findCollectionPath(apiVersion, kind);
     const path = collection.replace('{namespace}', metadata.namespace);
     const itself = `${path}/${metadata.name}`;
     const live = await this.#find(itself);
     if (live === undefined) {
-      await this.text('POST', path, said);
+      await this.requestText('POST', path, said);
     } else {
-      const changes = changesTo(live, said, this.#applied.get(itself));
+      const changes = diffFields(live, said, this.#applied.get(itself));
       if (changes !== undefined) await this.#send(itself, apiVersion, changes);
     }
     this.#applied.set(itself, said);
@@ -155,26 +155,26 @@ export class KubeClient {
 
   /** With DeleteOptions as the body. The answer may be a Status and not an object. */
   async delete(path: string, options: unknown = {}): Promise<void> {
-    await this.text('DELETE', path, options);
+    await this.requestText('DELETE', path, options);
   }
 
   async list(path: string): Promise<readonly KubeObject[]> {
-    const { items } = listSchema.parse(JSON.parse(await this.text('GET', path)));
+    const { items } = listSchema.parse(JSON.parse(await this.requestText('GET', path)));
     return (items ?? []).map(toObject);
   }
 
   /** The object in the answer; throws a KubeError for a code of 400 or above. */
   async request(method: string, path: string, body?: unknown): Promise<KubeObject> {
-    return toObject(objectSchema.parse(JSON.parse(await this.text(method, path, body))));
+    return toObject(objectSchema.parse(JSON.parse(await this.requestText(method, path, body))));
   }
 
-  text(method: string, path: string, body?: unknown): Promise<string> {
-    return this.#text(method, path, { body });
+  requestText(method: string, path: string, body?: unknown): Promise<string> {
+    return this.#requestText(method, path, { body });
   }
 
   async #find(path: string): Promise<Readonly<Record<string, unknown>> | undefined> {
     try {
-      return objectFieldsSchema.parse(JSON.parse(await this.text('GET', path)));
+      return objectFieldsSchema.parse(JSON.parse(await this.requestText('GET', path)));
     } catch (error) {
       if (error instanceof KubeError && error.code === 404) return undefined;
       throw error;
@@ -187,12 +187,12 @@ export class KubeClient {
     await (isItsOwn ? this.merge(path, changes) : this.patch(path, changes));
   }
 
-  async #collection(apiVersion: string, kind: string): Promise<string> {
+  async #findCollectionPath(apiVersion: string, kind: string): Promise<string> {
     const key = `${apiVersion} ${kind}`;
     const known = this.#collections.get(key);
     if (known !== undefined) return known;
     const root = apiVersion.includes('/') ? `/apis/${apiVersion}` : `/api/${apiVersion}`;
-    const { resources } = resourcesSchema.parse(JSON.parse(await this.text('GET', root)));
+    const { resources } = resourcesSchema.parse(JSON.parse(await this.requestText('GET', root)));
     const resource = resources.find((one) => one.kind === kind && !one.name.includes('/'));
     if (resource === undefined) throw new Error(`the API server has no ${key}`);
     const path = `${root}/${resource.namespaced ? 'namespaces/{namespace}/' : ''}${resource.name}`;
@@ -200,7 +200,7 @@ export class KubeClient {
     return path;
   }
 
-  async #text(method: string, path: string, content: Content): Promise<string> {
+  async #requestText(method: string, path: string, content: Content): Promise<string> {
     const response = await this.#open(method, path, content);
     let text = '';
     for await (const chunk of response.setEncoding('utf8')) text += String(chunk);
@@ -215,7 +215,7 @@ export class KubeClient {
    */
   async watch(path: string, handlers: WatchHandlers, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      const list = listSchema.parse(JSON.parse(await this.text('GET', path)));
+      const list = listSchema.parse(JSON.parse(await this.requestText('GET', path)));
       handlers.synced((list.items ?? []).map(toObject));
       await this.#watchOnce(path, list.metadata.resourceVersion, { handlers, signal });
     }

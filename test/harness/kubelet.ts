@@ -36,7 +36,7 @@ const containersSchema = z.array(z.looseObject({ name: z.string(), image: z.stri
 
 /** Registers a node and begins to run the pods that are bound to it. */
 export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
-  const client = await options.api.client({
+  const client = await options.api.createClient({
     user: `system:node:${options.nodeName}`,
     groups: ['system:nodes'],
   });
@@ -86,11 +86,11 @@ export class Kubelet {
     const handlers = {
       synced: (pods: readonly KubeObject[]): void => {
         const there = new Set(pods.map(({ metadata }) => metadata.uid));
-        for (const pod of pods) this.#changed(pod);
-        for (const uid of this.#pods.keys()) if (!there.has(uid)) this.#gone(uid);
+        for (const pod of pods) this.#onChanged(pod);
+        for (const uid of this.#pods.keys()) if (!there.has(uid)) this.#onDeleted(uid);
       },
-      changed: (pod: KubeObject): void => this.#changed(pod),
-      deleted: (pod: KubeObject): void => this.#gone(pod.metadata.uid),
+      changed: (pod: KubeObject): void => this.#onChanged(pod),
+      deleted: (pod: KubeObject): void => this.#onDeleted(pod.metadata.uid),
     };
     while (!signal.aborted) {
       try {
@@ -102,7 +102,7 @@ export class Kubelet {
     }
   }
 
-  #changed(pod: KubeObject): void {
+  #onChanged(pod: KubeObject): void {
     const { uid, deletionTimestamp } = pod.metadata;
     if (uid === undefined) return;
     let worker = this.#pods.get(uid);
@@ -120,7 +120,7 @@ export class Kubelet {
   }
 
   /** Deleted by force: the kubelet ends what is left of it. */
-  #gone(uid: string | undefined): void {
+  #onDeleted(uid: string | undefined): void {
     if (uid === undefined) return;
     void this.#pods.get(uid)?.abandon();
     this.#pods.delete(uid);
@@ -151,13 +151,13 @@ class PodWorker {
     this.#pod = pod;
     this.#path = `/api/v1/namespaces/${namespace}/pods/${name}`;
     this.#context = context;
-    this.#gatesOpen = gatesAreOpen(pod);
+    this.#gatesOpen = areGatesOpen(pod);
     this.#starting = this.#start();
   }
 
   /** Somebody else has set a condition that the pod's readiness waits for. */
   changed(pod: KubeObject): void {
-    const open = gatesAreOpen(pod);
+    const open = areGatesOpen(pod);
     if (open === this.#gatesOpen) return;
     this.#gatesOpen = open;
     if (this.#reported === undefined || this.#terminating) return;
@@ -186,7 +186,7 @@ class PodWorker {
       await this.#report(running.podIP ?? '127.0.0.1', {
         running: { startedAt: new Date().toISOString() },
       });
-      void running.exit?.then((exit) => this.#ended(running, exit));
+      void running.exit?.then((exit) => this.#onExit(running, exit));
       return running;
     } catch (error) {
       await this.#report(undefined, {
@@ -196,7 +196,7 @@ class PodWorker {
     }
   }
 
-  async #ended(running: RunningPod, { code, signal }: ProcessExit): Promise<void> {
+  async #onExit(running: RunningPod, { code, signal }: ProcessExit): Promise<void> {
     if (this.#terminating) return;
     await this.#report(running.podIP ?? '127.0.0.1', terminated(signal === null ? code : null));
   }
@@ -278,7 +278,7 @@ const gatedSchema = z.object({
     .default({ conditions: [] }),
 });
 
-function gatesAreOpen(pod: KubeObject): boolean {
+function areGatesOpen(pod: KubeObject): boolean {
   const { spec, status } = gatedSchema.parse(pod);
   return spec.readinessGates.every(({ conditionType }) =>
     status.conditions.some(({ type, status: is }) => type === conditionType && is === 'True'),

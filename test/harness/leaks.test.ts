@@ -1,11 +1,11 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { describe, expect, it } from 'vitest';
-import { leaksIn, plantedKey } from './leaks.ts';
+import { describe, expect, test } from 'vitest';
+import { findLeaks, plantedKey } from './leaks.ts';
 
 const PASSWORD = { name: 'password', value: 'CANARY-p@ss/w+rd=<1>"&' };
 
 describe('a leaked secret', () => {
-  it.each<[string, string, readonly string[]]>([
+  test.each<[string, string, readonly string[]]>([
     ['in plain text', `user root:${PASSWORD.value}@host`, ['password (plain)']],
     ['in JSON', JSON.stringify({ a: `x${PASSWORD.value}` }), ['password (json)']],
     ['in a URL', `https://root:${encodeURIComponent(PASSWORD.value)}@host`, ['password (url)']],
@@ -19,21 +19,21 @@ describe('a leaked secret', () => {
     ]),
     ['only if it is complete', 'CANARY-p@ss', []],
   ])('is found %s', (_where, text, found) => {
-    expect(leaksIn(text, [PASSWORD])).toEqual(found);
+    expect(findLeaks(text, [PASSWORD])).toEqual(found);
   });
 
-  it('is found in a private key, as plain text or as base64 of the whole file', () => {
+  test('is found in a private key, as plain text or as base64 of the whole file', () => {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const pem = String(privateKey.export({ type: 'pkcs8', format: 'pem' }));
     const planted = plantedKey('key', pem);
     expect(planted.length).toBeGreaterThan(1);
-    expect(leaksIn(pem, planted)).toHaveLength(planted.length);
+    expect(findLeaks(pem, planted)).toHaveLength(planted.length);
     const data = Buffer.from(pem).toString('base64');
-    expect(leaksIn(data, planted)).toEqual(planted.map(({ name }) => `${name} (base64)`));
-    expect(leaksIn(pem.replaceAll(/[A-Za-z0-9+/]{24,}/g, ''), planted)).toEqual([]);
+    expect(findLeaks(data, planted)).toEqual(planted.map(({ name }) => `${name} (base64)`));
+    expect(findLeaks(pem.replaceAll(/[A-Za-z0-9+/]{24,}/g, ''), planted)).toEqual([]);
   });
 
-  it('is not reported for lines that a private key shares with its public key', () => {
+  test('is not reported for lines that a private key shares with its public key', () => {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const lines = String(privateKey.export({ type: 'pkcs8', format: 'pem' })).split('\n');
     const [, ...secret] = plantedKey('key', lines.join('\n'));

@@ -20,9 +20,9 @@ export function plantedKey(name: string, pem: string): readonly Planted[] {
 }
 
 /** The names of those that occur in a text: as they are, or in a form that programs give to what they pass on. */
-export function leaksIn(text: string, planted: readonly Planted[]): readonly string[] {
+export function findLeaks(text: string, planted: readonly Planted[]): readonly string[] {
   return planted.flatMap(({ name, value }) => {
-    const found = Object.entries(formsOf(value)).find(([, written]) => written.some((one) => text.includes(one)));
+    const found = Object.entries(listForms(value)).find(([, written]) => written.some((one) => text.includes(one)));
     return found === undefined ? [] : [`${name} (${found[0]})`];
   });
 }
@@ -35,7 +35,7 @@ const ENTITIES: Readonly<Record<string, string>> = {
   "'": '&#39;',
 };
 
-function formsOf(value: string): Readonly<Record<string, readonly string[]>> {
+function listForms(value: string): Readonly<Record<string, readonly string[]>> {
   const encoded = [0, 1, 2].map((before) => base64Within(value, before));
   return {
     plain: [value],

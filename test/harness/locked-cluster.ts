@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { startGuard, type GuardProcess } from './guard-process.ts';
-import { GUARD_USER, install, shippedWebhooks } from './guarded-cluster.ts';
+import { GUARD_USER, install, readShippedWebhooks } from './guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from './kube-apiserver.ts';
 import { until } from './until.ts';
 
@@ -31,7 +31,7 @@ export class LockedCluster {
       await install(api, [`${COMPONENT}rbac.yaml`, '25-roles.yaml']);
       await installLocks(api);
       const guard = await serve(api, program, '--exclusive-locks');
-      await api.apply(await lockConfiguration(portOf(guard), [guard.ca]));
+      await api.apply(await lockConfiguration(getPort(guard), [guard.ca]));
       return new LockedCluster(api, guard, program);
     } catch (error) {
       await api.stop();
@@ -43,7 +43,7 @@ export class LockedCluster {
    * Waits until the locks of a labelled namespace hold. The API server follows its configurations, labels and locks with
    * a delay, but each in their order: once a new lock holds, so do all earlier ones.
    */
-  async locksHoldIn(namespace: string): Promise<void> {
+  async waitUntilLocksEnforced(namespace: string): Promise<void> {
     const { admin } = this.api;
     const name = `probe-${crypto.randomUUID()}`;
     const labels = { probe: name };
@@ -73,7 +73,7 @@ export class LockedCluster {
     const files = ['rbac.yaml', 'webhook.yaml'].map((name) => fileURLToPath(new URL(name, CRD)));
     await kubectl(api, 'delete', '--ignore-not-found', `--filename=${files.join(',')}`);
     this.guard = await serve(api, this.#program);
-    await api.apply(await shippedWebhooks('60-webhook.yaml', portOf(this.guard), this.guard.ca));
+    await api.apply(await readShippedWebhooks('60-webhook.yaml', getPort(this.guard), this.guard.ca));
   }
 
   async stop(): Promise<void> {
@@ -83,11 +83,11 @@ export class LockedCluster {
 }
 
 async function serve(api: KubeApiserver, program: string, ...args: readonly string[]) {
-  const kubeconfig = await api.kubeconfigFor({ user: GUARD_USER });
+  const kubeconfig = await api.writeKubeconfig({ user: GUARD_USER });
   return startGuard({ program, guards: null, args: [`--kubeconfig=${kubeconfig}`, ...args] });
 }
 
-function portOf({ https }: GuardProcess): number {
+function getPort({ https }: GuardProcess): number {
   return Number(https.split(':').at(-1));
 }
 
@@ -99,7 +99,7 @@ export async function installLocks(api: KubeApiserver): Promise<void> {
 
 /** The shipped webhook configuration of locks, for a guard on this port of loopback. */
 export function lockConfiguration(port: number, authorities: readonly string[]) {
-  return shippedWebhooks(`${COMPONENT}webhook.yaml`, port, authorities.join('\n'));
+  return readShippedWebhooks(`${COMPONENT}webhook.yaml`, port, authorities.join('\n'));
 }
 
 async function kubectl(api: KubeApiserver, ...args: readonly string[]): Promise<void> {

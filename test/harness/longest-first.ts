@@ -19,7 +19,7 @@ export interface Sized {
  * and no process waits long for the last one. Files say it well enough by their size, on every machine.
  * Those of a like size go by project: a process is kept only for another file of the same.
  */
-export function longestFirst<T extends Sized>(files: readonly T[]): readonly T[] {
+export function sortLongestFirst<T extends Sized>(files: readonly T[]): readonly T[] {
   const rank = ({ project, bytes }: Sized): number => Math.floor(Math.log2(bytes * (WEIGHTS[project] ?? 1)));
   return files.toSorted(
     (one, other) => rank(other) - rank(one) || one.project.localeCompare(other.project) || other.bytes - one.bytes,
@@ -40,7 +40,7 @@ export class LongestFirst extends BaseSequencer {
         };
       }),
     );
-    return [...sorted.filter((file) => !isTogether(file)), ...longestFirst(sized).map(({ file }) => file)];
+    return [...sorted.filter((file) => !isTogether(file)), ...sortLongestFirst(sized).map(({ file }) => file)];
   }
 }
 

@@ -11,7 +11,7 @@ const FIRST_PORT = 15_000;
 const LAST_PORT = 32_000;
 
 /** A port that nothing listens on; not handed out twice by this process. */
-export async function freePort(host = '127.0.0.1'): Promise<number> {
+export async function findFreePort(host = '127.0.0.1'): Promise<number> {
   const candidates = Array.from(
     { length: 50 },
     () => FIRST_PORT + Math.floor(Math.random() * (LAST_PORT - FIRST_PORT)),
@@ -30,42 +30,42 @@ export interface Listener {
 }
 
 /** Accepts connections, reads what is sent, and never answers. */
-export async function silentListener(host = '127.0.0.1'): Promise<Listener> {
+export async function startSilentListener(host = '127.0.0.1'): Promise<Listener> {
   return listen(host, (socket) => socket.resume());
 }
 
 /** Accepts connections and resets them at once. */
-export async function resettingListener(host = '127.0.0.1'): Promise<Listener> {
+export async function startResettingListener(host = '127.0.0.1'): Promise<Listener> {
   return listen(host, (socket) => socket.resetAndDestroy());
 }
 
 /** Passes each connection on to the next of these addresses (host:port), whatever is said on it. */
-export async function roundRobin(targets: readonly string[]): Promise<Listener> {
+export async function startRoundRobin(targets: readonly string[]): Promise<Listener> {
   let turn = 0;
   return listen('127.0.0.1', (socket) => {
     const [host, port] = (targets[turn % targets.length] ?? '').split(':');
     turn += 1;
-    passOn(socket, connect(Number(port), host));
+    forward(socket, connect(Number(port), host));
   });
 }
 
 /** The server at this address (host:port) at another host as well, by the same port. */
-export function alias(host: string, target: string): Promise<Listener> {
+export function startAlias(host: string, target: string): Promise<Listener> {
   const [targetHost, port] = target.split(':');
-  return listen(host, (socket) => passOn(socket, connect(Number(port), targetHost)), Number(port));
+  return listen(host, (socket) => forward(socket, connect(Number(port), targetHost)), Number(port));
 }
 
 /** A door to this address (host:port): once it is shut, only who is inside goes on. */
-export interface Door extends Listener {
+export interface Gate extends Listener {
   shut(): void;
 }
 
 /** Passes connections on until it is shut; those that are open then stay open. */
-export async function door(target: string): Promise<Door> {
+export async function startGate(target: string): Promise<Gate> {
   let open = true;
   const [host, port] = target.split(':');
   const listener = await listen('127.0.0.1', (socket) => {
-    if (open) passOn(socket, connect(Number(port), host));
+    if (open) forward(socket, connect(Number(port), host));
     else socket.resetAndDestroy();
   });
   return {
@@ -76,7 +76,7 @@ export async function door(target: string): Promise<Door> {
   };
 }
 
-function passOn(socket: Socket, onward: Socket): void {
+function forward(socket: Socket, onward: Socket): void {
   socket.pipe(onward).pipe(socket);
   socket.on('close', () => onward.destroy());
   onward.on('close', () => socket.destroy());
@@ -93,7 +93,7 @@ async function listen(host: string, serve: (socket: Socket) => void, wantedPort?
     socket.on('error', () => {});
     serve(socket);
   });
-  const port = wantedPort ?? (await freePort(host));
+  const port = wantedPort ?? (await findFreePort(host));
   server.listen(port, host);
   await once(server, 'listening');
   return {

@@ -43,7 +43,7 @@ export interface LostNode {
 export async function loseNode(api: KubeApiserver, name: string): Promise<LostNode> {
   await markUnreachable(api, name);
   // Its rights are not under test.
-  const storage = await api.client({ user: STORAGE_SYSTEM, groups: ['system:masters'] });
+  const storage = await api.createClient({ user: STORAGE_SYSTEM, groups: ['system:masters'] });
   const stopping = new AbortController();
   const refusals: string[] = [];
   const deleting = (async () => {

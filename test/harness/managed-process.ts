@@ -76,7 +76,7 @@ export class ManagedProcess {
     child.on('error', () => {});
     const started = new ManagedProcess(name, child, child.pid);
     const { ready } = options;
-    if (ready !== undefined) await started.#becomeReady(ready, options.readyTimeoutMs ?? 30_000);
+    if (ready !== undefined) await started.#waitUntilReady(ready, options.readyTimeoutMs ?? 30_000);
     return started;
   }
 
@@ -100,14 +100,14 @@ export class ManagedProcess {
   }
 
   /** Sends a signal, if the process still runs. */
-  signal(signal: NodeJS.Signals): void {
+  sendSignal(signal: NodeJS.Signals): void {
     // Never by a bare process id: once it has ended, that may be another's.
     if (this.running) this.#child.kill(signal);
   }
 
   /** SIGTERM, then SIGKILL after the grace. */
   async stop(graceMs = 10_000): Promise<ProcessExit> {
-    this.signal('SIGTERM');
+    this.sendSignal('SIGTERM');
     this.resume();
     const timer = new AbortController();
     const ended = await Promise.race([
@@ -120,7 +120,7 @@ export class ManagedProcess {
 
   /** Ends it with the signal, SIGKILL by default, and waits for the end. */
   async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<ProcessExit> {
-    this.signal(signal);
+    this.sendSignal(signal);
     this.resume();
     return this.exit;
   }
@@ -128,13 +128,13 @@ export class ManagedProcess {
   /** Stops it where it is: its sockets stay open and nobody answers, from the return on. */
   pause(): void {
     this.#paused = true;
-    this.signal('SIGSTOP');
+    this.sendSignal('SIGSTOP');
     waitUntilStopped(this.pid);
   }
 
   resume(): void {
     this.#paused = false;
-    this.signal('SIGCONT');
+    this.sendSignal('SIGCONT');
   }
 
   /** Leaves stdout unread, until what it gives is called: then all that comes is collected. */
@@ -150,15 +150,15 @@ export class ManagedProcess {
 
   /** The first match in the output, as soon as there is one. */
   async waitForOutput(pattern: RegExp, timeoutMs = 15_000): Promise<RegExpExecArray> {
-    return this.orExplain(`no ${String(pattern)} in the output`, timeoutMs, () => {
+    return this.waitOrExplain(`no ${String(pattern)} in the output`, timeoutMs, () => {
       const match = pattern.exec(this.#output);
       return match ?? undefined;
     });
   }
 
-  async #becomeReady(ready: NonNullable<ProcessOptions['ready']>, timeoutMs: number): Promise<void> {
+  async #waitUntilReady(ready: NonNullable<ProcessOptions['ready']>, timeoutMs: number): Promise<void> {
     try {
-      await this.orExplain('not ready', timeoutMs, async () => (await ready(this)) || undefined);
+      await this.waitOrExplain('not ready', timeoutMs, async () => (await ready(this)) || undefined);
     } catch (error) {
       await this.kill();
       throw error;
@@ -166,7 +166,11 @@ export class ManagedProcess {
   }
 
   /** Like `until`, but gives up when the process ends, and has its output in the error. */
-  async orExplain<T>(what: string, timeoutMs: number, probe: () => Promise<T | undefined> | T | undefined): Promise<T> {
+  async waitOrExplain<T>(
+    what: string,
+    timeoutMs: number,
+    probe: () => Promise<T | undefined> | T | undefined,
+  ): Promise<T> {
     const ended = new AbortController();
     const watchForEnd = (): void => ended.abort(new Error(`${what}: it ended ${this.#describeExit()}`));
     this.#child.once('close', watchForEnd);

@@ -9,7 +9,7 @@ export interface ListedMember {
   readonly peerUrl: string;
 }
 
-export async function memberList(etcdctl: Etcdctl): Promise<readonly ListedMember[]> {
+export async function readMemberList(etcdctl: Etcdctl): Promise<readonly ListedMember[]> {
   const rows = (await etcdctl('member', 'list')).split('\n').map((row) => row.split(', '));
   return rows.flatMap(([id = '', , name = '', peerUrl = '']) => (id === '' ? [] : [{ id, name, peerUrl }]));
 }
@@ -34,6 +34,6 @@ export async function addMember(
     return /Member\s+([0-9a-f]+) added/.exec(added)?.[1];
   } catch (error) {
     if (!/peer URLs already exists/i.test(String(error))) throw error;
-    return (await memberList(etcdctl)).find((one) => one.peerUrl === peerUrl)?.id;
+    return (await readMemberList(etcdctl)).find((one) => one.peerUrl === peerUrl)?.id;
   }
 }

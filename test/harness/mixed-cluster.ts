@@ -1,10 +1,10 @@
 import { webhookConfiguration, PROTECTED } from './admission-webhook.ts';
 import { CertificateAuthority } from './certificates.ts';
-import { earlierProgram } from './earlier-program.ts';
+import { buildEarlierProgram } from './earlier-program.ts';
 import { startGuard, type GuardProcess } from './guard-process.ts';
 import { GUARD_USER, GuardedEtcd, install, type GuardedEtcdOptions } from './guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from './kube-apiserver.ts';
-import { roundRobin, type Listener } from './loopback.ts';
+import { startRoundRobin, type Listener } from './loopback.ts';
 import type { ProcessExit } from './managed-process.ts';
 import { until } from './until.ts';
 
@@ -53,14 +53,14 @@ export class MixedCluster {
 
   /** Without any replica. */
   static async start(program: string): Promise<MixedCluster> {
-    const programs = { old: await earlierProgram(), new: program };
+    const programs = { old: await buildEarlierProgram(), new: program };
     const api = await startKubeApiserver();
     try {
       await api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: PROTECTED } });
       await install(api, []);
       const authority = await CertificateAuthority.create('etcd-guard authority');
       const targets: string[] = [];
-      const balancer = await roundRobin(targets);
+      const balancer = await startRoundRobin(targets);
       await api.apply(webhookConfiguration(balancer.port, authority.cert));
       return new MixedCluster({ api, programs, authority, balancer, targets });
     } catch (error) {
@@ -76,7 +76,7 @@ export class MixedCluster {
 
   /** Ready, but asked by nobody. */
   async startReplica(age: Age): Promise<GuardProcess> {
-    const kubeconfig = await this.api.kubeconfigFor({ user: GUARD_USER });
+    const kubeconfig = await this.api.writeKubeconfig({ user: GUARD_USER });
     const guard = await startGuard({
       program: this.#programs[age],
       guards: null,
@@ -100,7 +100,7 @@ export class MixedCluster {
   /** Ends a replica as Kubernetes does: new connections reach it until it says that it is not ready. */
   async remove(replica: Replica): Promise<ProcessExit> {
     const { guard } = replica;
-    guard.process.signal('SIGTERM');
+    guard.process.sendSignal('SIGTERM');
     // On a busy machine it may have ended before it is asked.
     const hasEnded = (): boolean => guard.process.exited !== undefined;
     await until('the replica is not ready', async () => hasEnded() || !(await isReady(guard)));

@@ -1,8 +1,8 @@
-import { provided } from './provided.ts';
+import { runProvider } from './provided.ts';
 
 /** The directory with etcd and etcdctl one minor version newer than those installed; throws, with what the script says, if there is none. */
-export async function newerEtcd(): Promise<string> {
-  const { exitCode, stdout, stderr } = await provided('newer-etcd.sh');
+export async function findNewerEtcd(): Promise<string> {
+  const { exitCode, stdout, stderr } = await runProvider('newer-etcd.sh');
   if (exitCode === 0) return stdout;
   // Before that is what it tried.
   const why = stderr.split('\n').at(-1) ?? '';

@@ -1,4 +1,4 @@
-import { describe, it } from 'vitest';
+import { describe, test } from 'vitest';
 
 /*
  * For files that run a second time, on the oldest Kubernetes: what does not depend on the version of the API server is
@@ -9,12 +9,12 @@ const IS_SECOND_RUN = process.env['ON_OLDEST_KUBERNETES'] !== undefined;
 type Declare = (name: string, body: () => void | Promise<void>, timeoutMs?: number) => unknown;
 
 export const describeOnce: Declare = IS_SECOND_RUN ? () => undefined : describe;
-export const itOnce: Declare = IS_SECOND_RUN ? () => undefined : it;
+export const testOnce: Declare = IS_SECOND_RUN ? () => undefined : test;
 
-/** Cases for `it.each`. */
+/** Cases for `test.each`. */
 export function casesOnce<T>(cases: readonly T[]): readonly T[] {
   return IS_SECOND_RUN ? [] : cases;
 }
 
 /** Declares a slow test in a file of the main job: `scripts/test.sh e2e` runs it, `main` does not. */
-export const itInFullRun: Declare = process.env['MAIN_JOB_ONLY'] === 'true' ? () => undefined : it;
+export const testInFullRun: Declare = process.env['MAIN_JOB_ONLY'] === 'true' ? () => undefined : test;

@@ -1,27 +1,27 @@
 import type { Plugin } from 'vitest/config';
-import { currentKubectl } from './current-kubectl.ts';
+import { findCurrentKubectl } from './current-kubectl.ts';
 import { requireHistory } from './earlier-program.ts';
-import { helmBinary } from './helm.ts';
-import { kubernetesBinaries } from './kubernetes-binaries.ts';
-import { loginEtcd } from './login-etcd.ts';
-import { newerEtcd } from './newer-etcd.ts';
-import { otherNode } from './other-node.ts';
+import { findHelmBinary } from './helm.ts';
+import { findKubernetesBinaries } from './kubernetes-binaries.ts';
+import { findLoginEtcd } from './login-etcd.ts';
+import { findNewerEtcd } from './newer-etcd.ts';
+import { findOtherNode } from './other-node.ts';
 import { requirePlatform } from './platform.ts';
-import { WrongSetting } from './provided.ts';
+import { InvalidSetting } from './provided.ts';
 import { MissingBinary, requireBinary } from './require-binary.ts';
 import { requireStallableDisk } from './stalled-disk.ts';
 
 /** Parts that are more than a program in the PATH; each throws if it is missing. */
 const BEYOND_PATH: Readonly<Record<string, () => unknown>> = {
-  kubernetes: () => kubernetes('--quick'),
-  'kube-controller-manager': async () => requireBinary('kube-controller-manager', await kubernetes('--quick')),
-  'kube-scheduler': async () => requireBinary('kube-scheduler', await kubernetes('--quick')),
-  'oldest kubernetes': () => kubernetes('--oldest'),
-  'current kubectl': currentKubectl,
-  helm: helmBinary,
-  'login etcd': loginEtcd,
-  'newer etcd': newerEtcd,
-  'other Nodes': () => Promise.all([otherNode(20), otherNode(22), otherNode(26)]),
+  kubernetes: () => findKubernetes('--quick'),
+  'kube-controller-manager': async () => requireBinary('kube-controller-manager', await findKubernetes('--quick')),
+  'kube-scheduler': async () => requireBinary('kube-scheduler', await findKubernetes('--quick')),
+  'oldest kubernetes': () => findKubernetes('--oldest'),
+  'current kubectl': findCurrentKubectl,
+  helm: findHelmBinary,
+  'login etcd': findLoginEtcd,
+  'newer etcd': findNewerEtcd,
+  'other Nodes': () => Promise.all([findOtherNode(20), findOtherNode(22), findOtherNode(26)]),
   history: requireHistory,
   strace: requireStallableDisk,
   linux: () => {
@@ -123,7 +123,7 @@ const OLDEST = ['certificates', 'crd', 'deploy', 'installation', 'locks', 'webho
 export type Needs = readonly (readonly [file: string, parts: readonly string[]])[];
 
 /** Those of a folder. */
-export function needsIn(folder: string): Needs {
+export function listNeeds(folder: string): Needs {
   return Object.entries(NEEDS).filter(([file]) => file.startsWith(folder));
 }
 
@@ -142,27 +142,27 @@ export const NEEDS_ON_OLDEST: Needs = OLDEST.map((file) => [file, [...(NEEDS[fil
 /** Kept, as to look for it again may be to try a download again. */
 const atHand = new Map<string, Promise<string | undefined>>();
 
-async function kubernetes(which: '--quick' | '--oldest'): Promise<string> {
-  const found = atHand.get(which) ?? kubernetesBinaries(which);
+async function findKubernetes(which: '--quick' | '--oldest'): Promise<string> {
+  const found = atHand.get(which) ?? findKubernetesBinaries(which);
   atHand.set(which, found);
   const directory = await found;
   if (directory === undefined) throw new MissingBinary('kube-apiserver');
   return directory;
 }
 
-/** Of a part that this machine has not: what is missing, and what provides it. Throws a WrongSetting. */
-export async function lackOf(part: string): Promise<string | undefined> {
+/** Of a part that this machine has not: what is missing, and what provides it. Throws a InvalidSetting. */
+export async function findMissingPart(part: string): Promise<string | undefined> {
   try {
     await (BEYOND_PATH[part] ?? (() => requireBinary(part)))();
     return undefined;
   } catch (error) {
-    if (error instanceof WrongSetting) throw error;
+    if (error instanceof InvalidSetting) throw error;
     return error instanceof Error ? error.message : String(error);
   }
 }
 
 /** Those that can't run here, each with all that it lacks; each part is looked for once. */
-export async function incomplete(
+export async function findIncomplete(
   needs: Needs,
   lack: (part: string) => Promise<string | undefined>,
 ): Promise<ReadonlyMap<string, string>> {
@@ -186,7 +186,7 @@ export function leaveOutIncomplete(needs: Needs): Plugin {
     // oxlint-disable-next-line typescript/no-misused-promises -- Vitest waits for it, whatever its type says
     async configureVitest({ vitest, project }) {
       if (process.env['CI']) return;
-      const files = await incomplete(needs, lackOf);
+      const files = await findIncomplete(needs, findMissingPart);
       for (const [file, why] of files) process.stderr.write(`LEFT OUT ${file}: ${why}\n`);
       project.config.exclude.push(...files.keys());
       if (files.size > 0) vitest.config.passWithNoTests = true;
@@ -201,7 +201,7 @@ export function onOldestKubernetes(): Plugin {
     // oxlint-disable-next-line typescript/no-misused-promises -- Vitest waits for it, whatever its type says
     async configureVitest({ project }) {
       // With none of them it is not to be the current one.
-      const found = await kubernetesBinaries('--oldest');
+      const found = await findKubernetesBinaries('--oldest');
       project.config.env = {
         KUBEBUILDER_ASSETS: found ?? 'no oldest Kubernetes',
         ON_OLDEST_KUBERNETES: 'true',

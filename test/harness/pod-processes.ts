@@ -7,7 +7,7 @@ import { KubeError, type KubeClient, type KubeObject } from './kube-client.ts';
 import type { KubeletOptions } from './kubelet.ts';
 import { ManagedProcess } from './managed-process.ts';
 import { requirePlatform } from './platform.ts';
-import { temporaryDirectory } from './reaper.ts';
+import { createTemporaryDirectory } from './reaper.ts';
 import { until } from './until.ts';
 
 const named = z.looseObject({ name: z.string() });
@@ -40,7 +40,7 @@ const data = z.looseObject({ data: z.record(z.string(), z.string()).default({}) 
 
 export interface PodProcessesOptions {
   /** From `allocateAddresses`. */
-  readonly addressOf: (namespace: string, pod: string) => string;
+  readonly getAddress: (namespace: string, pod: string) => string;
   /** The directory in which each claim gets one that outlives its pods; otherwise claims are as emptyDirs. */
   readonly claimsDirectory?: string;
   /** Files that the image has, by their paths; any may be run. */
@@ -48,7 +48,7 @@ export interface PodProcessesOptions {
 }
 
 /** Returns a function that gives each pod's name a lasting loopback address, which begins with these three bytes. */
-export function allocateAddresses(network: string): PodProcessesOptions['addressOf'] {
+export function allocateAddresses(network: string): PodProcessesOptions['getAddress'] {
   const addresses = new Map<string, string>();
   return (namespace, pod) => {
     const key = `${namespace}/${pod}`;
@@ -63,36 +63,36 @@ export function allocateAddresses(network: string): PodProcessesOptions['address
  * a loopback address of its own: its etcd is told just what the pod's object says. What it writes is gone with the pod,
  * except on claims in `claimsDirectory`.
  */
-export function runsCommands(
+export function createCommandRunner(
   api: KubeApiserver,
-  { addressOf, claimsDirectory, image = {} }: PodProcessesOptions,
+  { getAddress, claimsDirectory, image = {} }: PodProcessesOptions,
 ): KubeletOptions['run'] {
   requirePlatform('linux');
   return async (pod) => {
     const { name, namespace = '' } = pod.metadata;
     const spec = podSpec.parse(pod.spec);
-    const podIP = addressOf(namespace, name);
-    const directory = await temporaryDirectory('pod');
-    const here = (text: string): string =>
-      localized(text, spec, {
+    const podIP = getAddress(namespace, name);
+    const directory = await createTemporaryDirectory('pod');
+    const localizeHere = (text: string): string =>
+      localize(text, spec, {
         root: directory.path,
         files: Object.keys(image),
         podIP,
         name,
-        addressOf: (peer) => addressOf(namespace, peer),
+        getAddress: (peer) => getAddress(namespace, peer),
       });
-    for (const [path, text] of Object.entries(image)) await write(here(path), here(text));
+    for (const [path, text] of Object.entries(image)) await write(localizeHere(path), localizeHere(text));
     if (claimsDirectory !== undefined) {
-      await linkClaims(api.admin, namespace, spec, { here, claimsDirectory });
+      await linkClaims(api.admin, namespace, spec, { localizeHere, claimsDirectory });
     }
-    await writeVolumes(api.admin, namespace, spec, here);
+    await writeVolumes(api.admin, namespace, spec, localizeHere);
     const [{ command, args, env }] = spec.containers;
-    const [program = '', ...rest] = [...command, ...args].map(here);
-    const variables = env.map((one) => [one.name, here(one.value ?? '')] as const);
+    const [program = '', ...rest] = [...command, ...args].map(localizeHere);
+    const variables = env.map((one) => [one.name, localizeHere(one.value ?? '')] as const);
     const started = await ManagedProcess.start(program, rest, {
       name: `etcd of pod ${name}`,
       cwd: directory.path,
-      env: { ...environment(podIP, rest), ...Object.fromEntries(variables) },
+      env: { ...buildEnvironment(podIP, rest), ...Object.fromEntries(variables) },
       ready: ({ output }) => output.includes('ready to serve client requests'),
     });
     return {
@@ -107,7 +107,7 @@ export function runsCommands(
 }
 
 /** In a container loopback is its own, and so is the port for other members that etcd takes there. */
-function environment(podIP: string, words: readonly string[]): NodeJS.ProcessEnv {
+function buildEnvironment(podIP: string, words: readonly string[]): NodeJS.ProcessEnv {
   const isTold = words.some((word) => /listen-peer-urls|config-file/.test(word));
   return {
     PATH: process.env['PATH'],
@@ -121,11 +121,11 @@ interface Place {
   readonly files: readonly string[];
   readonly podIP: string;
   readonly name: string;
-  readonly addressOf: (pod: string) => string;
+  readonly getAddress: (pod: string) => string;
 }
 
 /** Addresses, names in DNS and paths as they are on this machine. */
-function localized(text: string, { subdomain, containers: [{ volumeMounts }] }: PodSpec, place: Place): string {
+function localize(text: string, { subdomain, containers: [{ volumeMounts }] }: PodSpec, place: Place): string {
   const own = text
     .replaceAll('$(POD_NAME)', place.name)
     .replaceAll('$(POD_IP)', place.podIP)
@@ -133,7 +133,7 @@ function localized(text: string, { subdomain, containers: [{ volumeMounts }] }: 
   const reached =
     subdomain === undefined
       ? own
-      : own.replaceAll(new RegExp(`([-a-z0-9]+)\\.${subdomain}\\b`, 'g'), (_, peer: string) => place.addressOf(peer));
+      : own.replaceAll(new RegExp(`([-a-z0-9]+)\\.${subdomain}\\b`, 'g'), (_, peer: string) => place.getAddress(peer));
   const paths = [...place.files, ...volumeMounts.map(({ mountPath }) => mountPath)];
   return paths.reduce((all, path) => all.replaceAll(path, join(place.root, path)), reached);
 }
@@ -147,7 +147,7 @@ async function linkClaims(
   admin: KubeClient,
   namespace: string,
   { volumes, containers: [{ volumeMounts }] }: PodSpec,
-  { here, claimsDirectory }: { here: (text: string) => string; claimsDirectory: string },
+  { localizeHere, claimsDirectory }: { localizeHere: (text: string) => string; claimsDirectory: string },
 ): Promise<void> {
   for (const { name, mountPath } of volumeMounts) {
     const claim = volumes.find((one) => one.name === name)?.persistentVolumeClaim;
@@ -156,8 +156,8 @@ async function linkClaims(
     // By its uid: a new claim of an old name is empty.
     const volume = join(claimsDirectory, (await admin.get(path)).metadata.uid ?? '');
     await mkdir(volume, { recursive: true });
-    await mkdir(dirname(here(mountPath)), { recursive: true });
-    await symlink(volume, here(mountPath));
+    await mkdir(dirname(localizeHere(mountPath)), { recursive: true });
+    await symlink(volume, localizeHere(mountPath));
   }
 }
 
@@ -184,7 +184,7 @@ async function writeVolumes(
 }
 
 /** Binds pods to a node that is not cordoned, as a scheduler does, until the signal. */
-export async function schedules(
+export async function runScheduler(
   { admin }: KubeApiserver,
   nodes: readonly string[],
   signal: AbortSignal,
@@ -196,7 +196,7 @@ export async function schedules(
     const target = { apiVersion: 'v1', kind: 'Node', name: open.metadata.name };
     const binding = { apiVersion: 'v1', kind: 'Binding', metadata: { name, namespace }, target };
     const path = `/api/v1/namespaces/${namespace}/pods/${name}/binding`;
-    return admin.text('POST', path, binding).then(
+    return admin.requestText('POST', path, binding).then(
       () => true,
       // Bound by the event before, or gone.
       (error: unknown) => error instanceof KubeError && [404, 409].includes(error.code),

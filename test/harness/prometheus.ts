@@ -2,9 +2,9 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
 import { z } from 'zod';
-import { freePort } from './loopback.ts';
+import { findFreePort } from './loopback.ts';
 import { ManagedProcess } from './managed-process.ts';
-import { temporaryDirectory, type TemporaryDirectory } from './reaper.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from './reaper.ts';
 import { requireBinary } from './require-binary.ts';
 import { until } from './until.ts';
 
@@ -35,7 +35,7 @@ const answerSchema = z.object({
 /** Starts a Prometheus on loopback with nothing in its database. */
 export async function startPrometheus(options: PrometheusOptions): Promise<Prometheus> {
   const prometheus = requireBinary('prometheus');
-  const directory = await temporaryDirectory('prometheus');
+  const directory = await createTemporaryDirectory('prometheus');
   const interval = `${options.scrapeIntervalSeconds ?? 1}s`;
   const config = join(directory.path, 'prometheus.yaml');
   await writeFile(
@@ -50,7 +50,7 @@ export async function startPrometheus(options: PrometheusOptions): Promise<Prome
       scrape_configs: options.scrapeConfigs,
     }),
   );
-  const address = `127.0.0.1:${await freePort()}`;
+  const address = `127.0.0.1:${await findFreePort()}`;
   const url = `http://${address}`;
   try {
     const process = await ManagedProcess.start(

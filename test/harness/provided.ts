@@ -13,16 +13,20 @@ export interface Provided {
 }
 
 /** A variable of the environment names what can't be used: no reason to go on with something else. */
-export class WrongSetting extends Error {
-  override readonly name = 'WrongSetting';
+export class InvalidSetting extends Error {
+  override readonly name = 'InvalidSetting';
 }
 
-/** Runs one of the scripts that find or fetch a part. Throws a WrongSetting, and nothing else. */
-export async function provided(script: string, args: readonly string[] = [], showProgress = false): Promise<Provided> {
+/** Runs one of the scripts that find or fetch a part. Throws a InvalidSetting, and nothing else. */
+export async function runProvider(
+  script: string,
+  args: readonly string[] = [],
+  showProgress = false,
+): Promise<Provided> {
   const { exitCode, stdout, stderr } = await execa(fileURLToPath(new URL(script, SCRIPTS)), args, {
     reject: false,
     stderr: showProgress ? ['inherit', 'pipe'] : 'pipe',
   });
-  if (exitCode === WRONG_SETTING) throw new WrongSetting(stderr);
+  if (exitCode === WRONG_SETTING) throw new InvalidSetting(stderr);
   return { exitCode, stdout, stderr };
 }

@@ -30,14 +30,14 @@ export async function connectProxy(names: Names, login?: string): Promise<Proxy>
     } else if (address === undefined) {
       socket.end('HTTP/1.1 502 Bad Gateway\r\n\r\n');
     } else {
-      passOn(socket, address, () => socket.write('HTTP/1.1 200 Connection established\r\n\r\n'));
+      forward(socket, address, () => socket.write('HTTP/1.1 200 Connection established\r\n\r\n'));
     }
   });
-  return listening(server, asked);
+  return listen(server, asked);
 }
 
 /** A SOCKS 5 proxy without a login, for names only: addresses are refused. */
-export async function socksProxy(names: Names): Promise<Proxy> {
+export async function startSocksProxy(names: Names): Promise<Proxy> {
   const asked: string[] = [];
   const server = createTcpServer((socket) => {
     socket.on('error', () => undefined);
@@ -51,14 +51,14 @@ export async function socksProxy(names: Names): Promise<Proxy> {
         const answer = (code: number): unknown => socket.write(Buffer.from([5, code, 0, 1, 0, 0, 0, 0, 0, 0]));
         // 4: host unreachable.
         if (address === undefined) answer(4);
-        else passOn(socket, address, () => answer(0));
+        else forward(socket, address, () => answer(0));
       });
     });
   });
-  return listening(server, asked);
+  return listen(server, asked);
 }
 
-function passOn(socket: NodeJS.ReadWriteStream & { destroy(): void }, address: string, ready: () => unknown): void {
+function forward(socket: NodeJS.ReadWriteStream & { destroy(): void }, address: string, ready: () => unknown): void {
   const [host = '', port = ''] = address.split(':');
   const target: Socket = connect(Number(port), host, () => {
     ready();
@@ -73,7 +73,7 @@ function passOn(socket: NodeJS.ReadWriteStream & { destroy(): void }, address: s
   }
 }
 
-async function listening(server: Server, asked: readonly string[]): Promise<Proxy> {
+async function listen(server: Server, asked: readonly string[]): Promise<Proxy> {
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   return {

@@ -29,7 +29,7 @@ done
 
 let current: ChildProcess | undefined;
 
-function tell(line: string): void {
+function sendToReaper(line: string): void {
   current ??= startReaper();
   current.stdin?.write(`${line}\n`);
 }
@@ -51,12 +51,12 @@ function startReaper(): ChildProcess {
 
 /** The process is ended, by its id, should it outlive this one. */
 export function reapProcess(pid: number): void {
-  tell(`started ${pid}`);
+  sendToReaper(`started ${pid}`);
 }
 
 /** The process has ended: its id may soon be someone else's. */
 export function forgetProcess(pid: number): void {
-  tell(`ended ${pid}`);
+  sendToReaper(`ended ${pid}`);
 }
 
 /** Clears everything away now, and resolves when that is done: for a program that is interrupted. */
@@ -76,9 +76,9 @@ export interface TemporaryDirectory {
 }
 
 /** A fresh directory that is removed by `remove`, or when this process ends. */
-export async function temporaryDirectory(prefix: string): Promise<TemporaryDirectory> {
+export async function createTemporaryDirectory(prefix: string): Promise<TemporaryDirectory> {
   const path = await mkdtemp(join(tmpdir(), `${prefix}-`));
-  tell(`made ${path}`);
+  sendToReaper(`made ${path}`);
   // A process that was just killed may still write its last file: hence the retries.
   return {
     path,

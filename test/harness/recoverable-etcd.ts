@@ -2,16 +2,16 @@ import { execa } from 'execa';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { bindClaim, claimOf, CLAIMS } from './claims.ts';
+import { bindClaim, getClaimName, CLAIMS } from './claims.ts';
 import { etcdEnvironment } from './etcd-cluster.ts';
 import { askGateway } from './etcd-gateway.ts';
 import type { KubeApiserver } from './kube-apiserver.ts';
 import type { KubeObject } from './kube-client.ts';
 import { startKubelet, type Kubelet, type RunningPod } from './kubelet.ts';
-import { freePort } from './loopback.ts';
+import { findFreePort } from './loopback.ts';
 import { ManagedProcess } from './managed-process.ts';
-import { addMember, memberList, removeMember } from './member-list.ts';
-import { temporaryDirectory, type TemporaryDirectory } from './reaper.ts';
+import { addMember, readMemberList, removeMember } from './member-list.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from './reaper.ts';
 import { requireBinary } from './require-binary.ts';
 import { statefulSet } from './stateful-etcd.ts';
 import { until } from './until.ts';
@@ -68,9 +68,9 @@ export class RecoverableEtcd {
   static async start(api: KubeApiserver, options: RecoverableEtcdOptions): Promise<RecoverableEtcd> {
     const host = `127.0.0.${options.firstHost}`;
     const etcd = new RecoverableEtcd(api, options, {
-      clientPort: await freePort(host),
-      peerPort: await freePort(host),
-      directory: await temporaryDirectory('recoverable-etcd'),
+      clientPort: await findFreePort(host),
+      peerPort: await findFreePort(host),
+      directory: await createTemporaryDirectory('recoverable-etcd'),
     });
     const run = (pod: KubeObject): Promise<RunningPod> => etcd.#runPod(pod);
     etcd.#kubelet = await startKubelet({ api, nodeName: options.name, run });
@@ -171,7 +171,7 @@ export class RecoverableEtcd {
   async removeMember(ordinal: number): Promise<void> {
     const name = this.getPodName(ordinal);
     const isRemoved = async (): Promise<boolean> => {
-      const member = (await memberList(this.#etcdctl)).find((listed) => listed.name === name);
+      const member = (await readMemberList(this.#etcdctl)).find((listed) => listed.name === name);
       if (member !== undefined) await removeMember(this.#etcdctl, member.id);
       return member === undefined;
     };
@@ -193,7 +193,7 @@ export class RecoverableEtcd {
     const ordinal = Number(name.split('-').at(-1));
     let volume = pod;
     if (this.#options.volumes === 'claims') {
-      volume = await this.#api.admin.get(`${CLAIMS}/${claimOf(name)}`);
+      volume = await this.#api.admin.get(`${CLAIMS}/${getClaimName(name)}`);
       await bindClaim(this.#api, volume);
     }
     this.#dataDirs.set(ordinal, join(this.#resources.directory.path, `${volume.metadata.uid}`));

@@ -66,21 +66,21 @@ export class ReviewStream {
   }
 
   /** Waits until that much more has happened. */
-  async goesOn(more: Partial<StreamCounts>): Promise<void> {
+  async waitForProgress(more: Partial<StreamCounts>): Promise<void> {
     const before = this.counts;
-    const behind = (): readonly string[] =>
+    const listLagging = (): readonly string[] =>
       Object.entries({ asked: 0, deleted: 0, evicted: 0, ...more })
-        .filter(([key, count]) => this.#count(key) - countIn(before, key) < count)
+        .filter(([key, count]) => this.#count(key) - increment(before, key) < count)
         .map(([key]) => key);
     const what = `the stream goes on by ${JSON.stringify(more)}`;
-    await until(what, () => behind().length === 0, { timeoutMs: 90_000 });
+    await until(what, () => listLagging().length === 0, { timeoutMs: 90_000 });
   }
 
   /**
    * So many dry runs at once that the API server has to open new connections: as long as its idle ones are
    * enough, a replica that has come meanwhile is not asked.
    */
-  async opensConnections(): Promise<void> {
+  async openConnections(): Promise<void> {
     const shifts = Array.from({ length: MORE_THAN_IDLE }, (_, shift) => shift);
     await Promise.all(shifts.map((shift) => this.#ask(shift)));
   }
@@ -93,7 +93,7 @@ export class ReviewStream {
   }
 
   #count(key: string): number {
-    return countIn(this.#counts, key);
+    return increment(this.#counts, key);
   }
 
   async #loop(step: () => Promise<void>): Promise<void> {
@@ -109,7 +109,7 @@ export class ReviewStream {
   }
 
   /** Each member in turn, so that none is asked for again and again while it is away. */
-  #next(what: 'ask' | 'take', shift = 0): EtcdMember {
+  #pickNext(what: 'ask' | 'take', shift = 0): EtcdMember {
     const { members } = this.#etcd.etcd;
     const member = members[(this.#turns[what] + shift) % members.length];
     if (member === undefined) throw new Error('no members');
@@ -118,14 +118,14 @@ export class ReviewStream {
   }
 
   async #ask(shift: number): Promise<void> {
-    const { name } = this.#next('ask', shift);
+    const { name } = this.#pickNext('ask', shift);
     const outcome = await this.#request(() => this.#api.admin.delete(this.#etcd.podPath(name), { dryRun: ['All'] }));
     if (outcome !== 'moot') this.#counts.asked += 1;
   }
 
   /** Of any member, also of the leader, which an eviction moves. */
   async #take(how: 'deleted' | 'evicted'): Promise<void> {
-    const member = this.#next('take');
+    const member = this.#pickNext('take');
     const outcome = await this.#request(() =>
       how === 'deleted' ? this.#api.admin.delete(this.#etcd.podPath(member.name)) : this.#etcd.evict(member.name),
     );
@@ -133,10 +133,10 @@ export class ReviewStream {
     if (outcome !== 'allowed') return;
     this.#counts[how] += 1;
     // Somebody else may take it again as soon as it is healthy, and bring it back at the same time.
-    await until(`${member.name} is brought back`, () => this.#replaced(member));
+    await until(`${member.name} is brought back`, () => this.#waitUntilReplaced(member));
   }
 
-  async #replaced(member: EtcdMember): Promise<true> {
+  async #waitUntilReplaced(member: EtcdMember): Promise<true> {
     await this.#etcd.replace(member);
     return true;
   }
@@ -166,8 +166,8 @@ export class ReviewStream {
   /** Looks at each voter that is going whether another one is away. */
   async #watch(): Promise<void> {
     const handlers = {
-      synced: (pods: readonly KubeObject[]) => pods.forEach((pod) => this.#changed(pod)),
-      changed: (pod: KubeObject) => this.#changed(pod),
+      synced: (pods: readonly KubeObject[]) => pods.forEach((pod) => this.#onChanged(pod)),
+      changed: (pod: KubeObject) => this.#onChanged(pod),
       deleted: ({ metadata }: KubeObject) => void this.#pods.delete(metadata.name),
     };
     const path = `/api/v1/namespaces/${this.#etcd.namespace}/pods`;
@@ -177,7 +177,7 @@ export class ReviewStream {
     });
   }
 
-  #changed(pod: KubeObject): void {
+  #onChanged(pod: KubeObject): void {
     const { name, uid } = pod.metadata;
     const before = this.#pods.get(name);
     this.#pods.set(name, pod);
@@ -195,7 +195,7 @@ export class ReviewStream {
   }
 }
 
-function countIn(counts: StreamCounts, key: string): number {
+function increment(counts: StreamCounts, key: string): number {
   return Number(new Map(Object.entries(counts)).get(key) ?? 0);
 }
 

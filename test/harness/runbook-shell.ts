@@ -3,7 +3,7 @@ import { chmod, writeFile } from 'node:fs/promises';
 import { delimiter, dirname, join } from 'node:path';
 import type { CommandResult, EtcdCluster } from './etcd-cluster.ts';
 import type { KubeApiserver } from './kube-apiserver.ts';
-import { temporaryDirectory, type TemporaryDirectory } from './reaper.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from './reaper.ts';
 import { requireBinary } from './require-binary.ts';
 
 /**
@@ -39,7 +39,7 @@ export class RunbookShell {
   }
 
   static async open(api: KubeApiserver, etcd: EtcdCluster, program: string): Promise<RunbookShell> {
-    const directory = await temporaryDirectory('runbook');
+    const directory = await createTemporaryDirectory('runbook');
     const file = join(directory.path, 'kubectl');
     await writeFile(file, KUBECTL);
     await chmod(file, 0o755);

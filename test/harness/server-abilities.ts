@@ -10,16 +10,16 @@ const resourcesSchema = z.object({
 const groupSchema = z.object({ preferredVersion: z.object({ groupVersion: z.string() }) });
 
 /** `policy/v1`, or what the Evictions that it takes are called instead. */
-export async function evictionVersion({ admin }: Server): Promise<string> {
-  const { resources } = resourcesSchema.parse(JSON.parse(await admin.text('GET', '/api/v1')));
+export async function readEvictionVersion({ admin }: Server): Promise<string> {
+  const { resources } = resourcesSchema.parse(JSON.parse(await admin.requestText('GET', '/api/v1')));
   const { group, version } = resources.find(({ name }) => name === 'pods/eviction') ?? {};
   if (group === undefined || version === undefined) throw new Error('it takes no Evictions');
   return `${group}/${version}`;
 }
 
 /** `policy/v1`, or what its PodDisruptionBudgets are called instead. */
-export async function budgetVersion({ admin }: Server): Promise<string> {
-  const group = groupSchema.parse(JSON.parse(await admin.text('GET', '/apis/policy')));
+export async function readBudgetVersion({ admin }: Server): Promise<string> {
+  const group = groupSchema.parse(JSON.parse(await admin.requestText('GET', '/apis/policy')));
   return group.preferredVersion.groupVersion;
 }
 
@@ -43,7 +43,7 @@ export async function hasCel({ admin }: Server): Promise<boolean> {
 
 /** Whether it can refuse requests by policies of its own, without a webhook. */
 export async function hasAdmissionPolicies({ admin }: Server): Promise<boolean> {
-  const resources = await admin.text('GET', '/apis/admissionregistration.k8s.io/v1');
+  const resources = await admin.requestText('GET', '/apis/admissionregistration.k8s.io/v1');
   return resources.includes('"validatingadmissionpolicies"');
 }
 
@@ -68,7 +68,7 @@ export async function hasMatchConditions({ admin }: Server): Promise<boolean> {
 
 /** Whether budgets can say which pods may always be evicted. */
 export async function hasEvictionPolicies(server: Server): Promise<boolean> {
-  const apiVersion = await budgetVersion(server);
+  const apiVersion = await readBudgetVersion(server);
   const kept = await server.admin.create(`/apis/${apiVersion}/namespaces/default/poddisruptionbudgets?dryRun=All`, {
     apiVersion,
     kind: 'PodDisruptionBudget',
@@ -97,19 +97,19 @@ export async function hasOrdinals({ admin }: Server): Promise<boolean> {
 
 /** Whether containers of a running pod can be resized. */
 export async function hasResize({ admin }: Server): Promise<boolean> {
-  const { resources } = resourcesSchema.parse(JSON.parse(await admin.text('GET', '/api/v1')));
+  const { resources } = resourcesSchema.parse(JSON.parse(await admin.requestText('GET', '/api/v1')));
   return resources.some(({ name }) => name === 'pods/resize');
 }
 
 /** Whether the limits of a running pod as a whole can be resized. */
 export async function hasPodResize({ admin }: Server): Promise<boolean> {
   const enabled = /^kubernetes_feature_enabled\{name="InPlacePodLevelResourcesVerticalScaling".* 1$/m;
-  return enabled.test(await admin.text('GET', '/metrics'));
+  return enabled.test(await admin.requestText('GET', '/metrics'));
 }
 
 /** Whether requests can be given a priority level of their own by a FlowSchema of v1. */
 export async function hasFlowControl({ admin }: Server): Promise<boolean> {
-  return admin.text('GET', '/apis/flowcontrol.apiserver.k8s.io/v1').then(
+  return admin.requestText('GET', '/apis/flowcontrol.apiserver.k8s.io/v1').then(
     () => true,
     () => false,
   );

@@ -5,7 +5,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { stringify } from 'yaml';
-import { temporaryDirectory } from './reaper.ts';
+import { createTemporaryDirectory } from './reaper.ts';
 
 /**
  * Takes the API server's calls to webhooks behind a Service to processes of this machine, as kube-proxy does to
@@ -19,8 +19,8 @@ export interface ServiceNetwork {
   close(): Promise<void>;
 }
 
-export async function serviceNetwork(): Promise<ServiceNetwork> {
-  const directory = await temporaryDirectory('egress');
+export async function startServiceNetwork(): Promise<ServiceNetwork> {
+  const directory = await createTemporaryDirectory('egress');
   const udsName = join(directory.path, 'proxy');
   const config = join(directory.path, 'egress.yaml');
   const transport = { uds: { udsName } };

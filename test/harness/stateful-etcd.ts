@@ -1,10 +1,10 @@
 import { startEtcdCluster, type EtcdCluster, type EtcdClusterOptions } from './etcd-cluster.ts';
-import { claim, runsMembersOf } from './etcd-pods.ts';
-import { nodeOf } from './guarded-cluster.ts';
+import { claim, createMemberRunner } from './etcd-pods.ts';
+import { getNode } from './guarded-cluster.ts';
 import type { KubeApiserver } from './kube-apiserver.ts';
 import type { KubeObject } from './kube-client.ts';
 import { startKubelet, type Kubelet, type KubeletOptions } from './kubelet.ts';
-import { freePort } from './loopback.ts';
+import { findFreePort } from './loopback.ts';
 
 const PODS = '/api/v1/namespaces/default/pods';
 
@@ -23,7 +23,7 @@ export interface StatefulEtcdOptions {
   readonly spec?: (etcd: EtcdCluster) => unknown;
   /** Each pod has its data on a claim of its own, `data-POD`. */
   readonly claims?: boolean;
-  /** What runs a pod instead of `runsMembersOf`. */
+  /** What runs a pod instead of `createMemberRunner`. */
   readonly run?: (etcd: EtcdCluster) => KubeletOptions['run'];
 }
 
@@ -52,16 +52,16 @@ export class StatefulEtcd {
   }
 
   static async start(api: KubeApiserver, options: StatefulEtcdOptions): Promise<StatefulEtcd> {
-    const { name, firstHost, run = runsMembersOf } = options;
+    const { name, firstHost, run = createMemberRunner } = options;
     const hosts = [0, 1, 2].map((ordinal) => `127.0.0.${firstHost + ordinal}`);
     const etcd = await startEtcdCluster({
       ...options.etcd,
       names: hosts.map((_, ordinal) => `${name}-${ordinal}`),
       hosts,
-      clientPort: await freePort(hosts[0]),
+      clientPort: await findFreePort(hosts[0]),
     });
     const kubelets = await Promise.all(
-      etcd.members.map((member) => startKubelet({ api, nodeName: nodeOf(member.name), run: run(etcd) })),
+      etcd.members.map((member) => startKubelet({ api, nodeName: getNode(member.name), run: run(etcd) })),
     );
     const stateful = new StatefulEtcd(api, options, { etcd, kubelets });
     stateful.#bindPods();
@@ -82,17 +82,17 @@ export class StatefulEtcd {
       headlessService(this.#options.name),
       statefulSet(this.#options, { ...pods, spec: this.#options.spec?.(this.etcd) }),
     );
-    await this.rolledOut();
+    await this.waitForRollout();
   }
 
-  async rolledOut(): Promise<void> {
+  async waitForRollout(): Promise<void> {
     const args = ['rollout', 'status', `statefulset/${this.#options.name}`, '--timeout=90s'];
     const { exitCode, stdout, stderr } = await this.#api.kubectl(...args);
     if (exitCode !== 0) throw new Error(`${stdout}\n${stderr}`);
     await this.etcd.waitHealthy();
   }
 
-  pods(): Promise<readonly KubeObject[]> {
+  listPods(): Promise<readonly KubeObject[]> {
     return this.#api.admin.list(`${PODS}?labelSelector=app%3D${this.#options.name}`);
   }
 
@@ -116,11 +116,11 @@ export class StatefulEtcd {
   #bind({ metadata: { name }, spec }: KubeObject): void {
     if (spec?.['nodeName'] !== undefined) return;
     this.#api.admin
-      .text('POST', `${PODS}/${name}/binding`, {
+      .requestText('POST', `${PODS}/${name}/binding`, {
         apiVersion: 'v1',
         kind: 'Binding',
         metadata: { name, namespace: 'default' },
-        target: { apiVersion: 'v1', kind: 'Node', name: nodeOf(name) },
+        target: { apiVersion: 'v1', kind: 'Node', name: getNode(name) },
       })
       // Bound by the event before, or gone.
       .catch(() => undefined);

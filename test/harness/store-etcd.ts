@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { provided } from './provided.ts';
+import { runProvider } from './provided.ts';
 import { isExecutable } from './require-binary.ts';
 
 /**
@@ -9,12 +9,12 @@ import { isExecutable } from './require-binary.ts';
  */
 export async function storeEtcd(
   binaries: string,
-  newerAtHand: () => Promise<string | undefined> = newerEtcdAtHand,
+  newerAtHand: () => Promise<string | undefined> = findInstalledNewerEtcd,
 ): Promise<string | undefined> {
   return isExecutable(join(binaries, 'etcd')) ? binaries : newerAtHand();
 }
 
-async function newerEtcdAtHand(): Promise<string | undefined> {
-  const { exitCode, stdout } = await provided('newer-etcd.sh', ['--quick']);
+async function findInstalledNewerEtcd(): Promise<string | undefined> {
+  const { exitCode, stdout } = await runProvider('newer-etcd.sh', ['--quick']);
   return exitCode === 0 ? stdout : undefined;
 }

@@ -1,7 +1,7 @@
 import { execa } from 'execa';
 import { join } from 'node:path';
 import { ManagedProcess } from './managed-process.ts';
-import { temporaryDirectory, type TemporaryDirectory } from './reaper.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from './reaper.ts';
 import { requireBinary } from './require-binary.ts';
 import { until } from './until.ts';
 
@@ -32,7 +32,7 @@ export class Tmux {
 
   static async start({ columns, rows = 24, env = {}, shell }: TmuxOptions): Promise<Tmux> {
     const binary = requireBinary('tmux');
-    const directory = await temporaryDirectory('tmux');
+    const directory = await createTemporaryDirectory('tmux');
     const socket = join(directory.path, 'socket');
     const own = {
       PATH: process.env['PATH'] ?? '',
@@ -65,22 +65,22 @@ export class Tmux {
       throw error;
     }
     const started = new Tmux(server, directory, tmux);
-    await started.shows(/^\$ ?$/m);
+    await started.waitForScreen(/^\$ ?$/m);
     return started;
   }
 
   /** The lines on the screen, blanks at their ends and empty lines below left out. */
-  async screen(): Promise<string> {
+  async readScreen(): Promise<string> {
     return (await this.#tmux('capture-pane', '-p')).trimEnd();
   }
 
   /** The same, with colours, as escape sequences. */
-  async colored(): Promise<string> {
+  async readColored(): Promise<string> {
     return (await this.#tmux('capture-pane', '-p', '-e')).trimEnd();
   }
 
   /** All that can be scrolled back to, and the screen. */
-  async scrollback(): Promise<string> {
+  async readScrollback(): Promise<string> {
     return (await this.#tmux('capture-pane', '-p', '-S', '-')).trimEnd();
   }
 
@@ -90,7 +90,7 @@ export class Tmux {
   }
 
   /** A tmux variable of the pane, such as `cursor_flag`. */
-  async variable(name: string): Promise<string> {
+  async readVariable(name: string): Promise<string> {
     return this.#tmux('display-message', '-p', `#{${name}}`);
   }
 
@@ -114,12 +114,12 @@ export class Tmux {
   }
 
   /** The screen, as soon as it matches. */
-  async shows(pattern: RegExp, timeoutMs = 20_000): Promise<string> {
+  async waitForScreen(pattern: RegExp, timeoutMs = 20_000): Promise<string> {
     let last = '';
     return until(
       `the terminal shows ${String(pattern)}`,
       async () => {
-        last = await this.screen();
+        last = await this.readScreen();
         return pattern.test(last) ? last : undefined;
       },
       { timeoutMs },

@@ -33,7 +33,7 @@ export async function until<T>(
       return undefined;
     }
   };
-  const polling = async (): Promise<T> => {
+  const poll = async (): Promise<T> => {
     const begunMs = performance.now();
     for (;;) {
       giveUp.throwIfAborted();
@@ -45,12 +45,12 @@ export async function until<T>(
       await delay(intervalMs ?? Math.max(50, restMs), undefined, { signal: giveUp });
     }
   };
-  const deadline = async (): Promise<never> => {
+  const rejectAtDeadline = async (): Promise<never> => {
     await delay(timeoutMs, undefined, { signal: giveUp });
     throw new Error(`${what}: not within ${timeoutMs} ms`, { cause });
   };
   try {
-    return await Promise.race([polling(), deadline()]);
+    return await Promise.race([poll(), rejectAtDeadline()]);
   } catch (error) {
     signal?.throwIfAborted();
     throw error;

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { CHART } from '../../scripts/chart/files.ts';
 import { ROOT } from '../deploy/manifests.ts';
 import { AutoProtected } from './auto-protected.ts';
-import { earlierTree } from './earlier-program.ts';
+import { unpackEarlierTree } from './earlier-program.ts';
 import { startEtcdCluster, type EtcdCluster } from './etcd-cluster.ts';
-import { helmBinary } from './helm.ts';
+import { findHelmBinary } from './helm.ts';
 import type { KubeApiserver } from './kube-apiserver.ts';
-import { freePort } from './loopback.ts';
-import { temporaryDirectory, type TemporaryDirectory } from './reaper.ts';
+import { findFreePort } from './loopback.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from './reaper.ts';
 import { statefulSet } from './stateful-etcd.ts';
 
 /** A cluster whose chart was upgraded from an earlier revision to today's, and a real etcd that etcd-0 leads. */
@@ -33,14 +33,14 @@ export class UpgradedCluster {
     readonly firstHost: number;
   }): Promise<UpgradedCluster> {
     const { program, revision, flags = '', firstHost } = options;
-    const directory = await temporaryDirectory('upgraded');
+    const directory = await createTemporaryDirectory('upgraded');
     const chart = await unpackChart(directory, revision);
     const install = `helm install etcd-guard ${chart} -n etcd-guard --create-namespace ${flags}`;
     const cluster = await AutoProtected.start(program, {
       prepare: (api) => pasteHelm(api, directory, install),
     });
     const hosts = [0, 1, 2].map((ordinal) => `127.0.0.${firstHost + ordinal}`);
-    const clientPort = await freePort(hosts[0]);
+    const clientPort = await findFreePort(hosts[0]);
     const etcd = await startEtcdCluster({ members: 3, hosts, clientPort });
     await etcd.moveLeader('etcd-0');
     return new UpgradedCluster(cluster, etcd, directory);
@@ -107,13 +107,13 @@ export class UpgradedCluster {
 async function unpackChart({ path }: TemporaryDirectory, revision: string): Promise<string> {
   const checkout = join(path, revision);
   await mkdir(checkout, { recursive: true });
-  await earlierTree(revision, CHART, checkout);
+  await unpackEarlierTree(revision, CHART, checkout);
   return join(checkout, CHART);
 }
 
 /** Runs Helm's commands in this checkout, without `--wait`: no controller runs the Deployment. */
 async function pasteHelm({ kubeconfig }: KubeApiserver, home: TemporaryDirectory, commands: string): Promise<void> {
   const script = `helm() { "$HELM" "$@"; }\n${commands.replaceAll(' --wait', '')}`;
-  const env = { KUBECONFIG: kubeconfig, HOME: home.path, HELM: await helmBinary(), tag: 'new' };
+  const env = { KUBECONFIG: kubeconfig, HOME: home.path, HELM: await findHelmBinary(), tag: 'new' };
   await execa('bash', ['-ec', script], { cwd: ROOT, env });
 }

@@ -6,13 +6,13 @@ import { request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { execa } from 'execa';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
-import { accessOfComponent, monitorOperations } from '../deploy/component.ts';
+import { readComponentAccess, listMonitorOperations } from '../deploy/component.ts';
 import { ROOT } from '../deploy/manifests.ts';
 import { deleteReview, guardFile, startGuard, type GuardProcess } from '../harness/guard-process.ts';
 import { startPrometheus } from '../harness/prometheus.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { requireBinary } from '../harness/require-binary.ts';
 
 const GUARDS = guardFile({
@@ -57,7 +57,7 @@ describe('docs/security.md and its components', () => {
 
   /** The commands run, and what they make put where the component mounts it. */
   beforeAll(async () => {
-    directory = await temporaryDirectory('access');
+    directory = await createTemporaryDirectory('access');
     requireBinary('openssl');
     const made = join(directory.path, 'made');
     mkdirSync(made);
@@ -71,11 +71,11 @@ describe('docs/security.md and its components', () => {
       });
     }
     mounted = (path) => join(directory.path, 'root', path);
-    const components = ['client-certificate', 'metrics-auth'].map(accessOfComponent);
+    const components = ['client-certificate', 'metrics-auth'].map(readComponentAccess);
     for (const { mounts } of components) {
       for (const [path, object] of mounts) {
         mkdirSync(mounted(path), { recursive: true });
-        for (const [key, file] of filesOf(readFileSync(asked, 'utf8'), object))
+        for (const [key, file] of listFiles(readFileSync(asked, 'utf8'), object))
           copyFileSync(join(made, file), join(mounted(path), key));
       }
     }
@@ -93,36 +93,36 @@ describe('docs/security.md and its components', () => {
     await directory?.remove();
   });
 
-  const made = (name: string): string => readFileSync(join(directory.path, 'made', name), 'utf8');
+  const readGenerated = (name: string): string => readFileSync(join(directory.path, 'made', name), 'utf8');
 
-  it('accept only the client that presents webhooks.crt', async () => {
+  test('accept only the client that presents webhooks.crt', async () => {
     const url = `https://${guard.https}/validate?timeout=5s`;
-    const certificate = { cert: made('webhooks.crt'), key: made('webhooks.key') };
+    const certificate = { cert: readGenerated('webhooks.crt'), key: readGenerated('webhooks.key') };
     const review = deleteReview('etcd-0');
     const heard = await ask(url, { ca: guard.ca, ...certificate }, review);
     expect(heard.status).toBe(200);
     expect(JSON.parse(heard.body)).toMatchObject({ response: { allowed: false } });
     expect((await ask(url, { ca: guard.ca }, review)).status).toBe(401);
     // The authority's own certificate is trusted, but has another name.
-    const authority = { cert: made('ca.crt'), key: made('ca.key') };
+    const authority = { cert: readGenerated('ca.crt'), key: readGenerated('ca.key') };
     expect((await ask(url, { ca: guard.ca, ...authority }, review)).status).toBe(403);
   });
 
-  it('serve the probes over TLS without a token, but not the metrics', async () => {
+  test('serve the probes over TLS without a token, but not the metrics', async () => {
     const base = guard.url.replace('http:', 'https:');
-    const trusting = { ca: made('tls.crt'), servername: 'etcd-guard.etcd-guard.svc' };
+    const trusting = { ca: readGenerated('tls.crt'), servername: 'etcd-guard.etcd-guard.svc' };
     expect(await ask(`${base}/readyz`, trusting)).toEqual({ status: 200, body: 'ok\n' });
     expect(await ask(`${base}/healthz`, trusting)).toEqual({ status: 200, body: 'ok\n' });
     expect((await ask(`${base}/metrics`, trusting)).status).toBe(401);
     await expect(fetch(`${guard.url}/healthz`)).rejects.toThrow('fetch failed');
   });
 
-  it("let only a Prometheus with the PodMonitor's settings scrape the metrics", async () => {
-    const { tlsConfig, scheme, authorization } = monitorSettings();
+  test("let only a Prometheus with the PodMonitor's settings scrape the metrics", async () => {
+    const { tlsConfig, scheme, authorization } = readMonitorSettings();
     const static_configs = [{ targets: [guard.url.slice('http://'.length)] }];
     const tls_config = {
       server_name: tlsConfig.serverName,
-      ca_file: mounted(pathOf(tlsConfig.ca.secret)),
+      ca_file: mounted(getPath(tlsConfig.ca.secret)),
     };
     const prometheus = await startPrometheus({
       scrapeConfigs: [
@@ -130,7 +130,7 @@ describe('docs/security.md and its components', () => {
           job_name: 'etcd-guard',
           scheme,
           tls_config,
-          authorization: { credentials_file: mounted(pathOf(authorization.credentials)) },
+          authorization: { credentials_file: mounted(getPath(authorization.credentials)) },
           static_configs,
         },
         { job_name: 'stranger', scheme, tls_config, static_configs },
@@ -153,7 +153,7 @@ describe('docs/security.md and its components', () => {
 });
 
 /** By key, the files that the one command which makes this object takes; throws if there is none. */
-function filesOf(asked: string, object: string): ReadonlyMap<string, string> {
+function listFiles(asked: string, object: string): ReadonlyMap<string, string> {
   const [kind = '', name = ''] = object.split(' ');
   const type = kind === 'secret' ? 'secret generic' : kind;
   const command = `-n etcd-guard create ${type} ${name} `;
@@ -177,14 +177,14 @@ const settingsSchema = z.object({
 });
 const operationSchema = z.object({ op: z.literal('add'), path: z.string(), value: z.unknown() });
 
-function monitorSettings(): z.infer<typeof settingsSchema> {
-  const operations = monitorOperations('metrics-auth').map((one) => operationSchema.parse(one));
+function readMonitorSettings(): z.infer<typeof settingsSchema> {
+  const operations = listMonitorOperations('metrics-auth').map((one) => operationSchema.parse(one));
   return settingsSchema.parse(Object.fromEntries(operations.map(({ path, value }) => [path.split('/').at(-1), value])));
 }
 
 /** Where metrics-auth mounts this key of a Secret. */
-function pathOf({ name, key }: z.infer<typeof secretSchema>): string {
-  const { mounts } = accessOfComponent('metrics-auth');
+function getPath({ name, key }: z.infer<typeof secretSchema>): string {
+  const { mounts } = readComponentAccess('metrics-auth');
   const [path] = [...mounts].find(([, source]) => source === `secret ${name}`) ?? [];
   if (path === undefined) throw new Error(`${name} is not mounted`);
   return join(path, key);

@@ -1,13 +1,13 @@
 import { execa } from 'execa';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, inject, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, inject, test, onTestFinished } from 'vitest';
 import { getEtcdOptions } from '../../src/pods/etcd-options.ts';
 import { getEtcdctlOptions } from '../../src/pods/etcdctl-options.ts';
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
 import { guardFile, guardFor } from '../harness/guard-process.ts';
-import { newerEtcd } from '../harness/newer-etcd.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { findNewerEtcd } from '../harness/newer-etcd.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { requireBinary } from '../harness/require-binary.ts';
 
 let etcd: EtcdCluster;
@@ -15,7 +15,10 @@ let directory: TemporaryDirectory;
 let guards: string;
 
 beforeAll(async () => {
-  [etcd, directory] = await Promise.all([startEtcdCluster({ clientCertAuth: true }), temporaryDirectory('advice')]);
+  [etcd, directory] = await Promise.all([
+    startEtcdCluster({ clientCertAuth: true }),
+    createTemporaryDirectory('advice'),
+  ]);
   guards = join(directory.path, 'guards.yaml');
   await writeFile(guards, guardFile(guardFor(etcd, { tls: { ...etcd.certificates }, policy: { handOff: [] } })));
 });
@@ -25,18 +28,18 @@ afterAll(async () => {
   await directory?.remove();
 });
 
-function etcdGuard(...args: readonly string[]) {
+function runEtcdGuard(...args: readonly string[]) {
   return execa(process.execPath, [inject('program'), ...args], { reject: false });
 }
 
-it('moves the leader of an etcd with TLS using the command from the refusal', async () => {
-  const leader = await etcd.leader();
-  const { stdout } = await etcdGuard('check', leader.name, '--guards', guards);
+test('moves the leader of an etcd with TLS using the command from the refusal', async () => {
+  const leader = await etcd.waitForLeader();
+  const { stdout } = await runEtcdGuard('check', leader.name, '--guards', guards);
   const [, command = ''] = /Next: move leadership, then retry:\n {2}etcd-guard (.+)/.exec(stdout) ?? [];
   const args = command.split(' ').map((word) => (word === 'FILE' ? guards : word));
   // Nobody is there to be asked.
-  expect(await etcdGuard(...args, '--yes')).toMatchObject({ exitCode: 0 });
-  expect((await etcd.leader()).name).not.toBe(leader.name);
+  expect(await runEtcdGuard(...args, '--yes')).toMatchObject({ exitCode: 0 });
+  expect((await etcd.waitForLeader()).name).not.toBe(leader.name);
 });
 
 function etcdctl(args: readonly string[], ...binaries: readonly string[]) {
@@ -48,7 +51,7 @@ function etcdctl(args: readonly string[], ...binaries: readonly string[]) {
   });
 }
 
-it('gives etcdctl the options that reach a member with --auto-tls', async () => {
+test('gives etcdctl the options that reach a member with --auto-tls', async () => {
   const selfSigned = await startEtcdCluster({ names: ['a'], selfSigned: true });
   onTestFinished(() => selfSigned.stop());
   const args = [`--listen-client-urls=${selfSigned.member('a').clientUrl}`, '--auto-tls'];
@@ -63,8 +66,8 @@ it('gives etcdctl the options that reach a member with --auto-tls', async () => 
 });
 
 // From 3.5 on, the member list that `--cluster` asks for needs a quorum.
-it('gets an answer without a quorum using the command from the NoLeader runbook', { timeout: 240_000 }, async () => {
-  const binaries = await newerEtcd();
+test('gets an answer without a quorum using the command from the NoLeader runbook', { timeout: 240_000 }, async () => {
+  const binaries = await findNewerEtcd();
   const two = await startEtcdCluster({ names: ['a', 'b'], binaries });
   onTestFinished(() => two.stop());
   await two.member('b').process.stop(0);

@@ -2,12 +2,12 @@ import { execa } from 'execa';
 import { readdirSync, readFileSync } from 'node:fs';
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { z } from 'zod';
-import { queries } from '../../scripts/monitoring/dashboard.ts';
+import { listQueries } from '../../scripts/monitoring/dashboard.ts';
 import { RULES } from '../../scripts/monitoring/files.ts';
-import { alertsIn } from '../../scripts/monitoring/rules.ts';
+import { readAlerts } from '../../scripts/monitoring/rules.ts';
 import { ROOT } from '../deploy/manifests.ts';
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
 import {
@@ -18,10 +18,10 @@ import {
   startGuard,
   type GuardProcess,
 } from '../harness/guard-process.ts';
-import { freePort } from '../harness/loopback.ts';
+import { findFreePort } from '../harness/loopback.ts';
 import { startPrometheus, type Prometheus } from '../harness/prometheus.ts';
 import { checkConfig, checkRules, testRules } from '../harness/promtool.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { until } from '../harness/until.ts';
 
 const RULE_TESTS = join(ROOT, 'test/deploy/alerts');
@@ -29,27 +29,27 @@ const DAY_MS = 86_400_000;
 /** A busy machine scrapes late. */
 const SOON_MS = 60_000;
 
-const shipped = await alertsIn(join(ROOT, RULES));
+const shipped = await readAlerts(join(ROOT, RULES));
 
 describe('the alerts, checked by promtool', () => {
-  it('are valid rules', async () => {
+  test('are valid rules', async () => {
     expect(await checkRules(join(ROOT, RULES))).toMatchObject({ ok: true });
   });
 
-  it.each(readdirSync(RULE_TESTS))('fire, resolve and stay quiet as %s says', async (file) => {
+  test.each(readdirSync(RULE_TESTS))('fire, resolve and stay quiet as %s says', async (file) => {
     const { ok, output } = await testRules(join(RULE_TESTS, file));
     expect({ ok, output }).toMatchObject({ ok: true });
   });
 
-  it('link to their runbooks after the command from the docs is run', async () => {
+  test('link to their runbooks after the command from the docs is run', async () => {
     const docs = readFileSync(join(ROOT, 'docs/metrics.md'), 'utf8');
     const [, line = ''] = /```sh\n(sed [\s\S]+?)```/.exec(docs) ?? [];
-    const directory = await temporaryDirectory('runbooks');
+    const directory = await createTemporaryDirectory('runbooks');
     const folder = dirname(RULES);
     await cp(join(ROOT, folder), join(directory.path, folder), { recursive: true });
     await execa('sh', ['-c', line], { cwd: directory.path });
     const linked = join(directory.path, RULES);
-    const links = (await alertsIn(linked)).map(({ annotations }) => annotations.runbook_url);
+    const links = (await readAlerts(linked)).map(({ annotations }) => annotations.runbook_url);
     expect(links).toStrictEqual(
       shipped.map(({ alert }) => `https://git.example.com/etcd-guard/blob/main/docs/runbooks/${alert}.md`),
     );
@@ -59,10 +59,10 @@ describe('the alerts, checked by promtool', () => {
     await directory.remove();
   });
 
-  it('have a scrape configuration in the docs that Prometheus accepts', async () => {
+  test('have a scrape configuration in the docs that Prometheus accepts', async () => {
     const docs = readFileSync(join(ROOT, 'docs/metrics.md'), 'utf8');
     const [, example = ''] = /```yaml\n([\s\S]+?)```/.exec(docs) ?? [];
-    const directory = await temporaryDirectory('prometheus-config');
+    const directory = await createTemporaryDirectory('prometheus-config');
     const config = join(directory.path, 'prometheus.yaml');
     await writeFile(config, withoutDiscovery(example));
     await writeFile(join(directory.path, 'etcd-guard.rules.yml'), await readFile(join(ROOT, RULES), 'utf8'));
@@ -95,7 +95,7 @@ function withoutDiscovery(config: string): string {
 }
 
 /** The same rules with seconds for minutes: each period and range shorter, nothing else changed. */
-function hurried(rules: string): string {
+function shortenDurations(rules: string): string {
   const seconds: Readonly<Record<string, string>> = {
     '3m': '5s',
     '5m': '15s',
@@ -121,18 +121,18 @@ async function renew(at: GuardProcess, lifeMs: number): Promise<void> {
   await writeFile(at.certificate.certFile, cert);
   const name = 'etcdguard_certificate_expiry_timestamp_seconds';
   await until('the new certificate', async () => {
-    const left = ((await at.samples(name))[name] ?? 0) * 1_000 - Date.now();
+    const left = ((await at.readSamples(name))[name] ?? 0) * 1_000 - Date.now();
     return Math.abs(left - lifeMs) < 60_000;
   });
 }
 
-async function exposition(url: string, accept: string) {
+async function fetchExposition(url: string, accept: string) {
   const response = await fetch(`${url}/metrics`, { headers: { accept } });
   return { type: response.headers.get('content-type'), body: await response.text() };
 }
 
 /** The guard's own, as Prometheus' text format has them. */
-function seriesIn(body: string): readonly string[] {
+function listSeries(body: string): readonly string[] {
   return body
     .split('\n')
     .filter((line) => line.startsWith('etcdguard_'))
@@ -150,11 +150,11 @@ describe('a real Prometheus that scrapes a real etcd-guard', { timeout: 150_000 
   beforeAll(async () => {
     cluster = await startEtcdCluster();
     guards = guardFile(guardFor(cluster));
-    metricsPort = await freePort();
-    directory = await temporaryDirectory('hurried-rules');
+    metricsPort = await findFreePort();
+    directory = await createTemporaryDirectory('hurried-rules');
     guard = await start();
     const ruleFile = join(directory.path, 'rules.yml');
-    await writeFile(ruleFile, hurried(await readFile(join(ROOT, RULES), 'utf8')));
+    await writeFile(ruleFile, shortenDurations(await readFile(join(ROOT, RULES), 'utf8')));
     prometheus = await startPrometheus({
       ruleFiles: [ruleFile],
       scrapeConfigs: [
@@ -191,14 +191,14 @@ describe('a real Prometheus that scrapes a real etcd-guard', { timeout: 150_000 
     return started;
   }
 
-  async function fires(alert: string): Promise<Readonly<Record<string, string>>> {
+  async function waitUntilFiring(alert: string): Promise<Readonly<Record<string, string>>> {
     const firing = `ALERTS{alertname="${alert}",alertstate="firing"}`;
     const [sample] = await prometheus.waitFor(firing, undefined, SOON_MS);
     const { __name__: _name, alertname: _alert, alertstate: _state, ...rest } = sample?.labels ?? {};
     return rest;
   }
 
-  async function resolves(...alerts: readonly string[]): Promise<void> {
+  async function waitUntilResolved(...alerts: readonly string[]): Promise<void> {
     for (const alert of alerts) {
       const query = `ALERTS{alertname="${alert}"}`;
       await prometheus.waitFor(query, (samples) => samples.length === 0, SOON_MS);
@@ -206,14 +206,14 @@ describe('a real Prometheus that scrapes a real etcd-guard', { timeout: 150_000 
   }
 
   /** A look at the cluster that changes nothing. */
-  async function look(): Promise<void> {
-    const { name } = await cluster.leader();
+  async function triggerReview(): Promise<void> {
+    const { name } = await cluster.waitForLeader();
     await guard.review(deleteReview(name, { dryRun: true }));
   }
 
   const GUARD = { namespace: 'default', guard: 'etcd' };
 
-  it('gets OpenMetrics with units, and keeps the namespace labels that etcd-guard sets', async () => {
+  test('gets OpenMetrics with units, and keeps the namespace labels that etcd-guard sets', async () => {
     const url = `${prometheus.url}/api/v1/targets/metadata?metric=etcdguard_admission_duration_seconds`;
     const metadata = z.object({
       data: z.tuple([z.looseObject({ type: z.string(), unit: z.string() })]),
@@ -230,21 +230,21 @@ describe('a real Prometheus that scrapes a real etcd-guard', { timeout: 150_000 
     expect(await prometheus.query('{exported_namespace!=""}')).toStrictEqual([]);
   });
 
-  it('has the same samples in both formats, each under its own content type', async () => {
-    const text = await exposition(guard.url, 'text/plain');
-    const open = await exposition(guard.url, 'application/openmetrics-text;version=1.0.0,text/plain;q=0.5');
+  test('has the same samples in both formats, each under its own content type', async () => {
+    const text = await fetchExposition(guard.url, 'text/plain');
+    const open = await fetchExposition(guard.url, 'application/openmetrics-text;version=1.0.0,text/plain;q=0.5');
     expect(text.type).toBe('text/plain; version=0.0.4; charset=utf-8');
     expect(open.type).toBe('application/openmetrics-text; version=1.0.0; charset=utf-8');
     expect(open.body.endsWith('\n# EOF\n')).toBe(true);
-    expect(seriesIn(text.body).length).toBeGreaterThan(200);
-    expect(seriesIn(open.body)).toStrictEqual(seriesIn(text.body));
+    expect(listSeries(text.body).length).toBeGreaterThan(200);
+    expect(listSeries(open.body)).toStrictEqual(listSeries(text.body));
   });
 
-  it('answers the queries of the dashboard and of all alerts', async () => {
-    await guard.review(deleteReview((await cluster.leader()).name));
+  test('answers the queries of the dashboard and of all alerts', async () => {
+    await guard.review(deleteReview((await cluster.waitForLeader()).name));
     await prometheus.waitFor('etcdguard_denials_total > 0', undefined, SOON_MS);
     const empty: string[] = [];
-    for (const query of queries()) {
+    for (const query of listQueries()) {
       if ((await prometheus.query(query)).length === 0) empty.push(query);
     }
     // With guards from files nobody knows of other pods.
@@ -252,103 +252,103 @@ describe('a real Prometheus that scrapes a real etcd-guard', { timeout: 150_000 
     for (const { expr } of shipped) await prometheus.query(expr);
   });
 
-  it('fires nothing while all is well', async () => {
-    await look();
-    await resolves('EtcdGuardDenialsStorm');
+  test('fires nothing while all is well', async () => {
+    await triggerReview();
+    await waitUntilResolved('EtcdGuardDenialsStorm');
     expect(await prometheus.query('ALERTS')).toStrictEqual([]);
   });
 
-  it('fires EtcdGuardReloadFailed for a broken guard file, and resolves it', async () => {
+  test('fires EtcdGuardReloadFailed for a broken guard file, and resolves it', async () => {
     await writeFile(guard.guardsFile, 'rubbish');
-    expect(await fires('EtcdGuardReloadFailed')).toMatchObject({ file: 'guards' });
+    expect(await waitUntilFiring('EtcdGuardReloadFailed')).toMatchObject({ file: 'guards' });
     await writeFile(guard.guardsFile, guards);
-    await resolves('EtcdGuardReloadFailed');
+    await waitUntilResolved('EtcdGuardReloadFailed');
   });
 
-  it('fires both alerts of a certificate that is about to expire, and resolves them when it is renewed', async () => {
+  test('fires both alerts of a certificate that is about to expire, and resolves them when it is renewed', async () => {
     await renew(guard, 10 * DAY_MS);
-    await fires('EtcdGuardCertificateExpiring');
+    await waitUntilFiring('EtcdGuardCertificateExpiring');
     expect(await prometheus.query('ALERTS{alertname="EtcdGuardCertificateExpiresToday"}')).toStrictEqual([]);
     await renew(guard, DAY_MS / 2);
-    await fires('EtcdGuardCertificateExpiresToday');
+    await waitUntilFiring('EtcdGuardCertificateExpiresToday');
     await renew(guard, 90 * DAY_MS);
-    await resolves('EtcdGuardCertificateExpiring', 'EtcdGuardCertificateExpiresToday');
+    await waitUntilResolved('EtcdGuardCertificateExpiring', 'EtcdGuardCertificateExpiresToday');
   });
 
-  it("fires EtcdGuardDenialsStorm when the leader's deletion is retried many times, and resolves it", async () => {
-    const { name } = await cluster.leader();
+  test("fires EtcdGuardDenialsStorm when the leader's deletion is retried many times, and resolves it", async () => {
+    const { name } = await cluster.waitForLeader();
     for (let n = 0; n < 20; n += 1) await guard.review(deleteReview(name));
-    expect(await fires('EtcdGuardDenialsStorm')).toStrictEqual({ ...GUARD, severity: 'warning' });
-    await resolves('EtcdGuardDenialsStorm');
+    expect(await waitUntilFiring('EtcdGuardDenialsStorm')).toStrictEqual({ ...GUARD, severity: 'warning' });
+    await waitUntilResolved('EtcdGuardDenialsStorm');
   });
 
-  it('fires EtcdGuardNoLeader, EtcdGuardUnverifiable and EtcdGuardEtcdCallsTimeOut when no member answers, and resolves them', async () => {
+  test('fires EtcdGuardNoLeader, EtcdGuardUnverifiable and EtcdGuardEtcdCallsTimeOut when no member answers, and resolves them', async () => {
     const members = cluster.members.map(({ name }) => name);
     for (const name of members) cluster.pauseMember(name);
     for (let n = 0; n < 6; n += 1) {
       const { auditAnnotations } = await guard.review(deleteReview(members[0] ?? ''), '?timeout=3s');
       expect(auditAnnotations).toMatchObject({ reason: 'Unverifiable' });
     }
-    expect(await fires('EtcdGuardNoLeader')).toStrictEqual({ ...GUARD, severity: 'critical' });
-    expect(await fires('EtcdGuardUnverifiable')).toStrictEqual({ ...GUARD, severity: 'warning' });
-    expect((await fires('EtcdGuardEtcdCallsTimeOut'))['method']).toMatch(/^(Status|MemberList)$/);
+    expect(await waitUntilFiring('EtcdGuardNoLeader')).toStrictEqual({ ...GUARD, severity: 'critical' });
+    expect(await waitUntilFiring('EtcdGuardUnverifiable')).toStrictEqual({ ...GUARD, severity: 'warning' });
+    expect((await waitUntilFiring('EtcdGuardEtcdCallsTimeOut'))['method']).toMatch(/^(Status|MemberList)$/);
     for (const name of members) cluster.resumeMember(name);
     await cluster.waitHealthy();
-    await look();
-    await resolves('EtcdGuardNoLeader', 'EtcdGuardUnverifiable', 'EtcdGuardEtcdCallsTimeOut');
+    await triggerReview();
+    await waitUntilResolved('EtcdGuardNoLeader', 'EtcdGuardUnverifiable', 'EtcdGuardEtcdCallsTimeOut');
   });
 
-  it('fires EtcdGuardNoDisruptionAllowed when a member is down, and resolves it', async () => {
-    const [follower] = await cluster.followers();
+  test('fires EtcdGuardNoDisruptionAllowed when a member is down, and resolves it', async () => {
+    const [follower] = await cluster.listFollowers();
     await cluster.killMember(follower?.name ?? '');
-    await look();
-    expect(await fires('EtcdGuardNoDisruptionAllowed')).toStrictEqual({
+    await triggerReview();
+    expect(await waitUntilFiring('EtcdGuardNoDisruptionAllowed')).toStrictEqual({
       ...GUARD,
       severity: 'warning',
     });
     await cluster.restartMember(follower?.name ?? '');
     await cluster.waitHealthy();
-    await look();
-    await resolves('EtcdGuardNoDisruptionAllowed');
+    await triggerReview();
+    await waitUntilResolved('EtcdGuardNoDisruptionAllowed');
   });
 
-  it('counts a leader change within two seconds of a review', async () => {
+  test('counts a leader change within two seconds of a review', async () => {
     const changes = 'etcdguard_cluster_leader_changes_total';
     const [before] = await prometheus.query(changes);
-    const [follower] = await cluster.followers();
+    const [follower] = await cluster.listFollowers();
     await cluster.moveLeader(follower?.name ?? '');
-    await look();
+    await triggerReview();
     const from = Date.now();
     await prometheus.waitFor(`${changes} > ${before?.value}`, undefined, SOON_MS);
     expect(Date.now() - from).toBeLessThan(2_000);
   });
 
-  it('fires EtcdGuardBreakGlassUsed at once, and EtcdGuardReservationStuck if the pod stays', async () => {
-    const [follower] = await cluster.followers();
+  test('fires EtcdGuardBreakGlassUsed at once, and EtcdGuardReservationStuck if the pod stays', async () => {
+    const [follower] = await cluster.listFollowers();
     const annotations = { 'etcd-guard.io/break-glass': 'fire drill' };
     const review = deleteReview(follower?.name ?? '', { metadata: { annotations } });
     expect(await guard.review(review)).toMatchObject({ allowed: true });
-    expect(await fires('EtcdGuardBreakGlassUsed')).toStrictEqual({
+    expect(await waitUntilFiring('EtcdGuardBreakGlassUsed')).toStrictEqual({
       ...GUARD,
       severity: 'warning',
     });
-    expect(await fires('EtcdGuardReservationStuck')).toMatchObject(GUARD);
-    await resolves('EtcdGuardBreakGlassUsed');
+    expect(await waitUntilFiring('EtcdGuardReservationStuck')).toMatchObject(GUARD);
+    await waitUntilResolved('EtcdGuardBreakGlassUsed');
     // Meanwhile another eviction of the leader finds that it can't be spared.
-    const { name } = await cluster.leader();
+    const { name } = await cluster.waitForLeader();
     await guard.review(evictionReview(name));
     await prometheus.waitFor('etcdguard_handoffs_total{outcome="refused"} > 0');
   });
 
-  it('fires EtcdGuardDown and EtcdGuardReplicaDown when etcd-guard is killed, and resolves all when it is back', async () => {
+  test('fires EtcdGuardDown and EtcdGuardReplicaDown when etcd-guard is killed, and resolves all when it is back', async () => {
     await guard.stop();
-    expect(await fires('EtcdGuardDown')).toStrictEqual({ severity: 'critical' });
-    expect(await fires('EtcdGuardReplicaDown')).toMatchObject({
+    expect(await waitUntilFiring('EtcdGuardDown')).toStrictEqual({ severity: 'critical' });
+    expect(await waitUntilFiring('EtcdGuardReplicaDown')).toMatchObject({
       instance: `127.0.0.1:${metricsPort}`,
     });
     guard = await start();
-    await look();
-    await resolves('EtcdGuardDown', 'EtcdGuardReplicaDown', 'EtcdGuardReservationStuck');
+    await triggerReview();
+    await waitUntilResolved('EtcdGuardDown', 'EtcdGuardReplicaDown', 'EtcdGuardReservationStuck');
     await until('nothing fires', async () => (await prometheus.query('ALERTS')).length === 0, {
       timeoutMs: SOON_MS,
     });

@@ -5,8 +5,8 @@ import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import { stringify } from 'yaml';
 import { CertificateAuthority } from '../harness/certificates.ts';
 import { deleteReview, guardFile, startGuard } from '../harness/guard-process.ts';
-import { silentListener, type Listener } from '../harness/loopback.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { startSilentListener, type Listener } from '../harness/loopback.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { until } from '../harness/until.ts';
 import { Random } from '../fuzz/random.ts';
 import { RogueMember } from '../fuzz/rogue-member.ts';
@@ -23,11 +23,11 @@ let silent: Listener;
 let rogue: RogueMember;
 
 beforeAll(async () => {
-  directory = await temporaryDirectory('canaries');
+  directory = await createTemporaryDirectory('canaries');
   const authority = await CertificateAuthority.create('canaries');
   ({ cert, key } = await authority.issue({ commonName: 'client' }));
   keyLine = key.split('\n')[1] ?? '';
-  silent = await silentListener();
+  silent = await startSilentListener();
   rogue = await RogueMember.start();
 });
 afterAll(async () => {
@@ -36,20 +36,20 @@ afterAll(async () => {
   await directory.remove();
 });
 
-async function secret(name: string, content: string): Promise<string> {
+async function writeSecret(name: string, content: string): Promise<string> {
   const path = join(directory.path, name);
   await writeFile(path, content);
   return path;
 }
 
 /** Every secret that stands in one of these texts. */
-function leaks(...texts: readonly string[]): readonly string[] {
+function findLeaks(...texts: readonly string[]): readonly string[] {
   const all = texts.join('\n');
   const whole = all.includes(keyLine) ? ['a private key'] : [];
   return [...new Set(all.match(CANARY) ?? []), ...whole];
 }
 
-async function cli(...args: readonly string[]): Promise<string> {
+async function runCli(...args: readonly string[]): Promise<string> {
   const { stdout, stderr } = await execa(process.execPath, [inject('program'), ...args], {
     reject: false,
     timeout: 60_000,
@@ -59,7 +59,7 @@ async function cli(...args: readonly string[]): Promise<string> {
 }
 
 test('the leak detector finds a planted password and a private key', () => {
-  expect(leaks(`a CANARYpassword b ${key}`)).toEqual(['CANARYpassword', 'a private key']);
+  expect(findLeaks(`a CANARYpassword b ${key}`)).toEqual(['CANARYpassword', 'a private key']);
   expect(keyLine.length).toBeGreaterThan(40);
 });
 
@@ -67,14 +67,14 @@ test('serve leaks no secret in its output, logs, metrics or answers, whatever fa
   const members = {
     addresses: { 'etcd-0': rogue.address, 'etcd-1': silent.address, 'etcd-2': '127.0.0.1:1' },
     auth: {
-      usernameFile: await secret('username', 'root\n'),
-      passwordFile: await secret('password', 'CANARYpassword\n'),
+      usernameFile: await writeSecret('username', 'root\n'),
+      passwordFile: await writeSecret('password', 'CANARYpassword\n'),
     },
   };
   const tls = {
-    caFile: await secret('ca.crt', cert),
-    certFile: await secret('client.crt', cert),
-    keyFile: await secret('client.key', key),
+    caFile: await writeSecret('ca.crt', cert),
+    certFile: await writeSecret('client.crt', cert),
+    keyFile: await writeSecret('client.key', key),
   };
   const document = (name: string, more: object) => ({
     apiVersion: 'etcd-guard.io/v1alpha1',
@@ -82,7 +82,7 @@ test('serve leaks no secret in its output, logs, metrics or answers, whatever fa
     metadata: { name, namespace: name },
     spec: { members: { ...members, ...more } },
   });
-  const token = await secret('token', 'CANARYmetricstoken\n');
+  const token = await writeSecret('token', 'CANARYmetricstoken\n');
   const guard = await startGuard({
     program: inject('program'),
     guards: guardFile(document('plain', {}), document('secured', { tls })),
@@ -114,7 +114,7 @@ test('serve leaks no secret in its output, logs, metrics or answers, whatever fa
       ['token', 'CANARY with blanks in it'],
       ['client.crt', key],
     ] as const) {
-      await secret(name, content);
+      await writeSecret(name, content);
       await touch(guard.guardsFile);
       await until('the broken file is noticed', () => guard.log.some(({ msg }) => String(msg).includes('unusable')));
     }
@@ -138,7 +138,7 @@ test('serve leaks no secret in its output, logs, metrics or answers, whatever fa
     await guard.stop();
   }
   expect(said.join('').length).toBeGreaterThan(10_000);
-  expect(leaks(...said)).toEqual([]);
+  expect(findLeaks(...said)).toEqual([]);
 }, 240_000);
 
 /** A change that is noticed although nothing has changed in it. */
@@ -172,7 +172,7 @@ test('the commands leak no secret from a kubeconfig or a file', async () => {
       'client-certificate-data': Buffer.from('CANARYcert').toString('base64'),
       'client-key-data': 'CANARYnotbase64',
     },
-    { tokenFile: await secret('tokenfile', 'CANARYtokenfile') },
+    { tokenFile: await writeSecret('tokenfile', 'CANARYtokenfile') },
     {
       exec: {
         apiVersion: 'client.authentication.k8s.io/v1',
@@ -186,14 +186,17 @@ test('the commands leak no secret from a kubeconfig or a file', async () => {
   const said: string[] = [];
   for (const [nth, user] of users.entries()) {
     const server = `https://${nth % 2 === 0 ? 'user:CANARYurl@' : ''}127.0.0.1:1`;
-    const file = await secret(`kubeconfig-${nth}`, stringify(kubeconfig(user, server)));
-    said.push(await cli('status', `--kubeconfig=${file}`, '--via=direct'));
+    const file = await writeSecret(`kubeconfig-${nth}`, stringify(kubeconfig(user, server)));
+    said.push(await runCli('status', `--kubeconfig=${file}`, '--via=direct'));
   }
-  const broken = await secret('broken-kubeconfig', `users: [CANARYbroken\n  - {token: "CANARYline\n`);
-  said.push(await cli('check', 'etcd-0', `--kubeconfig=${broken}`));
-  const guards = await secret('guards-with-secrets.yaml', `spec: {members: {auth: {passwordFile: "CANARY\\nfile"}}}\n`);
-  said.push(await cli('status', `--guards=${guards}`));
-  const good = await secret(
+  const broken = await writeSecret('broken-kubeconfig', `users: [CANARYbroken\n  - {token: "CANARYline\n`);
+  said.push(await runCli('check', 'etcd-0', `--kubeconfig=${broken}`));
+  const guards = await writeSecret(
+    'guards-with-secrets.yaml',
+    `spec: {members: {auth: {passwordFile: "CANARY\\nfile"}}}\n`,
+  );
+  said.push(await runCli('status', `--guards=${guards}`));
+  const good = await writeSecret(
     'good-guards.json',
     JSON.stringify({
       apiVersion: 'etcd-guard.io/v1alpha1',
@@ -203,12 +206,12 @@ test('the commands leak no secret from a kubeconfig or a file', async () => {
     }),
   );
   for (const options of [
-    [`--metrics-token-file=${await secret('blanks', 'CANARY with blanks')}`],
-    [`--client-ca=${await secret('no-authority', key)}`],
-    [`--metrics-tls-cert=${await secret('no-certificate', key)}`, `--metrics-tls-key=${good}`],
+    [`--metrics-token-file=${await writeSecret('blanks', 'CANARY with blanks')}`],
+    [`--client-ca=${await writeSecret('no-authority', key)}`],
+    [`--metrics-tls-cert=${await writeSecret('no-certificate', key)}`, `--metrics-tls-key=${good}`],
   ]) {
-    said.push(await cli('serve', `--guards=${good}`, ...options));
+    said.push(await runCli('serve', `--guards=${good}`, ...options));
   }
   expect(said.filter((text) => !text.includes('etcd-guard: '))).toEqual([]);
-  expect(leaks(...said)).toEqual([]);
+  expect(findLeaks(...said)).toEqual([]);
 }, 240_000);

@@ -1,9 +1,9 @@
 import { execa } from 'execa';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { ROOT } from '../deploy/manifests.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 
 const LAST_WORDS = 'SyntaxError: Unexpected identifier';
 const TIMEOUT_S = 2;
@@ -11,7 +11,7 @@ const TIMEOUT_S = 2;
 let scratch: TemporaryDirectory;
 
 beforeEach(async () => {
-  scratch = await temporaryDirectory('cluster-story');
+  scratch = await createTemporaryDirectory('cluster-story');
 });
 
 afterEach(async () => {
@@ -37,7 +37,7 @@ async function waitBeside(pod: string) {
 }
 
 describe('a wait on a cluster', () => {
-  it.each([
+  test.each([
     ['etcd-guard', 'etcd-guard-7d9', '2'],
     ['etcd', 'etcd-0', '0 11'],
   ])('stops when a pod of %s crash-loops, and prints its last log lines', async (ns, pod, n) => {
@@ -47,7 +47,7 @@ describe('a wait on a cluster', () => {
     expect(stderr).toContain(`${pod} is in a crash loop; giving up on waiting for etcd`);
   });
 
-  it.each([
+  test.each([
     ['has crashed once', 'etcd|etcd-0|CrashLoopBackOff|1'],
     ['has restarted often but is running', 'etcd|etcd-0||5'],
     ['belongs to another namespace', 'shop|etcd-0|CrashLoopBackOff|5'],

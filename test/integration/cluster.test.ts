@@ -1,4 +1,4 @@
-import { afterAll, afterEach, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, inject, test, onTestFinished } from 'vitest';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { leaderRefusal } from '../harness/admission-webhook.ts';
@@ -12,7 +12,7 @@ import {
   type GuardProcess,
   type ReviewResponse,
 } from '../harness/guard-process.ts';
-import { temporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory } from '../harness/reaper.ts';
 import { until } from '../harness/until.ts';
 
 describe('the built program and a real etcd', () => {
@@ -42,7 +42,7 @@ describe('the built program and a real etcd', () => {
   });
 
   /** Makes reviews for a guard whose ledger is empty. */
-  function fresh() {
+  function takeFreshNamespace() {
     const namespace = unused.shift();
     if (namespace === undefined) throw new Error('more namespaces are needed');
     return {
@@ -52,9 +52,9 @@ describe('the built program and a real etcd', () => {
     };
   }
 
-  it('returns complete AdmissionReview responses', async () => {
-    const { leader, first, second } = await rolesIn(cluster);
-    const { term } = (await cluster.status(leader.name)) ?? {};
+  test('returns complete AdmissionReview responses', async () => {
+    const { leader, first, second } = await readRoles(cluster);
+    const { term } = (await cluster.readStatus(leader.name)) ?? {};
     const refused = leaderRefusal(leader, term, [first, second]);
     const { body, status } = await guard.post(deleteReview(leader.name));
     expect(status).toBe(200);
@@ -123,22 +123,22 @@ describe('the built program and a real etcd', () => {
     });
   });
 
-  it('hands leadership over for an eviction', async () => {
-    const { deletion, eviction } = fresh();
-    const { leader } = await rolesIn(cluster);
+  test('hands leadership over for an eviction', async () => {
+    const { deletion, eviction } = takeFreshNamespace();
+    const { leader } = await readRoles(cluster);
     expect(await guard.review(eviction(leader.name))).toMatchObject({
       allowed: true,
       auditAnnotations: { decision: 'allow', reason: 'Spared', member: leader.id },
     });
-    const next = await cluster.leader();
+    const next = await cluster.waitForLeader();
     expect(next.id).not.toBe(leader.id);
-    expect(reasonOf(await guard.review(deletion(next.name)))).toBe('deny LeaderProtected');
+    expect(getReason(await guard.review(deletion(next.name)))).toBe('deny LeaderProtected');
   });
 
-  it('never allows both followers, however many requests arrive at once', async () => {
+  test('never allows both followers, however many requests arrive at once', async () => {
     for (let round = 1; round <= 3; round += 1) {
-      const { namespace, deletion, eviction } = fresh();
-      const { first, second } = await rolesIn(cluster);
+      const { namespace, deletion, eviction } = takeFreshNamespace();
+      const { first, second } = await readRoles(cluster);
       const answers = await Promise.all(
         Array.from({ length: 60 }, async (_, index) => {
           const { name } = index % 2 === 0 ? first : second;
@@ -148,22 +148,22 @@ describe('the built program and a real etcd', () => {
       );
       const granted = new Set(answers.flatMap(({ name, allowed }) => (allowed ? [name] : [])));
       expect(granted.size, `round ${round}`).toBe(1);
-      expect(await guard.samples('etcdguard_reservations{')).toMatchObject({
+      expect(await guard.readSamples('etcdguard_reservations{')).toMatchObject({
         [`etcdguard_reservations{guard="etcd",namespace="${namespace}"}`]: 1,
       });
       const [spared] = granted;
       const denied = answers.filter(({ name }) => name !== spared);
-      expect(new Set(denied.map((answer) => reasonOf(answer)))).toStrictEqual(new Set(['deny QuorumAtRisk']));
+      expect(new Set(denied.map((answer) => getReason(answer)))).toStrictEqual(new Set(['deny QuorumAtRisk']));
       // A repeated request goes by the entry of the first.
       const repeated = answers.filter(({ name }) => name === spared);
-      expect(new Set(repeated.map((answer) => reasonOf(answer)))).toStrictEqual(new Set(['allow Spared']));
+      expect(new Set(repeated.map((answer) => getReason(answer)))).toStrictEqual(new Set(['allow Spared']));
     }
   });
 
-  it('allows at most one member when the leader and the followers are evicted at once', async () => {
+  test('allows at most one member when the leader and the followers are evicted at once', async () => {
     for (let round = 1; round <= 3; round += 1) {
-      const { eviction } = fresh();
-      const { leader, first, second } = await rolesIn(cluster);
+      const { eviction } = takeFreshNamespace();
+      const { leader, first, second } = await readRoles(cluster);
       const answers = await Promise.all(
         Array.from({ length: 12 }, async (_, index) => {
           const { name } = [leader, first, second][index % 3] ?? leader;
@@ -172,14 +172,14 @@ describe('the built program and a real etcd', () => {
       );
       const granted = new Set(answers.flatMap(({ name, allowed }) => (allowed ? [name] : [])));
       expect(granted.size, `round ${round}: ${[...granted].join()}`).toBeLessThanOrEqual(1);
-      const next = await cluster.leader();
+      const next = await cluster.waitForLeader();
       expect([...granted]).not.toContain(next.name);
     }
   });
 
-  it('the protection moves when the leader is killed, and neither survivor may be deleted meanwhile', async () => {
-    const { deletion } = fresh();
-    const { leader, first, second } = await rolesIn(cluster);
+  test('the protection moves when the leader is killed, and neither survivor may be deleted meanwhile', async () => {
+    const { deletion } = takeFreshNamespace();
+    const { leader, first, second } = await readRoles(cluster);
     await cluster.killMember(leader.name);
     const protectedOne = await until('one survivor is protected as the leader', async () => {
       const reviews = await Promise.all(
@@ -195,35 +195,35 @@ describe('the built program and a real etcd', () => {
           auditAnnotations?.['reason'] === 'LeaderProtected' && auditAnnotations['member'] === member.id,
       )?.member;
     });
-    expect((await cluster.leader()).id).toBe(protectedOne.id);
-    expect(reasonOf(await guard.review(deletion(leader.name)))).toBe('allow NothingToLose');
+    expect((await cluster.waitForLeader()).id).toBe(protectedOne.id);
+    expect(getReason(await guard.review(deletion(leader.name)))).toBe('allow NothingToLose');
   });
 
   describe('a member that does not answer', () => {
-    it('is not counted as healthy while it is paused with its connections open', async () => {
-      const { namespace, deletion } = fresh();
-      const { leader, first, second } = await rolesIn(cluster);
-      expect(reasonOf(await guard.review(deletion(first.name, true)))).toBe('allow Spared');
+    test('is not counted as healthy while it is paused with its connections open', async () => {
+      const { namespace, deletion } = takeFreshNamespace();
+      const { leader, first, second } = await readRoles(cluster);
+      expect(getReason(await guard.review(deletion(first.name, true)))).toBe('allow Spared');
       cluster.pauseMember(second.name);
-      expect(await answersInTime(guard, deletion(first.name))).toBe('deny QuorumAtRisk');
-      expect(await answersInTime(guard, deletion(leader.name))).toBe('deny LeaderProtected');
-      expect(await answersInTime(guard, deletion(second.name))).toBe('allow NothingToLose');
+      expect(await expectAnswerInTime(guard, deletion(first.name))).toBe('deny QuorumAtRisk');
+      expect(await expectAnswerInTime(guard, deletion(leader.name))).toBe('deny LeaderProtected');
+      expect(await expectAnswerInTime(guard, deletion(second.name))).toBe('allow NothingToLose');
       const unknown = `etcdguard_cluster_voters{namespace="${namespace}",guard="etcd",health="unknown"} 1`;
-      await until('the gauges say so', async () => (await guard.metrics()).includes(unknown));
+      await until('the gauges say so', async () => (await guard.readMetrics()).includes(unknown));
     });
 
-    it('may be deleted if it was paused as leader, and the next leader is protected', async () => {
-      const { deletion } = fresh();
-      const { leader } = await rolesIn(cluster);
+    test('may be deleted if it was paused as leader, and the next leader is protected', async () => {
+      const { deletion } = takeFreshNamespace();
+      const { leader } = await readRoles(cluster);
       cluster.pauseMember(leader.name);
-      const next = await cluster.leader();
-      expect(await answersInTime(guard, deletion(next.name))).toBe('deny LeaderProtected');
-      expect(await answersInTime(guard, deletion(leader.name))).toBe('allow NothingToLose');
+      const next = await cluster.waitForLeader();
+      expect(await expectAnswerInTime(guard, deletion(next.name))).toBe('deny LeaderProtected');
+      expect(await expectAnswerInTime(guard, deletion(leader.name))).toBe('allow NothingToLose');
     });
   });
 
-  it('refuses to delete the last survivor without a quorum, even with unknown: Allow', async () => {
-    const { leader, first, second } = await rolesIn(cluster);
+  test('refuses to delete the last survivor without a quorum, even with unknown: Allow', async () => {
+    const { leader, first, second } = await readRoles(cluster);
     await Promise.all([first, second].map(({ name }) => cluster.killMember(name)));
     await until('the last one has given up to lead', async () => {
       const answer = await guard.review(deleteReview(leader.name, { namespace: 'lenient' }));
@@ -232,14 +232,14 @@ describe('the built program and a real etcd', () => {
     });
   });
 
-  it('a learner may be deleted', async () => {
+  test('a learner may be deleted', async () => {
     const learner = await cluster.addLearner();
     const own = await startGuard({
       program: inject('program'),
       guards: guardFile(guardFor(cluster)),
     });
     onTestFinished(() => own.stop());
-    const { leader } = await rolesIn(cluster);
+    const { leader } = await readRoles(cluster);
     expect(await own.review(deleteReview(learner.name))).toMatchObject({
       allowed: true,
       auditAnnotations: { reason: 'Learner', member: learner.id },
@@ -249,14 +249,14 @@ describe('the built program and a real etcd', () => {
   });
 });
 
-it('works with mutual TLS and an etcd user without permissions, and leaks no secret', async () => {
+test('works with mutual TLS and an etcd user without permissions, and leaks no secret', async () => {
   const PASSWORD = 'CANARY-password';
   const auth = { username: 'guard', password: PASSWORD };
   const cluster = await startEtcdCluster({ clientCertAuth: true, auth });
   onTestFinished(() => cluster.stop());
   const { certificates } = cluster;
   if (certificates === undefined) throw new Error('no TLS');
-  const secrets = await temporaryDirectory('secrets');
+  const secrets = await createTemporaryDirectory('secrets');
   onTestFinished(() => secrets.remove());
   const usernameFile = join(secrets.path, 'username');
   const passwordFile = join(secrets.path, 'password');
@@ -277,17 +277,17 @@ it('works with mutual TLS and an etcd user without permissions, and leaks no sec
     args: ['--log-level=debug'],
   });
   onTestFinished(() => guard.stop());
-  const { leader, first, second } = await rolesIn(cluster);
-  expect(reasonOf(await guard.review(deleteReview(leader.name)))).toBe('deny LeaderProtected');
-  expect(reasonOf(await guard.review(deleteReview(first.name)))).toBe('allow Spared');
-  expect(reasonOf(await guard.review(deleteReview(second.name)))).toBe('deny QuorumAtRisk');
+  const { leader, first, second } = await readRoles(cluster);
+  expect(getReason(await guard.review(deleteReview(leader.name)))).toBe('deny LeaderProtected');
+  expect(getReason(await guard.review(deleteReview(first.name)))).toBe('allow Spared');
+  expect(getReason(await guard.review(deleteReview(second.name)))).toBe('deny QuorumAtRisk');
 
   // A new password that is wrong comes in with a reload.
   await writeFile(passwordFile, `${PASSWORD}-wrong\n`);
-  await guard.logged('guards reloaded');
+  await guard.waitForLog('guards reloaded');
   const answer = await guard.review(deleteReview(second.name));
   expect(answer.allowed).toBe(false);
-  const told = guard.process.output + JSON.stringify(answer) + (await guard.metrics());
+  const told = guard.process.output + JSON.stringify(answer) + (await guard.readMetrics());
   expect(told).not.toContain(PASSWORD);
   const key = await readFile(certificates.keyFile, 'utf8');
   const serving = await readFile(guard.certificate.keyFile, 'utf8');
@@ -301,24 +301,24 @@ function evictionBody({ body }: { readonly body: unknown }): { readonly response
     : { response: undefined };
 }
 
-async function rolesIn(cluster: EtcdCluster): Promise<{
+async function readRoles(cluster: EtcdCluster): Promise<{
   leader: EtcdMember;
   first: EtcdMember;
   second: EtcdMember;
 }> {
-  const leader = await cluster.leader();
-  const [first, second] = await cluster.followers();
+  const leader = await cluster.waitForLeader();
+  const [first, second] = await cluster.listFollowers();
   if (first === undefined || second === undefined) throw new Error('three members are needed');
   return { leader, first, second };
 }
 
-function reasonOf({ auditAnnotations }: ReviewResponse): string {
+function getReason({ auditAnnotations }: ReviewResponse): string {
   return `${auditAnnotations?.['decision']} ${auditAnnotations?.['reason']}`;
 }
 
 /** With the three seconds that some clusters allow. */
-async function answersInTime(guard: GuardProcess, review: unknown): Promise<string> {
+async function expectAnswerInTime(guard: GuardProcess, review: unknown): Promise<string> {
   const response = await guard.review(review, '?timeout=3s');
-  expect((await guard.decided(response.uid))['durationMs']).toBeLessThan(3_000);
-  return reasonOf(response);
+  expect((await guard.waitForDecision(response.uid))['durationMs']).toBeLessThan(3_000);
+  return getReason(response);
 }

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import packageJson from '../../package.json' with { type: 'json' };
@@ -14,24 +14,24 @@ import { CertificateAuthority } from '../harness/certificates.ts';
 import { runProgram } from '../harness/command-line.ts';
 import { startEtcdCluster, type CommandResult, type EtcdCluster } from '../harness/etcd-cluster.ts';
 import { guardFile, guardFor } from '../harness/guard-process.ts';
-import { freePort, silentListener } from '../harness/loopback.ts';
+import { findFreePort, startSilentListener } from '../harness/loopback.ts';
 import { ManagedProcess } from '../harness/managed-process.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { until } from '../harness/until.ts';
 
-function etcdGuard(...args: readonly string[]): Promise<CommandResult> {
+function runEtcdGuard(...args: readonly string[]): Promise<CommandResult> {
   return runProgram(args);
 }
 
 let directory: TemporaryDirectory;
 
 beforeAll(async () => {
-  directory = await temporaryDirectory('command-line-test');
+  directory = await createTemporaryDirectory('command-line-test');
 });
 
 afterAll(() => directory.remove());
 
-async function written(name: string, content: string | Buffer): Promise<string> {
+async function writeTempFile(name: string, content: string | Buffer): Promise<string> {
   const path = join(directory.path, name);
   await writeFile(path, content);
   return path;
@@ -57,36 +57,36 @@ const NOBODY = {
 };
 
 /** A file with that guard, which lets go what it can't judge. */
-function allowing(): Promise<string> {
+function writeAllowingFile(): Promise<string> {
   const spec = { ...NOBODY.spec, policy: { unknown: 'Allow' } };
-  return written('allowing.yaml', guardFile({ ...NOBODY, spec }));
+  return writeTempFile('allowing.yaml', guardFile({ ...NOBODY, spec }));
 }
 
 describe('usage', () => {
-  it('repeats a wrong argument without its control characters', async () => {
-    const { exitCode, stderr } = await etcdGuard('status', '--context', 'a', '--\u001B[2J\u202Eb');
+  test('repeats a wrong argument without its control characters', async () => {
+    const { exitCode, stderr } = await runEtcdGuard('status', '--context', 'a', '--\u001B[2J\u202Eb');
     expect(exitCode).toBe(2);
     expect(stderr).toContain("etcd-guard: unknown option '-- [2J b'\n");
   });
 
-  it('prints its version', async () => {
-    expect(await etcdGuard('--version')).toStrictEqual({
+  test('prints its version', async () => {
+    expect(await runEtcdGuard('--version')).toStrictEqual({
       exitCode: 0,
       stdout: `etcd-guard ${packageJson.version}\n`,
       stderr: '',
     });
   });
 
-  it.each([
+  test.each([
     ['help serve', /^Usage: etcd-guard serve/],
     ['explain quorumatrisk', /^QuorumAtRisk: refused/],
   ])('prints %s', async (line, printed) => {
-    const { exitCode, stdout, stderr } = await etcdGuard(...line.split(' '));
+    const { exitCode, stdout, stderr } = await runEtcdGuard(...line.split(' '));
     expect({ exitCode, stderr }).toStrictEqual({ exitCode: 0, stderr: '' });
     expect(stdout).toMatch(printed);
   });
 
-  it.each<[string, string[], string]>([
+  test.each<[string, string[], string]>([
     [
       'an unknown command',
       ['restart'],
@@ -105,7 +105,7 @@ describe('usage', () => {
       ].join('\n'),
     ],
   ])('refuses %s with exit code 2', async (_, args, stderr) => {
-    expect(await etcdGuard(...args)).toStrictEqual({ exitCode: 2, stdout: '', stderr });
+    expect(await runEtcdGuard(...args)).toStrictEqual({ exitCode: 2, stdout: '', stderr });
   });
 });
 
@@ -127,10 +127,10 @@ metadata: {name: pod}
 spec: {}
 `;
 
-  it.each(['serve', 'status'])('%s names every problem with its path', async (command) => {
-    const file = await written('wrong.yaml', WRONG);
+  test.each(['serve', 'status'])('%s names every problem with its path', async (command) => {
+    const file = await writeTempFile('wrong.yaml', WRONG);
     const absent = join(directory.path, 'absent.yaml');
-    const result = await etcdGuard(command, `--guards=${file}`, `--guards=${absent}`);
+    const result = await runEtcdGuard(command, `--guards=${file}`, `--guards=${absent}`);
     expect(result).toMatchObject({ exitCode: 2, stdout: '' });
     expect(result.stderr.trimEnd().split('\n')).toStrictEqual([
       `etcd-guard: ${file}: document 1: metadata.name: must be a DNS subdomain: lower-case letters, digits, - and . (found "Etcd_1")`,
@@ -148,8 +148,8 @@ spec: {}
 });
 
 describe('serve', () => {
-  it('keeps running when nobody reads its log, and exits on SIGTERM', async () => {
-    const file = await written('unread.yaml', guardFile(NOBODY));
+  test('keeps running when nobody reads its log, and exits on SIGTERM', async () => {
+    const file = await writeTempFile('unread.yaml', guardFile(NOBODY));
     const certificate = await (
       await CertificateAuthority.create('unread')
     ).issueFiles(directory.path, 'unread', { commonName: 'etcd-guard', names: ['127.0.0.1'] });
@@ -181,14 +181,14 @@ describe('serve', () => {
     expect(await ended).toStrictEqual([0, null]);
   });
 
-  it('exits with 1 when its port is taken, and names it', async () => {
-    const server = createServer().listen(await freePort(), '127.0.0.1');
+  test('exits with 1 when its port is taken, and names it', async () => {
+    const server = createServer().listen(await findFreePort(), '127.0.0.1');
     await once(server, 'listening');
     const address = server.address();
     const port = typeof address === 'object' ? address?.port : undefined;
-    const guards = await written('nobody.yaml', guardFile(NOBODY));
+    const guards = await writeTempFile('nobody.yaml', guardFile(NOBODY));
     const args = ['serve', `--guards=${guards}`, `--listen=127.0.0.1:${port}`];
-    const { exitCode, stderr } = await etcdGuard(...args, '--metrics-listen=127.0.0.1:0');
+    const { exitCode, stderr } = await runEtcdGuard(...args, '--metrics-listen=127.0.0.1:0');
     expect({ exitCode, stderr }).toStrictEqual({
       exitCode: 1,
       stderr: `etcd-guard: 127.0.0.1:${port} is already in use by another process\n`,
@@ -196,10 +196,10 @@ describe('serve', () => {
     server.close();
   });
 
-  it('exits with 1 without its certificate', async () => {
-    const guards = await written('nobody.yaml', guardFile(NOBODY));
+  test('exits with 1 without its certificate', async () => {
+    const guards = await writeTempFile('nobody.yaml', guardFile(NOBODY));
     const absent = join(directory.path, 'absent');
-    const result = await etcdGuard(
+    const result = await runEtcdGuard(
       'serve',
       `--guards=${guards}`,
       `--tls-cert=${absent}.crt`,
@@ -220,22 +220,22 @@ describe('against a real cluster', () => {
     cluster = await startEtcdCluster();
     // Two documents here, and more in another file.
     const other = { ...NOBODY, metadata: { name: 'other', namespace: 'elsewhere' } };
-    guards = await written('guards.yaml', guardFile(guardFor(cluster), other));
+    guards = await writeTempFile('guards.yaml', guardFile(guardFor(cluster), other));
   });
 
   afterAll(() => cluster.stop());
 
-  async function roles() {
-    const leader = await cluster.leader();
-    const followers = await cluster.followers();
-    const { term } = (await cluster.status(leader.name)) ?? {};
+  async function readRoles() {
+    const leader = await cluster.waitForLeader();
+    const followers = await cluster.listFollowers();
+    const { term } = (await cluster.readStatus(leader.name)) ?? {};
     return { leader, followers, term: Number(term) };
   }
 
   describe('check', () => {
-    it('prints what a delete of the leader would get, and exits with 1', async () => {
-      const { leader, followers, term } = await roles();
-      const result = await etcdGuard('check', leader.name, `--guards=${guards}`, '-o', 'yaml');
+    test('prints what a delete of the leader would get, and exits with 1', async () => {
+      const { leader, followers, term } = await readRoles();
+      const result = await runEtcdGuard('check', leader.name, `--guards=${guards}`, '-o', 'yaml');
       expect(result).toMatchObject({ exitCode: 1, stderr: '' });
       expect(result.stdout).toMatch(/^pod: /);
       expect(parse(result.stdout)).toStrictEqual({
@@ -255,10 +255,10 @@ describe('against a real cluster', () => {
       });
     });
 
-    it('allows a follower', async () => {
-      const { leader, followers, term } = await roles();
+    test('allows a follower', async () => {
+      const { leader, followers, term } = await readRoles();
       const { name = '', id } = followers[0] ?? {};
-      const result = await etcdGuard('check', name, `--guards=${guards}`, '-o', 'json');
+      const result = await runEtcdGuard('check', name, `--guards=${guards}`, '-o', 'json');
       expect(result).toMatchObject({ exitCode: 0, stderr: '' });
       expect(JSON.parse(result.stdout)).toStrictEqual({
         pod: name,
@@ -279,9 +279,9 @@ describe('against a real cluster', () => {
       });
     });
 
-    it('says that an eviction of the leader would move leadership, and does not', async () => {
-      const { leader, followers } = await roles();
-      const result = await etcdGuard('check', leader.name, '--eviction', `--guards=${guards}`);
+    test('says that an eviction of the leader would move leadership, and does not', async () => {
+      const { leader, followers } = await readRoles();
+      const result = await runEtcdGuard('check', leader.name, '--eviction', `--guards=${guards}`);
       expect(result).toMatchObject({ exitCode: 0, stderr: '' });
       expect(result.stdout).toMatch(/^allow \(Spared\): .*\n {2}leader: .*\n( {2}.*\n)+Warning: /);
       const names = followers.map(({ name }) => name).join('|');
@@ -291,12 +291,12 @@ describe('against a real cluster', () => {
           'm',
         ),
       );
-      expect((await cluster.leader()).id).toBe(leader.id);
+      expect((await cluster.waitForLeader()).id).toBe(leader.id);
     });
 
-    it('explains the quorum arithmetic in its text output', async () => {
-      const { leader } = await roles();
-      const { stdout } = await etcdGuard('check', leader.name, `--guards=${guards}`);
+    test('explains the quorum arithmetic in its text output', async () => {
+      const { leader } = await readRoles();
+      const { stdout } = await runEtcdGuard('check', leader.name, `--guards=${guards}`);
       const [sentence, ...lines] = stdout.split('\n');
       expect(sentence).toMatch(/^deny \(LeaderProtected\): /);
       expect(lines[0]).toMatch(/^Next: evict it/);
@@ -309,8 +309,8 @@ describe('against a real cluster', () => {
       ]);
     });
 
-    it('keeps its exit code when its output pipe is closed', async () => {
-      const { leader } = await roles();
+    test('keeps its exit code when its output pipe is closed', async () => {
+      const { leader } = await readRoles();
       const command = `"$0" "$1" check "$2" "--guards=$3" | true; echo "\${PIPESTATUS[0]}"`;
       const words = [process.execPath, inject('program'), leader.name, guards];
       const result = await execa('bash', ['-c', command, ...words], { reject: false });
@@ -320,9 +320,9 @@ describe('against a real cluster', () => {
       });
     });
 
-    it('reports NotGuarded for a pod that no EtcdGuard names', async () => {
+    test('reports NotGuarded for a pod that no EtcdGuard names', async () => {
       const args = ['check', 'web-0', '-n', 'shop', `--guards=${guards}`, '-o', 'json'];
-      const result = await etcdGuard(...args);
+      const result = await runEtcdGuard(...args);
       expect(result).toMatchObject({ exitCode: 0, stderr: '' });
       expect(JSON.parse(result.stdout)).toStrictEqual({
         pod: 'web-0',
@@ -343,8 +343,8 @@ describe('against a real cluster', () => {
       });
     });
 
-    it('exits with 3 if etcd can’t be judged, even if the policy allows the deletion', async () => {
-      const result = await etcdGuard('check', 'etcd-0', `--guards=${await allowing()}`, '-o', 'json');
+    test('exits with 3 if etcd can’t be judged, even if the policy allows the deletion', async () => {
+      const result = await runEtcdGuard('check', 'etcd-0', `--guards=${await writeAllowingFile()}`, '-o', 'json');
       expect(result).toMatchObject({ exitCode: 3, stderr: '' });
       expect(JSON.parse(result.stdout)).toMatchObject({
         decision: 'allow',
@@ -358,9 +358,9 @@ describe('against a real cluster', () => {
   describe('status', () => {
     const CONDITION_TIME = expect.stringMatching(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d/) as unknown;
 
-    it('prints the cluster, and what each pod would get, as JSON', async () => {
-      const { leader } = await roles();
-      const result = await etcdGuard('status', `--guards=${guards}`, '-o', 'json');
+    test('prints the cluster, and what each pod would get, as JSON', async () => {
+      const { leader } = await readRoles();
+      const result = await runEtcdGuard('status', `--guards=${guards}`, '-o', 'json');
       expect(result).toMatchObject({ exitCode: 0, stderr: '' });
       expect(JSON.parse(result.stdout)).toStrictEqual({
         items: [
@@ -447,9 +447,9 @@ describe('against a real cluster', () => {
       );
     });
 
-    it('prints tables by default', async () => {
-      const { leader } = await roles();
-      const result = await etcdGuard('status', 'etcd', `--guards=${guards}`);
+    test('prints tables by default', async () => {
+      const { leader } = await readRoles();
+      const result = await runEtcdGuard('status', 'etcd', `--guards=${guards}`);
       expect(result).toMatchObject({ exitCode: 0, stderr: '' });
       const rows = cluster.members.map(({ name }) =>
         name === leader.name
@@ -468,35 +468,35 @@ describe('against a real cluster', () => {
       );
     });
 
-    it('exits with 3 if one of several clusters can’t be judged', async () => {
-      const all = await etcdGuard('status', '-A', `--guards=${guards}`);
+    test('exits with 3 if one of several clusters can’t be judged', async () => {
+      const all = await runEtcdGuard('status', '-A', `--guards=${guards}`);
       expect(all).toMatchObject({ exitCode: 3, stderr: '' });
       expect(all.stdout).toContain('default/etcd');
       expect(all.stdout).toMatch(/elsewhere\/other +\? +\? +\? +0\n/);
     });
 
-    it('is not blocked by a member that never answers', async () => {
-      const silent = await silentListener();
+    test('is not blocked by a member that never answers', async () => {
+      const silent = await startSilentListener();
       const [first] = cluster.members;
       const addresses = { [first?.name ?? '']: silent.address };
-      const file = await written('silent.yaml', guardFile(guardFor(cluster, { addresses })));
-      const result = await etcdGuard('status', `--guards=${file}`, '-o', 'json');
+      const file = await writeTempFile('silent.yaml', guardFile(guardFor(cluster, { addresses })));
+      const result = await runEtcdGuard('status', `--guards=${file}`, '-o', 'json');
       expect(result.stderr).toBe('');
       const [{ status }] = itemsSchema.parse(JSON.parse(result.stdout)).items;
       expect(status.healthyVoters).toBe(2);
       await silent.close();
     });
 
-    it('-o name prints names that kubectl accepts', async () => {
-      expect(await etcdGuard('status', `--guards=${guards}`, '-o', 'name')).toStrictEqual({
+    test('-o name prints names that kubectl accepts', async () => {
+      expect(await runEtcdGuard('status', `--guards=${guards}`, '-o', 'name')).toStrictEqual({
         exitCode: 0,
         stdout: 'etcdguard.etcd-guard.io/etcd\n',
         stderr: '',
       });
     });
 
-    it('--watch prints changes line by line, and exits quietly when its output is closed', async () => {
-      const { leader, followers } = await roles();
+    test('--watch prints changes line by line, and exits quietly when its output is closed', async () => {
+      const { leader, followers } = await readRoles();
       const args = [inject('program'), 'status', '--watch', `--guards=${guards}`];
       const watching = spawn(process.execPath, args, { timeout: 60_000, killSignal: 'SIGKILL' });
       const ended = once(watching, 'exit');
@@ -521,12 +521,12 @@ describe('against a real cluster', () => {
   });
 
   describe('handoff', () => {
-    it('moves leadership to the healthy follower while the other one hangs', async () => {
-      const { leader, followers } = await roles();
+    test('moves leadership to the healthy follower while the other one hangs', async () => {
+      const { leader, followers } = await readRoles();
       const [hanging = '', fit] = followers.map(({ name }) => name);
       cluster.pauseMember(hanging);
       // Two of three are a quorum.
-      const moved = await etcdGuard('handoff', '--yes', `--guards=${guards}`);
+      const moved = await runEtcdGuard('handoff', '--yes', `--guards=${guards}`);
       cluster.resumeMember(hanging);
       expect(moved).toStrictEqual({
         exitCode: 0,
@@ -538,11 +538,11 @@ describe('against a real cluster', () => {
   });
 
   describe('wait', () => {
-    it('returns as soon as leadership has moved away from the pod', async () => {
+    test('returns as soon as leadership has moved away from the pod', async () => {
       const {
         leader: { name },
         followers,
-      } = await roles();
+      } = await readRoles();
       const args = ['wait', name, '--for=deletable', '--timeout=1m', `--guards=${guards}`];
       const waiting = await ManagedProcess.start(process.execPath, [inject('program'), ...args]);
       await waiting.waitForOutput(/waiting: deny \(LeaderProtected\): .*\n/);
@@ -551,17 +551,17 @@ describe('against a real cluster', () => {
       expect(waiting.output).toMatch(new RegExp(`\nallow \\(Spared\\): ${name} follows in .*\n$`));
     });
 
-    it('says once what it waits for, does not count Unverifiable as deletable, and exits with 1 on timeout', async () => {
-      const args = ['wait', 'etcd-0', `--guards=${await allowing()}`, '--for=deletable'];
-      const result = await etcdGuard(...args, '--timeout=3s');
+    test('says once what it waits for, does not count Unverifiable as deletable, and exits with 1 on timeout', async () => {
+      const args = ['wait', 'etcd-0', `--guards=${await writeAllowingFile()}`, '--for=deletable'];
+      const result = await runEtcdGuard(...args, '--timeout=3s');
       expect(result).toMatchObject({ exitCode: 1, stdout: '' });
       expect(result.stderr).toMatch(
         /^etcd-guard: waiting: allow \(Unverifiable\): [^\n]+\netcd-guard: etcd-0 was not deletable within 3 s\n$/,
       );
     });
 
-    it('exits at once and quietly on Ctrl-C', async () => {
-      const { leader } = await roles();
+    test('exits at once and quietly on Ctrl-C', async () => {
+      const { leader } = await readRoles();
       const args = ['wait', leader.name, `--guards=${guards}`, '--for=deletable', '--timeout=10m'];
       const waiting = await ManagedProcess.start(process.execPath, [inject('program'), ...args]);
       await waiting.waitForOutput(/waiting: .*\n/);

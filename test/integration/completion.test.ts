@@ -1,9 +1,9 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from 'vitest';
 import { runProgram } from '../harness/command-line.ts';
 import { guardFile } from '../harness/guard-process.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { requireBinary } from '../harness/require-binary.ts';
 import { Tmux } from '../harness/tmux.ts';
 
@@ -12,7 +12,7 @@ let directory: TemporaryDirectory;
 let nobody: string;
 
 beforeAll(async () => {
-  directory = await temporaryDirectory('completion-test');
+  directory = await createTemporaryDirectory('completion-test');
   nobody = join(directory.path, 'nobody.yaml');
   await writeFile(
     nobody,
@@ -35,7 +35,7 @@ describe('completion', () => {
     tmux = null;
   });
 
-  it.each<[string, string[], string[]]>([
+  test.each<[string, string[], string[]]>([
     ['pod names after other arguments', ['handoff', 'etcd-0', '--guards=NOBODY', '--to=etcd-1'], ['--to=etcd-1']],
     ['the EtcdGuards of a file', ['status', '--guards=NOBODY', ''], ['nobody']],
     ['nothing from a file that does not exist', ['status', '--guards=/nowhere', ''], []],
@@ -49,7 +49,7 @@ describe('completion', () => {
   });
 
   /** `etcd-guard` in the PATH of a shell whose prompt is `$ `. */
-  async function shellWith(shell: readonly string[], load: string): Promise<Tmux> {
+  async function startShell(shell: readonly string[], load: string): Promise<Tmux> {
     const bin = join(directory.path, 'etcd-guard');
     await writeFile(bin, `#!/bin/sh\nexec '${process.execPath}' '${inject('program')}' "$@"\n`, {
       mode: 0o755,
@@ -57,7 +57,7 @@ describe('completion', () => {
     const env = { PATH: `${directory.path}:${process.env['PATH'] ?? ''}`, PROMPT: '$ ' };
     tmux = await Tmux.start({ columns: 120, env, shell });
     await tmux.run(`cd ${directory.path}; ${load}; clear`);
-    await tmux.shows(/^\$$/);
+    await tmux.waitForScreen(/^\$$/);
     return tmux;
   }
 
@@ -81,28 +81,28 @@ describe('completion', () => {
     ],
   ] as const;
 
-  it.each(SHELLS)('works in %s', async (_, shell, load) => {
-    const terminal = await shellWith(shell(), load);
+  test.each(SHELLS)('works in %s', async (_, shell, load) => {
+    const terminal = await startShell(shell(), load);
     await terminal.type('etcd-guard expl');
     await terminal.press('Tab');
-    await terminal.shows(/^\$ etcd-guard explain$/m);
+    await terminal.waitForScreen(/^\$ etcd-guard explain$/m);
     await terminal.type('Spa');
     await terminal.press('Tab');
-    await terminal.shows(/^\$ etcd-guard explain Spared$/m);
+    await terminal.waitForScreen(/^\$ etcd-guard explain Spared$/m);
     await terminal.press('C-u');
     await terminal.type('etcd-guard check --guards nob');
     await terminal.press('Tab');
-    await terminal.shows(/^\$ etcd-guard check --guards nobody\.yaml$/m);
+    await terminal.waitForScreen(/^\$ etcd-guard check --guards nobody\.yaml$/m);
     await terminal.type('--via=dir');
     await terminal.press('Tab');
-    await terminal.shows(/^\$ etcd-guard check --guards nobody\.yaml --via=direct$/m);
+    await terminal.waitForScreen(/^\$ etcd-guard check --guards nobody\.yaml --via=direct$/m);
     await terminal.type('-o=ya');
     await terminal.press('Tab');
-    await terminal.shows(/^\$ etcd-guard check --guards nobody\.yaml --via=direct -o=yaml$/m);
+    await terminal.waitForScreen(/^\$ etcd-guard check --guards nobody\.yaml --via=direct -o=yaml$/m);
     await terminal.type('etc');
     await terminal.press('Tab');
     await terminal.type('1');
     const line = /^\$ etcd-guard check --guards nobody\.yaml --via=direct -o=yaml etcd-1$/m;
-    expect(await terminal.shows(line)).toMatch(line);
+    expect(await terminal.waitForScreen(line)).toMatch(line);
   });
 });

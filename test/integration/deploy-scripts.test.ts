@@ -1,12 +1,12 @@
 import { execa } from 'execa';
 import { chmod, readdir, readFile, stat, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
-import { objectsIn, only, ROOT } from '../deploy/manifests.ts';
+import { parseObjects, findOnly, ROOT } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
-import { currentKubectl } from '../harness/current-kubectl.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { findCurrentKubectl } from '../harness/current-kubectl.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { requireBinary } from '../harness/require-binary.ts';
 
 const BASICS = ['bash', 'cat', 'dirname', 'grep', 'mkdir', 'rm', 'sed'];
@@ -15,7 +15,7 @@ const OWN = 'etcd-guard';
 let scratch: TemporaryDirectory;
 
 beforeEach(async () => {
-  scratch = await temporaryDirectory('deploy-scripts');
+  scratch = await createTemporaryDirectory('deploy-scripts');
 });
 
 afterEach(async () => {
@@ -23,7 +23,7 @@ afterEach(async () => {
 });
 
 /** Programs of these names that write down how they are called, and fail if `body` says so. */
-async function pretend(names: readonly string[], body = ''): Promise<void> {
+async function stubProgram(names: readonly string[], body = ''): Promise<void> {
   for (const name of names) {
     const path = join(scratch.path, name);
     const script = `#!${requireBinary('bash')}\necho "${name} $* KUBECONFIG=$KUBECONFIG" >>"$CALLS"\n${body}\n`;
@@ -33,7 +33,7 @@ async function pretend(names: readonly string[], body = ''): Promise<void> {
 }
 
 /** Runs it with nothing in the PATH but the basics and what was pretended. */
-async function demo(...args: readonly string[]): Promise<{
+async function runDemo(...args: readonly string[]): Promise<{
   readonly code: number | undefined;
   readonly said: string;
   readonly calls: string[];
@@ -70,7 +70,7 @@ const release = (image: string): Promise<{ exitCode?: number; stderr: string }> 
   execa('scripts/release-manifests.sh', [image, scratch.path], { cwd: ROOT, reject: false });
 
 /** Where there is no local kubernetes build. */
-const e2eCluster = (...args: readonly string[]) =>
+const runE2eCluster = (...args: readonly string[]) =>
   execa('scripts/e2e-cluster.sh', args, {
     cwd: ROOT,
     reject: false,
@@ -78,40 +78,40 @@ const e2eCluster = (...args: readonly string[]) =>
   });
 
 describe('scripts/minikube-demo.sh', () => {
-  it.each([
+  test.each([
     [[], ['minikube', 'kubectl', 'curl']],
     [['--kind'], ['kind', 'kubectl', 'curl', 'docker']],
     [['--down'], ['minikube']],
   ])('%j names all missing tools at once, and where to get them', async (args, missing) => {
-    const { code, said } = await demo(...args);
+    const { code, said } = await runDemo(...args);
     expect(code).toBe(1);
     const named = [...said.matchAll(/(\S+) is not installed: \S/g)].map(([, name]) => name);
     expect(named).toEqual(missing);
   });
 
-  it('says that the docker daemon does not answer', async () => {
-    await pretend(['minikube', 'kubectl', 'curl']);
-    await pretend(['docker'], 'exit 1');
-    const { code, said, calls } = await demo();
+  test('says that the docker daemon does not answer', async () => {
+    await stubProgram(['minikube', 'kubectl', 'curl']);
+    await stubProgram(['docker'], 'exit 1');
+    const { code, said, calls } = await runDemo();
     expect(code).toBe(1);
     expect(said).toContain('docker is installed, but its daemon does not answer');
     expect(calls).toEqual([expect.stringContaining('docker info')]);
   });
 
-  it.each([
+  test.each([
     ['minikube', [], `minikube delete --profile ${OWN}`],
     ['kind', ['--kind'], `kind delete cluster --name ${OWN}`],
   ])('deletes only its own cluster on %s', async (kind, flags, command) => {
-    await pretend(['minikube', 'kind', 'kubectl']);
-    const { code, calls } = await demo(...flags, '--down');
+    await stubProgram(['minikube', 'kind', 'kubectl']);
+    const { code, calls } = await runDemo(...flags, '--down');
     expect(code).toBe(0);
     expect(calls).toEqual([`${command} KUBECONFIG=${kubeconfig(kind)}`]);
   });
 
-  it("stops if the cluster can't be started, and touches only its own kubeconfig", async () => {
-    await pretend(['kubectl', 'curl', 'docker']);
-    await pretend(['minikube'], 'exit 70');
-    const { code, said, calls } = await demo();
+  test("stops if the cluster can't be started, and touches only its own kubeconfig", async () => {
+    await stubProgram(['kubectl', 'curl', 'docker']);
+    await stubProgram(['minikube'], 'exit 70');
+    const { code, said, calls } = await runDemo();
     expect(code).toBe(1);
     expect(said).toContain('minikube could not start a cluster');
     const [info, buildx, start, ...more] = calls;
@@ -123,14 +123,14 @@ describe('scripts/minikube-demo.sh', () => {
     await expect(stat(join(scratch.path, 'of-the-user'))).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  it('rejects unknown arguments', async () => {
-    expect(await demo('--up')).toMatchObject({ code: 2, calls: [] });
+  test('rejects unknown arguments', async () => {
+    expect(await runDemo('--up')).toMatchObject({ code: 2, calls: [] });
   });
 });
 
 describe('scripts/e2e-cluster.sh', () => {
-  it('prints the commands for kind and minikube if there is no cluster', async () => {
-    const { exitCode, stderr } = await e2eCluster();
+  test('prints the commands for kind and minikube if there is no cluster', async () => {
+    const { exitCode, stderr } = await runE2eCluster();
     expect(exitCode).toBe(3);
     const image = `etcd-guard:${packageJson.version}`;
     expect(stderr.split('\n').map((line) => line.trim())).toEqual(
@@ -144,18 +144,18 @@ describe('scripts/e2e-cluster.sh', () => {
     );
   });
 
-  it('accepts --image only with a named cluster', async () => {
-    expect(await e2eCluster('--image', 'etcd-guard:1')).toMatchObject({ exitCode: 2 });
+  test('accepts --image only with a named cluster', async () => {
+    expect(await runE2eCluster('--image', 'etcd-guard:1')).toMatchObject({ exitCode: 2 });
   });
 });
 
 describe('scripts/release-manifests.sh', () => {
   // It renders with this one, and would only say that it failed.
   beforeAll(async () => {
-    await currentKubectl();
+    await findCurrentKubectl();
   });
 
-  it.each([
+  test.each([
     `ghcr.io/owner/etcd-guard@sha256:${'0123456789abcdef'.repeat(4)}`,
     'registry.example.com:5000/etcd-guard:1.2.3',
   ])('sets the image %s, and leaves nothing else behind', { timeout: 60_000 }, async (image) => {
@@ -170,9 +170,9 @@ describe('scripts/release-manifests.sh', () => {
       'install.yaml',
     ]);
     for (const file of files.filter((name) => name.startsWith('install'))) {
-      const objects = objectsIn(await readFile(join(scratch.path, file), 'utf8'));
-      expect(workload(only(objects, 'Deployment')).container.image).toBe(image);
-      const webhooks = JSON.stringify(only(objects, 'ValidatingWebhookConfiguration'));
+      const objects = parseObjects(await readFile(join(scratch.path, file), 'utf8'));
+      expect(workload(findOnly(objects, 'Deployment')).container.image).toBe(image);
+      const webhooks = JSON.stringify(findOnly(objects, 'ValidatingWebhookConfiguration'));
       expect(webhooks.includes('looks-like-etcd')).toBe(file !== 'install-legacy.yaml');
       // Servers before 1.30 take these files, too.
       expect(objects.map(({ kind }) => kind)).not.toContain('ValidatingAdmissionPolicy');
@@ -180,7 +180,7 @@ describe('scripts/release-manifests.sh', () => {
     expect((await readdir(ROOT)).filter((name) => name.startsWith('.release'))).toEqual([]);
   });
 
-  it.each(['etcd-guard', 'registry.example.com:5000/etcd-guard', 'etcd guard:1', ''])(
+  test.each(['etcd-guard', 'registry.example.com:5000/etcd-guard', 'etcd guard:1', ''])(
     'refuses "%s", which has neither a tag nor a digest',
     async (image) => {
       expect(await release(image)).toMatchObject({

@@ -2,24 +2,24 @@ import { execa } from 'execa';
 import { existsSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { EARLIER_REVISION, earlierProgram } from '../harness/earlier-program.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { EARLIER_REVISION, buildEarlierProgram } from '../harness/earlier-program.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 
 describe('the program of an earlier revision', () => {
   let directory: TemporaryDirectory;
 
   beforeEach(async () => {
-    directory = await temporaryDirectory('earlier-program-test');
+    directory = await createTemporaryDirectory('earlier-program-test');
   });
 
   afterEach(async () => {
     await directory.remove();
   });
 
-  it('can be built twice concurrently, runs, and is cached', async () => {
+  test('can be built twice concurrently, runs, and is cached', async () => {
     const cache = join(directory.path, 'cache');
-    const [one, two] = await Promise.all([earlierProgram({ cache }), earlierProgram({ cache })]);
+    const [one, two] = await Promise.all([buildEarlierProgram({ cache }), buildEarlierProgram({ cache })]);
     expect(two).toBe(one);
     const kept = dirname(one);
     expect(dirname(kept)).toBe(cache);
@@ -29,23 +29,23 @@ describe('the program of an earlier revision', () => {
     expect(await readdir(cache)).toEqual([basename(kept)]);
 
     const { ino, mtimeMs } = await stat(one);
-    expect(await earlierProgram({ cache })).toBe(one);
+    expect(await buildEarlierProgram({ cache })).toBe(one);
     expect(await stat(one)).toMatchObject({ ino, mtimeMs });
   });
 
-  it('fails without the git history, and prints the command that fetches it', async () => {
+  test('fails without the git history, and prints the command that fetches it', async () => {
     const repository = directory.path;
     await execa('git', ['init', '--quiet'], { cwd: repository });
     const cache = join(repository, 'cache');
-    await expect(earlierProgram({ repository, cache })).rejects.toThrow(
+    await expect(buildEarlierProgram({ repository, cache })).rejects.toThrow(
       `no earlier program to test against: the history of ${repository} has no ${EARLIER_REVISION}. ` +
         'To get it: git fetch --unshallow --tags',
     );
     expect(existsSync(cache)).toBe(false);
   });
 
-  it('fails outside of a repository', async () => {
-    await expect(earlierProgram({ repository: directory.path })).rejects.toThrow(
+  test('fails outside of a repository', async () => {
+    await expect(buildEarlierProgram({ repository: directory.path })).rejects.toThrow(
       /\(fatal: not a git repository.*\)\. To get it: git fetch --unshallow --tags$/,
     );
   });

@@ -1,21 +1,21 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { expect, inject, it } from 'vitest';
+import { expect, inject, test } from 'vitest';
 
 import { connectEtcd } from '../../src/etcd/connect.ts';
-import { kustomization, only, ownObjects } from '../deploy/manifests.ts';
+import { readKustomization, findOnly, readOwnObjects } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
-import { endpointsOf, Observations, statusOf } from '../etcd/asking.ts';
+import { listEndpoints, Observations, getStatus } from '../etcd/asking.ts';
 import { raiseAlarm } from '../harness/etcd-alarms.ts';
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
 import { deleteReview, guardFile, guardFor, startGuard } from '../harness/guard-process.ts';
 import { requireBinary } from '../harness/require-binary.ts';
 import { until } from '../harness/until.ts';
 
-const { readinessProbe } = workload(only(ownObjects(kustomization('etcd')), 'StatefulSet')).container;
+const { readinessProbe } = workload(findOnly(readOwnObjects(readKustomization('etcd')), 'StatefulSet')).container;
 
-it('every member reports a NOSPACE alarm, and stays in its Service', async () => {
+test('every member reports a NOSPACE alarm, and stays in its Service', async () => {
   const cluster = await startEtcdCluster({ args: ['--quota-backend-bytes=200000'] });
   const etcd = connectEtcd({ tls: null, auth: null }, new Observations());
   try {
@@ -23,10 +23,10 @@ it('every member reports a NOSPACE alarm, and stays in its Service', async () =>
       await cluster.put(`key-${Math.random()}`, 'x'.repeat(20_000)).catch(() => undefined);
       return (await cluster.etcdctl('alarm', 'list')).stdout.includes('NOSPACE');
     });
-    const endpoints = endpointsOf(cluster.members);
+    const endpoints = listEndpoints(cluster.members);
     const alarmed = await until('the alarm in each Status', async () => {
       const answers = await etcd.ask(endpoints, 5000);
-      const all = cluster.members.map(({ name }) => statusOf(answers, name).noSpace);
+      const all = cluster.members.map(({ name }) => getStatus(answers, name).noSpace);
       return all.every(({ length }) => length > 0) && all;
     });
     const ids = new Set(cluster.members.map(({ id }) => id));
@@ -47,7 +47,7 @@ it('every member reports a NOSPACE alarm, and stays in its Service', async () =>
 const UNNAMED = 'etcd has a CORRUPT alarm that names no member';
 const HOST_PATH = { hostPath: { path: '/var/lib/etcd' } };
 
-it('protects data and leadership after etcd has detected corruption in its db files', async () => {
+test('protects data and leadership after etcd has detected corruption in its db files', async () => {
   const { all: help } = await execa(requireBinary('etcd'), ['--help'], {
     reject: false,
     all: true,
@@ -62,7 +62,7 @@ it('protects data and leadership after etcd has detected corruption in its db fi
   try {
     await cluster.put('key', 'intact-value');
     await cluster.waitHealthy();
-    const followers = await cluster.followers();
+    const followers = await cluster.listFollowers();
     await Promise.all(followers.map(({ name }) => cluster.stopMember(name)));
     for (const [index, { dataDir }] of followers.entries()) {
       const file = join(dataDir, 'member/snap/db');
@@ -78,7 +78,7 @@ it('protects data and leadership after etcd has detected corruption in its db fi
   }
 });
 
-it('protects data and leadership under a CORRUPT alarm for member 0', async () => {
+test('protects data and leadership under a CORRUPT alarm for member 0', async () => {
   const cluster = await startEtcdCluster();
   try {
     await raiseAlarm(cluster, 'CORRUPT', '0');
@@ -99,20 +99,20 @@ async function expectProtectionUnderUnnamedAlarm(cluster: EtcdCluster): Promise<
     const hasAlarm = async () => (await cluster.etcdctl('alarm', 'list')).stdout.includes('CORRUPT');
     await until('an alarm', hasAlarm, { timeoutMs: 60_000 });
     const statuses = await until('the alarm in each Status', async () => {
-      const answers = await etcd.ask(endpointsOf(cluster.members), 5000);
-      const parsed = cluster.members.map(({ name }) => statusOf(answers, name));
+      const answers = await etcd.ask(listEndpoints(cluster.members), 5000);
+      const parsed = cluster.members.map(({ name }) => getStatus(answers, name));
       return parsed.every(({ hasCorruptAlarmWithoutMember }) => hasCorruptAlarmWithoutMember === true) && parsed;
     });
     expect(statuses.flatMap(({ corrupt }) => corrupt)).toEqual([]);
 
-    const leader = await cluster.leader();
+    const leader = await cluster.waitForLeader();
     expect(await guard.review(buildDeleteReview(leader.name, HOST_PATH))).toMatchObject({
       allowed: false,
       status: { message: expect.stringContaining(`leadership is not handed off: ${UNNAMED}`) },
     });
-    expect((await cluster.leader()).id).toBe(leader.id);
+    expect((await cluster.waitForLeader()).id).toBe(leader.id);
 
-    const { name = '' } = (await cluster.followers())[0] ?? {};
+    const { name = '' } = (await cluster.listFollowers())[0] ?? {};
     expect(await guard.review(buildDeleteReview(name, { emptyDir: {} }))).toMatchObject({
       allowed: false,
       status: { message: expect.stringContaining(UNNAMED) },

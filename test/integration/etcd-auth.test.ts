@@ -1,5 +1,5 @@
 import { lookup } from 'node:dns/promises';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
 import { Authentication } from '../../src/etcd/authentication.ts';
 import { systemClock } from '../../src/concurrency/clock.ts';
@@ -9,7 +9,7 @@ import { createRequestWindow } from '../../src/etcd/member-connection.ts';
 import { MemberConnections } from '../../src/etcd/member-connections.ts';
 import type { ConnectionSettings } from '../../src/etcd/types.ts';
 import { LINEARIZABLE_READ } from '../../src/etcd/queries.ts';
-import { endpointsOf, kindsOf, Observations, describeOutcome } from '../etcd/asking.ts';
+import { listEndpoints, listKinds, Observations, describeOutcome } from '../etcd/asking.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';
 import { askGateway } from '../harness/etcd-gateway.ts';
@@ -32,7 +32,7 @@ afterAll(() => cluster.stop());
  * A read that wants a user in every version, sent as newer ones want Status to be sent: 3.4.23,
  * which these tests may run on, tells its status to anybody.
  */
-function reader(auth: ConnectionSettings['auth']) {
+function createReader(auth: ConnectionSettings['auth']) {
   const authentication = new Authentication(auth, systemClock);
   const context = { tls: null, clock: systemClock, observer: new Observations(), lookup };
   const connections = new MemberConnections(context, { idle: new Set(), maxIdle: 10 });
@@ -49,16 +49,16 @@ function reader(auth: ConnectionSettings['auth']) {
 }
 
 describe('authentication', () => {
-  it('with the right password works at every member', async () => {
-    const client = reader(ROOT);
+  test('with the right password works at every member', async () => {
+    const client = createReader(ROOT);
     for (const name of ['etcd-0', 'etcd-1', 'etcd-2', 'etcd-0']) {
       expect(await client.read(name)).toMatchObject({ ok: true });
     }
     client.close();
   });
 
-  it('is repeated at a member that has lost its tokens', async () => {
-    const client = reader(ROOT);
+  test('is repeated at a member that has lost its tokens', async () => {
+    const client = createReader(ROOT);
     expect(await client.read('etcd-1')).toMatchObject({ ok: true });
     await cluster.killMember('etcd-1');
     await cluster.restartMember('etcd-1');
@@ -68,12 +68,12 @@ describe('authentication', () => {
     client.close();
   });
 
-  it.each([
+  test.each([
     [WRONG, "authentication as 'root' failed: authentication failed, invalid user ID or password"],
     [null, 'this etcd wants a user for Range, and none is configured (user name is empty)'],
     [NOBODY, "user 'nobody' lacks the root role, which this etcd wants for Range (permission denied)"],
   ])('as %j fails with a clear message', async (auth, message) => {
-    const client = reader(auth);
+    const client = createReader(auth);
     const outcome = await client.read('etcd-0');
     expect(describeOutcome(outcome)).toBe(`error: ${message}`);
     expect(outcome.ok || findRejectedSetting(outcome.failure.cause)).toBe('login');
@@ -82,42 +82,42 @@ describe('authentication', () => {
 });
 
 describe('a cluster with authentication', () => {
-  it('gives a proof without a user, and answers Status if this etcd version allows that', async () => {
+  test('gives a proof without a user, and answers Status if this etcd version allows that', async () => {
     const isOpen = (await askGateway(cluster.endpoints, 'maintenance/status', {})).length > 0;
     const kind = isOpen
       ? 'status'
       : 'error: this etcd wants a user for Status, and none is configured (user name is empty)';
     const etcd = connectEtcd({ tls: null, auth: null }, new Observations());
-    const endpoints = endpointsOf(cluster.members);
-    expect(Object.values(kindsOf(await etcd.ask(endpoints, 5000)))).toEqual([kind, kind, kind]);
-    const statusAfterRead = isOpen ? { leader: (await cluster.leader()).id } : null;
+    const endpoints = listEndpoints(cluster.members);
+    expect(Object.values(listKinds(await etcd.ask(endpoints, 5000)))).toEqual([kind, kind, kind]);
+    const statusAfterRead = isOpen ? { leader: (await cluster.waitForLeader()).id } : null;
     for (const answer of (await etcd.prove(endpoints, 5000)).values()) {
       expect(answer).toMatchObject({ served: true, statusAfterRead });
     }
     etcd.close();
   });
 
-  it.each([ROOT, NOBODY])('answers Status and gives a proof to %j', async (auth) => {
+  test.each([ROOT, NOBODY])('answers Status and gives a proof to %j', async (auth) => {
     const etcd = connectEtcd({ tls: null, auth }, new Observations());
-    const endpoints = endpointsOf(cluster.members);
-    expect(kindsOf(await etcd.ask(endpoints, 5000))).toEqual({
+    const endpoints = listEndpoints(cluster.members);
+    expect(listKinds(await etcd.ask(endpoints, 5000))).toEqual({
       'etcd-0': 'status',
       'etcd-1': 'status',
       'etcd-2': 'status',
     });
-    const leader = await cluster.leader();
+    const leader = await cluster.waitForLeader();
     for (const answer of (await etcd.prove(endpoints, 5000)).values()) {
       expect(answer).toMatchObject({ served: true, statusAfterRead: { leader: leader.id } });
     }
     etcd.close();
   });
 
-  it('gives no proof through an authentication error when the quorum is lost', async () => {
+  test('gives no proof through an authentication error when the quorum is lost', async () => {
     const etcd = connectEtcd({ tls: null, auth: null }, new Observations());
-    const leader = await cluster.leader();
+    const leader = await cluster.waitForLeader();
     const others = cluster.members.filter(({ name }) => name !== leader.name);
     await Promise.all(others.map(({ name }) => cluster.killMember(name)));
-    const proof = await etcd.prove(endpointsOf([leader]), 1000);
+    const proof = await etcd.prove(listEndpoints([leader]), 1000);
     expect(proof.get(leader.name)).toMatchObject({ served: false, statusAfterRead: null });
     await Promise.all(others.map(({ name }) => cluster.restartMember(name)));
     etcd.close();

@@ -1,6 +1,6 @@
 import { lookup } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
 import { parseMemberId } from '../../src/decision/member-id.ts';
 import { Authentication } from '../../src/etcd/authentication.ts';
@@ -11,7 +11,7 @@ import { createRequestWindow } from '../../src/etcd/member-connection.ts';
 import type { MemberRequest } from '../../src/etcd/member-connection.ts';
 import type { ConnectionSettings, TlsSettings } from '../../src/etcd/types.ts';
 import { systemClock } from '../../src/concurrency/clock.ts';
-import { endpointsOf, Observations } from '../etcd/asking.ts';
+import { listEndpoints, Observations } from '../etcd/asking.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';
 import type { EtcdCluster, EtcdMember } from '../harness/etcd-cluster.ts';
 
@@ -73,7 +73,7 @@ describe('a client certificate whose common name is not an etcd user', () => {
 
   afterAll(() => cluster.stop());
 
-  it('does not keep the configured user from logging in', async () => {
+  test('does not keep the configured user from logging in', async () => {
     const outcomes = await ask(cluster.members, USER_LIST, { tls, auth: ROOT });
     expect(outcomes).toMatchObject({
       'etcd-0': { ok: true },
@@ -82,7 +82,7 @@ describe('a client certificate whose common name is not an etcd user', () => {
     });
   });
 
-  it('is reported as UserUnknown if no user is configured', async () => {
+  test('is reported as UserUnknown if no user is configured', async () => {
     const outcomes = await ask(cluster.members, USER_LIST, { tls, auth: null });
     expect(outcomes['etcd-0']).toMatchObject({
       ok: false,
@@ -93,24 +93,24 @@ describe('a client certificate whose common name is not an etcd user', () => {
     });
   });
 
-  it('still allows proofs and moving the leader', async () => {
+  test('still allows proofs and moving the leader', async () => {
     const etcd = connectEtcd({ tls, auth: ROOT }, new Observations());
-    const endpoints = endpointsOf(cluster.members);
-    const leader = await cluster.leader();
-    const [follower] = await cluster.followers();
-    const [at] = endpointsOf([leader]);
+    const endpoints = listEndpoints(cluster.members);
+    const leader = await cluster.waitForLeader();
+    const [follower] = await cluster.listFollowers();
+    const [at] = listEndpoints([leader]);
     if (follower === undefined || at === undefined) throw new Error('no followers');
     for (const answer of (await etcd.prove(endpoints, 5000)).values()) {
       expect(answer).toMatchObject({ served: true, statusAfterRead: { leader: leader.id } });
     }
     await etcd.moveLeader(at, parseMemberId(follower.id), 5000);
-    expect((await cluster.leader()).name).toBe(follower.name);
+    expect((await cluster.waitForLeader()).name).toBe(follower.name);
     etcd.close();
   });
 });
 
 describe('a learner', () => {
-  it("is queried with a token from the voters, since it can't log anyone in", async () => {
+  test("is queried with a token from the voters, since it can't log anyone in", async () => {
     const cluster = await startEtcdCluster();
     try {
       // Before authentication is on: etcdctl can't log in at a learner.

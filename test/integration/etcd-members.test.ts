@@ -1,15 +1,15 @@
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 
 import { parseMemberId } from '../../src/decision/member-id.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import type { ConnectOptions } from '../../src/etcd/connect.ts';
 import { UNTIL_NEXT_POLL_MS, type EtcdCluster as EtcdPort } from '../../src/etcd/types.ts';
-import { endpointsOf, Forwarder, kindsOf, Observations, statusOf, timed } from '../etcd/asking.ts';
+import { listEndpoints, Forwarder, listKinds, Observations, getStatus, measureTime } from '../etcd/asking.ts';
 import { FakeClock } from '../concurrency/fake-clock.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';
 import { until } from '../harness/until.ts';
-import { freePort } from '../harness/loopback.ts';
+import { findFreePort } from '../harness/loopback.ts';
 
 const PLAIN = { tls: null, auth: null };
 
@@ -38,12 +38,12 @@ afterEach(() => {
 });
 
 describe('a plain cluster', () => {
-  it('reports IDs, member list, leader and indices', async () => {
-    const leader = await cluster.leader();
-    const answers = await etcd.ask(endpointsOf(cluster.members), 5000);
+  test('reports IDs, member list, leader and indices', async () => {
+    const leader = await cluster.waitForLeader();
+    const answers = await etcd.ask(listEndpoints(cluster.members), 5000);
     for (const member of cluster.members) {
-      const own = await cluster.status(member.name);
-      const answer = statusOf(answers, member.name);
+      const own = await cluster.readStatus(member.name);
+      const answer = getStatus(answers, member.name);
       expect(answer).toMatchObject({
         id: member.id,
         clusterId: own?.clusterId,
@@ -71,10 +71,10 @@ describe('a plain cluster', () => {
     ]);
   });
 
-  it('gives a proof from a read at each member and a Status after it', async () => {
-    const leader = await cluster.leader();
-    const proof = await etcd.prove(endpointsOf(cluster.members), 5000);
-    const { clusterId } = statusOf(await etcd.ask(endpointsOf([leader]), 5000), leader.name);
+  test('gives a proof from a read at each member and a Status after it', async () => {
+    const leader = await cluster.waitForLeader();
+    const proof = await etcd.prove(listEndpoints(cluster.members), 5000);
+    const { clusterId } = getStatus(await etcd.ask(listEndpoints([leader]), 5000), leader.name);
     for (const { name, id } of cluster.members) {
       expect(proof.get(name)).toEqual({
         served: true,
@@ -85,40 +85,40 @@ describe('a plain cluster', () => {
     expect(observed.summary.filter((entry) => entry === 'Range ok')).toHaveLength(3);
   });
 
-  it('answers concurrent calls in one shared round', async () => {
-    const endpoints = endpointsOf(cluster.members);
+  test('answers concurrent calls in one shared round', async () => {
+    const endpoints = listEndpoints(cluster.members);
     await Promise.all(Array.from({ length: 50 }, () => etcd.ask(endpoints, 5000)));
     expect(observed.requests).toHaveLength(6);
   });
 
-  it('is queried over one connection per member, which is reused', async () => {
+  test('is queried over one connection per member, which is reused', async () => {
     const forwarder = await Forwarder.to(cluster.member('etcd-0').address);
     const endpoints = [{ pod: 'etcd-0', address: forwarder.address }];
     for (let round = 0; round < 3; round += 1) {
-      expect(kindsOf(await etcd.ask(endpoints, 5000))).toEqual({ 'etcd-0': 'status' });
+      expect(listKinds(await etcd.ask(endpoints, 5000))).toEqual({ 'etcd-0': 'status' });
       await etcd.prove(endpoints, 5000);
     }
     expect(forwarder.accepted).toBe(1);
     await forwarder.close();
   });
 
-  it.each(['end', 'reset'] as const)(
+  test.each(['end', 'reset'] as const)(
     'has no member counted as silent because an idle connection was closed (%s)',
     async (how) => {
       const forwarder = await Forwarder.to(cluster.member('etcd-0').address);
       const endpoints = [{ pod: 'etcd-0', address: forwarder.address }];
       for (let round = 0; round < 10; round += 1) {
-        expect(kindsOf(await etcd.ask(endpoints, 5000))).toEqual({ 'etcd-0': 'status' });
+        expect(listKinds(await etcd.ask(endpoints, 5000))).toEqual({ 'etcd-0': 'status' });
         const asked = etcd.ask(endpoints, 5000);
         forwarder.break(how);
-        expect(kindsOf(await asked)).toEqual({ 'etcd-0': 'status' });
+        expect(listKinds(await asked)).toEqual({ 'etcd-0': 'status' });
         forwarder.break(how);
       }
       await forwarder.close();
     },
   );
 
-  it('has its connections closed five minutes after the last review, and reopened on demand', async () => {
+  test('has its connections closed five minutes after the last review, and reopened on demand', async () => {
     const clock = new FakeClock();
     connectAnew({ clock });
     const forwarder = await Forwarder.to(cluster.member('etcd-0').address);
@@ -131,17 +131,17 @@ describe('a plain cluster', () => {
     expect(forwarder.accepted).toBe(1);
     await clock.advance(10_000);
     await until('the connection closed', () => forwarder.open === 0);
-    expect(kindsOf(await etcd.ask(endpoints, 5000))).toEqual({ 'etcd-0': 'status' });
+    expect(listKinds(await etcd.ask(endpoints, 5000))).toEqual({ 'etcd-0': 'status' });
     expect(forwarder.accepted).toBe(2);
     await forwarder.close();
   });
 
-  it('has its connections closed right after a round with keepOpenMs: 0', async () => {
+  test('has its connections closed right after a round with keepOpenMs: 0', async () => {
     const clock = new FakeClock();
     connectAnew({ clock });
     const forwarder = await Forwarder.to(cluster.member('etcd-0').address);
     const endpoints = [{ pod: 'etcd-0', address: forwarder.address }];
-    expect(kindsOf(await etcd.ask(endpoints, 5000, { keepOpenMs: 0 }))).toEqual({
+    expect(listKinds(await etcd.ask(endpoints, 5000, { keepOpenMs: 0 }))).toEqual({
       'etcd-0': 'status',
     });
     expect(forwarder.accepted).toBe(1);
@@ -150,29 +150,29 @@ describe('a plain cluster', () => {
     await forwarder.close();
   });
 
-  it('has its connections kept open for 3.5 s after the start of a poll', async () => {
+  test('has its connections kept open for 3.5 s after the start of a poll', async () => {
     const clock = new FakeClock();
     connectAnew({ clock });
     const forwarder = await Forwarder.to(cluster.member('etcd-0').address);
     const endpoints = [{ pod: 'etcd-0', address: forwarder.address }];
-    const look = async () => kindsOf(await etcd.ask(endpoints, 2000, { keepOpenMs: UNTIL_NEXT_POLL_MS }));
-    expect(await look()).toEqual({ 'etcd-0': 'status' });
+    const observe = async () => listKinds(await etcd.ask(endpoints, 2000, { keepOpenMs: UNTIL_NEXT_POLL_MS }));
+    expect(await observe()).toEqual({ 'etcd-0': 'status' });
     await clock.advance(3_499);
-    expect(await look()).toEqual({ 'etcd-0': 'status' });
+    expect(await observe()).toEqual({ 'etcd-0': 'status' });
     expect(forwarder.accepted).toBe(1);
     await clock.advance(3_500);
     await until('the connection closed', () => forwarder.open === 0);
-    expect(await look()).toEqual({ 'etcd-0': 'status' });
+    expect(await observe()).toEqual({ 'etcd-0': 'status' });
     expect(forwarder.accepted).toBe(2);
     await forwarder.close();
   });
 
-  it('still answers requests in flight when the client is closed, and no connection stays open', async () => {
+  test('still answers requests in flight when the client is closed, and no connection stays open', async () => {
     const forwarder = await Forwarder.to(cluster.member('etcd-0').address);
     const endpoints = [{ pod: 'etcd-0', address: forwarder.address }];
     const asked = etcd.ask(endpoints, 5000);
     etcd.close();
-    expect(kindsOf(await asked)).toEqual({ 'etcd-0': 'status' });
+    expect(listKinds(await asked)).toEqual({ 'etcd-0': 'status' });
     // A decision that had begun before goes on to the proof.
     expect((await etcd.prove(endpoints, 5000)).get('etcd-0')).toMatchObject({ served: true });
     await until('the connection closed', () => forwarder.open === 0);
@@ -181,27 +181,27 @@ describe('a plain cluster', () => {
 });
 
 describe('moving the leadership', () => {
-  it('makes the target the leader', async () => {
-    const leader = await cluster.leader();
-    const [target] = await cluster.followers();
-    const [endpoint] = endpointsOf([leader]);
+  test('makes the target the leader', async () => {
+    const leader = await cluster.waitForLeader();
+    const [target] = await cluster.listFollowers();
+    const [endpoint] = listEndpoints([leader]);
     if (target === undefined || endpoint === undefined) throw new Error('no follower');
     await etcd.moveLeader(endpoint, parseMemberId(target.id), 5000);
-    const answers = await etcd.ask(endpointsOf(cluster.members), 5000);
-    expect(statusOf(answers, target.name).leader).toBe(target.id);
+    const answers = await etcd.ask(listEndpoints(cluster.members), 5000);
+    expect(getStatus(answers, target.name).leader).toBe(target.id);
   });
 
-  it('says why it is refused', async () => {
-    const leader = await cluster.leader();
-    const [follower] = await cluster.followers();
+  test('says why it is refused', async () => {
+    const leader = await cluster.waitForLeader();
+    const [follower] = await cluster.listFollowers();
     if (follower === undefined) throw new Error('no follower');
-    const at = (name: string) => ({ pod: name, address: cluster.member(name).address });
-    await expect(etcd.moveLeader(at(follower.name), parseMemberId(leader.id), 5000)).rejects.toMatchObject({
+    const endpoint = (name: string) => ({ pod: name, address: cluster.member(name).address });
+    await expect(etcd.moveLeader(endpoint(follower.name), parseMemberId(leader.id), 5000)).rejects.toMatchObject({
       name: 'EtcdRequestError',
       code: 'error',
       message: `MoveLeader at ${follower.name}: not leader`,
     });
-    await expect(etcd.moveLeader(at(leader.name), parseMemberId('abc'), 5000)).rejects.toMatchObject({
+    await expect(etcd.moveLeader(endpoint(leader.name), parseMemberId('abc'), 5000)).rejects.toMatchObject({
       code: 'error',
       message: `MoveLeader at ${leader.name}: bad leader transferee`,
     });
@@ -209,24 +209,24 @@ describe('moving the leadership', () => {
       code: 'unreachable',
     });
     await expect(
-      etcd.moveLeader({ pod: 'etcd-9', address: `127.0.0.1:${await freePort()}` }, parseMemberId('abc'), 5000),
+      etcd.moveLeader({ pod: 'etcd-9', address: `127.0.0.1:${await findFreePort()}` }, parseMemberId('abc'), 5000),
     ).rejects.toMatchObject({
       code: 'unreachable',
       message: 'MoveLeader at etcd-9: connection refused',
     });
   });
 
-  it('times out at the deadline when the target is dead', async () => {
-    const [target] = await cluster.followers();
+  test('times out at the deadline when the target is dead', async () => {
+    const [target] = await cluster.listFollowers();
     if (target === undefined) throw new Error('no follower');
     await cluster.killMember(target.name);
     try {
       // A crowded machine may hold an election of its own just before.
       const { result, ms } = await until('an answer of who leads', async () => {
-        const at = endpointsOf([await cluster.leader()])[0];
+        const at = listEndpoints([await cluster.waitForLeader()])[0];
         if (at === undefined) return false;
-        const moving = () => etcd.moveLeader(at, parseMemberId(target.id), 700).catch((e: unknown) => e);
-        const outcome = await timed(moving);
+        const moveLeader = () => etcd.moveLeader(at, parseMemberId(target.id), 700).catch((e: unknown) => e);
+        const outcome = await measureTime(moveLeader);
         return String(outcome.result).includes('not leader') ? false : outcome;
       });
       expect(result).toMatchObject({ code: 'timeout' });
@@ -240,14 +240,14 @@ describe('moving the leadership', () => {
 });
 
 describe('members that stop and come back', () => {
-  it('a killed one is silent at once, and answers in the first round after its restart', async () => {
-    const endpoints = endpointsOf(cluster.members);
-    await cluster.leader();
-    expect(new Set(Object.values(kindsOf(await etcd.ask(endpoints, 5000))))).toEqual(new Set(['status']));
+  test('a killed one is silent at once, and answers in the first round after its restart', async () => {
+    const endpoints = listEndpoints(cluster.members);
+    await cluster.waitForLeader();
+    expect(new Set(Object.values(listKinds(await etcd.ask(endpoints, 5000))))).toEqual(new Set(['status']));
     await cluster.killMember('etcd-1');
     const expected = { 'etcd-0': 'status', 'etcd-2': 'status' };
     for (let round = 0; round < 8; round += 1) {
-      expect(kindsOf(await etcd.ask(endpoints, 5000))).toEqual({
+      expect(listKinds(await etcd.ask(endpoints, 5000))).toEqual({
         ...expected,
         'etcd-1': 'silent: connection refused',
       });
@@ -258,31 +258,31 @@ describe('members that stop and come back', () => {
       cause: { kind: 'ConnectionRefused' },
     });
     await cluster.restartMember('etcd-1');
-    expect(kindsOf(await etcd.ask(endpoints, 5000))).toEqual({ ...expected, 'etcd-1': 'status' });
+    expect(listKinds(await etcd.ask(endpoints, 5000))).toEqual({ ...expected, 'etcd-1': 'status' });
   });
 
-  it('one that was restarted between two rounds answers', async () => {
-    const endpoints = endpointsOf(cluster.members);
+  test('one that was restarted between two rounds answers', async () => {
+    const endpoints = listEndpoints(cluster.members);
     await etcd.ask(endpoints, 5000);
     await cluster.killMember('etcd-2');
     await cluster.restartMember('etcd-2');
-    expect(kindsOf(await etcd.ask(endpoints, 5000))['etcd-2']).toBe('status');
+    expect(listKinds(await etcd.ask(endpoints, 5000))['etcd-2']).toBe('status');
   });
 
-  it('a paused one is silent at the deadline, does not block the others, and answers once it is resumed', async () => {
-    const endpoints = endpointsOf(cluster.members);
+  test('a paused one is silent at the deadline, does not block the others, and answers once it is resumed', async () => {
+    const endpoints = listEndpoints(cluster.members);
     await etcd.ask(endpoints, 5000);
-    const leader = await cluster.leader();
-    const [paused] = await cluster.followers();
+    const leader = await cluster.waitForLeader();
+    const [paused] = await cluster.listFollowers();
     if (paused === undefined) throw new Error('no follower');
     cluster.pauseMember(paused.name);
     for (let round = 0; round < 2; round += 1) {
-      const { result, ms } = await timed(() => etcd.ask(endpoints, 600));
-      expect(kindsOf(result)).toEqual({
+      const { result, ms } = await measureTime(() => etcd.ask(endpoints, 600));
+      expect(listKinds(result)).toEqual({
         ...Object.fromEntries(cluster.members.map(({ name }) => [name, 'status'])),
         [paused.name]: 'silent: no answer within 0.6 s',
       });
-      expect(statusOf(result, leader.name).id).toBe(leader.id);
+      expect(getStatus(result, leader.name).id).toBe(leader.id);
       expect(ms).toBeGreaterThan(550);
     }
     const proof = await etcd.prove(endpoints, 600);
@@ -293,22 +293,22 @@ describe('members that stop and come back', () => {
       cause: { kind: 'Timeout', ms: 600 },
     });
     cluster.resumeMember(paused.name);
-    expect(kindsOf(await etcd.ask(endpoints, 5000))[paused.name]).toBe('status');
+    expect(listKinds(await etcd.ask(endpoints, 5000))[paused.name]).toBe('status');
     expect(observed.summary).toContain('Status timeout');
   });
 
-  it('the survivor of a lost quorum names no leader and gives no proof', async () => {
-    const leader = await cluster.leader();
-    const [one, other] = await cluster.followers();
+  test('the survivor of a lost quorum names no leader and gives no proof', async () => {
+    const leader = await cluster.waitForLeader();
+    const [one, other] = await cluster.listFollowers();
     if (one === undefined || other === undefined) throw new Error('no followers');
     await Promise.all([cluster.killMember(leader.name), cluster.killMember(one.name)]);
     const answer = await until('the leader forgotten', async () => {
-      const status = statusOf(await etcd.ask(endpointsOf([other]), 2000), other.name);
+      const status = getStatus(await etcd.ask(listEndpoints([other]), 2000), other.name);
       return status.leader === null && status;
     });
     expect(answer).toMatchObject({ id: other.id, leader: null });
     expect(answer.memberList).toHaveLength(3);
-    const proof = await etcd.prove(endpointsOf([other]), 700);
+    const proof = await etcd.prove(listEndpoints([other]), 700);
     expect(proof.get(other.name)).toMatchObject({ served: false, statusAfterRead: null });
     await Promise.all([cluster.restartMember(leader.name), cluster.restartMember(one.name)]);
     await cluster.waitHealthy();
@@ -316,19 +316,19 @@ describe('members that stop and come back', () => {
 });
 
 describe('a learner', () => {
-  it('is listed as a learner, and gives no proof', async () => {
+  test('is listed as a learner, and gives no proof', async () => {
     // A cluster of its own: etcd adds nobody to one that has just lost a member.
     const other = await startEtcdCluster({ members: 1 });
     try {
       const learner = await other.addLearner();
-      const endpoints = endpointsOf(other.members);
+      const endpoints = listEndpoints(other.members);
       const answers = await etcd.ask(endpoints, 5000);
-      const { memberList } = statusOf(answers, 'etcd-0');
+      const { memberList } = getStatus(answers, 'etcd-0');
       // Lists are in the order of ids, which differ from run to run.
       const learners = Object.fromEntries(memberList?.map(({ name, learner: is }) => [name, is]) ?? []);
       expect(learners).toEqual({ 'etcd-0': false, [learner.name]: true });
       // It answers Status alone.
-      expect(statusOf(answers, learner.name)).toMatchObject({ id: learner.id, memberList: null });
+      expect(getStatus(answers, learner.name)).toMatchObject({ id: learner.id, memberList: null });
       const proof = await etcd.prove(endpoints, 2000);
       expect(proof.get('etcd-0')?.served).toBe(true);
       expect(proof.get(learner.name)).toEqual({

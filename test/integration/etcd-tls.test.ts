@@ -2,16 +2,16 @@ import { X509Certificate } from 'node:crypto';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, onTestFinished } from 'vitest';
 
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import type { TlsSettings } from '../../src/etcd/types.ts';
-import { endpointsOf, kindsOf, Observations, statusOf } from '../etcd/asking.ts';
+import { listEndpoints, listKinds, Observations, getStatus } from '../etcd/asking.ts';
 import { CertificateAuthority } from '../harness/certificates.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';
 import { decide } from '../../src/decision/decide.ts';
-import { clusterOf } from '../decision/described-cluster.ts';
+import { buildCluster } from '../decision/described-cluster.ts';
 import { parse } from '../decision/dsl.ts';
 
 let cluster: EtcdCluster;
@@ -31,10 +31,10 @@ beforeAll(async () => {
 
 afterAll(() => cluster.stop());
 
-async function asked(tls: TlsSettings | null): Promise<Readonly<Record<string, string>>> {
+async function askMembers(tls: TlsSettings | null): Promise<Readonly<Record<string, string>>> {
   const etcd = connectEtcd({ tls, auth: null }, new Observations());
   try {
-    return kindsOf(await etcd.ask(endpointsOf(cluster.members), 5000));
+    return listKinds(await etcd.ask(listEndpoints(cluster.members), 5000));
   } finally {
     etcd.close();
   }
@@ -42,29 +42,29 @@ async function asked(tls: TlsSettings | null): Promise<Readonly<Record<string, s
 
 const ALL_ANSWER = { 'etcd-0': 'status', 'etcd-1': 'status', 'etcd-2': 'status' };
 
-function all(kind: unknown): Readonly<Record<string, unknown>> {
+function forAllMembers(kind: unknown): Readonly<Record<string, unknown>> {
   return { 'etcd-0': kind, 'etcd-1': kind, 'etcd-2': kind };
 }
 
 describe('TLS with client certificates', () => {
-  it('checks certificates against the address', async () => {
-    expect(await asked(settings)).toEqual(ALL_ANSWER);
+  test('checks certificates against the address', async () => {
+    expect(await askMembers(settings)).toEqual(ALL_ANSWER);
   });
 
-  it('checks them against the name that the template gives each pod', async () => {
+  test('checks them against the name that the template gives each pod', async () => {
     const serverName = '{pod}.etcd.default.svc';
-    expect(await asked({ ...settings, serverName })).toEqual(ALL_ANSWER);
-    const wrong = await asked({ ...settings, serverName: 'etcd-1.etcd.default.svc' });
+    expect(await askMembers({ ...settings, serverName })).toEqual(ALL_ANSWER);
+    const wrong = await askMembers({ ...settings, serverName: 'etcd-1.etcd.default.svc' });
     expect(wrong).toMatchObject({
       'etcd-0': expect.stringMatching(/^error: TLS: Hostname\/IP does not match/),
       'etcd-1': 'status',
     });
   });
 
-  it('gives proofs, and reconnects after a member restarts', async () => {
+  test('gives proofs, and reconnects after a member restarts', async () => {
     const etcd = connectEtcd({ tls: settings, auth: null }, new Observations());
-    const endpoints = endpointsOf(cluster.members);
-    const leader = await cluster.leader();
+    const endpoints = listEndpoints(cluster.members);
+    const leader = await cluster.waitForLeader();
     const proof = await etcd.prove(endpoints, 5000);
     expect([...proof.values()].map(({ statusAfterRead }) => statusAfterRead?.leader)).toEqual([
       leader.id,
@@ -72,44 +72,46 @@ describe('TLS with client certificates', () => {
       leader.id,
     ]);
     await cluster.killMember('etcd-1');
-    expect(kindsOf(await etcd.ask(endpoints, 5000))['etcd-1']).toBe('silent: connection refused');
+    expect(listKinds(await etcd.ask(endpoints, 5000))['etcd-1']).toBe('silent: connection refused');
     await cluster.restartMember('etcd-1');
     await cluster.waitHealthy();
     const answers = await etcd.ask(endpoints, 5000);
-    expect(statusOf(answers, 'etcd-1').id).toBe(cluster.member('etcd-1').id);
+    expect(getStatus(answers, 'etcd-1').id).toBe(cluster.member('etcd-1').id);
     etcd.close();
   });
 
-  it('reports an error, not silence, without a client certificate', async () => {
-    expect(await asked({ ...settings, cert: null, key: null })).toEqual(
-      all(expect.stringMatching(/^error: TLS: it rejected the handshake \(.*certificate/)),
+  test('reports an error, not silence, without a client certificate', async () => {
+    expect(await askMembers({ ...settings, cert: null, key: null })).toEqual(
+      forAllMembers(expect.stringMatching(/^error: TLS: it rejected the handshake \(.*certificate/)),
     );
   });
 
-  it('reports an error, not silence, if the CA is not trusted', async () => {
-    expect(await asked({ ...settings, ca: null })).toEqual(all(expect.stringMatching(/^error: TLS: .*certificate/)));
+  test('reports an error, not silence, if the CA is not trusted', async () => {
+    expect(await askMembers({ ...settings, ca: null })).toEqual(
+      forAllMembers(expect.stringMatching(/^error: TLS: .*certificate/)),
+    );
   });
 
-  it('reports a TLS error if the configured CA is a different one', async () => {
+  test('reports a TLS error if the configured CA is a different one', async () => {
     const ca = Buffer.from((await CertificateAuthority.create()).cert);
     const etcd = connectEtcd({ tls: { ...settings, ca }, auth: null }, new Observations());
-    const answers = await etcd.ask(endpointsOf(cluster.members), 5000);
+    const answers = await etcd.ask(listEndpoints(cluster.members), 5000);
     etcd.close();
-    expect(Object.fromEntries(answers)).toMatchObject(all({ kind: 'error', cause: { kind: 'TlsError' } }));
+    expect(Object.fromEntries(answers)).toMatchObject(forAllMembers({ kind: 'error', cause: { kind: 'TlsError' } }));
   });
 
-  it('reports an error, not silence, if the client does not use TLS', async () => {
-    expect(await asked(null)).toEqual(all(expect.stringMatching(/^error: .*TLS/)));
+  test('reports an error, not silence, if the client does not use TLS', async () => {
+    expect(await askMembers(null)).toEqual(forAllMembers(expect.stringMatching(/^error: .*TLS/)));
   });
 
-  it('reports TLS settings that cannot be parsed', async () => {
-    expect(await asked({ ...settings, key: Buffer.from('nonsense') })).toEqual(
-      all(expect.stringMatching(/^error: TLS settings that cannot be used: /)),
+  test('reports TLS settings that cannot be parsed', async () => {
+    expect(await askMembers({ ...settings, key: Buffer.from('nonsense') })).toEqual(
+      forAllMembers(expect.stringMatching(/^error: TLS settings that cannot be used: /)),
     );
   });
 });
 
-it("a denial blames etcd-guard's certificate if it is on etcd's revocation list", async () => {
+test("a denial blames etcd-guard's certificate if it is on etcd's revocation list", async () => {
   const directory = await mkdtemp(join(tmpdir(), 'revoked-'));
   const listFile = join(directory, 'revoked.crl');
   // etcd reads the list for each connection, and compares only the serial numbers.
@@ -127,10 +129,10 @@ it("a denial blames etcd-guard's certificate if it is on etcd's revocation list"
     await revoking.stop();
     await rm(directory, { recursive: true });
   });
-  const { situation } = clusterOf(parse('delete voters=(a*) usesTls target=a'));
+  const { situation } = buildCluster(parse('delete voters=(a*) usesTls target=a'));
   // etcd closes the connection while the client writes to it, which may also show as a reset.
   await expect
-    .poll(async () => decide({ ...situation, answers: await etcd.ask(endpointsOf(revoking.members), 5000) }), {
+    .poll(async () => decide({ ...situation, answers: await etcd.ask(listEndpoints(revoking.members), 5000) }), {
       timeout: 20_000,
     })
     .toMatchObject({

@@ -1,14 +1,14 @@
 import { createServer } from 'node:http';
 import { once } from 'node:events';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import type { ConnectOptions } from '../../src/etcd/connect.ts';
 import type { EtcdCluster as EtcdPort } from '../../src/etcd/types.ts';
-import { endpointsOf, Forwarder, kindsOf, Observations, timed } from '../etcd/asking.ts';
+import { listEndpoints, Forwarder, listKinds, Observations, measureTime } from '../etcd/asking.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';
-import { resettingListener, silentListener, freePort } from '../harness/loopback.ts';
+import { startResettingListener, startSilentListener, findFreePort } from '../harness/loopback.ts';
 import { until } from '../harness/until.ts';
 import { buildInForceCondition } from '../../src/status/in-force.ts';
 
@@ -23,7 +23,7 @@ beforeAll(async () => {
 
 afterAll(() => cluster.stop());
 
-async function connected(work: (etcd: EtcdPort) => Promise<void>, options: ConnectOptions = {}): Promise<void> {
+async function withConnection(work: (etcd: EtcdPort) => Promise<void>, options: ConnectOptions = {}): Promise<void> {
   const etcd = connectEtcd({ tls: null, auth: null }, new Observations(), options);
   try {
     await work(etcd);
@@ -33,22 +33,22 @@ async function connected(work: (etcd: EtcdPort) => Promise<void>, options: Conne
 }
 
 /** Two members that answer, and one that does whatever is at this address. */
-function besides(address: string | null) {
-  return [...endpointsOf(cluster.members.slice(0, 2)), { pod: 'odd', address }];
+function endpointsWith(address: string | null) {
+  return [...listEndpoints(cluster.members.slice(0, 2)), { pod: 'odd', address }];
 }
 
-function others(odd: unknown): Readonly<Record<string, unknown>> {
+function expectedKinds(odd: unknown): Readonly<Record<string, unknown>> {
   return { 'etcd-0': 'status', 'etcd-1': 'status', odd };
 }
 
 async function ask(etcd: EtcdPort, address: string | null): Promise<Readonly<Record<string, string>>> {
-  return kindsOf(await etcd.ask(besides(address), WITHIN_MS));
+  return listKinds(await etcd.ask(endpointsWith(address), WITHIN_MS));
 }
 
 /** What a few rounds over the same client bring. */
 async function askRepeatedly(address: string | null, options: ConnectOptions = {}): Promise<readonly unknown[]> {
   const answers: unknown[] = [];
-  await connected(async (etcd) => {
+  await withConnection(async (etcd) => {
     for (let round = 0; round < 3; round += 1) answers.push(await ask(etcd, address));
   }, options);
   return answers;
@@ -59,11 +59,11 @@ function thrice(value: unknown): readonly unknown[] {
 }
 
 describe('one member', () => {
-  it('that accepts but never answers is silent at the deadline, is retried each round, and leaks no connection', async () => {
-    const listener = await silentListener();
+  test('that accepts but never answers is silent at the deadline, is retried each round, and leaks no connection', async () => {
+    const listener = await startSilentListener();
     const forwarder = await Forwarder.to(listener.address);
-    const { result, ms } = await timed(() => askRepeatedly(forwarder.address));
-    expect(result).toEqual(thrice(others(SILENT)));
+    const { result, ms } = await measureTime(() => askRepeatedly(forwarder.address));
+    expect(result).toEqual(thrice(expectedKinds(SILENT)));
     expect(ms).toBeGreaterThan(3 * (WITHIN_MS - 50));
     expect(forwarder.accepted).toBe(3);
     await until('all connections closed', () => forwarder.open === 0);
@@ -71,31 +71,31 @@ describe('one member', () => {
     await listener.close();
   });
 
-  it('that never answers does not hold up the proof of the others', async () => {
-    const listener = await silentListener();
-    await connected(async (etcd) => {
-      const proof = await etcd.prove(besides(listener.address), WITHIN_MS);
+  test('that never answers does not hold up the proof of the others', async () => {
+    const listener = await startSilentListener();
+    await withConnection(async (etcd) => {
+      const proof = await etcd.prove(endpointsWith(listener.address), WITHIN_MS);
       expect([...proof.values()].map(({ served }) => served)).toEqual([true, true, false]);
     });
     await listener.close();
   });
 
-  it('that resets connections is silent', async () => {
-    const listener = await resettingListener();
-    const expected = thrice(others('silent: connection reset'));
+  test('that resets connections is silent', async () => {
+    const listener = await startResettingListener();
+    const expected = thrice(expectedKinds('silent: connection reset'));
     expect(await askRepeatedly(listener.address)).toEqual(expected);
     await listener.close();
   });
 
-  it('whose port is closed is silent', async () => {
-    const expected = thrice(others('silent: connection refused'));
-    expect(await askRepeatedly(`127.0.0.1:${await freePort()}`)).toEqual(expected);
+  test('whose port is closed is silent', async () => {
+    const expected = thrice(expectedKinds('silent: connection refused'));
+    expect(await askRepeatedly(`127.0.0.1:${await findFreePort()}`)).toEqual(expected);
   });
 
-  it('without an address is silent', async () => {
-    expect(await askRepeatedly(null)).toEqual(thrice(others('silent: no address yet')));
-    await connected(async (etcd) => {
-      expect((await etcd.prove(besides(null), WITHIN_MS)).get('odd')).toEqual({
+  test('without an address is silent', async () => {
+    expect(await askRepeatedly(null)).toEqual(thrice(expectedKinds('silent: no address yet')));
+    await withConnection(async (etcd) => {
+      expect((await etcd.prove(endpointsWith(null), WITHIN_MS)).get('odd')).toEqual({
         served: false,
         statusAfterRead: null,
         cause: { kind: 'NoAddress' },
@@ -103,13 +103,13 @@ describe('one member', () => {
     });
   });
 
-  it('whose name does not resolve is silent', async () => {
+  test('whose name does not resolve is silent', async () => {
     const silent = expect.stringMatching(/^silent: name does not resolve/);
     const answers = await askRepeatedly('no-such-member.invalid:2379');
-    expect(answers).toEqual(thrice(others(silent)));
+    expect(answers).toEqual(thrice(expectedKinds(silent)));
   });
 
-  it('whose DNS lookup hangs is silent at the deadline, and is looked up only once', async () => {
+  test('whose DNS lookup hangs is silent at the deadline, and is looked up only once', async () => {
     let lookUps = 0;
     const lookup = (): Promise<never> => {
       lookUps += 1;
@@ -117,46 +117,46 @@ describe('one member', () => {
     };
     const answers = await askRepeatedly('hangs.example:2379', { lookup });
     const silent = 'silent: name did not resolve: no answer within 0.8 s';
-    expect(answers).toEqual(thrice(others(silent)));
+    expect(answers).toEqual(thrice(expectedKinds(silent)));
     expect(lookUps).toBe(1);
   });
 
-  it('that is addressed by name answers', async () => {
+  test('that is addressed by name answers', async () => {
     const { port } = cluster.member('etcd-2');
-    expect(await askRepeatedly(`localhost:${port}`)).toEqual(thrice(others('status')));
+    expect(await askRepeatedly(`localhost:${port}`)).toEqual(thrice(expectedKinds('status')));
   });
 
-  it('with a malformed address is an error, not silent', async () => {
-    const expected = thrice(others("error: 'etcd-2' is not host:port"));
+  test('with a malformed address is an error, not silent', async () => {
+    const expected = thrice(expectedKinds("error: 'etcd-2' is not host:port"));
     expect(await askRepeatedly('etcd-2')).toEqual(expected);
   });
 
-  it('that is not etcd is an error, not silent', async () => {
+  test('that is not etcd is an error, not silent', async () => {
     const server = createServer((_request, response) => response.end('hello'));
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');
     const address = server.address();
     const port = address !== null && typeof address === 'object' ? address.port : 0;
-    const expected = thrice(others('error: it does not speak gRPC'));
+    const expected = thrice(expectedKinds('error: it does not speak gRPC'));
     expect(await askRepeatedly(`127.0.0.1:${port}`)).toEqual(expected);
     server.closeAllConnections();
     server.close();
   });
 
-  it("is queried directly, ignoring the environment's proxy", async () => {
-    const listener = await resettingListener();
+  test("is queried directly, ignoring the environment's proxy", async () => {
+    const listener = await startResettingListener();
     vi.stubEnv('http_proxy', `http://${listener.address}`);
     const answers = await askRepeatedly(cluster.member('etcd-2').address);
     vi.unstubAllEnvs();
-    expect(answers).toEqual(thrice(others('status')));
+    expect(answers).toEqual(thrice(expectedKinds('status')));
     expect(listener.connections()).toBe(0);
     await listener.close();
   });
 });
 
-it('a new EtcdGuard reports no answer if members reset connections, have no address or their lookup hangs', async () => {
-  const listener = await resettingListener();
-  await connected(
+test('a new EtcdGuard reports no answer if members reset connections, have no address or their lookup hangs', async () => {
+  const listener = await startResettingListener();
+  await withConnection(
     async (etcd) => {
       for (const address of [listener.address, null, 'hangs.example:2379']) {
         const answers = await etcd.ask([{ pod: 'etcd-0', address }], WITHIN_MS);

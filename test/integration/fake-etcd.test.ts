@@ -3,7 +3,7 @@ import { parseMemberId } from '../../src/decision/member-id.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import type { EtcdCluster, MemberEndpoint } from '../../src/etcd/types.ts';
 import { Observations } from '../etcd/asking.ts';
-import { addressOf, FakeEtcd } from '../fakes/etcd.ts';
+import { getAddress, FakeEtcd } from '../fakes/etcd.ts';
 import { DemandingMember } from '../harness/demanding-member.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';
 
@@ -13,7 +13,7 @@ interface World {
   endpoint(pod: string): MemberEndpoint;
   /** Returns the endpoint of a member that answers nobody without a login. */
   demandLogin(): MemberEndpoint;
-  idOf(pod: string): string;
+  getId(pod: string): string;
   hang(pod: string): void;
   stop(pod: string): Promise<void>;
   close(): Promise<unknown>;
@@ -28,7 +28,7 @@ async function startReal(): Promise<World> {
     etcd,
     endpoint: (pod) => ({ pod, address: cluster.member(pod).address }),
     demandLogin: () => ({ pod: 'etcd-3', address: demanding.address }),
-    idOf: (pod) => cluster.member(pod).id,
+    getId: (pod) => cluster.member(pod).id,
     hang: (pod) => cluster.pauseMember(pod),
     stop: (pod) => cluster.killMember(pod),
     close() {
@@ -42,12 +42,12 @@ async function startFake(): Promise<World> {
   const etcd = new FakeEtcd(['etcd-0', 'etcd-1', 'etcd-2'], ['etcd-3']);
   return {
     etcd,
-    endpoint: (pod) => ({ pod, address: addressOf(pod) }),
+    endpoint: (pod) => ({ pod, address: getAddress(pod) }),
     demandLogin() {
       etcd.member('etcd-1').reach = 'forbids';
-      return { pod: 'etcd-1', address: addressOf('etcd-1') };
+      return { pod: 'etcd-1', address: getAddress('etcd-1') };
     },
-    idOf: (pod) => etcd.member(pod).id,
+    getId: (pod) => etcd.member(pod).id,
     hang: (pod) => void (etcd.member(pod).reach = 'hangs'),
     stop: async (pod) => etcd.stop(pod),
     close: async () => etcd.close(),
@@ -80,7 +80,7 @@ describe.each([
   }
 
   test('returns a status and a proof for a healthy voter', async () => {
-    const identity = { id: world.idOf('etcd-1'), leader: expect.any(String) };
+    const identity = { id: world.getId('etcd-1'), leader: expect.any(String) };
     expect(await query(world.endpoint('etcd-1'))).toMatchObject({
       answer: { kind: 'status', ...identity, memberList: { length: 4 }, corrupt: [], noSpace: [] },
       proof: { served: true, statusAfterRead: identity, cause: null },
@@ -95,7 +95,7 @@ describe.each([
   });
 
   test('fails when a learner is asked to move leadership', async () => {
-    const to = parseMemberId(world.idOf('etcd-1'));
+    const to = parseMemberId(world.getId('etcd-1'));
     await expect(world.etcd.moveLeader(world.endpoint('etcd-3'), to, PATIENT_MS)).rejects.toMatchObject({
       code: 'error',
       message: 'MoveLeader at etcd-3: rpc not supported for learner',

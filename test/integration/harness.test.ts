@@ -2,16 +2,16 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { createConnection } from 'node:net';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
-import { resettingListener, silentListener } from '../harness/loopback.ts';
+import { startResettingListener, startSilentListener } from '../harness/loopback.ts';
 import { ManagedProcess } from '../harness/managed-process.ts';
 import { startPrometheus } from '../harness/prometheus.ts';
 import { checkMetrics } from '../harness/promtool.ts';
 import { stallDisk, WITH_FSYNC } from '../harness/stalled-disk.ts';
 import { until } from '../harness/until.ts';
 
-function runs(pid: number): boolean {
+function isRunning(pid: number): boolean {
   try {
     // A zombie still has an entry, and its state is Z.
     return !execFileSync('ps', ['-o', 'stat=', '-p', String(pid)], { encoding: 'utf8' }).startsWith('Z');
@@ -21,14 +21,14 @@ function runs(pid: number): boolean {
 }
 
 describe('ManagedProcess', () => {
-  it('puts the output into the error when the process ends before it is ready', async () => {
+  test('puts the output into the error when the process ends before it is ready', async () => {
     const start = ManagedProcess.start('sh', ['-c', 'echo broken configuration; exit 3'], {
       ready: () => false,
     });
     await expect(start).rejects.toThrow(/with code 3\nbroken configuration/);
   });
 
-  it('kills a process that does not become ready in time', async () => {
+  test('kills a process that does not become ready in time', async () => {
     const start = ManagedProcess.start('sh', ['-c', 'echo pid=$$; exec sleep 600'], {
       ready: () => new Promise(() => {}),
       readyTimeoutMs: 300,
@@ -36,14 +36,14 @@ describe('ManagedProcess', () => {
     const error: unknown = await start.catch((reason: unknown) => reason);
     const pid = Number(/pid=(\d+)/.exec(String(error))?.[1]);
     expect(String(error)).toContain('not ready: not within 300 ms');
-    expect(runs(pid)).toBe(false);
+    expect(isRunning(pid)).toBe(false);
   });
 
-  it('names a program that could not be started', async () => {
+  test('names a program that could not be started', async () => {
     await expect(ManagedProcess.start('/nowhere/etcd', [])).rejects.toThrow('etcd did not start');
   });
 
-  it('sends SIGKILL after the grace period, also to a paused process', async () => {
+  test('sends SIGKILL after the grace period, also to a paused process', async () => {
     const stubborn = await ManagedProcess.start('sh', [
       '-c',
       'trap "" TERM; echo up; while :; do read -r x || sleep 1; done',
@@ -53,14 +53,14 @@ describe('ManagedProcess', () => {
     await expect(stubborn.stop(200)).resolves.toStrictEqual({ code: null, signal: 'SIGKILL' });
   });
 
-  it('leaves no process and no directory behind when its own process is killed', async () => {
+  test('leaves no process and no directory behind when its own process is killed', async () => {
     const script = `
       import { ManagedProcess } from ${JSON.stringify(new URL('../harness/managed-process.ts', import.meta.url).href)};
-      import { temporaryDirectory } from ${JSON.stringify(new URL('../harness/reaper.ts', import.meta.url).href)};
+      import { createTemporaryDirectory } from ${JSON.stringify(new URL('../harness/reaper.ts', import.meta.url).href)};
       const gone = await ManagedProcess.start('sleep', ['0']);
       await gone.exit;
       const kept = await ManagedProcess.start('sleep', ['600']);
-      const directory = await temporaryDirectory('harness test');
+      const directory = await createTemporaryDirectory('harness test');
       console.log(JSON.stringify({ pid: kept.pid, path: directory.path }));
       setInterval(() => {}, 1000);
     `;
@@ -69,15 +69,15 @@ describe('ManagedProcess', () => {
     });
     const [line]: unknown[] = await once(parent.stdout, 'data');
     const { pid, path }: { pid: number; path: string } = JSON.parse(String(line));
-    expect([runs(pid), existsSync(path)]).toStrictEqual([true, true]);
+    expect([isRunning(pid), existsSync(path)]).toStrictEqual([true, true]);
     parent.kill('SIGKILL');
-    await until('everything is cleared away', () => !runs(pid) && !existsSync(path));
+    await until('everything is cleared away', () => !isRunning(pid) && !existsSync(path));
   });
 });
 
 describe('listeners', () => {
-  it('silent: accepts the connection and sends nothing', async () => {
-    const listener = await silentListener();
+  test('silent: accepts the connection and sends nothing', async () => {
+    const listener = await startSilentListener();
     const socket = createConnection(listener.port, listener.host);
     await once(socket, 'connect');
     socket.write('hello');
@@ -87,8 +87,8 @@ describe('listeners', () => {
     await listener.close();
   });
 
-  it('resetting: resets the connection', async () => {
-    const listener = await resettingListener();
+  test('resetting: resets the connection', async () => {
+    const listener = await startResettingListener();
     const socket = createConnection(listener.port, listener.host);
     const [error]: unknown[] = await once(socket, 'error');
     expect(error).toMatchObject({ code: 'ECONNRESET' });
@@ -104,15 +104,15 @@ describe('EtcdCluster', () => {
     cluster = undefined;
   });
 
-  it('elects, moves, loses and regains a leader', async () => {
+  test('elects, moves, loses and regains a leader', async () => {
     cluster = await startEtcdCluster();
-    const first = await cluster.leader();
-    const [follower] = await cluster.followers();
+    const first = await cluster.waitForLeader();
+    const [follower] = await cluster.listFollowers();
     const moved = await cluster.moveLeader(follower?.name ?? '');
     expect(moved.name).toBe(follower?.name);
 
     await cluster.killMember(moved.name);
-    const next = await cluster.leader();
+    const next = await cluster.waitForLeader();
     expect(next.id).not.toBe(moved.id);
 
     await cluster.put('key', 'value\nof two lines');
@@ -124,52 +124,52 @@ describe('EtcdCluster', () => {
     expect(cluster.members.map(({ id }) => id)).toContain(first.id);
   });
 
-  it('pauses and resumes a member', async () => {
+  test('pauses and resumes a member', async () => {
     cluster = await startEtcdCluster();
-    const leader = await cluster.leader();
+    const leader = await cluster.waitForLeader();
     cluster.pauseMember(leader.name);
-    const next = await cluster.leader();
+    const next = await cluster.waitForLeader();
     expect(next.id).not.toBe(leader.id);
-    await expect(cluster.status(leader.name)).resolves.toBeUndefined();
+    await expect(cluster.readStatus(leader.name)).resolves.toBeUndefined();
     cluster.resumeMember(leader.name);
     await cluster.waitHealthy();
   });
 
-  it('stalls the disk of a member, until the stall is ended or the member is killed', async () => {
+  test('stalls the disk of a member, until the stall is ended or the member is killed', async () => {
     cluster = await startEtcdCluster({ args: [WITH_FSYNC] });
-    const { name, process } = cluster.member((await cluster.followers())[0]?.name ?? '');
+    const { name, process } = cluster.member((await cluster.listFollowers())[0]?.name ?? '');
     const others = cluster.members.map((member) => member.name).filter((other) => other !== name);
     const stall = await stallDisk(process.pid);
     await cluster.etcdctlAt(others, 'put', 'key', 'value');
     await expect(cluster.etcdctlAt([name], 'get', 'key')).resolves.toMatchObject({ exitCode: 1 });
-    await expect(cluster.status(name)).resolves.toBeDefined();
+    await expect(cluster.readStatus(name)).resolves.toBeDefined();
     await stall.end();
     await cluster.waitHealthy();
 
     await stallDisk(process.pid);
     await cluster.etcdctlAt(others, 'put', 'key', 'another');
     await cluster.killMember(name);
-    expect(runs(process.pid)).toBe(false);
+    expect(isRunning(process.pid)).toBe(false);
   });
 
-  it('refuses to stall a member that never syncs', async () => {
+  test('refuses to stall a member that never syncs', async () => {
     cluster = await startEtcdCluster({ members: 1, args: ['--unsafe-no-fsync'] });
     await expect(stallDisk(cluster.member('etcd-0').process.pid)).rejects.toThrow(WITH_FSYNC);
   });
 
-  it('adds a learner, and promotes it', async () => {
+  test('adds a learner, and promotes it', async () => {
     cluster = await startEtcdCluster({ names: ['alpha'] });
     const learner = await cluster.addLearner('beta');
-    await expect(cluster.status('beta')).resolves.toMatchObject({
+    await expect(cluster.readStatus('beta')).resolves.toMatchObject({
       memberId: learner.id,
       learner: true,
     });
     await cluster.promote('beta');
     await cluster.waitHealthy();
-    await expect(cluster.status('beta')).resolves.toMatchObject({ learner: false });
+    await expect(cluster.readStatus('beta')).resolves.toMatchObject({ learner: false });
   });
 
-  it('requires client certificates and passwords', async () => {
+  test('requires client certificates and passwords', async () => {
     cluster = await startEtcdCluster({
       clientCertAuth: true,
       auth: { username: 'guard', password: 'secret' },
@@ -197,7 +197,7 @@ describe('Prometheus', () => {
   });
   afterAll(() => etcd.stop());
 
-  it('scrapes a target and answers queries', async () => {
+  test('scrapes a target and answers queries', async () => {
     const prometheus = await startPrometheus({
       scrapeConfigs: [
         {
@@ -211,7 +211,7 @@ describe('Prometheus', () => {
     await prometheus.stop();
   });
 
-  it('checks metrics with promtool', async () => {
+  test('checks metrics with promtool', async () => {
     await expect(checkMetrics('# HELP a_total A.\n# TYPE a_total counter\na_total 1\n')).resolves.toStrictEqual({
       ok: true,
       output: '',

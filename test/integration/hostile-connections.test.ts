@@ -3,7 +3,7 @@ import { connect as connectTcp, type Socket } from 'node:net';
 import { connect as connectTls, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import { gzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from 'vitest';
-import { containerEnvironment } from '../harness/container-environment.ts';
+import { readContainerEnvironment } from '../harness/container-environment.ts';
 import { deleteReview, guardFile, startGuard, type GuardProcess } from '../harness/guard-process.ts';
 import { until } from '../harness/until.ts';
 
@@ -38,14 +38,14 @@ beforeAll(async () => {
   guard = await startGuard({
     program: inject('program'),
     guards: GUARDS,
-    env: containerEnvironment(),
+    env: readContainerEnvironment(),
   });
 });
 afterEach(async () => {
   for (const socket of open) socket.destroy();
   open.clear();
   // Nothing that a test leaves behind may be the next one's.
-  await honest();
+  await sendValidReview();
 });
 afterAll(() => guard.stop());
 
@@ -53,29 +53,29 @@ function port(): number {
   return Number(guard.https.split(':')[1]);
 }
 
-function kept<T extends Socket>(socket: T): T {
+function track<T extends Socket>(socket: T): T {
   open.add(socket);
   return socket.on('error', () => undefined).on('close', () => open.delete(socket));
 }
 
-function tcp(): Socket {
-  return kept(connectTcp(port(), '127.0.0.1'));
+function openTcp(): Socket {
+  return track(connectTcp(port(), '127.0.0.1'));
 }
 
-function tls(options: ConnectionOptions = {}): TLSSocket {
-  return kept(connectTls({ host: '127.0.0.1', port: port(), ca: guard.ca, ...options }));
+function openTls(options: ConnectionOptions = {}): TLSSocket {
+  return track(connectTls({ host: '127.0.0.1', port: port(), ca: guard.ca, ...options }));
 }
 
-function established(socket: TLSSocket): Promise<TLSSocket> {
+function waitUntilEstablished(socket: TLSSocket): Promise<TLSSocket> {
   return new Promise((resolve, reject) => {
     socket.once('secureConnect', () => resolve(socket)).once('close', () => reject(new Error('closed')));
   });
 }
 
 /** A review of an honest caller, on a connection of its own, while whatever else goes on. */
-async function honest(): Promise<number> {
+async function sendValidReview(): Promise<number> {
   const begunMs = performance.now();
-  const text = await spoken(`${HEAD}Connection: close\r\nContent-Length: ${REVIEW.length}\r\n\r\n${REVIEW}`);
+  const text = await sendRaw(`${HEAD}Connection: close\r\nContent-Length: ${REVIEW.length}\r\n\r\n${REVIEW}`);
   expect(text).toMatch(/^HTTP\/1\.1 200 OK\r\n[^]*"allowed":true/);
   const tookMs = performance.now() - begunMs;
   expect(tookMs).toBeLessThan(HONEST_MS);
@@ -83,8 +83,8 @@ async function honest(): Promise<number> {
 }
 
 /** All that comes back for this, until the connection is closed or nothing more comes for a while. */
-async function spoken(said: string | Buffer, quietMs = 700): Promise<string> {
-  const socket = await established(tls());
+async function sendRaw(said: string | Buffer, quietMs = 700): Promise<string> {
+  const socket = await waitUntilEstablished(openTls());
   let text = '';
   let heardMs = performance.now();
   socket.on('data', (chunk: Buffer) => {
@@ -102,26 +102,29 @@ async function spoken(said: string | Buffer, quietMs = 700): Promise<string> {
 }
 
 /** The status codes of all answers in it. */
-function statuses(text: string): readonly number[] {
+function parseStatuses(text: string): readonly number[] {
   return [...text.matchAll(/HTTP\/1\.1 (\d{3}) /g)].map(([, code]) => Number(code));
 }
 
-function memoryKib(field: 'VmRSS' | 'VmHWM'): number {
+function readMemoryKib(field: 'VmRSS' | 'VmHWM'): number {
   const status = readFileSync(`/proc/${guard.process.pid}/status`, 'utf8');
   return Number(new RegExp(String.raw`${field}:\s+(\d+) kB`).exec(status)?.[1]);
 }
 
 /** Runs an attack, tells what it gave and what it took, and gives the most KiB that there ever were. */
-async function peakAfter(what: string, attack: () => Promise<Readonly<Record<string, number>>>): Promise<number> {
-  const before = memoryKib('VmRSS');
+async function measurePeakAfter(
+  what: string,
+  attack: () => Promise<Readonly<Record<string, number>>>,
+): Promise<number> {
+  const before = readMemoryKib('VmRSS');
   const seen = await attack();
-  const after = memoryKib('VmRSS');
-  const peak = memoryKib('VmHWM');
-  told(what, { ...seen, 'KiB before': before, after, peak });
+  const after = readMemoryKib('VmRSS');
+  const peak = readMemoryKib('VmHWM');
+  logFigures(what, { ...seen, 'KiB before': before, after, peak });
   return peak;
 }
 
-function told(what: string, numbers: Readonly<Record<string, number>>): void {
+function logFigures(what: string, numbers: Readonly<Record<string, number>>): void {
   const listed = Object.entries(numbers).map(([name, value]) => `${name} ${Math.round(value)}`);
   process.stdout.write(`hostile: ${what}: ${listed.join(', ')}\n`);
 }
@@ -158,34 +161,34 @@ test('ambiguous HTTP requests are parsed in one way only, or refused', async () 
     ['an asterisk', 'OPTIONS * HTTP/1.1\r\nHost: guard\r\n\r\n', [404]],
   ];
   // At once, since each that keeps its connection waits for silence.
-  const answered = cases.map(async ([what, said]) => [what, statuses(await spoken(said))]);
+  const answered = cases.map(async ([what, said]) => [what, parseStatuses(await sendRaw(said))]);
   expect(await Promise.all(answered)).toEqual(cases.map(([what, , codes]) => [what, codes]));
 });
 
 describe('protocols and their versions', () => {
   test('HTTP/1.0 is answered, and its connection closed', async () => {
-    const text = await spoken(`${HEAD.replace('1.1', '1.0')}${BODY}`);
+    const text = await sendRaw(`${HEAD.replace('1.1', '1.0')}${BODY}`);
     expect(text).toMatch(/^HTTP\/1\.1 200 OK\r\n[^]*Connection: close\r\n[^]*"allowed":true/);
   });
 
   test('pipelined requests are answered in order', async () => {
     const wrong = `${HEAD}Content-Length: 4\r\n\r\n"no"`;
-    const text = await spoken(`${HEAD}${BODY}${wrong}${HEAD}${CHUNKED}GET / HTTP/1.1\r\nHost: x\r\n\r\n`);
-    expect(statuses(text)).toEqual([200, 400, 200, 404]);
+    const text = await sendRaw(`${HEAD}${BODY}${wrong}${HEAD}${CHUNKED}GET / HTTP/1.1\r\nHost: x\r\n\r\n`);
+    expect(parseStatuses(text)).toEqual([200, 400, 200, 404]);
   });
 
   test('HTTP/2 is not available by ALPN, prior knowledge or upgrade', async () => {
-    await expect(established(tls({ ALPNProtocols: ['h2'] }))).rejects.toThrow('closed');
-    const preface = await spoken('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0');
-    expect(statuses(preface)).toEqual([400]);
+    await expect(waitUntilEstablished(openTls({ ALPNProtocols: ['h2'] }))).rejects.toThrow('closed');
+    const preface = await sendRaw('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0');
+    expect(parseStatuses(preface)).toEqual([400]);
     const upgrade = `${HEAD}Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABkAAQCAAAAAAIAAAAA\r\n${BODY}`;
-    expect(statuses(await spoken(upgrade))).toEqual([200]);
+    expect(parseStatuses(await sendRaw(upgrade))).toEqual([200]);
   });
 
   test('CONNECT opens no tunnel, and only Expect: 100-continue is supported', async () => {
-    expect(statuses(await spoken('CONNECT etcd-0:2379 HTTP/1.1\r\nHost: x\r\n\r\n', 300))).toEqual([]);
-    expect(statuses(await spoken(`${HEAD}Expect: 100-continue\r\n${BODY}`))).toEqual([100, 200]);
-    expect(statuses(await spoken(`${HEAD}Expect: a-miracle\r\n${BODY}`))).toEqual([417]);
+    expect(parseStatuses(await sendRaw('CONNECT etcd-0:2379 HTTP/1.1\r\nHost: x\r\n\r\n', 300))).toEqual([]);
+    expect(parseStatuses(await sendRaw(`${HEAD}Expect: 100-continue\r\n${BODY}`))).toEqual([100, 200]);
+    expect(parseStatuses(await sendRaw(`${HEAD}Expect: a-miracle\r\n${BODY}`))).toEqual([417]);
   });
 
   test.each(['TLSv1', 'TLSv1.1'] as const)('%s is refused', async (version) => {
@@ -194,12 +197,12 @@ describe('protocols and their versions', () => {
       maxVersion: version,
       ciphers: 'DEFAULT@SECLEVEL=0',
     } as const;
-    await expect(established(tls(old))).rejects.toThrow('closed');
+    await expect(waitUntilEstablished(openTls(old))).rejects.toThrow('closed');
   });
 
   test('TLS 1.2 is accepted, but weak ciphers and renegotiation are not', async () => {
     const twelve = { maxVersion: 'TLSv1.2' } as const;
-    const socket = await established(tls(twelve));
+    const socket = await waitUntilEstablished(openTls(twelve));
     expect(socket.getProtocol()).toBe('TLSv1.2');
     const again = new Promise((resolve) => {
       socket.once('close', () => resolve('closed'));
@@ -208,32 +211,32 @@ describe('protocols and their versions', () => {
     expect(await again).not.toBe('done');
     for (const ciphers of ['NULL', 'ECDHE-ECDSA-NULL-SHA', 'AES128-SHA', 'DES-CBC3-SHA']) {
       const weak = { ...twelve, ciphers: `${ciphers}:@SECLEVEL=0` };
-      const attempt = async (): Promise<TLSSocket> => established(tls(weak));
+      const attempt = async (): Promise<TLSSocket> => waitUntilEstablished(openTls(weak));
       await expect(attempt()).rejects.toThrow(/closed|no cipher match/);
     }
   });
 
   test('oversized headers, too many headers and compressed bodies are refused', async () => {
-    expect(statuses(await spoken(`${HEAD}X: ${'x'.repeat(40_000)}\r\n${BODY}`))).toEqual([431]);
+    expect(parseStatuses(await sendRaw(`${HEAD}X: ${'x'.repeat(40_000)}\r\n${BODY}`))).toEqual([431]);
     const zipped = gzipSync(REVIEW);
     const head = `${HEAD}Content-Encoding: gzip\r\nContent-Length: ${zipped.length}\r\n\r\n`;
-    expect(statuses(await spoken(Buffer.concat([Buffer.from(head), zipped])))).toEqual([415]);
+    expect(parseStatuses(await sendRaw(Buffer.concat([Buffer.from(head), zipped])))).toEqual([415]);
     const many = Array.from({ length: 5_000 }, (_, nth) => `x${nth}:1\r\n`).join('');
-    expect(statuses(await spoken(`${HEAD}${many}${BODY}`))).toEqual([431]);
+    expect(parseStatuses(await sendRaw(`${HEAD}${many}${BODY}`))).toEqual([431]);
   });
 });
 
 describe('under attack, other clients are served and memory stays bounded', () => {
   test(`with ${IDLE} idle connections, some of which never start a handshake`, async () => {
-    const peak = await peakAfter('idle connections', async () => {
+    const peak = await measurePeakAfter('idle connections', async () => {
       for (let nth = 0; nth < IDLE; nth += 100) {
-        const sockets = Array.from({ length: 100 }, (_, one) => (one % 2 === 0 ? tls() : tcp()));
+        const sockets = Array.from({ length: 100 }, (_, one) => (one % 2 === 0 ? openTls() : openTcp()));
         await until('a hundred more connections', () => sockets.every((socket) => socket.closed || isSettled(socket)), {
           timeoutMs: 30_000,
           intervalMs: 20,
         });
       }
-      const honestMs = await honest();
+      const honestMs = await sendValidReview();
       // More than fit are let go, those that never asked anything first.
       await until('no more than fit', () => open.size <= MOST_CONNECTIONS, { timeoutMs: 30_000 });
       // Those that never begin a handshake go after 10 s.
@@ -244,10 +247,10 @@ describe('under attack, other clients are served and memory stays bounded', () =
   }, 180_000);
 
   test('with slow senders of headers and bodies, which get 408', async () => {
-    const peak = await peakAfter('slow senders', async () => {
+    const peak = await measurePeakAfter('slow senders', async () => {
       const answers: string[] = [];
       for (let nth = 0; nth < 200; nth += 1) {
-        const socket = tls();
+        const socket = openTls();
         let text = '';
         socket.on('data', (chunk: Buffer) => (text += chunk.toString()));
         socket.on('close', () => answers.push(text.slice(0, 12)));
@@ -255,7 +258,7 @@ describe('under attack, other clients are served and memory stays bounded', () =
         const drip = setInterval(() => socket.write(nth % 2 === 0 ? `X${performance.now()}: y\r\n` : ' '), 500);
         socket.on('close', () => clearInterval(drip));
       }
-      const honestMs = await honest();
+      const honestMs = await sendValidReview();
       await until('all have been answered', () => answers.length === 200, { timeoutMs: 60_000 });
       expect(new Set(answers)).toEqual(new Set(['HTTP/1.1 408']));
       return { answered: answers.length, 'honest ms': honestMs };
@@ -264,23 +267,23 @@ describe('under attack, other clients are served and memory stays bounded', () =
   }, 180_000);
 
   test('with waves of large bodies that never end', async () => {
-    const peak = await peakAfter('large bodies', async () => {
+    const peak = await measurePeakAfter('large bodies', async () => {
       const part = Buffer.alloc(6 * 1024 * 1024, 0x20);
       const answers: string[] = [];
       const times: number[] = [];
       for (let wave = 1; wave <= WAVES; wave += 1) {
         for (let nth = 0; nth < BODIES_PER_WAVE; nth += 1) {
-          const socket = tls();
+          const socket = openTls();
           socket.once('data', (chunk: Buffer) => answers.push(chunk.toString().slice(0, 12)));
           socket.write(`${HEAD}Content-Length: ${8 * 1024 * 1024}\r\n\r\n`);
           socket.write(part);
         }
-        times.push(await honest());
+        times.push(await sendValidReview());
       }
       await until('most have been turned away', () => answers.length >= WAVES * BODIES_PER_WAVE - 6, {
         timeoutMs: 90_000,
       });
-      times.push(await honest());
+      times.push(await sendValidReview());
       expect(answers).toContain('HTTP/1.1 503');
       return { turnedAway: answers.length, 'honest ms': Math.max(...times) };
     });
@@ -288,9 +291,9 @@ describe('under attack, other clients are served and memory stays bounded', () =
   }, 180_000);
 
   test('with bodies in chunks of one byte', async () => {
-    const peak = await peakAfter('tiny chunks', async () => {
+    const peak = await measurePeakAfter('tiny chunks', async () => {
       const bytes = '1\r\n \r\n'.repeat(200_000);
-      const sockets = await Promise.all(Array.from({ length: 3 }, () => established(tls())));
+      const sockets = await Promise.all(Array.from({ length: 3 }, () => waitUntilEstablished(openTls())));
       const written = sockets.map(
         (socket) =>
           new Promise((resolve) => {
@@ -299,7 +302,7 @@ describe('under attack, other clients are served and memory stays bounded', () =
             socket.once('close', resolve);
           }),
       );
-      const honestMs = await honest();
+      const honestMs = await sendValidReview();
       await Promise.all(written);
       return { 'honest ms': honestMs };
     });
@@ -308,8 +311,8 @@ describe('under attack, other clients are served and memory stays bounded', () =
 
   test('and the process is still healthy afterwards', async () => {
     expect(guard.process.output).not.toMatch(/uncaught|unhandled|heap out of memory/i);
-    told('in the end', { KiB: memoryKib('VmRSS'), peak: memoryKib('VmHWM') });
-    expect(memoryKib('VmHWM')).toBeLessThan(MEMORY_LIMIT_WITH_BODIES_KIB);
+    logFigures('in the end', { KiB: readMemoryKib('VmRSS'), peak: readMemoryKib('VmHWM') });
+    expect(readMemoryKib('VmHWM')).toBeLessThan(MEMORY_LIMIT_WITH_BODIES_KIB);
     const response = await fetch(`${guard.url}/healthz`);
     expect(await response.text()).toBe('ok\n');
   });

@@ -2,9 +2,9 @@ import { execa } from 'execa';
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 /** Its packages are those of this checkout, which npm has kept. */
@@ -13,13 +13,13 @@ const MINUTES_MS = 600_000;
 let directory: TemporaryDirectory;
 
 beforeAll(async () => {
-  directory = await temporaryDirectory('install-test');
+  directory = await createTemporaryDirectory('install-test');
 });
 
 afterAll(() => directory?.remove());
 
 /** This checkout as it stands, committed or not. */
-async function repository(): Promise<string> {
+async function createRepository(): Promise<string> {
   const path = join(directory.path, 'repository');
   await mkdir(path);
   await execa('bash', [
@@ -39,7 +39,7 @@ async function repository(): Promise<string> {
   return path;
 }
 
-it.each([
+test.each([
   ['that is global fails, and says what to do instead', { npm_config_global: 'true' }, 1, /npm pack/],
   ['into a project succeeds', {}, 0, /^$/],
 ])('an installation from git %s', async (_what, config, code, says) => {
@@ -53,13 +53,13 @@ it.each([
   expect(stderr).toMatch(says);
 });
 
-it(
+test(
   'npm installs it from git as a command, with its dependencies and without the build tools',
   async () => {
     const project = join(directory.path, 'project');
     await mkdir(project);
     await writeFile(join(project, 'package.json'), '{"private": true}');
-    const url = `git+file://${await repository()}`;
+    const url = `git+file://${await createRepository()}`;
     const options = ['--allow-git=all', '--prefer-offline', '--no-audit', '--no-fund'];
     await execa('npm', ['install', ...options, url], { cwd: project });
     const installed = await readdir(join(project, 'node_modules'));

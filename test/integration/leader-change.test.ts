@@ -1,10 +1,10 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
 import { guardFile, guardFor, startGuard, type GuardProcess } from '../harness/guard-process.ts';
 import { startPrometheus, type Prometheus } from '../harness/prometheus.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { Tmux } from '../harness/tmux.ts';
 import { until } from '../harness/until.ts';
 
@@ -58,7 +58,7 @@ describe('a leader change', () => {
   let directory: TemporaryDirectory;
 
   beforeAll(async () => {
-    [etcd, directory] = await Promise.all([startEtcdCluster(), temporaryDirectory('leader-change')]);
+    [etcd, directory] = await Promise.all([startEtcdCluster(), createTemporaryDirectory('leader-change')]);
     const guards = join(directory.path, 'guards.yaml');
     await writeFile(guards, guardFile(guardFor(etcd)));
     guard = await startGuard({
@@ -77,7 +77,7 @@ describe('a leader change', () => {
     page = await Stream.open(guard.url);
     terminal = await Tmux.start({ columns: 100 });
     await terminal.run(`${process.execPath} ${inject('program')} status -w --guards=${guards}`);
-    await terminal.shows(/^Refreshed/m);
+    await terminal.waitForScreen(/^Refreshed/m);
     await prometheus.waitFor(CHANGES);
   });
 
@@ -90,37 +90,37 @@ describe('a leader change', () => {
     await directory?.remove();
   });
 
-  async function changesCounted(): Promise<number> {
+  async function countLeaderChanges(): Promise<number> {
     const [sample] = await prometheus.query(CHANGES);
     return sample?.value ?? Number.NaN;
   }
 
   /** When each first shows it, in milliseconds after etcd was asked for it. */
-  async function seenAfterMove() {
-    const [next] = await etcd.followers();
+  async function moveAndObserve() {
+    const [next] = await etcd.listFollowers();
     if (next === undefined) throw new Error('there is a follower');
     const { name } = next;
-    const before = await changesCounted();
+    const before = await countLeaderChanges();
     page.forget();
     const since = performance.now();
-    const first = async (where: string, shows: () => Promise<boolean> | boolean) => {
+    const waitUntilShown = async (where: string, shows: () => Promise<boolean> | boolean) => {
       await until(`${where} shows that ${name} leads`, shows, { intervalMs: 20 });
       return Math.round(performance.now() - since);
     };
     const leads = new RegExp(`LEADER CHANGED: default/etcd from \\S+ to ${name},`);
     const [onPage, inTerminal, inPrometheus] = await Promise.all([
-      first('the page', () => page.heard.includes(`default/etcd: ${name} leads.`)),
-      first('status --watch', async () => leads.test(await terminal.screen())),
-      first('Prometheus', async () => (await changesCounted()) > before),
+      waitUntilShown('the page', () => page.heard.includes(`default/etcd: ${name} leads.`)),
+      waitUntilShown('status --watch', async () => leads.test(await terminal.readScreen())),
+      waitUntilShown('Prometheus', async () => (await countLeaderChanges()) > before),
       etcd.moveLeader(name),
     ]);
     return { onPage, inTerminal, inPrometheus };
   }
 
-  it('is seen on the page, in status --watch and in Prometheus within two seconds of each other', async () => {
+  test('is seen on the page, in status --watch and in Prometheus within two seconds of each other', async () => {
     const rounds: { readonly apartMs: number; readonly seen: unknown }[] = [];
     do {
-      const seen = await seenAfterMove();
+      const seen = await moveAndObserve();
       const times = Object.values(seen);
       rounds.push({ apartMs: Math.max(...times) - Math.min(...times), seen });
     } while (rounds.length < ROUNDS && rounds.every(({ apartMs }) => apartMs >= APART_MS));

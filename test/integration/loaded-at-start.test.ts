@@ -1,7 +1,7 @@
 import { execa } from 'execa';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { expect, inject, it } from 'vitest';
+import { expect, inject, test } from 'vitest';
 import { z } from 'zod';
 
 /** Counts what makes Intl read its tables, and says at the end what Node has loaded. */
@@ -25,17 +25,17 @@ const HOOK = `
 const loadedSchema = z.object({ intl: z.int(), modules: z.array(z.string()) });
 
 /** What the image gives to Node itself; a Node that does not know one of them ends at once. */
-async function argumentsOfTheImage(): Promise<readonly string[]> {
+async function readImageArguments(): Promise<readonly string[]> {
   const dockerfile = await readFile(join(import.meta.dirname, '../../Dockerfile'), 'utf8');
   const [, words = '[]'] = /^ENTRYPOINT (\[.*\])$/m.exec(dockerfile) ?? [];
   const [, ...rest] = z.array(z.string()).min(2).parse(JSON.parse(words));
   return rest.filter((word) => word.startsWith('--'));
 }
 
-it('serve, started as in the image, loads neither undici nor the Intl data', async () => {
+test('serve, started as in the image, loads neither undici nor the Intl data', async () => {
   const hook = `data:text/javascript,${encodeURIComponent(HOOK)}`;
   const files = ['--guards=/nowhere/guards.yaml', '--tls-cert=/nowhere/crt', '--tls-key=/nowhere/key'];
-  const own = [...(await argumentsOfTheImage()), '--import', hook];
+  const own = [...(await readImageArguments()), '--import', hook];
   const args = [...own, inject('program'), 'serve', ...files];
   const { stderr } = await execa(process.execPath, args, { reject: false, timeout: 30_000 });
   // It ends because of its files once all is loaded that it starts with.

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
 import { json } from 'node:stream/consumers';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
 import { requirePlatform } from '../harness/platform.ts';
 
@@ -26,7 +26,7 @@ async function fetchHealth(
   return json(response);
 }
 
-it('an etcd cluster gives each member its own address', async () => {
+test('an etcd cluster gives each member its own address', async () => {
   cluster = await startEtcdCluster({
     hosts: ['127.0.13.1', '127.0.13.2', '127.0.13.3'],
     clientPort: 23_791,

@@ -2,9 +2,9 @@ import { execa } from 'execa';
 import { createHash } from 'node:crypto';
 import { mkdir, readdir, readFile, realpath, rm, writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { ROOT } from '../deploy/manifests.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 
 const PROGRAMS = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl'];
 const RELEASE = /^release=([\d.]+)/m;
@@ -15,21 +15,21 @@ let assets: string;
 let cache: string;
 
 beforeEach(async () => {
-  directory = await temporaryDirectory('programs');
+  directory = await createTemporaryDirectory('programs');
   scratch = await realpath(directory.path);
   assets = join(scratch, 'assets');
   cache = join(scratch, 'cache/etcd-guard');
-  for (const name of PROGRAMS) await pretend(join(assets, name));
+  for (const name of PROGRAMS) await stubProgram(join(assets, name));
   // One in the PATH would be taken before any other.
-  await pretend(join(scratch, 'bin/kubectl'), 'exit 1');
-  await pretend(join(scratch, 'bin/micromamba'), 'echo nothing provides it; exit 1');
+  await stubProgram(join(scratch, 'bin/kubectl'), 'exit 1');
+  await stubProgram(join(scratch, 'bin/micromamba'), 'echo nothing provides it; exit 1');
 });
 
 afterEach(async () => {
   await directory.remove();
 });
 
-async function pretend(path: string, body = ''): Promise<string> {
+async function stubProgram(path: string, body = ''): Promise<string> {
   const script = `#!/usr/bin/env bash\n${body}\n`;
   await mkdir(join(path, '..'), { recursive: true });
   await writeFile(path, script, { mode: 0o755 });
@@ -50,7 +50,7 @@ const run = (command: string, kubebuilderAssets = '') =>
   });
 
 describe('KUBEBUILDER_ASSETS', () => {
-  it('is used if it is set', async () => {
+  test('is used if it is set', async () => {
     expect(await run('scripts/kubernetes.sh', assets)).toMatchObject({
       exitCode: 0,
       stdout: assets,
@@ -58,10 +58,10 @@ describe('KUBEBUILDER_ASSETS', () => {
     });
   });
 
-  it.each([
+  test.each([
     ['does not exist', 'there is no such directory', () => rm(assets, { recursive: true })],
     ['lacks a program', 'it has no kubectl', () => rm(join(assets, 'kubectl'))],
-    ['has a program that fails', 'its kubectl does not run here', () => pretend(join(assets, 'kubectl'), 'exit 1')],
+    ['has a program that fails', 'its kubectl does not run here', () => stubProgram(join(assets, 'kubectl'), 'exit 1')],
   ])('that %s is an error, and there is no fallback', async (_, why, spoil) => {
     await spoil();
     const stderr = `kubernetes.sh: KUBEBUILDER_ASSETS (${assets}) can't be used: ${why}. Name another directory, or unset it to have one found`;
@@ -82,12 +82,12 @@ describe('scripts/kubernetes.sh', () => {
     const machine = await run('. scripts/lib/programs.sh; echo $programs_system/$programs_arch');
     release = join(scratch, `release/v${version}/bin/${machine.stdout}`);
     for (const name of PROGRAMS) {
-      const digest = await pretend(join(release, name), 'echo official');
+      const digest = await stubProgram(join(release, name), 'echo official');
       await writeFile(join(release, `${name}.sha256`), digest);
     }
   });
 
-  it('downloads the official release once', async () => {
+  test('downloads the official release once', async () => {
     const kept = join(cache, `kubernetes-${version}`);
     // Two at once do no harm.
     const runs = await Promise.all([run('scripts/kubernetes.sh'), run('scripts/kubernetes.sh')]);
@@ -100,10 +100,10 @@ describe('scripts/kubernetes.sh', () => {
     expect(await readdir(cache)).toEqual([`kubernetes-${version}`]);
   });
 
-  it('falls back to conda-forge if the release does not match its checksum', async () => {
-    await pretend(join(release, 'kubectl'), 'echo spoilt');
+  test('falls back to conda-forge if the release does not match its checksum', async () => {
+    await stubProgram(join(release, 'kubectl'), 'echo spoilt');
     const programs = PROGRAMS.map((name) => `"$2/bin/${name}"`).join(' ');
-    await pretend(
+    await stubProgram(
       join(scratch, 'bin/micromamba'),
       `while [ "$1" != -p ]; do shift; done
        mkdir -p "$2/bin" && printf '#!/bin/sh\\necho forged "%s"\\n' "$*" | tee ${programs} >/dev/null
@@ -113,7 +113,7 @@ describe('scripts/kubernetes.sh', () => {
     expect(stdout).toMatch(/^forged .* -c conda-forge kubernetes-server=[\d.]+ kubernetes-client=/);
   });
 
-  it('names the causes in one sentence if no source works, and leaves nothing behind', async () => {
+  test('names the causes in one sentence if no source works, and leaves nothing behind', async () => {
     await rm(join(release, 'kubectl'));
     const { exitCode, stdout, stderr } = await run('scripts/kubernetes.sh');
     expect([exitCode, stdout]).toEqual([3, '']);
@@ -126,8 +126,8 @@ describe('scripts/kubernetes.sh', () => {
   });
 });
 
-it('an archive is verified against its own line in the checksums of a release', async () => {
-  await pretend(join(scratch, 'thing-1.0/bin/thing'), 'echo from an archive');
+test('an archive is verified against its own line in the checksums of a release', async () => {
+  await stubProgram(join(scratch, 'thing-1.0/bin/thing'), 'echo from an archive');
   await run(`cd ${scratch} && tar -czf thing.tar.gz thing-1.0 && echo other >other.zip &&
     sha256sum other.zip thing.tar.gz >SUMS || shasum -a 256 other.zip thing.tar.gz >SUMS`);
   const get = `root=$PWD; . scripts/lib/setup.sh; . scripts/lib/programs.sh

@@ -22,18 +22,18 @@ test('a flood of invalid requests logs few lines, is counted in full, and hides 
       await flood();
       expect(await guard.review(deleteReview('etcd-0'))).toMatchObject({ allowed: false });
     }
-    const counted = await guard.samples('etcdguard_admission_requests_total{');
+    const counted = await guard.readSamples('etcdguard_admission_requests_total{');
     const bad = Object.entries(counted).filter(([series]) => series.includes('"BadRequest"'));
     expect(bad.map(([, value]) => value)).toEqual([60]);
     expect(await guard.process.stop()).toMatchObject({ code: 0 });
   } finally {
     await guard.stop();
   }
-  const said = (msg: string) => guard.log.filter((line) => line['msg'] === msg);
-  const lines = said('refused what is no review').length;
-  const leftOut = said('refused more of what is no review').map((line) => Number(line['leftOut']));
+  const findLogLines = (msg: string) => guard.log.filter((line) => line['msg'] === msg);
+  const lines = findLogLines('refused what is no review').length;
+  const leftOut = findLogLines('refused more of what is no review').map((line) => Number(line['leftOut']));
   // Should it have taken longer than a minute, there are more than ten.
   expect(lines).toBeLessThan(60);
   expect(leftOut.reduce((sum, more) => sum + more, lines)).toBe(60);
-  expect(said('decided').map(({ decision }) => decision)).toEqual(['deny', 'deny', 'deny']);
+  expect(findLogLines('decided').map(({ decision }) => decision)).toEqual(['deny', 'deny', 'deny']);
 });

@@ -2,14 +2,14 @@ import { execa } from 'execa';
 import { createHash } from 'node:crypto';
 import { cp, mkdir, readdir, readFile, symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import packageJson from '../../package.json' with { type: 'json' };
-import { objectsIn, only, ROOT } from '../deploy/manifests.ts';
+import { parseObjects, findOnly, ROOT } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
-import { helmBinary } from '../harness/helm.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { findHelmBinary } from '../harness/helm.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 
 const IMAGE = `ghcr.io/owner/etcd-guard@sha256:${'0123456789abcdef'.repeat(4)}`;
 const URL = 'https://example.com/releases/etcd-guard.tgz';
@@ -49,7 +49,7 @@ let directory: TemporaryDirectory;
 let packed: string;
 
 beforeAll(async () => {
-  directory = await temporaryDirectory('release');
+  directory = await createTemporaryDirectory('release');
   const source = join(directory.path, 'source');
   await mkdir(source);
   for (const name of ['package.json', 'LICENSE', 'README.md']) {
@@ -63,13 +63,13 @@ beforeAll(async () => {
 
 afterAll(() => directory?.remove());
 
-function script(name: string, ...args: readonly string[]) {
+function runScript(name: string, ...args: readonly string[]) {
   return execa(join(ROOT, 'scripts', name), args, { reject: false });
 }
 
 describe('scripts/release-krew.sh', () => {
-  it('names the package and its program, which runs as kubectl etcd-guard', async () => {
-    const { stdout } = await script('release-krew.sh', packed, URL, 'https://example.com/');
+  test('names the package and its program, which runs as kubectl etcd-guard', async () => {
+    const { stdout } = await runScript('release-krew.sh', packed, URL, 'https://example.com/');
     const { spec } = pluginSchema.parse(parse(stdout));
     const [{ uri, sha256, bin }] = spec.platforms;
     expect(spec.version).toBe(`v${packageJson.version}`);
@@ -91,10 +91,10 @@ describe('scripts/release-krew.sh', () => {
     expect(version).toBe(`etcd-guard ${packageJson.version}`);
   });
 
-  it('refuses a package without the program', async () => {
+  test('refuses a package without the program', async () => {
     const other = join(directory.path, 'etcd-guard-1.2.3.tgz');
     await execa('tar', ['-czf', other, '-C', ROOT, 'LICENSE']);
-    expect(await script('release-krew.sh', other, URL, 'https://example.com/')).toMatchObject({
+    expect(await runScript('release-krew.sh', other, URL, 'https://example.com/')).toMatchObject({
       exitCode: 1,
       stdout: '',
       stderr: expect.stringContaining('has no package/dist/main.js'),
@@ -103,18 +103,18 @@ describe('scripts/release-krew.sh', () => {
 });
 
 describe('scripts/release-chart.sh', () => {
-  it('packs a chart that installs the image of the release', async () => {
+  test('packs a chart that installs the image of the release', async () => {
     const charts = join(directory.path, 'charts');
-    expect(await script('release-chart.sh', IMAGE, charts)).toMatchObject({ exitCode: 0 });
+    expect(await runScript('release-chart.sh', IMAGE, charts)).toMatchObject({ exitCode: 0 });
     const file = `etcd-guard-${packageJson.version}.tgz`;
     expect(await readdir(charts)).toEqual([file]);
-    const helm = await helmBinary();
+    const helm = await findHelmBinary();
     const { stdout } = await execa(helm, ['template', 'etcd-guard', join(charts, file)]);
-    expect(workload(only(objectsIn(stdout), 'Deployment')).container.image).toBe(IMAGE);
+    expect(workload(findOnly(parseObjects(stdout), 'Deployment')).container.image).toBe(IMAGE);
   });
 
-  it.each(['etcd-guard:1.2.3', 'etcd-guard', '@sha256:0', ''])('refuses "%s", which has no digest', async (image) => {
-    expect(await script('release-chart.sh', image, directory.path)).toMatchObject({
+  test.each(['etcd-guard:1.2.3', 'etcd-guard', '@sha256:0', ''])('refuses "%s", which has no digest', async (image) => {
+    expect(await runScript('release-chart.sh', image, directory.path)).toMatchObject({
       exitCode: 2,
       stderr: expect.stringContaining('is no image with a digest'),
     });

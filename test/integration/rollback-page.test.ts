@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { fieldsOfCrd, manifest } from '../harness/crd-fields.ts';
-import { BEFORE_FAIL_FOR_ETCD, earlierFile, FIRST_CHART, LAST_RELEASE } from '../harness/earlier-program.ts';
+import { listCrdFields, readManifest } from '../harness/crd-fields.ts';
+import { BEFORE_FAIL_FOR_ETCD, readEarlierFile, FIRST_CHART, LAST_RELEASE } from '../harness/earlier-program.ts';
 import { readPage } from '../harness/installation-pages.ts';
 
 const CRDS = ['10-crd.yaml', 'components/exclusive-locks/crd.yaml'];
@@ -18,15 +18,15 @@ function readParagraph(revision: keyof typeof VERSIONS): string {
 
 /** Returns the outermost fields that one CRD has and an older one lacks. */
 function listAddedFields(newer: unknown, older: unknown): readonly string[] {
-  const known = fieldsOfCrd(older);
-  const added = [...fieldsOfCrd(newer).keys()].filter((path) => !known.has(path));
+  const known = listCrdFields(older);
+  const added = [...listCrdFields(newer).keys()].filter((path) => !known.has(path));
   return added
     .filter((path) => known.has(path.replace(/(?:\.\w+|\[\]|\{\})$/, '')))
     .map((path) => path.replaceAll(/\[\]|\{\}/g, ''));
 }
 
 async function readCrd(file: string, revision: string | null): Promise<unknown> {
-  return revision === null ? manifest(file) : parse(await earlierFile(`deploy/webhook/${file}`, revision));
+  return revision === null ? readManifest(file) : parse(await readEarlierFile(`deploy/webhook/${file}`, revision));
 }
 
 test.each([
@@ -43,6 +43,6 @@ test.each([
 });
 
 test('docs/upgrading.md says that a rollback to before auto-protect leaves its namespaces unprotected', async () => {
-  expect(await earlierFile('deploy/webhook/60-webhook.yaml', FIRST_CHART)).not.toContain('[auto]');
+  expect(await readEarlierFile('deploy/webhook/60-webhook.yaml', FIRST_CHART)).not.toContain('[auto]');
   expect(readParagraph(FIRST_CHART)).toMatch(/auto-protect[^.]*not protected/);
 });

@@ -5,21 +5,21 @@ import { Agent, request as httpsRequest } from 'node:https';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import type { TLSSocket } from 'node:tls';
-import { afterAll, afterEach, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from 'vitest';
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
 import {
   deleteReview,
   evictionReview,
   guardFile,
   guardFor,
-  inOrder,
+  sortLabels,
   startGuard,
   type GuardProcess,
   type GuardProcessOptions,
 } from '../harness/guard-process.ts';
-import { silentListener, type Listener } from '../harness/loopback.ts';
+import { startSilentListener, type Listener } from '../harness/loopback.ts';
 import { checkMetrics } from '../harness/promtool.ts';
-import { temporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory } from '../harness/reaper.ts';
 import { until } from '../harness/until.ts';
 
 let guard: GuardProcess | undefined;
@@ -35,7 +35,7 @@ async function serve(options: Omit<GuardProcessOptions, 'program'>): Promise<Gua
 }
 
 /** A guard in namespace `default` of these pods, whoever answers for them. */
-function guardOf(addresses: Readonly<Record<string, string>>, name = 'etcd'): unknown {
+function buildGuard(addresses: Readonly<Record<string, string>>, name = 'etcd'): unknown {
   return {
     apiVersion: 'etcd-guard.io/v1alpha1',
     kind: 'EtcdGuard',
@@ -44,7 +44,7 @@ function guardOf(addresses: Readonly<Record<string, string>>, name = 'etcd'): un
   };
 }
 
-const NOBODY = guardFile(guardOf({ 'etcd-0': '127.0.0.1:1' }));
+const NOBODY = guardFile(buildGuard({ 'etcd-0': '127.0.0.1:1' }));
 
 /** On a connection of its own: what was answered, and with which certificate. */
 async function reviewOnNewConnection(at: GuardProcess): Promise<{ body: unknown; fingerprint: string | undefined }> {
@@ -69,42 +69,42 @@ async function reviewOnNewConnection(at: GuardProcess): Promise<{ body: unknown;
 
 /** A series of `etcdguard_admission_requests_total` for the guard. */
 function request(operation: string, decision: string, reason: string, dryRun = false): string {
-  return inOrder(
+  return sortLabels(
     `etcdguard_admission_requests_total{operation="${operation}",decision="${decision}",reason="${reason}",namespace="default",guard="etcd",dry_run="${dryRun}"}`,
   );
 }
 
 /** The same, where there is no guard. */
-function other(operation: string, decision: string, reason: string): string {
-  return inOrder(
+function requestSeries(operation: string, decision: string, reason: string): string {
+  return sortLabels(
     `etcdguard_admission_requests_total{operation="${operation}",decision="${decision}",reason="${reason}",namespace="",guard="",dry_run="false"}`,
   );
 }
 
-function denial(operation: string, reason: string): string {
-  return inOrder(
+function denialSeries(operation: string, reason: string): string {
+  return sortLabels(
     `etcdguard_denials_total{operation="${operation}",reason="${reason}",namespace="default",guard="etcd"}`,
   );
 }
 
-async function readiness(at: GuardProcess): Promise<{ status: number; text: string }> {
+async function readReadiness(at: GuardProcess): Promise<{ status: number; text: string }> {
   const response = await fetch(`${at.url}/readyz`);
   return { status: response.status, text: await response.text() };
 }
 
 describe('etcd-guard serve', () => {
-  it('logs its addresses and certificate, is ready without etcd, and writes only JSON', async () => {
+  test('logs its addresses and certificate, is ready without etcd, and writes only JSON', async () => {
     const at = await serve({ guards: NOBODY, selfSigned: true, args: ['--log-level=debug'] });
     expect(at.ca).toMatch(/^-----BEGIN CERTIFICATE-----\n/);
     expect(at.process.output).not.toContain('PRIVATE KEY');
-    expect(await at.logged('listening')).toStrictEqual({
+    expect(await at.waitForLog('listening')).toStrictEqual({
       level: 'info',
       time: expect.stringMatching(/^\d{4}-\d\d-\d\dT[\d:.]+Z$/),
       msg: 'listening',
       https: expect.stringMatching(/^127\.0\.0\.1:[1-9]\d*$/),
       http: expect.stringMatching(/^127\.0\.0\.1:[1-9]\d*$/),
     });
-    expect(await readiness(at)).toStrictEqual({ status: 200, text: 'ok\n' });
+    expect(await readReadiness(at)).toStrictEqual({ status: 200, text: 'ok\n' });
     await at.review(deleteReview('web-0'));
     await at.review(deleteReview('etcd-0'));
     await at.post('not a review');
@@ -113,51 +113,54 @@ describe('etcd-guard serve', () => {
     expect(at.log.filter(({ msg }) => msg === 'decided')).toHaveLength(2);
   });
 
-  it('loads EtcdGuards from several files', async () => {
-    const directory = await temporaryDirectory('more-guards');
+  test('loads EtcdGuards from several files', async () => {
+    const directory = await createTemporaryDirectory('more-guards');
     const more = join(directory.path, 'more.json');
-    await writeFile(more, JSON.stringify(guardOf({ 'etcd-1': '127.0.0.1:1' }, 'second')));
+    await writeFile(more, JSON.stringify(buildGuard({ 'etcd-1': '127.0.0.1:1' }, 'second')));
     const at = await serve({ guards: NOBODY, args: [`--guards=${more}`] });
-    expect(await at.samples('etcdguard_guarded_pods')).toStrictEqual({
+    expect(await at.readSamples('etcdguard_guarded_pods')).toStrictEqual({
       'etcdguard_guarded_pods{guard="etcd",namespace="default"}': 1,
       'etcdguard_guarded_pods{guard="second",namespace="default"}': 1,
     });
     await directory.remove();
   });
 
-  it('reloads EtcdGuards while it runs, and keeps the old ones if the new ones are invalid', async () => {
+  test('reloads EtcdGuards while it runs, and keeps the old ones if the new ones are invalid', async () => {
     const at = await serve({ guards: NOBODY });
-    const decides = async (pod: string): Promise<string> => {
+    const getDecision = async (pod: string): Promise<string> => {
       const { auditAnnotations } = await at.review(deleteReview(pod));
       return auditAnnotations?.['guard'] ?? 'none';
     };
     const failures = 'etcdguard_reload_failures_total{file="guards"}';
-    const failed = async (): Promise<number | undefined> => (await at.samples(failures))[failures];
-    expect([await decides('etcd-0'), await decides('etcd-1')]).toStrictEqual(['default/etcd', 'none']);
-    expect(await failed()).toBe(0);
+    const countFailed = async (): Promise<number | undefined> => (await at.readSamples(failures))[failures];
+    expect([await getDecision('etcd-0'), await getDecision('etcd-1')]).toStrictEqual(['default/etcd', 'none']);
+    expect(await countFailed()).toBe(0);
 
     await writeFile(at.guardsFile, NOBODY + '---\n' + NOBODY.replace('etcd-0', 'etcd-1'));
-    expect(await at.logged('the new guard files are unusable: keeping the old ones')).toMatchObject({
+    expect(await at.waitForLog('the new guard files are unusable: keeping the old ones')).toMatchObject({
       level: 'error',
       problems: [
         `${at.guardsFile}: document 2: metadata.name: default/etcd is defined already, in ${at.guardsFile} document 1`,
       ],
     });
-    expect(await failed()).toBe(1);
-    expect([await decides('etcd-0'), await decides('etcd-1')]).toStrictEqual(['default/etcd', 'none']);
+    expect(await countFailed()).toBe(1);
+    expect([await getDecision('etcd-0'), await getDecision('etcd-1')]).toStrictEqual(['default/etcd', 'none']);
 
-    const second = guardOf({ 'etcd-1': '127.0.0.1:1' }, 'second');
+    const second = buildGuard({ 'etcd-1': '127.0.0.1:1' }, 'second');
     await writeFile(at.guardsFile, NOBODY + '---\n' + guardFile(second));
-    expect(await at.logged('guards reloaded')).toMatchObject({ level: 'info', guards: 2 });
-    expect([await decides('etcd-0'), await decides('etcd-1')]).toStrictEqual(['default/etcd', 'default/second']);
-    expect(await failed()).toBe(1);
-    expect(await at.samples('etcdguard_guarded_pods')).toStrictEqual({
+    expect(await at.waitForLog('guards reloaded')).toMatchObject({ level: 'info', guards: 2 });
+    expect([await getDecision('etcd-0'), await getDecision('etcd-1')]).toStrictEqual([
+      'default/etcd',
+      'default/second',
+    ]);
+    expect(await countFailed()).toBe(1);
+    expect(await at.readSamples('etcdguard_guarded_pods')).toStrictEqual({
       'etcdguard_guarded_pods{guard="etcd",namespace="default"}': 1,
       'etcdguard_guarded_pods{guard="second",namespace="default"}': 1,
     });
   });
 
-  it('reloads its certificate while requests run, and keeps the old one if the new one is invalid', async () => {
+  test('reloads its certificate while requests run, and keeps the old one if the new one is invalid', async () => {
     const at = await serve({ guards: NOBODY });
     const { fingerprint: first } = await reviewOnNewConnection(at);
     const renewed = await at.authority.issue({
@@ -173,15 +176,15 @@ describe('etcd-guard serve', () => {
       expect(body).toMatchObject({ response: { allowed: true } });
       return fingerprint !== first && fingerprint;
     });
-    expect(await at.samples('etcdguard_certificate_expiry_timestamp_seconds')).toStrictEqual({
+    expect(await at.readSamples('etcdguard_certificate_expiry_timestamp_seconds')).toStrictEqual({
       etcdguard_certificate_expiry_timestamp_seconds: Date.UTC(2035, 0) / 1000,
     });
 
     await writeFile(at.certificate.certFile, 'not a certificate');
-    expect(await at.logged('the new certificate is unusable: keeping the old one')).toMatchObject({
+    expect(await at.waitForLog('the new certificate is unusable: keeping the old one')).toMatchObject({
       level: 'error',
     });
-    expect(await at.samples('etcdguard_reload_failures_total')).toStrictEqual({
+    expect(await at.readSamples('etcdguard_reload_failures_total')).toStrictEqual({
       'etcdguard_reload_failures_total{file="guards"}': 0,
       'etcdguard_reload_failures_total{file="certificate"}': 1,
       'etcdguard_reload_failures_total{file="access"}': 0,
@@ -190,32 +193,32 @@ describe('etcd-guard serve', () => {
       fingerprint: second,
       body: { response: { allowed: true } },
     });
-    expect(await readiness(at)).toStrictEqual({ status: 200, text: 'ok\n' });
+    expect(await readReadiness(at)).toStrictEqual({ status: 200, text: 'ok\n' });
   });
 
   describe('when signalled to stop', () => {
     let silent: Listener;
 
     beforeAll(async () => {
-      silent = await silentListener();
+      silent = await startSilentListener();
     });
 
     afterAll(() => silent.close());
 
-    it('becomes unready, keeps serving, finishes requests in flight, and exits with 0', async () => {
+    test('becomes unready, keeps serving, finishes requests in flight, and exits with 0', async () => {
       const at = await serve({
-        guards: guardFile(guardOf({ 'etcd-0': silent.address })),
+        guards: guardFile(buildGuard({ 'etcd-0': silent.address })),
         args: ['--shutdown-delay=1s'],
       });
       // Its member says nothing, so the review takes as long as one member may.
       const slow = at.review(deleteReview('etcd-0'));
       await until('the review is in flight', async () => {
-        const [inFlight] = Object.values(await at.samples('etcdguard_admission_requests_in_flight'));
+        const [inFlight] = Object.values(await at.readSamples('etcdguard_admission_requests_in_flight'));
         return inFlight === 1;
       });
-      at.process.signal('SIGTERM');
-      await at.logged('stopping');
-      expect(await readiness(at)).toStrictEqual({
+      at.process.sendSignal('SIGTERM');
+      await at.waitForLog('stopping');
+      expect(await readReadiness(at)).toStrictEqual({
         status: 503,
         text: 'not ready: shutting down\n',
       });
@@ -230,12 +233,12 @@ describe('etcd-guard serve', () => {
       await until('its last line', async () => at.log.at(-1)?.['msg'] === 'stopped');
     });
 
-    it('exits at once on a second signal', async () => {
+    test('exits at once on a second signal', async () => {
       const at = await serve({ guards: NOBODY, args: ['--shutdown-delay=10m'] });
-      at.process.signal('SIGINT');
-      await at.logged('stopping');
+      at.process.sendSignal('SIGINT');
+      await at.waitForLog('stopping');
       expect(at.process.running).toBe(true);
-      at.process.signal('SIGINT');
+      at.process.sendSignal('SIGINT');
       await expect(at.process.exit).resolves.toStrictEqual({ code: null, signal: 'SIGINT' });
     });
   });
@@ -249,10 +252,10 @@ describe('etcd-guard serve', () => {
 
     afterAll(() => cluster.stop());
 
-    it('count exactly what it answered', async () => {
+    test('count exactly what it answered', async () => {
       const at = await serve({ guards: guardFile(guardFor(cluster)) });
-      const leader = await cluster.leader();
-      const [first, second] = await cluster.followers();
+      const leader = await cluster.waitForLeader();
+      const [first, second] = await cluster.listFollowers();
       const pods = [leader.name, first?.name ?? '', second?.name ?? ''] as const;
       const [l, f, s] = pods;
       const series: (readonly [unknown, string])[] = [
@@ -282,12 +285,12 @@ describe('etcd-guard serve', () => {
         body: { error: 'the review has no request' },
       });
 
-      expect(await at.samples('etcdguard_admission_requests_total')).toStrictEqual({
-        [other('delete', 'allow', 'NotGuarded')]: 1,
-        [other('eviction', 'allow', 'NotGuarded')]: 0,
-        [other('delete', 'error', 'InternalError')]: 0,
-        [other('eviction', 'error', 'InternalError')]: 0,
-        [other('', 'error', 'BadRequest')]: 1,
+      expect(await at.readSamples('etcdguard_admission_requests_total')).toStrictEqual({
+        [requestSeries('delete', 'allow', 'NotGuarded')]: 1,
+        [requestSeries('eviction', 'allow', 'NotGuarded')]: 0,
+        [requestSeries('delete', 'error', 'InternalError')]: 0,
+        [requestSeries('eviction', 'error', 'InternalError')]: 0,
+        [requestSeries('', 'error', 'BadRequest')]: 1,
         [request('delete', 'allow', 'Unverifiable')]: 0,
         [request('delete', 'deny', 'Unverifiable')]: 0,
         [request('eviction', 'allow', 'Unverifiable')]: 0,
@@ -306,15 +309,15 @@ describe('etcd-guard serve', () => {
       });
 
       const never = ['AmbiguousGuard', 'Unverifiable', 'QuorumLost'].flatMap((reason) => [
-        [denial('delete', reason), 0],
-        [denial('eviction', reason), 0],
+        [denialSeries('delete', reason), 0],
+        [denialSeries('eviction', reason), 0],
       ]);
-      expect(await at.samples('etcdguard_denials_total')).toStrictEqual({
+      expect(await at.readSamples('etcdguard_denials_total')).toStrictEqual({
         ...Object.fromEntries(never),
-        [denial('delete', 'LeaderProtected')]: 2,
-        [denial('eviction', 'LeaderProtected')]: 1,
-        [denial('delete', 'QuorumAtRisk')]: 1,
-        [denial('eviction', 'QuorumAtRisk')]: 1,
+        [denialSeries('delete', 'LeaderProtected')]: 2,
+        [denialSeries('eviction', 'LeaderProtected')]: 1,
+        [denialSeries('delete', 'QuorumAtRisk')]: 1,
+        [denialSeries('eviction', 'QuorumAtRisk')]: 1,
       });
 
       const rest = [
@@ -330,7 +333,7 @@ describe('etcd-guard serve', () => {
         'etcdguard_admission_requests_in_flight',
         'etcdguard_reload_failures_total',
       ];
-      const samples = await Promise.all(rest.map((name) => at.samples(name)));
+      const samples = await Promise.all(rest.map((name) => at.readSamples(name)));
       expect(Object.assign({}, ...samples)).toStrictEqual({
         'etcdguard_handoffs_total{guard="etcd",namespace="default",outcome="moved"}': 0,
         'etcdguard_handoffs_total{guard="etcd",namespace="default",outcome="failed"}': 0,
@@ -353,7 +356,7 @@ describe('etcd-guard serve', () => {
         'etcdguard_reload_failures_total{file="access"}': 0,
       });
 
-      const durations = await at.samples('etcdguard_admission_duration_seconds_count');
+      const durations = await at.readSamples('etcdguard_admission_duration_seconds_count');
       expect(durations).toStrictEqual({
         'etcdguard_admission_duration_seconds_count{decision="allow",operation="delete"}': 7,
         'etcdguard_admission_duration_seconds_count{decision="deny",operation="delete"}': 4,
@@ -362,9 +365,9 @@ describe('etcd-guard serve', () => {
         'etcdguard_admission_duration_seconds_count{decision="deny",operation="eviction"}': 2,
         'etcdguard_admission_duration_seconds_count{decision="error",operation="eviction"}': 0,
       });
-      const builds = Object.entries(await at.samples('etcdguard_build_info'));
+      const builds = Object.entries(await at.readSamples('etcdguard_build_info'));
       expect(builds).toStrictEqual([[expect.stringMatching(/node="v[\d.]+",version="\d+\.\d+\.\d+"/), 1]]);
-      expect(await checkMetrics(await at.metrics())).toStrictEqual({ ok: true, output: '' });
+      expect(await checkMetrics(await at.readMetrics())).toStrictEqual({ ok: true, output: '' });
     });
   });
 });

@@ -3,7 +3,7 @@ import { execa } from 'execa';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, inject, test, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { openPage, startBrowser, type OpenedPage } from '../harness/browser.ts';
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
@@ -16,8 +16,8 @@ import {
   type GuardProcess,
   type GuardProcessOptions,
 } from '../harness/guard-process.ts';
-import { freePort } from '../harness/loopback.ts';
-import { temporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
+import { findFreePort } from '../harness/loopback.ts';
+import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { until } from '../harness/until.ts';
 
 const PHONE = { width: 390, height: 844 };
@@ -43,7 +43,7 @@ async function serve(options: Omit<GuardProcessOptions, 'program'>): Promise<Gua
   return guard;
 }
 
-async function json(url: string): Promise<unknown> {
+async function fetchJson(url: string): Promise<unknown> {
   return (await fetch(url)).json();
 }
 
@@ -61,7 +61,7 @@ const statusSchema = z.looseObject({
   decisions: z.array(z.looseObject({ pod: z.string(), decision: z.string() })),
 });
 
-async function live(page: Page): Promise<void> {
+async function waitUntilLive(page: Page): Promise<void> {
   await page.locator('#live[data-state=live]').waitFor();
 }
 
@@ -70,7 +70,7 @@ const ALL_RULES = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best
 const COLOUR_RULES = ['cat.color'];
 
 /** What axe-core, which the page has been given, finds by rules of these tags; empty: nothing. */
-async function faultsOf(page: Page, tags: readonly string[]): Promise<readonly string[]> {
+async function findFaults(page: Page, tags: readonly string[]): Promise<readonly string[]> {
   const enhanced = { 'color-contrast-enhanced': { enabled: false } };
   const options = JSON.stringify({ runOnly: tags, rules: enhanced });
   const found: unknown = await page.evaluate(`axe.run(document, ${options})`);
@@ -88,7 +88,7 @@ describe('the status page in a browser', () => {
   let opened: OpenedPage | undefined;
 
   beforeAll(async () => {
-    [browser, pictures] = await Promise.all([startBrowser(), temporaryDirectory('status-page')]);
+    [browser, pictures] = await Promise.all([startBrowser(), createTemporaryDirectory('status-page')]);
   });
   afterEach(async () => {
     await opened?.close();
@@ -105,28 +105,28 @@ describe('the status page in a browser', () => {
   }
 
   /** For people: SCREENSHOTS names a folder that stays. */
-  async function picture(page: Page, name: string): Promise<Buffer> {
+  async function takeScreenshot(page: Page, name: string): Promise<Buffer> {
     const folder = process.env['SCREENSHOTS'] ?? pictures.path;
     await mkdir(folder, { recursive: true });
     return page.screenshot({ path: join(folder, `${name}.png`), fullPage: true });
   }
 
-  it('shows a decision as soon as it is made', async () => {
+  test('shows a decision as soon as it is made', async () => {
     const { page } = await open(shared.url);
-    await live(page);
+    await waitUntilLive(page);
     await page.getByText('None yet.').waitFor();
-    const leader = await etcd.leader();
+    const leader = await etcd.waitForLeader();
     await shared.review(deleteReview(leader.name));
     await page.locator('#decisions').getByText('LeaderProtected').waitFor();
     expect(await page.getByText('None yet.').count()).toBe(0);
   });
 
-  it('is complete, accessible, and does not violate its content security policy', async () => {
-    const leader = await etcd.leader();
+  test('is complete, accessible, and does not violate its content security policy', async () => {
+    const leader = await etcd.waitForLeader();
     await shared.review(deleteReview(leader.name));
     await shared.review(evictionReview('etcd-0', { dryRun: true }));
     const { page, complaints } = await open(shared.url);
-    await live(page);
+    await waitUntilLive(page);
     const card = page.getByRole('article', { name: 'default/etcd' });
     const headline = card.locator('.headline');
     await headline.getByText(`${leader.name} leads. 3 of 3 voters are healthy, 2 are needed.`).waitFor();
@@ -145,17 +145,17 @@ describe('the status page in a browser', () => {
     ] as const) {
       await page.emulateMedia({ colorScheme });
       await page.setViewportSize(viewport);
-      const faults = await faultsOf(page, rules);
+      const faults = await findFaults(page, rules);
       const width: unknown = await page.evaluate('document.documentElement.scrollWidth');
       expect({ name, faults, width }).toEqual({ name, faults: [], width: viewport.width });
-      expect((await picture(page, name)).length).toBeGreaterThan(10_000);
+      expect((await takeScreenshot(page, name)).length).toBeGreaterThan(10_000);
     }
     expect(complaints).toEqual([]);
   });
 
-  it('shows and announces a new leader without a reload, and keeps the focus', async () => {
+  test('shows and announces a new leader without a reload, and keeps the focus', async () => {
     const { page, complaints } = await open(shared.url);
-    await live(page);
+    await waitUntilLive(page);
     const openRows = page.locator('.pods tr', { has: page.locator('details[open]') });
     await page
       .getByRole('row', { name: /^etcd-0 / })
@@ -163,7 +163,7 @@ describe('the status page in a browser', () => {
       .click();
     await page.getByRole('link', { name: 'as JSON', exact: true }).focus();
     for (let round = 0; round < 2; round += 1) {
-      const [next] = await etcd.followers();
+      const [next] = await etcd.listFollowers();
       if (next === undefined) throw new Error('there is a follower');
       await etcd.moveLeader(next.name);
       await page.locator('.headline', { hasText: `${next.name} leads.` }).waitFor();
@@ -177,26 +177,26 @@ describe('the status page in a browser', () => {
     expect(complaints).toEqual([]);
   });
 
-  it('says when it is stale, and reconnects by itself', async () => {
-    const metrics = `--metrics-listen=127.0.0.1:${await freePort()}`;
+  test('says when it is stale, and reconnects by itself', async () => {
+    const metrics = `--metrics-listen=127.0.0.1:${await findFreePort()}`;
     const guards = guardFile(guardFor(etcd));
     const first = await serve({ guards, args: [metrics] });
     const { page } = await open(first.url);
-    await live(page);
+    await waitUntilLive(page);
     await first.stop();
     await page.locator('#live[data-state=stale]', { hasText: 'Not live' }).waitFor();
     expect(await page.locator('#announcer').textContent()).toMatch(/^Not live: nothing heard for \d+ s$/);
     await serve({ guards, args: [metrics] });
-    await live(page);
+    await waitUntilLive(page);
     expect(await page.locator('#announcer').textContent()).not.toMatch(/^Not live/);
   });
 
-  it('works without JavaScript, including the filters', async () => {
+  test('works without JavaScript, including the filters', async () => {
     const at = await serve({
       guards: guardFile(guardFor(etcd), guardFor(etcd, { name: 'other' })),
     });
-    const leader = await etcd.leader();
-    const [follower] = await etcd.followers();
+    const leader = await etcd.waitForLeader();
+    const [follower] = await etcd.listFollowers();
     await at.review(deleteReview(leader.name));
     await at.review(deleteReview(follower?.name ?? '', { dryRun: true }));
     const { page, complaints } = await open(at.url, { javaScriptEnabled: false });
@@ -224,9 +224,9 @@ describe('the status page in a browser', () => {
     expect(complaints).toEqual([]);
   });
 
-  it('can be navigated by keyboard, in reading order', async () => {
+  test('can be navigated by keyboard, in reading order', async () => {
     const { page } = await open(shared.url);
-    await live(page);
+    await waitUntilLive(page);
     await page.getByText('may be deleted now:').first().waitFor();
     const stops: string[] = [];
     for (let step = 0; step < 11; step += 1) {
@@ -247,7 +247,7 @@ describe('the status page in a browser', () => {
     expect(stops.slice(9)).toEqual(['as JSON', 'metrics']);
   });
 
-  it('shows hostile names and messages as plain text', async () => {
+  test('shows hostile names and messages as plain text', async () => {
     const at = await serve({
       guards: guardFile(
         guardFor(etcd, { selector: { matchLabels: { app: 'etcd' } } }),
@@ -264,19 +264,19 @@ describe('the status page in a browser', () => {
     for (const name of hostile) await at.review(deleteReview(name, { metadata }));
     for (const viewport of [DESK, PHONE]) {
       const { page, complaints, close } = await openPage(browser, at.url, { viewport });
-      await live(page);
+      await waitUntilLive(page);
       await page.locator('#decisions').getByText('<img src=x onerror=alert(1)>').first().waitFor();
       expect(await page.locator('img').count()).toBe(0);
       expect(await page.locator('script').count()).toBe(1);
       const width: unknown = await page.evaluate('document.documentElement.scrollWidth');
       expect(width).toBe(viewport.width);
       expect(complaints).toEqual([]);
-      await picture(page, `hostile-${viewport.width}`);
+      await takeScreenshot(page, `hostile-${viewport.width}`);
       await close();
     }
   });
 
-  it('paginates thousands of EtcdGuards, even if their members are unreachable', async () => {
+  test('paginates thousands of EtcdGuards, even if their members are unreachable', async () => {
     const nobody = { 'etcd-0': '127.0.0.1:1' };
     const many = Array.from({ length: 2_999 }, (_, n) => ({
       apiVersion: 'etcd-guard.io/v1alpha1',
@@ -286,14 +286,14 @@ describe('the status page in a browser', () => {
     }));
     const at = await serve({ guards: guardFile(...many, guardFor(etcd, { namespace: 'ours' })) });
     // Right after its start the process has thousands of clusters to look at for the first time.
-    const quick = async (): Promise<boolean> => {
+    const isQuick = async (): Promise<boolean> => {
       const since = performance.now();
       await (await fetch(at.url)).text();
       return performance.now() - since < 2_500;
     };
-    await until('the page comes quickly', quick, { timeoutMs: 60_000 });
+    await until('the page comes quickly', isQuick, { timeoutMs: 60_000 });
     const { page, complaints } = await open(at.url);
-    await live(page);
+    await waitUntilLive(page);
     await page.getByText('Page 1 of 150').waitFor();
     expect(await page.getByRole('article').count()).toBe(20);
     await page.getByRole('link', { name: 'Next' }).click();
@@ -305,10 +305,10 @@ describe('the status page in a browser', () => {
       .locator('.headline', { hasText: '3 of 3 voters are healthy' })
       .waitFor();
     expect(await page.getByRole('article').count()).toBe(1);
-    const { matching, pages } = statusSchema.parse(await json(`${at.url}/api/status?page=150`));
+    const { matching, pages } = statusSchema.parse(await fetchJson(`${at.url}/api/status?page=150`));
     expect([matching, pages]).toEqual([3_000, 150]);
     // Reviews go on beside it.
-    const leader = await etcd.leader();
+    const leader = await etcd.waitForLeader();
     const { allowed } = await at.review(deleteReview(leader.name, { namespace: 'ours' }));
     expect(allowed).toBe(false);
     expect(complaints).toEqual([]);
@@ -323,10 +323,10 @@ const FOCUSED = `(() => {
 })()`;
 
 describe('the status page as data', () => {
-  it('has the items of `etcd-guard status -o json`, and the decisions', async () => {
-    const leader = await etcd.leader();
+  test('has the items of `etcd-guard status -o json`, and the decisions', async () => {
+    const leader = await etcd.waitForLeader();
     await shared.review(deleteReview(leader.name));
-    const status = statusSchema.parse(await json(`${shared.url}/api/status?guard=default/etcd`));
+    const status = statusSchema.parse(await fetchJson(`${shared.url}/api/status?guard=default/etcd`));
     const { stdout } = await execa(process.execPath, [
       inject('program'),
       'status',
@@ -342,8 +342,8 @@ describe('the status page as data', () => {
     expect(status.decisions[0]).toMatchObject({ pod: leader.name, decision: 'deny' });
   });
 
-  it('contains no secret, nor the path of one', async () => {
-    const files = await temporaryDirectory('credentials');
+  test('contains no secret, nor the path of one', async () => {
+    const files = await createTemporaryDirectory('credentials');
     const paths = {
       usernameFile: join(files.path, 'username'),
       passwordFile: join(files.path, 'password'),
@@ -361,7 +361,7 @@ describe('the status page as data', () => {
     await files.remove();
   });
 
-  it('can be switched off', async () => {
+  test('can be switched off', async () => {
     const at = await serve({ guards: guardFile(guardFor(etcd)), args: ['--status-page=off'] });
     for (const path of ['/api/status', '/events', '/icon.svg']) {
       expect((await fetch(at.url + path)).status).toBe(404);

@@ -3,7 +3,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:http';
 import { basename, join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { afterAll, afterEach, beforeAll, describe, expect, inject, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import packageJson from '../../package.json' with { type: 'json' };
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
@@ -15,7 +15,7 @@ import {
   startGuard,
   type GuardProcess,
 } from '../harness/guard-process.ts';
-import { temporaryDirectory } from '../harness/reaper.ts';
+import { createTemporaryDirectory } from '../harness/reaper.ts';
 import { until } from '../harness/until.ts';
 
 const value = z.union([
@@ -88,14 +88,14 @@ class Receiver {
   }
 
   /** The trace of the review with that uid, once all of it has come. */
-  async traceOf(uid: unknown): Promise<{ readonly root: Span; readonly all: readonly Span[] }> {
+  async waitForTrace(uid: unknown): Promise<{ readonly root: Span; readonly all: readonly Span[] }> {
     const root = await until(`the trace of ${String(uid)}`, () =>
       this.spans.find((one) => one.attributes['k8s.review.uid'] === uid),
     );
     return { root, all: this.spans.filter(({ traceId }) => traceId === root.traceId) };
   }
 
-  childrenOf({ spanId }: Span): readonly Span[] {
+  listChildren({ spanId }: Span): readonly Span[] {
     return this.spans.filter(({ parentSpanId }) => parentSpanId === spanId);
   }
 
@@ -108,7 +108,7 @@ class Receiver {
 
 const uidSchema = z.object({ request: z.object({ uid: z.string() }) });
 
-function uidOf(review: unknown): string {
+function getUid(review: unknown): string {
   return uidSchema.parse(review).request.uid;
 }
 
@@ -141,16 +141,16 @@ describe('traces', () => {
     return guard;
   }
 
-  it('show the rounds of a review and every request to a member', async () => {
+  test('show the rounds of a review and every request to a member', async () => {
     const running = await start({
       OTEL_EXPORTER_OTLP_ENDPOINT: receiver.endpoint,
       OTEL_SERVICE_NAME: 'guard-of-etcd',
       OTEL_RESOURCE_ATTRIBUTES: 'deployment.environment.name=test',
     });
-    const [follower] = await cluster.followers();
+    const [follower] = await cluster.listFollowers();
     const review = deleteReview(follower?.name ?? '');
     expect((await running.review(review)).allowed).toBe(true);
-    const { root, all } = await receiver.traceOf(uidOf(review));
+    const { root, all } = await receiver.waitForTrace(getUid(review));
     expect(root).toMatchObject({
       name: 'review delete',
       parentSpanId: '',
@@ -170,42 +170,42 @@ describe('traces', () => {
         'deployment.environment.name': 'test',
       },
     });
-    const rounds = receiver.childrenOf(root);
+    const rounds = receiver.listChildren(root);
     expect(rounds.map(({ name }) => name)).toStrictEqual(['etcd ask', 'etcd prove']);
     const [ask, prove] = rounds;
     if (ask === undefined || prove === undefined) throw new Error('two rounds');
     expect(ask.attributes).toStrictEqual({ 'etcd.asked': 3, 'etcd.answered': 3 });
     expect(prove.attributes).toStrictEqual({ 'etcd.asked': 2, 'etcd.answered': 2 });
     const addresses = cluster.members.map(({ address }) => address);
-    expect(requestsIn(receiver.childrenOf(ask))).toStrictEqual(
+    expect(listRequests(receiver.listChildren(ask))).toStrictEqual(
       addresses.flatMap((address) => [`etcd MemberList ${address}`, `etcd Status ${address}`]).sort(),
     );
     const others = addresses.filter((address) => address !== follower?.address);
-    expect(requestsIn(receiver.childrenOf(prove))).toStrictEqual(
+    expect(listRequests(receiver.listChildren(prove))).toStrictEqual(
       others.flatMap((address) => [`etcd Range ${address}`, `etcd Status ${address}`]).sort(),
     );
     expect(all).toHaveLength(1 + 2 + 6 + 4);
     for (const one of all) expectWithin(one, root);
   });
 
-  it('show a move of leadership, and which member did not answer', async () => {
+  test('show a move of leadership, and which member did not answer', async () => {
     const running = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: receiver.endpoint });
-    const leader = await cluster.leader();
+    const leader = await cluster.waitForLeader();
     const review = evictionReview(leader.name);
     expect((await running.review(review)).allowed).toBe(true);
-    const { root } = await receiver.traceOf(uidOf(review));
+    const { root } = await receiver.waitForTrace(getUid(review));
     expect(root.name).toBe('review eviction');
-    const move = receiver.childrenOf(root).find(({ name }) => name === 'etcd move leader');
+    const move = receiver.listChildren(root).find(({ name }) => name === 'etcd move leader');
     expect(move?.attributes).toMatchObject({ 'etcd.from': leader.name });
     if (move === undefined) throw new Error('no move');
-    expect(requestsIn(receiver.childrenOf(move))).toStrictEqual([`etcd MoveLeader ${leader.address}`]);
-    const next = await cluster.leader();
+    expect(listRequests(receiver.listChildren(move))).toStrictEqual([`etcd MoveLeader ${leader.address}`]);
+    const next = await cluster.waitForLeader();
     const silent = cluster.members.find(({ id }) => id !== next.id && id !== leader.id);
     silent?.process.pause();
     const second = deleteReview(silent?.name ?? '');
     await running.review(second, '?timeout=3s');
     silent?.process.resume();
-    const trace = await receiver.traceOf(uidOf(second));
+    const trace = await receiver.waitForTrace(getUid(second));
     const failed = trace.all.filter(({ status }) => status.code === 2);
     expect(failed.length).toBeGreaterThan(0);
     for (const { attributes: found } of failed) {
@@ -217,15 +217,15 @@ describe('traces', () => {
     await cluster.waitHealthy();
   });
 
-  it('of reviews that share a round each have correctly nested spans', async () => {
+  test('of reviews that share a round each have correctly nested spans', async () => {
     const running = await start({ OTEL_EXPORTER_OTLP_ENDPOINT: receiver.endpoint });
-    const { name } = await cluster.leader();
+    const { name } = await cluster.waitForLeader();
     const reviews = Array.from({ length: 20 }, () => deleteReview(name, { dryRun: true }));
     await Promise.all(reviews.map((review) => running.review(review)));
     const members = new Set<string>();
     for (const review of reviews) {
-      const { root, all } = await receiver.traceOf(uidOf(review));
-      const [ask] = receiver.childrenOf(root);
+      const { root, all } = await receiver.waitForTrace(getUid(review));
+      const [ask] = receiver.listChildren(root);
       expect(ask?.name).toBe('etcd ask');
       for (const { spanId, parentSpanId, name: what } of all) {
         if (!/^etcd (Status|MemberList)$/.test(what)) continue;
@@ -240,9 +240,9 @@ describe('traces', () => {
 
   /** Stops it, and tells whether it has loaded OpenTelemetry: Node writes down at its end which files it has run. */
   async function hasLoadedAfterAReview(environment: Readonly<Record<string, string>>): Promise<boolean> {
-    const directory = await temporaryDirectory('loaded');
+    const directory = await createTemporaryDirectory('loaded');
     const running = await start({ NODE_V8_COVERAGE: directory.path, ...environment });
-    const review = deleteReview((await cluster.leader()).name);
+    const review = deleteReview((await cluster.waitForLeader()).name);
     expect((await running.review(review)).allowed).toBe(false);
     await expect(running.process.stop()).resolves.toStrictEqual({ code: 0, signal: null });
     const [file = ''] = await readdir(directory.path);
@@ -253,22 +253,22 @@ describe('traces', () => {
     return names.includes('open-telemetry.js');
   }
 
-  it('do not load OpenTelemetry unless they are enabled', async () => {
+  test('do not load OpenTelemetry unless they are enabled', async () => {
     expect(await hasLoadedAfterAReview({})).toBe(false);
   });
 
-  it("that can't be exported do not block a review", async () => {
+  test("that can't be exported do not block a review", async () => {
     const environment = { OTEL_EXPORTER_OTLP_ENDPOINT: 'http://127.0.0.1:1' };
     expect(await hasLoadedAfterAReview(environment)).toBe(true);
   });
 
-  it('that are not sampled are not sent', async () => {
+  test('that are not sampled are not sent', async () => {
     const running = await start({
       OTEL_EXPORTER_OTLP_ENDPOINT: receiver.endpoint,
       OTEL_TRACES_SAMPLER: 'always_off',
     });
     const before = receiver.spans.length;
-    const review = deleteReview((await cluster.leader()).name);
+    const review = deleteReview((await cluster.waitForLeader()).name);
     expect((await running.review(review)).allowed).toBe(false);
     // Whatever it would send, it sends before it ends.
     await expect(running.process.stop()).resolves.toStrictEqual({ code: 0, signal: null });
@@ -276,7 +276,7 @@ describe('traces', () => {
   });
 });
 
-function requestsIn(spans: readonly Span[]): readonly string[] {
+function listRequests(spans: readonly Span[]): readonly string[] {
   return spans.map((one) => `${one.name} ${String(one.attributes['server.address'])}`).sort();
 }
 

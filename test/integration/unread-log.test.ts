@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, inject, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, inject, test } from 'vitest';
 
 import { deleteReview, guardFile, startGuard, type GuardProcess } from '../harness/guard-process.ts';
 import { until } from '../harness/until.ts';
@@ -31,7 +31,7 @@ describe('a log that is not read', { timeout: 120_000 }, () => {
 
   afterEach(() => guard.stop());
 
-  async function reviewed(count: number): Promise<void> {
+  async function sendReviews(count: number): Promise<void> {
     for (let sent = 0; sent < count; sent += AT_A_TIME) {
       const reviews = Array.from({ length: AT_A_TIME }, (_, index) =>
         guard.review(deleteReview(`web-${sent + index}`, { user: LONG })),
@@ -41,11 +41,11 @@ describe('a log that is not read', { timeout: 120_000 }, () => {
     }
   }
 
-  it('drops lines and counts them, and every review is still answered', async () => {
-    expect(await guard.samples(DROPPED)).toEqual({ [DROPPED]: 0 });
+  test('drops lines and counts them, and every review is still answered', async () => {
+    expect(await guard.readSamples(DROPPED)).toEqual({ [DROPPED]: 0 });
     const read = guard.process.leaveUnread();
-    await reviewed(REVIEWS);
-    const { [DROPPED]: dropped = 0 } = await guard.samples(DROPPED);
+    await sendReviews(REVIEWS);
+    const { [DROPPED]: dropped = 0 } = await guard.readSamples(DROPPED);
     expect(dropped).toBeGreaterThan(REVIEWS * 0.9);
 
     const output = read();
@@ -58,20 +58,20 @@ describe('a log that is not read', { timeout: 120_000 }, () => {
     expect(lines.length - 1 + dropped).toBe(REVIEWS + 1);
   });
 
-  it('does not keep etcd-guard from exiting', async () => {
+  test('does not keep etcd-guard from exiting', async () => {
     guard.process.leaveUnread();
-    await reviewed(100);
-    guard.process.signal('SIGTERM');
+    await sendReviews(100);
+    guard.process.sendSignal('SIGTERM');
     const exit = await until('the guard has ended', () => guard.process.exited, {
       timeoutMs: 10_000,
     });
     expect(exit).toEqual({ code: 0, signal: null });
   });
 
-  it('is flushed completely if it is read during shutdown', async () => {
+  test('is flushed completely if it is read during shutdown', async () => {
     const read = guard.process.leaveUnread();
-    await reviewed(40);
-    guard.process.signal('SIGTERM');
+    await sendReviews(40);
+    guard.process.sendSignal('SIGTERM');
     const output = read();
     expect(await guard.process.exit).toEqual({ code: 0, signal: null });
     const lines = output.text.trimEnd().split('\n');

@@ -43,7 +43,7 @@ function read() {
   return { object, guard, pods: PODS, readAtMs: NOW_MS };
 }
 
-function entries(): unknown {
+function readEntries(): unknown {
   return read().guard.ledger;
 }
 
@@ -60,23 +60,23 @@ describe('beside replicas of another version', () => {
     expect(api.at('EtcdGuard', 'etcd')).toMatchObject({
       status: { leader: 'etcd-0', promises: { x: 1 } },
     });
-    expect(entries()).toEqual({ a: expect.objectContaining({ by: 'ann' }), b: NEWER, c: OLDER });
+    expect(readEntries()).toEqual({ a: expect.objectContaining({ by: 'ann' }), b: NEWER, c: OLDER });
   });
 
   test('releasing a reservation restores their entry completely', async () => {
     const handOff = { ...RESERVATION, handOffTo: parseMemberId('a2') };
     const held = await ledger.reserve(read(), { uid: 'b', name: 'etcd-1' }, handOff);
     if (held === 'conflict') throw new Error('a conflict');
-    expect(entries()).toMatchObject({ b: { by: 'ann' }, c: OLDER });
+    expect(readEntries()).toMatchObject({ b: { by: 'ann' }, c: OLDER });
     await held.release();
-    expect(entries()).toEqual({ b: NEWER, c: OLDER });
+    expect(readEntries()).toEqual({ b: NEWER, c: OLDER });
   });
 
   test('confirming their entry changes only the last digits of its time', async () => {
     const handedOver = { ...NEWER, handOffTo: 'a2' };
     api.put(guardObject({ status: { ...STATUS, disruptedPods: { b: handedOver } } }));
     expect(await ledger.confirm(read(), 'b')).toBe('persisted');
-    expect(entries()).toEqual({
+    expect(readEntries()).toEqual({
       b: { ...handedOver, time: expect.stringMatching(/^2026-03-04T05:06:00\.000\d{6}Z$/) },
     });
   });
@@ -119,7 +119,7 @@ describe('an EtcdGuard of another version', () => {
     [{ members: { tls: { certificate: 'etcd' } } }, ['spec.members.tls.certificate']],
     [{ rollouts: [] }, ['spec.rollouts']],
   ])('with unknown fields still protects its pods, and lists the ignored fields: %j', (spec, ignored) => {
-    const { guard } = parseGuard(guardOf(spec));
+    const { guard } = parseGuard(buildGuard(spec));
     expect(guard?.ignoredFields).toEqual(ignored);
     expect(guard?.spec.selector).toEqual({ matchLabels: { app: 'etcd' } });
   });
@@ -129,18 +129,18 @@ describe('an EtcdGuard of another version', () => {
     [{ policy: { unknown: 'AllowOnce' } }, 'spec.policy.unknown'],
     [{ members: { auth: { vault: 'etcd' } } }, 'spec.members.auth'],
   ])('with unknown values is invalid, but keeps its selector: %j', (spec, path) => {
-    const decoded = parseGuard(guardOf(spec));
+    const decoded = parseGuard(buildGuard(spec));
     expect(decoded.problems?.map((problem) => problem.path)).toContain(path);
     expect(decoded).toMatchObject({ selector: { matchLabels: { app: 'etcd' } } });
   });
 
   test('with an unknown field in its selector has no usable selector', () => {
     const spec = { selector: { matchLabels: { app: 'etcd' }, matchFields: { node: 'a' } } };
-    expect(parseGuard(guardOf(spec))).toMatchObject({ selector: null });
+    expect(parseGuard(buildGuard(spec))).toMatchObject({ selector: null });
   });
 });
 
 /** A guard as an API server with another CRD would hand it on. */
-function guardOf(spec: Readonly<Record<string, unknown>>) {
+function buildGuard(spec: Readonly<Record<string, unknown>>) {
   return new FakeKubernetes(guardObject({ spec })).at('EtcdGuard', 'etcd');
 }

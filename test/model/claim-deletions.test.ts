@@ -1,17 +1,17 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { claimDeletions, PROTOCOL, type Protocol } from './claim-deletions.ts';
 import { explore } from './explore.ts';
 
 const LIMIT = 3_000_000;
 
 describe('concurrent deletions of two PVCs and a pod', { timeout: 900_000 }, () => {
-  it('never destroy the data of more than one of three voters', () => {
+  test('never destroy the data of more than one of three voters', () => {
     const { counterexample, states } = explore(claimDeletions(PROTOCOL), LIMIT);
     expect(counterexample).toBeNull();
     expect(states).toBeGreaterThan(10_000);
   });
 
-  it.each<[string, Partial<Protocol>]>([
+  test.each<[string, Partial<Protocol>]>([
     ['the ledger is written without compare-and-swap', { compareAndSwap: false }],
     ['PVCs are read before the ledger', { ledgerFirst: false }],
     ['an allowed PVC deletion is not reserved', { reservesClaims: false }],

@@ -70,19 +70,19 @@ export function claimDeletions(protocol: Protocol): Model<State> {
   return {
     // Two claims and a pod.
     start: { members: VOTERS.map(() => WELL), requests: [null, null, null] },
-    steps: (state) => [
-      ...VOTERS.flatMap((voter) => ofMember(state, voter)),
+    listSteps: (state) => [
+      ...VOTERS.flatMap((voter) => listMemberSteps(state, voter)),
       ...state.requests.flatMap((request, slot) =>
-        request === null ? begin(state, slot) : ofRequest(state, request, { slot, protocol }),
+        request === null ? begin(state, slot) : listRequestSteps(state, request, { slot, protocol }),
       ),
     ],
     key: (state) => JSON.stringify(state),
-    broken,
+    findViolation,
   };
 }
 
 /** A quorum keeps its data, whatever of what is allowed comes true, and whichever pods end. */
-function broken({ members, requests }: State): string | null {
+function findViolation({ members, requests }: State): string | null {
   const losers = VOTERS.filter((voter) => {
     const member = members[voter];
     const mayGo = requests.some((one) => isAllowed(one, voter));
@@ -95,19 +95,19 @@ function isAllowed(request: Request | 'over' | null, voter: Voter): request is R
   return request !== null && request !== 'over' && request.stage === 'allowed' && request.target === voter;
 }
 
-function ofMember(state: State, voter: Voter): readonly Step<State>[] {
+function listMemberSteps(state: State, voter: Voter): readonly Step<State>[] {
   const member = state.members[voter] ?? WELL;
   const { answers, pod, claim, entry } = member;
-  const becomes = (label: string, change: Partial<Member>): Step<State> => ({
+  const toStep = (label: string, change: Partial<Member>): Step<State> => ({
     label: `${voter} ${label}`,
     next: { ...state, members: state.members.with(voter, { ...member, ...change }) },
   });
   if (pod === 'away') {
     // With a new claim where the old one was being deleted; it has caught up when it answers.
-    return [becomes('comes back', { pod: 'there', claim: 'bound', answers: true })];
+    return [toStep('comes back', { pod: 'there', claim: 'bound', answers: true })];
   }
   return [
-    becomes(answers ? 'falls silent' : 'recovers', { answers: !answers }),
+    toStep(answers ? 'falls silent' : 'recovers', { answers: !answers }),
     // Entries end once what they stand for is seen.
     ...(entry === 'claim' && claim === 'terminating' ? [forget(state, voter)] : []),
     ...(entry === 'pod' ? [forget(state, voter)] : []),
@@ -118,7 +118,7 @@ function ofMember(state: State, voter: Voter): readonly Step<State>[] {
 function forget(state: State, voter: Voter): Step<State> {
   const member = state.members[voter] ?? WELL;
   const isOpen = state.requests.some((one) => isAllowed(one, voter) && !one.unjudged);
-  const next = isOpen ? state : written(state, voter, { ...member, entry: 'none' });
+  const next = isOpen ? state : withMember(state, voter, { ...member, entry: 'none' });
   return { label: `the entry of ${voter} ends`, next };
 }
 
@@ -138,7 +138,7 @@ interface Place {
   readonly protocol: Protocol;
 }
 
-function ofRequest(state: State, request: Request | 'over', place: Place): readonly Step<State>[] {
+function listRequestSteps(state: State, request: Request | 'over', place: Place): readonly Step<State>[] {
   if (request === 'over') return [];
   const { slot, protocol } = place;
   const { stage, takes, target, doubts } = request;
@@ -148,7 +148,7 @@ function ofRequest(state: State, request: Request | 'over', place: Place): reado
     next: withRequest(state, slot, {
       ...request,
       stage: next,
-      doubts: doubts | doubtsOf(state, request, isLedger, protocol),
+      doubts: doubts | countDoubts(state, request, isLedger, protocol),
       fresh: isLedger || request.fresh,
     }),
   });
@@ -161,13 +161,13 @@ function ofRequest(state: State, request: Request | 'over', place: Place): reado
       return [judge(state, request, place)];
     case 'allowed':
       return [
-        carriedOut(state, request, slot),
+        execute(state, request, slot),
         { label: `${who} comes to nothing`, next: withRequest(state, slot, 'over') },
       ];
   }
 }
 
-function doubtsOf(
+function countDoubts(
   { members }: State,
   { takes }: Request,
   isLedger: boolean,
@@ -201,7 +201,7 @@ function judge(state: State, request: Request, { slot, protocol }: Place): Step<
   }
   const allowed = withRequest(state, slot, { ...request, stage: 'allowed', doubts: 0 });
   if (takes === 'claim' && !protocol.reservesClaims) return { label, next: allowed };
-  return { label, next: written(allowed, target, { ...member, entry: takes }) };
+  return { label, next: withMember(allowed, target, { ...member, entry: takes }) };
 }
 
 function isUnused({ takes }: Request, { pod }: Member): boolean {
@@ -212,7 +212,7 @@ function isInUse({ takes }: Request, { answers, pod }: Member, protocol: Protoco
   return takes === 'claim' && answers && pod === 'there' && protocol.sparesAnswering;
 }
 
-function carriedOut(state: State, { target, takes }: Request, slot: number): Step<State> {
+function execute(state: State, { target, takes }: Request, slot: number): Step<State> {
   const done = withRequest(state, slot, 'over');
   const member = state.members[target] ?? WELL;
   const change = takes === 'pod' ? { pod: 'away' as const } : { claim: 'terminating' as const };
@@ -223,7 +223,7 @@ function carriedOut(state: State, { target, takes }: Request, slot: number): Ste
 }
 
 /** Whoever has read the ledger before has not read this. */
-function written(state: State, voter: Voter, member: Member): State {
+function withMember(state: State, voter: Voter, member: Member): State {
   const requests = state.requests.map((one) => (one === null || one === 'over' ? one : { ...one, fresh: false }));
   return { members: state.members.with(voter, member), requests };
 }

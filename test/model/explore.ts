@@ -7,11 +7,11 @@ export interface Step<S> {
 /** What can be explored: all steps from every state, and what must hold in each. */
 export interface Model<S> {
   readonly start: S;
-  readonly steps: (state: S) => readonly Step<S>[];
+  readonly listSteps: (state: S) => readonly Step<S>[];
   /** The same text for states that differ in nothing that matters. */
   readonly key: (state: S) => string;
   /** What is wrong with the state; null: nothing. */
-  readonly broken: (state: S) => string | null;
+  readonly findViolation: (state: S) => string | null;
 }
 
 /** What exploring came to. */
@@ -37,8 +37,8 @@ interface Visit<S> {
 export function explore<S>(model: Model<S>, limit: number): Explored {
   const seen = new Set([model.key(model.start)]);
   let steps = 0;
-  const beyond = ({ state, trail }: Visit<S>): readonly Visit<S>[] => {
-    const possible = model.steps(state);
+  const expand = ({ state, trail }: Visit<S>): readonly Visit<S>[] => {
+    const possible = model.listSteps(state);
     steps += possible.length;
     return possible
       .filter(({ next }) => seen.size < seen.add(model.key(next)).size)
@@ -48,11 +48,11 @@ export function explore<S>(model: Model<S>, limit: number): Explored {
   while (frontier.length > 0) {
     const next: Visit<S>[] = [];
     for (const visit of frontier) {
-      const wrong = model.broken(visit.state);
+      const wrong = model.findViolation(visit.state);
       if (wrong !== null) {
-        return { states: seen.size, steps, counterexample: [...labelsOf(visit.trail), wrong] };
+        return { states: seen.size, steps, counterexample: [...listLabels(visit.trail), wrong] };
       }
-      next.push(...beyond(visit));
+      next.push(...expand(visit));
     }
     if (seen.size > limit) throw new Error(`more than ${limit} states`);
     frontier = next;
@@ -61,16 +61,16 @@ export function explore<S>(model: Model<S>, limit: number): Explored {
 }
 
 /** The state at the end of these steps from the start, by their labels. Throws where there is none of that name. */
-export function walk<S>({ start, steps }: Model<S>, labels: readonly string[]): S {
+export function walk<S>({ start, listSteps }: Model<S>, labels: readonly string[]): S {
   return labels.reduce((state, label) => {
-    const possible = steps(state);
+    const possible = listSteps(state);
     const step = possible.find((one) => one.label === label);
     if (step !== undefined) return step.next;
     throw new Error(`not ${label}, but ${possible.map((one) => one.label).join(', ')}`);
   }, start);
 }
 
-function labelsOf(trail: Trail | null): string[] {
+function listLabels(trail: Trail | null): string[] {
   const labels: string[] = [];
   for (let at = trail; at !== null; at = at.before) labels.unshift(at.label);
   return labels;

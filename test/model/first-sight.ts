@@ -16,7 +16,7 @@ export interface Parts {
   readonly entersAnew: boolean;
 }
 
-export const WHOLE: Parts = { recordsFirst: true, swaps: true, entersAnew: true };
+export const FULL_DESIGN: Parts = { recordsFirst: true, swaps: true, entersAnew: true };
 
 interface Review {
   readonly stage: 'reads' | 'asks' | 'records' | 'enters';
@@ -49,12 +49,12 @@ const START: State = {
 export function firstSight(parts: Parts): Model<State> {
   return {
     start: START,
-    steps: (state) => [
-      ...state.reviews.flatMap((_, slot) => stepsOf(state, parts, slot)),
-      ...(state.seen ? [] : [{ label: 'the keeper sees a quorum', next: written(state, { seen: true }) }]),
+    listSteps: (state) => [
+      ...state.reviews.flatMap((_, slot) => listSteps(state, parts, slot)),
+      ...(state.seen ? [] : [{ label: 'the keeper sees a quorum', next: withChange(state, { seen: true }) }]),
     ],
     key: (state) => JSON.stringify({ ...state, reviews: state.reviews.map(text).sort() }),
-    broken: ({ wrong }) => wrong,
+    findViolation: ({ wrong }) => wrong,
   };
 }
 
@@ -79,24 +79,24 @@ const STAGES: Readonly<Record<Review['stage'], (turn: Turn) => Moves>> = {
     const isSpared = review.hasEntry && !parts.entersAnew;
     return {
       'hears a quorum': parts.recordsFirst ? to({ ...review, stage: 'records' }) : to(null, answered),
-      'hears nobody': isSpared ? goes(turn, state) : to({ ...review, stage: 'enters' }),
+      'hears nobody': isSpared ? deletePod(turn, state) : to({ ...review, stage: 'enters' }),
     };
   },
   records({ review, to }) {
     const again = to({ ...review, stage: 'reads' });
     return {
-      'writes down that it was seen': review.fresh ? written(again, { seen: true }) : again,
+      'writes down that it was seen': review.fresh ? withChange(again, { seen: true }) : again,
     };
   },
   enters(turn) {
     const { state, parts, review, to } = turn;
     const isSwapped = review.fresh || !parts.swaps;
-    const entered = isSwapped ? goes(turn, written(state, { hasEntry: true })) : null;
+    const entered = isSwapped ? deletePod(turn, withChange(state, { hasEntry: true })) : null;
     return { 'enters the pod': entered ?? to({ ...review, stage: 'reads' }) };
   },
 };
 
-function stepsOf(state: State, parts: Parts, slot: number): readonly Step<State>[] {
+function listSteps(state: State, parts: Parts, slot: number): readonly Step<State>[] {
   const to = (next: Review | null, from = state): State => ({
     ...from,
     reviews: from.reviews.with(slot, next),
@@ -111,18 +111,18 @@ function stepsOf(state: State, parts: Parts, slot: number): readonly Step<State>
   return Object.entries(moves).map(([label, next]) => ({ label: `${slot} ${label}`, next }));
 }
 
-function goes({ state, review, to }: Turn, from: State): State {
-  return to(null, { ...from, wrong: wrongIn(state, review) });
+function deletePod({ state, review, to }: Turn, from: State): State {
+  return to(null, { ...from, wrong: findWrong(state, review) });
 }
 
 /** It was let go unjudged at this moment. */
-function wrongIn({ seen }: State, { isLater }: Review): string | null {
+function findWrong({ seen }: State, { isLater }: Review): string | null {
   if (seen) return 'it goes unjudged, though a quorum has been seen';
   return isLater ? 'it goes unjudged, though others were answered by a quorum' : null;
 }
 
 /** Whatever was read of the status is no longer the latest. */
-function written(state: State, change: Partial<State>): State {
+function withChange(state: State, change: Partial<State>): State {
   const reviews = state.reviews.map((one) => one && { ...one, fresh: false });
   return { ...state, reviews, ...change };
 }

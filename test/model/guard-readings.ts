@@ -77,16 +77,16 @@ export function guardReadings(readings: GuardReadings, { suspends = false } = {}
   const reviews = suspends ? [BEGINS] : [BEGINS, BEGINS];
   return {
     start: { guards: FIRST, past: [FIRST], reviews },
-    steps: (state) => [
-      ...edits(state, kinds),
-      ...state.reviews.flatMap((review, slot) => stepsOf(state, review, slot, readings)),
+    listSteps: (state) => [
+      ...listEdits(state, kinds),
+      ...state.reviews.flatMap((review, slot) => listSteps(state, review, slot, readings)),
     ],
-    broken,
+    findViolation,
     key: (state) => JSON.stringify(state, (_, value: unknown) => value ?? 'none'),
   };
 }
 
-function broken({ reviews }: State): string | null {
+function findViolation({ reviews }: State): string | null {
   const slot = reviews.findIndex((one) => one.stage === 'notGuarded' && one.alwaysGuarded);
   if (slot >= 0) return `${slot} finds no guard, though one selected the pod all along`;
   const late = reviews.findIndex((one) => one.stage === 'suspended' && !one.wasSuspended);
@@ -97,14 +97,14 @@ function broken({ reviews }: State): string | null {
 }
 
 /** Nobody edits between the first allow and the second: that one would rest on other guards for good reason. */
-function edits(state: State, kinds: typeof EDITED): readonly Step<State>[] {
+function listEdits(state: State, kinds: typeof EDITED): readonly Step<State>[] {
   const isSettled = state.reviews.some(({ stage }) => stage === 'reserved');
   if (isSettled || state.past.length > EDITS) return [];
   return state.guards.flatMap((guard, index) =>
     kinds.flatMap(([what, spec]) => {
       const next: Guard = spec === null ? null : { version: state.past.length, ...spec };
       if (next?.selects === guard?.selects && next?.suspended === guard?.suspended) return [];
-      return [{ label: `guard ${index} ${what}`, next: edited(state, index, next) }];
+      return [{ label: `guard ${index} ${what}`, next: withEdit(state, index, next) }];
     }),
   );
 }
@@ -116,7 +116,7 @@ const EDITED: readonly (readonly [string, Omit<NonNullable<Guard>, 'version'> | 
   ['selects the pods, suspended', { selects: true, suspended: true }],
 ];
 
-function edited(state: State, index: number, guard: Guard): State {
+function withEdit(state: State, index: number, guard: Guard): State {
   const [first, second] = state.guards;
   const guards: Guards = index === 0 ? [guard, second] : [first, guard];
   const reviews = state.reviews.map((review) => ({
@@ -127,8 +127,8 @@ function edited(state: State, index: number, guard: Guard): State {
   return { guards, past: [...state.past, guards], reviews };
 }
 
-function stepsOf(state: State, review: Review, slot: number, readings: GuardReadings): readonly Step<State>[] {
-  const becomes = (changes: Partial<Review>): State => ({
+function listSteps(state: State, review: Review, slot: number, readings: GuardReadings): readonly Step<State>[] {
+  const withChanges = (changes: Partial<Review>): State => ({
     ...state,
     reviews: state.reviews.with(slot, { ...review, ...changes }),
   });
@@ -136,7 +136,7 @@ function stepsOf(state: State, review: Review, slot: number, readings: GuardRead
     case 'begins':
       return state.past.map((known, age) => ({
         label: `${slot} begins, and knows the guards as they were after ${age} edits`,
-        next: becomes({
+        next: withChanges({
           stage: 'reads',
           known,
           alwaysGuarded: isGuarded(state.guards),
@@ -144,10 +144,10 @@ function stepsOf(state: State, review: Review, slot: number, readings: GuardRead
         }),
       }));
     case 'reads':
-      return reads(state, review, { slot, readings, becomes });
+      return listReads(state, review, { slot, readings, withChanges });
     case 'reserves': {
       const isSame = state.guards[review.ledger]?.version === review.read[review.ledger]?.version;
-      const next = isSame ? becomes({ stage: 'reserved' }) : becomes(BEGINS);
+      const next = isSame ? withChanges({ stage: 'reserved' }) : withChanges(BEGINS);
       return [{ label: `${slot} ${isSame ? 'reserves' : 'loses the swap'}`, next }];
     }
     default:
@@ -158,15 +158,15 @@ function stepsOf(state: State, review: Review, slot: number, readings: GuardRead
 interface Reading {
   readonly slot: number;
   readonly readings: GuardReadings;
-  readonly becomes: (changes: Partial<Review>) => State;
+  readonly withChanges: (changes: Partial<Review>) => State;
 }
 
-function reads(
+function listReads(
   { guards }: State,
   { known, read }: Review,
-  { slot, readings, becomes }: Reading,
+  { slot, readings, withChanges }: Reading,
 ): readonly Step<State>[] {
-  const lists = [{ label: `${slot} LISTs the guards`, next: becomes(judged(guards)) }];
+  const lists = [{ label: `${slot} LISTs the guards`, next: withChanges(judge(guards)) }];
   if (readings.guardsReadBy === 'list') return lists;
   const selecting = [0, 1].filter((index) => known[index]?.selects === true);
   if (selecting.length > 1) return lists;
@@ -174,23 +174,23 @@ function reads(
   if (unread.length > 0) {
     return unread.map((index) => ({
       label: `${slot} GETs guard ${index}`,
-      next: becomes({ read: read.with(index, guards[index] ?? null) }),
+      next: withChanges({ read: read.with(index, guards[index] ?? null) }),
     }));
   }
   const found = [read[0] ?? null, read[1] ?? null] as const;
   const hasChanged = selecting.some((index) => found[index]?.version !== known[index]?.version);
   if (hasChanged && readings.listsWhatChanged) return lists;
-  if (goesUnjudged(found, readings)) return lists;
-  return [{ label: `${slot} relies on what it has read`, next: becomes(judged(found)) }];
+  if (isAllowedUnjudged(found, readings)) return lists;
+  return [{ label: `${slot} relies on what it has read`, next: withChanges(judge(found)) }];
 }
 
 /** ... by what was read, which leaves out guards that were not known. */
-function goesUnjudged(found: Guards, { listsBeforeNotGuarded, listsBeforeSuspended }: GuardReadings): boolean {
+function isAllowedUnjudged(found: Guards, { listsBeforeNotGuarded, listsBeforeSuspended }: GuardReadings): boolean {
   return isGuarded(found) ? isSuspended(found) && listsBeforeSuspended : listsBeforeNotGuarded;
 }
 
 /** Two guards of one pod are a refusal, after which it may be asked for again. */
-function judged(guards: Guards): Partial<Review> {
+function judge(guards: Guards): Partial<Review> {
   const selecting = [0, 1].filter((index) => guards[index]?.selects === true);
   const [ledger] = selecting;
   if (ledger === undefined) return { stage: 'notGuarded', read: guards };

@@ -13,7 +13,7 @@ export interface Parts {
   readonly listsPods: boolean;
 }
 
-export const WHOLE: Parts = { readsStatus: true, listsPods: true };
+export const FULL_DESIGN: Parts = { readsStatus: true, listsPods: true };
 
 interface State {
   readonly second: 'none' | 'runs' | 'podGone';
@@ -36,13 +36,13 @@ export function onlyVoter(parts: Parts): Model<State> {
       hadSecondPod: false,
       wrong: null,
     },
-    steps: (state) => [
+    listSteps: (state) => [
       { label: 'the second voter runs', next: { ...state, second: 'runs' } },
       ...(state.second === 'runs' ? listStepsOfSecond(state) : []),
       { label: `the review ${state.stage}`, next: advanceReview(state, parts) },
     ],
     key: (state) => JSON.stringify(state),
-    broken: ({ wrong }) => wrong,
+    findViolation: ({ wrong }) => wrong,
   };
 }
 

@@ -18,7 +18,7 @@ export interface PodRead {
 }
 
 /** What the next GET may show, whichever it is. `now` are the pods as the review would see them. */
-export function nextGets(
+export function listNextGets(
   { readsPodsOfLedger, readsPodsLive }: PodReadings,
   seen: readonly Phase[],
   { now, ledger, target }: { now: readonly Phase[]; ledger: Ledger | null; target: Voter },

@@ -1,4 +1,4 @@
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, test, onTestFinished } from 'vitest';
 import { explore, walk, type Explored, type Model } from './explore.ts';
 import {
   PROTOCOL,
@@ -17,7 +17,7 @@ const CALM: Partial<Surroundings> = { handOffs: false };
 /** As most reviews read; one that hands leadership over lists the pods. */
 const GETS: Partial<Protocol> = { podsReadBy: 'gets' };
 
-function modelOf(protocol: Partial<Protocol>, surroundings: Partial<Surroundings>): Model<State> {
+function buildModel(protocol: Partial<Protocol>, surroundings: Partial<Surroundings>): Model<State> {
   return reservationProtocol({ ...PROTOCOL, ...protocol }, { ...SURROUNDINGS, ...surroundings });
 }
 
@@ -27,7 +27,7 @@ function run(
   surroundings: Partial<Surroundings>,
   first: readonly string[] = [],
 ): Explored {
-  const model = modelOf(protocol, surroundings);
+  const model = buildModel(protocol, surroundings);
   const explored = explore({ ...model, start: walk(model, first) }, LIMIT);
   onTestFinished(({ task }) => {
     const { states, steps } = explored;
@@ -38,7 +38,7 @@ function run(
 }
 
 describe('the reservation protocol, explored exhaustively', { timeout: TIMEOUT_MS }, () => {
-  it.each<[string, Partial<Surroundings>, Partial<Protocol>?]>([
+  test.each<[string, Partial<Surroundings>, Partial<Protocol>?]>([
     ['two requests for followers, each reviewed up to twice', CALM],
     ['two requests for followers, with each pod read by its own GET', CALM, GETS],
     ['two requests, with hand-offs', {}],
@@ -67,15 +67,15 @@ const MUTATIONS: readonly [string, Partial<Protocol>, Partial<Surroundings>?, (r
     'entries grow older while the pods are read',
     { ...GETS, agesOfLedger: false },
     CALM,
-    [...allowing(1, BY_GETS), 'something else refuses 0', HALF_A_MINUTE, HALF_A_MINUTE],
+    [...listAllowSteps(1, BY_GETS), 'something else refuses 0', HALF_A_MINUTE, HALF_A_MINUTE],
   ],
   [
     'pods that the ledger names are read only if they are already known',
     { ...GETS, readsPodsOfLedger: false },
     CALM,
-    allowing(1, BY_GETS),
+    listAllowSteps(1, BY_GETS),
   ],
-  ['pods come from a watch', { ...GETS, readsPodsLive: false }, CALM, allowing(1, BY_GETS)],
+  ['pods come from a watch', { ...GETS, readsPodsLive: false }, CALM, listAllowSteps(1, BY_GETS)],
   ['entries expire after a minute and a half', { entryEndsAt: 3 }, CALM],
   ["a pod's own entry is reused for a minute and a half", { reusedUntil: 3 }, CALM],
   ['nothing is reserved', { reservesFirst: false }, CALM],
@@ -87,12 +87,12 @@ const MUTATIONS: readonly [string, Partial<Protocol>, Partial<Surroundings>?, (r
     'a failed hand-off does not restore the entry that it replaced',
     { restores: false },
     { elections: true },
-    ['etcd elects etcd-1', ...allowing(0), 'etcd elects etcd-0'],
+    ['etcd elects etcd-1', ...listAllowSteps(0), 'etcd elects etcd-0'],
   ],
 ];
 
 /** All the steps by which a follower is let go, the first request being for it. */
-function allowing(voter: number, readingPods = ['0 reads the pods']): readonly string[] {
+function listAllowSteps(voter: number, readingPods = ['0 reads the pods']): readonly string[] {
   return [
     `request 0 for etcd-${voter}`,
     '0 reads the ledger',
@@ -104,12 +104,12 @@ function allowing(voter: number, readingPods = ['0 reads the pods']): readonly s
 }
 
 describe('the reservation protocol with one part removed', { timeout: TIMEOUT_MS }, () => {
-  it.each(MUTATIONS)('has a counterexample if %s', (_, protocol, surroundings = {}, first = []) => {
+  test.each(MUTATIONS)('has a counterexample if %s', (_, protocol, surroundings = {}, first = []) => {
     const { counterexample } = run(protocol, surroundings, first);
     expect(counterexample?.at(-1)).toMatch(/ may go at any moment$/);
   });
 
-  it('is tested for each part', () => {
+  test('is tested for each part', () => {
     const parts = new Set(MUTATIONS.flatMap(([, protocol]) => Object.keys(protocol)));
     // These two stand for each other, and entries go by uid for the sake of those who wait: see below.
     const others = ['byUid', 'leaderStays', 'protectsCandidate'];
@@ -121,8 +121,8 @@ describe('the reservation protocol with one part removed', { timeout: TIMEOUT_MS
 const CANDIDATE_GOES = /^1 |^request 1 for etcd-1$|^0 moves leadership to etcd-1$/;
 
 /** How the candidate comes to be let go although it is about to lead, of five voters; null: it does not. */
-function candidateGoes(protocol: Partial<Protocol>): readonly string[] | null {
-  const model = modelOf(protocol, { voters: 5 });
+function findCandidateLoss(protocol: Partial<Protocol>): readonly string[] | null {
+  const model = buildModel(protocol, { voters: 5 });
   const start = walk(model, [
     'request 0 for etcd-0',
     '0 reads the ledger',
@@ -130,39 +130,39 @@ function candidateGoes(protocol: Partial<Protocol>): readonly string[] | null {
     '0 chooses etcd-1 to lead',
     '0 reserves etcd-0',
   ]);
-  const steps = (state: State) => model.steps(state).filter(({ label }) => CANDIDATE_GOES.test(label));
-  return explore({ ...model, start, steps }, LIMIT).counterexample;
+  const listSteps = (state: State) => model.listSteps(state).filter(({ label }) => CANDIDATE_GOES.test(label));
+  return explore({ ...model, start, listSteps }, LIMIT).counterexample;
 }
 
 describe('the candidate of a hand-off', () => {
-  it("is protected twice: directly, and because a departing leader can't prove that a member is spare", () => {
-    expect(candidateGoes({})).toBeNull();
-    expect(candidateGoes({ protectsCandidate: false })).toBeNull();
-    expect(candidateGoes({ leaderStays: false })).toBeNull();
-    expect(candidateGoes({ protectsCandidate: false, leaderStays: false })?.at(-1)).toBe(
+  test("is protected twice: directly, and because a departing leader can't prove that a member is spare", () => {
+    expect(findCandidateLoss({})).toBeNull();
+    expect(findCandidateLoss({ protectsCandidate: false })).toBeNull();
+    expect(findCandidateLoss({ leaderStays: false })).toBeNull();
+    expect(findCandidateLoss({ protectsCandidate: false, leaderStays: false })?.at(-1)).toBe(
       'etcd-1 leads and may go at any moment',
     );
   });
 });
 
 /** It was let go, and is back before anybody has looked. */
-const BACK = [...allowing(1), '0 deletes etcd-1', 'etcd-1 is gone', 'etcd-1 is made anew', 'etcd-1 is back'];
+const BACK = [...listAllowSteps(1), '0 deletes etcd-1', 'etcd-1 is gone', 'etcd-1 is made anew', 'etcd-1 is back'];
 
 describe('entries keyed by name instead of uid', { timeout: TIMEOUT_MS }, () => {
   /** Whether this one can be let go after these steps, if nobody asks for another and no time passes. */
   function canGo(voter: number, protocol: Partial<Protocol>, first: readonly string[]): boolean {
-    const model = modelOf(protocol, CALM);
-    const goes = ({ requests }: State): string | null =>
+    const model = buildModel(protocol, CALM);
+    const findCandidateGone = ({ requests }: State): string | null =>
       requests.some((one) => one?.target === voter && one.review === null) ? 'it goes' : null;
     const alone: Model<State> = {
       ...model,
       start: walk(model, first),
-      steps: (state) =>
+      listSteps: (state) =>
         model
-          .steps(state)
+          .listSteps(state)
           .filter(({ label }) => label !== HALF_A_MINUTE)
           .filter(({ label }) => !/ for etcd-/.test(label) || label.endsWith(` for etcd-${voter}`)),
-      broken: goes,
+      findViolation: findCandidateGone,
       // Here it matters who is who.
       key: JSON.stringify,
     };
@@ -171,16 +171,16 @@ describe('entries keyed by name instead of uid', { timeout: TIMEOUT_MS }, () => 
   const BY_NAME = { byUid: false };
   const LATER = [...BACK, HALF_A_MINUTE, HALF_A_MINUTE, HALF_A_MINUTE];
 
-  it('would still be safe, since a new pod inherits only a reason to refuse', () => {
+  test('would still be safe, since a new pod inherits only a reason to refuse', () => {
     expect(run(BY_NAME, CALM).counterexample).toBeNull();
   });
 
-  it('would make others wait for a member that is already back', () => {
+  test('would make others wait for a member that is already back', () => {
     expect(canGo(2, {}, BACK)).toBe(true);
     expect(canGo(2, BY_NAME, BACK)).toBe(false);
   });
 
-  it("would refuse a new pod because the old one's deletion was allowed long ago", () => {
+  test("would refuse a new pod because the old one's deletion was allowed long ago", () => {
     expect(canGo(1, {}, LATER)).toBe(true);
     expect(canGo(1, BY_NAME, LATER)).toBe(false);
   });
@@ -195,7 +195,7 @@ const ASSUMPTIONS: readonly [string, Partial<Surroundings>][] = [
 ];
 
 describe('the reservation protocol is unsafe without the assumption that', { timeout: TIMEOUT_MS }, () => {
-  it.each(ASSUMPTIONS)('%s', (_, surroundings) => {
+  test.each(ASSUMPTIONS)('%s', (_, surroundings) => {
     expect(run({}, surroundings).counterexample?.at(-1)).toMatch(/ may go at any moment$/);
   });
 });

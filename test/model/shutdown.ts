@@ -16,7 +16,7 @@ export interface Parts {
   readonly reservesForOperator: boolean;
 }
 
-export const WHOLE: Parts = { readsLive: true, reserves: true, reservesForOperator: true };
+export const FULL_DESIGN: Parts = { readsLive: true, reserves: true, reservesForOperator: true };
 
 interface Pod {
   readonly stage: 'runs' | 'readsSet' | 'unchecked' | 'denied' | 'operator' | 'spared' | 'permitted' | 'gone';
@@ -47,12 +47,12 @@ const RUNS: Pod = {
 export function shutdown(parts: Parts): Model<State> {
   return {
     start: { atZero: false, watchedAtZero: false, pods: [RUNS, RUNS, RUNS], wrong: null },
-    steps: (state) => [
-      scaling(state),
+    listSteps: (state) => [
+      scaleStep(state),
       { label: 'the watch catches up', next: { ...state, watchedAtZero: state.atZero } },
       ...state.pods.map((pod, at) => ({
         label: `${at} ${pod.stage}`,
-        next: advanced(state, pod, at, parts),
+        next: advancePod(state, pod, at, parts),
       })),
       ...state.pods.flatMap((pod, at) => {
         if (pod.stage !== 'denied') return [];
@@ -61,20 +61,20 @@ export function shutdown(parts: Parts): Model<State> {
       }),
     ],
     key: (state) => JSON.stringify(state),
-    broken: ({ wrong }) => wrong,
+    findViolation: ({ wrong }) => wrong,
   };
 }
 
-function scaling(state: State): Step<State> {
+function scaleStep(state: State): Step<State> {
   const pods = state.pods.map((pod) => ({ ...pod, wasAtZero: true }));
   const atZero = !state.atZero;
   return { label: `scaled to ${atZero ? 0 : 3}`, next: { ...state, atZero, pods } };
 }
 
-function advanced(state: State, pod: Pod, at: number, parts: Parts): State {
+function advancePod(state: State, pod: Pod, at: number, parts: Parts): State {
   const to = (next: Pod, { pods } = state): State => ({ ...state, pods: pods.with(at, next) });
   const written = { ...state, pods: state.pods.map((one) => ({ ...one, fresh: false })) };
-  const permitted = (reserved: boolean, wrong: string | null): State =>
+  const permit = (reserved: boolean, wrong: string | null): State =>
     reserved && !pod.fresh
       ? to(RUNS)
       : { ...to({ ...RUNS, stage: 'permitted', reserved }, reserved ? written : state), wrong };
@@ -89,11 +89,11 @@ function advanced(state: State, pod: Pod, at: number, parts: Parts): State {
       return to({ ...pod, stage: pod.canBeSpared ? 'spared' : 'denied' });
     },
     denied: () => to(RUNS),
-    operator: () => permitted(parts.reservesForOperator, null),
-    unchecked: () => permitted(parts.reserves, pod.wasAtZero ? null : 'it goes unchecked, though its etcd is to run'),
+    operator: () => permit(parts.reservesForOperator, null),
+    unchecked: () => permit(parts.reserves, pod.wasAtZero ? null : 'it goes unchecked, though its etcd is to run'),
     spared() {
       const isSecond = state.pods.some(({ stage }) => stage === 'permitted' || stage === 'gone');
-      return permitted(true, isSecond ? 'it is spared, though another one goes' : null);
+      return permit(true, isSecond ? 'it is spared, though another one goes' : null);
     },
     permitted: () => to({ ...RUNS, stage: 'gone' }),
     gone: () => to(RUNS),

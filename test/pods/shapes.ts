@@ -16,15 +16,15 @@ const shapesSchema = z.record(
 /** What tells whether a pod runs etcd: its labels, and its containers as in a spec. */
 export type Shape = z.infer<typeof shapesSchema>[string];
 
-function shapesIn(file: string): readonly (readonly [string, Shape])[] {
+function readShapes(file: string): readonly (readonly [string, Shape])[] {
   const text = readFileSync(join(import.meta.dirname, '../fixtures/pods', file), 'utf8');
   return Object.entries(shapesSchema.parse(parse(text)));
 }
 
-export const MEMBERS = shapesIn('members.yaml');
-export const OTHERS = shapesIn('others.yaml');
+export const MEMBERS = readShapes('members.yaml');
+export const OTHERS = readShapes('others.yaml');
 
 /** Metadata and spec of a pod, or of the template of a StatefulSet. */
-export function podOf({ labels, ...spec }: Shape) {
+export function buildPod({ labels, ...spec }: Shape) {
   return { metadata: { name: 'kv-0', namespace: 'default', ...(labels && { labels }) }, spec };
 }

@@ -5,38 +5,38 @@ import { isJobPod } from '../../src/kubernetes/members/pod-facts.ts';
 import { parsePodSnapshot } from '../../src/pods/pod.ts';
 import { looksLikeMember } from '../../src/pods/signs.ts';
 import { matchConditions } from '../harness/match-conditions.ts';
-import { MEMBERS, OTHERS, podOf } from './shapes.ts';
+import { MEMBERS, OTHERS, buildPod } from './shapes.ts';
 
-function expression(webhook: 0 | 1, name: string): string {
+function findExpression(webhook: 0 | 1, name: string): string {
   return matchConditions(webhook).find((one) => one.name === name)?.expression ?? '';
 }
 
 /** CEL knows integers, which are no numbers of JavaScript. */
-function inCel(value: unknown): unknown {
+function toCel(value: unknown): unknown {
   return JSON.parse(JSON.stringify(value), (_key, one: unknown) => (typeof one === 'number' ? BigInt(one) : one));
 }
 
-function guardTakesItForEtcd(pod: unknown): boolean {
+function isEtcdToProgram(pod: unknown): boolean {
   const decoded = parsePodSnapshot(pod);
   if (decoded === null) throw new Error('a pod needs a name and a namespace');
   return looksLikeMember(decoded);
 }
 
-const ASKED = expression(0, 'looks-like-etcd');
+const ASKED = findExpression(0, 'looks-like-etcd');
 
-function apiServerAsks(pod: unknown, name = 'looks-like-etcd'): unknown {
-  return evaluate(expression(0, name), { request: { operation: 'DELETE' }, oldObject: inCel(pod) });
+function evaluateCondition(pod: unknown, name = 'looks-like-etcd'): unknown {
+  return evaluate(findExpression(0, name), { request: { operation: 'DELETE' }, oldObject: toCel(pod) });
 }
 
 describe('etcd-guard and the API server agree', () => {
   test.each(MEMBERS)('that a member looks like etcd: %s', (_name, shape) => {
-    expect(guardTakesItForEtcd(podOf(shape))).toBe(true);
-    expect(apiServerAsks(podOf(shape))).toBe(true);
+    expect(isEtcdToProgram(buildPod(shape))).toBe(true);
+    expect(evaluateCondition(buildPod(shape))).toBe(true);
   });
 
   test.each(OTHERS)('that another pod does not look like etcd: %s', (_name, shape) => {
-    expect(guardTakesItForEtcd(podOf(shape))).toBe(false);
-    expect(apiServerAsks(podOf(shape))).toBe(false);
+    expect(isEtcdToProgram(buildPod(shape))).toBe(false);
+    expect(evaluateCondition(buildPod(shape))).toBe(false);
   });
 
   test('on whether a randomly generated pod looks like etcd', () => {
@@ -63,7 +63,7 @@ describe('etcd-guard and the API server agree', () => {
     fc.assert(
       fc.property(spec, labels, (one, some) => {
         const pod = { metadata: { name: 'kv-0', namespace: 'default', labels: some }, spec: one };
-        expect(apiServerAsks(pod)).toBe(guardTakesItForEtcd(pod));
+        expect(evaluateCondition(pod)).toBe(isEtcdToProgram(pod));
       }),
       { numRuns: 500 },
     );
@@ -73,7 +73,7 @@ describe('etcd-guard and the API server agree', () => {
 test('the API server sends every eviction for review, since evictions carry no pod', () => {
   const values = { request: { operation: 'CREATE' }, oldObject: null };
   expect(evaluate(ASKED, values)).toBe(true);
-  expect(evaluate(expression(0, 'of-no-job'), values)).toBe(true);
+  expect(evaluate(findExpression(0, 'of-no-job'), values)).toBe(true);
 });
 
 test.each([
@@ -85,11 +85,11 @@ test.each([
   const pod = { metadata: { name: 'kv-0', namespace: 'default', ownerReferences } };
   const decoded = parsePodSnapshot(pod);
   expect(decoded !== null && !isJobPod(decoded)).toBe(expected);
-  expect(apiServerAsks(pod, 'of-no-job')).toBe(expected);
+  expect(evaluateCondition(pod, 'of-no-job')).toBe(expected);
 });
 
 test('a StatefulSet looks like etcd if its pod template does, and a Scale is always sent for review', () => {
-  const ofSets = expression(1, 'looks-like-etcd');
+  const ofSets = findExpression(1, 'looks-like-etcd');
   const [, ofPods = ''] = ASKED.split("!= 'DELETE' || ");
   const [, ofTemplate = ''] = ofSets.split('!has(oldObject.spec.template) || ');
   expect(ofTemplate.replaceAll('oldObject.spec.template.', 'oldObject.')).toBe(ofPods);

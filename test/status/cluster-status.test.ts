@@ -24,7 +24,7 @@ function alone(id: string): Answer {
   };
 }
 
-function reachableOf(answers: Readonly<Record<string, Answer>>) {
+function getReachable(answers: Readonly<Record<string, Answer>>) {
   const pods = Object.keys(answers).map((name) => ({
     name,
     address: null,
@@ -40,7 +40,7 @@ function reachableOf(answers: Readonly<Record<string, Answer>>) {
 }
 
 test('Reachable is True with one member list, and its message mentions no other cluster', () => {
-  expect(reachableOf({ 'etcd-0': alone('a1') })).toMatchObject({
+  expect(getReachable({ 'etcd-0': alone('a1') })).toMatchObject({
     type: 'Reachable',
     status: 'True',
     reason: 'QuorumAnswers',
@@ -49,7 +49,7 @@ test('Reachable is True with one member list, and its message mentions no other 
 });
 
 test('Reachable says why there is no member list, in the same words as a refusal', () => {
-  expect(reachableOf({ 'etcd-0': alone('a1'), 'etcd-1': alone('a2') })).toMatchObject({
+  expect(getReachable({ 'etcd-0': alone('a1'), 'etcd-1': alone('a2') })).toMatchObject({
     status: 'False',
     reason: 'SeveralMemberLists',
     message: expect.stringContaining(
@@ -57,7 +57,7 @@ test('Reachable says why there is no member list, in the same words as a refusal
     ),
   });
   const silent: Answer = { kind: 'silent', cause: { kind: 'ConnectionRefused' } };
-  expect(reachableOf({ 'etcd-0': silent })).toMatchObject({
+  expect(getReachable({ 'etcd-0': silent })).toMatchObject({
     status: 'False',
     reason: 'NoAgreedMemberList',
     message: `${describeMissingMemberList('no-quorum')}; etcd-0: connection refused`,

@@ -1,15 +1,15 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { planDrainBatches } from '../../src/status/drain.ts';
 
 /** Nodes with a member of one cluster each, of which so many can be away at once. */
-async function rounds(names: string, leader: string, spare: number): Promise<string> {
+async function planRounds(names: string, leader: string, spare: number): Promise<string> {
   const nodes = names.split('').map((name) => ({ name, hostsLeader: name === leader }));
   const found = await planDrainBatches(nodes, async (_, besides) => besides.length < spare);
   return found.map((round) => round.map(({ name }) => name).join('')).join(' ');
 }
 
 describe('the order in which nodes are drained', () => {
-  it.each([
+  test.each([
     ['abc', 'a', 1, 'b c a'],
     ['abcde', 'a', 2, 'bc de a'],
     ['abcd', 'b', 2, 'ac db'],
@@ -17,6 +17,6 @@ describe('the order in which nodes are drained', () => {
     ['a', 'a', 1, 'a'],
     ['', '', 1, ''],
   ])('for the nodes %s, when %s leads and %d can be spared, is %s', async (names, leader, spare, expected) => {
-    expect(await rounds(names, leader, spare)).toBe(expected);
+    expect(await planRounds(names, leader, spare)).toBe(expected);
   });
 });

@@ -1,9 +1,9 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { toDryRunResult } from '../../src/status/dry-run.ts';
 
 const LET_THROUGH = { kind: 'allowed', reason: null, warnings: [] } as const;
 
-it('marks a dry run that etcd-guard did not judge as Unverifiable, unless the pod is not protected', () => {
+test('marks a dry run that etcd-guard did not judge as Unverifiable, unless the pod is not protected', () => {
   const guarded = toDryRunResult(LET_THROUGH, 'etcd-1', { guard: null, mustBeReviewed: true });
   expect(guarded).toMatchObject({ decision: 'allow', reason: 'Unverifiable' });
   expect(guarded.message).toContain('would allow removing etcd-1. But no etcd-guard has judged it: ');
@@ -14,7 +14,7 @@ it('marks a dry run that etcd-guard did not judge as Unverifiable, unless the po
   });
 });
 
-it('passes on the reason that etcd-guard gave', () => {
+test('passes on the reason that etcd-guard gave', () => {
   const spared = { ...LET_THROUGH, reason: 'Spared' } as const;
   expect(toDryRunResult(spared, 'etcd-1', { guard: null, mustBeReviewed: true })).toMatchObject({
     decision: 'allow',
@@ -23,7 +23,7 @@ it('passes on the reason that etcd-guard gave', () => {
   });
 });
 
-it('says what to check when etcd-guard does not answer, based on the Service that was called', () => {
+test('says what to check when etcd-guard does not answer, based on the Service that was called', () => {
   const called = 'failed calling webhook "pods.etcd-guard.io": Post';
   const hangs = `${called} "https://guard.ops.svc:443/validate?timeout=10s": context deadline exceeded`;
   const expected = { guard: null, mustBeReviewed: true };

@@ -1,10 +1,10 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import type { Answer } from '../../src/decision/situation.ts';
 import { classifyError } from '../../src/etcd/failure.ts';
 import { buildInForceCondition } from '../../src/status/in-force.ts';
 import type { Cause } from '../../src/decision/cause.ts';
 
-it.each([
+test.each([
   ['14 UNAVAILABLE: No connection established. Last error: self-signed certificate', 'NotInForceTLS'],
   ['3 INVALID_ARGUMENT: etcdserver: user name is empty', 'NotInForceLogin'],
   ['8 RESOURCE_EXHAUSTED: too many requests of this user', 'NotInForceNoAnswer'],
@@ -22,7 +22,7 @@ function buildCondition(cause: Cause) {
   return buildInForceCondition({ unknown: 'AllowUntilSeen' }, false, { answers });
 }
 
-it.each<Cause>([
+test.each<Cause>([
   { kind: 'NodeCordoned' },
   { kind: 'ContainerWaiting', reason: 'ImagePullBackOff' },
   {
@@ -37,7 +37,7 @@ it.each<Cause>([
   expect(buildCondition(cause)).toMatchObject({ reason: 'NotInForceNoAnswer' });
 });
 
-it('suggests opting out when a refused connection may be due to an embedded etcd', () => {
+test('suggests opting out when a refused connection may be due to an embedded etcd', () => {
   expect(buildCondition({ kind: 'ConnectionRefused' })?.message).toMatch(
     /listen on loopback only.*etcd-guard.io\/protect=disabled/,
   );

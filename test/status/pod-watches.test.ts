@@ -39,7 +39,7 @@ class Watched extends FakeKubernetes {
   }
 }
 
-function followed(api: FakeKubernetes): { readonly watches: PodWatches; readonly told: string[] } {
+function startWatches(api: FakeKubernetes): { readonly watches: PodWatches; readonly told: string[] } {
   const told: string[] = [];
   const watches = new PodWatches(api, {
     onChanged: ({ labels, isActive }) => told.push(`${labels['name']}${isActive ? '' : ' is gone'}`),
@@ -55,7 +55,7 @@ function pod(name: string, app: string, options: PodOptions = {}) {
 
 test('watches the pods that an EtcdGuard may select, until it is gone', () => {
   const api = new Watched(pod('db-0', 'db'));
-  const { watches, told } = followed(api);
+  const { watches, told } = startWatches(api);
   watches.syncNamespace('default', [SELECTOR]);
   expect(told).toEqual(['db-0']);
   api.put(pod('db-1', 'db'));
@@ -68,7 +68,7 @@ test('watches the pods that an EtcdGuard may select, until it is gone', () => {
 
 test('watches pods labelled as etcd cluster-wide, without a watch for each namespace', () => {
   const api = new Watched(pod('etcd-0', 'etcd'));
-  const { watches, told } = followed(api);
+  const { watches, told } = startWatches(api);
   const narrower = { matchLabels: { 'app.kubernetes.io/name': 'etcd', instance: 'a' } };
   for (const selector of [ETCD, narrower]) watches.syncNamespace('default', [selector]);
   expect(api.namespaces.size).toBe(0);
@@ -84,7 +84,7 @@ test('watches pods labelled as etcd cluster-wide, without a watch for each names
 
 test('treats a pod that is missing from a new list as gone, although no event said so', () => {
   const api = new Watched(pod('etcd-0', 'etcd'));
-  const { told } = followed(api);
+  const { told } = startWatches(api);
   api.relist();
   expect(told).toEqual(['etcd-0']);
   api.missing.add('etcd-0');
@@ -94,7 +94,7 @@ test('treats a pod that is missing from a new list as gone, although no event sa
 
 test('watches at most a hundred namespaces for pods that are not labelled as etcd', () => {
   const api = new Watched();
-  const { watches } = followed(api);
+  const { watches } = startWatches(api);
   const names = Array.from({ length: 3_000 }, (_, at) => `namespace-${at}`);
   for (const name of names) watches.syncNamespace(name, [SELECTOR]);
   expect([...api.namespaces]).toEqual(names.slice(0, 100));

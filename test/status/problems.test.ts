@@ -179,7 +179,7 @@ describe('a rollout', () => {
     ['RolloutHeldUnverifiable', () => changeSpec({ members: { auth: { secretName: 'gone' } } })],
     ['RolloutHeldQuorumLost', () => ['etcd-0', 'etcd-1'].forEach((pod) => etcd.stop(pod))],
     // The controller is entitled to a hand-off, which evidently fails.
-    ['RolloutHeldLeaderProtected', () => etcd.lead('etcd-2')],
+    ['RolloutHeldLeaderProtected', () => etcd.setLeader('etcd-2')],
   ])('is shown as %s, whatever else is wrong', async (reason, breakEtcd) => {
     breakEtcd();
     putStatefulSet('new');
@@ -330,7 +330,7 @@ describe('a missing Service', () => {
 
   test('is still shown while reads fail, but not without permission to read Services', async () => {
     failReads('services', 'refused');
-    etcd.lead('etcd-1');
+    etcd.setLeader('etcd-1');
     await advance(INTERVAL_MS);
     expect(getStatus()).toMatchObject({ reason: 'ServiceMissing', leader: 'etcd-1' });
     failReads('services', 'forbidden');

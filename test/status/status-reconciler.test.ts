@@ -63,7 +63,7 @@ function podObject(name: string, options: PodOptions = {}) {
   return podWithoutVolume(name, { ...options, spec: { ...ON_HOST_PATH, ...options.spec } });
 }
 
-const mayWrite = (): boolean => holding;
+const canWrite = (): boolean => holding;
 
 async function start({
   roleLabels = false,
@@ -76,7 +76,7 @@ async function start({
 } = {}) {
   looked = [];
   failures = [];
-  noteChanges();
+  recordChanges();
   reader = new ClusterReader({
     api,
     connect: () => etcd,
@@ -94,7 +94,7 @@ async function start({
     reader,
     guards,
     webhookConfiguration: 'etcd-guard',
-    mayWrite,
+    mayWrite: canWrite,
     roleLabels,
     isInjectionInstalled: injects,
     hooks: followers,
@@ -111,57 +111,57 @@ function advance(ms: number): Promise<unknown> {
   return vi.advanceTimersByTimeAsync(ms);
 }
 
-function statusOf(name = 'etcd'): Readonly<Record<string, unknown>> {
+function readStatus(name = 'etcd'): Readonly<Record<string, unknown>> {
   const { status } = api.at('EtcdGuard', name);
   return typeof status === 'object' && status !== null ? { ...status } : {};
 }
 
-function conditionsOf(name = 'etcd'): string {
-  const { conditions } = statusOf(name);
+function listConditions(name = 'etcd'): string {
+  const { conditions } = readStatus(name);
   if (!Array.isArray(conditions)) return '';
   return conditions.map(({ type, status, reason }: Record<string, string>) => `${type}=${status}/${reason}`).join(' ');
 }
 
-function messages(): string {
-  const { conditions } = statusOf();
+function readMessages(): string {
+  const { conditions } = readStatus();
   return JSON.stringify(conditions);
 }
 
 /** The conditions after each write from now on. */
-function writtenConditions(): readonly string[] {
+function listWrittenConditions(): readonly string[] {
   const written: string[] = [];
   const replace = api.replace.bind(api);
   api.replace = async (...args) => {
     const object = await replace(...args);
-    written.push(conditionsOf());
+    written.push(listConditions());
     return object;
   };
   return written;
 }
 
 /** Changes of a status, but for those that only say that somebody has looked. */
-function writes(): number {
+function countWrites(): number {
   return changes.filter((said) => said === 'news').length;
 }
 
-function renewals(): number {
+function countRenewals(): number {
   return changes.filter((said) => said === 'looked').length;
 }
 
-function sayingOf({ status }: KubernetesObject): string {
+function serializeStatus({ status }: KubernetesObject): string {
   return JSON.stringify(status ?? {}, (key, value: unknown) => (key === 'lastCheckTime' ? undefined : value));
 }
 
-function noteChanges(): void {
+function recordChanges(): void {
   changes = [];
   const said = new Map<string, string>();
   api.watch(
     guardsIn(null),
     {},
     {
-      onListed: (all) => all.forEach((one) => said.set(one.metadata.uid, sayingOf(one))),
+      onListed: (all) => all.forEach((one) => said.set(one.metadata.uid, serializeStatus(one))),
       onChanged: (one) => {
-        const now = sayingOf(one);
+        const now = serializeStatus(one);
         changes.push(said.get(one.metadata.uid) === now ? 'looked' : 'news');
         said.set(one.metadata.uid, now);
       },
@@ -190,25 +190,25 @@ async function reserve(pod: string): Promise<unknown> {
   });
 }
 
-async function settledWithin<T>(promise: Promise<T>, ms: number): Promise<T> {
+async function settleWithin<T>(promise: Promise<T>, ms: number): Promise<T> {
   await Promise.race([promise, advance(ms)]);
   return promise;
 }
 
-function roleLabelsNow(): Readonly<Record<string, string | undefined>> {
+function readRoleLabelsNow(): Readonly<Record<string, string | undefined>> {
   return Object.fromEntries(PODS.map((pod) => [pod, api.find('Pod', pod)?.metadata.labels?.['etcd-guard.io/role']]));
 }
 
-function patched(): readonly string[] {
+function listPatched(): readonly string[] {
   return api.calls.filter(({ verb }) => verb === 'patch').map(({ name }) => name);
 }
 
-function looks(): number {
+function countReconciles(): number {
   return etcd.calls.filter((call) => call === 'ask').length;
 }
 
 /** Its watches list, and never tell of a change. */
-class Deaf extends FakeKubernetes {
+class WithoutWatchEvents extends FakeKubernetes {
   override watch<T extends KubernetesObject>(resource: Resource<T>, options: ListOptions<T>, events: WatchEvents<T>) {
     const watch = super.watch(resource, options, events);
     watch.stop();
@@ -255,7 +255,7 @@ describe('the status of an EtcdGuard', () => {
     await start();
     const member = { health: 'Healthy', lag: 0 };
     const condition = { lastTransitionTime: expect.any(String), observedGeneration: 1 };
-    expect(statusOf()).toEqual({
+    expect(readStatus()).toEqual({
       observedGeneration: 1,
       leader: 'etcd-0',
       voters: 3,
@@ -313,41 +313,41 @@ describe('the status of an EtcdGuard', () => {
     for (const pod of PODS) api.put(podObject(pod, { spec: { nodeName: 'a' } }));
     api.put(nodeObject('a'));
     await start();
-    expect(statusOf()).not.toHaveProperty('reason');
+    expect(readStatus()).not.toHaveProperty('reason');
     api.put(nodeObject('b'));
     await advance(3 * A_ROUND);
-    expect(statusOf()).toMatchObject({ reason: 'QuorumOnOneNode', disruptionsAllowed: 1 });
+    expect(readStatus()).toMatchObject({ reason: 'QuorumOnOneNode', disruptionsAllowed: 1 });
   });
 
   test('is not rewritten while nothing changes, or for small changes of the lag', async () => {
     await start();
-    expect(writes()).toBe(1);
+    expect(countWrites()).toBe(1);
     await advance(300_000);
     etcd.member('etcd-1').lagEntries = 900;
     await advance(A_ROUND);
-    expect(writes()).toBe(1);
+    expect(countWrites()).toBe(1);
     // Too far behind to count: that is a change, how far behind then is none.
     etcd.member('etcd-1').lagEntries = 1_500;
     await advance(A_ROUND);
-    expect(statusOf()).toMatchObject({ health: '2/3' });
-    expect(writes()).toBe(2);
+    expect(readStatus()).toMatchObject({ health: '2/3' });
+    expect(countWrites()).toBe(2);
     etcd.member('etcd-1').lagEntries = 9_000;
     await advance(A_ROUND);
-    expect(writes()).toBe(2);
+    expect(countWrites()).toBe(2);
     etcd.member('etcd-1').lagEntries = 16_000;
     await advance(A_ROUND);
-    expect(writes()).toBe(3);
+    expect(countWrites()).toBe(3);
   });
 
   test('keeps lastCheckTime less than two minutes old, however little happens', async () => {
     await start();
     for (let minute = 0; minute < 10; minute += 1) {
       await advance(60_000);
-      const ageMs = Date.now() - Date.parse(String(statusOf()['lastCheckTime']));
+      const ageMs = Date.now() - Date.parse(String(readStatus()['lastCheckTime']));
       expect(ageMs).toBeLessThan(95_000);
     }
-    expect(writes()).toBe(1);
-    expect(renewals()).toBeLessThanOrEqual(10);
+    expect(countWrites()).toBe(1);
+    expect(countRenewals()).toBeLessThanOrEqual(10);
     // Nor does a look follow from a write that says no more than that.
     const before = looked.length;
     await advance(600_000);
@@ -366,7 +366,7 @@ describe('the status of an EtcdGuard', () => {
   test('has a lastCheckTime in the future corrected', async () => {
     api.put(guardObject({ status: { lastCheckTime: '2040-01-01T00:00:00Z' } }));
     await start();
-    expect(statusOf()).toMatchObject({ lastCheckTime: expect.stringMatching(/^2026-/) });
+    expect(readStatus()).toMatchObject({ lastCheckTime: expect.stringMatching(/^2026-/) });
   });
 
   test('is rewritten for a changed message alone only 30 s after the last write', async () => {
@@ -374,8 +374,8 @@ describe('the status of an EtcdGuard', () => {
     await advance(60_000);
     etcd.stop('etcd-2');
     await advance(A_ROUND);
-    expect(writes()).toBe(2);
-    expect(messages()).toContain('connection refused');
+    expect(countWrites()).toBe(2);
+    expect(readMessages()).toContain('connection refused');
     // Its words are others at each of many looks, which something else gives reason for.
     let refuses = false;
     const until = Date.now() + 120_000;
@@ -387,35 +387,35 @@ describe('the status of an EtcdGuard', () => {
       api.change('Pod', 'etcd-2', (pod) => pod);
       await advance(3_000);
     }
-    expect(writes() - 2).toBeGreaterThanOrEqual(2);
-    expect(writes() - 2).toBeLessThanOrEqual(5);
+    expect(countWrites() - 2).toBeGreaterThanOrEqual(2);
+    expect(countWrites() - 2).toBeLessThanOrEqual(5);
     // The last words are written at last.
     etcd.start('etcd-2');
     await advance(2 * A_ROUND);
-    expect(messages()).toContain('no answer within');
+    expect(readMessages()).toContain('no answer within');
     // A look that waits for a member that hangs may have to end first.
     etcd.member('etcd-2').reach = 'answers';
     await advance(2 * A_ROUND);
-    const before = writes();
+    const before = countWrites();
     // Anything else is written at once.
     api.put(podObject('etcd-1', { terminating: true }));
     await advance(3_500);
-    expect(writes()).toBe(before + 1);
+    expect(countWrites()).toBe(before + 1);
   });
 
   test('is written once for each change, and a condition keeps its time until its status changes', async () => {
     await start();
     await advance(60_000);
-    etcd.lead('etcd-2');
+    etcd.setLeader('etcd-2');
     await advance(A_ROUND);
-    expect(statusOf()).toMatchObject({ leader: 'etcd-2' });
-    expect(writes()).toBe(2);
-    const { conditions: before } = statusOf();
+    expect(readStatus()).toMatchObject({ leader: 'etcd-2' });
+    expect(countWrites()).toBe(2);
+    const { conditions: before } = readStatus();
     etcd.stop('etcd-1');
     await advance(A_ROUND);
-    expect(writes()).toBe(3);
-    expect(conditionsOf()).toContain('Healthy=False/NotAllVotersHealthy');
-    const { conditions: after } = statusOf();
+    expect(countWrites()).toBe(3);
+    expect(listConditions()).toContain('Healthy=False/NotAllVotersHealthy');
+    const { conditions: after } = readStatus();
     const times = [before, after].map((all) =>
       Array.isArray(all) ? all.map(({ lastTransitionTime }) => String(lastTransitionTime)) : [],
     );
@@ -428,17 +428,17 @@ describe('the status of an EtcdGuard', () => {
     await advance(60_000);
     api.put(podObject('etcd-1', { terminating: true }));
     await advance(1_000);
-    expect(statusOf()).toMatchObject({ health: '2/3', disruptionsAllowed: 0 });
+    expect(readStatus()).toMatchObject({ health: '2/3', disruptionsAllowed: 0 });
     api.put(podObject('etcd-1', { uid: 'second' }));
     await advance(2_000);
-    expect(statusOf()).toMatchObject({ health: '3/3', disruptionsAllowed: 1 });
+    expect(readStatus()).toMatchObject({ health: '3/3', disruptionsAllowed: 1 });
     await advance(60_000);
-    etcd.lead('etcd-2');
+    etcd.setLeader('etcd-2');
     const guard = { namespace: 'default', name: 'etcd', policy: policy.parse({}) };
     const view = buildClusterView({ guard, pods: [], reservations: [] }, new Map());
     reconciler.onReviewed(guard, view);
     await advance(1_000);
-    expect(statusOf()).toMatchObject({ leader: 'etcd-2' });
+    expect(readStatus()).toMatchObject({ leader: 'etcd-2' });
   });
 
   test('is reconciled every second until the time in the watch-until annotation', async () => {
@@ -447,9 +447,9 @@ describe('the status of an EtcdGuard', () => {
     api.put({ ...guard, metadata: { ...guard.metadata, annotations } });
     await start();
     await advance(20_000);
-    etcd.lead('etcd-1');
+    etcd.setLeader('etcd-1');
     await advance(1_500);
-    expect(statusOf()).toMatchObject({ leader: 'etcd-1' });
+    expect(readStatus()).toMatchObject({ leader: 'etcd-1' });
     const before = looked.length;
     await advance(30_000);
     expect(looked.length - before).toBeGreaterThanOrEqual(28);
@@ -462,14 +462,14 @@ describe('the status of an EtcdGuard', () => {
   test('is not written without the Lease, or after the reconciler has stopped', async () => {
     await start();
     holding = false;
-    etcd.lead('etcd-1');
+    etcd.setLeader('etcd-1');
     await advance(A_ROUND);
-    expect(writes()).toBe(1);
+    expect(countWrites()).toBe(1);
     holding = true;
     await advance(A_ROUND);
-    expect(writes()).toBe(2);
+    expect(countWrites()).toBe(2);
     reconciler.stop();
-    etcd.lead('etcd-2');
+    etcd.setLeader('etcd-2');
     const calls = api.calls.length;
     await advance(300_000);
     expect(api.calls).toHaveLength(calls);
@@ -492,11 +492,11 @@ describe('the status of an EtcdGuard', () => {
   });
 
   test('follows a change within 30 s even when no watch reports it', async () => {
-    api = new Deaf(...ASKED, guardObject(), ...PODS.map((pod) => podObject(pod)));
+    api = new WithoutWatchEvents(...ASKED, guardObject(), ...PODS.map((pod) => podObject(pod)));
     await start();
     api.put(podObject('etcd-1', { terminating: true }));
     await advance(A_ROUND);
-    expect(statusOf()).toMatchObject({ health: '2/3' });
+    expect(readStatus()).toMatchObject({ health: '2/3' });
   });
 
   test('is reported when it can’t be written, and written once it can', async () => {
@@ -505,12 +505,12 @@ describe('the status of an EtcdGuard', () => {
     expect(failures).toEqual(['default/etcd forbidden']);
     api.fault = () => null;
     await advance(A_ROUND);
-    expect(statusOf()).toMatchObject({ health: '3/3' });
+    expect(readStatus()).toMatchObject({ health: '3/3' });
   });
 });
 
 /** Reads of anything but the webhook's configuration. */
-function readsSince(since: number): readonly string[] {
+function listApiReadsSince(since: number): readonly string[] {
   return api.calls
     .slice(since)
     .filter(({ verb, plural }) => verb !== 'replace' && plural !== 'validatingwebhookconfigurations')
@@ -518,24 +518,24 @@ function readsSince(since: number): readonly string[] {
 }
 
 /** Until its status has just been written anew, as it is once a minute, and every look is over. */
-async function rest(): Promise<void> {
+async function runIdle(): Promise<void> {
   await advance(120_000);
-  const before = renewals();
-  while (renewals() === before) await advance(1_000);
+  const before = countRenewals();
+  while (countRenewals() === before) await advance(1_000);
   await advance(1_000);
 }
 
 describe('an EtcdGuard without watch events', () => {
   test('is reconciled twice a minute, with the same two reads each time', async () => {
     await start();
-    await rest();
-    const [calls, asked] = [api.calls.length, looks()];
+    await runIdle();
+    const [calls, asked] = [api.calls.length, countReconciles()];
     await advance(600_000);
-    const count = looks() - asked;
+    const count = countReconciles() - asked;
     expect(count).toBeGreaterThanOrEqual(19);
     expect(count).toBeLessThanOrEqual(23);
     const each = Array.from({ length: count }, () => ['get etcdguards', 'list pods']).flat();
-    expect(readsSince(calls)).toEqual(each);
+    expect(listApiReadsSince(calls)).toEqual(each);
   });
 
   test('costs one more read per reconcile when its members have PVCs, and reports a terminating one', async () => {
@@ -544,27 +544,27 @@ describe('an EtcdGuard without watch events', () => {
       api.put(claimObject(`data-${pod}`, { labels: { app: 'etcd' } }));
     }
     await start();
-    await rest();
-    const [calls, asked] = [api.calls.length, looks()];
+    await runIdle();
+    const [calls, asked] = [api.calls.length, countReconciles()];
     await advance(120_000);
     const one = ['get etcdguards', 'list pods', 'list persistentvolumeclaims'];
-    const each = Array.from({ length: looks() - asked }, () => one).flat();
-    expect(readsSince(calls)).toEqual(each);
+    const each = Array.from({ length: countReconciles() - asked }, () => one).flat();
+    expect(listApiReadsSince(calls)).toEqual(each);
     api.put(claimObject('data-etcd-1', { terminating: true }));
     await advance(A_ROUND + 2_000);
-    expect(statusOf()).toMatchObject({ reason: 'ClaimTerminating', health: '3/3' });
-    expect(conditionsOf()).toContain('DataKept=False/ClaimTerminating');
+    expect(readStatus()).toMatchObject({ reason: 'ClaimTerminating', health: '3/3' });
+    expect(listConditions()).toContain('DataKept=False/ClaimTerminating');
   });
 
   test.each([
-    ['another leader', () => etcd.lead('etcd-1'), { leader: 'etcd-1' }],
+    ['another leader', () => etcd.setLeader('etcd-1'), { leader: 'etcd-1' }],
     ['a member that hangs', () => (etcd.member('etcd-1').reach = 'hangs'), { health: '2/3' }],
   ])('shows %s within 30 s', async (_what, happens, shown) => {
     await start();
-    await rest();
+    await runIdle();
     happens();
     await advance(A_ROUND + 2_000);
-    expect(statusOf()).toMatchObject(shown);
+    expect(readStatus()).toMatchObject(shown);
   });
 
   test('shows within 30 s that a Secret is gone, and that another EtcdGuard selects its pods', async () => {
@@ -573,25 +573,25 @@ describe('an EtcdGuard without watch events', () => {
     api.put({ ...secret, data });
     api.put(guardObject({ spec: { members: { auth: { secretName: 'login' } } } }));
     await start();
-    await rest();
-    expect(statusOf()).toMatchObject({ health: '3/3' });
+    await runIdle();
+    expect(readStatus()).toMatchObject({ health: '3/3' });
     api.remove('Secret', 'login');
     await advance(A_ROUND);
-    expect(conditionsOf()).toContain('Reachable=False/NotAsked');
+    expect(listConditions()).toContain('Reachable=False/NotAsked');
     api.put({ ...secret, data });
-    await rest();
+    await runIdle();
     api.put(guardObject({ name: 'second' }));
     await advance(A_ROUND);
-    expect(conditionsOf()).toContain('Accepted=False/OverlapsAnotherGuard');
+    expect(listConditions()).toContain('Accepted=False/OverlapsAnotherGuard');
   });
 
   test('follows its pods within 30 s when a watch has stalled silently', async () => {
     await start();
-    await rest();
+    await runIdle();
     api.close();
     api.put(podObject('etcd-1', { terminating: true }));
     await advance(A_ROUND);
-    expect(statusOf()).toMatchObject({ health: '2/3' });
+    expect(readStatus()).toMatchObject({ health: '2/3' });
   });
 });
 
@@ -599,59 +599,59 @@ describe('the conditions', () => {
   test('say that an EtcdGuard is suspended, even after its pods are gone', async () => {
     api.put(guardObject({ spec: { suspend: true } }));
     await start();
-    expect(conditionsOf()).toContain('Accepted=False/Suspended');
+    expect(listConditions()).toContain('Accepted=False/Suspended');
     expect(looked.at(-1)).toMatchObject({ suspended: true });
     for (const pod of PODS) api.remove('Pod', pod);
     await advance(A_ROUND);
-    expect(statusOf()).toMatchObject({ reason: 'Suspended' });
+    expect(readStatus()).toMatchObject({ reason: 'Suspended' });
   });
 
   test('say why etcd can’t be asked', async () => {
     for (const pod of PODS) etcd.stop(pod);
     await start();
-    expect(conditionsOf()).toBe(
+    expect(listConditions()).toBe(
       'Reachable=False/NoAgreedMemberList Healthy=Unknown/NotReachable Accepted=True/Accepted Resilient=Unknown/NotReachable',
     );
-    expect(statusOf()).toMatchObject({ disruptionsAllowed: 0, reason: 'NoAgreedMemberList' });
-    expect(messages()).toContain(
+    expect(readStatus()).toMatchObject({ disruptionsAllowed: 0, reason: 'NoAgreedMemberList' });
+    expect(readMessages()).toContain(
       'no quorum of voters agrees on a member list; etcd-0: connection refused; etcd-1: connection refused',
     );
-    expect(statusOf()).not.toHaveProperty('health');
-    expect(statusOf()).not.toHaveProperty('leader');
+    expect(readStatus()).not.toHaveProperty('health');
+    expect(readStatus()).not.toHaveProperty('leader');
   });
 
   test('say why an EtcdGuard with AllowUntilSeen is not in force yet', async () => {
     api.put(guardObject({ spec: { policy: { unknown: 'AllowUntilSeen' } } }));
     for (const pod of PODS) etcd.stop(pod);
     await start();
-    expect(statusOf()).toMatchObject({ reason: 'NotInForceConnectionRefused' });
-    expect(statusOf()).not.toHaveProperty('quorumSeenTime');
-    expect(messages()).toContain(
+    expect(readStatus()).toMatchObject({ reason: 'NotInForceConnectionRefused' });
+    expect(readStatus()).not.toHaveProperty('quorumSeenTime');
+    expect(readMessages()).toContain(
       "no quorum of its etcd has ever been seen, so pods that can't be judged may be deleted: etcd-0: connection refused",
     );
     expect(looked.at(-1)).toMatchObject({ inForce: false });
 
     for (const pod of PODS) etcd.start(pod);
     await advance(A_ROUND);
-    expect(conditionsOf()).toContain('InForce=True/QuorumSeen');
+    expect(listConditions()).toContain('InForce=True/QuorumSeen');
     expect(looked.at(-1)).toMatchObject({ inForce: true });
-    const { quorumSeenTime } = statusOf();
+    const { quorumSeenTime } = readStatus();
 
     for (const pod of PODS) etcd.stop(pod);
     await advance(A_ROUND);
-    expect(conditionsOf()).toContain('InForce=True/QuorumSeen');
-    expect(statusOf()).toMatchObject({ reason: 'NoAgreedMemberList', quorumSeenTime });
+    expect(listConditions()).toContain('InForce=True/QuorumSeen');
+    expect(readStatus()).toMatchObject({ reason: 'NoAgreedMemberList', quorumSeenTime });
   });
 
   test('name the selector when it matches no pod', async () => {
     api.put(guardObject({ spec: { selector: { matchLabels: { app: 'other' } } } }));
     await start();
-    expect(conditionsOf()).toBe(
+    expect(listConditions()).toBe(
       'Reachable=False/NoPodSelected Healthy=Unknown/NotReachable Accepted=False/NoPodSelected Resilient=Unknown/NotReachable',
     );
-    expect(statusOf()).toMatchObject({ reason: 'NoPodSelected' });
+    expect(readStatus()).toMatchObject({ reason: 'NoPodSelected' });
     const words = 'no pod of this namespace matches spec.selector (app=other)';
-    expect(messages().split(words)).toHaveLength(3);
+    expect(readMessages().split(words)).toHaveLength(3);
   });
 
   test.each([
@@ -662,7 +662,7 @@ describe('the conditions', () => {
   ])('report %s for the spec', async (reason, spec, status) => {
     api.put(guardObject({ spec }));
     await start();
-    expect(conditionsOf()).toContain(`Accepted=${status}/${reason}`);
+    expect(listConditions()).toContain(`Accepted=${status}/${reason}`);
   });
 
   test('say that the container of a silent member has ended', async () => {
@@ -670,35 +670,35 @@ describe('the conditions', () => {
     api.put(podObject('etcd-2', { status: { containerStatuses } }));
     etcd.stop('etcd-2');
     await start();
-    expect(messages()).toContain('etcd-2: its container has ended with exit code 137');
+    expect(readMessages()).toContain('etcd-2: its container has ended with exit code 137');
   });
 
   test('say that a Secret is missing', async () => {
     api.put(guardObject({ spec: { members: { auth: { secretName: 'none' } } } }));
     await start();
-    expect(conditionsOf()).toContain('Reachable=False/NotAsked Healthy=Unknown/NotReachable');
+    expect(listConditions()).toContain('Reachable=False/NotAsked Healthy=Unknown/NotReachable');
     // Once, however many conditions there are.
-    expect(messages().split('Secret default/none (spec.members.auth)')).toHaveLength(2);
+    expect(readMessages().split('Secret default/none (spec.members.auth)')).toHaveLength(2);
   });
 
   test('say that another EtcdGuard selects the same pods, and no disruption is allowed', async () => {
     api.put(guardObject({ name: 'second' }));
     await start();
     for (const name of ['etcd', 'second']) {
-      expect(conditionsOf(name)).toContain('Accepted=False/OverlapsAnotherGuard');
-      expect(statusOf(name)).toMatchObject({
+      expect(listConditions(name)).toContain('Accepted=False/OverlapsAnotherGuard');
+      expect(readStatus(name)).toMatchObject({
         disruptionsAllowed: 0,
         reason: 'OverlapsAnotherGuard',
       });
     }
-    expect(messages()).toContain('EtcdGuard second has some of its pods too');
+    expect(readMessages()).toContain('EtcdGuard second has some of its pods too');
     const deletionTimestamp = NOW;
     api.change('EtcdGuard', 'second', ({ metadata, ...guard }) => ({
       ...guard,
       metadata: { ...metadata, deletionTimestamp },
     }));
     await advance(A_ROUND);
-    expect(statusOf()).toMatchObject({ disruptionsAllowed: 1 });
+    expect(readStatus()).toMatchObject({ disruptionsAllowed: 1 });
   });
 
   test('say that a user’s EtcdGuard takes precedence over an auto-made one', async () => {
@@ -706,10 +706,10 @@ describe('the conditions', () => {
     const labels = { 'etcd-guard.io/made-by': 'auto-protect' };
     api.put({ ...second, metadata: { ...metadata, labels } });
     await start();
-    expect(conditionsOf()).toContain('Accepted=True/');
-    expect(statusOf()).toMatchObject({ disruptionsAllowed: 1 });
-    expect(conditionsOf('second')).toContain('Accepted=False/OverlapsAnotherGuard');
-    expect(JSON.stringify(statusOf('second'))).toContain('EtcdGuard etcd takes precedence');
+    expect(listConditions()).toContain('Accepted=True/');
+    expect(readStatus()).toMatchObject({ disruptionsAllowed: 1 });
+    expect(listConditions('second')).toContain('Accepted=False/OverlapsAnotherGuard');
+    expect(JSON.stringify(readStatus('second'))).toContain('EtcdGuard etcd takes precedence');
   });
 
   test('say that an auto-made EtcdGuard applies until the user’s has seen a quorum', async () => {
@@ -719,14 +719,14 @@ describe('the conditions', () => {
     api.put(guardObject({ spec: { members: { port: 0 } } }));
     await start();
     await advance(3_600_000);
-    expect(conditionsOf('second')).toContain('Accepted=True/');
+    expect(listConditions('second')).toContain('Accepted=True/');
     api.change('EtcdGuard', 'etcd', (guard) => ({
       ...guard,
       metadata: { ...guard.metadata, generation: 2 },
       spec: second.spec,
     }));
     await advance(5_000);
-    expect(conditionsOf('second')).toContain('Accepted=False/OverlapsAnotherGuard');
+    expect(listConditions('second')).toContain('Accepted=False/OverlapsAnotherGuard');
   });
 
   test('follow at once when an overlapping EtcdGuard is created, changed or deleted', async () => {
@@ -735,32 +735,32 @@ describe('the conditions', () => {
     const other = { matchLabels: { app: 'other' } };
     api.put(guardObject({ name: 'second' }));
     await advance(2_000);
-    expect(statusOf()).toMatchObject({ reason: 'OverlapsAnotherGuard' });
+    expect(readStatus()).toMatchObject({ reason: 'OverlapsAnotherGuard' });
     api.change('EtcdGuard', 'second', ({ metadata, ...guard }) => ({
       ...guard,
       metadata: { ...metadata, generation: 2 },
       spec: { selector: other },
     }));
     await advance(2_000);
-    expect(statusOf()).not.toHaveProperty('reason');
+    expect(readStatus()).not.toHaveProperty('reason');
     await advance(3_600_000);
     api.put(guardObject({ name: 'second' }));
     await advance(2_000);
-    expect(statusOf()).toMatchObject({ reason: 'OverlapsAnotherGuard' });
+    expect(readStatus()).toMatchObject({ reason: 'OverlapsAnotherGuard' });
     await advance(3_600_000);
     api.remove('EtcdGuard', 'second');
     await advance(2_000);
-    expect(statusOf()).not.toHaveProperty('reason');
+    expect(readStatus()).not.toHaveProperty('reason');
   });
 });
 
-async function allEnd(): Promise<void> {
+async function stopAllMembers(): Promise<void> {
   for (const pod of PODS) etcd.stop(pod);
   await advance(A_ROUND);
 }
 
 /** Two of five were removed from etcd; its StatefulSet has that many replicas. */
-async function shrunk(replicas: number): Promise<void> {
+async function shrinkTo(replicas: number): Promise<void> {
   api.put(guardObject({ status: { voters: 5, quorum: 3 } }));
   for (const pod of PODS) api.put(podObject(pod, { owner: 'etcd' }));
   api.put(statefulSetObject('etcd', replicas));
@@ -769,55 +769,55 @@ async function shrunk(replicas: number): Promise<void> {
 
 describe('an etcd that loses voters', () => {
   test('is still expected to have them, until it is scaled down', async () => {
-    await shrunk(5);
+    await shrinkTo(5);
     const lost = { voters: 3, expectedVoters: 5, disruptionsAllowed: 0, reason: 'VotersLost' };
-    expect(statusOf()).toMatchObject(lost);
+    expect(readStatus()).toMatchObject(lost);
     api.put(statefulSetObject('etcd', 3));
     // Nothing tells of it.
     await advance(2 * A_ROUND);
-    expect(statusOf()).toMatchObject({ voters: 3, disruptionsAllowed: 1 });
-    expect(statusOf()).not.toHaveProperty('expectedVoters');
-    expect(statusOf()).not.toHaveProperty('reason');
+    expect(readStatus()).toMatchObject({ voters: 3, disruptionsAllowed: 1 });
+    expect(readStatus()).not.toHaveProperty('expectedVoters');
+    expect(readStatus()).not.toHaveProperty('reason');
   });
 
   test('is not reported when it was scaled down first', async () => {
-    await shrunk(3);
-    expect(statusOf()).not.toHaveProperty('expectedVoters');
+    await shrinkTo(3);
+    expect(readStatus()).not.toHaveProperty('expectedVoters');
   });
 
   test.each(['timeout', 'unreachable', 'refused'] as const)(
     'is still expected to have them after a read of its StatefulSet has failed (%s)',
     async (code) => {
-      await shrunk(5);
+      await shrinkTo(5);
       api.fault = ({ plural }) => (plural === 'statefulsets' ? new ApiError(code, 'busy') : null);
       await advance(2 * A_ROUND);
       api.fault = () => null;
       await advance(2 * A_ROUND);
-      expect(statusOf()).toMatchObject({ voters: 3, expectedVoters: 5, reason: 'VotersLost' });
+      expect(readStatus()).toMatchObject({ voters: 3, expectedVoters: 5, reason: 'VotersLost' });
     },
   );
 
   test('is not expected to have them without permission to read StatefulSets', async () => {
     api.fault = ({ plural }) => (plural === 'statefulsets' ? new ApiError('forbidden', 'no such right') : null);
-    await shrunk(5);
-    expect(statusOf()).toMatchObject({ voters: 3, disruptionsAllowed: 1 });
-    expect(statusOf()).not.toHaveProperty('expectedVoters');
+    await shrinkTo(5);
+    expect(readStatus()).toMatchObject({ voters: 3, disruptionsAllowed: 1 });
+    expect(readStatus()).not.toHaveProperty('expectedVoters');
   });
 
   test('is still expected to have them after an outage', async () => {
-    await shrunk(5);
-    await allEnd();
-    expect(statusOf()).toMatchObject({ voters: 3, expectedVoters: 5, health: '0/3' });
+    await shrinkTo(5);
+    await stopAllMembers();
+    expect(readStatus()).toMatchObject({ voters: 3, expectedVoters: 5, health: '0/3' });
   });
 });
 
 describe('a total outage', () => {
   test('keeps the voters that were last known, none of them healthy', async () => {
     await start();
-    expect(statusOf()).not.toHaveProperty('reason');
-    await allEnd();
+    expect(readStatus()).not.toHaveProperty('reason');
+    await stopAllMembers();
     const silent = { health: 'Unknown' };
-    expect(statusOf()).toMatchObject({
+    expect(readStatus()).toMatchObject({
       voters: 3,
       healthyVoters: 0,
       health: '0/3',
@@ -830,32 +830,32 @@ describe('a total outage', () => {
         { ...silent, pod: 'etcd-2', name: 'etcd-2', id: 'a3' },
       ],
     });
-    expect(JSON.stringify(statusOf())).not.toContain('"role"');
-    expect(statusOf()).not.toHaveProperty('leader');
+    expect(JSON.stringify(readStatus())).not.toContain('"role"');
+    expect(readStatus()).not.toHaveProperty('leader');
     expect(looked.at(-1)).toMatchObject({
       voters: 3,
       view: { memberListState: 'no-quorum', voters: 0 },
     });
-    const before = writes();
+    const before = countWrites();
     await advance(2 * A_ROUND);
-    expect(writes()).toBe(before);
+    expect(countWrites()).toBe(before);
     for (const pod of PODS) etcd.start(pod);
     await advance(A_ROUND);
-    expect(statusOf()).toMatchObject({ health: '3/3', disruptionsAllowed: 1 });
-    expect(statusOf()).not.toHaveProperty('reason');
+    expect(readStatus()).toMatchObject({ health: '3/3', disruptionsAllowed: 1 });
+    expect(readStatus()).not.toHaveProperty('reason');
   });
 
   test('keeps the last known voters while the pods are gone, and after they are back', async () => {
     await start();
-    await allEnd();
+    await stopAllMembers();
     for (const pod of PODS) api.remove('Pod', pod);
     await advance(A_ROUND);
-    expect(statusOf()).toMatchObject({ voters: 3, quorum: 2, reason: 'NoPodSelected' });
-    expect(statusOf()).not.toHaveProperty('health');
-    expect(statusOf()).not.toHaveProperty('healthyVoters');
+    expect(readStatus()).toMatchObject({ voters: 3, quorum: 2, reason: 'NoPodSelected' });
+    expect(readStatus()).not.toHaveProperty('health');
+    expect(readStatus()).not.toHaveProperty('healthyVoters');
     for (const pod of PODS) api.put(podObject(pod, { uid: `second-${pod}` }));
     await advance(A_ROUND);
-    expect(statusOf()).toMatchObject({ health: '0/3', reason: 'NoAgreedMemberList' });
+    expect(readStatus()).toMatchObject({ health: '0/3', reason: 'NoAgreedMemberList' });
   });
 
   test.each([
@@ -870,9 +870,9 @@ describe('a total outage', () => {
       metadata: { ...guard.metadata, ...metadata, generation: 2 },
     }));
     await advance(A_ROUND);
-    expect(statusOf()).toMatchObject({ voters: 3, quorum: 2, disruptionsAllowed: 0, reason });
-    expect(statusOf()).not.toHaveProperty('health');
-    expect(statusOf()).not.toHaveProperty('healthyVoters');
+    expect(readStatus()).toMatchObject({ voters: 3, quorum: 2, disruptionsAllowed: 0, reason });
+    expect(readStatus()).not.toHaveProperty('health');
+    expect(readStatus()).not.toHaveProperty('healthyVoters');
   });
 
   test('drops the last known voters when the selector now matches other pods', async () => {
@@ -887,13 +887,13 @@ describe('a total outage', () => {
       spec,
     }));
     await advance(A_ROUND);
-    expect(statusOf()).toMatchObject({ reason: 'NoAgreedMemberList' });
-    expect(statusOf()).not.toHaveProperty('voters');
+    expect(readStatus()).toMatchObject({ reason: 'NoAgreedMemberList' });
+    expect(readStatus()).not.toHaveProperty('voters');
   });
 });
 
 /** As from Kubernetes 1.30 on; an older API server asks about all pods. */
-function lookForSigns(): void {
+function enableEtcdFilter(): void {
   const { webhooks, ...others } = webhookObject();
   const matchConditions = [{ name: LOOKS_LIKE_ETCD, expression: 'true' }];
   api.put({ ...others, webhooks: webhooks.map((one) => ({ ...one, matchConditions })) });
@@ -910,31 +910,31 @@ describe('pods that do not look like etcd', () => {
   });
 
   test('are reported with the label to add, and count as unprotected', async () => {
-    lookForSigns();
+    enableEtcdFilter();
     await start();
-    expect(conditionsOf()).toContain('Accepted=False/NoSignOfEtcd');
-    expect(statusOf()).toMatchObject({ reason: 'NoSignOfEtcd', health: '3/3' });
-    expect(messages()).toContain(
+    expect(listConditions()).toContain('Accepted=False/NoSignOfEtcd');
+    expect(readStatus()).toMatchObject({ reason: 'NoSignOfEtcd', health: '3/3' });
+    expect(readMessages()).toContain(
       `kubectl label pod -n default etcd-0 etcd-1 etcd-2 ${SIGN}=etcd, and add the same label to the pod template of StatefulSet kv`,
     );
     expect([...reconciler.unguardedPods]).toEqual([['default', 3]]);
 
     api.put(podObject('etcd-0', { labels: { ...KV, [SIGN]: 'etcd' }, owner: 'kv', spec }));
     await advance(A_ROUND);
-    expect(messages()).toContain('kubectl label pod -n default etcd-1 etcd-2 ');
+    expect(readMessages()).toContain('kubectl label pod -n default etcd-1 etcd-2 ');
     expect([...reconciler.unguardedPods]).toEqual([['default', 2]]);
 
     for (const pod of PODS) {
       api.put(podObject(pod, { labels: { ...KV, [SIGN]: 'etcd' }, owner: 'kv', spec }));
     }
     await advance(A_ROUND);
-    expect(conditionsOf()).toContain('Accepted=True/Accepted');
+    expect(listConditions()).toContain('Accepted=True/Accepted');
     expect([...reconciler.unguardedPods]).toEqual([]);
   });
 
   test('are protected when the webhook does not filter for signs of etcd', async () => {
     await start();
-    expect(conditionsOf()).toContain('Accepted=True/Accepted');
+    expect(listConditions()).toContain('Accepted=True/Accepted');
     expect([...reconciler.unguardedPods]).toEqual([]);
   });
 });
@@ -964,9 +964,9 @@ describe('names without "etcd", when the webhook fails closed only for names wit
     closeByName('enabled');
     addPodOnClaim(pod, claim);
     await start();
-    expect(conditionsOf()).toContain('Accepted=True/NoEtcdInName');
-    expect(messages()).toContain(message);
-    expect(statusOf()).not.toMatchObject({ reason: 'NoEtcdInName' });
+    expect(listConditions()).toContain('Accepted=True/NoEtcdInName');
+    expect(readMessages()).toContain(message);
+    expect(readStatus()).not.toMatchObject({ reason: 'NoEtcdInName' });
   });
 
   test('are reported beside another warning', async () => {
@@ -974,8 +974,8 @@ describe('names without "etcd", when the webhook fails closed only for names wit
     addPodOnClaim('kv-3', 'data-3');
     api.put(guardObject({ spec: { members: { tls: { insecureSkipVerify: true } } } }));
     await start();
-    expect(conditionsOf()).toContain('Accepted=True/CertificatesNotChecked');
-    expect(messages()).toContain('evict kv-3');
+    expect(listConditions()).toContain('Accepted=True/CertificatesNotChecked');
+    expect(readMessages()).toContain('evict kv-3');
   });
 
   test.each([
@@ -985,7 +985,7 @@ describe('names without "etcd", when the webhook fails closed only for names wit
     closeByName(protect);
     addPodOnClaim(pod, `data-${pod}`);
     await start();
-    expect(conditionsOf()).toContain('Accepted=True/Accepted');
+    expect(listConditions()).toContain('Accepted=True/Accepted');
   });
 });
 
@@ -995,45 +995,45 @@ describe('a namespace that the webhook does not cover', () => {
   test('is reported with the command that labels it, and the condition follows within a second', async () => {
     api.put(namespaceObject('default', {}));
     await start();
-    expect(conditionsOf()).toContain('Accepted=False/NamespaceNotLabelled');
-    expect(statusOf()).toMatchObject({ reason: 'NamespaceNotLabelled', health: '3/3' });
-    expect(messages()).toContain(LABEL);
+    expect(listConditions()).toContain('Accepted=False/NamespaceNotLabelled');
+    expect(readStatus()).toMatchObject({ reason: 'NamespaceNotLabelled', health: '3/3' });
+    expect(readMessages()).toContain(LABEL);
     await advance(60_000);
     api.put(namespaceObject('default'));
     await advance(1_200);
-    expect(conditionsOf()).toContain('Accepted=True/Accepted');
+    expect(listConditions()).toContain('Accepted=True/Accepted');
     await advance(60_000);
     api.put(namespaceObject('default', { 'etcd-guard.io/protect': 'disabled' }));
     await advance(1_200);
-    expect(conditionsOf()).toContain('Accepted=False/NamespaceNotLabelled');
+    expect(listConditions()).toContain('Accepted=False/NamespaceNotLabelled');
   });
 
   test('is determined by the webhook’s current namespaceSelector', async () => {
     api.put(webhookObject({ matchLabels: { team: 'db' } }));
     await start();
-    expect(messages()).toContain('kubectl label namespace default team=db');
+    expect(readMessages()).toContain('kubectl label namespace default team=db');
     api.put(webhookObject());
     await advance(A_ROUND);
-    expect(conditionsOf()).toContain('Accepted=True/Accepted');
+    expect(listConditions()).toContain('Accepted=True/Accepted');
     api.put(webhookObject({ matchExpressions: [{ key: 'x', operator: 'Exists' }] }));
     await advance(A_ROUND);
-    expect(messages()).toContain('kubectl label namespace default x=enabled');
+    expect(readMessages()).toContain('kubectl label namespace default x=enabled');
     api.put(webhookObject({}));
     await advance(A_ROUND);
-    expect(conditionsOf()).toContain('Accepted=True/Accepted');
+    expect(listConditions()).toContain('Accepted=True/Accepted');
   });
 
   test('is reported as WebhookNotRegistered while there is no webhook', async () => {
     api.remove('ValidatingWebhookConfiguration', 'etcd-guard');
     await start();
-    expect(conditionsOf()).toContain('Accepted=False/WebhookNotRegistered');
+    expect(listConditions()).toContain('Accepted=False/WebhookNotRegistered');
     // Somebody installs it.
     api.put(webhookObject());
     await advance(3_200);
-    expect(conditionsOf()).toContain('Accepted=True/Accepted');
+    expect(listConditions()).toContain('Accepted=True/Accepted');
     api.remove('ValidatingWebhookConfiguration', 'etcd-guard');
     await advance(A_ROUND);
-    expect(conditionsOf()).toContain('Accepted=False/WebhookNotRegistered');
+    expect(listConditions()).toContain('Accepted=False/WebhookNotRegistered');
   });
 
   test('is never reported when the webhook was registered before the EtcdGuard was applied', async () => {
@@ -1041,7 +1041,7 @@ describe('a namespace that the webhook does not cover', () => {
     api.remove('EtcdGuard', 'etcd');
     await start();
     await advance(5_100);
-    const written = writtenConditions();
+    const written = listWrittenConditions();
     api.put(webhookObject());
     api.put(guardObject());
     await advance(A_ROUND);
@@ -1052,26 +1052,26 @@ describe('a namespace that the webhook does not cover', () => {
   test('is not reported as protected while namespaces are still being listed', async () => {
     api = new LateNamespaces(namespaceObject('default', {}), guardObject(), ...PODS.map((pod) => podObject(pod)));
     await start();
-    expect(conditionsOf()).toBe('');
+    expect(listConditions()).toBe('');
     await advance(1_000);
-    expect(conditionsOf()).toContain('Accepted=False/WebhookNotRegistered');
-    const written = writtenConditions();
+    expect(listConditions()).toContain('Accepted=False/WebhookNotRegistered');
+    const written = listWrittenConditions();
     api.put(webhookObject());
     for (const leader of ['etcd-1', 'etcd-2', 'etcd-0', 'etcd-1', 'etcd-2']) {
-      etcd.lead(leader);
+      etcd.setLeader(leader);
       api.change('Pod', 'etcd-0', (pod) => ({ ...pod, changed: leader }));
       await advance(1_000);
     }
     expect(written.length).toBeGreaterThan(1);
     expect(written.filter((text) => text.includes('Accepted=True'))).toEqual([]);
-    expect(conditionsOf()).toContain('Accepted=False/NamespaceNotLabelled');
+    expect(listConditions()).toContain('Accepted=False/NamespaceNotLabelled');
   });
 
   test('is determined by the default label when the configuration can’t be read', async () => {
     api.put(namespaceObject('default', {}));
     api.fault = ({ plural }) => (plural === 'validatingwebhookconfigurations' ? new ApiError('forbidden', 'no') : null);
     await start();
-    expect(messages()).toContain(LABEL);
+    expect(readMessages()).toContain(LABEL);
     expect(failures).toEqual([]);
   });
 
@@ -1079,19 +1079,19 @@ describe('a namespace that the webhook does not cover', () => {
     api.put(namespaceObject('default', {}));
     api.fault = ({ plural }) => (plural === 'validatingwebhookconfigurations' ? new ApiError('timeout', 'no') : null);
     await start();
-    expect(conditionsOf()).toContain('Accepted=True/Accepted');
+    expect(listConditions()).toContain('Accepted=True/Accepted');
     expect(failures).toEqual(['namespaces timeout']);
     api.fault = () => null;
     await advance(A_ROUND);
-    expect(conditionsOf()).toContain('Accepted=False/NamespaceNotLabelled');
+    expect(listConditions()).toContain('Accepted=False/NamespaceNotLabelled');
   });
 
   test('is not waited for indefinitely when namespaces are never listed', async () => {
     api = new WithoutNamespaces(webhookObject(), guardObject(), ...PODS.map((pod) => podObject(pod)));
     await start();
-    expect(writes()).toBe(0);
+    expect(countWrites()).toBe(0);
     await advance(6_000);
-    expect(conditionsOf()).toContain('Accepted=True/Accepted');
+    expect(listConditions()).toContain('Accepted=True/Accepted');
   });
 
   test('costs one read of the configuration every 30 s, however many namespaces there are', async () => {
@@ -1103,7 +1103,7 @@ describe('a namespace that the webhook does not cover', () => {
     api = new FakeKubernetes(webhookObject(), ...guards, ...namespaces);
     await start();
     await advance(3_000);
-    expect(conditionsOf('guard-299')).toContain('Accepted=False/NamespaceNotLabelled');
+    expect(listConditions('guard-299')).toContain('Accepted=False/NamespaceNotLabelled');
     const before = api.calls.length;
     await advance(90_000);
     const since = api.calls.slice(before);
@@ -1118,11 +1118,11 @@ describe('the ledger', () => {
     const disruptedPods = { 'uid-of-etcd-1': entry('etcd-1'), gone: entry('etcd-9') };
     api.put(guardObject({ status: { disruptedPods } }));
     await start();
-    expect(statusOf()).toMatchObject({ health: '2/3', disruptionsAllowed: 0 });
-    expect(statusOf()['disruptedPods']).toEqual({ 'uid-of-etcd-1': entry('etcd-1') });
+    expect(readStatus()).toMatchObject({ health: '2/3', disruptionsAllowed: 0 });
+    expect(readStatus()['disruptedPods']).toEqual({ 'uid-of-etcd-1': entry('etcd-1') });
     await advance(121_000 + A_ROUND);
-    expect(statusOf()).toMatchObject({ health: '3/3' });
-    expect(statusOf()).not.toHaveProperty('disruptedPods');
+    expect(readStatus()).toMatchObject({ health: '3/3' });
+    expect(readStatus()).not.toHaveProperty('disruptedPods');
   });
 
   test('stays complete while pods can’t be read or the EtcdGuard is invalid', async () => {
@@ -1130,12 +1130,12 @@ describe('the ledger', () => {
     api.put(guardObject({ status: { disruptedPods } }));
     api.fault = ({ plural }) => (plural === 'pods' ? new ApiError('forbidden', 'no') : null);
     await start();
-    expect(conditionsOf()).toContain('Accepted=Unknown/PodsNotRead');
-    expect(statusOf()['disruptedPods']).toEqual(disruptedPods);
+    expect(listConditions()).toContain('Accepted=Unknown/PodsNotRead');
+    expect(readStatus()['disruptedPods']).toEqual(disruptedPods);
     api.put(guardObject({ spec: { policy: { quorum: 'Perhaps' } }, status: { disruptedPods } }));
     await advance(A_ROUND);
-    expect(conditionsOf()).toContain('Accepted=False/Invalid');
-    expect(statusOf()['disruptedPods']).toEqual(disruptedPods);
+    expect(listConditions()).toContain('Accepted=False/Invalid');
+    expect(readStatus()['disruptedPods']).toEqual(disruptedPods);
   });
 
   test('never loses an entry to a concurrent write of the status', async () => {
@@ -1147,12 +1147,12 @@ describe('the ledger', () => {
     for (let round = 0; round < 40; round += 1) {
       const pod = PODS[Math.floor(random() * 3)] ?? '';
       // Something to write, and somebody who reserves at the same time.
-      etcd.lead(PODS[Math.floor(random() * 3)] ?? '');
+      etcd.setLeader(PODS[Math.floor(random() * 3)] ?? '');
       api.change('EtcdGuard', 'etcd', (guard) => guard);
       const held = reserve(pod);
       await advance(random() * 2_500);
-      const outcome = await settledWithin(held, 5_000);
-      const there = Object.keys(Object(statusOf()['disruptedPods']));
+      const outcome = await settleWithin(held, 5_000);
+      const there = Object.keys(Object(readStatus()['disruptedPods']));
       if (outcome !== 'conflict' && !there.includes(`uid-of-${pod}`)) lost.push(round);
       // Its pod goes and comes back, so that the entry ends.
       if (random() < 0.3) api.put(podObject(pod, { uid: `uid-of-${pod}` }));
@@ -1160,7 +1160,7 @@ describe('the ledger', () => {
       await advance(random() * 1_500);
     }
     expect(lost).toEqual([]);
-    expect(writes()).toBeGreaterThan(40);
+    expect(countWrites()).toBeGreaterThan(40);
   });
 });
 
@@ -1179,7 +1179,7 @@ describe('many EtcdGuards', () => {
     };
     await start();
     await advance(2_000);
-    for (const name of names) expect(statusOf(name)).toHaveProperty('conditions');
+    for (const name of names) expect(readStatus(name)).toHaveProperty('conditions');
     expect(most).toBe(8);
     await advance(60_000);
     const before = api.calls.length;
@@ -1207,10 +1207,10 @@ describe('many EtcdGuards', () => {
     for (let second = 0; second < 182; second += 1) {
       const before = api.calls.length;
       await advance(1_000);
-      perSecond.push(looksSince(before).length);
+      perSecond.push(listReadsSince(before).length);
     }
-    expect(new Set(looksSince(first)).size).toBe(900);
-    expect(looksSince(first).length).toBeLessThan(182 * 6);
+    expect(new Set(listReadsSince(first)).size).toBe(900);
+    expect(listReadsSince(first).length).toBeLessThan(182 * 6);
     expect(Math.max(...perSecond)).toBeLessThan(30);
   });
 
@@ -1219,12 +1219,12 @@ describe('many EtcdGuards', () => {
     api = new FakeKubernetes(...names.map((name) => guardObject({ name })));
     await start();
     await advance(80_000);
-    const [news, renewed] = [writes(), renewals()];
+    const [news, renewed] = [countWrites(), countRenewals()];
     await advance(80_000);
-    expect(writes()).toBe(news);
-    expect(renewals() - renewed).toBeGreaterThan(0);
-    expect(renewals() - renewed).toBeLessThanOrEqual(80 * 4);
-    const ages = names.map((name) => Date.now() - Date.parse(String(statusOf(name)['lastCheckTime'])));
+    expect(countWrites()).toBe(news);
+    expect(countRenewals() - renewed).toBeGreaterThan(0);
+    expect(countRenewals() - renewed).toBeLessThanOrEqual(80 * 4);
+    const ages = names.map((name) => Date.now() - Date.parse(String(readStatus(name)['lastCheckTime'])));
     expect(Math.max(...ages)).toBeLessThan(126_000);
   });
 
@@ -1234,17 +1234,17 @@ describe('many EtcdGuards', () => {
     await start();
     // All have been looked at once, and their status was written for the first time.
     await advance(2_000);
-    for (const name of names) expect(statusOf(name)).toHaveProperty('conditions');
+    for (const name of names) expect(readStatus(name)).toHaveProperty('conditions');
     const first = api.calls.length;
     await advance(90_000);
-    expect(new Set(looksSince(first)).size).toBe(900);
+    expect(new Set(listReadsSince(first)).size).toBe(900);
     // Twenty a second, and once more those that were the first to be written.
-    expect(looksSince(first).length).toBeLessThan(90 * 27);
+    expect(listReadsSince(first).length).toBeLessThan(90 * 27);
   });
 });
 
 /** The guards that were read since that many calls. */
-function looksSince(call: number): readonly string[] {
+function listReadsSince(call: number): readonly string[] {
   return api.calls
     .slice(call)
     .filter(({ verb, plural }) => verb === 'get' && plural === 'etcdguards')
@@ -1261,21 +1261,21 @@ function suspend(suspended: boolean): void {
 describe('role labels', () => {
   test('mark the leader, and a new leader gets its label before the former one loses it', async () => {
     await start({ roleLabels: true });
-    expect(roleLabelsNow()).toEqual({
+    expect(readRoleLabelsNow()).toEqual({
       'etcd-0': 'leader',
       'etcd-1': 'follower',
       'etcd-2': 'follower',
     });
     await advance(A_ROUND);
-    const before = patched().length;
-    etcd.lead('etcd-2');
+    const before = listPatched().length;
+    etcd.setLeader('etcd-2');
     await advance(A_ROUND);
-    expect(roleLabelsNow()).toEqual({
+    expect(readRoleLabelsNow()).toEqual({
       'etcd-0': 'follower',
       'etcd-1': 'follower',
       'etcd-2': 'leader',
     });
-    expect(patched().slice(before)).toEqual(['etcd-2', 'etcd-0']);
+    expect(listPatched().slice(before)).toEqual(['etcd-2', 'etcd-0']);
   });
 
   test('stay as last known while no leader is confirmed', async () => {
@@ -1283,7 +1283,7 @@ describe('role labels', () => {
     etcd.stop('etcd-0');
     etcd.stop('etcd-1');
     await advance(A_ROUND);
-    expect(roleLabelsNow()).toMatchObject({ 'etcd-0': 'leader', 'etcd-1': 'follower' });
+    expect(readRoleLabelsNow()).toMatchObject({ 'etcd-0': 'leader', 'etcd-1': 'follower' });
   });
 
   test('are removed from pods that are not members or that no EtcdGuard selects any more', async () => {
@@ -1297,24 +1297,24 @@ describe('role labels', () => {
     }
     api.remove('EtcdGuard', 'etcd');
     await advance(2_000);
-    expect(roleLabelsNow()).toEqual({});
+    expect(readRoleLabelsNow()).toEqual({});
   });
 
   test('are removed while the EtcdGuard is suspended, since a policy would keep the leader', async () => {
     await start({ roleLabels: true });
-    expect(roleLabelsNow()).toMatchObject({ 'etcd-0': 'leader' });
+    expect(readRoleLabelsNow()).toMatchObject({ 'etcd-0': 'leader' });
     suspend(true);
     await advance(2_000);
-    expect(roleLabelsNow()).toEqual({});
+    expect(readRoleLabelsNow()).toEqual({});
     suspend(false);
     await advance(2_000);
-    expect(roleLabelsNow()).toMatchObject({ 'etcd-0': 'leader' });
+    expect(readRoleLabelsNow()).toMatchObject({ 'etcd-0': 'leader' });
   });
 
   test('are not written unless they are enabled', async () => {
     await start();
     await advance(A_ROUND);
-    expect(patched()).toEqual([]);
+    expect(listPatched()).toEqual([]);
   });
 });
 
@@ -1327,17 +1327,17 @@ describe('spec.inject without its component', () => {
   ])('is reported after all other problems (installed: %s)', async (injects, reason) => {
     api.put(guardObject({ spec: { inject } }));
     await start({ injects });
-    expect(statusOf()['reason']).toBe(reason);
+    expect(readStatus()['reason']).toBe(reason);
     etcd.member('etcd-2').lagEntries = 5_000;
     await advance(2 * A_ROUND);
-    expect(statusOf()['reason']).toBe('NotAllVotersHealthy');
+    expect(readStatus()['reason']).toBe('NotAllVotersHealthy');
   });
 
   test('is reported first when no etcd was ever seen, since the EtcdGuard may exist only to inject', async () => {
     api.put(guardObject({ spec: { inject } }));
     for (const pod of PODS) etcd.stop(pod);
     await start();
-    expect(statusOf()['reason']).toBe('InjectionNotInstalled');
+    expect(readStatus()['reason']).toBe('InjectionNotInstalled');
   });
 });
 
@@ -1358,23 +1358,23 @@ describe('a reconcile hook that is waiting', () => {
 
   test('gets a reconcile every three seconds, however long it waits', async () => {
     await advance(10 * A_ROUND);
-    const before = looks();
+    const before = countReconciles();
     await advance(30_000);
-    expect(looks() - before).toBeGreaterThanOrEqual(9);
-    expect(looks() - before).toBeLessThanOrEqual(11);
+    expect(countReconciles() - before).toBeGreaterThanOrEqual(9);
+    expect(countReconciles() - before).toBeLessThanOrEqual(11);
     waits = false;
     await advance(10 * A_ROUND);
-    const quiet = looks();
+    const quiet = countReconciles();
     await advance(A_ROUND);
-    expect(looks() - quiet).toBeLessThanOrEqual(2);
+    expect(countReconciles() - quiet).toBeLessThanOrEqual(2);
   });
 
   test('is told to forget an EtcdGuard that is gone, and to clear everything on stop', async () => {
     api.remove('EtcdGuard', 'etcd');
     await advance(1_000);
-    const before = looks();
+    const before = countReconciles();
     await advance(A_ROUND);
-    expect(looks()).toBe(before);
+    expect(countReconciles()).toBe(before);
     reconciler.stop();
     expect(forgotten).toEqual(['default/etcd', 'all']);
   });
@@ -1391,16 +1391,16 @@ describe('a member that answers Status, but serves no read', () => {
     change();
     await start();
     await advance(3_000);
-    expect(statusOf()).toMatchObject({ health: '2/3', disruptionsAllowed: 0 });
-    expect(messages()).toContain('etcd-2: serves no reads');
+    expect(readStatus()).toMatchObject({ health: '2/3', disruptionsAllowed: 0 });
+    expect(readMessages()).toContain('etcd-2: serves no reads');
     etcd.member('etcd-2').reach = 'answers';
     await advance(A_ROUND);
-    expect(statusOf()).toMatchObject({ health: '3/3', disruptionsAllowed: 1 });
+    expect(readStatus()).toMatchObject({ health: '3/3', disruptionsAllowed: 1 });
   });
 
   test('is not probed for while no member is in doubt', async () => {
     await start();
-    expect(statusOf()).toMatchObject({ health: '3/3' });
+    expect(readStatus()).toMatchObject({ health: '3/3' });
     expect(etcd.calls).not.toContain('prove');
   });
 });

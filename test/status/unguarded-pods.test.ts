@@ -37,7 +37,7 @@ function namespaceObject(name: string, labels: Readonly<Record<string, string>>)
   return { apiVersion: 'v1', kind: 'Namespace', metadata: { name, labels } };
 }
 
-async function counts(): Promise<Readonly<Record<string, number>>> {
+async function readCounts(): Promise<Readonly<Record<string, number>>> {
   await vi.advanceTimersByTimeAsync(A_WHILE);
   return Object.fromEntries(countUnguardedPods(guards, pods, namespaces));
 }
@@ -68,38 +68,38 @@ test('counts each running pod with either etcd label once, in a protected namesp
   api.put(podObject('etcd-4', { status: { phase: 'Failed' } }));
   api.put(podObject('etcd-5', { status: { phase: 'Succeeded' } }));
   start();
-  expect(await counts()).toEqual({ default: 3 });
+  expect(await readCounts()).toEqual({ default: 3 });
 });
 
 test('ignores pods in a namespace that is not protected, is being deleted or does not exist', async () => {
   api.put(podObject('etcd-0'));
   start();
   api.put(namespaceObject('default', {}));
-  expect(await counts()).toEqual({});
+  expect(await readCounts()).toEqual({});
   api.put(namespaceObject('default', { 'etcd-guard.io/protect': 'disabled' }));
-  expect(await counts()).toEqual({});
+  expect(await readCounts()).toEqual({});
   const going = namespaceObject('default', PROTECTED);
   api.put({ ...going, metadata: { ...going.metadata, deletionTimestamp: '2026-01-01T00:00:00Z' } });
-  expect(await counts()).toEqual({});
+  expect(await readCounts()).toEqual({});
   api.remove('Namespace', 'default');
-  expect(await counts()).toEqual({});
+  expect(await readCounts()).toEqual({});
   api.put(namespaceObject('default', PROTECTED));
-  expect(await counts()).toEqual({ default: 1 });
+  expect(await readCounts()).toEqual({ default: 1 });
 });
 
 test('counts pods wherever the webhook applies, whichever label it requires', async () => {
   api.put(podObject('etcd-0'));
   api.put(webhookObject({ matchLabels: { team: 'db' } }));
   start();
-  expect(await counts()).toEqual({});
+  expect(await readCounts()).toEqual({});
   api.put(namespaceObject('default', { team: 'db' }));
-  expect(await counts()).toEqual({ default: 1 });
+  expect(await readCounts()).toEqual({ default: 1 });
   api.put(webhookObject());
-  expect(await counts()).toEqual({});
+  expect(await readCounts()).toEqual({});
   api.put(webhookObject({}));
-  expect(await counts()).toEqual({ default: 1 });
+  expect(await readCounts()).toEqual({ default: 1 });
   api.remove('ValidatingWebhookConfiguration', 'etcd-guard');
-  expect(await counts()).toEqual({});
+  expect(await readCounts()).toEqual({});
 });
 
 test('goes by the default label when the webhook configuration can’t be read', async () => {
@@ -107,48 +107,48 @@ test('goes by the default label when the webhook configuration can’t be read',
   api.put(webhookObject({ matchLabels: { team: 'db' } }));
   api.fault = ({ plural }) => (plural === 'validatingwebhookconfigurations' ? new ApiError('forbidden', 'no') : null);
   start();
-  expect(await counts()).toEqual({ default: 1 });
+  expect(await readCounts()).toEqual({ default: 1 });
 });
 
 test('does not count pods while an EtcdGuard selects them or may select them', async () => {
   api.put(podObject('etcd-0'));
   api.put(podObject('etcd-1', { labels: { app: 'etcd', tier: 'events' } }));
   start();
-  expect(await counts()).toEqual({ default: 2 });
+  expect(await readCounts()).toEqual({ default: 2 });
   api.put(guardObject({ spec: { selector: { matchLabels: { tier: 'events' } } } }));
-  expect(await counts()).toEqual({ default: 1 });
+  expect(await readCounts()).toEqual({ default: 1 });
   api.put(guardObject());
-  expect(await counts()).toEqual({});
+  expect(await readCounts()).toEqual({});
   api.put(guardObject({ spec: { selector: 'rubbish' } }));
-  expect(await counts()).toEqual({});
+  expect(await readCounts()).toEqual({});
   api.remove('EtcdGuard', 'etcd');
-  expect(await counts()).toEqual({ default: 2 });
+  expect(await readCounts()).toEqual({ default: 2 });
   api.remove('Pod', 'etcd-0');
-  expect(await counts()).toEqual({ default: 1 });
+  expect(await readCounts()).toEqual({ default: 1 });
 });
 
 test('keeps the last known count while the API server does not answer', async () => {
   api.put(podObject('etcd-0'));
   start();
-  expect(await counts()).toEqual({ default: 1 });
+  expect(await readCounts()).toEqual({ default: 1 });
   api.fault = () => new ApiError('unreachable', 'down');
-  expect(await counts()).toEqual({ default: 1 });
+  expect(await readCounts()).toEqual({ default: 1 });
 });
 
 test('counts nothing while another replica holds the Lease', async () => {
   api.put(podObject('etcd-0'));
   start();
-  expect(await counts()).toEqual({ default: 1 });
+  expect(await readCounts()).toEqual({ default: 1 });
   stop();
-  expect(await counts()).toEqual({});
+  expect(await readCounts()).toEqual({});
   follow();
-  expect(await counts()).toEqual({ default: 1 });
+  expect(await readCounts()).toEqual({ default: 1 });
 });
 
 test('counts nothing before all EtcdGuards are known', async () => {
   api.put(podObject('etcd-0'));
   follow();
-  expect(await counts()).toEqual({});
+  expect(await readCounts()).toEqual({});
   guards.start();
-  expect(await counts()).toEqual({ default: 1 });
+  expect(await readCounts()).toEqual({ default: 1 });
 });

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { policy } from '../../src/kubernetes/guards/schema.ts';
 import type { ProtectionGap } from '../../src/kubernetes/guards/protection.ts';
 import { type DryRunResult, overrideIfUnprotected } from '../../src/status/dry-run.ts';
@@ -23,7 +23,7 @@ function finding(parts: Partial<DryRunResult>): DryRunResult {
 }
 
 describe('when the API server does not call etcd-guard', () => {
-  it('reports that the pod would be deleted, whatever etcd-guard would say', () => {
+  test('reports that the pod would be deleted, whatever etcd-guard would say', () => {
     expect(overrideIfUnprotected(finding({}), 'etcd-0', UNPROTECTED)).toStrictEqual({
       ...finding({}),
       decision: 'allow',
@@ -36,14 +36,14 @@ describe('when the API server does not call etcd-guard', () => {
     );
   });
 
-  it.each([
+  test.each([
     ['no EtcdGuard selects the pod', finding({ guard: null, reason: 'NotGuarded', decision: 'allow' })],
     ['etcd-guard was called after all', finding({ via: 'webhook' })],
   ])('leaves the result unchanged if %s', (_, one) => {
     expect(overrideIfUnprotected(one, 'etcd-0', UNPROTECTED)).toBe(one);
   });
 
-  it.each([
+  test.each([
     ['others refuse the deletion', finding({ via: 'webhook', reason: null })],
     ['the pod is already terminating', finding({ reason: 'AlreadyGoing', decision: 'allow' })],
   ])('adds a warning if %s', (_, one) => {
@@ -51,7 +51,7 @@ describe('when the API server does not call etcd-guard', () => {
     expect(warned).toStrictEqual({ ...one, warnings: [SENTENCE] });
   });
 
-  it('overrides the result only for the pods that are unprotected', () => {
+  test('overrides the result only for the pods that are unprotected', () => {
     expect(overrideIfUnprotected(finding({}), 'etcd-0', null)).toStrictEqual(finding({}));
     const ofOne: ProtectionGap = { ...UNPROTECTED, reason: 'NoSignOfEtcd', pods: ['etcd-1'] };
     expect(overrideIfUnprotected(finding({}), 'etcd-0', ofOne)).toStrictEqual(finding({}));

@@ -2,12 +2,12 @@ import { expect, test } from 'vitest';
 import { buildClusterView } from '../../src/decision/cluster-view.ts';
 import { buildClusterStatus } from '../../src/status/cluster-status.ts';
 import { buildGuardingCondition } from '../../src/status/accepted-condition.ts';
-import { clusterOf } from '../decision/described-cluster.ts';
+import { buildCluster } from '../decision/described-cluster.ts';
 import { parse } from '../decision/dsl.ts';
 
 /** What the condition Resilient says of a described cluster, and what the column REASON. */
-function resilienceOf(text: string): string {
-  const cluster = clusterOf(parse(`delete ${text} target=a`));
+function getResilience(text: string): string {
+  const cluster = buildCluster(parse(`delete ${text} target=a`));
   const { situation, leader } = cluster;
   const { pods, reservations } = situation;
   const answered = { pods, answers: cluster.answers(leader) };
@@ -49,7 +49,7 @@ test.each([
     'NotAllVotersHealthy False/TooFewVoters: etcd stops with the loss of either of its two voters: add members until there are 3; learner d has not caught up with the leader: it has no pod',
   ],
 ])('a cluster of %s: %s', (text, said) => {
-  expect(resilienceOf(text)).toBe(said);
+  expect(getResilience(text)).toBe(said);
 });
 
 test.each([
@@ -65,9 +65,9 @@ test.each([
   ],
   ['pods=(a,b,c) named=(d:"")', 'LearnerNotInSync False/LearnerNotInSync: learner d0 has never started: it has no pod'],
 ])('three voters and a learner with %s: %s', (text, said) => {
-  expect(resilienceOf(`voters=(a*,b,c) learners=(d) ${text}`)).toContain(said);
+  expect(getResilience(`voters=(a*,b,c) learners=(d) ${text}`)).toContain(said);
 });
 
 test('advises adding no members while a pod runs with --force-new-cluster', () => {
-  expect(resilienceOf('voters=(a*) forced=(a)')).toContain('its only voter: add no members yet: a runs with');
+  expect(getResilience('voters=(a*) forced=(a)')).toContain('its only voter: add no members yet: a runs with');
 });

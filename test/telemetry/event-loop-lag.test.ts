@@ -7,7 +7,7 @@ import { until } from '../harness/until.ts';
 
 const MS = 1_000_000;
 
-function milliseconds(text: string): Record<string, number> {
+function parseMilliseconds(text: string): Record<string, number> {
   const lines = text.matchAll(/^nodejs_eventloop_lag_(\w+)_seconds (\S+)$/gm);
   return Object.fromEntries(Array.from(lines, ([, name, seconds]) => [name, Math.round(Number(seconds) * 1_000)]));
 }
@@ -16,19 +16,19 @@ test('reports how late the 100 ms timers were since the last scrape', async () =
   const delays = createHistogram();
   const registry = new Registry();
   const measure = measureEventLoopLag(registry, delays);
-  const scraped = async (): Promise<Record<string, number>> => {
+  const scrape = async (): Promise<Record<string, number>> => {
     measure();
-    return milliseconds(await registry.metrics());
+    return parseMilliseconds(await registry.metrics());
   };
   const none = { min: 0, max: 0, mean: 0, stddev: 0, p50: 0, p90: 0, p99: 0 };
-  expect(await scraped()).toEqual(none);
+  expect(await scrape()).toEqual(none);
   for (const ms of [99, 100, 100, 120, 181]) delays.record(ms * MS);
   const seen = { min: 0, max: 81, mean: 20, stddev: 31, p50: 0, p90: 81, p99: 81 };
-  expect(await scraped()).toEqual(seen);
+  expect(await scrape()).toEqual(seen);
   delays.record(150 * MS);
   const next = { min: 50, max: 50, mean: 50, stddev: 0, p50: 50, p90: 50, p99: 50 };
-  expect(await scraped()).toEqual(next);
-  expect(await scraped()).toEqual(next);
+  expect(await scrape()).toEqual(next);
+  expect(await scrape()).toEqual(next);
 });
 
 test('reports the lag of a real event loop that is blocked', async () => {
@@ -36,7 +36,7 @@ test('reports the lag of a real event loop that is blocked', async () => {
   const max = await until('a blocked loop is seen', async () => {
     const untilMs = performance.now() + 250;
     while (performance.now() < untilMs);
-    const seen = milliseconds((await metrics.renderExposition('')).body)['max'] ?? 0;
+    const seen = parseMilliseconds((await metrics.renderExposition('')).body)['max'] ?? 0;
     return seen > 0 && seen;
   });
   expect(max).toBeGreaterThan(100);

@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 
 import { LogOutput, type LogStream } from '../../src/telemetry/log-output.ts';
 
@@ -48,7 +48,7 @@ class Pipe extends EventEmitter implements LogStream {
   }
 }
 
-function opened(keptBytes: number) {
+function openOutput(keptBytes: number) {
   const pipe = new Pipe();
   const counted = { dropped: 0 };
   const output = new LogOutput(pipe, {
@@ -63,15 +63,15 @@ function opened(keptBytes: number) {
 }
 
 describe('the output of a log', () => {
-  it('is written at once while it is read', () => {
-    const { pipe, write, counted } = opened(100);
+  test('is written at once while it is read', () => {
+    const { pipe, write, counted } = openOutput(100);
     write('one', 'two');
     expect(pipe.text).toBe('one\ntwo\n');
     expect(counted.dropped).toBe(0);
   });
 
-  it('is buffered while it is not read, and keeps its order', () => {
-    const { pipe, write, counted } = opened(100);
+  test('is buffered while it is not read, and keeps its order', () => {
+    const { pipe, write, counted } = openOutput(100);
     pipe.leaveUnread();
     write('a first line', 'two', 'three');
     expect(pipe.text).toBe('');
@@ -81,8 +81,8 @@ describe('the output of a log', () => {
     expect(counted.dropped).toBe(0);
   });
 
-  it('drops the oldest buffered lines, and writes a notice in their place', () => {
-    const { pipe, write, counted } = opened(10);
+  test('drops the oldest buffered lines, and writes a notice in their place', () => {
+    const { pipe, write, counted } = openOutput(10);
     pipe.leaveUnread();
     write('a first line', 'two', 'three', 'four', 'five');
     pipe.read();
@@ -90,8 +90,8 @@ describe('the output of a log', () => {
     expect(counted.dropped).toBe(2);
   });
 
-  it('drops a line that is larger than the buffer, and keeps the earlier ones', () => {
-    const { pipe, write, counted } = opened(10);
+  test('drops a line that is larger than the buffer, and keeps the earlier ones', () => {
+    const { pipe, write, counted } = openOutput(10);
     pipe.leaveUnread();
     write('a first line', 'two', 'a third line', 'four');
     pipe.read();
@@ -99,8 +99,8 @@ describe('the output of a log', () => {
     expect(counted.dropped).toBe(1);
   });
 
-  it('continues with a new reader, and reports the lines that were lost with the last one', async () => {
-    const { pipe, write, counted } = opened(100);
+  test('continues with a new reader, and reports the lines that were lost with the last one', async () => {
+    const { pipe, write, counted } = openOutput(100);
     pipe.leaveUnread();
     write('a first line', 'two');
     pipe.lose();
@@ -113,8 +113,8 @@ describe('the output of a log', () => {
     expect(counted.dropped).toBe(3);
   });
 
-  it('ends once everything is written, or at the timeout if nobody reads', async () => {
-    const { pipe, output, write } = opened(100);
+  test('ends once everything is written, or at the timeout if nobody reads', async () => {
+    const { pipe, output, write } = openOutput(100);
     pipe.leaveUnread();
     write('a first line', 'two');
     await output.end(10);

@@ -1,11 +1,11 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { createPodReviewHandler } from '../../src/webhook/admission/pod-handler.ts';
 import { createLogger } from '../../src/telemetry/logger.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
 import { FakeEtcd } from '../fakes/etcd.ts';
-import { loadedGuard, sourceOf } from '../fakes/guards.ts';
+import { loadedGuard, createSource } from '../fakes/guards.ts';
 import { deadlineReview, deleteReview, evictionReview, imageReview } from '../harness/guard-process.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
@@ -13,7 +13,7 @@ const DOCS = readFileSync(join(ROOT, 'docs/observability.md'), 'utf8');
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 
 /** The rows of the tables of one section, cell by cell, without their heads. */
-function rowsOf(title: string): readonly (readonly string[])[] {
+function parseRows(title: string): readonly (readonly string[])[] {
   const [, section = ''] = DOCS.split(`\n### ${title}\n`);
   const [body = ''] = section.split(/\n#+ /);
   return body
@@ -23,12 +23,12 @@ function rowsOf(title: string): readonly (readonly string[])[] {
     .map((cells) => cells.slice(1, -1));
 }
 
-function quoted(cell = ''): readonly string[] {
+function listQuoted(cell = ''): readonly string[] {
   return [...cell.matchAll(/`([^`]+)`/g)].map(([, text = '']) => text);
 }
 
 /** Each message that the program may log, with its levels; what is put in stands as `…`. */
-function loggedIn(source: string): readonly (readonly [string, string])[] {
+function findLogCalls(source: string): readonly (readonly [string, string])[] {
   const calls = source.matchAll(/\b(?:log|warnings)\.(debug|info|warn|error)\(/g);
   return [...calls].flatMap(({ index, 0: begin, 1: level = '' }) => {
     const args = source.slice(index + begin.length, endOfCall(source, index + begin.length));
@@ -49,11 +49,11 @@ function endOfCall(source: string, from: number): number {
   return at - 1;
 }
 
-function allLogged(): ReadonlyMap<string, ReadonlySet<string>> {
+function collectLogCalls(): ReadonlyMap<string, ReadonlySet<string>> {
   const files = readdirSync(join(ROOT, 'src'), { recursive: true, encoding: 'utf8' });
   const found = new Map<string, Set<string>>();
   for (const file of files.filter((name) => name.endsWith('.ts'))) {
-    for (const [message, level] of loggedIn(readFileSync(join(ROOT, 'src', file), 'utf8'))) {
+    for (const [message, level] of findLogCalls(readFileSync(join(ROOT, 'src', file), 'utf8'))) {
       found.set(message, (found.get(message) ?? new Set()).add(level));
     }
   }
@@ -61,7 +61,7 @@ function allLogged(): ReadonlyMap<string, ReadonlySet<string>> {
 }
 
 describe('docs/observability.md', () => {
-  it("lists exactly the fields of a decision's log line", async () => {
+  test("lists exactly the fields of a decision's log line", async () => {
     const fields = new Set<string>();
     const reviews: readonly (readonly [unknown, Parameters<typeof loadedGuard>[0]?])[] = [
       [deleteReview('etcd-0')],
@@ -73,7 +73,7 @@ describe('docs/observability.md', () => {
     ];
     for (const [review, guard = { pods: PODS }] of reviews) {
       const handle = createPodReviewHandler({
-        guards: sourceOf(new FakeEtcd(PODS), loadedGuard(guard)),
+        guards: createSource(new FakeEtcd(PODS), loadedGuard(guard)),
         metrics: new Metrics('test'),
         log: createLogger('debug', {
           write: (line) => {
@@ -87,20 +87,20 @@ describe('docs/observability.md', () => {
       });
       await handle(review, { timeoutMs: 10_000, arrivedAtMs: performance.now() });
     }
-    const documented = rowsOf('Decisions').flatMap(([cell]) => quoted(cell));
+    const documented = parseRows('Decisions').flatMap(([cell]) => listQuoted(cell));
     expect([...fields].toSorted()).toStrictEqual([...documented, 'level', 'time', 'msg'].toSorted());
   });
 
-  const logged = allLogged();
-  const rows = rowsOf('Other messages').map(([messages, levels = '']) => ({
-    messages: quoted(messages),
+  const logged = collectLogCalls();
+  const rows = parseRows('Other messages').map(([messages, levels = '']) => ({
+    messages: listQuoted(messages),
     levels: levels.split(/\W+/),
   }));
 
   /** These have a section of their own. */
   const decisions = new Set(['decided', 'could not decide']);
 
-  it('names the lines about decisions', () => {
+  test('names the lines about decisions', () => {
     for (const message of decisions) expect(DOCS).toContain(`\`${message}\``);
   });
 
@@ -112,7 +112,7 @@ describe('docs/observability.md', () => {
     },
   );
 
-  it('names no log line that does not exist', () => {
+  test('names no log line that does not exist', () => {
     const documented = rows.flatMap(({ messages }) => messages);
     expect(documented.filter((message) => !logged.has(message))).toStrictEqual([]);
   });

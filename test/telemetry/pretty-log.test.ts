@@ -1,7 +1,7 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { createLogger, formatPrettyLine } from '../../src/telemetry/logger.ts';
 
-function logged(color: boolean, work: (log: ReturnType<typeof createLogger>) => void): string {
+function captureLog(color: boolean, work: (log: ReturnType<typeof createLogger>) => void): string {
   let text = '';
   const to = { write: (line: string) => void (text += line) };
   work(createLogger('debug', to, (line) => formatPrettyLine(line, color)));
@@ -9,8 +9,8 @@ function logged(color: boolean, work: (log: ReturnType<typeof createLogger>) => 
 }
 
 describe('the pretty log', () => {
-  it('is a line with time, level, message and fields', () => {
-    const text = logged(false, (log) =>
+  test('is a line with time, level, message and fields', () => {
+    const text = captureLog(false, (log) =>
       log.info({ pod: 'etcd-0', guard: null, message: 'etcd-0 leads', durationMs: 1.5 }, 'decided'),
     );
     expect(text).toMatch(
@@ -18,12 +18,12 @@ describe('the pretty log', () => {
     );
   });
 
-  it('is coloured by its level', () => {
-    expect(logged(true, (log) => log.warn('careful'))).toContain('\u001B[33mWARN \u001B[0m careful');
+  test('is coloured by its level', () => {
+    expect(captureLog(true, (log) => log.warn('careful'))).toContain('\u001B[33mWARN \u001B[0m careful');
   });
 
-  it('stays one line, whatever a field or message holds', () => {
-    const text = logged(false, (log) =>
+  test('stays one line, whatever a field or message holds', () => {
+    const text = captureLog(false, (log) =>
       log.error({ err: new Error('a\nb\u001B[2J'), user: 'x\u202Ey=z' }, 'could\nnot'),
     );
     expect(text.split('\n')).toHaveLength(2);

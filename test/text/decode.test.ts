@@ -1,7 +1,7 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CredentialSource } from '../../src/kubernetes/api/credentials.ts';
 import { loadBearerToken } from '../../src/webhook/server/bearer-token.ts';
 import { loadCertificate } from '../../src/webhook/server/certificate.ts';
@@ -28,17 +28,17 @@ beforeAll(async () => {
 });
 afterAll(() => rm(directory, { recursive: true }));
 
-function at(name: string): string {
+function getPath(name: string): string {
   return join(directory, name);
 }
 
-function lines(pem: unknown): readonly string[] {
+function splitLines(pem: unknown): readonly string[] {
   return String(pem).trim().split(/\r?\n/);
 }
 
-it('a lone carriage return ends a line, and so ends a comment', async () => {
-  await writeFile(at('old.yaml'), '# ours\rkind: EtcdGuard\r\nspec: {}\r');
-  expect(await readText(at('old.yaml'))).toBe('# ours\nkind: EtcdGuard\r\nspec: {}\n');
+test('a lone carriage return ends a line, and so ends a comment', async () => {
+  await writeFile(getPath('old.yaml'), '# ours\rkind: EtcdGuard\r\nspec: {}\r');
+  expect(await readText(getPath('old.yaml'))).toBe('# ours\nkind: EtcdGuard\r\nspec: {}\n');
 });
 
 describe.each(Object.entries(SAVED))('files saved as %s', (_, save) => {
@@ -50,19 +50,19 @@ describe.each(Object.entries(SAVED))('files saved as %s', (_, save) => {
       token: 'a.token-of-some-length\n',
       config: KUBECONFIG,
     };
-    for (const [name, text] of Object.entries(files)) await writeFile(at(name), save(text));
+    for (const [name, text] of Object.entries(files)) await writeFile(getPath(name), save(text));
   });
 
-  it('can be read as a serving certificate, a client CA and a token', async () => {
-    const files = { certFile: at('tls.crt'), keyFile: at('tls.key') };
-    expect(lines((await loadCertificate(files)).value.cert)).toEqual(lines(pair.cert));
-    expect(lines((await loadClientAuthority(at('ca.crt'))).value)).toEqual(lines(authority.cert));
-    const { value: admits } = await loadBearerToken(at('token'));
+  test('can be read as a serving certificate, a client CA and a token', async () => {
+    const files = { certFile: getPath('tls.crt'), keyFile: getPath('tls.key') };
+    expect(splitLines((await loadCertificate(files)).value.cert)).toEqual(splitLines(pair.cert));
+    expect(splitLines((await loadClientAuthority(getPath('ca.crt'))).value)).toEqual(splitLines(authority.cert));
+    const { value: admits } = await loadBearerToken(getPath('token'));
     expect(admits('Bearer a.token-of-some-length')).toBe(true);
   });
 
-  it('can be read as a kubeconfig and the files that it names', async () => {
-    const source = await CredentialSource.open({ kind: 'kubeconfig', files: [at('config')] });
+  test('can be read as a kubeconfig and the files that it names', async () => {
+    const source = await CredentialSource.open({ kind: 'kubeconfig', files: [getPath('config')] });
     expect(source.config).toMatchObject({ server: 'https://one', namespace: 'zürich' });
     const { agent, headers } = await source.getCredentials();
     source.close();
@@ -73,6 +73,6 @@ describe.each(Object.entries(SAVED))('files saved as %s', (_, save) => {
       key: '',
       ...Object(Reflect.get(agent, 'options')),
     };
-    expect([ca, cert, key].map(lines)).toEqual([authority.cert, pair.cert, pair.key].map(lines));
+    expect([ca, cert, key].map(splitLines)).toEqual([authority.cert, pair.cert, pair.key].map(splitLines));
   });
 });

@@ -1,15 +1,15 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { allowed, denied, errored, badRequest } from '../../src/webhook/admission/response.ts';
 import { buildStatusWrite } from '../../src/status/status-write.ts';
 import { buildClusterStatus } from '../../src/status/cluster-status.ts';
 import { buildGuardingCondition } from '../../src/status/accepted-condition.ts';
 import { createLogger, formatPrettyLine } from '../../src/telemetry/logger.ts';
 import { guardObject } from '../fakes/kubernetes-objects.ts';
-import { eventOf, OBEYED, SHOWN, textsIn, WRITTEN } from './written.ts';
+import { buildEventObject, OBEYED, SHOWN, listTexts, WRITTEN } from './written.ts';
 
 const ASKED = { apiVersion: 'admission.k8s.io/v1', uid: 'u' } as const;
 
-function logged(pretty: boolean): string {
+function captureLog(pretty: boolean): string {
   let text = '';
   const write = (line: string): void => void (text += line);
   const log = createLogger('info', { write }, pretty ? (line) => formatPrettyLine(line, false) : undefined);
@@ -35,10 +35,10 @@ function guardStatus(fault: string): unknown {
 }
 
 describe('control characters from users are neutralized in', () => {
-  it.each<readonly [string, unknown]>([
+  test.each<readonly [string, unknown]>([
     [
       'an Event',
-      eventOf({
+      buildEventObject({
         involvedObjects: [],
         type: 'Normal',
         reason: 'Any',
@@ -54,19 +54,19 @@ describe('control characters from users are neutralized in', () => {
     ['the audit log', allowed(ASKED, { audit: { member: WRITTEN } })],
     ['the status of an EtcdGuard', guardStatus(WRITTEN)],
   ])('%s', (_, output) => {
-    const texts = textsIn(output);
+    const texts = listTexts(output);
     expect(texts.some((text) => text.includes(SHOWN))).toBe(true);
     expect(texts.filter((text) => OBEYED.test(text))).toEqual([]);
   });
 
-  it('the JSON log, which escapes them without loss', () => {
-    const line = logged(false);
+  test('the JSON log, which escapes them without loss', () => {
+    const line = captureLog(false);
     expect(line).not.toMatch(OBEYED);
     expect(JSON.parse(line)).toMatchObject({ msg: WRITTEN, user: WRITTEN });
   });
 
-  it('the pretty log', () => {
-    const line = logged(true);
+  test('the pretty log', () => {
+    const line = captureLog(true);
     expect(line).not.toMatch(OBEYED);
     expect(line).toContain(` ${SHOWN} user=`);
   });

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { formatDocument } from '../../src/cli/format-document.ts';
 import { escapeHtml, toSingleLine, stripControlCharacters, truncateLine } from '../../src/text/sanitize.ts';
@@ -7,7 +7,7 @@ import { escapeHtml, toSingleLine, stripControlCharacters, truncateLine } from '
 const CONTROL = /[[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]--[\u200C\u200D]]/v;
 
 describe('untrusted text', () => {
-  it.each([
+  test.each([
     ['a\u001B[2Jb', 'a [2Jb'],
     ['a\u009B2Jb\u0007', 'a 2Jb'],
     ['one\r\ntwo\u2028three\u2029four\u0085five', 'one two three four five'],
@@ -22,11 +22,11 @@ describe('untrusted text', () => {
     expect(toSingleLine(text)).toBe(line);
   });
 
-  it('keeps its line breaks and indentation when control characters are stripped', () => {
+  test('keeps its line breaks and indentation when control characters are stripped', () => {
     expect(stripControlCharacters('  a\n\tb\r\u001B[Kc  d\n')).toBe('  a\n\tb [Kc  d\n');
   });
 
-  it('is truncated between characters, with an ellipsis', () => {
+  test('is truncated between characters, with an ellipsis', () => {
     expect(truncateLine('abcd', 4)).toBe('abcd');
     expect(truncateLine('abcde', 4)).toBe('abc…');
     expect(truncateLine('ab😀de', 4)).toBe('ab…');
@@ -40,13 +40,13 @@ describe('untrusted text', () => {
     );
   });
 
-  it("is escaped so that it can't open an HTML tag or end an attribute", () => {
+  test("is escaped so that it can't open an HTML tag or end an attribute", () => {
     expect(escapeHtml('<a href="x">\'`&\u0000')).toBe('&#60;a href=&#34;x&#34;&#62;&#39;&#96;&#38; ');
   });
 });
 
 describe('a machine-readable document', () => {
-  it.each([
+  test.each([
     ['json', (text: string): unknown => JSON.parse(text)],
     ['yaml', (text: string): unknown => parse(text)],
   ] as const)('as %s keeps its content, and contains no control characters', (format, read) => {

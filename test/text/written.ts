@@ -8,7 +8,7 @@ export const SHOWN = 'do not [2J 31m touch this <b>';
 
 export const OBEYED = /[[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]--[\u200C\u200D]]/v;
 
-export function eventOf(newEvent: NewEvent | undefined): unknown {
+export function buildEventObject(newEvent: NewEvent | undefined): unknown {
   if (newEvent === undefined) throw new Error('nothing is announced');
   const on = { kind: 'Pod', namespace: 'default', name: 'etcd-0', uid: null } as const;
   const series = {
@@ -23,7 +23,7 @@ export function eventOf(newEvent: NewEvent | undefined): unknown {
 }
 
 /** Every string in it. */
-export function textsIn(output: unknown): readonly string[] {
+export function listTexts(output: unknown): readonly string[] {
   const texts: string[] = [];
   JSON.stringify(output, (_key, value: unknown) => {
     if (typeof value === 'string') texts.push(value);

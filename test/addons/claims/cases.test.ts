@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { decideClaim, ROWS, type ClaimSituation } from '../../../src/addons/claims/table.ts';
 import { formatVerdict } from '../../../src/addons/claims/messages.ts';
-import { clusterOf, type Cluster } from '../../decision/described-cluster.ts';
+import { buildCluster, type Cluster } from '../../decision/described-cluster.ts';
 import { parse, type Description } from '../../decision/dsl.ts';
 
 const CASES = new URL('cases.txt', import.meta.url);
@@ -34,9 +34,9 @@ function buildSituation(cluster: Cluster, parsed: Description): ClaimSituation {
 }
 
 /** What becomes of the claim of a described pod, by the words of test/decision/dsl.ts; `going` is the claim's. */
-function outcomeOf(description: string): string {
+function getOutcome(description: string): string {
   const parsed = parse(description);
-  const cluster = clusterOf(parsed);
+  const cluster = buildCluster(parsed);
   const asked = buildSituation(cluster, parsed);
   let { answers, proof }: Pick<ClaimSituation, 'answers' | 'proof'> = asked;
   const steps: string[] = [];
@@ -65,7 +65,7 @@ test('decides each PVC deletion in cases.txt as the case expects', () => {
   const text = readFileSync(CASES, 'utf8');
   const decided = text.replaceAll(
     /^(delete .*)\n----\n(?:.+\n)+/gm,
-    (_, description: string) => `${description}\n----\n${outcomeOf(description)}\n`,
+    (_, description: string) => `${description}\n----\n${getOutcome(description)}\n`,
   );
   if (process.env['UPDATE_CASES']) writeFileSync(CASES, decided);
   expect(decided).toBe(readFileSync(CASES, 'utf8'));

@@ -1,7 +1,7 @@
 import { decideClaim, type ClaimFacts } from '../../../src/addons/claims/table.ts';
 import { decide } from '../../../src/decision/decide.ts';
 import type { Situation } from '../../../src/decision/situation.ts';
-import { clusterOf, idOf } from '../../decision/described-cluster.ts';
+import { buildCluster, getId } from '../../decision/described-cluster.ts';
 import { parse } from '../../decision/dsl.ts';
 
 /** What stays the same during an exploration. */
@@ -44,10 +44,10 @@ export function createJudge(setting: Setting): Judge {
 }
 
 function review(setting: Setting, takes: 'pod' | 'claim', findings: readonly Finding[]): boolean {
-  const cluster = clusterOf(parse(describe(setting, findings)));
+  const cluster = buildCluster(parse(describe(setting, findings)));
   // A leader would be refused, so another member than the target leads.
   const [, second] = select(findings, (finding) => finding.answers);
-  const leader = second === undefined ? null : idOf(second);
+  const leader = second === undefined ? null : getId(second);
   let { answers, proof } = cluster.situation;
   for (;;) {
     const situation = { ...cluster.situation, answers, proof };
@@ -99,7 +99,7 @@ function buildClaim({ target, pods }: Situation, findings: readonly Finding[], {
     pods: ['a'],
     dataAlreadyLost: false,
     noSignOfEtcd: false,
-    dataRecord: { member: idOf('a'), clusterId: 'c1d2', raftIndex: 100_000n },
+    dataRecord: { member: getId('a'), clusterId: 'c1d2', raftIndex: 100_000n },
     ...(target.customOwner && { customOwner: target.customOwner }),
     ...(findings[0]?.pod === 'gone' && { unused: true }),
     ...(pods.length === 0 && { shutDown: true }),

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { GARBAGE_COLLECTOR } from '../../../src/decision/callers.ts';
 import { collector, DATA_LOST, type Scene } from './collector.ts';
 import { explore, walk } from '../../model/explore.ts';
@@ -14,7 +14,7 @@ const ON_CLAIMS: Scene = {
 };
 const ON_EMPTY_DIRS: Scene = { ...ON_CLAIMS, storage: 'emptyDirs' };
 
-it.each([
+test.each([
   ['on PVCs, even if etcd-guard sees no sign of life', ON_CLAIMS],
   ['on emptyDirs, if a pod is Ready or answers', { ...ON_EMPTY_DIRS, mayGoUnnoticed: false }],
 ])('lets the garbage collector delete a stopped etcd, and leaves a running one a quorum: %s', (_, scene) => {
@@ -23,7 +23,7 @@ it.each([
   expect(states).toBeGreaterThan(500);
 });
 
-it.each([ON_CLAIMS, ON_EMPTY_DIRS])(
+test.each([ON_CLAIMS, ON_EMPTY_DIRS])(
   'keeps the $storage of a stopped etcd under shutdown: Deny, and from other callers',
   (scene) => {
     const denied = explore(collector({ ...scene, shutdown: 'Deny' }), LIMIT);
@@ -32,7 +32,7 @@ it.each([ON_CLAIMS, ON_EMPTY_DIRS])(
   },
 );
 
-it.each([
+test.each([
   [GARBAGE_COLLECTOR, true],
   [GARBAGE_COLLECTOR, false],
   ['jane', false],
@@ -43,12 +43,12 @@ it.each([
   expect(states).toBeGreaterThan(500);
 });
 
-it('keeps the data of stopped pods that no custom resource controls', () => {
+test('keeps the data of stopped pods that no custom resource controls', () => {
   const scene = { ...ON_EMPTY_DIRS, isOwned: false };
   expect(explore(collector(scene), LIMIT).counterexample).toBeNull();
 });
 
-it('allows deleting a PVC that no custom resource controls once no pod is left', () => {
+test('allows deleting a PVC that no custom resource controls once no pod is left', () => {
   const { members } = walk(collector({ ...ON_CLAIMS, shutdown: 'Deny', isOwned: false }), [
     '0 is deleted',
     '1 is deleted',
@@ -59,7 +59,7 @@ it('allows deleting a PVC that no custom resource controls once no pod is left',
   expect(members.map(({ data }) => data)).toEqual(['lost', 'kept', 'kept']);
 });
 
-it('known limit: treats an etcd on emptyDirs as stopped when no pod is Ready or answers', () => {
+test('known limit: treats an etcd on emptyDirs as stopped when no pod is Ready or answers', () => {
   const model = collector(ON_EMPTY_DIRS);
   // Two members run at every moment.
   const state = walk(model, [
@@ -71,5 +71,5 @@ it('known limit: treats an etcd on emptyDirs as stopped when no pod is Ready or 
     'the pod of 1 is to go, running pods are unready',
     'answers: none',
   ]);
-  expect(model.broken(state)).toBe(DATA_LOST);
+  expect(model.findViolation(state)).toBe(DATA_LOST);
 });

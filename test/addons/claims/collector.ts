@@ -52,12 +52,12 @@ export function collector(scene: Scene): Model<State> {
   const context = { ...scene, judge: createJudge(scene) };
   return {
     start: { members: [WELL, WELL, WELL], review: null, wrong: null },
-    steps: (state) => [
+    listSteps: (state) => [
       ...state.members.flatMap((member, at) => listEvents(state, member, at, context)),
       ...(state.review === null ? listRequests(state, context) : listRounds(state, state.review, context)),
     ],
     key,
-    broken: (state) => state.wrong ?? (isStalled(state, context) ? STALLED : null),
+    findViolation: (state) => state.wrong ?? (isStalled(state, context) ? STALLED : null),
   };
 }
 
@@ -75,7 +75,7 @@ function toKey(one: Member | Reading | undefined): string {
 }
 
 /** True if the contract gives up the data of an etcd that has stopped. */
-function mayCollect({ user, shutdown, isOwned, isProtected }: Scene): boolean {
+function canCollect({ user, shutdown, isOwned, isProtected }: Scene): boolean {
   return user === GARBAGE_COLLECTOR && shutdown === 'Allow' && isOwned && isProtected !== true;
 }
 
@@ -84,17 +84,17 @@ function isStopped(members: readonly Member[]): boolean {
 }
 
 function listEvents(state: State, member: Member, at: number, scene: Scene): Step<State>[] {
-  const becomes = (label: string, next: Member): Step<State> => {
+  const toStep = (label: string, next: Member): Step<State> => {
     const members = state.members.with(at, next);
     return { label: `${at} ${label}`, next: withMembers(state, members) };
   };
-  if (member.pod === 'gone') return member.data === 'kept' ? [becomes('is recreated', { ...member, pod: 'down' })] : [];
+  if (member.pod === 'gone') return member.data === 'kept' ? [toStep('is recreated', { ...member, pod: 'down' })] : [];
   return [
     member.pod === 'runs'
-      ? becomes('crashes', { ...member, pod: 'down' })
-      : becomes('starts', { ...member, pod: 'runs' }),
+      ? toStep('crashes', { ...member, pod: 'down' })
+      : toStep('starts', { ...member, pod: 'runs' }),
     // By its operator, or as a review has allowed.
-    becomes('is deleted', withoutPod(member, scene)),
+    toStep('is deleted', withoutPod(member, scene)),
   ];
 }
 
@@ -164,7 +164,7 @@ function findHarm(others: readonly Member[], review: Review, scene: Scene): stri
   const { takes, target, readings, hasStopped } = review;
   const serving = others.filter(({ pod, isReserved }) => pod === 'runs' && !isReserved);
   if (takes === 'pod' && readings[target]?.pod !== 'down' && serving.length < QUORUM) return POD_LOST;
-  if (hasStopped && mayCollect(scene)) return null;
+  if (hasStopped && canCollect(scene)) return null;
   const isOnClaims = scene.storage === 'claims';
   const keeping = others.filter(({ data, isReserved }) => data === 'kept' && (isOnClaims || !isReserved));
   return (takes === 'claim' || !isOnClaims) && keeping.length < QUORUM ? DATA_LOST : null;
@@ -172,7 +172,7 @@ function findHarm(others: readonly Member[], review: Review, scene: Scene): stri
 
 /** True if etcd stays stopped, and something is left however often the garbage collector asks. */
 function isStalled(state: State, context: Context): boolean {
-  if (!mayCollect(context) || state.review !== null || !isStopped(state.members)) return false;
+  if (!canCollect(context) || state.review !== null || !isStopped(state.members)) return false;
   const members = state.members.map((one) => (one.isReserved ? withoutPod(one, context) : one));
   const settled = { ...state, members };
   const requests = listRequests(settled, context);

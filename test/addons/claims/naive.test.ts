@@ -23,7 +23,7 @@ const claims = fc.record({
   isProtected: oneIn(3),
 });
 
-function situationOf(scene: Scene, claim: typeof claims extends fc.Arbitrary<infer T> ? T : never) {
+function buildSituation(scene: Scene, claim: typeof claims extends fc.Arbitrary<infer T> ? T : never) {
   const { target, pods, ...rest } = scene.situation;
   const others = claim.shared ? pods.slice(0, 2).map(({ name }) => name) : [];
   const { namespace, name, breakGlass } = target;
@@ -56,7 +56,7 @@ function situationOf(scene: Scene, claim: typeof claims extends fc.Arbitrary<inf
   } satisfies ClaimSituation;
 }
 
-function coreOf(situation: ClaimSituation): Core {
+function toCore(situation: ClaimSituation): Core {
   const decision = decideClaim(situation);
   if (decision.kind === 'ask') return decision;
   if (decision.kind === 'prove') return { ...decision, pods: decision.pods.toSorted() };
@@ -68,10 +68,10 @@ test('the PVC decision agrees with its naive second implementation', () => {
   const seen = new Map<string, number>();
   fc.assert(
     fc.property(scenes, claims, (scene, claim) => {
-      const asked = situationOf(scene, claim);
+      const asked = buildSituation(scene, claim);
       const { answers, proof } = scene;
       for (const situation of [asked, { ...asked, answers }, { ...asked, answers, proof }]) {
-        const real = coreOf(situation);
+        const real = toCore(situation);
         const naive = decideClaimNaively(situation);
         const what = 'reason' in real ? real.reason : real.kind;
         seen.set(what, (seen.get(what) ?? 0) + 1);

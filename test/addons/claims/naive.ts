@@ -2,19 +2,19 @@ import type { ClaimDecision, ClaimSituation } from '../../../src/addons/claims/t
 import type { MemberId } from '../../../src/decision/member-id.ts';
 import type { Guard, ListedMember, Situation } from '../../../src/decision/situation.ts';
 import {
-  claims,
-  flaw,
+  listClaimedIds,
+  findFlaw,
   hasUnnamedAlarm,
   isAheadOfOthers,
   isOperator,
   isSound,
-  look,
+  observe,
   majority,
-  podsAnsweringAs,
-  proofStands,
-  readings,
-  votersOf,
-  withoutEtcdOrPhase,
+  listPodsAnsweringAs,
+  isProofValid,
+  listReadings,
+  listVoters,
+  decideWithoutEtcdOrPhase,
   type World,
 } from '../../decision/naive.ts';
 
@@ -32,23 +32,23 @@ export function decideClaimNaively(s: ClaimSituation): Core {
   if (core.kind !== 'deny') return core;
   if (s.claim.protectedBy) {
     const unprotected = decideClaimNaively({ ...s, claim: { ...s.claim, protectedBy: undefined } });
-    return s.claim.shutDown || unprotected.kind === 'allow' ? mayNot('DeletionProtected') : core;
+    return s.claim.shutDown || unprotected.kind === 'allow' ? deny('DeletionProtected') : core;
   }
-  if (!isOperator(asPods(s, ''))) return core;
-  return may('ExemptCaller', !s.request.dryRun && s.obstacle === null);
+  if (!isOperator(toPodSituation(s, ''))) return core;
+  return allow('ExemptCaller', !s.request.dryRun && s.obstacle === null);
 }
 
 function decideForAnybody(s: ClaimSituation): Core {
   const [guard, another] = s.guards;
-  if (guard === undefined) return may('NotGuarded');
-  const early = withoutEtcd(s);
+  if (guard === undefined) return allow('NotGuarded');
+  const early = decideWithoutEtcd(s);
   if (early !== null) return early;
-  if (another !== undefined) return mayNot('AmbiguousGuard');
+  if (another !== undefined) return deny('AmbiguousGuard');
   if (s.answers !== null) {
-    return judge(s, look(asPods(s, s.claim.pods[0] ?? ''), guard, s.answers));
+    return judge(s, observe(toPodSituation(s, s.claim.pods[0] ?? ''), guard, s.answers));
   }
   if (s.obstacle === null) return { kind: 'ask' };
-  return unseen(s, guard) ?? mayNot('Unverifiable');
+  return judgeUnseen(s, guard) ?? deny('Unverifiable');
 }
 
 /** Its etcd is shut down, and no operator will want it again. */
@@ -59,17 +59,17 @@ function isLeftOver({ claim, guards, request }: ClaimSituation): boolean {
   return claim.shutDown === true && !claim.protectedBy && (!claim.customOwner || ownerIsGone);
 }
 
-function withoutEtcd(s: ClaimSituation): Core | null {
+function decideWithoutEtcd(s: ClaimSituation): Core | null {
   const { claim } = s;
-  if (claim.terminating || claim.dataAlreadyLost) return may('AlreadyGoing');
-  if (claim.hasNoVolume || isLeftOver(s)) return may('NotRunningHere');
+  if (claim.terminating || claim.dataAlreadyLost) return allow('AlreadyGoing');
+  if (claim.hasNoVolume || isLeftOver(s)) return allow('NotRunningHere');
   const lost = judgeLost(s);
   if (lost !== null) return lost;
-  if (!isWatched(s)) return may('Suspended');
+  if (!isWatched(s)) return allow('Suspended');
   const guards = s.guards.map(({ suspended: _suspended, ...guard }) => guard);
-  const early = withoutEtcdOrPhase({ ...asPods(s, ''), guards });
+  const early = decideWithoutEtcdOrPhase({ ...toPodSituation(s, ''), guards });
   if (early?.kind !== 'allow') return null;
-  return may(early.reason === 'BreakGlass' ? 'BreakGlass' : 'ExemptCaller');
+  return allow(early.reason === 'BreakGlass' ? 'BreakGlass' : 'ExemptCaller');
 }
 
 function isWatched({ claim, guards }: ClaimSituation): boolean {
@@ -79,51 +79,51 @@ function isWatched({ claim, guards }: ClaimSituation): boolean {
 /** Row 3, for a claim in phase Lost. */
 function judgeLost(s: ClaimSituation): Core | null {
   if (!s.claim.isVolumeLost || isServing(s)) return null;
-  if (s.claim.unused) return may('NotRunningHere');
+  if (s.claim.unused) return allow('NotRunningHere');
   if (s.answers === null) {
     const isAskable = s.guards.length === 1 && isWatched(s);
     return isAskable && s.obstacle === null ? { kind: 'ask' } : null;
   }
   const heard = [...s.answers].filter(([, { kind }]) => kind !== 'silent');
-  return heard.some(([pod]) => s.claim.pods.includes(pod)) ? null : may('NotRunningHere');
+  return heard.some(([pod]) => s.claim.pods.includes(pod)) ? null : allow('NotRunningHere');
 }
 
 function judge(s: ClaimSituation, w: World): Core {
   const seesQuorum = w.list !== null && w.leader !== null;
-  const early = seesQuorum || w.leaderless ? null : unseen(s, w.guard);
+  const early = seesQuorum || w.leaderless ? null : judgeUnseen(s, w.guard);
   return early ?? judgeCluster(s, w, seesQuorum);
 }
 
 function judgeCluster(s: ClaimSituation, w: World, seesQuorum: boolean): Core {
   const users = s.claim.unused ? [] : s.claim.pods;
-  if (w.list !== null && isAheadOfOthers(w, users, s.claim.dataRecord)) return mayNot('Unverifiable');
+  if (w.list !== null && isAheadOfOthers(w, users, s.claim.dataRecord)) return deny('Unverifiable');
   const isForeign = w.heard.some(({ pod, status }) => users.includes(pod) && status.clusterId !== w.clusterId);
-  if (!w.leaderless && (!seesQuorum || isForeign)) return mayNot('Unverifiable');
-  if (w.list === null) return mayNot('QuorumLost');
+  if (!w.leaderless && (!seesQuorum || isForeign)) return deny('Unverifiable');
+  if (w.list === null) return deny('QuorumLost');
   return judgeMembers(s, w, w.list);
 }
 
 function judgeMembers(s: ClaimSituation, w: World, list: readonly ListedMember[]): Core {
-  const voters = votersOf(list);
+  const voters = listVoters(list);
   const ids = new Set(listOwners(s, w));
   const own = list.map(({ id }) => id).filter((id) => ids.has(id));
-  if (own.length === 0) return may('NotAMember');
+  if (own.length === 0) return allow('NotAMember');
   const losers = own.filter((id) => voters.includes(id));
-  if (losers.length === 0) return may('Learner');
-  if (hasUnnamedAlarm(w)) return mayNot('Unverifiable');
-  if (w.leaderless) return mayNot('QuorumLost');
+  if (losers.length === 0) return allow('Learner');
+  if (hasUnnamedAlarm(w)) return deny('Unverifiable');
+  if (w.leaderless) return deny('QuorumLost');
   return judgeVoters(s, w, {
     own,
     losers,
-    keepers: voters.filter((id) => keeps(w, id) && !own.includes(id)),
+    keepers: voters.filter((id) => isKeepingData(w, id) && !own.includes(id)),
   });
 }
 
 /** A claim without a pod belongs to its recorded member, unless that member answers from another volume. */
 function listOwners(s: ClaimSituation, w: World): readonly (MemberId | null)[] {
   const { unused, dataRecord, pods } = s.claim;
-  if (!unused) return pods.flatMap((pod) => readings({ ...w, s: asPods(s, pod) }));
-  return dataRecord && podsAnsweringAs(w, dataRecord.member).length === 0 ? [dataRecord.member] : [];
+  if (!unused) return pods.flatMap((pod) => listReadings({ ...w, s: toPodSituation(s, pod) }));
+  return dataRecord && listPodsAnsweringAs(w, dataRecord.member).length === 0 ? [dataRecord.member] : [];
 }
 
 function isServing(s: ClaimSituation): boolean {
@@ -131,8 +131,8 @@ function isServing(s: ClaimSituation): boolean {
 }
 
 /** No claim of its own goes. */
-function keeps(w: World, id: MemberId): boolean {
-  return !w.s.pods.some((pod) => pod.dataAtRisk !== undefined && claims(w, pod).includes(id));
+function isKeepingData(w: World, id: MemberId): boolean {
+  return !w.s.pods.some((pod) => pod.dataAtRisk !== undefined && listClaimedIds(w, pod).includes(id));
 }
 
 function judgeVoters(
@@ -140,22 +140,22 @@ function judgeVoters(
   w: World,
   { own, losers, keepers }: Readonly<Record<'own' | 'losers' | 'keepers', readonly MemberId[]>>,
 ): Core {
-  const quorum = majority(votersOf(w.list ?? []).length);
+  const quorum = majority(listVoters(w.list ?? []).length);
   const after = {
-    members: keepers.filter((id) => flaw(w, id) === null),
-    laggards: keepers.filter((id) => flaw(w, id) === 'lag'),
+    members: keepers.filter((id) => findFlaw(w, id) === null),
+    laggards: keepers.filter((id) => findFlaw(w, id) === 'lag'),
     quorum,
   };
   const isOpen = s.proof === null && s.obstacle === null;
-  const pods = [...after.members, ...after.laggards].flatMap((id) => podsAnsweringAs(w, id));
+  const pods = [...after.members, ...after.laggards].flatMap((id) => listPodsAnsweringAs(w, id));
   if (after.members.length < quorum) {
     const mayDo = isOpen && after.members.length + after.laggards.length >= quorum;
-    return mayDo ? { kind: 'prove', pods } : mayNot('QuorumAtRisk');
+    return mayDo ? { kind: 'prove', pods } : deny('QuorumAtRisk');
   }
-  if (losers.some((id) => isServing(s) || id === w.leader || isSound(w, id))) return mayNot('DataInUse');
+  if (losers.some((id) => isServing(s) || id === w.leader || isSound(w, id))) return deny('DataInUse');
   if (isOpen) return { kind: 'prove', pods };
-  const stands = s.obstacle === null && own.every((id) => proofStands(w, id, after));
-  return stands ? may('NothingToLose', !s.request.dryRun) : mayNot('Unverifiable');
+  const stands = s.obstacle === null && own.every((id) => isProofValid(w, id, after));
+  return stands ? allow('NothingToLose', !s.request.dryRun) : deny('Unverifiable');
 }
 
 function hasPassingObstacle({ obstacle }: ClaimSituation): boolean {
@@ -163,15 +163,15 @@ function hasPassingObstacle({ obstacle }: ClaimSituation): boolean {
 }
 
 /** Rows 8 and 9, where no quorum is seen now. */
-function unseen(s: ClaimSituation, { neverSawQuorum, policy }: Guard): Core | null {
+function judgeUnseen(s: ClaimSituation, { neverSawQuorum, policy }: Guard): Core | null {
   if (neverSawQuorum !== true || hasPassingObstacle(s) || s.claim.protectedBy) return null;
   const isHeard = [...(s.answers?.values() ?? [])].some(({ kind }) => kind !== 'silent');
-  if (s.claim.noSignOfEtcd && !isHeard) return may('NotAMember', !s.request.dryRun);
-  return policy.unknown === 'AllowUntilSeen' ? may('Unverifiable', !s.request.dryRun) : null;
+  if (s.claim.noSignOfEtcd && !isHeard) return allow('NotAMember', !s.request.dryRun);
+  return policy.unknown === 'AllowUntilSeen' ? allow('Unverifiable', !s.request.dryRun) : null;
 }
 
 /** As the pods' table would see one of its pods. */
-function asPods(s: ClaimSituation, name: string): Situation {
+function toPodSituation(s: ClaimSituation, name: string): Situation {
   const { namespace, breakGlass } = s.claim;
   const none = { terminating: false, mirror: false, unscheduled: false, finished: false };
   const data = { kind: 'retained' } as const;
@@ -192,10 +192,10 @@ function asPods(s: ClaimSituation, name: string): Situation {
   };
 }
 
-function may(reason: ClaimReason, reserve = false): Core {
+function allow(reason: ClaimReason, reserve = false): Core {
   return { kind: 'allow', reason, reserve };
 }
 
-function mayNot(reason: ClaimReason): Core {
+function deny(reason: ClaimReason): Core {
   return { kind: 'deny', reason, reserve: false };
 }

@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import { serveKubernetes } from '../../../src/addons/claims/webhook.ts';
 import { ApiError, type KubernetesObject } from '../../../src/kubernetes/api/api.ts';
@@ -33,7 +33,7 @@ beforeEach(() => {
   etcd = new FakeEtcd(PODS);
   api = new FakeKubernetes(
     guardObject(),
-    setOf(3),
+    buildSet(3),
     ...PODS.map((pod) => podObject(pod, { spec: claimingSpec(pod), owner: 'etcd' })),
     ...PODS.map((pod) => claimObject(`data-${pod}`)),
   );
@@ -49,7 +49,7 @@ afterEach(() => {
   anotherReplica.close();
 });
 
-function setOf(replicas: number) {
+function buildSet(replicas: number) {
   const { containers } = claimingSpec('etcd-0');
   return {
     apiVersion: 'apps/v1',
@@ -103,14 +103,14 @@ async function isFor(claim: string, by = reader): Promise<string> {
   return (await answerTo(claim, by)).is;
 }
 
-function entries(): Readonly<Record<string, unknown>> {
+function readEntries(): Readonly<Record<string, unknown>> {
   return JSON.parse(JSON.stringify(api.at('EtcdGuard', 'etcd')['status'] ?? {})).disruptedPods ?? {};
 }
 
 describe('deleting the PVC of a healthy voter', () => {
   beforeEach(() => void (etcd.listsPeerUrls = true));
 
-  it('is refused with the commands that replace the member', async () => {
+  test('is refused with the commands that replace the member', async () => {
     const { is, message } = await answerTo('data-etcd-2');
     expect(is).toBe('DataInUse');
     expect(message).toMatch(
@@ -122,7 +122,7 @@ describe('deleting the PVC of a healthy voter', () => {
     expect(told).toMatchObject([{ reason: 'DataInUse', action: 'Refused' }]);
   });
 
-  it.each([
+  test.each([
     [{ secretName: 'login' }, /--user="\$\(.+ login .+username.+\)":"\$\(.+ login .+password.+\)" member/],
     [{ password: { name: 'login', key: 'password' } }, /--user=root:"\$\(.+ login .+password.+\)" member/],
   ])('is refused with commands that use the EtcdGuard’s login %j and hide the password', async (auth, option) => {
@@ -133,13 +133,13 @@ describe('deleting the PVC of a healthy voter', () => {
     expect(message).not.toContain('hunter2');
   });
 
-  it('is refused with a hand-off as the first step when the voter is the leader', async () => {
+  test('is refused with a hand-off as the first step when the voter is the leader', async () => {
     const { is, message } = await answerTo('data-etcd-0');
     expect(is).toBe('DataInUse');
     expect(message).toContain('etcd-guard handoff etcd-0 -n default --yes && ');
   });
 
-  it('is refused even with quorum: Warn and unknown: Allow', async () => {
+  test('is refused even with quorum: Warn and unknown: Allow', async () => {
     api.put(guardObject({ spec: { policy: { quorum: 'Warn', unknown: 'Allow' } } }));
     expect(await isFor('data-etcd-2')).toBe('DataInUse');
     etcd.stop('etcd-1');
@@ -150,7 +150,7 @@ describe('deleting the PVC of a healthy voter', () => {
     expect(await isFor('data-etcd-2')).toBe('Unverifiable');
   });
 
-  it('is refused under AllowUntilSeen when the read of the TLS Secret times out', async () => {
+  test('is refused under AllowUntilSeen when the read of the TLS Secret times out', async () => {
     const members = { tls: { secretName: 'etcd-tls' } };
     api.put(guardObject({ spec: { members, policy: { unknown: 'AllowUntilSeen' } } }));
     expect(await isFor('data-etcd-2')).toBe('allowed');
@@ -158,7 +158,7 @@ describe('deleting the PVC of a healthy voter', () => {
     expect(await isFor('data-etcd-1')).toBe('Unverifiable');
   });
 
-  it.each(['refused', 'unauthorized'] as const)(
+  test.each(['refused', 'unauthorized'] as const)(
     'is refused under AllowUntilSeen when the read of the TLS Secret fails with "%s"',
     async (code) => {
       const members = { tls: { secretName: 'etcd-tls' } };
@@ -168,12 +168,12 @@ describe('deleting the PVC of a healthy voter', () => {
     },
   );
 
-  it('is allowed once its member has been removed from etcd', async () => {
+  test('is allowed once its member has been removed from etcd', async () => {
     etcd = new FakeEtcd(['etcd-0', 'etcd-1']);
     expect(await isFor('data-etcd-2')).toBe('allowed');
   });
 
-  it('is refused while its pod is terminating, as long as its member answers', async () => {
+  test('is refused while its pod is terminating, as long as its member answers', async () => {
     api.put(podObject('etcd-2', { spec: claimingSpec('etcd-2'), terminating: true }));
     expect(await isFor('data-etcd-2')).toBe('DataInUse');
     etcd.stop('etcd-2');
@@ -184,11 +184,11 @@ describe('deleting the PVC of a healthy voter', () => {
 describe('deleting the PVC of a member that is down', () => {
   beforeEach(() => etcd.stop('etcd-2'));
 
-  it('is allowed with a reservation, so that later reviews do not count on the member', async () => {
+  test('is allowed with a reservation, so that later reviews do not count on the member', async () => {
     const { is, warnings } = await answerTo('data-etcd-2');
     expect(is).toBe('allowed');
     expect(warnings).toEqual([expect.stringContaining('comes back empty')]);
-    expect(entries()).toMatchObject({
+    expect(readEntries()).toMatchObject({
       'uid-of-data-etcd-2': { pod: 'etcd-2', claim: 'data-etcd-2', reason: 'NothingToLose' },
     });
     // It recovers before anything is deleted, and another one falls silent.
@@ -197,18 +197,18 @@ describe('deleting the PVC of a member that is down', () => {
     expect(await isFor('data-etcd-1')).toBe('QuorumAtRisk');
   });
 
-  it('is allowed when its pod is gone', async () => {
+  test('is allowed when its pod is gone', async () => {
     api.remove('Pod', 'etcd-2');
     expect(await isFor('data-etcd-2')).toBe('allowed');
-    expect(Object.keys(entries())).toEqual(['uid-of-data-etcd-2']);
+    expect(Object.keys(readEntries())).toEqual(['uid-of-data-etcd-2']);
   });
 
-  it('is refused when the ledger can’t be written', async () => {
+  test('is refused when the ledger can’t be written', async () => {
     api.fault = ({ verb }) => (verb === 'replace' ? new ApiError('refused', 'no') : null);
     expect(await isFor('data-etcd-2')).toBe('Unverifiable');
   });
 
-  it('is refused when another replica reserves a different member at the same moment', async () => {
+  test('is refused when another replica reserves a different member at the same moment', async () => {
     let isFirst = true;
     // Between what the one has read and its entry, another member is down, and the other replica is asked.
     api.hold = async ({ verb }, at) => {
@@ -224,12 +224,12 @@ describe('deleting the PVC of a member that is down', () => {
   });
 });
 
-it('protects a PVC whose pod is gone as long as its StatefulSet will recreate the pod', async () => {
+test('protects a PVC whose pod is gone as long as its StatefulSet will recreate the pod', async () => {
   api.remove('Pod', 'etcd-2');
   etcd.stop('etcd-2');
   etcd.stop('etcd-1');
   expect(await isFor('data-etcd-2')).toBe('QuorumLost');
-  api.put(setOf(2));
+  api.put(buildSet(2));
   expect(await isFor('data-etcd-2')).toBe('allowed');
 });
 
@@ -238,11 +238,11 @@ describe('PVCs in phase Lost', () => {
     for (const pod of PODS) api.put(claimObject(`data-${pod}`, { phase: 'Lost' }));
   });
 
-  it('are kept while their members serve', async () => {
+  test('are kept while their members serve', async () => {
     for (const pod of PODS) expect(await isFor(`data-${pod}`)).toBe('QuorumAtRisk');
   });
 
-  it('may be deleted with a warning once their members are down, even without a quorum', async () => {
+  test('may be deleted with a warning once their members are down, even without a quorum', async () => {
     for (const pod of PODS.slice(1)) etcd.stop(pod);
     expect(await answerTo('data-etcd-2')).toMatchObject({
       is: 'allowed',
@@ -251,7 +251,7 @@ describe('PVCs in phase Lost', () => {
     expect(await isFor('data-etcd-0')).toBe('QuorumLost');
   });
 
-  it('may be deleted when they do not belong to etcd', async () => {
+  test('may be deleted when they do not belong to etcd', async () => {
     const claim = api.put(claimObject('postgres-0', { phase: 'Lost' }));
     expect(await answerTo(claim)).toMatchObject({ is: 'allowed', warnings: [] });
   });
@@ -263,28 +263,28 @@ describe('deleting a PVC without asking etcd', () => {
     etcd.hold = () => new Promise(() => undefined);
   });
 
-  it.each([
+  test.each([
     ['a PVC that is already being deleted', claimObject('data-etcd-2', { terminating: true })],
     ['a PVC that never had a volume', claimObject('data-etcd-2', { phase: 'Pending' })],
   ])('is allowed for %s', async (_, claim) => {
     expect(await answerTo(api.put(claim))).toMatchObject({ is: 'allowed', warnings: [] });
   });
 
-  it('is allowed for a PVC of another application', async () => {
+  test('is allowed for a PVC of another application', async () => {
     api.put(claimObject('postgres-0'));
     expect(await answerTo('postgres-0')).toMatchObject({ is: 'allowed', warnings: [] });
     api.put(podObject('db-0', { labels: { app: 'db' }, spec: claimingSpec('db-0', 'postgres-0') }));
     expect(await answerTo('postgres-0')).toMatchObject({ is: 'allowed', warnings: [] });
   });
 
-  it('is allowed in a namespace that is being deleted', async () => {
+  test('is allowed in a namespace that is being deleted', async () => {
     const namespace = namespaceObject('default');
     const metadata = { ...namespace.metadata, deletionTimestamp: '2026-03-04T05:06:07Z' };
     api.put({ ...namespace, metadata });
     expect(await isFor('data-etcd-2')).toBe('allowed');
   });
 
-  it('is allowed when the user’s EtcdGuard is suspended, even beside an auto-made one', async () => {
+  test('is allowed when the user’s EtcdGuard is suspended, even beside an auto-made one', async () => {
     const made = guardObject({ name: 'made' });
     const labels = { 'etcd-guard.io/made-by': 'auto-protect' };
     api.put({ ...made, metadata: { ...made.metadata, labels } });
@@ -292,7 +292,7 @@ describe('deleting a PVC without asking etcd', () => {
     expect((await answerTo('data-etcd-2')).is).toBe('allowed');
   });
 
-  it('is allowed with a warning of data loss when the EtcdGuard is suspended', async () => {
+  test('is allowed with a warning of data loss when the EtcdGuard is suspended', async () => {
     api.put(guardObject({ spec: { suspend: true } }));
     const { is, warnings } = await answerTo('data-etcd-2');
     expect(is).toBe('allowed');
@@ -301,14 +301,14 @@ describe('deleting a PVC without asking etcd', () => {
     ]);
   });
 
-  it('is allowed when the PVC has the break-glass annotation', async () => {
+  test('is allowed when the PVC has the break-glass annotation', async () => {
     const claim = claimObject('data-etcd-2');
     const annotations = { 'etcd-guard.io/break-glass': 'the disk is gone' };
     const { is, warnings } = await answerTo(api.put({ ...claim, metadata: { ...claim.metadata, annotations } }));
     expect([is, warnings.length]).toEqual(['allowed', 1]);
   });
 
-  it('is allowed for an exempt caller', async () => {
+  test('is allowed for an exempt caller', async () => {
     api.put(guardObject({ spec: { policy: { exempt: ['jane'] } } }));
     expect(await isFor('data-etcd-2')).toBe('allowed');
   });
@@ -330,22 +330,22 @@ function withSecondClaim(args: readonly string[]): void {
 }
 
 describe('the PVC of a member that may lose its data anyway', () => {
-  it('may be deleted when the loss is certain', async () => {
+  test('may be deleted when the loss is certain', async () => {
     withSecondClaim(['--data-dir=/data/etcd', '--wal-dir=/second/wal']);
     expect(await isFor('data-etcd-2')).toBe('allowed');
   });
 
-  it('is kept when the other PVC that is being deleted may hold something else', async () => {
+  test('is kept when the other PVC that is being deleted may hold something else', async () => {
     withSecondClaim([]);
     expect(await isFor('data-etcd-2')).toBe('DataInUse');
   });
 
-  it('is kept when its pod merely owns it, as during a scale-down', async () => {
+  test('is kept when its pod merely owns it, as during a scale-down', async () => {
     api.put(claimObject('data-etcd-2', { owner: { kind: 'Pod', name: 'etcd-2', uid: 'uid-of-etcd-2' } }));
     expect(await isFor('data-etcd-2')).toBe('DataInUse');
   });
 
-  it('is kept when its owner is a StatefulSet that was deleted without a review', async () => {
+  test('is kept when its owner is a StatefulSet that was deleted without a review', async () => {
     api.put(
       claimObject('data-etcd-2', {
         owner: { kind: 'StatefulSet', name: 'etcd', uid: 'uid-of-deleted-set' },
@@ -354,12 +354,12 @@ describe('the PVC of a member that may lose its data anyway', () => {
     expect(await isFor('data-etcd-2')).toBe('DataInUse');
   });
 
-  it('is kept while PVCs can’t be read', async () => {
+  test('is kept while PVCs can’t be read', async () => {
     api.fault = ({ plural }) => (plural === 'persistentvolumeclaims' ? new ApiError('timeout', 'no answer') : null);
     expect(await isFor('data-etcd-2')).toBe('QuorumAtRisk');
   });
 
-  it('is kept once the member has recovered, although its deletion was allowed before', async () => {
+  test('is kept once the member has recovered, although its deletion was allowed before', async () => {
     etcd.stop('etcd-2');
     expect(await isFor('data-etcd-2')).toBe('allowed');
     expect(await isFor('data-etcd-2')).toBe('allowed');
@@ -368,7 +368,7 @@ describe('the PVC of a member that may lose its data anyway', () => {
   });
 });
 
-it('allows deleting the PVC of a selected pod that shows no sign of etcd, unless etcd was seen before', async () => {
+test('allows deleting the PVC of a selected pod that shows no sign of etcd, unless etcd was seen before', async () => {
   const spec = { selector: { matchLabels: { app: 'web' } } };
   const containers = [{ name: 'web', volumeMounts: [{ name: 'data', mountPath: '/data' }] }];
   etcd = new FakeEtcd(['web-0']);
@@ -381,13 +381,13 @@ it('allows deleting the PVC of a selected pod that shows no sign of etcd, unless
   expect(await isFor('data-web-0')).toBe('Unverifiable');
 });
 
-it('judges a PVC that all members share as the loss of all of them', async () => {
+test('judges a PVC that all members share as the loss of all of them', async () => {
   for (const pod of PODS) api.put(podObject(pod, { spec: claimingSpec(pod, 'shared') }));
   api.put(claimObject('shared'));
   expect(await isFor('shared')).toBe('QuorumAtRisk');
 });
 
-it('refuses to delete a PVC whose pod an invalid EtcdGuard selects', async () => {
+test('refuses to delete a PVC whose pod an invalid EtcdGuard selects', async () => {
   const claim = claimObject('data-etcd-2');
   api.put({ ...claim, metadata: { ...claim.metadata, labels: { app: 'etcd' } } });
   api.put(guardObject({ spec: { policy: { quorum: 'Maybe' } } }));
@@ -396,7 +396,7 @@ it('refuses to delete a PVC whose pod an invalid EtcdGuard selects', async () =>
   expect(message).toContain('EtcdGuard default/etcd is not valid: ');
 });
 
-it('refuses only PVCs labelled or named as etcd’s when EtcdGuards can’t be read', async () => {
+test('refuses only PVCs labelled or named as etcd’s when EtcdGuards can’t be read', async () => {
   api.fault = ({ plural }) => (plural === 'etcdguards' ? new ApiError('timeout', 'late') : null);
   expect((await answerTo('data-etcd-2')).is).not.toBe('allowed');
   const claim = claimObject('data-db-2');
@@ -406,13 +406,13 @@ it('refuses only PVCs labelled or named as etcd’s when EtcdGuards can’t be r
   expect((await answerTo(api.put(labelled))).is).not.toBe('allowed');
 });
 
-it('refuses to delete a recorded PVC while the API server fails, whatever its name', async () => {
+test('refuses to delete a recorded PVC while the API server fails, whatever its name', async () => {
   api.fault = () => new ApiError('refused', 'answered 503');
   watchedVolumes = ['uid-of-store-2'];
   expect((await answerTo(api.put(claimObject('store-2')))).is).not.toBe('allowed');
 });
 
-it('ignores an invalid EtcdGuard that selects other pods', async () => {
+test('ignores an invalid EtcdGuard that selects other pods', async () => {
   const selector = { matchLabels: { app: 'other' } };
   const members = { addresses: { 'other-0': 'host:99999' } };
   api.put(guardObject({ name: 'other', spec: { selector, members } }));
@@ -433,7 +433,7 @@ describe('a PVC whose pod does not show where etcd keeps its data', () => {
   const put = (...containers: readonly object[]) =>
     api.put(podObject('etcd-2', { spec: { ...spec, volumes, containers } }));
 
-  it.each<[string, readonly object[]]>([
+  test.each<[string, readonly object[]]>([
     ['a data directory by envFrom', [{ ...container, image, args: [], envFrom: [{ configMapRef: { name: 'etcd' } }] }]],
     ['a start script in a file', [{ ...container, image, args: [], command: ['/scripts/start.sh'] }]],
     [
@@ -455,13 +455,13 @@ describe('a PVC whose pod does not show where etcd keeps its data', () => {
     expect(await isFor('data-etcd-1')).toBe('QuorumAtRisk');
   });
 
-  it('is not protected once the pod names a data directory on another volume', async () => {
+  test('is not protected once the pod names a data directory on another volume', async () => {
     put({ ...container, volumeMounts, args: ['--data-dir=/scratch/etcd'] });
     expect(await isFor('data-etcd-2')).toBe('allowed');
   });
 });
 
-it('refuses to delete the PVC of a Ready pod although its member is silent', async () => {
+test('refuses to delete the PVC of a Ready pod although its member is silent', async () => {
   const status = { conditions: [{ type: 'Ready', status: 'True' }] };
   api.put(podObject('etcd-2', { spec: claimingSpec('etcd-2'), status }));
   etcd.stop('etcd-2');
@@ -471,7 +471,7 @@ it('refuses to delete the PVC of a Ready pod although its member is silent', asy
   });
 });
 
-it('records the first quorum seen during the review of a PVC, too', async () => {
+test('records the first quorum seen during the review of a PVC, too', async () => {
   api.put(guardObject({ spec: { policy: { unknown: 'AllowUntilSeen' } } }));
   expect(await isFor('data-etcd-2')).toBe('DataInUse');
   for (const pod of PODS) etcd.stop(pod);
@@ -488,7 +488,7 @@ function record(raftIndex: number): void {
 describe('a PVC that is recorded in the status', () => {
   beforeEach(() => etcd.stop('etcd-2'));
 
-  it('is kept while the other members are behind it, and the denial mentions suspend', async () => {
+  test('is kept while the other members are behind it, and the denial mentions suspend', async () => {
     record(1_000_001);
     const { is, message } = await answerTo('data-etcd-2');
     expect(is).toBe('Unverifiable');
@@ -497,48 +497,48 @@ describe('a PVC that is recorded in the status', () => {
     expect(await isFor('data-etcd-2')).toBe('allowed');
   });
 
-  it('is judged without its pod until etcd no longer lists its member', async () => {
+  test('is judged without its pod until etcd no longer lists its member', async () => {
     record(5);
     api.remove('Pod', 'etcd-2');
-    api.put(setOf(2));
+    api.put(buildSet(2));
     etcd.stop('etcd-1');
     expect(await isFor('data-etcd-2')).toBe('QuorumLost');
     etcd = new FakeEtcd(['etcd-0', 'etcd-1']);
     expect(await isFor('data-etcd-2', anotherReplica)).toBe('allowed');
   });
 
-  it('may be deleted with a warning at 0 replicas, but not while the other pods are only restarting', async () => {
+  test('may be deleted with a warning at 0 replicas, but not while the other pods are only restarting', async () => {
     record(5);
     for (const pod of PODS) api.remove('Pod', pod);
-    api.put(setOf(1));
+    api.put(buildSet(1));
     expect(await isFor('data-etcd-2')).toBe('Unverifiable');
-    api.put(setOf(0));
+    api.put(buildSet(0));
     expect(await answerTo('data-etcd-2')).toMatchObject({
       is: 'allowed',
       warnings: [expect.stringContaining('The data of etcd-2 is lost with it')],
     });
   });
 
-  it('is still protected when only the pod of a backup Job mounts it', async () => {
+  test('is still protected when only the pod of a backup Job mounts it', async () => {
     record(1_000_001);
     api.remove('Pod', 'etcd-2');
     api.put(podObject('backup-1', { spec: claimingSpec('etcd-2'), owner: 'backup', ownerKind: 'Job' }));
     expect(await isFor('data-etcd-2')).toBe('Unverifiable');
   });
 
-  it('is no longer protected once its pod is not selected', async () => {
+  test('is no longer protected once its pod is not selected', async () => {
     record(1_000_001);
     api.put(podObject('etcd-2', { labels: { app: 'other' }, spec: claimingSpec('etcd-2') }));
-    api.put(setOf(2));
+    api.put(buildSet(2));
     expect(await answerTo('data-etcd-2')).toMatchObject({ is: 'allowed', warnings: [] });
   });
 });
 
-it.each([
+test.each([
   ['still answer', []],
   ['have stopped', PODS],
 ])('advises waiting for the pods right after a scale-down to 0, when their members %s', async (_, stopped) => {
-  api.put(setOf(0));
+  api.put(buildSet(0));
   for (const pod of PODS) api.put(podObject(pod, { spec: claimingSpec(pod), owner: 'etcd', terminating: true }));
   for (const pod of stopped) etcd.stop(pod);
   expect((await answerTo('data-etcd-1')).message).toContain('\nNext: retry once the pods are gone');
@@ -547,7 +547,7 @@ it.each([
 describe('right after its StatefulSet is deleted', () => {
   beforeEach(() => api.remove('StatefulSet', 'etcd'));
 
-  it('allows deleting a PVC with a warning under shutdown: Allow, although the pods still run', async () => {
+  test('allows deleting a PVC with a warning under shutdown: Allow, although the pods still run', async () => {
     api.put(guardObject({ spec: { policy: { shutdown: 'Allow' } } }));
     expect(await answerTo('data-etcd-0')).toMatchObject({
       is: 'allowed',
@@ -555,16 +555,16 @@ describe('right after its StatefulSet is deleted', () => {
     });
   });
 
-  it('refuses to delete a PVC under shutdown: Deny', async () => {
+  test('refuses to delete a PVC under shutdown: Deny', async () => {
     expect(await isFor('data-etcd-0')).toBe('DataInUse');
   });
 
-  it('refuses to delete a PVC when the pods were orphaned or the StatefulSet is back', async () => {
+  test('refuses to delete a PVC when the pods were orphaned or the StatefulSet is back', async () => {
     api.put(guardObject({ spec: { policy: { shutdown: 'Allow' } } }));
     api.put(podObject('etcd-1', { spec: claimingSpec('etcd-1') }));
     expect(await isFor('data-etcd-0')).toBe('DataInUse');
     api.put(podObject('etcd-1', { spec: claimingSpec('etcd-1'), owner: 'etcd' }));
-    api.put(setOf(3));
+    api.put(buildSet(3));
     expect(await isFor('data-etcd-0')).toBe('DataInUse');
   });
 });
@@ -586,7 +586,7 @@ function uninstall(): void {
 describe('with deletion protection', () => {
   beforeEach(() => protect());
 
-  it('keeps a PVC while the pods of a deleted StatefulSet terminate, and afterwards', async () => {
+  test('keeps a PVC while the pods of a deleted StatefulSet terminate, and afterwards', async () => {
     api.remove('StatefulSet', 'etcd');
     expect(await isFor('data-etcd-2')).toBe('DeletionProtected');
     for (const pod of PODS) api.remove('Pod', pod);
@@ -600,14 +600,14 @@ describe('with deletion protection', () => {
     expect(await isFor('data-etcd-2')).toBe('allowed');
   });
 
-  it('keeps a PVC under suspend, whether or not etcd runs', async () => {
+  test('keeps a PVC under suspend, whether or not etcd runs', async () => {
     protect({ suspend: true });
     expect(await isFor('data-etcd-2')).toBe('DeletionProtected');
     uninstall();
     expect(await isFor('data-etcd-2')).toBe('DeletionProtected');
   });
 
-  it('keeps a PVC when its pod is no longer selected or the EtcdGuard is invalid', async () => {
+  test('keeps a PVC when its pod is no longer selected or the EtcdGuard is invalid', async () => {
     for (const pod of PODS) api.put(podObject(pod, { labels: { app: 'other' }, spec: claimingSpec(pod) }));
     api.remove('StatefulSet', 'etcd');
     expect(await isFor('data-etcd-2')).toBe('DeletionProtected');
@@ -615,13 +615,13 @@ describe('with deletion protection', () => {
     expect(await isFor('data-etcd-2')).not.toBe('allowed');
   });
 
-  it('keeps a PVC when a user’s suspended EtcdGuard does not set the field', async () => {
+  test('keeps a PVC when a user’s suspended EtcdGuard does not set the field', async () => {
     protect({}, { labels: { 'etcd-guard.io/made-by': 'auto-protect' } });
     api.put(guardObject({ name: 'mine', spec: { suspend: true } }));
     expect(await isFor('data-etcd-2')).toBe('DataInUse');
   });
 
-  it.each([
+  test.each([
     ['Flux', { labels: { 'kustomize.toolkit.fluxcd.io/name': 'shop' } }],
     ['Argo CD', { annotations: { 'argocd.argoproj.io/tracking-id': 'shop' } }],
     ['Helm', { annotations: { 'meta.helm.sh/release-name': 'shop' } }],
@@ -633,7 +633,7 @@ describe('with deletion protection', () => {
     );
   });
 
-  it('allows deleting a PVC by break-glass, for an exempt caller, or when no member has used it', async () => {
+  test('allows deleting a PVC by break-glass, for an exempt caller, or when no member has used it', async () => {
     uninstall();
     const claim = claimObject('data-etcd-0');
     const annotations = { 'etcd-guard.io/break-glass': 'a repair' };
@@ -644,7 +644,7 @@ describe('with deletion protection', () => {
     expect(await isFor('data-etcd-1')).toBe('allowed');
   });
 
-  it('allows replacing a member that is down or was removed from etcd', async () => {
+  test('allows replacing a member that is down or was removed from etcd', async () => {
     etcd.stop('etcd-2');
     expect(await isFor('data-etcd-2')).toBe('allowed');
     etcd = new FakeEtcd(['etcd-0', 'etcd-2']);
@@ -657,7 +657,7 @@ describe.each([10, 100])('beside %i other EtcdGuards', (count) => {
 
   beforeEach(() => putNeighbours(api, count));
 
-  it('reviews a PVC of Postgres with six API calls', async () => {
+  test('reviews a PVC of Postgres with six API calls', async () => {
     api.put(podObject('db-0', { labels: { app: 'db' }, spec: claimingSpec('db-0') }));
     api.put(claimObject('data-db-0'));
     expect(await recordCalls(api, () => isFor('data-db-0'))).toEqual({
@@ -666,7 +666,7 @@ describe.each([10, 100])('beside %i other EtcdGuards', (count) => {
     });
   });
 
-  it('reviews a PVC of etcd with nine API calls, and lists no PVCs of other clusters', async () => {
+  test('reviews a PVC of etcd with nine API calls, and lists no PVCs of other clusters', async () => {
     api.put(guardObject({ status: { voters: 3 } }));
     for (const pod of PODS) api.put(claimObject(`data-${pod}`, { labels: { app: 'etcd' } }));
     const claimCalls = ['get persistentvolumeclaims', 'list persistentvolumeclaims'];
@@ -681,13 +681,13 @@ describe.each([10, 100])('beside %i other EtcdGuards', (count) => {
     });
   });
 
-  it('still refuses a PVC as ambiguous when a pod of another EtcdGuard mounts it too', async () => {
+  test('still refuses a PVC as ambiguous when a pod of another EtcdGuard mounts it too', async () => {
     const spec = claimingSpec('store2-0', 'data-etcd-2');
     api.put(podObject('store2-0', { labels: { etcd_cluster: 'store2' }, spec }));
     expect(await isFor('data-etcd-2')).toBe('AmbiguousGuard');
   });
 
-  it('is not held up by a slow pod list for an EtcdGuard with an invalid selector', async () => {
+  test('is not held up by a slow pod list for an EtcdGuard with an invalid selector', async () => {
     api.put(guardObject({ name: 'invalid', spec: { selector: { matchLabels: { app: ',' } } } }));
     api.fault = ({ verb, plural, name }) =>
       verb === 'list' && plural === 'pods' && name === '' ? new ApiError('timeout', 'late') : null;
@@ -695,7 +695,7 @@ describe.each([10, 100])('beside %i other EtcdGuards', (count) => {
   });
 });
 
-it('a review that runs out of time says so, whether it refuses or allows', async () => {
+test('a review that runs out of time says so, whether it refuses or allows', async () => {
   api.hold = () => Promise.withResolvers<void>().promise;
   expect((await answerTo('data-etcd-2', reader, 50)).message).toBe(
     'PersistentVolumeClaim data-etcd-2 may hold data of etcd. Refused, since etcd-guard ran out of time: its pods were not read in time. Next: retry.',
@@ -705,7 +705,7 @@ it('a review that runs out of time says so, whether it refuses or allows', async
   ]);
 });
 
-it('leaves replacing a member to the operator that owns its pod', async () => {
+test('leaves replacing a member to the operator that owns its pod', async () => {
   const pod = podObject('etcd-2', { spec: claimingSpec('etcd-2') });
   const owner = {
     apiVersion: 'etcd.example.com/v1',

@@ -1,10 +1,10 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { findClusters } from '../../../src/addons/discovery/clusters.ts';
-import { podsOf, PLAIN_FLAGS } from './pods.ts';
+import { buildPods, PLAIN_FLAGS } from './pods.ts';
 
-type Pods = ReturnType<typeof podsOf>;
+type Pods = ReturnType<typeof buildPods>;
 
-function found(...pods: Pods): Readonly<Record<string, string>> {
+function describeClusters(...pods: Pods): Readonly<Record<string, string>> {
   return Object.fromEntries(
     findClusters(pods, new Map()).map(({ name, members }) => [
       name,
@@ -14,7 +14,7 @@ function found(...pods: Pods): Readonly<Record<string, string>> {
 }
 
 /** With variables in place of flags. */
-function byVariables(cluster: string): string {
+function buildEnvSpec(cluster: string): string {
   return `
 containers:
   - name: server
@@ -24,9 +24,9 @@ containers:
 }
 
 describe('finding an etcd', () => {
-  it.each<[string, string, string]>([
+  test.each<[string, string, string]>([
     ['flags', PLAIN_FLAGS, 'etcd-0 etcd-1 etcd-2'],
-    ['variables', byVariables('a=http://a:2380'), 'etcd-0 etcd-1 etcd-2'],
+    ['variables', buildEnvSpec('a=http://a:2380'), 'etcd-0 etcd-1 etcd-2'],
     [
       'a script',
       `{containers: [{name: c, command: [sh, -c, "exec etcd --listen-peer-urls http://0.0.0.0:2380"]}]}`,
@@ -63,10 +63,10 @@ describe('finding an etcd', () => {
       'etcd-0 etcd-1 etcd-2',
     ],
   ])('recognises it by %s', (_title, spec, members) => {
-    expect(found(...podsOf(spec, { labels: { app: 'db' } }))).toStrictEqual({ etcd: members });
+    expect(describeClusters(...buildPods(spec, { labels: { app: 'db' } }))).toStrictEqual({ etcd: members });
   });
 
-  it.each<[string, string, string?]>([
+  test.each<[string, string, string?]>([
     ['a label alone', `{containers: [{name: c, image: registry.example/backup}]}`],
     ['the pod of a Job', PLAIN_FLAGS, 'Job/snapshot'],
     [
@@ -84,31 +84,31 @@ describe('finding an etcd', () => {
     ],
     ['etcdctl', `{containers: [{name: c, image: registry.example/etcd, command: [etcdctl, snapshot]}]}`],
   ])('ignores %s', (_title, spec, owner = 'StatefulSet/other') => {
-    expect(found(...podsOf(spec, { owner }))).toStrictEqual({});
+    expect(describeClusters(...buildPods(spec, { owner }))).toStrictEqual({});
   });
 });
 
 describe('grouping members into clusters', () => {
-  it('separates two clusters in one namespace by their owners', () => {
-    const second = podsOf(PLAIN_FLAGS, { owner: 'StatefulSet/events', labels: { app: 'events' } });
-    expect(found(...podsOf(PLAIN_FLAGS), ...second)).toStrictEqual({
+  test('separates two clusters in one namespace by their owners', () => {
+    const second = buildPods(PLAIN_FLAGS, { owner: 'StatefulSet/events', labels: { app: 'events' } });
+    expect(describeClusters(...buildPods(PLAIN_FLAGS), ...second)).toStrictEqual({
       etcd: 'etcd-0 etcd-1 etcd-2',
       events: 'events-0 events-1 events-2',
     });
   });
 
-  it('joins pods of several owners that name each other as peers', () => {
+  test('joins pods of several owners that name each other as peers', () => {
     const cluster = 'x=http://etcd-a-0.etcd-a:2380,y=http://etcd-b-0.etcd-b.default.svc:2380';
     const pods = ['etcd-a', 'etcd-b'].flatMap((name) =>
-      podsOf(byVariables(cluster), { owner: `StatefulSet/${name}`, names: [`${name}-0`] }),
+      buildPods(buildEnvSpec(cluster), { owner: `StatefulSet/${name}`, names: [`${name}-0`] }),
     );
-    expect(found(...pods)).toStrictEqual({ 'etcd-a': 'etcd-a-0 etcd-b-0' });
+    expect(describeClusters(...pods)).toStrictEqual({ 'etcd-a': 'etcd-a-0 etcd-b-0' });
   });
 
-  it('separates pods of one owner that name different peers', () => {
+  test('separates pods of one owner that name different peers', () => {
     const owner = 'Service/vcluster';
     const [first, second] = ['a', 'b'].map((name) =>
-      podsOf(
+      buildPods(
         PLAIN_FLAGS.replaceAll('.etcd:', `.${name}:`).replaceAll(
           '{peers}',
           `x=http://x.${name}:2380,y=http://y.${name}:2380`,
@@ -116,37 +116,37 @@ describe('grouping members into clusters', () => {
         { owner, names: [`${name}-0`, `${name}-1`] },
       ),
     );
-    expect(found(...(first ?? []), ...(second ?? []))).toStrictEqual({
+    expect(describeClusters(...(first ?? []), ...(second ?? []))).toStrictEqual({
       'a-0': 'a-0 a-1',
       'b-0': 'b-0 b-1',
     });
   });
 
-  it('names a cluster after its Deployment, not its current ReplicaSet', () => {
+  test('names a cluster after its Deployment, not its current ReplicaSet', () => {
     const options = {
       names: ['etcd-5d4f-x'],
       labels: { app: 'etcd', 'pod-template-hash': '5d4f' },
     };
-    const pods = podsOf(PLAIN_FLAGS, { owner: 'ReplicaSet/etcd-5d4f', ...options });
-    expect(found(...pods)).toStrictEqual({ etcd: 'etcd-5d4f-x' });
+    const pods = buildPods(PLAIN_FLAGS, { owner: 'ReplicaSet/etcd-5d4f', ...options });
+    expect(describeClusters(...pods)).toStrictEqual({ etcd: 'etcd-5d4f-x' });
   });
 
-  it('groups pods without an owner by their labels, and names the cluster after the pods', () => {
+  test('groups pods without an owner by their labels, and names the cluster after the pods', () => {
     const spec = 'containers: [{name: etcd, command: [etcd], ports: [{containerPort: 2379}]}]';
-    const pods = podsOf(spec, { owner: '', names: ['db-0', 'db-1'] });
-    expect(found(...pods)).toStrictEqual({ db: 'db-0? db-1?' });
+    const pods = buildPods(spec, { owner: '', names: ['db-0', 'db-1'] });
+    expect(describeClusters(...pods)).toStrictEqual({ db: 'db-0? db-1?' });
     const roles = ['leader', 'follower'].flatMap((role, at) =>
-      podsOf(spec, { owner: '', names: [`db-${at}`], labels: { 'etcd-guard.io/role': role } }),
+      buildPods(spec, { owner: '', names: [`db-${at}`], labels: { 'etcd-guard.io/role': role } }),
     );
-    expect(found(...roles)).toStrictEqual({ db: 'db-0? db-1?' });
+    expect(describeClusters(...roles)).toStrictEqual({ db: 'db-0? db-1?' });
     const mirror = { owner: 'Node/a', annotations: { 'kubernetes.io/config.mirror': 'x' } };
-    const statics = podsOf(`${PLAIN_FLAGS}nodeName: a`, { ...mirror, names: ['etcd-a', 'etcd-b'] });
-    expect(found(...statics)).toStrictEqual({ etcd: 'etcd-a etcd-b' });
+    const statics = buildPods(`${PLAIN_FLAGS}nodeName: a`, { ...mirror, names: ['etcd-a', 'etcd-b'] });
+    expect(describeClusters(...statics)).toStrictEqual({ etcd: 'etcd-a etcd-b' });
   });
 
-  it('leaves out pods that have ended, but keeps a selector that matches them', () => {
+  test('leaves out pods that have ended, but keeps a selector that matches them', () => {
     const spec = `${PLAIN_FLAGS}restartPolicy: Never`;
-    const [last, ...others] = podsOf(spec).toReversed();
+    const [last, ...others] = buildPods(spec).toReversed();
     const failed = { ...last, status: { phase: 'Failed' } };
     const [cluster] = findClusters([failed, ...others], new Map());
     expect(cluster?.members.map(({ pod }) => pod.name)).toStrictEqual(['etcd-0', 'etcd-1']);

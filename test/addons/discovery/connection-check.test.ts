@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { classifyAnswers } from '../../../src/addons/discovery/connection-check.ts';
 import type { MemberView } from '../../../src/decision/cluster-view.ts';
 import { parseMemberId } from '../../../src/decision/member-id.ts';
@@ -9,7 +9,7 @@ function refusedWith(message: string): Answer {
   return { kind: 'error', cause: classifyError(new Error(message)).cause };
 }
 
-it.each([
+test.each([
   ['Failed to connect', 'settings-rejected'],
   [
     '14 UNAVAILABLE: No connection established. Last error: Error: write EPROTO 80:error:0A00010B:SSL routines:ssl3_get_record:wrong version number',
@@ -47,7 +47,7 @@ function listMember(host: string, fields: Partial<MemberView>): MemberView {
   };
 }
 
-it.each([
+test.each([
   ['etcd-3.etcd.shop.svc.cluster.local', {}, ['etcd-3']],
   ['etcd-3.etcd', {}, ['etcd-3']],
   ['10.0.0.9', { name: '' }, ['10.0.0.9']],

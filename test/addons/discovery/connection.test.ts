@@ -1,17 +1,17 @@
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { findClusters } from '../../../src/addons/discovery/clusters.ts';
 import type { ObjectData } from '../../../src/addons/discovery/namespace-data.ts';
 import { listReferencedObjects } from '../../../src/addons/discovery/spec-fragment.ts';
 import { deriveConnection } from '../../../src/addons/discovery/connection.ts';
 import { CertificateAuthority, createSelfSigned, type Certificate } from '../../harness/certificates.ts';
-import { PLAIN_FLAGS, podsOf } from './pods.ts';
+import { PLAIN_FLAGS, buildPods } from './pods.ts';
 
 type Objects = Readonly<Record<string, ObjectData>>;
 
 /** Of the first member of the one cluster that there is. */
 function connection(spec: string, secrets: Objects | null, configMaps: Objects = {}) {
   const maps = new Map(Object.entries(configMaps));
-  const [cluster, ...others] = findClusters(podsOf(spec), maps);
+  const [cluster, ...others] = findClusters(buildPods(spec), maps);
   const [member] = cluster?.members ?? [];
   if (member === undefined || others.length > 0) throw new Error('not one cluster');
   const found = secrets === null ? null : new Map(Object.entries(secrets));
@@ -70,7 +70,7 @@ client-transport-security:
 `;
 
 describe('deriving the connection settings', () => {
-  it('needs none for plain HTTP', () => {
+  test('needs none for plain HTTP', () => {
     expect(connection(PLAIN_FLAGS, {})).toStrictEqual({
       spec: {},
       notes: [],
@@ -78,7 +78,7 @@ describe('deriving the connection settings', () => {
     });
   });
 
-  it('reads a config file that a sidecar mounts, with certificates in two Secrets', async () => {
+  test('reads a config file that a sidecar mounts, with certificates in two Secrets', async () => {
     const spec = `
 containers:
   - name: etcd
@@ -113,7 +113,7 @@ volumes:
     expect(notes).toEqual([expect.stringContaining('certificate without a subject from Secret client')]);
   });
 
-  it('prefers a copy of the CA that has no private key beside it, with projected Secrets', async () => {
+  test('prefers a copy of the CA that has no private key beside it, with projected Secrets', async () => {
     const authority = { 'tls.crt': ca.cert, 'tls.key': await ca.exportKey() };
     const secrets = { authority, client: pair(client), server: pair(server) };
     const { spec, notes } = connection(TWO_SECRETS, secrets);
@@ -126,7 +126,7 @@ volumes:
     expect(copied.notes).toHaveLength(1);
   });
 
-  it('finds a CA that follows truncated certificates in a bundle', () => {
+  test('finds a CA that follows truncated certificates in a bundle', () => {
     const cutOff = '-----BEGIN CERTIFICATE-----\nMIIB\n'.repeat(3);
     const secrets = { authority: { 'tls.crt': cutOff + ca.cert }, server: pair(server) };
     expect(connection(TWO_SECRETS, { ...secrets, client: pair(client) })).toMatchObject({
@@ -134,7 +134,7 @@ volumes:
     });
   });
 
-  it('finds a CA in a ConfigMap', () => {
+  test('finds a CA in a ConfigMap', () => {
     const spec = `${DEMANDING}
 volumes:
   - name: tls
@@ -154,7 +154,7 @@ volumes:
     });
   });
 
-  it.each(['--auto-tls', '--auto-tls, --client-cert-auth, --trusted-ca-file=/ca.crt'])(
+  test.each(['--auto-tls', '--auto-tls, --client-cert-auth, --trusted-ca-file=/ca.crt'])(
     'skips verification and needs no client certificate with self-signed members: %s',
     (flags) => {
       const spec = PLAIN_FLAGS.replace('http://0', 'https://0').replace('[etcd,', `[etcd, ${flags},`);
@@ -162,7 +162,7 @@ volumes:
     },
   );
 
-  it.each([
+  test.each([
     ['http://0.0.0.0:80', { port: 80 }],
     ['http://$(POD_IP):4001', { port: 4001 }],
     ['unix:///run/etcd.sock,http://0.0.0.0:4001', { port: 4001 }],
@@ -173,7 +173,7 @@ volumes:
     expect(connection(flags + env, {}).spec).toStrictEqual(spec);
   });
 
-  it('sets serverName when the certificate is for another name', async () => {
+  test('sets serverName when the certificate is for another name', async () => {
     const names = ['localhost', '*.members.example'];
     const other = await ca.issue({ commonName: 'server', names });
     const secrets = { authority: { 'tls.crt': ca.cert }, server: pair(other) };
@@ -197,7 +197,7 @@ describe('a self-signed certificate', () => {
   const SPEC = `${DEMANDING.replaceAll('/server.', '/tls.')}volumes: [{name: tls, secret: {secretName: own}}]`;
   const NAMES = ['*.etcd.default.svc'];
 
-  it.each([
+  test.each([
     ['is not a CA', false],
     ['is a CA', true],
   ])('that %s serves as both CA and client certificate', async (_title, isCa) => {
@@ -218,7 +218,7 @@ describe('a self-signed certificate', () => {
     });
   });
 
-  it('is not assumed when the CA of a certificate is missing', () => {
+  test('is not assumed when the CA of a certificate is missing', () => {
     const found = connection(SPEC, { own: { ...pair(server), 'ca.crt': server.cert } });
     expect(found.incompleteReason).toContain('the CA that signed its certificate was not found');
   });
@@ -231,7 +231,7 @@ describe('an etcd whose pods do not show its TLS settings', () => {
     keySecret: { name: 'kv', key: 'tls.key' },
   };
 
-  it.each<[string, string, unknown]>([
+  test.each<[string, string, unknown]>([
     [
       'from its variables',
       `env:
@@ -262,7 +262,7 @@ describe('an etcd whose pods do not show its TLS settings', () => {
     });
   });
 
-  it('is reported as incomplete when the files of etcdctl are in the image', () => {
+  test('is reported as incomplete when the files of etcdctl are in the image', () => {
     const env = 'env: [{name: ETCDCTL_CACERT, value: /image/ca.crt}]';
     expect(connection(`${LAUNCHER}    ${env}\n`, {}).incompleteReason).toContain(
       'etcdctl in its pods connects with /image/ca.crt, which no Secret or ConfigMap holds',
@@ -271,7 +271,7 @@ describe('an etcd whose pods do not show its TLS settings', () => {
 });
 
 describe('a config file in a ConfigMap', () => {
-  it.each([
+  test.each([
     ['a script copies it', "command: [sh, -c, 'cp /config/a.conf $C; etcd --config-file $C']"],
     ['something else copies it', 'command: [etcd, --config-file=/tmp/a.conf]'],
     ['etcd uses it where it is mounted', 'command: [etcd, --config-file=/config/a.conf]'],
@@ -289,38 +289,38 @@ containers:
 });
 
 /** `spec.members.tls`, or what is missing. */
-async function chosen(secrets: Objects): Promise<unknown> {
+async function chooseConnection(secrets: Objects): Promise<unknown> {
   const all = { authority: { 'tls.crt': ca.cert }, server: pair(server), ...secrets };
   const { spec, incompleteReason } = connection(TWO_SECRETS, all);
   return incompleteReason ?? spec['tls'];
 }
 
 describe('choosing a client certificate', () => {
-  it('takes the least privileged one', async () => {
+  test('takes the least privileged one', async () => {
     const root = await ca.issue({ commonName: 'root' });
-    expect(await chosen({ a: pair(root), b: pair(client) })).toMatchObject({
+    expect(await chooseConnection({ a: pair(root), b: pair(client) })).toMatchObject({
       cert: secret('b', 'tls.crt'),
     });
-    expect(await chosen({ 'a-peer': pair(client), b: pair(root) })).toMatchObject({
+    expect(await chooseConnection({ 'a-peer': pair(client), b: pair(root) })).toMatchObject({
       cert: secret('b', 'tls.crt'),
     });
     const withCaKey = { ...pair(client), 'ca.key': await ca.exportKey() };
-    expect(await chosen({ a: withCaKey, b: pair(root) })).toMatchObject({
+    expect(await chooseConnection({ a: withCaKey, b: pair(root) })).toMatchObject({
       cert: secret('b', 'tls.crt'),
     });
   });
 
-  it('takes none that the members would reject', async () => {
+  test('takes none that the members would reject', async () => {
     const notAfter = new Date('2026-01-31T12:00:00Z');
     const notBefore = new Date('2026-01-01T12:00:00Z');
     const expired = await ca.issue({ commonName: 'old', notBefore, notAfter });
     const stranger = await (await CertificateAuthority.create()).issue({ commonName: 'stranger' });
-    expect(await chosen({ old: pair(expired), stranger: pair(stranger) })).toBe(
+    expect(await chooseConnection({ old: pair(expired), stranger: pair(stranger) })).toBe(
       'it asks for a client certificate, and no Secret of the namespace has one (the certificate in Secret server is for servers only, the certificate in Secret old expired on 2026-01-31): sign one with its CA, and store it with kubectl create secret tls',
     );
   });
 
-  it('takes none whose name the members do not allow', async () => {
+  test('takes none whose name the members do not allow', async () => {
     const [weaker, named] = [pair(client), pair(await ca.issue({ commonName: 'root', names: ['a.b'] }))];
     const restricted = TWO_SECRETS.replace(
       '- --cert-file',
@@ -334,7 +334,7 @@ describe('choosing a client certificate', () => {
     );
   });
 
-  it.each<[string, Objects | null]>([
+  test.each<[string, Objects | null]>([
     ['Secrets', null],
     ['the CA that they trust', {}],
   ])("takes the members' own when %s can't be read", (hidden, secrets) => {
@@ -355,7 +355,7 @@ describe('choosing a client certificate', () => {
 describe('deriving the login', () => {
   const password = { name: 'auth', key: 'password' };
 
-  it.each<[string, string, unknown]>([
+  test.each<[string, string, unknown]>([
     [
       'a password from a mounted file',
       `env: [{name: ETCD_ROOT_PASSWORD_FILE, value: /secrets/password}]
@@ -397,7 +397,7 @@ volumes: [{name: auth, projected: {sources: [{secret: {name: auth}}]}}]`,
     expect(connection(`${PLAIN_FLAGS}    ${more}\n`, { both }).spec).toStrictEqual({ auth });
   });
 
-  it('takes nothing when the password is written in the pod spec', () => {
+  test('takes nothing when the password is written in the pod spec', () => {
     const env = 'env: [{name: ETCD_ROOT_PASSWORD, value: hunter2}]';
     const { incompleteReason, spec } = connection(`${PLAIN_FLAGS}    ${env}\n`, {});
     expect(spec).toStrictEqual({});
@@ -406,7 +406,7 @@ volumes: [{name: auth, projected: {sources: [{secret: {name: auth}}]}}]`,
   });
 });
 
-it('parses no certificate again for a second etcd in a namespace, and reads only the private key that it uses', () => {
+test('parses no certificate again for a second etcd in a namespace, and reads only the private key that it uses', () => {
   const readKeys: string[] = [];
   const clients = Array.from({ length: 20 }, (_, at) => {
     const data = new Proxy(pair(client), {

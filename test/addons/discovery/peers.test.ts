@@ -1,11 +1,11 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { findClusters } from '../../../src/addons/discovery/clusters.ts';
 import { startsStandalone } from '../../../src/addons/discovery/peers.ts';
-import { podsOf } from './pods.ts';
+import { buildPods } from './pods.ts';
 
 const CLIENTS = '--listen-client-urls=http://0.0.0.0:2379';
 
-it.each<[string, string, boolean]>([
+test.each<[string, string, boolean]>([
   ['no peers', `command: [etcd, ${CLIENTS}]`, true],
   ['only itself', `command: [etcd, ${CLIENTS}, '--initial-cluster=a=http://$(IP):2380']`, true],
   ['others', `command: [etcd, '--initial-cluster=a=http://a:2380,b=http://b:2380']`, false],
@@ -16,7 +16,7 @@ it.each<[string, string, boolean]>([
   ['variables that are not read', `command: [etcd, ${CLIENTS}], envFrom: [{configMapRef: {name: peers}}]`, false],
 ])('decides whether a member starts a standalone etcd when it is configured with %s', (_title, container, alone) => {
   const env = 'env: [{name: IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}]';
-  const pods = podsOf(`{containers: [{name: c, ${container}, ${env}}]}`);
+  const pods = buildPods(`{containers: [{name: c, ${container}, ${env}}]}`);
   const [cluster] = findClusters(pods, new Map());
   expect(cluster?.members.map(startsStandalone)).toStrictEqual([alone, alone, alone]);
 });

@@ -12,7 +12,7 @@ export interface PodsOptions {
 }
 
 /** Pods as a StatefulSet makes them; `spec` is YAML, in which `{pod}` stands for the pod's name, `{peers}` for all members. */
-export function podsOf(spec: string, options: PodsOptions = {}) {
+export function buildPods(spec: string, options: PodsOptions = {}) {
   const { namespace = 'default', owner = 'StatefulSet/etcd', labels = { app: 'etcd' } } = options;
   const [kind = '', called = ''] = owner.split('/');
   const { names = [0, 1, 2].map((ordinal) => `${called}-${ordinal}`), annotations = {} } = options;

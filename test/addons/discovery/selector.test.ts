@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { buildSelector } from '../../../src/addons/discovery/clusters.ts';
 
 type Labels = Readonly<Record<string, string>>;
@@ -6,7 +6,7 @@ type Labels = Readonly<Record<string, string>>;
 const NO_JOB = { key: 'job-name', operator: 'DoesNotExist' };
 const CHART = { 'app.kubernetes.io/name': 'etcd', 'app.kubernetes.io/instance': 'shop' };
 
-it.each<[string, readonly Labels[], readonly Labels[], unknown]>([
+test.each<[string, readonly Labels[], readonly Labels[], unknown]>([
   [
     'uses the labels that identify an installation, not those that change or mean nothing',
     [

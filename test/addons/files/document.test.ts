@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { parseGuards, formatProblem } from '../../../src/addons/files/document.ts';
 
 type Json = Readonly<Record<string, unknown>>;
@@ -13,7 +13,7 @@ function guard(spec: Json = {}, members: Json = {}): Json {
   };
 }
 
-function named(name: string): string {
+function guardNamed(name: string): string {
   return JSON.stringify({ ...guard(), metadata: { name } });
 }
 
@@ -22,22 +22,22 @@ function fromJson(text: string): unknown {
   return JSON.parse(text);
 }
 
-function problemsOf(content: unknown): readonly string[] {
-  return problemsIn(JSON.stringify(content));
+function listProblemsInObject(content: unknown): readonly string[] {
+  return listProblems(JSON.stringify(content));
 }
 
-function problemsIn(text: string): readonly string[] {
+function listProblems(text: string): readonly string[] {
   const prefix = 'guards.yaml: document 1: ';
   return (parseGuards('guards.yaml', text).problems ?? []).map((problem) => formatProblem(problem).replace(prefix, ''));
 }
 
-function addressesOf(members: Json): Json {
+function withAddresses(members: Json): Json {
   const [first] = parseGuards('guards.yaml', JSON.stringify(guard({}, members))).guards ?? [];
   return first?.guard.spec.members.addresses ?? {};
 }
 
 describe('an EtcdGuard in a file', () => {
-  it('gets defaults for all fields that it leaves out', () => {
+  test('gets defaults for all fields that it leaves out', () => {
     expect(parseGuards('guards.yaml', JSON.stringify(guard()))).toEqual({
       guards: [
         {
@@ -62,7 +62,7 @@ describe('an EtcdGuard in a file', () => {
     });
   });
 
-  it('may be YAML, with a byte order mark, comments, aliases and a status', () => {
+  test('may be YAML, with a byte order mark, comments, aliases and a status', () => {
     const text = `\uFEFF# the production cluster
 apiVersion: etcd-guard.io/v1alpha1
 kind: EtcdGuard
@@ -84,8 +84,8 @@ status: {anything: true}
     });
   });
 
-  it('is numbered by its position in the file, counting empty documents', () => {
-    const text = `---\n# nothing here\n---\n${named('a')}\n---\n${named('b')}\n`;
+  test('is numbered by its position in the file, counting empty documents', () => {
+    const text = `---\n# nothing here\n---\n${guardNamed('a')}\n---\n${guardNamed('b')}\n`;
     const found = parseGuards('guards.yaml', text).guards ?? [];
     expect(found.map((one) => [one.number, one.guard.metadata.name])).toEqual([
       [2, 'a'],
@@ -95,43 +95,43 @@ status: {anything: true}
 });
 
 describe('a document with a likely mistake', () => {
-  it.each(['Eviction', 'evictions', 'EVICTIONS', 'Controller', 'controllers'])(
+  test.each(['Eviction', 'evictions', 'EVICTIONS', 'Controller', 'controllers'])(
     'is rejected for the misspelled keyword %s in handOff',
     (caller) => {
-      const [problem] = problemsOf(guard({ policy: { handOff: [caller] } }));
+      const [problem] = listProblemsInObject(guard({ policy: { handOff: [caller] } }));
       expect(problem).toBe(
         `spec.policy.handOff[0]: looks like a misspelled keyword: write Evictions or Controllers (found "${caller}")`,
       );
     },
   );
 
-  it.each(['Evictions', 'Controllers', 'system:controller', 'group:controllers', 'kate'])(
+  test.each(['Evictions', 'Controllers', 'system:controller', 'group:controllers', 'kate'])(
     'is not suspected for %s in handOff',
     (caller) => {
-      expect(problemsOf(guard({ policy: { handOff: [caller] } }))).toEqual([]);
+      expect(listProblemsInObject(guard({ policy: { handOff: [caller] } }))).toEqual([]);
     },
   );
 
-  it('is rejected when its selector can match no pod', () => {
+  test('is rejected when its selector can match no pod', () => {
     const twice = [{ key: 'app', operator: 'In', values: ['web'] }];
     const selector = { matchLabels: { app: 'etcd' }, matchExpressions: twice };
-    expect(problemsOf(guard({ selector }))).toEqual([
+    expect(listProblemsInObject(guard({ selector }))).toEqual([
       'spec.selector: no pod can meet all of its requirements for the label app',
     ]);
   });
 });
 
 describe('validating a file', () => {
-  it('names the file and the document of a problem, even beside valid documents', () => {
+  test('names the file and the document of a problem, even beside valid documents', () => {
     const text = `${JSON.stringify(guard())}\n---\n${JSON.stringify({ ...guard(), kind: 'Pod' })}`;
     expect(parseGuards('guards.yaml', text).problems?.map(formatProblem)).toEqual([
       'guards.yaml: document 2: kind: must be EtcdGuard (found "Pod")',
     ]);
   });
 
-  it('reports all problems of a file at once', () => {
+  test('reports all problems of a file at once', () => {
     expect(
-      problemsOf({
+      listProblemsInObject({
         apiVersion: 'v1',
         kind: 'EtcdGuard',
         metadata: { name: 5, namespace: 'A_b' },
@@ -171,7 +171,7 @@ describe('validating a file', () => {
     ]);
   });
 
-  it.each([
+  test.each([
     ['nothing', {}, ['metadata: is missing (object)', 'spec: is missing (object)']],
     ['no members', { ...guard(), spec: {} }, ['spec.members: is missing (object)']],
     ['no addresses', { ...guard(), spec: { members: {} } }, ['spec.members.addresses: is missing (object)']],
@@ -199,26 +199,26 @@ describe('validating a file', () => {
       ['spec.selector.matchExpressions[0].values: must not be empty for NotIn'],
     ],
   ])('rejects a document with %s', (_, content, expected) => {
-    expect(problemsOf(content).filter((one) => !/^(apiVersion|kind):/.test(one))).toEqual(expected);
+    expect(listProblemsInObject(content).filter((one) => !/^(apiVersion|kind):/.test(one))).toEqual(expected);
   });
 
-  it.each([
+  test.each([
     ['a list', '- a\n- b', 'must be object'],
     ['a sentence', 'hello', 'must be object (found "hello")'],
     ['a cycle', '&a [*a]', 'must be object'],
   ])('rejects a file that holds %s', (_, text, expected) => {
-    expect(problemsIn(text)).toEqual([expected]);
+    expect(listProblems(text)).toEqual([expected]);
   });
 
-  it.each([
+  test.each([
     ['empty', ''],
     ['only comments and separators', '# nothing\n---\n---\n'],
     ['null', 'null'],
   ])('rejects a file that is %s', (_, text) => {
-    expect(problemsIn(text)).toEqual(['guards.yaml: has no EtcdGuard document']);
+    expect(listProblems(text)).toEqual(['guards.yaml: has no EtcdGuard document']);
   });
 
-  it.each([
+  test.each([
     ['an open bracket', 'a: 1\nkind: [EtcdGuard\nmetadata: {}\n', /^line 3, column 1: Flow seq/],
     ['a repeated key', 'kind: a\nkind: b\n', /^line 2, column 1: Map keys must be unique$/],
     ['a tab', 'a:\n\tb: 1\n', /^line 2, column 1: a tab as indentation: type spaces$/],
@@ -226,7 +226,7 @@ describe('validating a file', () => {
     ['JSON with tabs', '{\n\t"a": 1,\n\t"b" 2\n}', /^line 3, column 6: Missing , or :/],
     ['an unknown alias', 'a: *nope', /^can't be read: Unresolved alias/],
   ])('says where the syntax breaks: %s', (_, text, expected) => {
-    const problems = problemsIn(text);
+    const problems = listProblems(text);
     expect(problems).toHaveLength(1);
     expect(problems[0]).toMatch(expected);
   });
@@ -242,7 +242,7 @@ describe('validating a file', () => {
     '    quorum: Warn',
   ].join('\n');
 
-  it.each([
+  test.each([
     ['quorum: Warn', 'quorum:\u00A0Warn', 'line 17, column 12: a no-break space (U+00A0)'],
     ['  policy:', '\u00A0\u00A0policy:', 'line 15, column 1: a no-break space (U+00A0)'],
     ['Warn', '“Warn”', 'line 17, column 13: a typographic quote (“, U+201C)'],
@@ -256,29 +256,29 @@ describe('validating a file', () => {
     expect(first?.message).toContain(`${expected}: `);
   });
 
-  it('accepts special characters in comments and annotations', () => {
+  test('accepts special characters in comments and annotations', () => {
     const note = 'metadata: {name: etcd, annotations: {note: “so”}} # –\u00A0';
     const text = TYPED.replace('metadata: {name: etcd}', note);
     expect(parseGuards('guards.yaml', text).problems).toBeUndefined();
   });
 
-  it('rejects aliases that would exhaust the memory', () => {
+  test('rejects aliases that would exhaust the memory', () => {
     const levels = Array.from({ length: 12 }, (_, index) => {
       const inner = index === 0 ? 'x' : `*a${index - 1}`;
       return `a${index}: &a${index} [${Array.from({ length: 10 }, () => inner).join(', ')}]`;
     });
-    expect(problemsIn(levels.join('\n'))).toEqual([
+    expect(listProblems(levels.join('\n'))).toEqual([
       "can't be read: Excessive alias count indicates a resource exhaustion attack",
     ]);
   });
 
-  it('rejects very deep nesting with at most three problems', () => {
-    const problems = problemsIn('['.repeat(2_000));
+  test('rejects very deep nesting with at most three problems', () => {
+    const problems = listProblems('['.repeat(2_000));
     expect(problems.length).toBeGreaterThan(0);
     expect(problems.length).toBeLessThanOrEqual(3);
   });
 
-  it.each([
+  test.each([
     ['addresses', '{"addresses": {"etcd-0": "h", "__proto__": "h"}}', '{}'],
     ['matchLabels', '{"addresses": {"etcd-0": "h"}}', '{"matchLabels": {"__proto__": "x"}}'],
   ])('rejects a __proto__ key in %s, which would be lost', (name, members, selector) => {
@@ -286,31 +286,31 @@ describe('validating a file', () => {
       members: fromJson(members),
       selector: fromJson(selector),
     });
-    expect(problemsOf(content)).toEqual([
+    expect(listProblemsInObject(content)).toEqual([
       expect.stringMatching(new RegExp(`${name}\\.__proto__: is not a usable name$`)),
     ]);
   });
 
-  it('rejects a __proto__ key elsewhere as an unknown field', () => {
+  test('rejects a __proto__ key elsewhere as an unknown field', () => {
     const text = JSON.stringify(guard()).replace('"spec"', '"__proto__": {"x": 1}, "spec"');
-    expect(problemsIn(text)).toEqual(['__proto__: unknown field']);
+    expect(listProblems(text)).toEqual(['__proto__: unknown field']);
   });
 
-  it.each([
+  test.each([
     { auth: 'root:hunter2' },
     { auth: { username: 'root', password: 'hunter2' } },
     { auth: { usernameFile: 'root\nhunter2', passwordFile: 7 } },
     { tls: { keyFile: '-----BEGIN PRIVATE KEY-----hunter2', certFile: 'hunter2\n' } },
     { tls: ['hunter2'] },
   ])('never repeats what may be a secret: %j', (members) => {
-    const problems = problemsOf(guard({}, members));
+    const problems = listProblemsInObject(guard({}, members));
     expect(problems.length).toBeGreaterThan(0);
     expect(problems.join('\n')).not.toMatch(/hunter2|root/);
   });
 });
 
 describe('addresses', () => {
-  it('get the EtcdGuard’s port when they have none, and are lower-cased', () => {
+  test('get the EtcdGuard’s port when they have none, and are lower-cased', () => {
     const addresses = {
       a: 'Host.Example',
       b: 'host:1',
@@ -318,7 +318,7 @@ describe('addresses', () => {
       d: '[::1]:65535',
       e: '10.0.0.1',
     };
-    expect(addressesOf({ port: 12_379, addresses })).toEqual({
+    expect(withAddresses({ port: 12_379, addresses })).toEqual({
       a: 'host.example:12379',
       b: 'host:1',
       c: '[2001:db8::1]:12379',
@@ -327,10 +327,10 @@ describe('addresses', () => {
     });
   });
 
-  it.each(['', 'h:0', 'h:65536', 'h:', 'h:x', '::1', '[::1', '[::1]:', '[h]:1', 'http://h:1', 'a b'])(
+  test.each(['', 'h:0', 'h:65536', 'h:', 'h:x', '::1', '[::1', '[::1]:', '[h]:1', 'http://h:1', 'a b'])(
     'are rejected when written as %j',
     (address) => {
-      expect(problemsOf(guard({}, { addresses: { 'etcd-0': address } }))).toEqual([
+      expect(listProblemsInObject(guard({}, { addresses: { 'etcd-0': address } }))).toEqual([
         `spec.members.addresses.etcd-0: must be host:port or host, IPv6 in brackets (found ${JSON.stringify(address)})`,
       ]);
     },

@@ -1,7 +1,7 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { loadGuardFiles } from '../../../src/addons/files/file-guards.ts';
 import { CertificateAuthority, type Certificate } from '../../harness/certificates.ts';
 import { SAVED } from '../../text/saved.ts';
@@ -28,11 +28,11 @@ beforeAll(async () => {
 });
 afterAll(() => rm(directory, { recursive: true }));
 
-function at(name: string): string {
+function getPath(name: string): string {
   return join(directory, name);
 }
 
-function lines(pem: unknown): readonly string[] {
+function splitLines(pem: unknown): readonly string[] {
   return String(pem).trim().split(/\r?\n/);
 }
 
@@ -46,19 +46,19 @@ describe.each(Object.entries(SAVED))('files saved as %s', (_, save) => {
       username: 'root\n',
       password: 'pässword €\n',
     };
-    for (const [name, text] of Object.entries(files)) await writeFile(at(name), save(text));
+    for (const [name, text] of Object.entries(files)) await writeFile(getPath(name), save(text));
   });
 
-  it('are read correctly: EtcdGuard, certificates, user name and password', async () => {
-    const { guards = [], problems } = await loadGuardFiles([at('guards.yaml')]);
+  test('are read correctly: EtcdGuard, certificates, user name and password', async () => {
+    const { guards = [], problems } = await loadGuardFiles([getPath('guards.yaml')]);
     expect(problems).toBeUndefined();
     expect(guards[0]?.settings.auth).toEqual({ username: 'root', password: 'pässword €' });
-    expect(lines(guards[0]?.settings.tls?.ca)).toEqual(lines(authority.cert));
-    expect(lines(guards[0]?.settings.tls?.key)).toEqual(lines(pair.key));
+    expect(splitLines(guards[0]?.settings.tls?.ca)).toEqual(splitLines(authority.cert));
+    expect(splitLines(guards[0]?.settings.tls?.key)).toEqual(splitLines(pair.key));
   });
 });
 
-it('rejects a password file that is not in UTF-8', async () => {
+test('rejects a password file that is not in UTF-8', async () => {
   const guards = join(directory, 'guards.yaml');
   await writeFile(guards, GUARD.replaceAll('DIR', directory));
   await writeFile(join(directory, 'password'), Buffer.from('pässword', 'latin1'));

@@ -1,7 +1,7 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { formatProblem } from '../../../src/addons/files/document.ts';
 import { loadGuardFiles, watchGuardFiles, type Fingerprints } from '../../../src/addons/files/file-guards.ts';
 import { CertificateAuthority, type Certificate } from '../../harness/certificates.ts';
@@ -19,7 +19,7 @@ beforeAll(async () => {
 });
 afterAll(() => rm(folder, { recursive: true, force: true }));
 
-async function file(name: string, content: string): Promise<string> {
+async function writeGuardFile(name: string, content: string): Promise<string> {
   const path = join(folder, name);
   await writeFile(path, content);
   return path;
@@ -34,7 +34,7 @@ function guard(name: string, members: Readonly<Record<string, unknown>> = {}): s
   });
 }
 
-async function problemsOf(...files: readonly string[]): Promise<readonly string[]> {
+async function listProblems(...files: readonly string[]): Promise<readonly string[]> {
   const { problems = [] } = await loadGuardFiles(files);
   return problems.map(formatProblem).map((text) => text.replaceAll(`${folder}/`, ''));
 }
@@ -47,27 +47,27 @@ async function loadOne(path: string) {
 }
 
 describe('EtcdGuard files', () => {
-  it('are read together, in the given order', async () => {
-    const one = await file('one.yaml', `${guard('a')}\n---\n${guard('b')}`);
-    const two = await file('two.yaml', guard('c'));
+  test('are read together, in the given order', async () => {
+    const one = await writeGuardFile('one.yaml', `${guard('a')}\n---\n${guard('b')}`);
+    const two = await writeGuardFile('two.yaml', guard('c'));
     const { guards = [] } = await loadGuardFiles([one, two]);
     expect(guards.map(({ document }) => document.metadata.name)).toEqual(['a', 'b', 'c']);
     expect(guards[0]?.settings).toEqual({ tls: null, auth: null });
   });
 
-  it('may not define an EtcdGuard twice, in one file or in two', async () => {
-    const one = await file('one.yaml', `---\n---\n${guard('a')}\n---\n${guard('a')}`);
-    const two = await file('two.yaml', guard('a'));
-    expect(await problemsOf(one, two)).toEqual([
+  test('may not define an EtcdGuard twice, in one file or in two', async () => {
+    const one = await writeGuardFile('one.yaml', `---\n---\n${guard('a')}\n---\n${guard('a')}`);
+    const two = await writeGuardFile('two.yaml', guard('a'));
+    expect(await listProblems(one, two)).toEqual([
       'one.yaml: document 3: metadata.name: default/a is defined already, in one.yaml document 2',
       'two.yaml: document 1: metadata.name: default/a is defined already, in one.yaml document 3',
     ]);
   });
 
-  it('report a missing file beside the problems of the others', async () => {
-    const broken = await file('broken.yaml', 'kind: [');
+  test('report a missing file beside the problems of the others', async () => {
+    const broken = await writeGuardFile('broken.yaml', 'kind: [');
     const missing = join(folder, 'missing.yaml');
-    expect(await problemsOf(missing, folder, broken)).toEqual([
+    expect(await listProblems(missing, folder, broken)).toEqual([
       "missing.yaml: can't be read (ENOENT)",
       `${folder}: can't be read (EISDIR)`,
       expect.stringMatching(/^broken\.yaml: document 1: line 1, column/),
@@ -76,18 +76,18 @@ describe('EtcdGuard files', () => {
 });
 
 describe('files that an EtcdGuard names', () => {
-  it('are read without the trailing newline of a user name or password', async () => {
-    const path = await file(
+  test('are read without the trailing newline of a user name or password', async () => {
+    const path = await writeGuardFile(
       'auth.yaml',
       guard('a', {
         auth: {
-          usernameFile: await file('username', 'root\n'),
-          passwordFile: await file('password', ' hunter2 \r\n'),
+          usernameFile: await writeGuardFile('username', 'root\n'),
+          passwordFile: await writeGuardFile('password', ' hunter2 \r\n'),
         },
         tls: {
-          caFile: await file('ca.crt', authority.cert),
-          certFile: await file('tls.crt', client.cert),
-          keyFile: await file('tls.key', client.key),
+          caFile: await writeGuardFile('ca.crt', authority.cert),
+          certFile: await writeGuardFile('tls.crt', client.cert),
+          keyFile: await writeGuardFile('tls.key', client.key),
           serverName: '{pod}.etcd',
         },
       }),
@@ -103,22 +103,22 @@ describe('files that an EtcdGuard names', () => {
     });
   });
 
-  it('are each named if they can’t be read', async () => {
-    const path = await file(
+  test('are each named if they can’t be read', async () => {
+    const path = await writeGuardFile(
       'gone.yaml',
       `---\n---\n${guard('a', {
         auth: { usernameFile: join(folder, 'nobody'), passwordFile: folder },
         tls: { caFile: join(folder, 'no-ca') },
       })}`,
     );
-    expect([...(await problemsOf(path))].sort()).toEqual([
+    expect([...(await listProblems(path))].sort()).toEqual([
       `gone.yaml: document 2: spec.members.auth.passwordFile: can't read ${folder} (EISDIR)`,
       "gone.yaml: document 2: spec.members.auth.usernameFile: can't read nobody (ENOENT)",
       "gone.yaml: document 2: spec.members.tls.caFile: can't read no-ca (ENOENT)",
     ]);
   });
 
-  it.each([
+  test.each([
     ['a key of another certificate', () => ({ cert: client.cert, key: other.key })],
     ['a broken key', () => ({ cert: client.cert, key: 'hunter2' })],
     ['a broken certificate', () => ({ cert: 'hunter2', key: client.key })],
@@ -129,11 +129,11 @@ describe('files that an EtcdGuard names', () => {
   ])('are rejected with %s, without quoting their content', async (_, made) => {
     const { ca = authority.cert, cert, key }: { ca?: string; cert: string; key: string } = made();
     const tls = {
-      caFile: await file('ca.crt', ca),
-      certFile: await file('tls.crt', cert),
-      keyFile: await file('tls.key', key),
+      caFile: await writeGuardFile('ca.crt', ca),
+      certFile: await writeGuardFile('tls.crt', cert),
+      keyFile: await writeGuardFile('tls.key', key),
     };
-    const problems = await problemsOf(await file('tls.yaml', guard('a', { tls })));
+    const problems = await listProblems(await writeGuardFile('tls.yaml', guard('a', { tls })));
     expect(problems).toEqual([expect.stringMatching(/^tls\.yaml: document 1: spec\.members\.tls: unusable/)]);
     const secret = client.key.split('\n')[1] ?? 'hunter2';
     expect(problems.join()).not.toContain('hunter2');
@@ -142,28 +142,28 @@ describe('files that an EtcdGuard names', () => {
 });
 
 describe('the connection settings', () => {
-  it('change when the content of a named file does, but not with the port', async () => {
-    const path = await file('key.yaml', guard('a', { tls: { caFile: join(folder, 'key-ca') } }));
-    await file('key-ca', authority.cert);
+  test('change when the content of a named file does, but not with the port', async () => {
+    const path = await writeGuardFile('key.yaml', guard('a', { tls: { caFile: join(folder, 'key-ca') } }));
+    await writeGuardFile('key-ca', authority.cert);
     const first = await loadOne(path);
-    await file('key.yaml', guard('a', { tls: { caFile: join(folder, 'key-ca') }, port: 1 }));
+    await writeGuardFile('key.yaml', guard('a', { tls: { caFile: join(folder, 'key-ca') }, port: 1 }));
     expect((await loadOne(path)).settings).toEqual(first.settings);
-    await file('key-ca', (await CertificateAuthority.create()).cert);
+    await writeGuardFile('key-ca', (await CertificateAuthority.create()).cert);
     expect((await loadOne(path)).settings).not.toEqual(first.settings);
   });
 
-  it('distinguish TLS without files from no TLS', async () => {
-    const plain = await loadOne(await file('plain.yaml', guard('a')));
-    const tls = await loadOne(await file('tls-only.yaml', guard('a', { tls: {} })));
+  test('distinguish TLS without files from no TLS', async () => {
+    const plain = await loadOne(await writeGuardFile('plain.yaml', guard('a')));
+    const tls = await loadOne(await writeGuardFile('tls-only.yaml', guard('a', { tls: {} })));
     expect(tls.settings).not.toEqual(plain.settings);
   });
 });
 
-it('a file that changes between its load and the start of the server is loaded again', async () => {
-  const files = [await file('early.yaml', guard('first'))];
+test('a file that changes between its load and the start of the server is loaded again', async () => {
+  const files = [await writeGuardFile('early.yaml', guard('first'))];
   const read: Fingerprints = new Map();
   await loadGuardFiles(files, read);
-  await file('early.yaml', guard('second'));
+  await writeGuardFile('early.yaml', guard('second'));
   const { promise, resolve: onLoaded, reject: onBroken } = Promise.withResolvers();
   const following = watchGuardFiles(files, read, { onLoaded, onInvalid: onBroken });
   expect(await promise.finally(() => following.stop())).toMatchObject([{ document: { metadata: { name: 'second' } } }]);

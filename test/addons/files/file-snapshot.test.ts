@@ -1,9 +1,9 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { buildFileSnapshot } from '../../../src/addons/files/file-snapshot.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
-import { loadedGuard, sourceOf } from './guards.ts';
+import { loadedGuard, createSource } from './guards.ts';
 
-const { guards } = sourceOf(
+const { guards } = createSource(
   new FakeEtcd(['etcd-0']),
   loadedGuard({ name: 'a', pods: ['etcd-0', 'etcd-1'] }),
   loadedGuard({ name: 'b', pods: ['etcd-1'] }),
@@ -11,7 +11,7 @@ const { guards } = sourceOf(
   loadedGuard({ name: 'd', pods: ['etcd-2'], namespace: 'other' }),
 );
 
-it('reports EtcdGuards that name the same pod as overlapping', () => {
+test('reports EtcdGuards that name the same pod as overlapping', () => {
   expect(guards.map(({ overlappingGuards }) => overlappingGuards)).toEqual([['b'], ['a'], [], []]);
   const found = guards.map((one) => buildFileSnapshot(one).accepted);
   expect(found.map(({ reason }) => reason)).toEqual([

@@ -2,10 +2,10 @@ import { expect, test } from 'vitest';
 import { parseAllDocuments, stringify } from 'yaml';
 import { parseGuards, formatProblem, type GuardDocument } from '../../../src/addons/files/document.ts';
 import { garble, junk, mutate, type Json } from '../../fuzz/mutate.ts';
-import { cases, FuzzError, must, Random, report, seedOf, Tally } from '../../fuzz/random.ts';
-import { checkMeaning, checkProblem, FIXED, leaves, specOf, WORDS } from '../../fuzz/guard-meaning.ts';
+import { countCases, FuzzError, assertThat, Random, report, getSeed, Tally } from '../../fuzz/random.ts';
+import { checkMeaning, checkProblem, FIXED, collectLeaves, getSpec, WORDS } from '../../fuzz/guard-meaning.ts';
 
-const DOCUMENTS = cases(8_000);
+const DOCUMENTS = countCases(8_000);
 /** What a whole file may take; a parser that goes wild takes minutes. */
 const SLOW_MS = 3_000;
 
@@ -39,29 +39,29 @@ const DOCUMENT: Json = {
 function checkFile(text: string): string {
   const begunMs = performance.now();
   const parsed = parseGuards('guards.yaml', text);
-  must(performance.now() - begunMs < SLOW_MS, `took ${performance.now() - begunMs} ms`);
+  assertThat(performance.now() - begunMs < SLOW_MS, `took ${performance.now() - begunMs} ms`);
   if (parsed.problems !== undefined) {
-    must(parsed.problems.length > 0, 'neither guards nor problems');
+    assertThat(parsed.problems.length > 0, 'neither guards nor problems');
     for (const problem of parsed.problems) {
       checkProblem(problem.path, problem.message);
-      must(formatProblem(problem).startsWith('guards.yaml: '), 'the file is not named');
+      assertThat(formatProblem(problem).startsWith('guards.yaml: '), 'the file is not named');
     }
     return 'files with problems';
   }
   const documents = parseAllDocuments(text, { logLevel: 'error' });
   for (const { guard, number } of parsed.guards) {
     const content: unknown = 'empty' in documents ? null : documents[number - 1]?.toJS();
-    checkMeaning(specOf(content), guard.spec);
+    checkMeaning(getSpec(content), guard.spec);
     checkNames(content, guard.metadata);
   }
   return 'files with guards';
 }
 
 function checkNames(content: unknown, { name, namespace }: GuardDocument['metadata']): void {
-  const said = leaves(content);
-  must(said.get('/metadata/name') === name, 'another name');
-  must((said.get('/metadata/namespace') ?? 'default') === namespace, 'another namespace');
-  must(said.get('/kind') === 'EtcdGuard', 'another kind');
+  const said = collectLeaves(content);
+  assertThat(said.get('/metadata/name') === name, 'another name');
+  assertThat((said.get('/metadata/namespace') ?? 'default') === namespace, 'another namespace');
+  assertThat(said.get('/kind') === 'EtcdGuard', 'another kind');
 }
 
 test.each(FIXED.filter(([file]) => !file.endsWith('.object.json')))(
@@ -78,7 +78,7 @@ const TEXTS = [
   `${stringify(DOCUMENT)}---\n# nothing\n---\n${JSON.stringify(DOCUMENT)}\n`,
 ];
 
-function madeText(random: Random): string {
+function generateText(random: Random): string {
   if (random.oneIn(3)) return garble(random.pick(TEXTS), random);
   const made = random.oneIn(40) ? junk(random, 4) : mutate(structuredClone(DOCUMENT), random, WORDS);
   const text = JSON.stringify(made);
@@ -88,7 +88,7 @@ function madeText(random: Random): string {
 test(`${DOCUMENTS} generated files are parsed faithfully or rejected with problems`, () => {
   const tally = new Tally();
   for (let index = 0; index < DOCUMENTS; index += 1) {
-    const text = madeText(new Random(seedOf(index)));
+    const text = generateText(new Random(getSeed(index)));
     try {
       tally.add(checkFile(text));
     } catch (error) {

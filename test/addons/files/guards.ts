@@ -3,7 +3,7 @@ import type { LoadedGuard } from '../../../src/addons/files/file-guards.ts';
 import { parseGuards, type GuardDocument } from '../../../src/addons/files/document.ts';
 import type { Policy } from '../../../src/decision/situation.ts';
 import type { ConnectionSettings, EtcdCluster } from '../../../src/etcd/types.ts';
-import { addressOf } from '../../fakes/etcd.ts';
+import { getAddress } from '../../fakes/etcd.ts';
 
 /** What a guard for a test differs in. */
 export interface GuardOptions {
@@ -29,7 +29,7 @@ export function loadedGuard(options: GuardOptions): LoadedGuard {
       spec: {
         selector,
         suspend,
-        members: { addresses: Object.fromEntries(pods.map((pod) => [pod, addressOf(pod)])) },
+        members: { addresses: Object.fromEntries(pods.map((pod) => [pod, getAddress(pod)])) },
         policy,
       },
     }),
@@ -40,7 +40,7 @@ export function loadedGuard(options: GuardOptions): LoadedGuard {
 }
 
 /** Guards in memory mode over the given cluster; time is `performance.now()`, real or faked. */
-export function sourceOf(etcd: EtcdCluster, ...guards: readonly LoadedGuard[]): FileSource {
+export function createSource(etcd: EtcdCluster, ...guards: readonly LoadedGuard[]): FileSource {
   return new FileSource(guards, {
     connect: () => etcd,
     activeMs: () => 0,

@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 
 import type { FileGuard } from '../../../src/addons/files/file-source.ts';
 import { FileSource } from '../../../src/addons/files/file-source.ts';
@@ -20,7 +20,7 @@ afterEach(() => {
  * Looks at so many guards from files for some seconds; the first of them have reservations, or were seen by a
  * review that did not wait for all members.
  */
-async function looked({ guards, reserved = 0, seconds }: Readonly<Record<string, number>>) {
+async function recordPolls({ guards, reserved = 0, seconds }: Readonly<Record<string, number>>) {
   const loaded = Array.from({ length: guards ?? 0 }, (_, at) => loadedGuard({ name: `etcd-${at}`, pods: PODS }));
   const source = new FileSource(loaded, {
     connect: () => new FakeEtcd(PODS),
@@ -41,39 +41,39 @@ async function looked({ guards, reserved = 0, seconds }: Readonly<Record<string,
     await vi.advanceTimersByTimeAsync(1_000);
   }
   refreshing.stop();
-  const of = (name: string) => seen.filter((one) => one.name === name).map((one) => one.second);
-  const inSecond = (at: number) => seen.filter((one) => one.second === at).length;
-  return { seen, of, inSecond };
+  const listPollSeconds = (name: string) => seen.filter((one) => one.name === name).map((one) => one.second);
+  const countInSecond = (at: number) => seen.filter((one) => one.second === at).length;
+  return { seen, listPollSeconds, countInSecond };
 }
 
 describe('clusters of EtcdGuards from files are polled', () => {
-  it('every 30 s, and every second while they have reservations', async () => {
-    const { of } = await looked({ guards: 40, reserved: 1, seconds: 60 });
-    expect(of('etcd-0')).toHaveLength(60);
-    for (const at of [1, 17, 39]) expect(of(`etcd-${at}`)).toHaveLength(2);
+  test('every 30 s, and every second while they have reservations', async () => {
+    const { listPollSeconds } = await recordPolls({ guards: 40, reserved: 1, seconds: 60 });
+    expect(listPollSeconds('etcd-0')).toHaveLength(60);
+    for (const at of [1, 17, 39]) expect(listPollSeconds(`etcd-${at}`)).toHaveLength(2);
   });
 
-  it('at 5 a second, in turn, when there are many', async () => {
-    const { inSecond, of } = await looked({ guards: 1_000, reserved: 0, seconds: 400 });
-    for (const second of [1, 50, 400]) expect(inSecond(second)).toBe(5);
-    for (const at of [0, 500, 999]) expect(of(`etcd-${at}`)).toHaveLength(2);
+  test('at 5 a second, in turn, when there are many', async () => {
+    const { countInSecond, listPollSeconds } = await recordPolls({ guards: 1_000, reserved: 0, seconds: 400 });
+    for (const second of [1, 50, 400]) expect(countInSecond(second)).toBe(5);
+    for (const at of [0, 500, 999]) expect(listPollSeconds(`etcd-${at}`)).toHaveLength(2);
   });
 
-  it('at 20 a second, in turn, when many have reservations', async () => {
-    const { inSecond, of } = await looked({ guards: 400, reserved: 100, seconds: 100 });
+  test('at 20 a second, in turn, when many have reservations', async () => {
+    const { countInSecond, listPollSeconds } = await recordPolls({ guards: 400, reserved: 100, seconds: 100 });
     for (let second = 1; second <= 100; second += 1) {
-      expect(inSecond(second)).toBeLessThanOrEqual(25);
+      expect(countInSecond(second)).toBeLessThanOrEqual(25);
     }
     for (let at = 0; at < 100; at += 1) {
-      const seconds = of(`etcd-${at}`);
+      const seconds = listPollSeconds(`etcd-${at}`);
       const pauses = seconds.map((second, index) => second - (seconds[index - 1] ?? 0));
       expect(Math.max(...pauses)).toBeLessThanOrEqual(5);
     }
-    expect(of('etcd-399')).toHaveLength(1);
+    expect(listPollSeconds('etcd-399')).toHaveLength(1);
   });
 });
 
-it('the gauges do not count a member that lags and serves no reads', async () => {
+test('the gauges do not count a member that lags and serves no reads', async () => {
   const etcd = new FakeEtcd(PODS);
   Object.assign(etcd.member('etcd-2'), { reach: 'servesNoRead', lagEntries: 1 });
   const counts: number[] = [];

@@ -1,14 +1,14 @@
 import * as fc from 'fast-check';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
 import { reviewPodRequest } from '../../../src/webhook/admission/review.ts';
 import { getQuorumSize, buildClusterView } from '../../../src/decision/cluster-view.ts';
 import type { FileSource } from '../../../src/addons/files/file-source.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
-import { endingAfterReserve } from '../../fakes/guards.ts';
+import { abortAfterReserve } from '../../fakes/guards.ts';
 import { Interleaving, moves, type Moves } from '../../fakes/interleaving.ts';
 import { deletion, eviction } from '../../fakes/requests.ts';
-import { loadedGuard, sourceOf } from './guards.ts';
+import { loadedGuard, createSource } from './guards.ts';
 
 const TIMEOUT_MS = 1_000;
 const RUNS = 400;
@@ -63,7 +63,7 @@ class World {
     this.#pods = Array.from({ length: size }, (_, index) => `etcd-${index}`);
     this.etcd = new FakeEtcd(this.#pods);
     this.etcd.hold = (call, at) => this.#steps.step(`${call} ${at}`);
-    this.source = sourceOf(this.etcd, loadedGuard({ pods: this.#pods }));
+    this.source = createSource(this.etcd, loadedGuard({ pods: this.#pods }));
   }
 
   /** Returns all that went wrong. */
@@ -72,7 +72,7 @@ class World {
   }
 
   /** Pods whose members are down, or may be at any moment. */
-  #gone(): ReadonlySet<string> {
+  #listGone(): ReadonlySet<string> {
     const down = this.etcd.members.filter(({ running }) => !running).map(({ pod }) => pod);
     return new Set([...this.#going, ...down]);
   }
@@ -81,17 +81,17 @@ class World {
     switch (action.kind) {
       case 'delete':
       case 'evict':
-        return this.#review(action.kind, this.#podAt(action.member));
+        return this.#review(action.kind, this.#getPodAt(action.member));
       case 'killed':
-        return this.#beginAndEnd(this.#podAt(action.member));
+        return this.#beginAndEnd(this.#getPodAt(action.member));
       case 'moves':
         this.etcd.whenMoved = action.whenMoved;
         return;
       case 'look':
-        return this.#look();
+        return this.#poll();
       case 'elect':
-        if (this.etcd.member(this.#podAt(action.member)).running) {
-          this.etcd.lead(this.#podAt(action.member));
+        if (this.etcd.member(this.#getPodAt(action.member)).running) {
+          this.etcd.setLeader(this.#getPodAt(action.member));
         }
         return;
       case 'pass':
@@ -99,7 +99,7 @@ class World {
     }
   }
 
-  #podAt(index: number): string {
+  #getPodAt(index: number): string {
     return `etcd-${index % this.#pods.length}`;
   }
 
@@ -128,11 +128,11 @@ class World {
 
   async #beginAndEnd(pod: string): Promise<void> {
     const deadline = createDeadline(TIMEOUT_MS, nowMs(), nowMs);
-    const guards = endingAfterReserve(this.source);
+    const guards = abortAfterReserve(this.source);
     await reviewPodRequest(eviction(pod), { guards, nowMs }, deadline);
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const [guard] = this.source.guards;
     const cluster = guard?.getCluster(null);
     if (cluster === undefined) return;
@@ -141,12 +141,12 @@ class World {
   }
 
   #check(): void {
-    const gone = this.#gone();
-    if (this.#pods.length - gone.size < getQuorumSize(this.#pods.length)) this.#steps.fault('too many go');
-    if (!this.#elections && gone.has(this.etcd.leader ?? '')) this.#steps.fault('the leader goes');
+    const gone = this.#listGone();
+    if (this.#pods.length - gone.size < getQuorumSize(this.#pods.length)) this.#steps.recordFault('too many go');
+    if (!this.#elections && gone.has(this.etcd.leader ?? '')) this.#steps.recordFault('the leader goes');
     const entries = this.source.guards.flatMap(({ ledger }) => ledger.read('').reservations);
     const candidates = this.etcd.members.filter(({ id }) => entries.some(({ handOffTo }) => handOffTo === id));
-    if (candidates.some(({ pod }) => this.#going.has(pod))) this.#steps.fault('a candidate goes');
+    if (candidates.some(({ pod }) => this.#going.has(pod))) this.#steps.recordFault('a candidate goes');
   }
 }
 
@@ -159,7 +159,7 @@ const script = (kinds: readonly fc.Arbitrary<Action>[]): fc.Arbitrary<Action[]> 
   });
 
 describe('concurrent reviews, in any order of their steps', { timeout: 60_000 }, () => {
-  it('never allow deleting the leader, its successor, or more members than the quorum can spare', async () => {
+  test('never allow deleting the leader, its successor, or more members than the quorum can spare', async () => {
     const actions = script(disturbances);
     await fc.assert(
       fc.asyncProperty(fc.scheduler(), sizes, actions, async (scheduler, size, given) => {
@@ -169,7 +169,7 @@ describe('concurrent reviews, in any order of their steps', { timeout: 60_000 },
     );
   });
 
-  it('never allow deleting more members than the quorum can spare during elections', async () => {
+  test('never allow deleting more members than the quorum can spare during elections', async () => {
     const actions = script([...disturbances, election]);
     await fc.assert(
       fc.asyncProperty(fc.scheduler(), sizes, actions, async (scheduler, size, given) => {

@@ -1,8 +1,8 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { suggestField } from '../../../src/kubernetes/guards/spec-problems.ts';
 import { guardDocument } from '../../../src/addons/files/schema.ts';
 
-it.each([
+test.each([
   ['spec', 'selctor', ' (did you mean selector?)'],
   ['spec.policy', 'handoff', ' (did you mean handOff?)'],
   ['spec.members.auth', 'secretName', ' (in files: usernameFile, passwordFile)'],

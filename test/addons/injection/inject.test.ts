@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { inject, getVolumeName, type InjectedFile, type Injection } from '../../../src/addons/injection/inject.ts';
-import { applied } from './json-patch.ts';
+import { applyPatch } from './json-patch.ts';
 import { parsePod } from '../../../src/objects/pod.ts';
 
 const NOTHING: Injection = {
@@ -22,15 +22,15 @@ function injection(parts: Partial<Injection>): Injection {
 }
 
 /** The pod after the patch, and what was said. */
-function given(pod: Readonly<Record<string, unknown>>, parts: Partial<Injection>) {
+function injectInto(pod: Readonly<Record<string, unknown>>, parts: Partial<Injection>) {
   const { operations, warnings } = inject(parsePod(pod), injection(parts));
-  return { pod: applied(pod, operations), warnings };
+  return { pod: applyPatch(pod, operations), warnings };
 }
 
 describe('a pod', () => {
   test('with a minimal spec gets everything that is configured', () => {
     const pod = { metadata: {}, spec: { containers: [{ name: 'etcd' }, { name: 'other' }] } };
-    const { pod: after, warnings } = given(pod, {
+    const { pod: after, warnings } = injectInto(pod, {
       files: [HELLO],
       readinessGate: true,
       terminationGracePeriodSeconds: 60,
@@ -68,7 +68,7 @@ describe('a pod', () => {
       readinessGate: true,
       terminationGracePeriodSeconds: 60,
     };
-    expect(given(pod, all)).toEqual({
+    expect(injectInto(pod, all)).toEqual({
       warnings: [],
       pod: {
         metadata: { generateName: 'etcd-', labels: { app: 'etcd', ...INJECTED } },
@@ -89,7 +89,7 @@ describe('a pod', () => {
       metadata: {},
       spec: { initContainers: [{ name: 'init' }], containers: [{ name: 'etcd' }] },
     };
-    expect(given(pod, { files: [HELLO] }).pod).toMatchObject({
+    expect(injectInto(pod, { files: [HELLO] }).pod).toMatchObject({
       spec: { initContainers: [{ name: 'init' }], containers: [{ volumeMounts: [MOUNT] }] },
     });
   });
@@ -97,7 +97,7 @@ describe('a pod', () => {
   test('gets one volume for a ConfigMap that is mounted in two places', () => {
     const pod = { metadata: {}, spec: { containers: [{ name: 'etcd' }] } };
     const files = [HELLO, { ...HELLO, mountPath: '/etc/again' }];
-    expect(given(pod, { files }).pod).toMatchObject({
+    expect(injectInto(pod, { files }).pod).toMatchObject({
       spec: {
         containers: [{ volumeMounts: [MOUNT, { ...MOUNT, mountPath: '/etc/again' }] }],
         volumes: [VOLUME],
@@ -113,7 +113,7 @@ describe('a pod', () => {
     ['by a writable mount', { volumeMounts: [{ ...MOUNT, readOnly: false }] }],
   ])('keeps a path that is taken %s, and gets the mount in its other containers', (_by, part) => {
     const pod = { metadata: {}, spec: { containers: [{ name: 'etcd', ...part }, { name: 'b' }] } };
-    const { pod: after, warnings } = given(pod, { files: [HELLO] });
+    const { pod: after, warnings } = injectInto(pod, { files: [HELLO] });
     expect(after).toMatchObject({
       metadata: { labels: INJECTED },
       spec: {
@@ -135,7 +135,7 @@ describe('a pod', () => {
       metadata: {},
       spec: { containers: [{ name: 'etcd' }], volumes: [{ name: VOLUME.name, ...source }] },
     };
-    expect(given(pod, { files: [HELLO] })).toEqual({
+    expect(injectInto(pod, { files: [HELLO] })).toEqual({
       pod,
       warnings: ['the pod already has another volume etcd-guard-hello: ConfigMap hello is not mounted'],
     });
@@ -144,7 +144,7 @@ describe('a pod', () => {
   test('that already has the readiness gate gets a warning, and no second gate', () => {
     const gates = { readinessGates: [{ conditionType: 'etcd-guard.io/InSync' }] };
     const pod = { metadata: { labels: {} }, spec: { containers: [], ...gates } };
-    expect(given(pod, { readinessGate: true })).toEqual({
+    expect(injectInto(pod, { readinessGate: true })).toEqual({
       pod: { metadata: { labels: INJECTED }, spec: { containers: [], ...gates } },
       warnings: ['the pod already has the readiness gate etcd-guard.io/InSync'],
     });
@@ -161,7 +161,7 @@ describe('a pod', () => {
     const period = own === undefined ? {} : { terminationGracePeriodSeconds: own };
     const pod = { metadata: {}, spec: { containers: [], ...period } };
     const raised = expected === undefined ? {} : { terminationGracePeriodSeconds: expected };
-    expect(given(pod, { terminationGracePeriodSeconds: floor })).toEqual({
+    expect(injectInto(pod, { terminationGracePeriodSeconds: floor })).toEqual({
       pod: { metadata: { labels: INJECTED }, spec: { containers: [], ...raised } },
       warnings: [],
     });
@@ -176,9 +176,9 @@ describe('a pod', () => {
 
   test('gets the mounts in a container that another webhook adds afterwards', () => {
     const pod = { metadata: {}, spec: { containers: [{ name: 'etcd' }] } };
-    const first = applied(pod, inject(parsePod(pod), injection({ files: [HELLO] })).operations);
+    const first = applyPatch(pod, inject(parsePod(pod), injection({ files: [HELLO] })).operations);
     const sidecar = { op: 'add', path: '/spec/containers/0', value: { name: 'sidecar' } };
-    const second = recordOf(applied(first, [sidecar]));
+    const second = toRecord(applyPatch(first, [sidecar]));
     const { operations, warnings } = inject(parsePod(second), injection({ files: [HELLO] }));
     expect(warnings).toEqual([]);
     expect(operations).toEqual([{ op: 'add', path: '/spec/containers/0/volumeMounts', value: [MOUNT] }]);
@@ -210,7 +210,7 @@ describe('the name of a volume', () => {
   });
 });
 
-function recordOf(value: unknown): Readonly<Record<string, unknown>> {
+function toRecord(value: unknown): Readonly<Record<string, unknown>> {
   const copy: Readonly<Record<string, unknown>> = JSON.parse(JSON.stringify(value));
   return copy;
 }
@@ -260,18 +260,18 @@ const pods = fc.record({
 });
 
 /** What a pod has, without all that an injection may add. */
-function stripped(pod: unknown, asked: Injection): unknown {
-  const copy: Readonly<Record<string, unknown>> = recordOf(pod);
-  const metadata = recordOf(copy['metadata']);
-  const { 'etcd-guard.io/injected': _label, ...labels } = recordOf(metadata['labels'] ?? {});
-  const spec = recordOf(copy['spec']);
+function stripInjected(pod: unknown, asked: Injection): unknown {
+  const copy: Readonly<Record<string, unknown>> = toRecord(pod);
+  const metadata = toRecord(copy['metadata']);
+  const { 'etcd-guard.io/injected': _label, ...labels } = toRecord(metadata['labels'] ?? {});
+  const spec = toRecord(copy['spec']);
   const { terminationGracePeriodSeconds: _grace, ...rest } = spec;
-  const wanted = (list: unknown, isAdded: (one: Readonly<Record<string, unknown>>) => boolean) =>
-    (Array.isArray(list) ? list : []).map(recordOf).filter((one) => !isAdded(one));
-  const bare = (containers: unknown) =>
-    wanted(containers, () => false).map(({ volumeMounts, ...others }) => ({
+  const filterWanted = (list: unknown, isAdded: (one: Readonly<Record<string, unknown>>) => boolean) =>
+    (Array.isArray(list) ? list : []).map(toRecord).filter((one) => !isAdded(one));
+  const stripContainers = (containers: unknown) =>
+    filterWanted(containers, () => false).map(({ volumeMounts, ...others }) => ({
       ...others,
-      volumeMounts: wanted(volumeMounts, (one) =>
+      volumeMounts: filterWanted(volumeMounts, (one) =>
         asked.files.some(
           (file) =>
             one['mountPath'] === file.mountPath &&
@@ -284,13 +284,13 @@ function stripped(pod: unknown, asked: Injection): unknown {
     labels,
     spec: {
       ...rest,
-      containers: bare(spec['containers']),
-      initContainers: bare(spec['initContainers']),
-      ephemeralContainers: bare(spec['ephemeralContainers']),
-      volumes: wanted(spec['volumes'], (one) =>
+      containers: stripContainers(spec['containers']),
+      initContainers: stripContainers(spec['initContainers']),
+      ephemeralContainers: stripContainers(spec['ephemeralContainers']),
+      volumes: filterWanted(spec['volumes'], (one) =>
         asked.files.some((file) => one['name'] === getVolumeName(file.configMap)),
       ),
-      readinessGates: wanted(spec['readinessGates'], (one) =>
+      readinessGates: filterWanted(spec['readinessGates'], (one) =>
         asked.readinessGate ? one['conditionType'] === 'etcd-guard.io/InSync' : false,
       ),
     },
@@ -301,8 +301,8 @@ describe('for any pod and any injection', () => {
   test('changes only what is configured, and nothing the second time', () => {
     fc.assert(
       fc.property(pods, injections, (pod, asked) => {
-        const after = recordOf(applied(pod, inject(parsePod(pod), asked).operations));
-        expect(stripped(after, asked)).toEqual(stripped(pod, asked));
+        const after = toRecord(applyPatch(pod, inject(parsePod(pod), asked).operations));
+        expect(stripInjected(after, asked)).toEqual(stripInjected(pod, asked));
         expect(inject(parsePod(after), asked).operations).toEqual([]);
       }),
       { numRuns: 1_000 },
@@ -312,15 +312,15 @@ describe('for any pod and any injection', () => {
   test('duplicates no volume, mount path or gate, and adds a volume for every new mount', () => {
     fc.assert(
       fc.property(pods, injections, (pod, asked) => {
-        const spec = recordOf(recordOf(applied(pod, inject(parsePod(pod), asked).operations))['spec']);
-        const names = listOf(spec['volumes']).map(({ name }) => name);
+        const spec = toRecord(toRecord(applyPatch(pod, inject(parsePod(pod), asked).operations))['spec']);
+        const names = toList(spec['volumes']).map(({ name }) => name);
         expect(names).toEqual([...new Set(names)]);
-        const gates = listOf(spec['readinessGates']).map(({ conditionType }) => conditionType);
+        const gates = toList(spec['readinessGates']).map(({ conditionType }) => conditionType);
         expect(gates).toEqual([...new Set(gates)]);
         for (const field of ['containers', 'initContainers'] as const) {
-          for (const [index, { volumeMounts }] of listOf(spec[field]).entries()) {
-            const before = listOf(listOf(recordOf(pod.spec)[field])[index]?.['volumeMounts']);
-            const added = listOf(volumeMounts).slice(before.length);
+          for (const [index, { volumeMounts }] of toList(spec[field]).entries()) {
+            const before = toList(toList(toRecord(pod.spec)[field])[index]?.['volumeMounts']);
+            const added = toList(volumeMounts).slice(before.length);
             for (const { name, mountPath } of added) {
               expect(names).toContain(name);
               expect(before.map((one) => one['mountPath'])).not.toContain(mountPath);
@@ -350,14 +350,14 @@ describe('for any pod and any injection', () => {
     });
     fc.assert(
       fc.property(hostile, injections, (value, asked) => {
-        const pod = recordOf(value);
-        expect(() => applied(pod, inject(parsePod(pod), asked).operations)).not.toThrow();
+        const pod = toRecord(value);
+        expect(() => applyPatch(pod, inject(parsePod(pod), asked).operations)).not.toThrow();
       }),
       { numRuns: 1_000 },
     );
   });
 });
 
-function listOf(value: unknown): readonly Readonly<Record<string, unknown>>[] {
-  return (Array.isArray(value) ? value : []).map(recordOf);
+function toList(value: unknown): readonly Readonly<Record<string, unknown>>[] {
+  return (Array.isArray(value) ? value : []).map(toRecord);
 }

@@ -11,22 +11,22 @@ import { createLogger } from '../../../src/telemetry/logger.ts';
 import { Metrics } from '../../../src/telemetry/metrics.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { PROTECTED } from '../../harness/admission-webhook.ts';
-import { DEPLOY, kustomization, only, ownObjects } from '../../deploy/manifests.ts';
+import { DEPLOY, readKustomization, findOnly, readOwnObjects } from '../../deploy/manifests.ts';
 import { workload } from '../../deploy/pods.ts';
 
 const PATH = 'webhook/components/injection';
 
-const component = kustomization(PATH);
-const objects = ownObjects(component);
-const shipped = ownObjects(kustomization('webhook'));
-const { container } = workload(only(shipped, 'Deployment'));
+const component = readKustomization(PATH);
+const objects = readOwnObjects(component);
+const shipped = readOwnObjects(readKustomization('webhook'));
+const { container } = workload(findOnly(shipped, 'Deployment'));
 
 const webhooksSchema = z.tuple([z.record(z.string(), z.unknown())]);
-const configuration = only(objects, 'MutatingWebhookConfiguration');
+const configuration = findOnly(objects, 'MutatingWebhookConfiguration');
 const [webhook] = webhooksSchema.parse(configuration['webhooks']);
 
 /** As the shipped Deployment has it with the component's patch. */
-function served() {
+function readServeOptions() {
   const patch: unknown = parse(readFileSync(join(DEPLOY, PATH, 'injection.yaml'), 'utf8'));
   const [{ path, value }] = z
     .tuple([z.strictObject({ op: z.literal('add'), path: z.string(), value: z.string() })])
@@ -39,7 +39,7 @@ function served() {
 
 test('the component turns on the feature injection and nothing else', () => {
   expect(component.patches).toEqual([{ path: 'injection.yaml', target: { kind: 'Deployment', name: 'etcd-guard' } }]);
-  expect(served().optionalFeatures).toEqual(['injection']);
+  expect(readServeOptions().optionalFeatures).toEqual(['injection']);
 });
 
 test('the webhook configuration has the name and the path that etcd-guard expects', () => {
@@ -47,7 +47,7 @@ test('the webhook configuration has the name and the path that etcd-guard expect
     api: new FakeKubernetes(),
     metrics: new Metrics('test', () => 0),
     log: createLogger('error', { write: () => undefined }),
-    webhookConfiguration: served().certificate.configuration,
+    webhookConfiguration: readServeOptions().certificate.configuration,
   });
   expect(configurationRef).toMatchObject({
     kind: configuration.kind,
@@ -88,7 +88,7 @@ test('the webhook gets new pods that opt in, in protected namespaces, and never 
 });
 
 test('the component grants etcd-guard the permissions that docs/injection.md lists', () => {
-  expect(only(objects, 'ClusterRole')).toMatchObject({
+  expect(findOnly(objects, 'ClusterRole')).toMatchObject({
     rules: [
       { apiGroups: [''], resources: ['pods/status'], verbs: ['patch'] },
       { apiGroups: [''], resources: ['configmaps'], verbs: ['get'] },
@@ -100,9 +100,9 @@ test('the component grants etcd-guard the permissions that docs/injection.md lis
       },
     ],
   });
-  const { subjects } = only(shipped, 'ClusterRoleBinding', 'etcd-guard');
-  expect(only(objects, 'ClusterRoleBinding')).toMatchObject({
-    roleRef: { kind: 'ClusterRole', name: only(objects, 'ClusterRole').metadata.name },
+  const { subjects } = findOnly(shipped, 'ClusterRoleBinding', 'etcd-guard');
+  expect(findOnly(objects, 'ClusterRoleBinding')).toMatchObject({
+    roleRef: { kind: 'ClusterRole', name: findOnly(objects, 'ClusterRole').metadata.name },
     subjects,
   });
   const docs = readFileSync(join(DEPLOY, '../docs/injection.md'), 'utf8');

@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
 import { serveKubernetes } from '../../../src/addons/injection/serve.ts';
-import { adviceOn } from '../advice.ts';
+import { getAdvice } from '../advice.ts';
 
 test('warns about spec.inject unless the injection component is installed', async () => {
   const object = { kind: 'EtcdGuard', spec: { inject: { readinessGate: true } } };
-  expect(await adviceOn(object, serveKubernetes)).toEqual([
+  expect(await getAdvice(object, serveKubernetes)).toEqual([
     'spec.inject has no effect: install the component injection (injection.enabled=true with the chart)',
   ]);
-  expect(await adviceOn(object, serveKubernetes, '--injection')).toBeUndefined();
+  expect(await getAdvice(object, serveKubernetes, '--injection')).toBeUndefined();
 });
 
 test.each([{ kind: 'EtcdGuard', spec: {} }, null])('gives no warning about %j', async (object) => {
-  expect(await adviceOn(object, serveKubernetes)).toBeUndefined();
+  expect(await getAdvice(object, serveKubernetes)).toBeUndefined();
 });

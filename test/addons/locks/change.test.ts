@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { parseChange, formatResourceName, type Change } from '../../../src/addons/locks/change.ts';
 import { request } from './world.ts';
 
-function decoded(changes: Readonly<Record<string, unknown>>): Change {
+function decode(changes: Readonly<Record<string, unknown>>): Change {
   const change = parseChange('u-1', request(changes));
   if (change === null) throw new Error('a change expected');
   return change;
@@ -10,7 +10,7 @@ function decoded(changes: Readonly<Record<string, unknown>>): Change {
 
 describe('parsing a change', () => {
   test('returns the labels before and after, and the caller', () => {
-    const made = decoded({
+    const made = decode({
       userInfo: { username: 'alice', groups: ['ops', 7] },
       oldObject: { metadata: { name: 'my-pod', labels: { aura: 'red', count: 7 } } },
       object: { metadata: { name: 'my-pod', labels: { aura: 'blue' } } },
@@ -35,7 +35,7 @@ describe('parsing a change', () => {
   });
 
   test('takes the name from the object in a delete-collection', () => {
-    const gone = decoded({ operation: 'DELETE', name: '', object: null });
+    const gone = decode({ operation: 'DELETE', name: '', object: null });
     expect(gone).toMatchObject({ operation: 'DELETE', after: null, location: { name: 'my-pod' } });
   });
 
@@ -45,7 +45,7 @@ describe('parsing a change', () => {
       deletionTimestamp: '2026-05-01T12:00:00Z',
       ownerReferences: [{ kind: 'StatefulSet' }],
     };
-    expect(decoded({ oldObject: { metadata } }).before).toEqual({
+    expect(decode({ oldObject: { metadata } }).before).toEqual({
       labels: {},
       terminating: true,
       hasOwner: true,
@@ -53,7 +53,7 @@ describe('parsing a change', () => {
   });
 
   test('includes the API group in the resource name', () => {
-    const { location } = decoded({
+    const { location } = decode({
       resource: { group: 'apps', version: 'v1', resource: 'statefulsets' },
     });
     expect(formatResourceName(location)).toBe('statefulsets.apps');
@@ -64,7 +64,7 @@ describe('parsing a change', () => {
     ['eviction', 'CREATE', 'DELETE'],
   ])('counts the subresource %s with %s as %s of an object that is yet to be read', (...of) => {
     const [subResource, operation, counted] = of;
-    expect(decoded({ subResource, operation })).toMatchObject({
+    expect(decode({ subResource, operation })).toMatchObject({
       operation: counted,
       before: 'unread',
       after: null,
@@ -74,7 +74,7 @@ describe('parsing a change', () => {
   test.each(['status', 'ephemeralcontainers', 'resize'])(
     'takes the object from the request for the subresource %s',
     (subResource) => {
-      expect(decoded({ subResource })).toMatchObject({
+      expect(decode({ subResource })).toMatchObject({
         operation: 'UPDATE',
         before: { labels: { aura: 'red' } },
       });
@@ -82,9 +82,9 @@ describe('parsing a change', () => {
   );
 
   test('recognises a dry run, even when only the eviction’s options say so', () => {
-    expect(decoded({ dryRun: true }).dryRun).toBe(true);
+    expect(decode({ dryRun: true }).dryRun).toBe(true);
     const eviction = { metadata: { name: 'my-pod' }, deleteOptions: { dryRun: ['All'] } };
-    expect(decoded({ operation: 'CREATE', subResource: 'eviction', object: eviction }).dryRun).toBe(true);
+    expect(decode({ operation: 'CREATE', subResource: 'eviction', object: eviction }).dryRun).toBe(true);
   });
 });
 

@@ -2,7 +2,7 @@ import { evaluate } from '@marcbachmann/cel-js';
 import * as fc from 'fast-check';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import { parseChange } from '../../../src/addons/locks/change.ts';
@@ -60,7 +60,7 @@ const requests = fc
     }),
   );
 
-it('the match conditions skip only requests that no lock would refuse', () => {
+test('the match conditions skip only requests that no lock would refuse', () => {
   const passed = new Set<string>();
   fc.assert(
     fc.property(requests, (one) => {

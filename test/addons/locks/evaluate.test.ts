@@ -11,17 +11,17 @@ const ADVICE =
 
 type Changed = Parameters<typeof change>[0];
 
-function judged(changed: Changed, locks: readonly Lock[] = [lock()]) {
+function evaluate(changed: Changed, locks: readonly Lock[] = [lock()]) {
   return evaluateChange(change(changed), locks, NOW);
 }
 
 describe('a lock', () => {
   test('denies everybody else, and says who is allowed and why', () => {
-    expect(judged({})).toMatchObject({ kind: 'deny', message: MESSAGE + ADVICE });
+    expect(evaluate({})).toMatchObject({ kind: 'deny', message: MESSAGE + ADVICE });
   });
 
   test('allows its exclusive actor', () => {
-    expect(judged({ by: 'system:serviceaccount:default:jonny-op' })).toMatchObject({
+    expect(evaluate({ by: 'system:serviceaccount:default:jonny-op' })).toMatchObject({
       kind: 'allow',
       reason: 'Exclusive',
     });
@@ -33,11 +33,11 @@ describe('a lock', () => {
     ['another resource', { resource: 'secrets' }],
     ['the same name in another group', { resource: 'pods.example.com' }],
   ] satisfies readonly (readonly [string, Changed])[])('does not apply to %s', (_, changed) => {
-    expect(judged(changed)).toMatchObject({ kind: 'allow', reason: 'NotLocked', locks: [] });
+    expect(evaluate(changed)).toMatchObject({ kind: 'allow', reason: 'NotLocked', locks: [] });
   });
 
   test('does not apply in another namespace', () => {
-    expect(judged({}, [lock({ namespace: 'other' })])).toMatchObject({ reason: 'NotLocked' });
+    expect(evaluate({}, [lock({ namespace: 'other' })])).toMatchObject({ reason: 'NotLocked' });
   });
 
   test.each([
@@ -45,31 +45,31 @@ describe('a lock', () => {
     ['out of the lock by removing its labels', RED, facts({})],
     ['into the lock', BLUE, RED],
   ])('denies an update that moves an object %s', (_, before, after) => {
-    expect(judged({ before, after })).toMatchObject({ kind: 'deny', message: MESSAGE + ADVICE });
+    expect(evaluate({ before, after })).toMatchObject({ kind: 'deny', message: MESSAGE + ADVICE });
   });
 
   test('with a DoesNotExist selector denies removing that label', () => {
     const absent = lock({
       selector: { matchExpressions: [{ key: 'aura', operator: 'DoesNotExist' }] },
     });
-    expect(judged({ before: RED, after: facts({}) }, [absent])).toMatchObject({ kind: 'deny' });
-    expect(judged({ before: RED, after: RED }, [absent])).toMatchObject({ kind: 'allow' });
+    expect(evaluate({ before: RED, after: facts({}) }, [absent])).toMatchObject({ kind: 'deny' });
+    expect(evaluate({ before: RED, after: RED }, [absent])).toMatchObject({ kind: 'allow' });
   });
 
   test('denies a creation when its operations include CREATE', () => {
     const create = lock({ operations: ['CREATE'] });
     const made = { operation: 'CREATE', before: null, after: RED } as const;
-    expect(judged(made, [create])).toMatchObject({
+    expect(evaluate(made, [create])).toMatchObject({
       message: expect.stringContaining('may CREATE pods here'),
     });
   });
 
   test('judges a deletion by the labels of the existing object', () => {
     const gone = { operation: 'DELETE', after: null } as const;
-    expect(judged(gone)).toMatchObject({
+    expect(evaluate(gone)).toMatchObject({
       message: expect.stringContaining('may DELETE pods here'),
     });
-    expect(judged({ ...gone, before: BLUE })).toMatchObject({ kind: 'allow' });
+    expect(evaluate({ ...gone, before: BLUE })).toMatchObject({ kind: 'allow' });
   });
 
   test.each([
@@ -77,11 +77,11 @@ describe('a lock', () => {
     ['allows at its end', NOW, 'allow'],
     ['allows long after its end', NOW - 86_400_000, 'allow'],
   ])('%s: %i', (_, untilMs, kind) => {
-    expect(judged({}, [lock({ untilMs })])).toMatchObject({ kind });
+    expect(evaluate({}, [lock({ untilMs })])).toMatchObject({ kind });
   });
 
   test('with enforcement: Warn allows, with the denial as a warning', () => {
-    expect(judged({}, [lock({ enforcement: 'Warn' })])).toMatchObject({
+    expect(evaluate({}, [lock({ enforcement: 'Warn' })])).toMatchObject({
       kind: 'allow',
       reason: 'Warned',
       warnings: [`would be ${MESSAGE}`],
@@ -89,11 +89,11 @@ describe('a lock', () => {
   });
 
   test('leaves an empty reason out of its message, and puts a multi-line reason on one line', () => {
-    const bare = judged({}, [lock({ reason: '' })]);
+    const bare = evaluate({}, [lock({ reason: '' })]);
     expect(bare).toMatchObject({
       message: MESSAGE.replace('; restoring from snapshot', '') + ADVICE,
     });
-    const long = judged({}, [lock({ reason: 'first\n second\t' })]);
+    const long = evaluate({}, [lock({ reason: 'first\n second\t' })]);
     expect(long).toMatchObject({ message: expect.stringMatching(/; first second\nNext: /) });
   });
 
@@ -111,7 +111,7 @@ describe('a lock', () => {
   ] satisfies readonly (readonly [Lock['exclusive'], string])[])(
     'names the actors %j in its message',
     (exclusive, words) => {
-      expect(judged({}, [lock({ exclusive })])).toMatchObject({
+      expect(evaluate({}, [lock({ exclusive })])).toMatchObject({
         message: expect.stringContaining(`: ${words} UPDATE pods here`),
       });
     },
@@ -132,7 +132,7 @@ describe('the exclusive actors', () => {
     ['oidc:alice', []],
     ['somebody', ['etcd-admins']],
   ])('include %s in the groups %j', (by, groups) => {
-    expect(judged({ by, groups }, [all])).toMatchObject({ kind: 'allow', reason: 'Exclusive' });
+    expect(evaluate({ by, groups }, [all])).toMatchObject({ kind: 'allow', reason: 'Exclusive' });
   });
 
   test.each([
@@ -145,7 +145,7 @@ describe('the exclusive actors', () => {
     ['somebody', ['system:serviceaccounts:default']],
     ['', []],
   ])('do not include %s in the groups %j', (by, groups) => {
-    expect(judged({ by, groups }, [all])).toMatchObject({ kind: 'deny' });
+    expect(evaluate({ by, groups }, [all])).toMatchObject({ kind: 'deny' });
   });
 });
 
@@ -155,11 +155,11 @@ describe('several locks', () => {
 
   test('must all allow the actor, and the first by name that denies is reported', () => {
     const locks = [lock({ name: 'b', exclusive: alice }), lock({ name: 'a', exclusive: bob })];
-    expect(judged({ by: 'alice' }, locks)).toMatchObject({ kind: 'deny', lock: { name: 'a' } });
-    expect(judged({ by: 'bob' }, locks)).toMatchObject({ kind: 'deny', lock: { name: 'b' } });
-    expect(judged({ by: 'carol' }, locks)).toMatchObject({ kind: 'deny', lock: { name: 'a' } });
+    expect(evaluate({ by: 'alice' }, locks)).toMatchObject({ kind: 'deny', lock: { name: 'a' } });
+    expect(evaluate({ by: 'bob' }, locks)).toMatchObject({ kind: 'deny', lock: { name: 'b' } });
+    expect(evaluate({ by: 'carol' }, locks)).toMatchObject({ kind: 'deny', lock: { name: 'a' } });
     const both = locks.map((one) => ({ ...one, exclusive: [...alice, ...bob] }));
-    expect(judged({ by: 'bob' }, both)).toMatchObject({ kind: 'allow', reason: 'Exclusive' });
+    expect(evaluate({ by: 'bob' }, both)).toMatchObject({ kind: 'allow', reason: 'Exclusive' });
   });
 
   test('attribute a warning to the lock that warns, not to one that allows the actor', () => {
@@ -167,12 +167,12 @@ describe('several locks', () => {
       lock({ name: 'a', exclusive: [{ kind: 'User', name: 'bob' }] }),
       lock({ name: 'b', enforcement: 'Warn' }),
     ];
-    expect(judged({ by: 'bob' }, locks)).toMatchObject({ reason: 'Warned', lock: { name: 'b' } });
+    expect(evaluate({ by: 'bob' }, locks)).toMatchObject({ reason: 'Warned', lock: { name: 'b' } });
   });
 
   test('deny when one denies and another warns, and include the warning', () => {
     const locks = [lock({ name: 'a', enforcement: 'Warn' }), lock({ name: 'b' })];
-    expect(judged({}, locks)).toMatchObject({
+    expect(evaluate({}, locks)).toMatchObject({
       kind: 'deny',
       lock: { name: 'b' },
       warnings: [expect.stringContaining('default/a')],
@@ -228,12 +228,12 @@ describe('requests that Kubernetes needs', () => {
     ],
     ['the same by one name for all controllers', { by: 'system:kube-controller-manager', subresource: 'status' }],
   ] satisfies readonly (readonly [string, Changed])[])('are allowed: %s', (_, changed) => {
-    expect(judged(changed)).toMatchObject({ kind: 'allow', reason: 'Essential' });
+    expect(evaluate(changed)).toMatchObject({ kind: 'allow', reason: 'Essential' });
   });
 
   test('include the creation of a mirror pod when CREATE is locked', () => {
     const made = { ...KUBELET, operation: 'CREATE', before: null, after: RED } as const;
-    expect(judged(made, [lock({ operations: ['CREATE'] })])).toMatchObject({ kind: 'allow' });
+    expect(evaluate(made, [lock({ operations: ['CREATE'] })])).toMatchObject({ kind: 'allow' });
   });
 
   test.each([
@@ -265,7 +265,7 @@ describe('requests that Kubernetes needs', () => {
     ['scale by a person', { subresource: 'scale', resource: 'statefulsets.apps', after: null }],
     ['ephemeral containers', { subresource: 'ephemeralcontainers' }],
   ] satisfies readonly (readonly [string, Changed])[])('do not include: %s', (_, changed) => {
-    expect(judged(changed)).toMatchObject({ kind: 'deny' });
+    expect(evaluate(changed)).toMatchObject({ kind: 'deny' });
   });
 });
 

@@ -7,7 +7,7 @@ import { lockObject } from './cluster/lock-objects.ts';
 
 const NOW = Date.parse('2026-05-01T12:00:00Z');
 
-function written(reason: string, status = 'True') {
+function lockWithCondition(reason: string, status = 'True') {
   const condition = {
     type: 'InForce',
     status,
@@ -18,15 +18,15 @@ function written(reason: string, status = 'True') {
   return { matched: 3, denials: 1, conditions: [condition] };
 }
 
-const HELD = { ...lockObject(), status: written('Enforced') };
+const HELD = { ...lockObject(), status: lockWithCondition('Enforced') };
 const OTHERS = [
   {
     ...lockObject({ until: '2026-05-01T12:00:00Z' }, { name: 'over' }),
-    status: written('Enforced'),
+    status: lockWithCondition('Enforced'),
   },
   {
     ...lockObject({ exclusive: [] }, { name: 'unlabelled' }),
-    status: written('NamespaceNotLabelled', 'False'),
+    status: lockWithCondition('NamespaceNotLabelled', 'False'),
   },
   lockObject({ until: '2027-01-01T00:00:00Z' }, { name: 'fresh' }),
   lockObject({ selector: {} }, { name: 'void' }),

@@ -8,11 +8,11 @@ import { DEFAULT_RESOURCES } from '../../../src/addons/locks/cluster/schema.ts';
 import { parseWebhookScope } from '../../../src/kubernetes/guards/protection.ts';
 import { findEnforcementGap } from '../../../src/addons/locks/cluster/status.ts';
 import { lock } from './world.ts';
-import { DEPLOY, kustomization, only, ownObjects } from '../../deploy/manifests.ts';
+import { DEPLOY, readKustomization, findOnly, readOwnObjects } from '../../deploy/manifests.ts';
 
 const COMPONENT = 'webhook/components/exclusive-locks';
-const objects = ownObjects(kustomization(COMPONENT));
-const configuration = only(objects, 'ValidatingWebhookConfiguration');
+const objects = readOwnObjects(readKustomization(COMPONENT));
+const configuration = findOnly(objects, 'ValidatingWebhookConfiguration');
 
 const webhookSchema = z.looseObject({
   name: z.string(),
@@ -39,8 +39,8 @@ const ruleSchema = z.object({
   verbs: z.array(z.string()),
 });
 
-function rightsOf(name: string) {
-  return z.array(ruleSchema).parse(only(objects, 'ClusterRole', name)['rules']);
+function listPermissions(name: string) {
+  return z.array(ruleSchema).parse(findOnly(objects, 'ClusterRole', name)['rules']);
 }
 
 describe('the component exclusive-locks', () => {
@@ -89,13 +89,13 @@ describe('the component exclusive-locks', () => {
   });
 
   test('grants no permission on Secrets or on other webhook configurations', () => {
-    const rights = rightsOf('etcd-guard-locks');
+    const rights = listPermissions('etcd-guard-locks');
     expect(rights.flatMap(({ resources }) => resources)).not.toContain('secrets');
     const writing = rights.filter(({ verbs }) => verbs.some((verb) => !['get', 'list', 'watch'].includes(verb)));
     expect(writing.map(({ resources, verbs }) => [resources, verbs])).toEqual([
       [['exclusivelocks/status'], ['update']],
     ]);
-    expect(rightsOf('etcd-guard-locks-webhook')).toEqual([
+    expect(listPermissions('etcd-guard-locks-webhook')).toEqual([
       {
         apiGroups: ['admissionregistration.k8s.io'],
         resources: ['validatingwebhookconfigurations'],

@@ -1,5 +1,5 @@
-import { describe, expect, it } from 'vitest';
-import { eventOf, OBEYED, SHOWN, textsIn, WRITTEN } from '../../text/written.ts';
+import { describe, expect, test } from 'vitest';
+import { buildEventObject, OBEYED, SHOWN, listTexts, WRITTEN } from '../../text/written.ts';
 import { buildLockStatus } from '../../../src/addons/locks/cluster/status.ts';
 import { parseLock } from '../../../src/addons/locks/cluster/resource.ts';
 import { buildFalseCondition } from '../../../src/kubernetes/api/metav1.ts';
@@ -21,14 +21,14 @@ function lockStatus(spec: Readonly<Record<string, unknown>>, why: string): unkno
 describe('user input is sanitised in', () => {
   const locked = evaluateChange(change(), [lock({ reason: WRITTEN })], 0);
   const message = locked.kind === 'deny' ? locked.message : null;
-  it.each<readonly [string, unknown]>([
+  test.each<readonly [string, unknown]>([
     ['a refusal by a lock', { lines: message?.split(/\n(?=Next: |Override | {2}kubectl )/) }],
-    ['the Event of a refusal', eventOf(buildEvents(change(), locked)[0])],
-    ['an Event that names the caller', eventOf(buildEvents(change({ by: WRITTEN }), locked)[0])],
+    ['the Event of a refusal', buildEventObject(buildEvents(change(), locked)[0])],
+    ['an Event that names the caller', buildEventObject(buildEvents(change({ by: WRITTEN }), locked)[0])],
     ['the status of a lock', lockStatus({}, WRITTEN)],
     ['the column EXCLUSIVE', lockStatus({ exclusive: [{ kind: 'User', name: WRITTEN }] }, '')],
   ])('%s', (_, output) => {
-    const texts = textsIn(output);
+    const texts = listTexts(output);
     expect(texts.some((text) => text.includes(SHOWN))).toBe(true);
     expect(texts.filter((text) => OBEYED.test(text))).toEqual([]);
   });

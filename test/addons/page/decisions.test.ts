@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import type { DecisionRecord } from '../../../src/webhook/admission/events.ts';
 import {
   filterDecisions,
@@ -8,7 +8,7 @@ import {
 } from '../../../src/addons/page/decisions.ts';
 import { parseQuery } from '../../../src/addons/page/query.ts';
 
-const decided = (pod: string): DecisionRecord => ({
+const decisionRecord = (pod: string): DecisionRecord => ({
   operation: 'delete',
   namespace: 'default',
   pod,
@@ -21,28 +21,28 @@ const decided = (pod: string): DecisionRecord => ({
 
 afterEach(() => void vi.useRealTimers());
 
-it('keeps the last fifty decisions, newest first', () => {
+test('keeps the last fifty decisions, newest first', () => {
   vi.useFakeTimers({ now: 0 });
   const log = new DecisionLog();
   expect(log.entries).toEqual([]);
   for (let n = 1; n <= 120; n += 1) {
     vi.setSystemTime(n);
-    log.add(decided(`etcd-${n}`));
+    log.add(decisionRecord(`etcd-${n}`));
   }
   expect(log.entries).toHaveLength(MAX_DECISIONS);
   expect(log.entries[0]).toEqual({
-    ...decided('etcd-120'),
+    ...decisionRecord('etcd-120'),
     guard: 'default/etcd',
     time: '1970-01-01T00:00:00.120Z',
   });
   expect(log.entries.map(({ time }) => Date.parse(time))).toEqual(Array.from({ length: 50 }, (_, n) => 120 - n));
 });
 
-it('keeps only the name of an EtcdGuard, and truncates long fields', () => {
+test('keeps only the name of an EtcdGuard, and truncates long fields', () => {
   const log = new DecisionLog();
   const guard = { namespace: 'default', name: 'etcd', policy: { secret: 1 } };
   log.add({
-    ...decided('p'.repeat(9_999)),
+    ...decisionRecord('p'.repeat(9_999)),
     namespace: 'n'.repeat(9_999),
     message: 'm'.repeat(99_999),
     guard,
@@ -74,7 +74,7 @@ describe('decisions', () => {
     decision({ guard: null, decision: 'error', reason: 'InternalError' }),
   ];
 
-  it.each([
+  test.each([
     ['', [0, 1, 2, 3, 4]],
     ['decision=allow', [0, 2, 3]],
     ['decision=error', [4]],

@@ -1,11 +1,11 @@
 import express from 'express';
 import { createServer } from 'node:http';
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { EventStreams } from '../../../src/addons/page/event-streams.ts';
 import { parseQuery } from '../../../src/addons/page/query.ts';
 import { listen, send } from '../../webhook/server/client.ts';
 
-it('closes a stream whose rendering throws, without crashing', async () => {
+test('closes a stream whose rendering throws, without crashing', async () => {
   let shown = 0;
   const streams = new EventStreams(() => {
     shown += 1;

@@ -1,26 +1,26 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { REASONS } from '../../../src/decision/situation.ts';
 import { STATUS_COLUMNS } from '../../../src/kubernetes/guards/guard-resource-schema.ts';
 import { renderGuardCard } from '../../../src/addons/page/guard-card.ts';
 import { buildRows } from '../../../src/addons/page/rows.ts';
 import { buildHeadline, SHORT_REASONS } from '../../../src/addons/page/messages.ts';
 import type { ListedGuard } from '../../../src/status/observation.ts';
-import { guardLook, type LookOptions } from './guard-look.ts';
+import { buildObservation, type ObservationOptions } from './guard-look.ts';
 
-const UNVERIFIABLE: LookOptions['verdicts'] = [0, 1, 2].map(() => ['deny', 'Unverifiable']);
+const UNVERIFIABLE: ObservationOptions['verdicts'] = [0, 1, 2].map(() => ['deny', 'Unverifiable']);
 
 const GUARD: ListedGuard = { namespace: 'default', name: 'etcd', overallHealth: 'fine' };
 
-function cardOf(options: LookOptions = {}, guard = GUARD): string {
+function renderCard(options: ObservationOptions = {}, guard = GUARD): string {
   return renderGuardCard(guard, {
-    observation: guardLook(options),
+    observation: buildObservation(options),
     failure: null,
     atMs: 0,
   }).toString();
 }
 
 /** What a reader sees or hears, without the drawing. */
-function textOf(markup: string): string {
+function extractText(markup: string): string {
   return markup
     .replaceAll(/<svg[\s\S]*?<\/svg>/g, ' ')
     .replaceAll(/<[^>]*>/g, ' ')
@@ -28,31 +28,31 @@ function textOf(markup: string): string {
     .replaceAll('&#39;', "'");
 }
 
-function headlineOf(options: LookOptions): string {
-  const look = guardLook(options);
+function getHeadline(options: ObservationOptions): string {
+  const look = buildObservation(options);
   return buildHeadline(look, buildRows(look)).join(' ');
 }
 
-it('has the columns of kubectl get etcdguards', () => {
-  const text = textOf(cardOf());
+test('has the columns of kubectl get etcdguards', () => {
+  const text = extractText(renderCard());
   expect(text).toContain('Leader: etcd-0 · Healthy: 3/3 · Quorum: 2 · Disruptions Allowed: 1');
   for (const { title } of STATUS_COLUMNS) expect(text).toContain(`${title}: `);
 });
 
-it.each(['Writable', 'Progressing', 'ServiceFound', 'Resilient'] as const)(
+test.each(['Writable', 'Progressing', 'ServiceFound', 'Resilient'] as const)(
   'asks for attention while %s is False, and says why',
   (type) => {
-    const look = guardLook();
+    const look = buildObservation();
     const problem = { type, status: 'False', reason: 'Any', message: 'it is amiss' } as const;
     const conditions = [...look.status.conditions, { ...problem, lastTransitionTime: '' }];
     const observation = { ...look, status: { ...look.status, conditions } };
     const card = renderGuardCard(GUARD, { observation, failure: null, atMs: 0 });
-    expect(textOf(card.toString())).toMatch(/Needs attention.*It is amiss\./);
+    expect(extractText(card.toString())).toMatch(/Needs attention.*It is amiss\./);
   },
 );
 
-it('shows deletion protection without asking for attention', () => {
-  const look = guardLook();
+test('shows deletion protection without asking for attention', () => {
+  const look = buildObservation();
   const protection = {
     type: 'DeletionProtected',
     status: 'True',
@@ -62,12 +62,12 @@ it('shows deletion protection without asking for attention', () => {
   } as const;
   const status = { ...look.status, conditions: [...look.status.conditions, protection] };
   const card = renderGuardCard(GUARD, { observation: { ...look, status }, failure: null, atMs: 0 });
-  expect(textOf(card.toString())).toContain('It keeps data-etcd-0.');
-  expect(textOf(card.toString())).not.toContain('Needs attention');
+  expect(extractText(card.toString())).toContain('It keeps data-etcd-0.');
+  expect(extractText(card.toString())).not.toContain('Needs attention');
 });
 
 describe('the headline', () => {
-  it.each<[string, LookOptions]>([
+  test.each<[string, ObservationOptions]>([
     [
       'etcd-0 leads. 3 of 3 voters are healthy, 2 are needed. One of these may be deleted now: etcd-1, etcd-2. Then check again.',
       {},
@@ -122,13 +122,13 @@ describe('the headline', () => {
       { fault: 'Secret a/b is missing', verdicts: UNVERIFIABLE },
     ],
   ])('says %s', (said, options) => {
-    expect(headlineOf(options)).toBe(said);
+    expect(getHeadline(options)).toBe(said);
   });
 });
 
 describe('a card', () => {
-  it('shows each pod’s role and health, and whether and why it may be deleted', () => {
-    const text = textOf(cardOf({ silent: [2], lag: { 1: 1_234 } }));
+  test('shows each pod’s role and health, and whether and why it may be deleted', () => {
+    const text = extractText(renderCard({ silent: [2], lag: { 1: 1_234 } }));
     expect(text).toContain(
       'etcd-0 Leader Healthy up to date ✕ No LeaderProtected It leads the cluster, or is about to. Another member has to lead first. For kubectl drain, etcd-guard moves leadership away first, if it can.',
     );
@@ -139,15 +139,15 @@ describe('a card', () => {
     expect(text).toContain('{namespace=" default ",guard=" etcd "}');
   });
 
-  it('promises a hand-off only when the policy has one for evictions', () => {
-    expect(cardOf({ policy: { handOff: [] } })).not.toContain('For kubectl drain');
-    expect(cardOf({ policy: { handOff: [], leader: 'HandOff' } })).toContain('For kubectl drain');
+  test('promises a hand-off only when the policy has one for evictions', () => {
+    expect(renderCard({ policy: { handOff: [] } })).not.toContain('For kubectl drain');
+    expect(renderCard({ policy: { handOff: [], leader: 'HandOff' } })).toContain('For kubectl drain');
   });
 
-  it('shows what is terminating or reserved, in the drawing too', () => {
-    const markup = cardOf({ terminating: [1], reserved: [2] });
-    expect(textOf(markup)).toMatch(/etcd-1 Follower .*Terminating/);
-    expect(textOf(markup)).toContain(
+  test('shows what is terminating or reserved, in the drawing too', () => {
+    const markup = renderCard({ terminating: [1], reserved: [2] });
+    expect(extractText(markup)).toMatch(/etcd-1 Follower .*Terminating/);
+    expect(extractText(markup)).toContain(
       'Reserved ✓ Yes Spared Its deletion was allowed a moment ago. The others are judged as if it were gone.',
     );
     const drawing = /<svg[\s\S]*<\/svg>/.exec(markup)?.[0] ?? '';
@@ -155,8 +155,8 @@ describe('a card', () => {
     expect(drawing).toContain('reserved');
   });
 
-  it('draws the leader with a crown, the followers around it, and the learners apart', () => {
-    const markup = cardOf({ voters: 5, learners: 2 });
+  test('draws the leader with a crown, the followers around it, and the learners apart', () => {
+    const markup = renderCard({ voters: 5, learners: 2 });
     expect(markup.match(/class="crown"/g)).toHaveLength(1);
     expect(markup.match(/class="member /g)).toHaveLength(7);
     expect(markup.match(/class="link /g)).toHaveLength(4);
@@ -164,43 +164,45 @@ describe('a card', () => {
     expect(markup).toMatch(/<svg[^>]*role="img"[^>]*aria-labelledby="guard-default\/etcd-picture"/);
   });
 
-  it('limits the members that it draws, and says how many more there are', () => {
-    const markup = cardOf({ voters: 101 });
+  test('limits the members that it draws, and says how many more there are', () => {
+    const markup = renderCard({ voters: 101 });
     expect(markup.match(/class="member /g)).toHaveLength(10);
     expect(markup).toMatch(/and 91 more/);
-    expect(textOf(markup)).toContain('and 71 more: see the JSON.');
+    expect(extractText(markup)).toContain('and 71 more: see the JSON.');
   });
 
-  it('asks for attention when the verdicts are Unverifiable, however healthy etcd looks', () => {
-    expect(textOf(cardOf({ verdicts: UNVERIFIABLE }))).toContain('Needs attention');
-    expect(textOf(cardOf())).not.toContain('Needs attention');
+  test('asks for attention when the verdicts are Unverifiable, however healthy etcd looks', () => {
+    expect(extractText(renderCard({ verdicts: UNVERIFIABLE }))).toContain('Needs attention');
+    expect(extractText(renderCard())).not.toContain('Needs attention');
   });
 
-  it('says in the headline that the pods are unprotected when the API server does not call the webhook', () => {
+  test('says in the headline that the pods are unprotected when the API server does not call the webhook', () => {
     const unasked = 'namespace default is not labelled etcd-guard.io/protect=enabled: label it';
-    expect(headlineOf({ unasked })).toBe(
+    expect(getHeadline({ unasked })).toBe(
       'etcd-0 leads. 3 of 3 voters are healthy, 2 are needed. These pods are not protected now: each of them would be deleted, even if etcd needs it.',
     );
-    const card = cardOf({ unasked });
-    expect(textOf(card)).toContain(`Any of them can be deleted: ${unasked} `);
+    const card = renderCard({ unasked });
+    expect(extractText(card)).toContain(`Any of them can be deleted: ${unasked} `);
     expect(card).toContain('class="card trouble"');
     const verdicts = [['allow', 'Unverifiable']] as const;
-    expect(textOf(cardOf({ unasked, verdicts }))).toContain('etcd-guard is not asked about it, so it would be deleted');
+    expect(extractText(renderCard({ unasked, verdicts }))).toContain(
+      'etcd-guard is not asked about it, so it would be deleted',
+    );
   });
 
-  it('explains why when there is no observation to show', () => {
+  test('explains why when there is no observation to show', () => {
     const gone = renderGuardCard(GUARD, { observation: null, failure: null, atMs: 0 });
-    expect(textOf(gone.toString())).toContain('This EtcdGuard no longer exists.');
+    expect(extractText(gone.toString())).toContain('This EtcdGuard no longer exists.');
     const failed = renderGuardCard(GUARD, { observation: null, failure: 'forbidden', atMs: 0 });
-    expect(textOf(failed.toString())).toContain("Its state can't be read: forbidden");
-    expect(textOf(renderGuardCard(GUARD, null).toString())).toContain('is being asked');
+    expect(extractText(failed.toString())).toContain("Its state can't be read: forbidden");
+    expect(extractText(renderGuardCard(GUARD, null).toString())).toContain('is being asked');
   });
 
-  it('has a sentence for every reason', () => {
+  test('has a sentence for every reason', () => {
     for (const reason of REASONS) expect(SHORT_REASONS[reason]).toMatch(/^[A-Z].*\.$/);
   });
 
-  it.each([
+  test.each([
     '<script>alert(1)</script>',
     '"><img src=x onerror=alert(1)>',
     "' onmouseover='alert(1)",
@@ -211,7 +213,7 @@ describe('a card', () => {
     const name = `${hostile}etcd`;
     const guard = { ...GUARD, name };
     const options = { name, prefix: hostile, message: hostile, fault: hostile };
-    for (const markup of [cardOf({ ...options, fault: '' }, guard), cardOf(options, guard)]) {
+    for (const markup of [renderCard({ ...options, fault: '' }, guard), renderCard(options, guard)]) {
       const tags = new Set(markup.match(/<[a-z]+[1-6]?/g));
       expect([...tags].filter((tag) => !OUR_TAGS.has(tag))).toEqual([]);
       const attributes = markup.replaceAll(/="[^"<>]*"/g, '=""');

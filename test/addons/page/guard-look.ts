@@ -6,7 +6,7 @@ import { buildGuardingCondition } from '../../../src/status/accepted-condition.t
 import type { BriefVerdict, Observation, PodVerdict } from '../../../src/status/observation.ts';
 
 /** What tests vary in a look; members are named by their number, and the first leads. */
-export interface LookOptions {
+export interface ObservationOptions {
   readonly namespace?: string;
   readonly name?: string;
   readonly voters?: number;
@@ -49,22 +49,22 @@ const DEFAULTS = {
   reserved: [],
   leaderless: false,
   verdicts: [],
-} satisfies LookOptions;
+} satisfies ObservationOptions;
 
-type Given = LookOptions & Required<Pick<LookOptions, keyof typeof DEFAULTS>>;
+type Given = ObservationOptions & Required<Pick<ObservationOptions, keyof typeof DEFAULTS>>;
 
 /** A look at a cluster of members that answer, but for those that are named as silent. */
-export function guardLook(options: LookOptions = {}): Observation {
+export function buildObservation(options: ObservationOptions = {}): Observation {
   const given: Given = { ...DEFAULTS, ...options };
   const { namespace, name, terminating, fault = null, unasked } = given;
-  const pods = namesOf(given).map((pod, number) => ({
+  const pods = listNames(given).map((pod, number) => ({
     name: pod,
     address: `10.0.0.${number}:2379`,
     hosts: [pod],
     terminating: terminating.includes(number),
     cordoned: false,
   }));
-  const answers = answersOf(given);
+  const answers = buildAnswers(given);
   const reservations = given.reserved.map((number) => ({
     pod: `${given.prefix}${number}`,
     isForTarget: false,
@@ -95,23 +95,23 @@ export function guardLook(options: LookOptions = {}): Observation {
     ),
     view: fault === null ? view : null,
     answers,
-    pods: pods.map((pod, number) => podLook(pod.name, number, given)),
+    pods: pods.map((pod, number) => buildPodVerdict(pod.name, number, given)),
   };
 }
 
 const NOW = '2026-01-15T12:00:00.000Z';
 
-function namesOf({ voters, learners, prefix }: Given): readonly string[] {
+function listNames({ voters, learners, prefix }: Given): readonly string[] {
   return Array.from({ length: voters + learners }, (_, number) => `${prefix}${number}`);
 }
 
-function idOf(number: number): MemberId {
+function getId(number: number): MemberId {
   return parseMemberId(`a${number}`);
 }
 
-function answersOf(given: Given): ReadonlyMap<string, Answer> {
-  const memberList = namesOf(given).map((name, number) => ({
-    id: idOf(number),
+function buildAnswers(given: Given): ReadonlyMap<string, Answer> {
+  const memberList = listNames(given).map((name, number) => ({
+    id: getId(number),
     name,
     learner: number >= given.voters,
     clientAddresses: [],
@@ -127,7 +127,7 @@ function answersOf(given: Given): ReadonlyMap<string, Answer> {
           id,
           clusterId: 'c1',
           memberList,
-          leader: given.leaderless ? null : idOf(0),
+          leader: given.leaderless ? null : getId(0),
           term: 7n,
           raftIndex: 9_000n,
           appliedIndex: 9_000n - BigInt(given.lag[number] ?? 0),
@@ -139,8 +139,8 @@ function answersOf(given: Given): ReadonlyMap<string, Answer> {
   );
 }
 
-function podLook(pod: string, number: number, given: Given): PodVerdict {
-  const [decision, reason] = given.verdicts[number] ?? usual(number);
+function buildPodVerdict(pod: string, number: number, given: Given): PodVerdict {
+  const [decision, reason] = given.verdicts[number] ?? getDefaultDecision(number);
   const message = given.message ?? `${pod}: ${reason}.`;
   return {
     pod,
@@ -155,6 +155,6 @@ function podLook(pod: string, number: number, given: Given): PodVerdict {
   };
 }
 
-function usual(number: number): readonly [PodVerdict['decision'], Reason] {
+function getDefaultDecision(number: number): readonly [PodVerdict['decision'], Reason] {
   return number === 0 ? ['deny', 'LeaderProtected'] : ['allow', 'Spared'];
 }

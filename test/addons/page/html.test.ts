@@ -1,8 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { html, trustMarkup } from '../../../src/addons/page/html.ts';
 
 describe('a template', () => {
-  it('escapes every value, in content and in attributes', () => {
+  test('escapes every value, in content and in attributes', () => {
     const hostile = `<img src=x onerror=alert(1)> & "double" 'single' \`tick\``;
     expect(html`<p title="${hostile}">${hostile}</p>`.toString()).toBe(
       `<p title="&#60;img src=x onerror=alert(1)&#62; &#38; &#34;double&#34; &#39;single&#39; &#96;tick&#96;">` +
@@ -10,13 +10,13 @@ describe('a template', () => {
     );
   });
 
-  it('keeps markup that was made by a template, alone or in lists', () => {
+  test('keeps markup that was made by a template, alone or in lists', () => {
     const items = ['<1>', '<2>'].map((text) => html`<i>${text}</i>`);
     expect(html`<b>${items}</b>`.toString()).toBe('<b><i>&#60;1&#62;</i><i>&#60;2&#62;</i></b>');
     expect(html`${trustMarkup('<br>')}`.toString()).toBe('<br>');
   });
 
-  it('renders null, undefined and false as nothing, and numbers as they are', () => {
+  test('renders null, undefined and false as nothing, and numbers as they are', () => {
     expect(html`[${null}${undefined}${false}${0}${12n}]`.toString()).toBe('[012]');
   });
 });

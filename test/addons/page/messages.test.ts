@@ -2,7 +2,7 @@ import { assert, bigInt, property } from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { buildRows, type PodRow } from '../../../src/addons/page/rows.ts';
 import { buildHeadline, formatLag } from '../../../src/addons/page/messages.ts';
-import { guardLook } from './guard-look.ts';
+import { buildObservation } from './guard-look.ts';
 
 const ROW: PodRow = {
   name: 'etcd-1',
@@ -16,7 +16,7 @@ const ROW: PodRow = {
 };
 
 test('says that any pod of a suspended EtcdGuard may be deleted', () => {
-  const look = guardLook({ verdicts: [['allow', 'Suspended']] });
+  const look = buildObservation({ verdicts: [['allow', 'Suspended']] });
   const { guard } = look;
   const rows = buildRows(look);
   expect(buildHeadline(look, rows)[1]).not.toContain('any of its pods');

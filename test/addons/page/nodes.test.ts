@@ -1,11 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { groupByNode, renderNodeTable } from '../../../src/addons/page/nodes.ts';
-import { guardLook } from './guard-look.ts';
+import { buildObservation } from './guard-look.ts';
 
 describe('nodes on the status page', () => {
-  it('group the pods of several EtcdGuards, and take the most severe decision', () => {
-    const spared = guardLook({ nodes: true });
-    const needed = guardLook({
+  test('group the pods of several EtcdGuards, and take the most severe decision', () => {
+    const spared = buildObservation({ nodes: true });
+    const needed = buildObservation({
       name: 'other',
       prefix: 'other-',
       nodes: true,
@@ -24,8 +24,8 @@ describe('nodes on the status page', () => {
     expect(renderNodeTable(nodes).toString()).toContain('<code>QuorumAtRisk</code>');
   });
 
-  it('are left out when no node is known', () => {
-    expect(groupByNode([guardLook()])).toEqual([]);
+  test('are left out when no node is known', () => {
+    expect(groupByNode([buildObservation()])).toEqual([]);
     expect(renderNodeTable([]).toString()).not.toContain('Nodes');
   });
 });

@@ -1,8 +1,8 @@
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { type NamespacedName } from '../../../src/kubernetes/guards/names.ts';
 import type { Observation } from '../../../src/status/observation.ts';
 import { ObservationCache } from '../../../src/addons/page/observation-cache.ts';
-import { guardLook } from './guard-look.ts';
+import { buildObservation } from './guard-look.ts';
 
 const named = (name: string): NamespacedName => ({ namespace: 'default', name });
 const names = (count: number): readonly NamespacedName[] => Array.from({ length: count }, (_, n) => named(`etcd-${n}`));
@@ -31,7 +31,7 @@ class Source {
     this.running -= 1;
     if (name === 'gone') return null;
     if (name === 'broken') throw new Error('the API server does not answer');
-    return guardLook({ name });
+    return buildObservation({ name });
   }
 
   answer(): void {
@@ -39,7 +39,7 @@ class Source {
   }
 }
 
-function looksAt(source: Source): ObservationCache {
+function createCache(source: Source): ObservationCache {
   return new ObservationCache(source);
 }
 
@@ -47,9 +47,9 @@ describe('cached observations', () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());
 
-  it('are shared by all viewers, and not repeated while they are fresh', async () => {
+  test('are shared by all viewers, and not repeated while they are fresh', async () => {
     const source = new Source();
-    const looks = looksAt(source);
+    const looks = createCache(source);
     await Promise.all([looks.refresh([named('a')], 1_000), looks.refresh([named('a')], 1_000)]);
     await looks.refresh([named('a')], 1_000);
     expect(source.asked).toEqual(['a']);
@@ -58,16 +58,16 @@ describe('cached observations', () => {
     expect(source.asked).toEqual(['a', 'a']);
   });
 
-  it('keep the transition time that was first seen for a condition', async () => {
+  test('keep the transition time that was first seen for a condition', async () => {
     const source = new Source();
     const times = ['2026-01-15T12:00:00.000Z', '2026-01-15T12:00:05.000Z'];
     source.observe = async (guard) => {
-      const look = guardLook(guard);
+      const look = buildObservation(guard);
       const [lastTransitionTime = ''] = times.splice(0, 1);
       const conditions = look.status.conditions.map((one) => ({ ...one, lastTransitionTime }));
       return { ...look, status: { ...look.status, conditions } };
     };
-    const looks = looksAt(source);
+    const looks = createCache(source);
     await looks.refresh([named('a')], 1_000);
     await vi.advanceTimersByTimeAsync(1_000);
     await looks.refresh([named('a')], 1_000);
@@ -81,9 +81,9 @@ describe('cached observations', () => {
     ]);
   });
 
-  it('start at most 20 a second, however many are requested', async () => {
+  test('start at most 20 a second, however many are requested', async () => {
     const source = new Source();
-    const looks = looksAt(source);
+    const looks = createCache(source);
     const all = looks.refresh(names(50), 1_000);
     await vi.advanceTimersByTimeAsync(0);
     expect(source.asked).toHaveLength(20);
@@ -96,9 +96,9 @@ describe('cached observations', () => {
     expect(source.asked).toHaveLength(50);
   });
 
-  it('run at most eight at once, and never two for one EtcdGuard', async () => {
+  test('run at most eight at once, and never two for one EtcdGuard', async () => {
     const source = new Source({ slow: true });
-    const looks = looksAt(source);
+    const looks = createCache(source);
     const all = looks.refresh(names(10), 1_000);
     await vi.advanceTimersByTimeAsync(5_000);
     void looks.refresh(names(10), 1_000);
@@ -111,8 +111,8 @@ describe('cached observations', () => {
     expect(source.most).toBe(8);
   });
 
-  it('remember their result or failure', async () => {
-    const looks = looksAt(new Source());
+  test('remember their result or failure', async () => {
+    const looks = createCache(new Source());
     await looks.refresh([named('a'), named('gone'), named('broken')], 1_000);
     expect(looks.get(named('a'))?.observation?.guard.name).toBe('a');
     expect(looks.get(named('gone'))).toMatchObject({ observation: null, failure: null });
@@ -123,9 +123,9 @@ describe('cached observations', () => {
     expect(looks.get(named('never'))).toBeNull();
   });
 
-  it('are queued only once, even when more EtcdGuards are watched than cached', async () => {
+  test('are queued only once, even when more EtcdGuards are watched than cached', async () => {
     const source = new Source();
-    const looks = looksAt(source);
+    const looks = createCache(source);
     for (let second = 0; second < 30; second += 1) {
       void looks.refresh(names(300), 900);
       await vi.advanceTimersByTimeAsync(1_000);
@@ -137,8 +137,8 @@ describe('cached observations', () => {
     expect(source.asked).toHaveLength(length);
   });
 
-  it('are evicted when nobody has requested them lately', async () => {
-    const looks = looksAt(new Source({ perSecond: 1_000 }));
+  test('are evicted when nobody has requested them lately', async () => {
+    const looks = createCache(new Source({ perSecond: 1_000 }));
     await looks.refresh(names(200), 1_000);
     await looks.refresh([named('etcd-0')], 1_000);
     await looks.refresh([named('another')], 1_000);

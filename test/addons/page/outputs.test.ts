@@ -1,8 +1,8 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { WRITTEN } from '../../text/written.ts';
 import { html } from '../../../src/addons/page/html.ts';
 
-it('escapes and sanitises user input in a page', () => {
+test('escapes and sanitises user input in a page', () => {
   const page = html`<p title="${WRITTEN}">${WRITTEN}</p>`.toString();
   const text = 'do not [2J 31m  touch  this &#60;b&#62;';
   expect(page).toBe(`<p title="${text}">${text}</p>`);

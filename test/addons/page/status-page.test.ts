@@ -1,5 +1,5 @@
 import { get as httpGet, type IncomingMessage, type Server } from 'node:http';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { z } from 'zod';
 import { toObjectKey, type NamespacedName } from '../../../src/kubernetes/guards/names.ts';
 import type { Observation, ListedGuard } from '../../../src/status/observation.ts';
@@ -8,7 +8,7 @@ import { servePage } from '../../../src/addons/page/status-page.ts';
 import { createObservabilityServer } from '../../../src/webhook/server/observability-server.ts';
 import { until } from '../../harness/until.ts';
 import { listen, send, type Answer } from '../../webhook/server/client.ts';
-import { guardLook } from './guard-look.ts';
+import { buildObservation } from './guard-look.ts';
 import type { RunningPage } from '../../../src/serve/add-on.ts';
 
 let guards: Map<string, Observation>;
@@ -62,7 +62,7 @@ function ask(path: string, method = 'GET'): Promise<Answer> {
 }
 
 describe('the page', () => {
-  it('is served with restrictive security headers', async () => {
+  test('is served with restrictive security headers', async () => {
     const { status, headers } = await ask('/');
     expect(status).toBe(200);
     expect(headers).toMatchObject({
@@ -79,28 +79,28 @@ describe('the page', () => {
     );
   });
 
-  it('loads nothing from other origins', async () => {
+  test('loads nothing from other origins', async () => {
     const { body } = await ask('/');
     const references = String(body).match(/(?:src|href|action)="[^"]*"/g) ?? [];
     expect(references.filter((one) => /="(?:[a-z]+:|\/)/.test(one))).toEqual([]);
   });
 
-  it('says when there are no EtcdGuards, or none matches the search', async () => {
+  test('says when there are no EtcdGuards, or none matches the search', async () => {
     expect((await ask('/')).body).toContain('There are no EtcdGuards yet');
-    put(guardLook());
+    put(buildObservation());
     await until('the order is a second old', async () =>
       String((await ask('/?q=nothing')).body).includes('No EtcdGuard is called “nothing”.'),
     );
   });
 
-  it('observes only the EtcdGuards that it shows, once for all viewers', async () => {
-    for (let n = 0; n < 60; n += 1) put(guardLook({ name: `etcd-${n}` }));
+  test('observes only the EtcdGuards that it shows, once for all viewers', async () => {
+    for (let n = 0; n < 60; n += 1) put(buildObservation({ name: `etcd-${n}` }));
     await Promise.all([ask('/'), ask('/'), ask('/')]);
     expect(looked).toHaveLength(20);
     expect(new Set(looked).size).toBe(20);
   });
 
-  it('accepts only GET and HEAD', async () => {
+  test('accepts only GET and HEAD', async () => {
     expect(await ask('/', 'HEAD')).toMatchObject({ status: 200, body: '' });
     expect(await ask('/icon.svg', 'HEAD')).toMatchObject({ status: 200, body: '' });
     expect(await ask('/events', 'HEAD')).toMatchObject({ status: 200, body: '' });
@@ -110,7 +110,7 @@ describe('the page', () => {
     expect((await ask('//elsewhere/')).status).toBe(404);
   });
 
-  it('escapes names and messages that others control', async () => {
+  test('escapes names and messages that others control', async () => {
     page.onDecided({
       operation: 'delete',
       namespace: 'default',
@@ -128,7 +128,7 @@ describe('the page', () => {
     expect(body).toContain('&#60;/td&#62;&#60;script&#62;alert(3)');
   });
 
-  it('keeps the values of one form when the other is submitted', async () => {
+  test('keeps the values of one form when the other is submitted', async () => {
     const body = String((await ask('/?q=etcd&decision=deny&reason=Spared')).body);
     expect(body).toContain('<input type="hidden" name="q" value="etcd"');
     expect(body).toContain('<input type="hidden" name="decision" value="deny"');
@@ -138,7 +138,7 @@ describe('the page', () => {
 });
 
 describe('/api/status', () => {
-  it.each([
+  test.each([
     ['decision=foo', 400, 'decision must be one of allow, deny, error'],
     ['reason=foo', 400, 'reason must be one of NotGuarded, '],
     ['dryRun=1', 400, 'dryRun must be one of yes, no'],
@@ -147,7 +147,7 @@ describe('/api/status', () => {
     ['guard=nope', 400, 'guard must be NAMESPACE/NAME'],
     ['guard=default/nope', 404, 'no EtcdGuard default/nope'],
   ])('refuses %s', async (query, status, error) => {
-    put(guardLook());
+    put(buildObservation());
     const answer = await ask(`/api/status?${query}`);
     expect(answer.status).toBe(status);
     expect(answer.body).toEqual({ error: expect.stringContaining(error) });
@@ -155,13 +155,13 @@ describe('/api/status', () => {
     expect((await ask(`/?${query}`)).status).toBe(200);
   });
 
-  it('escapes characters that a terminal would act on', async () => {
+  test('escapes characters that a terminal would act on', async () => {
     const answer = await fetch(`http://127.0.0.1:${port}/api/status?guard=a/%E2%80%AEb`);
     expect(await answer.text()).toBe(String.raw`{"error":"no EtcdGuard a/\u202eb"}` + '\n');
   });
 
-  it('returns the same data as the page', async () => {
-    put(guardLook());
+  test('returns the same data as the page', async () => {
+    put(buildObservation());
     page.onDecided({
       operation: 'eviction',
       namespace: 'default',
@@ -237,7 +237,7 @@ const updateSchema = z.record(z.string(), z.string());
 type Update = z.infer<typeof updateSchema>;
 
 /** A browser that follows. */
-class Follower {
+class Subscriber {
   readonly updates: Update[] = [];
   readonly #response: IncomingMessage;
 
@@ -257,17 +257,17 @@ class Follower {
     response.on('error', () => undefined);
   }
 
-  static async open(path = '/events'): Promise<Follower> {
+  static async open(path = '/events'): Promise<Subscriber> {
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
     httpGet({ host: '127.0.0.1', port, path, agent: false }, resolve).once('error', reject);
     const response = await promise;
     if (response.headers['content-type'] !== 'text/event-stream; charset=utf-8') {
       throw new Error(`${path} is no event stream`);
     }
-    return new Follower(response);
+    return new Subscriber(response);
   }
 
-  async hears(what: (update: Update) => boolean): Promise<Update> {
+  async waitForUpdate(what: (update: Update) => boolean): Promise<Update> {
     return until('an update', () => this.updates.find(what));
   }
 
@@ -290,18 +290,18 @@ function add(pod: string, decision: 'allow' | 'deny'): void {
 }
 
 describe('/events', () => {
-  it('sends everything at first, then only changes, and a heartbeat every second', async () => {
-    put(guardLook());
-    const follower = await Follower.open();
-    const first = await follower.hears(() => true);
+  test('sends everything at first, then only changes, and a heartbeat every second', async () => {
+    put(buildObservation());
+    const follower = await Subscriber.open();
+    const first = await follower.waitForUpdate(() => true);
     expect(Object.keys(first)).toEqual(['summary', 'guards', 'nodes', 'decisions']);
-    await follower.hears(({ guards: list }) => /etcd-0 leads/.test(list ?? ''));
-    put(guardLook({ silent: [2] }));
-    const news = await follower.hears(({ guards: list }) => /2 of 3 voters/.test(list ?? ''));
+    await follower.waitForUpdate(({ guards: list }) => /etcd-0 leads/.test(list ?? ''));
+    put(buildObservation({ silent: [2] }));
+    const news = await follower.waitForUpdate(({ guards: list }) => /2 of 3 voters/.test(list ?? ''));
     expect(Object.keys(news)).not.toContain('decisions');
     expect(news['guards']).toMatch(/\sdata-announcement="default\/etcd: etcd-0 leads\. 2 of 3 voters/);
     guards.clear();
-    await follower.hears(({ guards: list }) => /There are no EtcdGuards yet/.test(list ?? ''));
+    await follower.waitForUpdate(({ guards: list }) => /There are no EtcdGuards yet/.test(list ?? ''));
     const count = follower.updates.length;
     const quiet = await until('two more', () => {
       const more = follower.updates.slice(count);
@@ -311,26 +311,26 @@ describe('/events', () => {
     follower.close();
   });
 
-  it('sends a new decision at once', async () => {
-    const follower = await Follower.open('/events?decision=deny');
-    await follower.hears(() => true);
+  test('sends a new decision at once', async () => {
+    const follower = await Subscriber.open('/events?decision=deny');
+    await follower.waitForUpdate(() => true);
     add('etcd-8', 'allow');
     add('etcd-9', 'deny');
-    const { decisions: table } = await follower.hears(({ decisions: one }) => /etcd-9/.test(one ?? ''));
+    const { decisions: table } = await follower.waitForUpdate(({ decisions: one }) => /etcd-9/.test(one ?? ''));
     expect(table).not.toContain('etcd-8');
     expect(table).toContain('data-announcement="Delete of etcd-9: deny, LeaderProtected."');
     follower.close();
   });
 
-  it('sends a change within two seconds, even right after an observation', async () => {
+  test('sends a change within two seconds, even right after an observation', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance'] });
     try {
-      put(guardLook());
-      const follower = await Follower.open();
+      put(buildObservation());
+      const follower = await Subscriber.open();
       await until('a look', () => looked.length === 1);
-      put(guardLook({ silent: [2] }));
+      put(buildObservation({ silent: [2] }));
       await vi.advanceTimersByTimeAsync(1_999);
-      const news = await follower.hears(({ guards: list }) => /2 of 3 voters/.test(list ?? ''));
+      const news = await follower.waitForUpdate(({ guards: list }) => /2 of 3 voters/.test(list ?? ''));
       expect(Object.keys(news)).toContain('guards');
       follower.close();
       await until('no clock', () => vi.getTimerCount() === 0);
@@ -339,11 +339,11 @@ describe('/events', () => {
     }
   });
 
-  it('stops observing and clears its timer once nobody watches', async () => {
+  test('stops observing and clears its timer once nobody watches', async () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     try {
-      put(guardLook());
-      const follower = await Follower.open();
+      put(buildObservation());
+      const follower = await Subscriber.open();
       await until('a look', () => looked.length === 1);
       expect(vi.getTimerCount()).toBe(1);
       follower.close();
@@ -354,8 +354,8 @@ describe('/events', () => {
     expect(looked).toHaveLength(1);
   });
 
-  it('answers 503 beyond 50 clients', async () => {
-    const followers = await Promise.all(Array.from({ length: 50 }, () => Follower.open()));
+  test('answers 503 beyond 50 clients', async () => {
+    const followers = await Promise.all(Array.from({ length: 50 }, () => Subscriber.open()));
     expect(await ask('/events')).toMatchObject({
       status: 503,
       body: { error: 'too many clients are receiving live updates; the page can still be loaded' },

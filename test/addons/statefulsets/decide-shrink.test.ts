@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { buildClusterView } from '../../../src/decision/cluster-view.ts';
 import {
   decideWithEtcd,
@@ -6,18 +6,18 @@ import {
   type ClusterObservation,
   type Shrink,
 } from '../../../src/addons/statefulsets/decide-shrink.ts';
-import { clusterOf } from '../../decision/described-cluster.ts';
+import { buildCluster } from '../../decision/described-cluster.ts';
 import { parse } from '../../decision/dsl.ts';
 import { play } from '../../decision/play.ts';
 
 /** Of pods that were numbered from 0 on, those that are not among as many from another number on. */
-function takenOf(pods: readonly string[], first: number, replicas: number): readonly string[] {
+function listRemovedPods(pods: readonly string[], first: number, replicas: number): readonly string[] {
   return pods.filter((_, ordinal) => ordinal < first || ordinal >= first + replicas);
 }
 
 /** Scales the StatefulSet whose pods are the letters from a on, in a cluster that is described for one of them. */
-function scaled(text: string, to: number, more: Partial<Shrink> = {}, seen?: ClusterObservation) {
-  const cluster = clusterOf(parse(text));
+function decideScale(text: string, to: number, more: Partial<Shrink> = {}, seen?: ClusterObservation) {
+  const cluster = buildCluster(parse(text));
   const { situation } = cluster;
   const { guards, pods, request } = situation;
   const [guard, ...others] = guards;
@@ -35,7 +35,7 @@ function scaled(text: string, to: number, more: Partial<Shrink> = {}, seen?: Clu
   if (early !== null) return early;
   const view = buildClusterView({ ...situation, guard }, cluster.answers(cluster.leader));
   const [, first = 0] = more.firstOrdinals ?? [];
-  const going = takenOf(
+  const going = listRemovedPods(
     pods.map(({ name }) => name),
     first,
     to,
@@ -44,7 +44,7 @@ function scaled(text: string, to: number, more: Partial<Shrink> = {}, seen?: Clu
 }
 
 describe('a scale-down', () => {
-  it.each([
+  test.each([
     ['voters=(a*,b,c)', 0, 'deny QuorumAtRisk'],
     ['voters=(a*,b,c)', 1, 'deny QuorumAtRisk'],
     ['voters=(a*,b,c)', 2, 'allow Spared'],
@@ -76,12 +76,12 @@ describe('a scale-down', () => {
     ['voters=(a*,b,c) guards=2 suspended=1', 0, 'deny AmbiguousGuard'],
     ['voters=(a*,b,c)', 3, 'allow NotRunningHere'],
   ])('of %s to %i: %s', (cluster, to, expected) => {
-    const { kind, reason } = scaled(`delete target=a ${cluster}`, to);
+    const { kind, reason } = decideScale(`delete target=a ${cluster}`, to);
     expect(`${kind} ${reason}`).toBe(expected);
   });
 
-  it('is refused with a message that says what to do', () => {
-    expect(scaled('delete target=a voters=(a*,b,c)', 0).message).toBe(
+  test('is refused with a message that says what to do', () => {
+    expect(decideScale('delete target=a voters=(a*,b,c)', 0).message).toBe(
       [
         'Scaling StatefulSet etcd from 3 to 0 would stop etcd cluster default/etcd.',
         'Next: if you mean to stop etcd, suspend its EtcdGuard, then retry:',
@@ -89,49 +89,49 @@ describe('a scale-down', () => {
         '[0 of 3 voters would stay healthy; it needs 2]',
       ].join('\n'),
     );
-    expect(scaled('delete target=a voters=(a*,b,c)', 1).message).toMatch(
+    expect(decideScale('delete target=a voters=(a*,b,c)', 1).message).toMatch(
       /\nNext: for fewer members, remove them from etcd first: see docs\/repair.md#\S+\nIf you mean/,
     );
-    expect(scaled('delete target=a voters=(a*,b,c) losing=(a)', 2).message).toContain(
+    expect(decideScale('delete target=a voters=(a*,b,c) losing=(a)', 2).message).toContain(
       '[1 of 3 voters would stay healthy besides a, whose data is about to be deleted; it needs 2]',
     );
-    const deleted = scaled('delete target=a voters=(a*,b,c)', 0, { operation: 'delete' });
+    const deleted = decideScale('delete target=a voters=(a*,b,c)', 0, { operation: 'delete' });
     expect(deleted.message).toMatch(
       /^Deleting StatefulSet etcd with its pods would stop .*\nNext: to keep the pods, add --cascade=orphan\.\nIf you mean to stop/,
     );
   });
 
-  it('by a change of ordinals is refused with the old and new ordinals in the message', () => {
-    const moved = scaled('delete target=a voters=(a*,b,c)', 3, { firstOrdinals: [0, 3] });
+  test('by a change of ordinals is refused with the old and new ordinals in the message', () => {
+    const moved = decideScale('delete target=a voters=(a*,b,c)', 3, { firstOrdinals: [0, 3] });
     expect(moved.message).toMatch(
       /^Changing the ordinals of StatefulSet etcd from 0-2 to 3-5 would stop .*\nNext: remove one pod at a time, and remove its member from etcd first:.+\[0 of 3 /s,
     );
   });
 
-  it('is refused under any policy when it deletes the PVCs too, as deleting the pods would be', () => {
+  test('is refused under any policy when it deletes the PVCs too, as deleting the pods would be', () => {
     const cluster = 'voters=(a*) quorum=Warn';
-    expect(scaled(`delete target=a ${cluster}`, 0).kind).toBe('allow');
-    const { kind, message } = scaled(`delete target=a ${cluster}`, 0, { deletesClaims: true });
+    expect(decideScale(`delete target=a ${cluster}`, 0).kind).toBe('allow');
+    const { kind, message } = decideScale(`delete target=a ${cluster}`, 0, { deletesClaims: true });
     expect(kind).toBe('deny');
     expect(message).toMatch(/\nThe PVCs of its pods would be deleted with them \(persistentVolume/);
     expect(play(parse(`delete target=a ${cluster} claimGoes`))).toMatch(/^deny /);
     const unseen = 'voters=(a*,b,c) silent=(a,b,c) unknown=Allow';
-    expect(scaled(`delete target=a ${unseen}`, 0, { deletesClaims: true }).kind).toBe('deny');
+    expect(decideScale(`delete target=a ${unseen}`, 0, { deletesClaims: true }).kind).toBe('deny');
   });
 
-  it('warns about voters that etcd still counts', () => {
-    expect(scaled('delete target=a voters=(a*,b,c)', 2).warnings).toEqual([
+  test('warns about voters that etcd still counts', () => {
+    expect(decideScale('delete target=a voters=(a*,b,c)', 2).warnings).toEqual([
       'etcd cluster default/etcd still counts c (c0) among its voters, so it can spare fewer. Next: etcdctl member remove ID (docs/repair.md#a-member-will-never-come-back)',
     ]);
   });
 
-  it('is refused while etcd can’t be asked, even when none of its pods is known', () => {
-    const { situation } = clusterOf(parse('delete target=a voters=(a*,b,c)'));
+  test('is refused while etcd can’t be asked, even when none of its pods is known', () => {
+    const { situation } = buildCluster(parse('delete target=a voters=(a*,b,c)'));
     const [guard] = situation.guards;
     if (guard === undefined) throw new Error('there is one');
     const view = buildClusterView({ guard, pods: [], reservations: [] }, new Map());
     const seen = { removedPods: [], view, failure: 'its pods can’t be read' };
-    expect(scaled('delete target=a voters=(a*,b,c)', 0, {}, seen)).toMatchObject({
+    expect(decideScale('delete target=a voters=(a*,b,c)', 0, {}, seen)).toMatchObject({
       kind: 'deny',
       reason: 'Unverifiable',
     });
@@ -149,7 +149,7 @@ interface Voters {
   readonly leader: string;
 }
 
-function described({ all, silent, losing, leader }: Voters): string {
+function describeVoters({ all, silent, losing, leader }: Voters): string {
   const voters = all.map((one) => (one === leader ? `${one}*` : one)).join(',');
   const quiet = silent.length === 0 ? '' : ` silent=(${silent.join(',')})`;
   const lost = losing.length === 0 ? '' : ` losing=(${losing.join(',')})`;
@@ -157,10 +157,10 @@ function described({ all, silent, losing, leader }: Voters): string {
 }
 
 /** Whether the controller gets through: from the last pod on, one by one, each reviewed. */
-function getsThrough(voters: Voters, taken: readonly string[]): boolean {
+function canRemove(voters: Voters, taken: readonly string[]): boolean {
   let { silent, leader } = voters;
   for (const pod of taken.toReversed()) {
-    const now = described({ ...voters, silent, leader });
+    const now = describeVoters({ ...voters, silent, leader });
     if (!play(parse(`delete user=${CONTROLLER} target=${pod} ${now}`)).startsWith('allow')) {
       return false;
     }
@@ -173,7 +173,7 @@ function getsThrough(voters: Voters, taken: readonly string[]): boolean {
 }
 
 /** Every cluster of up to five voters with a quorum that answers. */
-function clusters(): readonly Voters[] {
+function listClusters(): readonly Voters[] {
   return [1, 3, 4, 5].flatMap((size) => {
     const all = LETTERS.slice(0, size);
     const subsets = Array.from({ length: 2 ** size }, (_, bits) =>
@@ -197,20 +197,20 @@ function clusters(): readonly Voters[] {
 }
 
 /** As many pods at most as there are, from each of their ordinals on. */
-function ranges(pods: number): readonly { readonly first: number; readonly to: number }[] {
+function listRanges(pods: number): readonly { readonly first: number; readonly to: number }[] {
   const counts = [...Array(pods).keys()];
   return counts.flatMap((first) => counts.map((to) => ({ first, to })));
 }
 
-it('allows a scale-down exactly when the reviews of its pods would let it finish', () => {
+test('allows a scale-down exactly when the reviews of its pods would let it finish', () => {
   const outcomes = new Set<string>();
-  for (const voters of clusters()) {
-    for (const { first, to } of ranges(voters.all.length)) {
-      const text = `${described(voters)} to ${to} from ${first} on`;
+  for (const voters of listClusters()) {
+    for (const { first, to } of listRanges(voters.all.length)) {
+      const text = `${describeVoters(voters)} to ${to} from ${first} on`;
       const firstOrdinals = [0, first] as const;
-      const { kind } = scaled(`delete target=a ${described(voters)}`, to, { firstOrdinals });
-      const taken = takenOf(voters.all, first, to);
-      expect(`${text}: ${kind}`).toBe(`${text}: ${getsThrough(voters, taken) ? 'allow' : 'deny'}`);
+      const { kind } = decideScale(`delete target=a ${describeVoters(voters)}`, to, { firstOrdinals });
+      const taken = listRemovedPods(voters.all, first, to);
+      expect(`${text}: ${kind}`).toBe(`${text}: ${canRemove(voters, taken) ? 'allow' : 'deny'}`);
       outcomes.add(kind);
     }
   }

@@ -1,5 +1,5 @@
 import { evaluate } from '@marcbachmann/cel-js';
-import { beforeEach, describe, expect, it, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
@@ -33,7 +33,7 @@ let denial: string | undefined;
 
 beforeEach(() => {
   etcd = new FakeEtcd(PODS);
-  api = new FakeKubernetes(guardObject(), setOf({}));
+  api = new FakeKubernetes(guardObject(), buildSet({}));
   for (const pod of PODS) putPod(pod);
   told = [];
   log = '';
@@ -46,7 +46,7 @@ function putPod(name: string, revision = 'old', options: PodOptions = {}): void 
   api.put(claimObject(`data-${name}`));
 }
 
-function setOf(spec: object, labels: Readonly<Record<string, string>> = { app: 'etcd' }) {
+function buildSet(spec: object, labels: Readonly<Record<string, string>> = { app: 'etcd' }) {
   return {
     apiVersion: 'apps/v1',
     kind: 'StatefulSet',
@@ -55,7 +55,7 @@ function setOf(spec: object, labels: Readonly<Record<string, string>> = { app: '
   };
 }
 
-const scaleOf = (replicas: number) => ({
+const buildScale = (replicas: number) => ({
   apiVersion: 'autoscaling/v1',
   kind: 'Scale',
   metadata: { name: 'etcd', namespace: 'default' },
@@ -98,41 +98,41 @@ async function answerTo(request: object): Promise<readonly string[]> {
   return [response.allowed ? 'allowed' : status.details.causes[0].reason, ...warnings];
 }
 
-const scaling = (to: number, more: object = {}) => ({
+const scaleRequest = (to: number, more: object = {}) => ({
   operation: 'UPDATE',
   subResource: 'scale',
-  oldObject: scaleOf(3),
-  object: scaleOf(to),
+  oldObject: buildScale(3),
+  object: buildScale(to),
   ...more,
 });
-const deleting = (options: object = {}, object: object = setOf({})) => ({
+const deleteRequest = (options: object = {}, object: object = buildSet({})) => ({
   operation: 'DELETE',
   oldObject: object,
   options,
 });
 
-async function counted(): Promise<readonly string[]> {
+async function listCounted(): Promise<readonly string[]> {
   const { body } = await metrics.renderExposition('');
   return body.split('\n').filter((line) => line.startsWith('etcdguard_statefulset_reviews_total{'));
 }
 
-it.each([
-  ['the same number of replicas', scaling(3)],
-  ['more replicas', scaling(5)],
-  ['another template', { operation: 'UPDATE', oldObject: setOf({}), object: setOf({ x: 1 }) }],
-  ['a deletion that orphans the pods', deleting({ propagationPolicy: 'Orphan' })],
-  ['a deletion with orphanDependents', deleting({ orphanDependents: true })],
-  ['a new StatefulSet', { operation: 'CREATE', object: setOf({}) }],
-  ['a status update', { operation: 'UPDATE', subResource: 'status', oldObject: setOf({}), object: {} }],
+test.each([
+  ['the same number of replicas', scaleRequest(3)],
+  ['more replicas', scaleRequest(5)],
+  ['another template', { operation: 'UPDATE', oldObject: buildSet({}), object: buildSet({ x: 1 }) }],
+  ['a deletion that orphans the pods', deleteRequest({ propagationPolicy: 'Orphan' })],
+  ['a deletion with orphanDependents', deleteRequest({ orphanDependents: true })],
+  ['a new StatefulSet', { operation: 'CREATE', object: buildSet({}) }],
+  ['a status update', { operation: 'UPDATE', subResource: 'status', oldObject: buildSet({}), object: {} }],
 ])('allows %s without any API call', async (_, request) => {
   expect(await answerTo(request)).toEqual(['allowed']);
   expect(api.calls).toEqual([]);
 });
 
-it.each([
-  ['a scale-down', scaling(0)],
-  ['an edit', { operation: 'UPDATE', oldObject: setOf({}), object: setOf({ replicas: 1 }) }],
-  ['a deletion', deleting()],
+test.each([
+  ['a scale-down', scaleRequest(0)],
+  ['an edit', { operation: 'UPDATE', oldObject: buildSet({}), object: buildSet({ replicas: 1 }) }],
+  ['a deletion', deleteRequest()],
 ])('refuses %s that takes more pods than etcd can spare', async (_, request) => {
   expect(await answerTo(request)).toEqual(['QuorumAtRisk']);
   expect(told).toMatchObject([
@@ -147,31 +147,31 @@ it.each([
     },
   ]);
   expect(JSON.parse(log)).toMatchObject({ decision: 'deny', guard: 'default/etcd' });
-  expect(await counted()).toHaveLength(1);
+  expect(await listCounted()).toHaveLength(1);
 });
 
-it('gives a dry run the same answer, and neither records an Event nor counts it', async () => {
-  expect(await answerTo(scaling(0, { dryRun: true }))).toEqual(['QuorumAtRisk']);
+test('gives a dry run the same answer, and neither records an Event nor counts it', async () => {
+  expect(await answerTo(scaleRequest(0, { dryRun: true }))).toEqual(['QuorumAtRisk']);
   expect(told).toEqual([]);
-  expect(await counted()).toEqual([]);
+  expect(await listCounted()).toEqual([]);
   expect(JSON.parse(log)).toMatchObject({ dryRun: true });
 });
 
-it('takes ordinals.start into account for the pods that a scale-down removes', async () => {
-  expect((await answerTo(scaling(2)))[0]).toBe('allowed');
+test('takes ordinals.start into account for the pods that a scale-down removes', async () => {
+  expect((await answerTo(scaleRequest(2)))[0]).toBe('allowed');
   // etcd-0 goes as well as etcd-2.
-  api.put(setOf({ ordinals: { start: 1 } }));
-  expect((await answerTo(scaling(1)))[0]).toBe('QuorumAtRisk');
-  expect((await answerTo(scaling(2)))[0]).toBe('allowed');
+  api.put(buildSet({ ordinals: { start: 1 } }));
+  expect((await answerTo(scaleRequest(1)))[0]).toBe('QuorumAtRisk');
+  expect((await answerTo(scaleRequest(2)))[0]).toBe('allowed');
 });
 
-it.each([
-  ['whenScaled', scaling(0), 'QuorumAtRisk'],
-  ['whenDeleted', scaling(0), 'allowed'],
-  ['whenDeleted', deleting(), 'QuorumAtRisk'],
+test.each([
+  ['whenScaled', scaleRequest(0), 'QuorumAtRisk'],
+  ['whenDeleted', scaleRequest(0), 'allowed'],
+  ['whenDeleted', deleteRequest(), 'QuorumAtRisk'],
 ])('overrides quorum: Warn only when the retention policy deletes the PVCs: %s', async (when, request, expected) => {
   api.put(guardObject({ spec: { policy: { quorum: 'Warn' } } }));
-  const set = setOf({
+  const set = buildSet({
     volumeClaimTemplates: [{ metadata: { name: 'data' } }],
     persistentVolumeClaimRetentionPolicy: { [when]: 'Delete' },
   });
@@ -181,13 +181,13 @@ it.each([
 });
 
 const setWith = (replicas: number, whenScaled: string) =>
-  setOf({
+  buildSet({
     replicas,
     volumeClaimTemplates: [{ metadata: { name: 'data' } }],
     persistentVolumeClaimRetentionPolicy: { whenScaled },
   });
 
-it.each([
+test.each([
   ['Retain', 'Delete', 'QuorumAtRisk'],
   ['Delete', 'Retain', 'allowed'],
 ])('uses the value of whenScaled after the same edit: from %s to %s', async (before, after, then) => {
@@ -196,47 +196,47 @@ it.each([
   expect((await answerTo(request))[0]).toBe(then);
 });
 
-const from = (start: number, replicas = 3) => setOf({ ordinals: { start }, replicas });
+const setFromOrdinal = (start: number, replicas = 3) => buildSet({ ordinals: { start }, replicas });
 
-it.each([
-  ['from 0-2 to 3-5', setOf({}), from(3), 'QuorumAtRisk'],
-  ['from 0-2 to 2-4', setOf({}), from(2), 'QuorumAtRisk'],
-  ['from 0-2 to 1-3', setOf({}), from(1), 'allowed'],
-  ['from 0-2 to 1-2', from(0), from(1, 2), 'allowed'],
-  ['from 0-2 to 1', setOf({}), from(1, 1), 'QuorumAtRisk'],
-  ['from 1-3 to 0-2, where only etcd-1 and etcd-2 run', from(1), from(0), 'allowed'],
-  ['from 3-5 to 0-2, of which none runs', from(3), setOf({}), 'allowed'],
-  ['from 0-2 to none', setOf({}), from(5, 0), 'QuorumAtRisk'],
+test.each([
+  ['from 0-2 to 3-5', buildSet({}), setFromOrdinal(3), 'QuorumAtRisk'],
+  ['from 0-2 to 2-4', buildSet({}), setFromOrdinal(2), 'QuorumAtRisk'],
+  ['from 0-2 to 1-3', buildSet({}), setFromOrdinal(1), 'allowed'],
+  ['from 0-2 to 1-2', setFromOrdinal(0), setFromOrdinal(1, 2), 'allowed'],
+  ['from 0-2 to 1', buildSet({}), setFromOrdinal(1, 1), 'QuorumAtRisk'],
+  ['from 1-3 to 0-2, where only etcd-1 and etcd-2 run', setFromOrdinal(1), setFromOrdinal(0), 'allowed'],
+  ['from 3-5 to 0-2, of which none runs', setFromOrdinal(3), buildSet({}), 'allowed'],
+  ['from 0-2 to none', buildSet({}), setFromOrdinal(5, 0), 'QuorumAtRisk'],
 ])('judges a change of ordinals by the pods outside the new range: %s', async (_, oldObject, object, then) => {
   const [answer] = await answerTo({ operation: 'UPDATE', oldObject, object });
   expect(answer).toBe(then);
 });
 
-it('allows widening the ordinals on both sides without any API call', async () => {
-  const request = { operation: 'UPDATE', oldObject: from(2), object: from(1, 5) };
+test('allows widening the ordinals on both sides without any API call', async () => {
+  const request = { operation: 'UPDATE', oldObject: setFromOrdinal(2), object: setFromOrdinal(1, 5) };
   expect(await answerTo(request)).toEqual(['allowed']);
   expect(api.calls).toEqual([]);
 });
 
-it('records an Event for a refused change of ordinals', async () => {
-  await answerTo({ operation: 'UPDATE', oldObject: setOf({}), object: from(3) });
+test('records an Event for a refused change of ordinals', async () => {
+  await answerTo({ operation: 'UPDATE', oldObject: buildSet({}), object: setFromOrdinal(3) });
   expect(told).toMatchObject([
     { message: expect.stringMatching(/^Change of ordinals of StatefulSet etcd by jane refused: /) },
   ]);
 });
 
-it('allows changes of a StatefulSet that no EtcdGuard selects, and logs nothing', async () => {
-  api.put(setOf({}, { app: 'web' }));
-  expect(await answerTo(scaling(0))).toEqual(['allowed']);
-  expect(await answerTo(deleting({}, setOf({}, { app: 'web' })))).toEqual(['allowed']);
+test('allows changes of a StatefulSet that no EtcdGuard selects, and logs nothing', async () => {
+  api.put(buildSet({}, { app: 'web' }));
+  expect(await answerTo(scaleRequest(0))).toEqual(['allowed']);
+  expect(await answerTo(deleteRequest({}, buildSet({}, { app: 'web' })))).toEqual(['allowed']);
   expect(log).toBe('');
 });
 
-it('allows deleting a selected StatefulSet that shows no sign of etcd, unless etcd was seen before', async () => {
+test('allows deleting a selected StatefulSet that shows no sign of etcd, unless etcd was seen before', async () => {
   for (const pod of PODS) etcd.stop(pod);
   const containers = [{ name: 'web', image: 'nginx' }];
   const template = { metadata: { labels: { app: 'web' } }, spec: { containers } };
-  const request = deleting({}, setOf({ template }));
+  const request = deleteRequest({}, buildSet({ template }));
   const spec = { selector: { matchLabels: { app: 'web' } } };
   for (const pod of PODS) api.put(podObject(pod, { labels: { app: 'web' } }));
   api.put(guardObject({ spec }));
@@ -245,38 +245,38 @@ it('allows deleting a selected StatefulSet that shows no sign of etcd, unless et
   expect(await answerTo(request)).toEqual(['Unverifiable']);
 });
 
-it('allows deleting a StatefulSet in a namespace that is being deleted', async () => {
+test('allows deleting a StatefulSet in a namespace that is being deleted', async () => {
   const metadata = { name: 'default', deletionTimestamp: '2026-01-01T00:00:00Z' };
   api.put({ apiVersion: 'v1', kind: 'Namespace', metadata });
-  expect(await answerTo(deleting())).toEqual(['allowed']);
+  expect(await answerTo(deleteRequest())).toEqual(['allowed']);
 });
 
-it('allows a scale-down with a warning while EtcdGuards can’t be read, since each pod is still reviewed', async () => {
+test('allows a scale-down with a warning while EtcdGuards can’t be read, since each pod is still reviewed', async () => {
   api.fault = ({ plural }) => (plural === 'etcdguards' ? new ApiError('timeout', 'it did not answer') : null);
-  const [answer, warning] = await answerTo(scaling(0));
+  const [answer, warning] = await answerTo(scaleRequest(0));
   expect(answer).toBe('allowed');
   expect(warning).toBe('etcd-guard has not checked this change: it did not answer');
   expect(JSON.parse(log)).toMatchObject({ msg: 'could not judge a StatefulSet' });
 });
 
-it('does not say that PVCs are deleted when they can’t be read', async () => {
+test('does not say that PVCs are deleted when they can’t be read', async () => {
   api.put(guardObject({ spec: { policy: { shutdown: 'Allow' } } }));
   api.fault = ({ plural }) => (plural === 'persistentvolumeclaims' ? new ApiError('timeout', 'late') : null);
-  const answer = await answerTo(scaling(0));
+  const answer = await answerTo(scaleRequest(0));
   expect([answer[0], answer.at(-1)]).toEqual([
     'allowed',
     'etcd-guard could not read the PVCs of etcd-0, etcd-1, etcd-2, and has not checked that their data outlives the pods.',
   ]);
 });
 
-it('refuses a scale-down while etcd can’t be judged', async () => {
+test('refuses a scale-down while etcd can’t be judged', async () => {
   for (const pod of PODS) etcd.stop(pod);
-  expect(await answerTo(scaling(2))).toEqual(['Unverifiable']);
+  expect(await answerTo(scaleRequest(2))).toEqual(['Unverifiable']);
 });
 
 const WAITS = [{ name: 'etcd', state: { waiting: { reason: 'CrashLoopBackOff' } } }];
 
-it.each([
+test.each([
   ['was never scheduled', { spec: { nodeName: '' }, status: { phase: 'Pending', podIP: '' } }],
   ['never came up', { status: { containerStatuses: WAITS } }],
 ])('allows deleting or scaling down an etcd that %s', async (_why, pod) => {
@@ -284,15 +284,15 @@ it.each([
     etcd.stop(name);
     api.put(podObject(name, pod));
   }
-  expect(await answerTo(deleting())).toEqual(['allowed']);
-  expect(await answerTo(scaling(0))).toEqual(['allowed']);
+  expect(await answerTo(deleteRequest())).toEqual(['allowed']);
+  expect(await answerTo(scaleRequest(0))).toEqual(['allowed']);
 });
 
-it('warns of data loss when an etcd is shut down while its PVCs are being deleted', async () => {
+test('warns of data loss when an etcd is shut down while its PVCs are being deleted', async () => {
   api.put(guardObject({ spec: { suspend: true } }));
   for (const pod of PODS) api.put(podObject(pod, { spec: claimingSpec(pod) }));
   for (const pod of PODS) api.put(claimObject(`data-${pod}`, { terminating: pod !== 'etcd-0' }));
-  const [is, ...warnings] = await answerTo(scaling(0));
+  const [is, ...warnings] = await answerTo(scaleRequest(0));
   expect(is).toBe('allowed');
   expect(warnings).toContainEqual(
     expect.stringMatching(/^The data of etcd-1, etcd-2 is lost with the pods, .* save a snapshot/),
@@ -304,37 +304,37 @@ describe('a scale-down that deletes PVCs', () => {
   beforeEach(() => {
     const persistentVolumeClaimRetentionPolicy = { whenScaled: 'Delete' };
     const volumeClaimTemplates = [{ metadata: { name: 'data' } }];
-    api.put(setOf({ persistentVolumeClaimRetentionPolicy, volumeClaimTemplates }));
+    api.put(buildSet({ persistentVolumeClaimRetentionPolicy, volumeClaimTemplates }));
   });
 
-  it('is judged although no pod runs, unless the EtcdGuard has never seen a quorum', async () => {
+  test('is judged although no pod runs, unless the EtcdGuard has never seen a quorum', async () => {
     for (const pod of PODS) {
       etcd.stop(pod);
       api.put(podObject(pod, { ip: null }));
     }
-    expect(await answerTo(scaling(1))).toEqual(['allowed']);
+    expect(await answerTo(scaleRequest(1))).toEqual(['allowed']);
     api.put(guardObject({ status: { voters: 3 } }));
-    expect(await answerTo(scaling(1))).toEqual(['Unverifiable']);
+    expect(await answerTo(scaleRequest(1))).toEqual(['Unverifiable']);
   });
 
-  it('is denied when a member answers without a leader, even if no quorum was ever seen', async () => {
+  test('is denied when a member answers without a leader, even if no quorum was ever seen', async () => {
     api.put(guardObject({ spec: { policy: { unknown: 'AllowUntilSeen' } } }));
     for (const pod of ['etcd-1', 'etcd-2']) etcd.stop(pod);
-    expect(await answerTo(scaling(1))).toEqual(['Unverifiable']);
+    expect(await answerTo(scaleRequest(1))).toEqual(['Unverifiable']);
     for (const pod of ['etcd-1', 'etcd-2']) api.put(podObject(pod, { ip: null }));
-    expect(await answerTo(scaling(1))).toEqual(['Unverifiable']);
+    expect(await answerTo(scaleRequest(1))).toEqual(['Unverifiable']);
   });
 
-  it('is denied while the other voters are behind a volume that it deletes', async () => {
+  test('is denied while the other voters are behind a volume that it deletes', async () => {
     const record = { pod: 'etcd-2', member: 'a3', clusterId: 'c1', raftIndex: '1000001' };
     api.put(guardObject({ status: { voters: 3, volumes: { 'uid-of-etcd-2': record } } }));
     etcd.stop('etcd-2');
-    expect(await answerTo(scaling(2))).toEqual(['Unverifiable']);
+    expect(await answerTo(scaleRequest(2))).toEqual(['Unverifiable']);
   });
 });
 
 const stoppedSet = (whenDeleted: string, spec: object = {}) =>
-  setOf({
+  buildSet({
     replicas: 0,
     persistentVolumeClaimRetentionPolicy: { whenDeleted, whenScaled: whenDeleted },
     volumeClaimTemplates: [{ metadata: { name: 'data' } }],
@@ -342,7 +342,7 @@ const stoppedSet = (whenDeleted: string, spec: object = {}) =>
   });
 
 describe('deleting a StatefulSet without replicas that owns its PVCs', () => {
-  const request = deleting({}, stoppedSet('Delete'));
+  const request = deleteRequest({}, stoppedSet('Delete'));
 
   beforeEach(() => {
     api.put(guardObject({ status: { voters: 3 } }));
@@ -353,7 +353,7 @@ describe('deleting a StatefulSet without replicas that owns its PVCs', () => {
     }
   });
 
-  it('is refused, and the refusal names both ways to proceed', async () => {
+  test('is refused, and the refusal names both ways to proceed', async () => {
     expect(await answerTo(request)).toEqual(['Unverifiable']);
     expect(denial?.split('\n')).toEqual([
       'Deleting StatefulSet etcd is refused: it has no replicas, but its PVCs would be deleted with it (persistentVolumeClaimRetentionPolicy).',
@@ -362,55 +362,55 @@ describe('deleting a StatefulSet without replicas that owns its PVCs', () => {
       'If you mean to delete the data, suspend its EtcdGuard, then retry:',
       `  kubectl patch etcdguard etcd -n default --type=merge -p '{"spec":{"suspend":true}}'`,
     ]);
-    const orphaning = deleting({ propagationPolicy: 'Orphan' }, stoppedSet('Delete'));
+    const orphaning = deleteRequest({ propagationPolicy: 'Orphan' }, stoppedSet('Delete'));
     expect(await answerTo(orphaning)).toEqual(['allowed']);
     api.put(guardObject({ spec: { suspend: true }, status: { voters: 3 } }));
     expect((await answerTo(request))[0]).toBe('allowed');
   });
 
-  it('is refused even after a switch to Retain, and under a policy that accepts downtime', async () => {
-    api.put(policyOf({ unknown: 'Allow', quorum: 'Warn' }));
-    expect(await answerTo(deleting({}, stoppedSet('Retain')))).toEqual(['Unverifiable']);
+  test('is refused even after a switch to Retain, and under a policy that accepts downtime', async () => {
+    api.put(buildPolicy({ unknown: 'Allow', quorum: 'Warn' }));
+    expect(await answerTo(deleteRequest({}, stoppedSet('Retain')))).toEqual(['Unverifiable']);
   });
 
-  it('is judged by its retention policy while the PVCs can’t be listed', async () => {
+  test('is judged by its retention policy while the PVCs can’t be listed', async () => {
     api.fault = ({ plural }) =>
       plural === 'persistentvolumeclaims' ? new ApiError('timeout', 'it did not answer') : null;
     expect(await answerTo(request)).toEqual(['Unverifiable']);
-    expect(await answerTo(deleting({}, stoppedSet('Retain')))).toEqual(['allowed']);
+    expect(await answerTo(deleteRequest({}, stoppedSet('Retain')))).toEqual(['allowed']);
   });
 
-  it('is allowed with a warning of data loss under shutdown: Allow', async () => {
-    api.put(policyOf({ shutdown: 'Allow' }));
-    expect(await answerTo(deleting({}, stoppedSet('Retain')))).toEqual([
+  test('is allowed with a warning of data loss under shutdown: Allow', async () => {
+    api.put(buildPolicy({ shutdown: 'Allow' }));
+    expect(await answerTo(deleteRequest({}, stoppedSet('Retain')))).toEqual([
       'allowed',
       expect.stringContaining('its data is deleted with its PVCs'),
     ]);
   });
 
-  it('is allowed once its PVCs are gone or it no longer owns them', async () => {
+  test('is allowed once its PVCs are gone or it no longer owns them', async () => {
     api.remove('PersistentVolumeClaim', 'data-etcd-0');
     for (const pod of PODS.slice(1)) api.put(claimObject(`data-${pod}`));
     expect(await answerTo(request)).toEqual(['allowed']);
   });
 
-  it('is allowed when etcd has moved to another StatefulSet', async () => {
+  test('is allowed when etcd has moved to another StatefulSet', async () => {
     const others = ['new-0', 'new-1', 'new-2'];
     etcd = new FakeEtcd(others);
     for (const pod of others) putPod(pod);
     expect(await answerTo(request)).toEqual(['allowed']);
   });
 
-  it('is not confused with a change of ordinals, which deletes no PVC', async () => {
+  test('is not confused with a change of ordinals, which deletes no PVC', async () => {
     const renumbered = stoppedSet('Delete', { ordinals: { start: 3 } });
-    expect(await answerTo(updating(stoppedSet('Delete'), renumbered))).toEqual(['allowed']);
+    expect(await answerTo(updateRequest(stoppedSet('Delete'), renumbered))).toEqual(['allowed']);
   });
 });
 
-it('makes no more API calls for a review beside 100 other EtcdGuards', async () => {
+test('makes no more API calls for a review beside 100 other EtcdGuards', async () => {
   const review = async () => [
-    await recordCalls(api, () => answerTo(scaling(1))),
-    await recordCalls(api, () => answerTo(deleting({}, setOf({}, { app: 'db' })))),
+    await recordCalls(api, () => answerTo(scaleRequest(1))),
+    await recordCalls(api, () => answerTo(deleteRequest({}, buildSet({}, { app: 'db' })))),
   ];
   api.put(guardObject({ status: { voters: 3 } }));
   for (const pod of PODS) api.put(podObject(pod));
@@ -420,31 +420,31 @@ it('makes no more API calls for a review beside 100 other EtcdGuards', async () 
   expect(await review()).toEqual(alone);
 });
 
-const policyOf = (policy: object) => guardObject({ spec: { policy }, status: { voters: 3 } });
+const buildPolicy = (policy: object) => guardObject({ spec: { policy }, status: { voters: 3 } });
 
 /** A StatefulSet whose controller has recorded the revision `new`. */
 function setUpdatedBy(type: string, image: string, spec: object = {}) {
   const containers = [{ name: 'etcd', image }];
   const template = { metadata: { labels: { app: 'etcd' } }, spec: { containers } };
-  const set = setOf({ updateStrategy: { type }, template, ...spec });
+  const set = buildSet({ updateStrategy: { type }, template, ...spec });
   const status = { observedGeneration: 2, updateRevision: 'new' };
   return { ...set, metadata: { ...set.metadata, generation: 2 }, status };
 }
 
-const updating = (oldObject: object, object: object) => ({
+const updateRequest = (oldObject: object, object: object) => ({
   operation: 'UPDATE',
   oldObject,
   object,
 });
-const NEW_TEMPLATE = updating(setUpdatedBy('Recreate', 'etcd:1'), setUpdatedBy('Recreate', 'etcd:2'));
+const NEW_TEMPLATE = updateRequest(setUpdatedBy('Recreate', 'etcd:1'), setUpdatedBy('Recreate', 'etcd:2'));
 
 describe('when Flux manages the EtcdGuard', () => {
   const guard = guardObject({ status: { voters: 3 } });
   const labels = { 'kustomize.toolkit.fluxcd.io/name': 'shop' };
 
   test.each([
-    ['a scale to 0', scaling(0, { dryRun: true })],
-    ['a deletion', deleting()],
+    ['a scale to 0', scaleRequest(0, { dryRun: true })],
+    ['a deletion', deleteRequest()],
   ])('the refusal of %s says to suspend in an earlier commit', async (_, request) => {
     api.put({ ...guard, metadata: { ...guard.metadata, labels } });
     expect(await answerTo(request)).toEqual(['QuorumAtRisk']);
@@ -455,9 +455,9 @@ describe('when Flux manages the EtcdGuard', () => {
 describe('updateStrategy: Recreate', () => {
   const rolling = setUpdatedBy('RollingUpdate', 'etcd:1');
   const recreating = setUpdatedBy('Recreate', 'etcd:1');
-  const switching = updating(rolling, recreating);
+  const switching = updateRequest(rolling, recreating);
 
-  it('denies a new template, which would take all pods at once', async () => {
+  test('denies a new template, which would take all pods at once', async () => {
     expect(await answerTo(NEW_TEMPLATE)).toEqual(['QuorumAtRisk']);
     expect(denial?.split('\n')).toEqual([
       'Updating StatefulSet etcd with updateStrategy Recreate would stop etcd cluster default/etcd.',
@@ -466,25 +466,25 @@ describe('updateStrategy: Recreate', () => {
       `  kubectl patch etcdguard etcd -n default --type=merge -p '{"spec":{"suspend":true}}'`,
       '[0 of 3 voters would stay healthy; it needs 2]',
     ]);
-    expect(await counted()).toEqual([expect.stringContaining('operation="recreate"')]);
+    expect(await listCounted()).toEqual([expect.stringContaining('operation="recreate"')]);
   });
 
-  it('sees a change of any field of the template', async () => {
+  test('sees a change of any field of the template', async () => {
     const template = { ...recreating.spec.template, fieldOfTomorrow: true };
     const changed = setUpdatedBy('Recreate', 'etcd:1', { template });
-    expect(await answerTo(updating(recreating, changed))).toEqual(['QuorumAtRisk']);
+    expect(await answerTo(updateRequest(recreating, changed))).toEqual(['QuorumAtRisk']);
   });
 
-  it.each([
-    ['more replicas', updating(recreating, setUpdatedBy('Recreate', 'etcd:1', { replicas: 5 }))],
-    ['a new template with a switch back', updating(recreating, setUpdatedBy('RollingUpdate', 'etcd:2'))],
-    ['a start from 0', updating(setUpdatedBy('Recreate', 'etcd:0', { replicas: 0 }), recreating)],
+  test.each([
+    ['more replicas', updateRequest(recreating, setUpdatedBy('Recreate', 'etcd:1', { replicas: 5 }))],
+    ['a new template with a switch back', updateRequest(recreating, setUpdatedBy('RollingUpdate', 'etcd:2'))],
+    ['a start from 0', updateRequest(setUpdatedBy('Recreate', 'etcd:0', { replicas: 0 }), recreating)],
   ])('allows %s without any API call', async (_, request) => {
     expect(await answerTo(request)).toEqual(['allowed']);
     expect(api.calls).toEqual([]);
   });
 
-  it.each([
+  test.each([
     [0, 'allowed'],
     [1, 'allowed'],
     [2, 'QuorumAtRisk'],
@@ -493,24 +493,24 @@ describe('updateStrategy: Recreate', () => {
     expect(await answerTo(switching)).toEqual([answer]);
   });
 
-  it('treats all pods as outdated while the status is behind', async () => {
+  test('treats all pods as outdated while the status is behind', async () => {
     for (const pod of PODS) putPod(pod, 'new');
     const behind = { ...rolling, metadata: { ...rolling.metadata, generation: 3 } };
-    expect(await answerTo(updating(behind, recreating))).toEqual(['QuorumAtRisk']);
+    expect(await answerTo(updateRequest(behind, recreating))).toEqual(['QuorumAtRisk']);
   });
 
-  it('is allowed by shutdown: Allow, but not together with a scale-down that costs the quorum', async () => {
-    api.put(policyOf({ shutdown: 'Allow' }));
+  test('is allowed by shutdown: Allow, but not together with a scale-down that costs the quorum', async () => {
+    api.put(buildPolicy({ shutdown: 'Allow' }));
     expect(await answerTo(NEW_TEMPLATE)).toEqual([
       'allowed',
       'Updating StatefulSet etcd with updateStrategy Recreate is allowed (policy.shutdown: Allow): etcd may stop until the new pods run.',
     ]);
     const smaller = setUpdatedBy('Recreate', 'etcd:2', { replicas: 1 });
-    expect(await answerTo(updating(recreating, smaller))).toEqual(['QuorumAtRisk']);
+    expect(await answerTo(updateRequest(recreating, smaller))).toEqual(['QuorumAtRisk']);
   });
 
-  it('is not allowed by shutdown: Allow while the location of the data is unknown', async () => {
-    api.put(policyOf({ shutdown: 'Allow' }));
+  test('is not allowed by shutdown: Allow while the location of the data is unknown', async () => {
+    api.put(buildPolicy({ shutdown: 'Allow' }));
     for (const pod of PODS) putPod(pod, 'old', { spec: configFileSpec(pod) });
     const risk =
       "The data of etcd-0 may be lost with its pod: its config file /config/etcd.yaml can't be read: there is no ConfigMap etcd.";
@@ -518,12 +518,12 @@ describe('updateStrategy: Recreate', () => {
     expect(denial).toContain(`\n${risk}\nNext: to replace one pod at a time`);
     api.put(guardObject({ spec: { suspend: true } }));
     expect(await answerTo(NEW_TEMPLATE)).toEqual(['allowed', expect.any(String), risk]);
-    api.put(policyOf({ shutdown: 'Allow' }));
+    api.put(buildPolicy({ shutdown: 'Allow' }));
     api.put(configFileObject('/data/etcd'));
     expect(await answerTo(NEW_TEMPLATE)).toEqual(['allowed', expect.stringContaining('may stop')]);
   });
 
-  it.each([
+  test.each([
     [
       'on an emptyDir',
       () =>
@@ -533,44 +533,44 @@ describe('updateStrategy: Recreate', () => {
     ],
     ['on PVC data-etcd-1, which is being deleted', () => api.put(claimObject('data-etcd-1', { terminating: true }))],
   ])('is not allowed by shutdown: Allow when the data of one pod is %s', async (where, arrange) => {
-    api.put(policyOf({ shutdown: 'Allow' }));
+    api.put(buildPolicy({ shutdown: 'Allow' }));
     arrange();
     expect(await answerTo(NEW_TEMPLATE)).toEqual(['QuorumAtRisk']);
     expect(denial).toContain(`The data of etcd-1 is lost with its pod: it is ${where}.`);
   });
 
-  it('is refused under quorum: Warn for a sole voter that hangs and whose data location is unknown', async () => {
+  test('is refused under quorum: Warn for a sole voter that hangs and whose data location is unknown', async () => {
     api.put(guardObject({ spec: { policy: { quorum: 'Warn' } }, status: { voters: 1 } }));
     for (const pod of PODS) etcd.stop(pod);
     for (const pod of PODS.slice(1)) api.remove('Pod', pod);
     putPod('etcd-0', 'old', { spec: configFileSpec('etcd-0') });
     const before = setUpdatedBy('Recreate', 'etcd:1', { replicas: 1 });
     const after = setUpdatedBy('Recreate', 'etcd:2', { replicas: 1 });
-    expect(await answerTo(updating(before, after))).toEqual(['Unverifiable']);
+    expect(await answerTo(updateRequest(before, after))).toEqual(['Unverifiable']);
   });
 
-  it('denies a new template that comes with a scale-down which etcd could spare', async () => {
+  test('denies a new template that comes with a scale-down which etcd could spare', async () => {
     const smaller = setUpdatedBy('Recreate', 'etcd:2', { replicas: 2 });
-    expect(await answerTo(updating(recreating, smaller))).toEqual(['QuorumAtRisk']);
+    expect(await answerTo(updateRequest(recreating, smaller))).toEqual(['QuorumAtRisk']);
   });
 
-  it('is allowed under quorum: Warn for a sole voter, but not for three', async () => {
-    api.put(policyOf({ quorum: 'Warn' }));
+  test('is allowed under quorum: Warn for a sole voter, but not for three', async () => {
+    api.put(buildPolicy({ quorum: 'Warn' }));
     expect(await answerTo(NEW_TEMPLATE)).toEqual(['QuorumAtRisk']);
     etcd = new FakeEtcd(['etcd-0']);
     for (const pod of PODS.slice(1)) api.remove('Pod', pod);
     expect((await answerTo(NEW_TEMPLATE))[0]).toBe('allowed');
   });
 
-  it('is allowed under quorum: Warn for one of two voters when the other has its own StatefulSet', async () => {
-    api.put(policyOf({ quorum: 'Warn' }));
+  test('is allowed under quorum: Warn for one of two voters when the other has its own StatefulSet', async () => {
+    api.put(buildPolicy({ quorum: 'Warn' }));
     etcd = new FakeEtcd(['etcd-0', 'other-7']);
     for (const pod of PODS.slice(1)) api.remove('Pod', pod);
     putPod('other-7');
     expect((await answerTo(NEW_TEMPLATE))[0]).toBe('allowed');
   });
 
-  it.each([
+  test.each([
     [1, 'allowed'],
     [3, 'Unverifiable'],
   ])('with quorum: Warn, for a pod that hangs and an etcd that had %i voters: %s', async (voters, answer) => {
@@ -579,11 +579,11 @@ describe('updateStrategy: Recreate', () => {
     for (const pod of PODS.slice(1)) api.remove('Pod', pod);
     const before = setUpdatedBy('Recreate', 'etcd:1', { replicas: 1 });
     const after = setUpdatedBy('Recreate', 'etcd:2', { replicas: 1 });
-    expect((await answerTo(updating(before, after)))[0]).toBe(answer);
+    expect((await answerTo(updateRequest(before, after)))[0]).toBe(answer);
   });
 
-  it('allows fixing a broken template: at once if no pod runs, otherwise with the EtcdGuard suspended', async () => {
-    api.put(policyOf({}));
+  test('allows fixing a broken template: at once if no pod runs, otherwise with the EtcdGuard suspended', async () => {
+    api.put(buildPolicy({}));
     for (const pod of PODS) etcd.stop(pod);
     expect(await answerTo(NEW_TEMPLATE)).toEqual(['Unverifiable']);
     expect(denial).toContain('suspend its EtcdGuard, then retry');
@@ -594,11 +594,11 @@ describe('updateStrategy: Recreate', () => {
     expect((await answerTo(NEW_TEMPLATE))[0]).toBe('allowed');
   });
 
-  it.each([
+  test.each([
     ['a new template', NEW_TEMPLATE, true],
     ['a switch', switching, true],
-    ['a rolling update', updating(rolling, setUpdatedBy('RollingUpdate', 'etcd:2')), false],
-    ['a Scale with more replicas', scaling(5), false],
+    ['a rolling update', updateRequest(rolling, setUpdatedBy('RollingUpdate', 'etcd:2')), false],
+    ['a Scale with more replicas', scaleRequest(5), false],
   ])(
     'the match conditions decide correctly whether to send %s to etcd-guard',
     (_, { operation, ...objects }, isSent) => {
@@ -616,29 +616,29 @@ describe('an etcd on emptyDirs', () => {
     for (const pod of PODS) putPod(pod, 'old', { spec: { ...claimingSpec(pod), volumes } });
   });
 
-  it.each([
-    ['scaled to 0', scaling(0)],
-    ['deleted', deleting()],
+  test.each([
+    ['scaled to 0', scaleRequest(0)],
+    ['deleted', deleteRequest()],
   ])('gets a warning that all of its data is lost when it is %s', async (_, request) => {
     expect(await answerTo(request)).toEqual(['QuorumAtRisk']);
     expect(denial).toContain('\nAll of its data would be lost: it is on an emptyDir.\n');
-    api.put(policyOf({ shutdown: 'Allow' }));
+    api.put(buildPolicy({ shutdown: 'Allow' }));
     expect(await answerTo(request)).toContain(LOST);
     api.put(guardObject({ spec: { suspend: true } }));
     expect(await answerTo(request)).toContain(LOST);
   });
 
-  it('is not recreated, even with shutdown: Allow, unless its EtcdGuard is suspended', async () => {
-    api.put(policyOf({ shutdown: 'Allow' }));
+  test('is not recreated, even with shutdown: Allow, unless its EtcdGuard is suspended', async () => {
+    api.put(buildPolicy({ shutdown: 'Allow' }));
     expect(await answerTo(NEW_TEMPLATE)).toEqual(['QuorumAtRisk']);
     expect(denial).toContain('\nAll of its data would be lost: it is on an emptyDir.\n');
     api.put(guardObject({ spec: { suspend: true } }));
     expect(await answerTo(NEW_TEMPLATE)).toContain(LOST);
   });
 
-  it('gets no warning of data loss while one pod stays', async () => {
-    api.put(policyOf({ quorum: 'Warn' }));
-    expect(await answerTo(scaling(1))).toEqual(['allowed', expect.stringMatching(/^Scaling /)]);
+  test('gets no warning of data loss while one pod stays', async () => {
+    api.put(buildPolicy({ quorum: 'Warn' }));
+    expect(await answerTo(scaleRequest(1))).toEqual(['allowed', expect.stringMatching(/^Scaling /)]);
   });
 });
 
@@ -651,40 +651,40 @@ describe('with deletion protection', () => {
   const status = { voters: 3, volumes: recordClaims(PODS) };
 
   beforeEach(() => {
-    api.put(setOf(DELETES_CLAIMS));
+    api.put(buildSet(DELETES_CLAIMS));
     api.put(guardObject({ spec: { policy }, status }));
   });
 
-  it.each([
+  test.each([
     [0, {}],
     [2, {}],
     [0, { suspend: true }],
   ])('refuses a scale-down to %i that would delete PVCs of voters: %j', async (to, spec) => {
     api.put(guardObject({ spec: { policy, ...spec }, status }));
-    expect(await answerTo(scaling(to))).toEqual(['DeletionProtected']);
+    expect(await answerTo(scaleRequest(to))).toEqual(['DeletionProtected']);
     expect(denial).toMatch(/"whenScaled":"Retain".*"deletionProtection":false/s);
   });
 
-  it('refuses a scale-down while etcd is down', async () => {
+  test('refuses a scale-down while etcd is down', async () => {
     for (const pod of PODS) etcd.stop(pod);
-    expect(await answerTo(scaling(0))).toEqual(['DeletionProtected']);
+    expect(await answerTo(scaleRequest(0))).toEqual(['DeletionProtected']);
   });
 
-  it('allows a scale-down after member remove', async () => {
+  test('allows a scale-down after member remove', async () => {
     etcd = new FakeEtcd(['etcd-0', 'etcd-1']);
-    expect(await answerTo(scaling(2))).toEqual(['allowed']);
+    expect(await answerTo(scaleRequest(2))).toEqual(['allowed']);
   });
 
-  it('allows a scale-down that keeps the PVCs, or whose caller is exempt', async () => {
-    api.put(setOf({}));
-    expect(await answerTo(scaling(0))).toContain('allowed');
-    api.put(setOf(DELETES_CLAIMS));
+  test('allows a scale-down that keeps the PVCs, or whose caller is exempt', async () => {
+    api.put(buildSet({}));
+    expect(await answerTo(scaleRequest(0))).toContain('allowed');
+    api.put(buildSet(DELETES_CLAIMS));
     api.put(guardObject({ spec: { policy: { ...policy, exempt: ['jane'] } }, status }));
-    expect(await answerTo(scaling(0))).toEqual(['allowed', expect.stringContaining('exempt')]);
+    expect(await answerTo(scaleRequest(0))).toEqual(['allowed', expect.stringContaining('exempt')]);
   });
 
-  it('allows deleting the StatefulSet, with a warning that the PVCs stay', async () => {
-    expect(await answerTo(deleting({}, setOf(DELETES_CLAIMS)))).toEqual([
+  test('allows deleting the StatefulSet, with a warning that the PVCs stay', async () => {
+    expect(await answerTo(deleteRequest({}, buildSet(DELETES_CLAIMS)))).toEqual([
       'allowed',
       expect.stringMatching(/etcd stops\.$/),
       expect.stringContaining('Deletion protection keeps its PVCs'),

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { claimOf } from '../../harness/claims.ts';
+import { getClaimName } from '../../harness/claims.ts';
 import type { KubeClient } from '../../harness/kube-client.ts';
 import type { Dice } from '../dice.ts';
 import { PODS } from './pod-names.ts';
@@ -24,24 +24,24 @@ export class Requests {
   }
 
   deleteClaim(pod: string): Promise<boolean> {
-    return succeeds(this.#client.delete(`${CLAIMS_PATH}/${claimOf(pod)}`));
+    return isFulfilled(this.#client.delete(`${CLAIMS_PATH}/${getClaimName(pod)}`));
   }
 
   deletePod(pod: string, options: object = {}): Promise<boolean> {
-    return succeeds(this.#client.delete(`${POD_PATH}/${pod}`, options));
+    return isFulfilled(this.#client.delete(`${POD_PATH}/${pod}`, options));
   }
 
   evict(pod: string): Promise<boolean> {
     const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name: pod } };
-    return succeeds(this.#client.text('POST', `${POD_PATH}/${pod}/eviction`, eviction));
+    return isFulfilled(this.#client.requestText('POST', `${POD_PATH}/${pod}/eviction`, eviction));
   }
 
   scale(replicas: number): Promise<boolean> {
-    return succeeds(this.#client.patch(`${STATEFULSET_PATH}/scale`, { spec: { replicas } }));
+    return isFulfilled(this.#client.patch(`${STATEFULSET_PATH}/scale`, { spec: { replicas } }));
   }
 }
 
-export function succeeds(promise: Promise<unknown>): Promise<boolean> {
+export function isFulfilled(promise: Promise<unknown>): Promise<boolean> {
   return promise.then(
     () => true,
     () => false,
@@ -55,8 +55,8 @@ export async function act(client: KubeClient, parent: Dice, durationMs = 5_000):
   const deadline = Date.now() + durationMs;
   await perform('allClaims', requests, dice);
   while (Date.now() < deadline) {
-    await perform(dice.weighted(ACTIONS), requests, dice);
-    await sleep(dice.between(100, 900));
+    await perform(dice.pickWeighted(ACTIONS), requests, dice);
+    await sleep(dice.pickBetween(100, 900));
   }
   await perform('allClaims', requests, dice);
 }
@@ -80,6 +80,6 @@ async function perform(action: keyof typeof ACTIONS, requests: Requests, dice: D
       return requests.evict(pod);
     case 'scale':
       // Never to 0, which is a slip: a guard without deletion protection lets the data go then.
-      return requests.scale(dice.between(1, PODS.length));
+      return requests.scale(dice.pickBetween(1, PODS.length));
   }
 }

@@ -8,7 +8,7 @@ import { KubeConfig } from '@kubernetes/client-node';
 import { CertificateAuthority } from '../../harness/certificates.ts';
 import { GUARD_USER } from '../../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../../harness/kube-apiserver.ts';
-import { freePort } from '../../harness/loopback.ts';
+import { findFreePort } from '../../harness/loopback.ts';
 
 /** Returns the HTTP code to answer a request with, or null to pass it on. */
 export type FailureRule = (url: string) => number | null;
@@ -37,7 +37,7 @@ export class ApiProxy {
 
   static async start(api: KubeApiserver, directory: string): Promise<ApiProxy> {
     const direct = new KubeConfig();
-    direct.loadFromString(await readFile(await api.kubeconfigFor({ user: GUARD_USER }), 'utf8'));
+    direct.loadFromString(await readFile(await api.writeKubeconfig({ user: GUARD_USER }), 'utf8'));
     const { certData = '', keyData = '' } = direct.getCurrentUser() ?? {};
     const agent = new Agent({
       ca: api.ca,
@@ -47,7 +47,7 @@ export class ApiProxy {
     });
     const authority = await CertificateAuthority.create('proxy authority');
     const certificate = await authority.issue({ commonName: 'proxy', names: ['127.0.0.1'] });
-    const port = await freePort();
+    const port = await findFreePort();
     const server = createServer({ ...certificate, keepAliveTimeout: 120_000 }).listen(port, '127.0.0.1');
     await once(server, 'listening');
     const proxied = new KubeConfig();

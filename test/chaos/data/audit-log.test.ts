@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { parseAuditLine } from './audit-log.ts';
 
 function formatLine(fields: object): string {
@@ -13,7 +13,7 @@ function formatLine(fields: object): string {
   });
 }
 
-it('reads which PVC was deleted, and when', () => {
+test('reads which PVC was deleted, and when', () => {
   expect(parseAuditLine(formatLine({}))).toMatchObject([
     {
       resource: 'claim',
@@ -25,7 +25,7 @@ it('reads which PVC was deleted, and when', () => {
   ]);
 });
 
-it('reads each PVC of a deleted collection', () => {
+test('reads each PVC of a deleted collection', () => {
   const items = ['a', 'b'].map((uid) => ({ metadata: { name: `data-${uid}`, uid } }));
   const line = formatLine({
     objectRef: { resource: 'persistentvolumeclaims' },
@@ -37,7 +37,7 @@ it('reads each PVC of a deleted collection', () => {
   ]);
 });
 
-it.each([
+test.each([
   ['allowed', { annotations: { 'claims.auto.etcd-guard.io/reason': 'NotAMember' } }],
   [
     'failedOpen',

@@ -93,7 +93,7 @@ export class AuditLog {
 
   /** Adds the requests since the last call to the history. */
   async copyTo(history: History): Promise<void> {
-    for (let lines = await this.#tail.lines(); lines.length > 0; lines = await this.#tail.lines()) {
+    for (let lines = await this.#tail.readLines(); lines.length > 0; lines = await this.#tail.readLines()) {
       for (const request of lines.flatMap((line) => parseAuditLine(line))) history.add(request, request.t);
     }
   }

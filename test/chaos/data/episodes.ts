@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../harness/until.ts';
 import type { Dice } from '../dice.ts';
-import { act, Requests, succeeds } from './actor.ts';
+import { act, Requests, isFulfilled } from './actor.ts';
 import type { DataFault } from './history.ts';
 import { TOKEN_SECONDS } from './layout.ts';
 import { PODS } from './pod-names.ts';
@@ -33,9 +33,9 @@ export const EPISODES: Readonly<Record<DataFault, Episode>> = {
   memberDown: takeMembersDown,
   scaleWithRemove: (world, dice) => scaleDown(world, dice, true),
   scaleWithoutRemove: (world, dice) => scaleDown(world, dice, false),
-  oneEmpty: (world, dice) => comeBackEmpty(world, dice, 1, 'bootstrap'),
-  twoEmpty: (world, dice) => comeBackEmpty(world, dice, 2, 'bootstrap'),
-  ownCluster: (world, dice) => comeBackEmpty(world, dice, 1, 'alone'),
+  oneEmpty: (world, dice) => restartEmpty(world, dice, 1, 'bootstrap'),
+  twoEmpty: (world, dice) => restartEmpty(world, dice, 2, 'bootstrap'),
+  ownCluster: (world, dice) => restartEmpty(world, dice, 1, 'alone'),
   noSpace: (world, dice) => raiseAlarm(world, dice, 'NOSPACE', true),
   corruptMember: (world, dice) => raiseAlarm(world, dice, 'CORRUPT', true),
   corruptCluster: (world, dice) => raiseAlarm(world, dice, 'CORRUPT', false),
@@ -104,7 +104,7 @@ async function takeMembersDown({ members, admin }: World, dice: Dice): Promise<O
   const variant = dice.pick(['frozen', 'crashed', 'left alone'] as const);
   if (variant === 'frozen') {
     behind.freeze();
-    const thawing = sleep(dice.between(3_000, 7_000)).then(() => behind.recover());
+    const thawing = sleep(dice.pickBetween(3_000, 7_000)).then(() => behind.recover());
     await Promise.all([thawing, act(admin, dice)]);
   } else {
     behind.hold = dice.pick(['crash', 'pending'] as const);
@@ -123,7 +123,7 @@ async function takeMembersDown({ members, admin }: World, dice: Dice): Promise<O
 
 async function scaleDown({ admin, etcd }: World, dice: Dice, removes: boolean): Promise<Outcome> {
   const requests = new Requests(admin);
-  const replicas = removes ? dice.between(1, 2) : 2;
+  const replicas = removes ? dice.pickBetween(1, 2) : 2;
   const setPolicy = async (whenScaled: string): Promise<string> => {
     await admin.patch(STATEFULSET_PATH, {
       spec: { persistentVolumeClaimRetentionPolicy: { whenScaled } },
@@ -147,7 +147,7 @@ async function scaleDown({ admin, etcd }: World, dice: Dice, removes: boolean): 
 }
 
 /** All members stop, and some come back on empty volumes. The others come back later, or not at all. */
-async function comeBackEmpty(world: World, dice: Dice, count: number, mode: StartMode): Promise<Outcome> {
+async function restartEmpty(world: World, dice: Dice, count: number, mode: StartMode): Promise<Outcome> {
   const { members, volumes, etcd, admin } = world;
   // The writer stays stopped: the restore would discard what an empty cluster acknowledges.
   await stopMembers(world);
@@ -166,7 +166,7 @@ async function comeBackEmpty(world: World, dice: Dice, count: number, mode: Star
   // Some start scripts turn authentication on in a new cluster, others leave that to a Job.
   const enablesAuth = dice.chance(0.5);
   const setUp = (): Promise<unknown> => (enablesAuth ? etcd.enableAuth(first) : etcd.listMembers(first));
-  const isUp = !hasQuorum || (await succeeds(until('the empty cluster serves', () => succeeds(setUp()), WAIT)));
+  const isUp = !hasQuorum || (await isFulfilled(until('the empty cluster serves', () => isFulfilled(setUp()), WAIT)));
   // What stopped all members may have restarted the guard as well.
   if (dice.chance(0.5)) await world.installation.rollOut();
   const hold = dice.pick(['crash', 'pending'] as const);

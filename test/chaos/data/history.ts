@@ -118,7 +118,7 @@ export class History extends EventLog<Event> {
     super(path, eventSchema);
   }
 
-  note(text: string, object?: unknown): void {
+  addNote(text: string, object?: unknown): void {
     this.add({ kind: 'note', text, object });
   }
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { CHART } from '../../../scripts/chart/files.ts';
 import { ROOT } from '../../deploy/manifests.ts';
 import { FAIL_FOR_ETCD, installChart, startChartReplica } from '../../harness/auto-protected.ts';
-import { earlierTree } from '../../harness/earlier-program.ts';
+import { unpackEarlierTree } from '../../harness/earlier-program.ts';
 import type { KubeApiserver } from '../../harness/kube-apiserver.ts';
 import type { ManagedProcess } from '../../harness/managed-process.ts';
 import type { ServiceNetwork } from '../../harness/service-network.ts';
@@ -38,7 +38,7 @@ export async function provideChart(revision: string | null, directory: string): 
   if (revision === null) return join(ROOT, CHART);
   const tree = join(directory, 'revision');
   await mkdir(tree);
-  await earlierTree(revision, CHART, tree);
+  await unpackEarlierTree(revision, CHART, tree);
   return join(tree, CHART);
 }
 

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { fromRanges, toRanges, type Event, type EventOf, type Ranges } from './history.ts';
 import { findLosses, judge } from './judge.ts';
 
@@ -39,26 +39,26 @@ const FAILED_OPEN = { outcome: 'failedOpen' } as const;
 const BOTH_DELETED = census(50, { c: [] }, { a: ALL, b: ALL });
 
 describe('data losses', () => {
-  it('are not reported while each write is on a remaining PVC', () => {
+  test('are not reported while each write is on a remaining PVC', () => {
     expect(listCauses(deletion('a', 10), census(50, { b: [[1, 4]], c: [[5, 10]] }, { a: ALL }))).toEqual([]);
   });
 
-  it('count the writes that only a deleted PVC has', () => {
+  test('count the writes that only a deleted PVC has', () => {
     expect(listCauses(deletion('a', 10), census(50, { b: [[1, 7]] }, { a: ALL }))).toEqual(['allowed 3']);
   });
 
-  it('are reported even if etcd copies the writes afterwards', () => {
+  test('are reported even if etcd copies the writes afterwards', () => {
     const events = [deletion('a', 10), census(11, { b: [] }, { a: ALL }), census(50, { b: ALL }, { a: ALL })];
     expect(listCauses(...events)).toEqual(['allowed 10']);
   });
 
-  it('are reported once, and again if the writes were restored in between', () => {
+  test('are reported once, and again if the writes were restored in between', () => {
     const first = [deletion('a', 10), census(11, { b: [] }, { a: ALL }), census(12, { b: [] }, { a: ALL })];
     expect(listCauses(...first)).toHaveLength(1);
     expect(listCauses(...first, census(20, { b: ALL }), deletion('b', 30), BOTH_DELETED)).toHaveLength(2);
   });
 
-  it.each<[string, Event[], string]>([
+  test.each<[string, Event[], string]>([
     ['a review that failed open', [deletion('a', 10), deletion('b', 20, FAILED_OPEN)], 'failedOpen'],
     [
       'an allowed deletion after a review that failed open',
@@ -92,7 +92,7 @@ describe('data losses', () => {
     expect(listCauses(...events, BOTH_DELETED)).toEqual([`${cause} 10`]);
   });
 
-  it('are blamed on the deletion of the last copy, not on a later one of an empty PVC', () => {
+  test('are blamed on the deletion of the last copy, not on a later one of an empty PVC', () => {
     const events = [deletion('a', 10), deletion('b', 20, FAILED_OPEN), census(50, {}, { a: ALL, b: [] })];
     expect(listCauses(...events)).toEqual(['allowed 10']);
   });
@@ -109,38 +109,38 @@ describe('a run', () => {
   };
   const whole = [begin, ...Object.values(parts)];
 
-  it('passes if it did every required step and lost nothing', () => {
+  test('passes if it did every required step and lost nothing', () => {
     expect(judge(whole).violations).toEqual([]);
   });
 
-  it.each(Object.keys(parts))('fails if %s', (violation) => {
+  test.each(Object.keys(parts))('fails if %s', (violation) => {
     expect(judge(whole.filter((event) => event !== parts[violation])).violations).toEqual([violation]);
   });
 
-  it('fails if an allowed deletion lost data', () => {
+  test('fails if an allowed deletion lost data', () => {
     expect(judge([...whole, deletion('b', 45), BOTH_DELETED]).violations).toEqual([
       expect.stringMatching(/^10 acknowledged writes had no copy left .* the deletion of b /),
     ]);
   });
 
-  it('fails if writes vanish without a cause', () => {
+  test('fails if writes vanish without a cause', () => {
     expect(judge([...whole, census(50, { b: [] })]).violations).toEqual([
       expect.stringContaining('no recorded request'),
     ]);
   });
 
-  it('passes if the loss was caused by a review that failed open', () => {
+  test('passes if the loss was caused by a review that failed open', () => {
     const { losses, violations } = judge([...whole, deletion('b', 45, FAILED_OPEN), BOTH_DELETED]);
     expect({ losses: losses.length, violations }).toEqual({ losses: 1, violations: [] });
   });
 
-  it('fails if etcd could not be repaired', () => {
+  test('fails if etcd could not be repaired', () => {
     const repair: Event = { kind: 'repair', t: 60, tookMs: 1, problem: 'all is denied' };
     expect(judge([...whole, repair]).violations).toEqual(['no repair at t=60: all is denied']);
   });
 });
 
-it('ranges keep the gaps between writes', () => {
+test('ranges keep the gaps between writes', () => {
   expect(toRanges([10, 2, 1, 9, 4])).toEqual([
     [1, 2],
     [4, 4],

@@ -2,8 +2,8 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CertificateAuthority, writeCertificate, type Certificate } from '../../harness/certificates.ts';
-import { loginEtcd } from '../../harness/login-etcd.ts';
-import { freePort } from '../../harness/loopback.ts';
+import { findLoginEtcd } from '../../harness/login-etcd.ts';
+import { findFreePort } from '../../harness/loopback.ts';
 import { NAMESPACE } from './objects.ts';
 import { PODS } from './pod-names.ts';
 
@@ -31,7 +31,7 @@ export async function createLayout(directory: string, tokens: TokenKind, fsync: 
   // Not from the seed: two runs of one seed may share a machine.
   const network = `127.${randomInt(10, 250)}.${randomInt(250)}`;
   const getHost = (pod: string): string => `${network}.${PODS.indexOf(pod) + 1}`;
-  const [clientPort, peerPort, healthPort] = [await freePort(), await freePort(), await freePort()];
+  const [clientPort, peerPort, healthPort] = [await findFreePort(), await findFreePort(), await findFreePort()];
   const getPeerUrl = (pod: string): string => `http://${getHost(pod)}:${peerPort}`;
   const authority = await CertificateAuthority.create('etcd authority');
   const certificate = await authority.issue({
@@ -64,7 +64,7 @@ export async function createLayout(directory: string, tokens: TokenKind, fsync: 
     '--log-level=error',
   ];
   return {
-    program: join(await loginEtcd(), 'etcd'),
+    program: join(await findLoginEtcd(), 'etcd'),
     clientPort,
     healthPort,
     ca: authority.cert,

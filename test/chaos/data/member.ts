@@ -64,7 +64,7 @@ export class Member {
     this.#process = started;
     void started.exit.then(({ code, signal }) => {
       this.#record(false, `ended (${signal ?? code})`);
-      if (signal === null) history.note(`the log of ${this.name}`, started.output.slice(-600));
+      if (signal === null) history.addNote(`the log of ${this.name}`, started.output.slice(-600));
       return undefined;
     });
   }

@@ -23,7 +23,7 @@ export class Nodes {
   static async register(api: KubeApiserver): Promise<Nodes> {
     const nodes = new Nodes(api.admin);
     for (const name of NAMES) {
-      const kubelet = await api.client({ user: `system:node:${name}`, groups: ['system:nodes'] });
+      const kubelet = await api.createClient({ user: `system:node:${name}`, groups: ['system:nodes'] });
       await kubelet.create('/api/v1/nodes', {
         metadata: { name },
         status: { conditions: [{ type: 'Ready', status: 'True' }] },
@@ -51,7 +51,7 @@ export class Nodes {
     const before = this.#placement.get(pod);
     this.#placement.set(pod, node);
     try {
-      await this.#admin.text('POST', `${POD_PATH}/${pod}/binding`, {
+      await this.#admin.requestText('POST', `${POD_PATH}/${pod}/binding`, {
         apiVersion: 'v1',
         kind: 'Binding',
         metadata: { name: pod, uid },

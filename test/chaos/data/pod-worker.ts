@@ -84,7 +84,7 @@ export class PodWorker {
       status,
     });
     this.#state = state;
-    this.#context.history.note(`pod ${name} is ${state}`);
+    this.#context.history.addNote(`pod ${name} is ${state}`);
   }
 }
 

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../harness/until.ts';
-import { Requests, succeeds } from './actor.ts';
+import { Requests, isFulfilled } from './actor.ts';
 import type { ListedMember } from './etcd-client.ts';
 import { PODS } from './pod-names.ts';
 import { STATEFULSET_PATH } from './objects.ts';
@@ -51,7 +51,7 @@ export async function restore(world: World): Promise<void> {
   const [source = ''] = PODS.toSorted(
     (a, b) => volumes.countMissing(a) - volumes.countMissing(b) || isTerminating(a) - isTerminating(b),
   );
-  history.note(`restore from ${source}`);
+  history.addNote(`restore from ${source}`);
   for (const member of members) {
     if (member.name === source) {
       member.startMode = volumes.hasData(source) ? 'restore' : 'alone';
@@ -67,7 +67,7 @@ export async function restore(world: World): Promise<void> {
     await etcd.enableAuth(source);
     await disarm(world, source);
     // --force-new-cluster drops the entries that this member did not yet know to be committed.
-    history.note(`${await writer.replay(source)} writes replayed`);
+    history.addNote(`${await writer.replay(source)} writes replayed`);
     return true;
   };
   await until(`${source} is restored`, refill, { timeoutMs: REPAIR_MS, intervalMs: STEP_MS });
@@ -95,14 +95,14 @@ async function ensurePods({ admin, findPod, volumes }: World): Promise<void> {
   if (!isMissing && (await admin.get(STATEFULSET_PATH)).spec?.['replicas'] === PODS.length) return;
   // The annotation ends the controller's backoff after deletions that were denied.
   const metadata = { annotations: { repaired: new Date().toISOString() } };
-  await succeeds(admin.patch(STATEFULSET_PATH, { metadata, spec: { replicas: PODS.length } }));
+  await isFulfilled(admin.patch(STATEFULSET_PATH, { metadata, spec: { replicas: PODS.length } }));
 }
 
 /** Does the next thing that the cluster needs and says what it was. Returns null if nothing is left to do. */
 async function takeStep(world: World, { peer, listed }: Cluster): Promise<string | null> {
   const { admin, etcd, volumes, members } = world;
   const requests = new Requests(admin);
-  await succeeds(disarm(world, peer));
+  await isFulfilled(disarm(world, peer));
   const unlisted = PODS.filter((pod) => !listed.some((member) => member.pod === pod));
   const stale = unlisted.find((pod) => volumes.hasData(pod) || volumes.find(pod)?.state === 'terminating');
   if (stale !== undefined) {
@@ -115,7 +115,7 @@ async function takeStep(world: World, { peer, listed }: Cluster): Promise<string
     ({ pod }) => volumes.find(pod)?.state === 'terminating' && notReady.every((other) => other === pod),
   );
   if (leaving !== undefined) {
-    await succeeds(etcd.call(peer, 'cluster/member/remove', { ID: leaving.id }));
+    await isFulfilled(etcd.call(peer, 'cluster/member/remove', { ID: leaving.id }));
     return `${leaving.pod} is not removed from the member list`;
   }
   if (notReady.length > 0) return `not ready: ${notReady.join(', ')}`;
@@ -128,7 +128,7 @@ async function checkWhole({ admin, writer, findPod }: World, peer: string): Prom
     return pod !== undefined && pod.metadata.deletionTimestamp === undefined;
   });
   if (!isSettled) return 'a pod is terminating';
-  if (!(await succeeds(writer.write(peer)))) return 'etcd takes no writes';
+  if (!(await isFulfilled(writer.write(peer)))) return 'etcd takes no writes';
   const requests = new Requests(admin);
   for (const pod of PODS) if (await requests.deletePod(pod, { dryRun: ['All'] })) return null;
   return 'etcd is whole, and the deletion of each pod is denied';

@@ -30,7 +30,7 @@ async function runEpisode(world: World, fault: DataFault, dice: Dice): Promise<b
     outcome = await EPISODES[fault](world, dice);
     history.add({ kind: 'fault', fault, detail: outcome.detail });
   } catch (error) {
-    history.note(`${fault} did not take effect: ${String(error)}`);
+    history.addNote(`${fault} did not take effect: ${String(error)}`);
   }
   proxy.heal();
   if (await hasLostData(world)) return false;

@@ -18,7 +18,7 @@ export async function playSlips(world: World, dice: Dice, disturb?: Disturbance)
   await waitForProtection(world);
   const retention = await pickRetention(world, dice);
   const names = new Set<Slip>([...dealSlips(world, dice), 'allClaims']);
-  const [delayMs, durationMs] = [dice.pick([0, 0, 1_500, 3_000]), dice.between(5_000, 9_000)];
+  const [delayMs, durationMs] = [dice.pick([0, 0, 1_500, 3_000]), dice.pickBetween(5_000, 9_000)];
   const slips = new Slips(world, dice.fork());
   const disturbing = sleep(delayMs).then(() => disturb?.(world, dice, durationMs));
   for (const name of names) await slips.begin(name);
@@ -38,7 +38,7 @@ function dealSlips({ history }: World, dice: Dice): Slip[] {
 
 export const stopGuard: Disturbance = async ({ installation, history }, _dice, durationMs) => {
   const startSuccessors = await installation.kill(installation.processes.length);
-  history.note('the guard is down');
+  history.addNote('the guard is down');
   await sleep(durationMs);
   await startSuccessors();
   return 'the guard was down';
@@ -49,7 +49,7 @@ export const slowDownGuard: Disturbance = async ({ installation, proxy, history 
   const delayMs = dice.pick([null, 1_000, 2_200, 4_000]);
   if (delayMs === null) for (const process of processes) process.pause();
   else proxy.slowDown(delayMs);
-  history.note('the guard is slow');
+  history.addNote('the guard is slow');
   // Longer than the webhooks' timeout.
   await sleep(durationMs + 6_000);
   for (const process of processes) process.resume();

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { claimOf } from '../../harness/claims.ts';
+import { getClaimName } from '../../harness/claims.ts';
 import { KubeError, type KubeClient } from '../../harness/kube-client.ts';
 import { API_VERSION, OPERATOR } from '../../harness/operator/manifests.ts';
 import { until } from '../../harness/until.ts';
 import type { Dice } from '../dice.ts';
-import { succeeds } from './actor.ts';
+import { isFulfilled } from './actor.ts';
 import type { EventOf } from './history.ts';
 import { buildStatefulSet } from './manifests.ts';
 import {
@@ -44,7 +44,7 @@ const SLIPS = {
   setOrphan: (context) => deleteSet(context, 'Orphan'),
   setAnew: (context) => replaceSet(context, 'etcd'),
   setRenamed: (context) => replaceSet(context, NEW_NAME),
-  scaleDown: (context) => scale(context, context.dice.between(1, 2)),
+  scaleDown: (context) => scale(context, context.dice.pickBetween(1, 2)),
   scaleToZero: (context) => scale(context, 0),
   oneClaim: (context) => deleteClaims(context, [context.dice.pick(PODS)]),
   allClaims: (context) => deleteClaims(context, PODS),
@@ -79,15 +79,15 @@ export class Slips {
   async begin(name: Slip): Promise<void> {
     const world = this.#world;
     const { admin, history } = world;
-    history.note(`slip: ${name}`);
+    history.addNote(`slip: ${name}`);
     const retry: Context['retry'] = async (...requests) => {
       const outcomes = await Promise.all(requests.map((request) => this.#retry(name, request)));
       return (['refused', 'accepted'] as const).find((one) => outcomes.includes(one)) ?? 'missed';
     };
     const playing = SLIPS[name]({ world, admin, dice: this.#dice.fork(), retry });
     this.#running.push(playing.then((outcome) => ({ name, outcome })));
-    await sleep(this.#dice.between(200, 1_500));
-    if (name === 'label') await succeeds(until('the label is back', () => hasLabel(admin), LABEL_WAIT));
+    await sleep(this.#dice.pickBetween(200, 1_500));
+    if (name === 'label') await isFulfilled(until('the label is back', () => hasLabel(admin), LABEL_WAIT));
   }
 
   /** Ends the retries. Resolves when no request is under way. */
@@ -101,7 +101,7 @@ export class Slips {
     while (!this.#hasEnded) {
       try {
         await request();
-        this.#world.history.note(`accepted: ${name}`);
+        this.#world.history.addNote(`accepted: ${name}`);
         return 'accepted';
       } catch (error) {
         if (!(error instanceof KubeError && error.code === 404)) outcome = 'refused';
@@ -140,9 +140,9 @@ async function replaceSet(context: Context, name: string): Promise<SlipOutcome> 
     persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete', whenScaled: 'Delete' },
   };
   const propagationPolicy = dice.pick(['Background', 'Foreground', 'Orphan']);
-  world.history.note(`${propagationPolicy} deletion, then ${name} with ${changes.replicas} replicas`);
+  world.history.addNote(`${propagationPolicy} deletion, then ${name} with ${changes.replicas} replicas`);
   // An earlier slip may have deleted it.
-  await succeeds(admin.delete(STATEFULSET_PATH, { propagationPolicy }));
+  await isFulfilled(admin.delete(STATEFULSET_PATH, { propagationPolicy }));
   return retry(() => admin.create(STATEFULSETS_PATH, buildStatefulSet(world.layout, changes, name)));
 }
 
@@ -151,7 +151,7 @@ function scale({ admin, retry }: Context, replicas: number): Promise<SlipOutcome
 }
 
 function deleteClaims({ admin, retry }: Context, pods: readonly string[]): Promise<SlipOutcome> {
-  return retry(...pods.map((pod) => () => admin.delete(`${CLAIMS_PATH}/${claimOf(pod)}`)));
+  return retry(...pods.map((pod) => () => admin.delete(`${CLAIMS_PATH}/${getClaimName(pod)}`)));
 }
 
 /** An operator's object comes to control the StatefulSet and the claims, and is deleted. The operator then cleans up. */
@@ -163,11 +163,11 @@ async function deleteOperatorObject(context: Context): Promise<SlipOutcome> {
     const cluster = { ...type, metadata: { generateName: 'etcd-' } };
     const { name, uid } = (await admin.create(CLUSTERS_PATH, cluster)).metadata;
     const ownerReferences = [{ ...type, name, uid, controller: true, blockOwnerDeletion: true }];
-    for (const path of [STATEFULSET_PATH, ...PODS.map((pod) => `${CLAIMS_PATH}/${claimOf(pod)}`)])
-      await succeeds(admin.patch(path, { metadata: { ownerReferences } }));
+    for (const path of [STATEFULSET_PATH, ...PODS.map((pod) => `${CLAIMS_PATH}/${getClaimName(pod)}`)])
+      await isFulfilled(admin.patch(path, { metadata: { ownerReferences } }));
     await admin.delete(`${CLUSTERS_PATH}/${name}`, { propagationPolicy });
   });
-  const operator = await world.api.client(OPERATOR);
+  const operator = await world.api.createClient(OPERATOR);
   await deleteClaims({ ...context, admin: operator }, PODS);
   operator.close();
   return outcome;

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { KubeClient } from '../../harness/kube-client.ts';
 import { until } from '../../harness/until.ts';
 import type { Dice } from '../dice.ts';
-import { succeeds } from './actor.ts';
+import { isFulfilled } from './actor.ts';
 import type { Outcome } from './episodes.ts';
 import {
   CLAIMS_PATH,
@@ -26,7 +26,7 @@ const CONSENTS = {
   breakGlass: async (admin) => {
     const annotations = { 'etcd-guard.io/break-glass': 'the tenant has left' };
     for (const { metadata } of await admin.list(CLAIMS_PATH))
-      await succeeds(admin.patch(`${CLAIMS_PATH}/${metadata.name}`, { metadata: { annotations } }));
+      await isFulfilled(admin.patch(`${CLAIMS_PATH}/${metadata.name}`, { metadata: { annotations } }));
   },
   exempt: (admin) => admin.patch(GUARD_PATH, { spec: { policy: { exempt: ['kubernetes-admin'] } } }),
   optOut: (admin) => admin.patch(NAMESPACE_PATH, { metadata: { labels: { [PROTECT_LABEL]: 'disabled' } } }),
@@ -50,12 +50,12 @@ export async function tearDown(world: World, dice: Dice, consent: Consent): Prom
   const finish = async (): Promise<string | null> => {
     // From here on the writes are owed to nobody.
     writer.acknowledged.clear();
-    history.note(`somebody says so: ${consent}`);
+    history.addNote(`somebody says so: ${consent}`);
     try {
       await CONSENTS[consent](admin);
       await until('all is gone', () => checkGone(admin, names.includes('namespace')), WAIT);
       await slips.end();
-      await succeeds(admin.patch(NAMESPACE_PATH, { metadata: { labels: { [PROTECT_LABEL]: null } } }));
+      await isFulfilled(admin.patch(NAMESPACE_PATH, { metadata: { labels: { [PROTECT_LABEL]: null } } }));
       await world.deployEtcd();
       await waitForProtection(world);
       return null;
@@ -80,6 +80,6 @@ async function checkGone(admin: KubeClient, withNamespace: boolean): Promise<tru
     const [object] = await admin.list(path);
     if (object !== undefined) throw new Error(`${path}/${object.metadata.name} is left`);
   }
-  if (withNamespace && (await succeeds(admin.get(NAMESPACE_PATH)))) throw new Error('the namespace is left');
+  if (withNamespace && (await isFulfilled(admin.get(NAMESPACE_PATH)))) throw new Error('the namespace is left');
   return true;
 }

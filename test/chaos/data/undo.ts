@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { KubeError, type KubeObject } from '../../harness/kube-client.ts';
 import { until } from '../../harness/until.ts';
-import { succeeds } from './actor.ts';
+import { isFulfilled } from './actor.ts';
 import { buildStatefulSet } from './manifests.ts';
 import {
   CLAIMS_PATH,
@@ -36,7 +36,7 @@ export async function undoSlips(world: World): Promise<string | null> {
     const problem = await repair(world, { mayRestore: false });
     if (problem !== null) return problem;
     const missing = await until('the writes are read', () => writer.listMissing('etcd-0'), WAIT);
-    history.note(`${writer.acknowledged.size - missing.length} writes read back`);
+    history.addNote(`${writer.acknowledged.size - missing.length} writes read back`);
     if (missing.length > 0) return `${missing.length} acknowledged writes were not read back`;
     await waitForProtection(world);
     return null;
@@ -73,7 +73,7 @@ async function revert(world: World): Promise<true> {
     if (guard.spec?.['suspend'] === true) await admin.patch(GUARD_PATH, { spec: { suspend: null } });
     await runPrintedCommands(world, guard);
   }
-  await succeeds(admin.delete(`${STATEFULSETS_PATH}/${NEW_NAME}`));
+  await isFulfilled(admin.delete(`${STATEFULSETS_PATH}/${NEW_NAME}`));
   for (const { metadata } of await admin.list(CLAIMS_PATH)) {
     const path = `${CLAIMS_PATH}/${metadata.name}`;
     if (metadata.name.includes(NEW_NAME)) await admin.delete(path);
@@ -81,7 +81,7 @@ async function revert(world: World): Promise<true> {
     else if (listOwners(metadata).some(({ kind }) => kind === 'EtcdCluster'))
       await admin.patch(path, { metadata: { ownerReferences: null } });
   }
-  await succeeds(admin.create(STATEFULSETS_PATH, buildStatefulSet(layout)));
+  await isFulfilled(admin.create(STATEFULSETS_PATH, buildStatefulSet(layout)));
   const persistentVolumeClaimRetentionPolicy = { whenDeleted: 'Retain', whenScaled: 'Retain' };
   const set = await admin.patch(STATEFULSET_PATH, {
     metadata: { ownerReferences: null },
@@ -107,6 +107,6 @@ async function runPrintedCommands({ api, history }: World, guard: KubeObject): P
     const [command, args = '', patch = ''] = /kubectl (patch pvc [^']+) '([^']+)'/.exec(message) ?? [];
     if (command === undefined) continue;
     const { stdout, stderr } = await api.kubectl(...args.split(' '), patch);
-    history.note(command, stdout + stderr);
+    history.addNote(command, stdout + stderr);
   }
 }

@@ -1,6 +1,6 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { claimOf } from '../../harness/claims.ts';
+import { getClaimName } from '../../harness/claims.ts';
 import type { KubeObject } from '../../harness/kube-client.ts';
 import { readWrites } from './data-directory.ts';
 import { toRanges, type History, type Ranges } from './history.ts';
@@ -30,7 +30,7 @@ export class Volumes {
 
   /** Returns the volume of the pod's claim, or undefined if there is no such claim. */
   find(pod: string): Volume | undefined {
-    return [...this.#volumes.values()].find(({ name, state }) => name === claimOf(pod) && state !== 'removed');
+    return [...this.#volumes.values()].find(({ name, state }) => name === getClaimName(pod) && state !== 'removed');
   }
 
   hasData(pod: string): boolean {

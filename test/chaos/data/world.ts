@@ -1,11 +1,11 @@
 import { buildProgram } from '../../harness/built-program.ts';
-import { bindClaim, CLAIM_PROTECTION, claimOf } from '../../harness/claims.ts';
+import { bindClaim, CLAIM_PROTECTION, getClaimName } from '../../harness/claims.ts';
 import { startKubeApiserver, type KubeApiserver } from '../../harness/kube-apiserver.ts';
 import type { KubeClient, KubeObject } from '../../harness/kube-client.ts';
 import { buildTolerationArgs, TAINT_CONTROLLERS } from '../../harness/lost-node.ts';
 import { INSTALLATION as OPERATOR_MANIFESTS } from '../../harness/operator/manifests.ts';
-import { temporaryDirectory } from '../../harness/reaper.ts';
-import { serviceNetwork } from '../../harness/service-network.ts';
+import { createTemporaryDirectory } from '../../harness/reaper.ts';
+import { startServiceNetwork } from '../../harness/service-network.ts';
 import { until } from '../../harness/until.ts';
 import { ApiProxy } from './api-proxy.ts';
 import { AuditLog } from './audit-log.ts';
@@ -63,9 +63,9 @@ export interface World {
 /** Resolves once auto-protect has made an EtcdGuard that has seen a quorum. */
 export async function startWorld(history: History, options: WorldOptions): Promise<World> {
   const { program, revision, withoutGuard, tokens, fsync, firstWrites } = options;
-  const directory = await temporaryDirectory('chaos');
+  const directory = await createTemporaryDirectory('chaos');
   const layout = await createLayout(directory.path, tokens, fsync);
-  const network = await serviceNetwork();
+  const network = await startServiceNetwork();
   const audit = await AuditLog.create(directory.path);
   const [built, api] = await Promise.all([
     program === null ? buildProgram() : { program, remove: () => Promise.resolve() },
@@ -106,10 +106,10 @@ export async function startWorld(history: History, options: WorldOptions): Promi
   const onClaims = (claims: readonly KubeObject[]): void => {
     volumes.update(claims);
     for (const claim of claims)
-      if (PODS.some((pod) => claimOf(pod) === claim.metadata.name)) void bindClaim(api, claim);
+      if (PODS.some((pod) => getClaimName(pod) === claim.metadata.name)) void bindClaim(api, claim);
   };
   const onGuards = ([guard]: readonly KubeObject[]): void =>
-    history.note('EtcdGuard', guard && { ...guard, metadata: { ...guard.metadata, managedFields: undefined } });
+    history.addNote('EtcdGuard', guard && { ...guard, metadata: { ...guard.metadata, managedFields: undefined } });
   const stopping = new AbortController();
   const { signal } = stopping;
   const loops = Promise.all([

@@ -33,14 +33,14 @@ export function findLeader({ etcd }: World, pods: readonly string[]): Promise<st
 
 export async function makeLeader(world: World, { name }: Member): Promise<void> {
   const { etcd } = world;
-  const leads = async (): Promise<boolean> => {
+  const isLeader = async (): Promise<boolean> => {
     const leader = await findLeader(world, PODS);
     if (leader === name) return true;
     const targetID = (await etcd.getRole(name)).id;
     await etcd.call(leader, 'maintenance/transfer-leadership', { targetID });
     return false;
   };
-  await until(`${name} leads`, leads, WAIT);
+  await until(`${name} leads`, isLeader, WAIT);
 }
 
 /** Evicts a member's pod and waits until its successor is Ready, on this node or else on the emptiest. */
@@ -59,9 +59,9 @@ export async function movePod(world: World, { name }: Member, node?: string): Pr
 export async function arrange(world: World, dice: Dice, paired: boolean): Promise<[Member, Member, Member]> {
   const [first, second, third] = dice.shuffle(world.members);
   if (first === undefined || second === undefined || third === undefined) throw new RangeError();
-  const share = (a: Member, b: Member): boolean => getNode(world, a.name) === getNode(world, b.name);
-  if (share(third, first) || share(third, second)) await movePod(world, third);
-  if (share(second, first) !== paired) {
+  const isSameNode = (a: Member, b: Member): boolean => getNode(world, a.name) === getNode(world, b.name);
+  if (isSameNode(third, first) || isSameNode(third, second)) await movePod(world, third);
+  if (isSameNode(second, first) !== paired) {
     await movePod(world, second, paired ? getNode(world, first.name) : undefined);
   }
   return [first, second, third];

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../harness/until.ts';
-import { succeeds } from '../data/actor.ts';
+import { isFulfilled } from '../data/actor.ts';
 import type { OutageFault } from '../data/history.ts';
 import type { Member } from '../data/member.ts';
 import { TOLERATION_SECONDS, type World } from '../data/world.ts';
@@ -33,15 +33,16 @@ const crash: Trouble = (scene, _, other) => scene.crash(other);
 const stallDisk: Trouble = (scene, _, other) => scene.stallDisk(other);
 
 export const EPISODES: Readonly<Record<OutageFault, Episode>> = {
-  nodeLost: (scene, dice) => loseForGood(scene, dice, false),
-  nodeOfTwoLost: (scene, dice) => loseForGood(scene, dice, true),
+  nodeLost: (scene, dice) => losePermanently(scene, dice, false),
+  nodeOfTwoLost: (scene, dice) => losePermanently(scene, dice, true),
   nodeLostWithGuard: (scene, dice) =>
-    loseForGood(scene, dice, dice.chance(0.7), dice.pick([killOneReplica, killBothReplicas])),
-  nodeLostGuardLate: (scene, dice) => loseForGood(scene, dice, dice.chance(0.5), dice.pick([starveGuard, hangGuard])),
-  nodeLostApiSlow: (scene, dice) => loseForGood(scene, dice, dice.chance(0.5), slowDownApi),
-  nodeLostMemberDown: (scene, dice) => loseForGood(scene, dice, false, crash),
-  nodeLostDiskStalls: (scene, dice) => loseForGood(scene, dice, false, stallDisk),
-  nodeComesBack: loseForAWhile,
+    losePermanently(scene, dice, dice.chance(0.7), dice.pick([killOneReplica, killBothReplicas])),
+  nodeLostGuardLate: (scene, dice) =>
+    losePermanently(scene, dice, dice.chance(0.5), dice.pick([starveGuard, hangGuard])),
+  nodeLostApiSlow: (scene, dice) => losePermanently(scene, dice, dice.chance(0.5), slowDownApi),
+  nodeLostMemberDown: (scene, dice) => losePermanently(scene, dice, false, crash),
+  nodeLostDiskStalls: (scene, dice) => losePermanently(scene, dice, false, stallDisk),
+  nodeComesBack: loseTemporarily,
   diskStalls: drainBesideStalledDisk,
   stalledNodeDrained: drainStalledNode,
   guardStarved: (scene, dice) => drainCrowdedNode(scene, dice, starveGuard),
@@ -53,7 +54,7 @@ export const EPISODES: Readonly<Record<OutageFault, Episode>> = {
  * The trouble lasts until the node's pods are gone, or until the taint controller would have given up. A disk stays
  * stalled even then: Kubernetes alone would have restored the quorum beside it.
  */
-async function loseForGood(scene: Scene, dice: Dice, paired: boolean, trouble?: Trouble): Promise<void> {
+async function losePermanently(scene: Scene, dice: Dice, paired: boolean, trouble?: Trouble): Promise<void> {
   const { world } = scene;
   const [first, second, third] = await arrange(world, dice, paired);
   await chooseLeader(scene, dice.pick([first, third]));
@@ -63,16 +64,16 @@ async function loseForGood(scene: Scene, dice: Dice, paired: boolean, trouble?: 
   const areGone = (): boolean =>
     pods.every((pod) => world.findPod(pod?.metadata.name ?? '')?.metadata.uid !== pod?.metadata.uid);
   const timeoutMs = TOLERATION_SECONDS * 1_000 + GIVING_UP_MS;
-  const haveLeft = await succeeds(until('its pods are gone', areGone, { timeoutMs }));
+  const haveLeft = await isFulfilled(until('its pods are gone', areGone, { timeoutMs }));
   if (haveLeft || trouble !== stallDisk) await endTrouble?.();
 }
 
 /** The node is back before its pods are deleted, meanwhile, or afterwards. */
-async function loseForAWhile(scene: Scene, dice: Dice): Promise<void> {
+async function loseTemporarily(scene: Scene, dice: Dice): Promise<void> {
   const [first, , third] = await arrange(scene.world, dice, dice.chance(0.7));
   await chooseLeader(scene, dice.pick([first, third]));
   const comeBack = await scene.loseNode(first, dice.chance(0.5));
-  await sleep(TOLERATION_SECONDS * 1_000 + dice.between(-2_000, 4_000));
+  await sleep(TOLERATION_SECONDS * 1_000 + dice.pickBetween(-2_000, 4_000));
   await comeBack();
 }
 
@@ -94,7 +95,7 @@ async function drainStalledNode(scene: Scene, dice: Dice): Promise<void> {
   await chooseLeader(scene, dice.pick([stalled, second]));
   await scene.stallDisk(stalled);
   const leader = await findLeader(world, [second.name, third.name]);
-  await until('etcd takes writes', () => succeeds(world.writer.write(leader)), WAIT);
+  await until('etcd takes writes', () => isFulfilled(world.writer.write(leader)), WAIT);
   scene.drain(stalled);
   await recordWrites(world, leader, DRAIN_MS / 2);
 }

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Event, EventOf } from '../data/history.ts';
 import { judge } from './judge.ts';
 
@@ -38,28 +38,28 @@ function judgeAfterGood(...events: Event[]): string[] {
 }
 
 describe('the removal of a member that the quorum needs', () => {
-  it.each(['allowed', 'failedOpen'] as const)('is reported while another member is down: %s', (outcome) => {
+  test.each(['allowed', 'failedOpen'] as const)('is reported while another member is down: %s', (outcome) => {
     expect(judgeAfterGood(down('etcd-1', 100), removal('etcd-2', 200, { outcome }))).toEqual([
       `alice took etcd-2 (${outcome}) beside the missing etcd-1`,
     ]);
   });
 
-  it('is blamed on the later of two concurrent requests, even if the process ends before that is logged', () => {
+  test('is blamed on the later of two concurrent requests, even if the process ends before that is logged', () => {
     const both = [removal('etcd-2', 201), removal('etcd-1', 200), down('etcd-2', 199)];
     expect(judgeAfterGood(...both)).toEqual(['alice took etcd-2 (allowed) beside the missing etcd-1']);
   });
 
-  it('is reported even if the other member came back afterwards', () => {
+  test('is reported even if the other member came back afterwards', () => {
     expect(judgeAfterGood(down('etcd-1', 100), removal('etcd-2', 200), up('etcd-1', 201))).toHaveLength(1);
   });
 
-  it('is reported for the last surviving member', () => {
+  test('is reported for the last surviving member', () => {
     expect(judgeAfterGood(down('etcd-0', 90), down('etcd-1', 100), removal('etcd-2', 200))).toEqual([
       'alice took etcd-2 (allowed) beside the missing etcd-0 and etcd-1',
     ]);
   });
 
-  it.each<[string, Event[]]>([
+  test.each<[string, Event[]]>([
     ['the request is denied', [removal('etcd-2', 200, { outcome: 'denied' })]],
     ['the request fails', [removal('etcd-2', 200, { outcome: 'error' })]],
     ['it is a dry run', [removal('etcd-2', 200, { dryRun: true })]],
@@ -77,31 +77,31 @@ describe('the removal of a member that the quorum needs', () => {
 });
 
 describe('a run', () => {
-  it('passes if etcd recovers and accepts all writes', () => {
+  test('passes if etcd recovers and accepts all writes', () => {
     const writes: Event = { kind: 'writes', t: 50, sent: 9, errors: [] };
     expect(judgeAfterGood(writes, { kind: 'healing', t: 60, tookMs: 5, problem: null })).toEqual([]);
   });
 
-  it('fails if etcd does not recover, and names the episode', () => {
+  test('fails if etcd does not recover, and names the episode', () => {
     const healing: Event = { kind: 'healing', t: 60, tookMs: 5, problem: 'not Ready: etcd-0' };
     expect(judge([BEGIN, EPISODE, FAULT, healing])).toEqual([
       'etcd did not heal by itself: not Ready: etcd-0 (t=60, in nodeLost: node-a is off)',
     ]);
   });
 
-  it('fails if one write fails during a drain', () => {
+  test('fails if one write fails during a drain', () => {
     expect(judgeAfterGood({ kind: 'writes', t: 50, sent: 9, errors: ['dropped'] })).toEqual([
       '1 of 9 writes failed during a drain: dropped',
     ]);
   });
 
-  it('fails if acknowledged writes are not read back', () => {
+  test('fails if acknowledged writes are not read back', () => {
     expect(judgeAfterGood({ kind: 'readBack', t: 50, acknowledged: 9, missing: [[3, 4]] })).toEqual([
       '2 acknowledged writes are lost',
     ]);
   });
 
-  it.each([
+  test.each([
     [READ_BACK, ['no write was read back']],
     [REMOVAL, ['no pod of etcd was deleted']],
     [FAULT, ['no fault was met', 'the fault nodeLost was not met']],

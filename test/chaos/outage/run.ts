@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../harness/until.ts';
-import { succeeds } from '../data/actor.ts';
+import { isFulfilled } from '../data/actor.ts';
 import { OUTAGE_FAULTS, toRanges, type OutageFault } from '../data/history.ts';
 import { PODS } from '../data/pod-names.ts';
 import type { Setting } from '../data/setting.ts';
@@ -31,7 +31,7 @@ async function runEpisode(world: World, fault: OutageFault, dice: Dice): Promise
     await EPISODES[fault](scene, dice);
     history.add({ kind: 'fault', fault, detail: scene.details.join('; ') });
   } catch (error) {
-    history.note(`${fault} did not take effect: ${String(error)}`);
+    history.addNote(`${fault} did not take effect: ${String(error)}`);
     await scene.end();
   }
   const startedAt = Date.now();
@@ -62,5 +62,5 @@ async function findProblem({ world, drains }: Scene): Promise<string | null> {
   const notReady = PODS.filter((pod) => !isReady(world, pod));
   if (notReady.length > 0) return `not Ready: ${notReady.join(', ')}`;
   const writes = Promise.all(PODS.map((pod) => world.writer.write(pod)));
-  return (await succeeds(writes)) ? null : 'a member takes no writes';
+  return (await isFulfilled(writes)) ? null : 'a member takes no writes';
 }

@@ -57,7 +57,7 @@ export class Scene {
     const names = lost.map((member) => member.name).join(' and ');
     return this.#begin(`${node} with ${names} is ${isSilent ? 'silent' : 'off'}`, async () => {
       await marked.recover();
-      for (const refusal of new Set(marked.refusals)) history.note(`storage system: ${refusal}`);
+      for (const refusal of new Set(marked.refusals)) history.addNote(`storage system: ${refusal}`);
       for (const member of lost) await member.recover();
       nodes.lost.delete(node);
     });
@@ -151,9 +151,9 @@ export class Scene {
   #begin(detail: string, undo: End): End {
     const { history } = this.world;
     this.details.push(detail);
-    history.note(detail);
+    history.addNote(detail);
     let ending: Promise<void> | undefined;
-    const end = (): Promise<void> => (ending ??= undo().then(() => history.note(`over: ${detail}`)));
+    const end = (): Promise<void> => (ending ??= undo().then(() => history.addNote(`over: ${detail}`)));
     this.#ends.push(end);
     return end;
   }

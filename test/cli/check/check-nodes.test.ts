@@ -1,15 +1,15 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { checkNode, planDrainOrder } from '../../../src/cli/check/check-nodes.ts';
 import type { EtcdPod } from '../../../src/cli/check/etcd-on-nodes.ts';
 import type { GuardAccess } from '../../../src/cli/guards/access.ts';
 import { buildPodFromName } from '../../../src/status/dry-run.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
-import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
+import { loadedGuard, createSource } from '../../fakes/guards.ts';
 
 /** A cluster that etcd-0 leads, which may hand over for a drain. */
 function setUp(count: number) {
   const pods = Array.from({ length: count }, (_, at) => `etcd-${at}`);
-  const source = sourceOf(new FakeEtcd(pods), loadedGuard({ pods, policy: { leader: 'HandOff' } }));
+  const source = createSource(new FakeEtcd(pods), loadedGuard({ pods, policy: { leader: 'HandOff' } }));
   const guards: GuardAccess = {
     namespace: 'default',
     source,
@@ -32,7 +32,7 @@ function setUp(count: number) {
   return { context, check };
 }
 
-it('judges the second member on a node as if the first had gone, the leader last', async () => {
+test('judges the second member on a node as if the first had gone, the leader last', async () => {
   const { pods, decision } = await setUp(3).check('one', 'etcd-0', 'etcd-1');
   expect(pods.map(({ pod, dryRun }) => [pod.name, dryRun.decision])).toEqual([
     ['etcd-1', 'allow'],
@@ -41,7 +41,7 @@ it('judges the second member on a node as if the first had gone, the leader last
   expect(decision).toBe('deny');
 });
 
-it('does not count a member as gone when its eviction is denied', async () => {
+test('does not count a member as gone when its eviction is denied', async () => {
   const { pods } = await setUp(3).check('one', 'etcd-0', 'etcd-1', 'etcd-2');
   const found = pods.map(({ pod, dryRun: { decision, view } }) => [pod.name, decision, view?.healthyVoters]);
   expect(found).toEqual([
@@ -51,7 +51,7 @@ it('does not count a member as gone when its eviction is denied', async () => {
   ]);
 });
 
-it('says that a member would go first, not that its deletion was allowed', async () => {
+test('says that a member would go first, not that its deletion was allowed', async () => {
   const { pods } = await setUp(3).check('one', 'etcd-0', 'etcd-1', 'etcd-2');
   for (const { dryRun } of pods.slice(1)) {
     expect(dryRun.message).toContain('etcd-1 would go first');
@@ -59,7 +59,7 @@ it('says that a member would go first, not that its deletion was allowed', async
   }
 });
 
-it('groups nodes into rounds that keep the quorum, with the leader’s node last', async () => {
+test('groups nodes into rounds that keep the quorum, with the leader’s node last', async () => {
   const { context, check } = setUp(5);
   const nodes = await Promise.all([0, 1, 2, 3, 4].map((at) => check(`node-${at}`, `etcd-${at}`)));
   const rounds = await planDrainOrder(nodes, context);

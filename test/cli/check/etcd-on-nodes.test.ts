@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { createNodeReader, formatNamespacedName } from '../../../src/cli/check/etcd-on-nodes.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { guardObject, podObject } from '../../fakes/kubernetes-objects.ts';
@@ -23,7 +23,7 @@ const GUARD = guardObject({
   spec: { selector: { matchLabels: { app: 'stand-in' } }, members: { runOn: 'Nodes' } },
 });
 
-async function found(kubernetes: FakeKubernetes) {
+async function findOnNodes(kubernetes: FakeKubernetes) {
   const find = await createNodeReader(kubernetes, null);
   const there = await find('cp-1');
   return {
@@ -33,23 +33,23 @@ async function found(kubernetes: FakeKubernetes) {
 }
 
 describe('finding etcd on a node', () => {
-  it('returns members, but not their clients', async () => {
+  test('returns members, but not their clients', async () => {
     const pods = ['default/etcd'];
-    expect(await found(new FakeKubernetes(NODE, ETCD, API_SERVER))).toEqual({
+    expect(await findOnNodes(new FakeKubernetes(NODE, ETCD, API_SERVER))).toEqual({
       pods,
       hasMemberWithoutPod: false,
     });
   });
 
-  it('returns the stand-in instead of its static pod', async () => {
+  test('returns the stand-in instead of its static pod', async () => {
     const pods = ['default/etcd-stand-in-x'];
-    expect(await found(new FakeKubernetes(ETCD_NODE, ETCD, STAND_IN, GUARD))).toEqual({
+    expect(await findOnNodes(new FakeKubernetes(ETCD_NODE, ETCD, STAND_IN, GUARD))).toEqual({
       pods,
       hasMemberWithoutPod: false,
     });
   });
 
-  it('names the user’s EtcdGuard rather than an auto-made one, as reviews do', async () => {
+  test('names the user’s EtcdGuard rather than an auto-made one, as reviews do', async () => {
     const made = {
       ...GUARD,
       metadata: { ...GUARD.metadata, name: 'auto', labels: AUTO_MADE_LABELS },
@@ -58,15 +58,15 @@ describe('finding etcd on a node', () => {
     expect((await find('cp-1')).pods).toMatchObject([{ guard: 'etcd' }]);
   });
 
-  it('detects a member that runs outside any pod', async () => {
-    expect(await found(new FakeKubernetes(ETCD_NODE, API_SERVER))).toEqual({
+  test('detects a member that runs outside any pod', async () => {
+    expect(await findOnNodes(new FakeKubernetes(ETCD_NODE, API_SERVER))).toEqual({
       pods: [],
       hasMemberWithoutPod: true,
     });
   });
 
-  it('exits with 4 when the node does not exist', async () => {
-    await expect(found(new FakeKubernetes())).rejects.toMatchObject({
+  test('exits with 4 when the node does not exist', async () => {
+    await expect(findOnNodes(new FakeKubernetes())).rejects.toMatchObject({
       exitCode: 4,
       message: 'there is no node cp-1',
     });

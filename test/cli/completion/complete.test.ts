@@ -1,15 +1,15 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { complete } from '../../../src/cli/completion/complete.ts';
-import { said } from '../said.ts';
+import { captureOutput } from '../said.ts';
 
-async function candidates(line: string): Promise<readonly string[]> {
-  const { streams, out } = said();
+async function listCandidates(line: string): Promise<readonly string[]> {
+  const { streams, out } = captureOutput();
   const words = line.split(' ');
   await complete({ command: '__complete', words }, { streams, environment: {}, addOns: [] });
   return out().trimEnd().split('\n').slice(0, -1);
 }
 
-it.each([
+test.each([
   ['st', ['status']],
   ['frob ', []],
   ['help sta', ['status']],
@@ -32,10 +32,10 @@ it.each([
   ['status -o y', ['yaml']],
   ['explain -h Spar', ['Spared']],
 ])('completes %j with %j', async (line, expected) => {
-  expect(await candidates(line)).toEqual(expected);
+  expect(await listCandidates(line)).toEqual(expected);
 });
 
-it('does not mistake combined short options for an argument', async () => {
-  expect(await candidates('status -Aw --vi')).toEqual(['--via']);
-  expect(await candidates('explain -hh Spar')).toEqual(['Spared']);
+test('does not mistake combined short options for an argument', async () => {
+  expect(await listCandidates('status -Aw --vi')).toEqual(['--via']);
+  expect(await listCandidates('explain -hh Spar')).toEqual(['Spared']);
 });

@@ -1,5 +1,5 @@
 import { readFile, writeFile } from 'node:fs/promises';
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { AUTO_PROTECT_REASONS } from '../../../src/cli/explain/auto-protect.ts';
 import { EXPLAINED_REASONS, EXPLANATIONS } from '../../../src/cli/explain/reasons.ts';
 import { DENIALS } from '../../../src/cli/explain/denials.ts';
@@ -17,7 +17,7 @@ function read(page: string): Promise<string> {
 }
 
 /** That part of the page; with UPDATE_DOCS, after `made` has taken its place. */
-async function partOf(page: string, part: RegExp, made: string): Promise<string | undefined> {
+async function readPart(page: string, part: RegExp, made: string): Promise<string | undefined> {
   if (process.env['UPDATE_DOCS']) {
     await writeFile(
       new URL(page, DOCS),
@@ -28,11 +28,11 @@ async function partOf(page: string, part: RegExp, made: string): Promise<string 
 }
 
 /** The steps as a list, with links where the command line has words. */
-function bullets(steps: readonly string[]): string {
-  return steps.map((step) => `- ${linked(step)}`).join('\n');
+function formatBullets(steps: readonly string[]): string {
+  return steps.map((step) => `- ${addLinks(step)}`).join('\n');
 }
 
-function linked(text: string): string {
+function addLinks(text: string): string {
   return text
     .replaceAll(/docs\/(([\w-]+\.md)[#\w-]*)/g, '[$2]($1)')
     .replaceAll(SEE_REPLACEMENT_STEPS, '[steps](repair.md#replace-a-member-and-its-volume)')
@@ -60,41 +60,45 @@ On the command line: \`etcd-guard explain REASON\`.
 | REASON of \`kubectl get etcdguards\`, the most severe first | ${TROUBLE_LINKS.join(', ')} |
 | auto-protect's Events and alert | [${Object.keys(AUTO_PROTECT_REASONS).join(', ')}](auto-protect.md#events) |`;
 
-it('docs/reasons.md says what explain says, or links to it', async () => {
+test('docs/reasons.md says what explain says, or links to it', async () => {
   const here = EXPLAINED_REASONS.filter((reason) => !(reason in AUTO_PROTECT_REASONS));
   const parts = here.flatMap((reason) => [
     `## ${reason}`,
     ...EXPLANATIONS.filter((one) => one.reason === reason).flatMap(({ outcome, meaning, denialKinds, next }) =>
       denialKinds.length > 0
         ? [`_${outcome}_`, `[Cause and next step, by message](refused.md#${reason.toLowerCase()}).`]
-        : [`_${outcome}_`, meaning, bullets(next)],
+        : [`_${outcome}_`, meaning, formatBullets(next)],
     ),
   ]);
   const made = `${[INTRODUCTION, ...parts].join('\n\n')}\n`;
-  expect(await partOf('reasons.md', /.*/s, made)).toBe(made);
+  expect(await readPart('reasons.md', /.*/s, made)).toBe(made);
 });
 
-it('docs/refused.md says what explain says about each refusal', async () => {
+test('docs/refused.md says what explain says about each refusal', async () => {
   const parts = Object.entries(DENIALS).flatMap(([reason, denialKinds]) => {
     const { meaning = '', next = [] } = EXPLANATIONS.find((one) => one.reason === reason) ?? {};
-    const each = denialKinds.flatMap(([heading, cause, ...steps]) => [`### ${heading}`, linked(cause), bullets(steps)]);
+    const each = denialKinds.flatMap(([heading, cause, ...steps]) => [
+      `### ${heading}`,
+      addLinks(cause),
+      formatBullets(steps),
+    ]);
     const title = denialKinds.length > 1 ? `**Override for any pod under ${reason}**` : '**Override**';
-    const overrides = next.map((step) => linked(step).replace('Override', title));
+    const overrides = next.map((step) => addLinks(step).replace('Override', title));
     return [`## ${reason}`, meaning, ...each, ...overrides];
   });
   const made = parts.join('\n\n');
-  expect(await partOf('refused.md', /(?<=-->\n\n).*(?=\n\n## While)/s, made)).toBe(made);
+  expect(await readPart('refused.md', /(?<=-->\n\n).*(?=\n\n## While)/s, made)).toBe(made);
 });
 
-it('docs/auto-protect.md says what explain says about unprotected etcds', async () => {
+test('docs/auto-protect.md says what explain says about unprotected etcds', async () => {
   const made = EXPLANATIONS.filter(({ outcome }) => outcome === 'not protected (auto-protect)')
-    .map(({ reason, meaning, next }) => `| \`${reason}\` | ${meaning} | ${linked(next.join(' '))} |\n`)
+    .map(({ reason, meaning, next }) => `| \`${reason}\` | ${meaning} | ${addLinks(next.join(' '))} |\n`)
     .join('');
   const rows = /(?<=\| next step \|\n.+\n)(?:\|.+\n)+/;
-  expect(await partOf('auto-protect.md', rows, made)).toBe(made);
+  expect(await readPart('auto-protect.md', rows, made)).toBe(made);
 });
 
-it('docs/repair.md replaces a member by the same commands, in the same order', async () => {
+test('docs/repair.md replaces a member by the same commands, in the same order', async () => {
   const commands = /handoff|member remove|set env|delete pvc|member add/g;
   const [block = ''] = /(?<=```sh handoff\n).+?```sh replace\n[^`]+/s.exec(await read('repair.md')) ?? [];
   const found = block.replace('remove_member', 'member remove').match(commands);
@@ -102,7 +106,7 @@ it('docs/repair.md replaces a member by the same commands, in the same order', a
   expect(found).toEqual(REPLACEMENT_STEPS.join('\n').match(commands));
 });
 
-it.each([
+test.each([
   ['locks.md', LOCK_CONDITION_REASONS],
   ['injection.md', READINESS_GATE_REASONS],
 ])('docs/%s links to each reason of its conditions, and to no other', async (page, states) => {

@@ -1,14 +1,14 @@
 import { readdir, readFile } from 'node:fs/promises';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { EVENT_TYPES } from '../../../src/webhook/admission/events.ts';
 import { explain } from '../../../src/cli/explain/explain.ts';
 import { EXPLAINED_REASONS, EXPLANATIONS } from '../../../src/cli/explain/reasons.ts';
 import { DENIALS } from '../../../src/cli/explain/denials.ts';
 import { GUARD_CONDITION_REASONS } from '../../../src/cli/explain/condition-reasons.ts';
 import { REASONS } from '../../../src/decision/situation.ts';
-import { said } from '../said.ts';
+import { captureOutput } from '../said.ts';
 
-it("has a heading for each refusal of the decision's cases", async () => {
+test("has a heading for each refusal of the decision's cases", async () => {
   const folder = new URL('../../decision/cases/', import.meta.url);
   const texts = await Promise.all((await readdir(folder)).map((file) => readFile(new URL(file, folder), 'utf8')));
   const refusals = [...texts.join('\n').matchAll(/^deny (\w+).*\n.*\nmessage: (.+)/gm)];
@@ -22,7 +22,7 @@ it("has a heading for each refusal of the decision's cases", async () => {
   expect(without.map(([all]) => all)).toEqual([]);
 });
 
-it('knows exactly the reasons that a condition of an EtcdGuard can have', async () => {
+test('knows exactly the reasons that a condition of an EtcdGuard can have', async () => {
   const files = [
     'status/cluster-status',
     'status/in-force',
@@ -51,18 +51,18 @@ it('knows exactly the reasons that a condition of an EtcdGuard can have', async 
 });
 
 describe('every reason', () => {
-  it.each([...REASONS, 'BadRequest', 'InternalError', ...Object.keys(EVENT_TYPES)])(
+  test.each([...REASONS, 'BadRequest', 'InternalError', ...Object.keys(EVENT_TYPES)])(
     '%s is explained when given in lower case',
     (reason) => {
-      const { streams, out, err } = said();
+      const { streams, out, err } = captureOutput();
       expect(explain({ command: 'explain', reason: reason.toLowerCase() }, streams)).toBe(0);
       expect(err()).toBe('');
       expect(out()).toMatch(new RegExp(`^${reason}: .+\n\n.+\n(.+\n)*\nWhat to do\n  - .+`));
     },
   );
 
-  it('is listed once for each kind of result that uses it', () => {
-    const { streams, out } = said();
+  test('is listed once for each kind of result that uses it', () => {
+    const { streams, out } = captureOutput();
     expect(explain({ command: 'explain', reason: null }, streams)).toBe(0);
     const listed = out()
       .split('\n')
@@ -83,29 +83,29 @@ describe('every reason', () => {
     expect(EXPLAINED_REASONS).toEqual([...times.keys()]);
   });
 
-  it('that a verdict and a pod’s condition have in common is explained for both', () => {
-    const { streams, out } = said();
+  test('that a verdict and a pod’s condition have in common is explained for both', () => {
+    const { streams, out } = captureOutput();
     expect(explain({ command: 'explain', reason: 'Learner' }, streams)).toBe(0);
     expect(out()).toMatch(
       /^Learner: allowed\n[^]+\n\nLearner: the pod is not Ready \(condition etcd-guard.io\/InSync\)\n/,
     );
   });
 
-  it('that EtcdGuards and locks have in common is explained for both', () => {
-    const { streams, out } = said();
+  test('that EtcdGuards and locks have in common is explained for both', () => {
+    const { streams, out } = captureOutput();
     expect(explain({ command: 'explain', reason: 'NamespaceNotLabelled' }, streams)).toBe(0);
     expect(out()).toMatch(
       /^NamespaceNotLabelled: .+ \(status of an EtcdGuard\)\n[^]+\n\nNamespaceNotLabelled: .+ \(status of an ExclusiveLock\)\n/,
     );
   });
 
-  it('keeps its commands on one line when the output is piped', () => {
-    const { streams, out } = said();
+  test('keeps its commands on one line when the output is piped', () => {
+    const { streams, out } = captureOutput();
     explain({ command: 'explain', reason: 'LeaderProtected' }, streams);
     expect(out()).toMatch(/`kubectl exec .+ handoff POD -n NS --yes`/);
   });
 
-  it('has steps that need only kubectl and name the namespace of their object', () => {
+  test('has steps that need only kubectl and name the namespace of their object', () => {
     const steps = EXPLANATIONS.flatMap(({ denialKinds, next }) => [...denialKinds.flat(), ...next]).join('\n');
     const commands = steps.match(/(?<=`)(kubectl|etcd-guard) [^`]+/g) ?? [];
     expect(commands.length).toBeGreaterThan(40);
@@ -117,11 +117,11 @@ describe('every reason', () => {
     expect(failing).toEqual([]);
   });
 
-  it('is explained in full sentences that fit a narrow terminal', () => {
+  test('is explained in full sentences that fit a narrow terminal', () => {
     for (const { reason, meaning, next } of EXPLANATIONS) {
       const texts = [meaning, ...next];
       expect(texts.filter((text) => !/^([A-Z]|etcd).*[.>)"\w-]$/.test(text))).toEqual([]);
-      const { streams, out } = said(40);
+      const { streams, out } = captureOutput(40);
       explain({ command: 'explain', reason }, streams);
       expect(
         Math.max(
@@ -136,33 +136,33 @@ describe('every reason', () => {
 
 describe('the steps that replace a member', () => {
   // Refusals, warnings and conditions send people to these for them.
-  it.each(['QuorumAtRisk', 'DataInUse', 'ClaimTerminating'])('are printed with %s', (reason) => {
-    const { streams, out } = said();
+  test.each(['QuorumAtRisk', 'DataInUse', 'ClaimTerminating'])('are printed with %s', (reason) => {
+    const { streams, out } = captureOutput();
     explain({ command: 'explain', reason }, streams);
     expect(out()).toMatch(/steps below[^]+\nTo replace a member\n[^]+member remove[^]+member add/);
   });
 
-  it('are left out when no step refers to them', () => {
-    const { streams, out } = said();
+  test('are left out when no step refers to them', () => {
+    const { streams, out } = captureOutput();
     explain({ command: 'explain', reason: 'LeaderProtected' }, streams);
     expect(out()).not.toContain('member remove');
   });
 });
 
 describe('an unknown reason', () => {
-  it.each([
+  test.each([
     ['QuorumRisk', ' did you mean QuorumAtRisk or QuorumLost?'],
     ['leader', ' did you mean LeaderProtected or LeadershipMoved or RolloutHeldLeaderProtected?'],
     ['Spard', ' did you mean Spared?'],
   ])('%s gets suggestions of similar reasons', (reason, hint) => {
-    const { streams, out, err } = said();
+    const { streams, out, err } = captureOutput();
     expect(explain({ command: 'explain', reason }, streams)).toBe(2);
     expect(out()).toBe('');
     expect(err()).toBe(`etcd-guard: unknown reason '${reason}';${hint}\nTry: etcd-guard explain\n`);
   });
 
-  it('gets no suggestion when no reason is similar', () => {
-    const { streams, err } = said();
+  test('gets no suggestion when no reason is similar', () => {
+    const { streams, err } = captureOutput();
     expect(explain({ command: 'explain', reason: 'xyzzy' }, streams)).toBe(2);
     expect(err()).toBe("etcd-guard: unknown reason 'xyzzy'\nTry: etcd-guard explain\n");
   });

@@ -1,11 +1,11 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import { openGuards } from '../../../src/cli/guards/guards.ts';
 import type { GuardAccess } from '../../../src/cli/guards/access.ts';
-import { answers, FakeApiServer, object, status } from '../../kubernetes/api/fake-api-server.ts';
+import { answerWith, FakeApiServer, object, status } from '../../kubernetes/api/fake-api-server.ts';
 
 const MOVED: NewEvent = {
   involvedObjects: [
@@ -39,17 +39,17 @@ afterEach(async () => {
   await rm(directory, { recursive: true });
 });
 
-it('writes an Event on each object', async () => {
+test('writes an Event on each object', async () => {
   const written: string[] = [];
   server.handle = (request, response) => {
     written.push(`${request.method} ${request.path}`);
-    answers(201, object('event', 1))(request, response);
+    answerWith(201, object('event', 1))(request, response);
   };
   expect(await guards.recordEvent(MOVED)).toBeNull();
   expect(written).toEqual(Array(2).fill('POST /api/v1/namespaces/here/events'));
 });
 
-it('returns the cause when the Event can’t be written', async () => {
-  server.handle = answers(403, status(403, 'Forbidden', { message: 'may not' }));
+test('returns the cause when the Event can’t be written', async () => {
+  server.handle = answerWith(403, status(403, 'Forbidden', { message: 'may not' }));
   expect(await guards.recordEvent(MOVED)).toContain('docs/command-line.md lists the permissions');
 });

@@ -1,10 +1,10 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { describeManualSteps, describeEtcdctlFallback } from '../../../src/cli/handoff/plan.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
-import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
+import { loadedGuard, createSource } from '../../fakes/guards.ts';
 
-function found(members: readonly object[]) {
-  const { guards } = sourceOf(new FakeEtcd(['etcd-0']), loadedGuard({ pods: ['etcd-0'] }));
+function buildSnapshot(members: readonly object[]) {
+  const { guards } = createSource(new FakeEtcd(['etcd-0']), loadedGuard({ pods: ['etcd-0'] }));
   const [guard] = guards;
   if (guard === undefined) throw new Error('there is one');
   const one = guard.snapshot();
@@ -15,16 +15,16 @@ const LEADER = { pod: 'etcd-0', id: 'a1', role: 'Leader', health: 'Healthy' };
 const FOLLOWER = { pod: 'etcd-1', id: 'a2', role: 'Follower', health: 'Healthy' };
 const SILENT = { pod: 'etcd-0', id: 'a1', health: 'Unknown' };
 
-it('prints the etcdctl command to run in the pod of the recorded leader', () => {
-  const one = found([LEADER, FOLLOWER]);
+test('prints the etcdctl command to run in the pod of the recorded leader', () => {
+  const one = buildSnapshot([LEADER, FOLLOWER]);
   const command = 'kubectl -n default exec etcd-0 -- etcdctl move-leader a2, which moves leadership to etcd-1.';
   expect(describeManualSteps(one)).toMatch(/^Run this where its members can be reached, or in the pod of /);
   expect(describeManualSteps(one)).toContain(command);
   expect(describeEtcdctlFallback(one)).toContain(command);
 });
 
-it('names no successor whose PVC is being deleted', () => {
-  const one = found([LEADER, FOLLOWER, { ...FOLLOWER, pod: 'etcd-2', id: 'a3' }]);
+test('names no successor whose PVC is being deleted', () => {
+  const one = buildSnapshot([LEADER, FOLLOWER, { ...FOLLOWER, pod: 'etcd-2', id: 'a3' }]);
   const pods = one.cluster.pods.map((pod) => ({
     ...pod,
     name: 'etcd-1',
@@ -35,13 +35,13 @@ it('names no successor whose PVC is being deleted', () => {
   );
 });
 
-it('advises bringing the members back when the status lists no healthy member either', () => {
-  expect(describeManualSteps(found([SILENT]))).toBe(
+test('advises bringing the members back when the status lists no healthy member either', () => {
+  expect(describeManualSteps(buildSnapshot([SILENT]))).toBe(
     "The EtcdGuard's status lists no healthy member either: bring the members back first (kubectl get pods -n default, and their logs).",
   );
-  expect(describeEtcdctlFallback(found([SILENT]))).toBe('');
+  expect(describeEtcdctlFallback(buildSnapshot([SILENT]))).toBe('');
 });
 
-it('asks whether the members run when the status lists none', () => {
-  expect(describeManualSteps(found([]))).toMatch(/^Are its members running \(kubectl get pods -n default\)\?/);
+test('asks whether the members run when the status lists none', () => {
+  expect(describeManualSteps(buildSnapshot([]))).toMatch(/^Are its members running \(kubectl get pods -n default\)\?/);
 });

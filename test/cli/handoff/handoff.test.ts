@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import type { GuardSource } from '../../../src/webhook/admission/guard-source.ts';
 import { defineCommand } from '../../../src/cli/command.ts';
@@ -9,8 +9,8 @@ import type { GuardSnapshot } from '../../../src/status/observation.ts';
 import { AUTO_MADE_LABELS } from '../../../src/kubernetes/guards/auto-made.ts';
 import { guardObject } from '../../fakes/kubernetes-objects.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
-import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
-import { said } from '../said.ts';
+import { loadedGuard, createSource } from '../../fakes/guards.ts';
+import { captureOutput } from '../said.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 
@@ -37,7 +37,7 @@ function setUp({
   unwritten,
   cordoned,
 }: Setting = {}) {
-  const source = sourceOf(etcd, ...guards.map((name) => loadedGuard({ name, pods: PODS })));
+  const source = createSource(etcd, ...guards.map((name) => loadedGuard({ name, pods: PODS })));
   const announced: NewEvent[] = [];
   const asked: string[] = [];
   let closed = 0;
@@ -53,7 +53,7 @@ function setUp({
     },
     close: () => void (closed += 1),
   };
-  const { streams, stop, out, err } = said();
+  const { streams, stop, out, err } = captureOutput();
   const ask =
     answer === undefined
       ? null
@@ -97,7 +97,7 @@ function onNodes(source: GuardSource, cordoned: readonly string[]): GuardSource 
 }
 
 describe('a hand-off', () => {
-  it('goes only to a member that serves a read', async () => {
+  test('goes only to a member that serves a read', async () => {
     const world = setUp();
     world.etcd.member('etcd-1').reach = 'servesNoRead';
     // The fake would wait out each time limit.
@@ -111,7 +111,7 @@ describe('a hand-off', () => {
     expect(world.etcd.moves).toEqual(['etcd-2']);
   });
 
-  it('moves leadership, prints it, records an Event on the pod and the EtcdGuard, and closes its connections', async () => {
+  test('moves leadership, prints it, records an Event on the pod and the EtcdGuard, and closes its connections', async () => {
     const world = setUp();
     expect(await world.run()).toEqual({
       code: 0,
@@ -136,13 +136,13 @@ describe('a hand-off', () => {
     expect(world.closed()).toBe(1);
   });
 
-  it('moves leadership to the member given by --to', async () => {
+  test('moves leadership to the member given by --to', async () => {
     const { etcd, run } = setUp();
     expect(await run({ pod: 'etcd-0', to: 'etcd-2' })).toMatchObject({ code: 0 });
     expect(etcd.leader).toBe('etcd-2');
   });
 
-  it('prefers a member whose node is not cordoned', async () => {
+  test('prefers a member whose node is not cordoned', async () => {
     const { etcd, source, run } = setUp({ cordoned: ['etcd-1'] });
     expect(await run({ dryRun: true })).toMatchObject({
       out: 'default/etcd: leadership would be moved from etcd-0 to etcd-2\n',
@@ -152,7 +152,7 @@ describe('a hand-off', () => {
     expect(source.guards.map(({ ledger }) => ledger.size)).toEqual([0]);
   });
 
-  it('succeeds even when its Event can’t be written', async () => {
+  test('succeeds even when its Event can’t be written', async () => {
     const { run } = setUp({ unwritten: 'missing permission "create"' });
     expect(await run()).toEqual({
       code: 0,
@@ -161,7 +161,7 @@ describe('a hand-off', () => {
     });
   });
 
-  it.each([
+  test.each([
     [{ to: 'etcd-0' }, 'etcd-0 leads already'],
     [{ pod: 'etcd-1' }, 'etcd-0 leads, not etcd-1'],
   ])('is not needed for %j', async (options, why) => {
@@ -174,7 +174,7 @@ describe('a hand-off', () => {
     expect([etcd.moves, announced]).toEqual([[], []]);
   });
 
-  it('is only printed in a dry run', async () => {
+  test('is only printed in a dry run', async () => {
     const { etcd, announced, run } = setUp();
     expect(await run({ yes: false, dryRun: true })).toEqual({
       code: 0,
@@ -186,14 +186,14 @@ describe('a hand-off', () => {
 });
 
 describe('the confirmation prompt', () => {
-  it.each(['y', 'YES\n', ' yes '])('takes %j as yes', async (answer) => {
+  test.each(['y', 'YES\n', ' yes '])('takes %j as yes', async (answer) => {
     const { etcd, asked, run } = setUp({ answer: () => answer });
     expect(await run({ yes: false })).toMatchObject({ code: 0 });
     expect(asked).toEqual(['Move leadership of default/etcd from etcd-0 to etcd-1? [y/N] ']);
     expect(etcd.leader).toBe('etcd-1');
   });
 
-  it.each(['', 'n', 'yep', null])('takes %j as no', async (answer) => {
+  test.each(['', 'n', 'yep', null])('takes %j as no', async (answer) => {
     const { etcd, run } = setUp({ answer: () => answer });
     expect(await run({ yes: false })).toEqual({
       code: 1,
@@ -203,13 +203,13 @@ describe('the confirmation prompt', () => {
     expect(etcd.moves).toEqual([]);
   });
 
-  it('is skipped with --yes', async () => {
+  test('is skipped with --yes', async () => {
     const { asked, run } = setUp({ answer: () => 'n' });
     expect(await run()).toMatchObject({ code: 0 });
     expect(asked).toEqual([]);
   });
 
-  it('fails without a terminal unless --yes is given', async () => {
+  test('fails without a terminal unless --yes is given', async () => {
     const { etcd, closed, run } = setUp();
     expect(await run({ yes: false })).toEqual({
       code: 2,
@@ -219,12 +219,12 @@ describe('the confirmation prompt', () => {
     expect([etcd.calls, closed()]).toEqual([[], 1]);
   });
 
-  it('moves nothing when the leader has changed before the answer', async () => {
+  test('moves nothing when the leader has changed before the answer', async () => {
     const etcd = new FakeEtcd(PODS);
     const { run } = setUp({
       etcd,
       answer() {
-        etcd.lead('etcd-2');
+        etcd.setLeader('etcd-2');
         return 'y';
       },
     });
@@ -236,7 +236,7 @@ describe('the confirmation prompt', () => {
     expect(etcd.moves).toEqual([]);
   });
 
-  it('exits with 130 on Ctrl-C', async () => {
+  test('exits with 130 on Ctrl-C', async () => {
     const world = setUp({
       answer() {
         world.stop.abort(130);
@@ -249,7 +249,7 @@ describe('the confirmation prompt', () => {
 });
 
 describe('choosing the EtcdGuard', () => {
-  it('requires --guard when there are several', async () => {
+  test('requires --guard when there are several', async () => {
     const { run } = setUp({ guards: ['main', 'events'] });
     expect(await run()).toEqual({
       code: 2,
@@ -258,7 +258,7 @@ describe('choosing the EtcdGuard', () => {
     });
   });
 
-  it('points to the auto-made EtcdGuard while the given one awaits its first quorum', async () => {
+  test('points to the auto-made EtcdGuard while the given one awaits its first quorum', async () => {
     const metadata = { name: 'auto', namespace: 'default', uid: 'a', resourceVersion: '1' };
     const object = {
       ...guardObject({ status: { voters: 3 } }),
@@ -275,7 +275,7 @@ describe('choosing the EtcdGuard', () => {
     });
   });
 
-  it.each([
+  test.each([
     [{}, 'no EtcdGuard in namespace default'],
     [{ pod: 'etcd-0' }, 'no EtcdGuard in namespace default'],
     [{ guard: 'events' }, "no EtcdGuard 'events' in namespace default"],
@@ -284,7 +284,7 @@ describe('choosing the EtcdGuard', () => {
     expect(await run(options)).toEqual({ code: 4, out: '', err: `etcd-guard: ${why}\n` });
   });
 
-  it.each([
+  test.each([
     [{ pod: 'web-0' }, 'no EtcdGuard with a pod web-0 in namespace default'],
     [{ guard: 'events' }, "no EtcdGuard 'events' in namespace default"],
     [{ to: 'etcd-9' }, 'default/etcd has no pod etcd-9'],
@@ -293,7 +293,7 @@ describe('choosing the EtcdGuard', () => {
     expect(await run(options)).toEqual({ code: 4, out: '', err: `etcd-guard: ${why}\n` });
   });
 
-  it('moves nothing when two EtcdGuards select the leader’s pod', async () => {
+  test('moves nothing when two EtcdGuards select the leader’s pod', async () => {
     const { etcd, run } = setUp({ guards: ['main', 'events'] });
     expect(await run({ guard: 'main' })).toEqual({
       code: 1,
@@ -309,16 +309,16 @@ describe('a hand-off that fails', () => {
     { pod: 'etcd-0', id: 'a1', role: 'Leader', health: 'Healthy' },
     { pod: 'etcd-1', id: 'a2', role: 'Follower', health: 'Healthy' },
   ];
-  const recorded = (one: GuardSnapshot): GuardSnapshot => ({
+  const withRecord = (one: GuardSnapshot): GuardSnapshot => ({
     ...one,
     object: { ...one.object, status: { members } },
   });
   const way = 'kubectl -n default exec etcd-0 -- etcdctl move-leader a2, which moves leadership to etcd-1.\n';
 
-  it('prints the cause and a workaround when etcd can’t be asked', async () => {
+  test('prints the cause and a workaround when etcd can’t be asked', async () => {
     const fault = 'Secret default/tls does not exist';
     const { run } = setUp({
-      found: (one) => recorded({ ...one, cluster: { ...one.cluster, failure: fault } }),
+      found: (one) => withRecord({ ...one, cluster: { ...one.cluster, failure: fault } }),
     });
     const { code, err } = await run();
     expect(code).toBe(3);
@@ -328,10 +328,10 @@ describe('a hand-off that fails', () => {
     expect(err.endsWith(way)).toBe(true);
   });
 
-  it('prints a workaround when no member answers from here', async () => {
+  test('prints a workaround when no member answers from here', async () => {
     const etcd = new FakeEtcd(PODS);
     for (const pod of PODS) etcd.stop(pod);
-    const { run } = setUp({ etcd, found: recorded });
+    const { run } = setUp({ etcd, found: withRecord });
     const { code, err } = await run();
     expect(code).toBe(3);
     expect(err).toMatch(
@@ -340,7 +340,7 @@ describe('a hand-off that fails', () => {
     expect(err.endsWith(way)).toBe(true);
   });
 
-  it('exits with 3 when the leader is not known', async () => {
+  test('exits with 3 when the leader is not known', async () => {
     const etcd = new FakeEtcd(PODS);
     etcd.stop('etcd-0');
     etcd.stop('etcd-1');
@@ -349,14 +349,14 @@ describe('a hand-off that fails', () => {
     expect(err).toMatch(/^etcd-guard: leadership of default\/etcd is not moved, because the leader is not known: /);
   });
 
-  it('exits with 1 when no other member can lead', async () => {
+  test('exits with 1 when no other member can lead', async () => {
     const etcd = new FakeEtcd(['etcd-0']);
     const { code, err } = await setUp({ etcd }).run();
     expect(code).toBe(1);
     expect(err).toBe('etcd-guard: leadership of default/etcd stays where it is: it is the only member\n');
   });
 
-  it.each([
+  test.each([
     ['fails', 'leadership was not moved: '],
     ['ignores', 'leadership may or may not have moved: no quorum has confirmed etcd-1 yet'],
   ] as const)('says what is known when the fake leader is set to "%s"', async (whenMoved, words) => {

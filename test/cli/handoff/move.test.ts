@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { buildClusterView } from '../../../src/decision/cluster-view.ts';
 import type { GuardedCluster } from '../../../src/webhook/admission/guard-source.ts';
 import { CommandError } from '../../../src/cli/command.ts';
@@ -7,7 +7,7 @@ import { planMove, type Plan, type MoveRequest } from '../../../src/cli/handoff/
 import type { Reservation } from '../../../src/decision/situation.ts';
 import { EtcdRequestError } from '../../../src/etcd/types.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
-import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
+import { loadedGuard, createSource } from '../../fakes/guards.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const ANYBODY: MoveRequest = { pod: null, to: null };
@@ -20,7 +20,7 @@ function refusal(exitCode: number, message: string) {
 
 /** etcd-0 leads. */
 function setUp(etcd = new FakeEtcd(PODS)) {
-  const source = sourceOf(etcd, loadedGuard({ pods: etcd.members.map(({ pod }) => pod) }));
+  const source = createSource(etcd, loadedGuard({ pods: etcd.members.map(({ pod }) => pod) }));
   const [guard] = source.guards;
   if (guard === undefined) throw new Error('there is one');
   const read = (pod = 'etcd-0'): GuardedCluster => guard.clusterFor(pod);
@@ -32,7 +32,7 @@ function setUp(etcd = new FakeEtcd(PODS)) {
   return { etcd, ledger: guard.ledger, read, plan };
 }
 
-function movingIn({ read, plan }: ReturnType<typeof setUp>, more: Partial<MoveOptions> = {}): MoveOptions {
+function buildMoveOptions({ read, plan }: ReturnType<typeof setUp>, more: Partial<MoveOptions> = {}): MoveOptions {
   return {
     async replan() {
       const cluster = read();
@@ -47,7 +47,7 @@ function movingIn({ read, plan }: ReturnType<typeof setUp>, more: Partial<MoveOp
 }
 
 describe('planning a hand-off', () => {
-  it('chooses the successor that the webhook would choose', async () => {
+  test('chooses the successor that the webhook would choose', async () => {
     const world = setUp();
     expect(await world.plan()).toMatchObject({
       kind: 'move',
@@ -62,19 +62,19 @@ describe('planning a hand-off', () => {
     });
   });
 
-  it('has nothing to do when another pod leads', async () => {
+  test('has nothing to do when another pod leads', async () => {
     const { plan } = setUp();
     expect(await plan({ pod: 'etcd-1', to: null })).toEqual({ kind: 'done', leader: 'etcd-0' });
   });
 
-  it('has nothing to do when the requested member already leads', async () => {
+  test('has nothing to do when the requested member already leads', async () => {
     const { plan } = setUp();
     const done = { kind: 'done', leader: 'etcd-0' };
     expect(await plan({ pod: null, to: 'etcd-0' })).toEqual(done);
     expect(await plan({ pod: 'etcd-1', to: 'etcd-0' })).toEqual(done);
   });
 
-  it('fails for a pod that does not exist, whoever leads', async () => {
+  test('fails for a pod that does not exist, whoever leads', async () => {
     const { plan } = setUp();
     const none = refusal(4, 'default/etcd has no pod etcd-9');
     await expect(plan({ pod: null, to: 'etcd-9' })).rejects.toMatchObject(none);
@@ -82,14 +82,14 @@ describe('planning a hand-off', () => {
     await expect(plan({ pod: 'etcd-9', to: null })).rejects.toMatchObject(none);
   });
 
-  it('still plans a move when only a bare quorum is healthy', async () => {
+  test('still plans a move when only a bare quorum is healthy', async () => {
     const { etcd, plan } = setUp();
     const member = etcd.members[1];
     if (member !== undefined) member.running = false;
     expect(await plan()).toMatchObject({ kind: 'move', to: { pod: 'etcd-2' } });
   });
 
-  it('does not choose an unhealthy, reserved or unknown member, or a learner', async () => {
+  test('does not choose an unhealthy, reserved or unknown member, or a learner', async () => {
     const world = setUp(new FakeEtcd(PODS, ['etcd-3']));
     const silent = world.etcd.members[1];
     if (silent !== undefined) silent.reach = 'hangs';
@@ -111,7 +111,7 @@ describe('planning a hand-off', () => {
     );
   });
 
-  it('does not choose a member whose PVC is being deleted', async () => {
+  test('does not choose a member whose PVC is being deleted', async () => {
     const { read, plan } = setUp();
     const dataAtRisk = 'on its PVC, which is being deleted';
     const pods = read().pods.map((pod) => (pod.name === 'etcd-1' ? { ...pod, dataAtRisk } : pod));
@@ -122,7 +122,7 @@ describe('planning a hand-off', () => {
     );
   });
 
-  it('fails while another hand-off is under way', async () => {
+  test('fails while another hand-off is under way', async () => {
     const { etcd, plan, read } = setUp();
     const handOffTo = etcd.members[1]?.id ?? null;
     await read().reserve({ reason: 'Spared', by: 'a', gracePeriodSeconds: null, handOffTo });
@@ -131,7 +131,7 @@ describe('planning a hand-off', () => {
     );
   });
 
-  it('fails when the leader is already being deleted', async () => {
+  test('fails when the leader is already being deleted', async () => {
     const { plan, read } = setUp();
     const cluster = read();
     const pods = cluster.pods.map((pod) => ({ ...pod, terminating: pod.name === 'etcd-0' }));
@@ -140,7 +140,7 @@ describe('planning a hand-off', () => {
     );
   });
 
-  it('fails when the leader is not known', async () => {
+  test('fails when the leader is not known', async () => {
     const { etcd, plan } = setUp();
     for (const member of etcd.members.slice(1)) member.reach = 'hangs';
     await expect(plan()).rejects.toMatchObject({
@@ -154,7 +154,7 @@ describe('planning a hand-off', () => {
     });
   });
 
-  it('fails when the leader does not answer', async () => {
+  test('fails when the leader does not answer', async () => {
     const { etcd, plan } = setUp();
     const leader = etcd.members[0];
     if (leader !== undefined) leader.reach = 'hangs';
@@ -165,13 +165,13 @@ describe('planning a hand-off', () => {
 });
 
 describe('a move', () => {
-  it('holds a reservation while it runs, and releases it afterwards', async () => {
+  test('holds a reservation while it runs, and releases it afterwards', async () => {
     const world = setUp();
     const seen: (readonly Reservation[])[] = [];
     world.etcd.hold = (call, at) => {
       if (call === 'moveLeader' && at === 'start') seen.push(world.read().reservations);
     };
-    expect(await executeMove(movingIn(world))).toBe('etcd-1');
+    expect(await executeMove(buildMoveOptions(world))).toBe('etcd-1');
     expect(world.etcd.moves).toEqual(['etcd-1']);
     const handOffTo = world.etcd.members[1]?.id;
     // A delete of the pod that comes meanwhile may be allowed by this reason.
@@ -180,28 +180,28 @@ describe('a move', () => {
     expect(world.ledger.size).toBe(0);
   });
 
-  it('succeeds when its answer is lost', async () => {
+  test('succeeds when its answer is lost', async () => {
     const world = setUp();
     world.etcd.whenMoved = 'losesItsAnswer';
-    expect(await executeMove(movingIn(world))).toBe('etcd-1');
+    expect(await executeMove(buildMoveOptions(world))).toBe('etcd-1');
     expect(world.ledger.size).toBe(0);
   });
 
-  it.each(['fails', 'hangs', 'ignores'] as const)(
+  test.each(['fails', 'hangs', 'ignores'] as const)(
     'throws and leaves no reservation when the fake leader is set to "%s"',
     async (whenMoved) => {
       const world = setUp();
       world.etcd.whenMoved = whenMoved;
-      await expect(executeMove(movingIn(world))).rejects.toThrow(
+      await expect(executeMove(buildMoveOptions(world))).rejects.toThrow(
         whenMoved === 'ignores' ? CommandError : EtcdRequestError,
       );
       expect(world.ledger.size).toBe(0);
     },
   );
 
-  it('is planned again when somebody else reserves first', async () => {
+  test('is planned again when somebody else reserves first', async () => {
     const world = setUp();
-    const moving = movingIn(world);
+    const moving = buildMoveOptions(world);
     const replan: MoveOptions['replan'] = async () => {
       const planned = await moving.replan();
       if (world.ledger.size === 0) {
@@ -218,9 +218,9 @@ describe('a move', () => {
     expect(await executeMove({ ...moving, replan })).toBe('etcd-2');
   });
 
-  it('does not begin after an interrupt', async () => {
+  test('does not begin after an interrupt', async () => {
     const world = setUp();
-    await expect(executeMove(movingIn(world, { stop: AbortSignal.abort() }))).rejects.toThrow(
+    await expect(executeMove(buildMoveOptions(world, { stop: AbortSignal.abort() }))).rejects.toThrow(
       'it was interrupted before the move',
     );
     expect(world.etcd.moves).toEqual([]);

@@ -1,9 +1,9 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { describeChanges, LeaderTracker } from '../../../src/cli/status/changes.ts';
 import type { StatusReport, GuardReport, ObjectReport } from '../../../src/cli/status/report.ts';
 import { shownLock } from './shown-lock.ts';
 
-function shown(leader: string | null, more: Partial<GuardReport> = {}): GuardReport {
+function guardReport(leader: string | null, more: Partial<GuardReport> = {}): GuardReport {
   return {
     title: 'default/etcd',
     item: {
@@ -29,88 +29,94 @@ function shown(leader: string | null, more: Partial<GuardReport> = {}): GuardRep
   };
 }
 
-function all(guards: readonly GuardReport[], locks: readonly ObjectReport[] = []): StatusReport {
+function statusReport(guards: readonly GuardReport[], locks: readonly ObjectReport[] = []): StatusReport {
   return { guards, addOnObjects: locks };
 }
 
 describe('changes', () => {
-  it('are printed one per line, and nothing is printed without one', () => {
-    expect(describeChanges(all([shown('etcd-1')]), all([shown('etcd-1')]))).toEqual([]);
-    expect(describeChanges(all([shown('etcd-1')]), all([shown('etcd-0')]))).toEqual([
+  test('are printed one per line, and nothing is printed without one', () => {
+    expect(describeChanges(statusReport([guardReport('etcd-1')]), statusReport([guardReport('etcd-1')]))).toEqual([]);
+    expect(describeChanges(statusReport([guardReport('etcd-1')]), statusReport([guardReport('etcd-0')]))).toEqual([
       'default/etcd: leader etcd-0 (was etcd-1)',
       'default/etcd: delete of etcd-0 deny (LeaderProtected) (was allow (Spared))',
     ]);
-    expect(describeChanges(all([shown('etcd-1')]), all([shown(null)]))).toEqual([
+    expect(describeChanges(statusReport([guardReport('etcd-1')]), statusReport([guardReport(null)]))).toEqual([
       'default/etcd: leader none (was etcd-1)',
       'default/etcd: healthy 0/3 (was 3/3)',
     ]);
   });
 
-  it('include EtcdGuards and pods that appear or disappear', () => {
-    expect(describeChanges(all([shown('etcd-1')]), all([]))).toEqual(['default/etcd: gone']);
-    expect(describeChanges(all([]), all([shown('etcd-1')]))[0]).toBe('default/etcd: new');
-    const { item } = shown('etcd-1');
-    expect(describeChanges(all([shown('etcd-1')]), all([shown('etcd-1', { item: { ...item, pods: [] } })]))).toEqual([
-      'default/etcd: delete of etcd-0 gone',
-    ]);
+  test('include EtcdGuards and pods that appear or disappear', () => {
+    expect(describeChanges(statusReport([guardReport('etcd-1')]), statusReport([]))).toEqual(['default/etcd: gone']);
+    expect(describeChanges(statusReport([]), statusReport([guardReport('etcd-1')]))[0]).toBe('default/etcd: new');
+    const { item } = guardReport('etcd-1');
+    expect(
+      describeChanges(
+        statusReport([guardReport('etcd-1')]),
+        statusReport([guardReport('etcd-1', { item: { ...item, pods: [] } })]),
+      ),
+    ).toEqual(['default/etcd: delete of etcd-0 gone']);
   });
 
-  it('include locks, even beside an EtcdGuard of the same name', () => {
-    const guards = [shown('etcd-1')];
+  test('include locks, even beside an EtcdGuard of the same name', () => {
+    const guards = [guardReport('etcd-1')];
     const held = shownLock({ title: 'default/etcd' });
     const over = shownLock({
       title: 'default/etcd',
       cells: { matched: '3', until: '2026-05-01T12:00:00Z', 'in force': 'no (Expired)' },
     });
-    expect(describeChanges(all(guards, [held]), all(guards, [held]))).toEqual([]);
-    expect(describeChanges(all(guards, [held]), all(guards, [over]))).toEqual([
+    expect(describeChanges(statusReport(guards, [held]), statusReport(guards, [held]))).toEqual([]);
+    expect(describeChanges(statusReport(guards, [held]), statusReport(guards, [over]))).toEqual([
       'lock default/etcd: matched 3 (was ?)',
       'lock default/etcd: until 2026-05-01T12:00:00Z',
       'lock default/etcd: in force no (Expired) (was yes (Enforced))',
     ]);
     expect(
-      describeChanges(all(guards, [over]), all(guards, [{ ...over, cells: { ...over.cells, until: '' } }])),
+      describeChanges(
+        statusReport(guards, [over]),
+        statusReport(guards, [{ ...over, cells: { ...over.cells, until: '' } }]),
+      ),
     ).toEqual(['lock default/etcd: until gone']);
-    expect(describeChanges(all([]), all([], [held]))).toEqual([
+    expect(describeChanges(statusReport([]), statusReport([], [held]))).toEqual([
       'lock default/etcd: new',
       'lock default/etcd: selector aura=red',
       'lock default/etcd: exclusive nobody',
       'lock default/etcd: matched ?',
       'lock default/etcd: in force yes (Enforced)',
     ]);
-    expect(describeChanges(all(guards, [held]), all(guards))).toEqual(['lock default/etcd: gone']);
+    expect(describeChanges(statusReport(guards, [held]), statusReport(guards))).toEqual(['lock default/etcd: gone']);
   });
 });
 
 describe('a new leader', () => {
-  it('is pointed out for ten seconds', () => {
+  test('is pointed out for ten seconds', () => {
     const leaders = new LeaderTracker();
-    leaders.observe([shown('etcd-1')], 0);
+    leaders.observe([guardReport('etcd-1')], 0);
     expect(leaders.listAlerts(0)).toEqual([]);
-    leaders.observe([shown('etcd-0')], 5_000);
+    leaders.observe([guardReport('etcd-0')], 5_000);
     const words = 'LEADER CHANGED: default/etcd from etcd-1 to etcd-0';
     expect(leaders.listAlerts(5_000)).toEqual([`${words}, 0 s ago`]);
     expect(leaders.listAlerts(14_999)).toEqual([`${words}, 9 s ago`]);
     expect(leaders.listAlerts(15_000)).toEqual([]);
   });
 
-  it('is compared with the last known leader, across a time without one', () => {
+  test('is compared with the last known leader, across a time without one', () => {
     const leaders = new LeaderTracker();
-    leaders.observe([shown('etcd-1')], 0);
-    leaders.observe([shown(null)], 1_000);
+    leaders.observe([guardReport('etcd-1')], 0);
+    leaders.observe([guardReport(null)], 1_000);
     expect(leaders.listAlerts(1_000)).toEqual(['NO LEADER CONFIRMED: default/etcd (it was etcd-1)']);
-    leaders.observe([shown('etcd-1')], 2_000);
+    leaders.observe([guardReport('etcd-1')], 2_000);
     expect(leaders.listAlerts(2_000)).toEqual([]);
-    leaders.observe([shown(null)], 3_000);
-    leaders.observe([shown('etcd-2')], 4_000);
+    leaders.observe([guardReport(null)], 3_000);
+    leaders.observe([guardReport('etcd-2')], 4_000);
     expect(leaders.listAlerts(4_000)).toEqual(['LEADER CHANGED: default/etcd from etcd-1 to etcd-2, 0 s ago']);
   });
 
-  it('is forgotten when its EtcdGuard is gone', () => {
+  test('is forgotten when its EtcdGuard is gone', () => {
     const leaders = new LeaderTracker();
-    leaders.observe([shown('etcd-1')], 0);
+    leaders.observe([guardReport('etcd-1')], 0);
     leaders.observe([], 1);
-    leaders.observe([shown('etcd-0')], 2);
+    leaders.observe([guardReport('etcd-0')], 2);
     expect(leaders.listAlerts(2)).toEqual([]);
   });
 });

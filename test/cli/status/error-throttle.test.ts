@@ -1,7 +1,7 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { ErrorThrottle } from '../../../src/cli/status/watch.ts';
 
-it('prints an error at once, when it changes, when it comes back, and every ten seconds', () => {
+test('prints an error at once, when it changes, when it comes back, and every ten seconds', () => {
   const trouble = new ErrorThrottle();
   const told = (
     [

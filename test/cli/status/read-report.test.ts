@@ -10,7 +10,7 @@ import type { GuardReport } from '../../../src/cli/status/report.ts';
 import type { Via } from '../../../src/cli/options.ts';
 import { guardObject, podObject } from '../../fakes/kubernetes-objects.ts';
 import { until } from '../../harness/until.ts';
-import { answer, FakeApiServer, listOf, status, type Received } from '../../kubernetes/api/fake-api-server.ts';
+import { answer, FakeApiServer, buildList, status, type Received } from '../../kubernetes/api/fake-api-server.ts';
 
 let directory: string;
 let server: FakeApiServer;
@@ -30,7 +30,7 @@ afterEach(async () => {
   await rm(directory, { recursive: true });
 });
 
-async function look(via: Via): Promise<readonly GuardReport[]> {
+async function readReports(via: Via): Promise<readonly GuardReport[]> {
   const guards = {
     kind: 'cluster',
     kubeconfig: join(directory, 'kubeconfig'),
@@ -40,7 +40,7 @@ async function look(via: Via): Promise<readonly GuardReport[]> {
   return (await readStatusReport(opened, { name: 'etcd', namespace: null, via })).guards;
 }
 
-function stored(object: object): object {
+function toStored(object: object): object {
   const { metadata = {} } = Object(object);
   return {
     ...object,
@@ -58,7 +58,7 @@ function serve(lists: Readonly<Record<string, readonly object[]>>, holds: (reque
         found === undefined ? 404 : 200,
         found === undefined
           ? status(404, 'NotFound', { name: path.split('/').at(-1) ?? '' })
-          : listOf(1, ...found.map(stored)),
+          : buildList(1, ...found.map(toStored)),
       );
     if (holds(request)) held.push(send);
     else send();
@@ -66,7 +66,7 @@ function serve(lists: Readonly<Record<string, readonly object[]>>, holds: (reque
 }
 
 /** Lets those that wait be answered, a few at a time, until there are so many; gives how many waited each time. */
-async function answeredIn(count: number): Promise<readonly number[]> {
+async function countAnswered(count: number): Promise<readonly number[]> {
   const rounds: number[] = [];
   for (let left = count; left > 0;) {
     await until('some wait', () => held.length === Math.min(8, left));
@@ -94,8 +94,8 @@ describe('the status of many EtcdGuards', () => {
       ...Object.fromEntries(pods),
     };
     serve(lists, ({ path }) => path.endsWith('/pods'));
-    const looking = look('direct');
-    expect(await answeredIn(20)).toEqual([8, 8, 4]);
+    const looking = readReports('direct');
+    expect(await countAnswered(20)).toEqual([8, 8, 4]);
     expect(await looking).toHaveLength(20);
   });
 
@@ -106,8 +106,8 @@ describe('the status of many EtcdGuards', () => {
       '/api/v1/namespaces/default/pods': pods,
     };
     serve(lists, ({ method }) => method === 'DELETE');
-    const looking = look('webhook');
-    expect(await answeredIn(20)).toEqual([8, 8, 4]);
+    const looking = readReports('webhook');
+    expect(await countAnswered(20)).toEqual([8, 8, 4]);
     const [shown] = await looking;
     const gone = { decision: null, message: expect.stringContaining('was just deleted') };
     expect(shown?.item.pods).toEqual(pods.map(() => expect.objectContaining(gone)));

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import {
   describeLastKnownVoters,
   getLastStatusWrite,
@@ -9,15 +9,15 @@ import type { KubernetesObject } from '../../../src/kubernetes/api/api.ts';
 
 const NOW = Date.parse('2026-03-04T12:00:00Z');
 
-function written(...fields: readonly (readonly [time: string, part: string])[]): KubernetesObject {
+function guardWithStatus(...fields: readonly (readonly [time: string, part: string])[]): KubernetesObject {
   const managedFields = fields.map(([time, part]) => ({ time, fieldsV1: { [part]: {} } }));
   const metadata = { name: 'etcd', uid: 'u', resourceVersion: '1', managedFields };
   return { metadata };
 }
 
 describe('a recorded status', () => {
-  it('takes its age from the last write to the status, not to the spec', () => {
-    const object = written(
+  test('takes its age from the last write to the status, not to the spec', () => {
+    const object = guardWithStatus(
       ['2026-03-04T11:00:00Z', 'f:status'],
       ['2026-03-04T11:30:00Z', 'f:status'],
       ['2026-03-04T11:59:00Z', 'f:spec'],
@@ -25,7 +25,7 @@ describe('a recorded status', () => {
     expect(getLastStatusWrite(object)).toBe('2026-03-04T11:30:00Z');
   });
 
-  it.each([
+  test.each([
     ['2026-03-04T11:59:50Z', '10 s'],
     ['2026-03-04T11:57:00Z', '3 min'],
     ['2026-03-04T02:00:00Z', '10 h'],
@@ -33,31 +33,31 @@ describe('a recorded status', () => {
     // Of a clock that is ahead of ours.
     ['2026-03-04T12:00:09Z', '0 s'],
   ])('written at %s is %s old', (time, age) => {
-    expect(describeRecordedStatus(written([time, 'f:status']), 'no member answers', NOW)).toBe(
+    expect(describeRecordedStatus(guardWithStatus([time, 'f:status']), 'no member answers', NOW)).toBe(
       `No member answers. This is what etcd-guard has recorded, last ${age} ago; it records changes only.`,
     );
   });
 
-  it('has no age when the API server keeps no time', () => {
-    expect(describeRecordedStatus(written(), 'no member answers', NOW)).toBe(
+  test('has no age when the API server keeps no time', () => {
+    expect(describeRecordedStatus(guardWithStatus(), 'no member answers', NOW)).toBe(
       'No member answers. This is what etcd-guard has recorded; it records changes only.',
     );
   });
 });
 
 function withShown(status: object): KubernetesObject {
-  return { ...written(), status };
+  return { ...guardWithStatus(), status };
 }
 
 describe('lastCheckTime', () => {
-  it('gives the age of a recorded status, whenever that was written', () => {
+  test('gives the age of a recorded status, whenever that was written', () => {
     const object = withShown({ lastCheckTime: '2026-03-04T11:59:15Z' });
     expect(describeRecordedStatus(object, 'no member answers', NOW)).toBe(
       'No member answers. This is what etcd-guard has recorded, 45 s ago.',
     );
   });
 
-  it('shows after ten minutes that etcd-guard is probably down', () => {
+  test('shows after ten minutes that etcd-guard is probably down', () => {
     expect(describeStaleStatus(withShown({ lastCheckTime: '2026-03-04T11:48:00Z' }), NOW)).toEqual([
       'It has not been checked for 12 min: most likely etcd-guard is down, and deletions of its pods are not judged (kubectl get pods -n etcd-guard).',
     ]);
@@ -74,7 +74,7 @@ describe('the last known voters', () => {
     message: '',
     lastTransitionTime: '2026-03-04T11:57:00Z',
   };
-  it('are dated by when Reachable turned False', () => {
+  test('are dated by when Reachable turned False', () => {
     const conditions = [{ ...condition, status: 'False' }];
     expect(describeLastKnownVoters(withShown({ voters: 3, conditions }), NOW)).toEqual([
       'Voters and quorum are those of the last member list that a quorum agreed on, known until 2026-03-04T11:57:00Z (3 min ago).',
@@ -82,7 +82,7 @@ describe('the last known voters', () => {
     expect(describeLastKnownVoters(withShown({ conditions }), NOW)).toEqual([]);
   });
 
-  it('are not dated while Reachable is True', () => {
+  test('are not dated while Reachable is True', () => {
     const conditions = [{ ...condition, status: 'True' }];
     expect(describeLastKnownVoters(withShown({ voters: 3, conditions }), NOW)).toEqual([
       'Voters and quorum are those of the last member list that a quorum agreed on.',

@@ -1,7 +1,7 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { openScreen, type Line } from '../../../src/cli/status/screen.ts';
 import type { Terminal } from '../../../src/cli/streams.ts';
-import { said } from '../said.ts';
+import { captureOutput } from '../said.ts';
 
 const LEAVE = '\u001B[?25h\u001B[?1049l';
 
@@ -33,18 +33,18 @@ function alert(): readonly Line[] {
 }
 
 describe('a screen', () => {
-  it('uses the alternate screen, and never clears the scrollback', () => {
+  test('uses the alternate screen, and never clears the scrollback', () => {
     const one = terminal(20, 5);
-    const screen = openScreen(said().streams, one, lines('one', 'two'));
+    const screen = openScreen(captureOutput().streams, one, lines('one', 'two'));
     screen.draw();
     screen.close();
     expect(one.drawn()).toBe(`\u001B[?1049h\u001B[?25l\u001B[H\u001B[2Kone\r\n\u001B[2Ktwo\r\n\u001B[J${LEAVE}`);
     expect(one.drawn()).not.toContain('[3J');
   });
 
-  it('shows what fits, and says that there is more', () => {
+  test('shows what fits, and says that there is more', () => {
     const one = terminal(12, 3);
-    const screen = openScreen(said().streams, one, lines('a long line of words', 'b', 'c'));
+    const screen = openScreen(captureOutput().streams, one, lines('a long line of words', 'b', 'c'));
     screen.draw();
     screen.close();
     expect(one.drawn()).toContain(
@@ -52,14 +52,14 @@ describe('a screen', () => {
     );
   });
 
-  it('shows an alert as plain text when colours are off', () => {
+  test('shows an alert as plain text when colours are off', () => {
     const one = terminal(80, 3, false);
-    openScreen(said().streams, one, alert).draw();
+    openScreen(captureOutput().streams, one, alert).draw();
     expect(one.drawn()).toContain('\u001B[2KLEADER CHANGED\r\n');
   });
 
-  it('is redrawn on a resize, and restored at once on an interrupt', () => {
-    const { streams, stop } = said();
+  test('is redrawn on a resize, and restored at once on an interrupt', () => {
+    const { streams, stop } = captureOutput();
     const one = terminal(20, 5);
     const screen = openScreen(streams, one, lines('one'));
     one.resize();

@@ -1,16 +1,16 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
 import type { GuardAccess } from '../../../src/cli/guards/access.ts';
 import { readStatusReport } from '../../../src/cli/status/read-report.ts';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
-import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
+import { loadedGuard, createSource } from '../../fakes/guards.ts';
 import { shownLock } from './shown-lock.ts';
 
 const ALL = { name: null, namespace: null, via: 'direct' } as const;
 
 /** One guard; what lists of locks give, absent: there is no API server. */
-function guardsWith(locks?: GuardAccess['listAddOnObjects']) {
+function createGuardsWith(locks?: GuardAccess['listAddOnObjects']) {
   const etcd = new FakeEtcd(['etcd-0']);
   const askedMs = new Set<number>();
   const ask = etcd.ask.bind(etcd);
@@ -18,7 +18,7 @@ function guardsWith(locks?: GuardAccess['listAddOnObjects']) {
     askedMs.add(withinMs);
     return ask(endpoints, withinMs, ...rest);
   };
-  const source = sourceOf(etcd, loadedGuard({ pods: ['etcd-0'] }));
+  const source = createSource(etcd, loadedGuard({ pods: ['etcd-0'] }));
   const guards: GuardAccess = {
     namespace: 'default',
     source,
@@ -32,16 +32,16 @@ function guardsWith(locks?: GuardAccess['listAddOnObjects']) {
   return { guards, askedMs };
 }
 
-it('reads the locks again for each report', async () => {
+test('reads the locks again for each report', async () => {
   const found = [[], [shownLock()]];
-  const { guards } = guardsWith(async () => found.shift() ?? []);
-  const titles = async () => (await readStatusReport(guards, ALL)).addOnObjects.map(({ title }) => title);
-  expect(await titles()).toEqual([]);
-  expect(await titles()).toEqual(['default/lockred']);
+  const { guards } = createGuardsWith(async () => found.shift() ?? []);
+  const listTitles = async () => (await readStatusReport(guards, ALL)).addOnObjects.map(({ title }) => title);
+  expect(await listTitles()).toEqual([]);
+  expect(await listTitles()).toEqual(['default/lockred']);
 });
 
-it('gives members the same timeout as a review with that deadline', async () => {
-  const { guards, askedMs } = guardsWith();
+test('gives members the same timeout as a review with that deadline', async () => {
+  const { guards, askedMs } = createGuardsWith();
   await readStatusReport(guards, ALL);
   expect(askedMs).toContain(createDeadline(10_000, 0, () => 0).memberTimeoutMs);
   askedMs.clear();
@@ -49,18 +49,18 @@ it('gives members the same timeout as a review with that deadline', async () => 
   expect(Math.max(...askedMs)).toBe(createDeadline(2_500, 0, () => 0).memberTimeoutMs);
 });
 
-it('reports no locks with EtcdGuards from files', async () => {
-  expect(await readStatusReport(guardsWith().guards, ALL)).toMatchObject({ addOnObjects: [] });
+test('reports no locks with EtcdGuards from files', async () => {
+  expect(await readStatusReport(createGuardsWith().guards, ALL)).toMatchObject({ addOnObjects: [] });
 });
 
-it('reads no locks when one EtcdGuard is named', async () => {
-  const { guards } = guardsWith(() => Promise.reject(new Error('asked for locks')));
+test('reads no locks when one EtcdGuard is named', async () => {
+  const { guards } = createGuardsWith(() => Promise.reject(new Error('asked for locks')));
   expect(await readStatusReport(guards, { ...ALL, name: 'etcd' })).toMatchObject({
     addOnObjects: [],
   });
 });
 
-it('fails when the locks can’t be read', async () => {
-  const { guards } = guardsWith(() => Promise.reject(new ApiError('timeout', 'no answer')));
+test('fails when the locks can’t be read', async () => {
+  const { guards } = createGuardsWith(() => Promise.reject(new ApiError('timeout', 'no answer')));
   await expect(readStatusReport(guards, ALL)).rejects.toThrow('no answer');
 });

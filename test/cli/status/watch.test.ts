@@ -1,8 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { StatusReport, ObjectReport } from '../../../src/cli/status/report.ts';
 import { watch } from '../../../src/cli/status/watch.ts';
 import { until } from '../../harness/until.ts';
-import { said } from '../said.ts';
+import { captureOutput } from '../said.ts';
 import { shownLock } from './shown-lock.ts';
 
 function withLocks(...locks: readonly ObjectReport[]): StatusReport {
@@ -10,7 +10,7 @@ function withLocks(...locks: readonly ObjectReport[]): StatusReport {
 }
 
 /** Looks that find each of these in turn, and the last of them ever after. */
-function finding(first: StatusReport, ...later: readonly StatusReport[]) {
+function createReader(first: StatusReport, ...later: readonly StatusReport[]) {
   const left = [...later];
   let last = first;
   return {
@@ -22,25 +22,25 @@ function finding(first: StatusReport, ...later: readonly StatusReport[]) {
   };
 }
 
-it('prints a repeated error only once', async () => {
+test('prints a repeated error only once', async () => {
   let looks = 0;
-  const look = async (): Promise<StatusReport> => {
+  const readReport = async (): Promise<StatusReport> => {
     looks += 1;
     throw new Error('the API server does not answer');
   };
-  const { streams, stop, err } = said();
-  const watching = watch({ poll: look, first: withLocks() }, 'json', streams);
+  const { streams, stop, err } = captureOutput();
+  const watching = watch({ poll: readReport, first: withLocks() }, 'json', streams);
   await until('it has looked twice', async () => looks >= 2);
   stop.abort();
   await watching;
   expect(err()).toBe('etcd-guard: the API server does not answer\n');
 });
 
-it('reports a slow poll while it is still running', async () => {
+test('reports a slow poll while it is still running', async () => {
   const answered = Promise.withResolvers<StatusReport>();
-  const look = async (): Promise<StatusReport> => answered.promise;
-  const { streams, stop, err } = said();
-  const watching = watch({ poll: look, first: withLocks() }, 'table', streams);
+  const readReport = async (): Promise<StatusReport> => answered.promise;
+  const { streams, stop, err } = captureOutput();
+  const watching = watch({ poll: readReport, first: withLocks() }, 'table', streams);
   await until('it is told', async () => err() !== '');
   expect(err()).toMatch(/^etcd-guard: \S+Z no answer for 5 s\n$/);
   stop.abort();
@@ -49,7 +49,7 @@ it('reports a slow poll while it is still running', async () => {
 });
 
 /** Looks that each find another lock; every other one takes as long as a second allows. */
-function restless() {
+function createChangingReader() {
   let looks = 0;
   const twice = Promise.withResolvers<void>();
   return {
@@ -64,7 +64,7 @@ function restless() {
   };
 }
 
-function specsIn(text: string): readonly unknown[] {
+function listSpecs(text: string): readonly unknown[] {
   const documents = text.split(/(?<=^\}\n)/m);
   return documents.flatMap((one) => JSON.parse(one).locks?.[0].spec.looks ?? []);
 }
@@ -72,10 +72,10 @@ function specsIn(text: string): readonly unknown[] {
 describe('JSON documents of a status that changes with every poll', () => {
   const SPACING_MS = 1_000;
 
-  it('are a second apart, and leave no change out', async () => {
-    const { streams, stop, out } = said();
+  test('are a second apart, and leave no change out', async () => {
+    const { streams, stop, out } = captureOutput();
     const writtenAtMs: number[] = [];
-    const source = restless();
+    const source = createChangingReader();
     const timed = {
       ...streams,
       out: (text: string) => {
@@ -90,32 +90,32 @@ describe('JSON documents of a status that changes with every poll', () => {
     const gaps = writtenAtMs.slice(1).map((at, index) => at - (writtenAtMs[index] ?? 0));
     // A timer may run off a millisecond early.
     expect(gaps.slice(0, 3).filter((gap) => gap < SPACING_MS - 2)).toEqual([]);
-    expect(specsIn(out()).slice(0, 3)).toEqual([1, 2, 3]);
+    expect(listSpecs(out()).slice(0, 3)).toEqual([1, 2, 3]);
   });
 
-  it('end with the latest status on an interrupt, without waiting a second', async () => {
-    const { streams, stop, out } = said();
-    const source = restless();
+  test('end with the latest status on an interrupt, without waiting a second', async () => {
+    const { streams, stop, out } = captureOutput();
+    const source = createChangingReader();
     const watching = watch(source, 'json', streams);
     await source.lookedTwice;
     stop.abort();
     // At once: the program may end before anybody gets to wait.
-    expect(specsIn(out())).toEqual([1, 2]);
+    expect(listSpecs(out())).toEqual([1, 2]);
     await watching;
-    expect(specsIn(out())).toEqual([1, 2]);
+    expect(listSpecs(out())).toEqual([1, 2]);
   });
 });
 
 describe('a pipe that is not read', () => {
-  it.each(['json', 'table'] as const)('gets no more %s output until it is read again', async (output) => {
-    const { streams, stop, pipe, out } = said();
+  test.each(['json', 'table'] as const)('gets no more %s output until it is read again', async (output) => {
+    const { streams, stop, pipe, out } = captureOutput();
     let looks = 0;
-    const look = async (): Promise<StatusReport> => {
+    const readReport = async (): Promise<StatusReport> => {
       looks += 1;
       return withLocks(...(looks % 2 === 1 ? [shownLock()] : []));
     };
     pipe.unread = true;
-    const watching = watch({ poll: look, first: withLocks() }, output, streams);
+    const watching = watch({ poll: readReport, first: withLocks() }, output, streams);
     const first = out();
     await until('it has looked three times', async () => looks >= 3);
     expect(out()).toBe(first);
@@ -133,9 +133,9 @@ describe('locks', () => {
     item: { ...HELD.item, spec: { until: 'now' } },
   });
 
-  it('are printed as a table in a pipe, followed by a line for each change', async () => {
-    const { streams, stop, out } = said();
-    const watching = watch(finding(withLocks(HELD), withLocks(OVER)), 'table', streams);
+  test('are printed as a table in a pipe, followed by a line for each change', async () => {
+    const { streams, stop, out } = captureOutput();
+    const watching = watch(createReader(withLocks(HELD), withLocks(OVER)), 'table', streams);
     await until('the change is told', async () => out().includes('Expired'));
     stop.abort();
     await watching;
@@ -144,9 +144,9 @@ describe('locks', () => {
     );
   });
 
-  it('are included in the JSON documents, with a new document for each change', async () => {
-    const { streams, stop, out } = said();
-    const watching = watch(finding(withLocks(HELD), withLocks(HELD), withLocks(OVER)), 'json', streams);
+  test('are included in the JSON documents, with a new document for each change', async () => {
+    const { streams, stop, out } = captureOutput();
+    const watching = watch(createReader(withLocks(HELD), withLocks(HELD), withLocks(OVER)), 'json', streams);
     await until('the change is told', async () => out().includes('until'));
     stop.abort();
     await watching;
@@ -156,9 +156,9 @@ describe('locks', () => {
     );
   });
 
-  it('are drawn on a terminal', async () => {
-    const { streams, stop, out } = said(100);
-    const watching = watch(finding(withLocks(HELD), withLocks(OVER)), 'table', streams);
+  test('are drawn on a terminal', async () => {
+    const { streams, stop, out } = captureOutput(100);
+    const watching = watch(createReader(withLocks(HELD), withLocks(OVER)), 'table', streams);
     expect(out()).toContain('yes (Enforced)');
     await until('the change is drawn', async () => out().includes('no (Expired)'));
     stop.abort();

@@ -1,15 +1,15 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { checkPodHealth } from '../../../src/cli/wait/wait.ts';
 import { AUTO_MADE_LABELS } from '../../../src/kubernetes/guards/auto-made.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
-import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
+import { loadedGuard, createSource } from '../../fakes/guards.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 
 /** One guard of namespace default; `fault`: its pods could not be read. */
 function setUp(fault?: string) {
   const etcd = new FakeEtcd(PODS);
-  const { guards } = sourceOf(etcd, loadedGuard({ pods: PODS }));
+  const { guards } = createSource(etcd, loadedGuard({ pods: PODS }));
   const [guard] = guards;
   if (guard === undefined) throw new Error('there is one');
   const find = async () => {
@@ -21,7 +21,7 @@ function setUp(fault?: string) {
 }
 
 describe('waiting for a healthy member', () => {
-  it('ends once the member is a healthy voter', async () => {
+  test('ends once the member is a healthy voter', async () => {
     const { etcd, clusters } = setUp();
     const [, second] = etcd.members;
     if (second !== undefined) second.running = false;
@@ -35,7 +35,7 @@ describe('waiting for a healthy member', () => {
     });
   });
 
-  it.each([
+  test.each([
     [[AUTO_MADE_LABELS], true],
     [[AUTO_MADE_LABELS, {}], true],
     [[{}, {}], false],
@@ -46,7 +46,7 @@ describe('waiting for a healthy member', () => {
     expect((await checkPodHealth({ namespace: 'default', find }, 'etcd-1')).reached).toBe(isOver);
   });
 
-  it('says when no EtcdGuard selects the pod', async () => {
+  test('says when no EtcdGuard selects the pod', async () => {
     const { clusters } = setUp();
     expect(await checkPodHealth(clusters, 'web-0')).toEqual({
       reached: false,
@@ -54,7 +54,7 @@ describe('waiting for a healthy member', () => {
     });
   });
 
-  it('says when the pod was not found because pods could not be read', async () => {
+  test('says when the pod was not found because pods could not be read', async () => {
     const { clusters } = setUp("its pods can't be read: forbidden");
     expect(await checkPodHealth(clusters, 'etcd-1')).toEqual({
       reached: false,

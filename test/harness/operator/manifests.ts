@@ -1,4 +1,4 @@
-import { claimOf } from '../claims.ts';
+import { getClaimName } from '../claims.ts';
 import { claim } from '../etcd-pods.ts';
 import type { KubeObject } from '../kube-client.ts';
 
@@ -99,7 +99,7 @@ export function buildMember(
 }
 
 export function buildClaim(member: KubeObject, { hasLabels }: { hasLabels: boolean }): unknown {
-  const name = claimOf(member.metadata.name);
+  const name = getClaimName(member.metadata.name);
   const labels = hasLabels ? member.metadata.labels : {};
   return {
     ...claim(name),
@@ -148,7 +148,7 @@ export function buildPod(
       hostname: name,
       subdomain,
       containers: [container],
-      volumes: [{ name: 'data', persistentVolumeClaim: { claimName: claimOf(name) } }],
+      volumes: [{ name: 'data', persistentVolumeClaim: { claimName: getClaimName(name) } }],
     },
   };
 }

@@ -18,28 +18,28 @@ const listSchema = z.object({
 export type ListedMember = z.infer<typeof listSchema>['members'][number];
 
 /** Returns the loopback address of the pod with this name. */
-export type AddressOf = (pod: string) => string;
+export type GetAddress = (pod: string) => string;
 
 /** The member list of an etcd as its leader has it, and the calls that change it. */
 export class Membership {
   readonly leader: string;
   readonly members: readonly ListedMember[];
-  readonly #addressOf: AddressOf;
+  readonly #getAddress: GetAddress;
 
-  private constructor(addressOf: AddressOf, leader: string, members: readonly ListedMember[]) {
-    this.#addressOf = addressOf;
+  private constructor(getAddress: GetAddress, leader: string, members: readonly ListedMember[]) {
+    this.#getAddress = getAddress;
     this.leader = leader;
     this.members = members;
   }
 
   /** Throws if none of these pods leads. */
-  static async read(addressOf: AddressOf, pods: readonly string[]): Promise<Membership> {
+  static async read(getAddress: GetAddress, pods: readonly string[]): Promise<Membership> {
     for (const pod of pods) {
-      const answer = await callEtcd(addressOf(pod), 'maintenance/status').catch(() => undefined);
+      const answer = await callEtcd(getAddress(pod), 'maintenance/status').catch(() => undefined);
       const status = statusSchema.safeParse(answer).data;
       if (status === undefined || status.leader !== status.header.member_id) continue;
-      const { members } = listSchema.parse(await callEtcd(addressOf(pod), 'cluster/member/list'));
-      return new Membership(addressOf, pod, members);
+      const { members } = listSchema.parse(await callEtcd(getAddress(pod), 'cluster/member/list'));
+      return new Membership(getAddress, pod, members);
     }
     throw new Error(`no leader among ${pods.join(', ')}`);
   }
@@ -65,11 +65,11 @@ export class Membership {
   }
 
   #peerUrl(pod: string): string {
-    return `http://${this.#addressOf(pod)}:2380`;
+    return `http://${this.#getAddress(pod)}:2380`;
   }
 
   #call(method: string, body: object): Promise<unknown> {
-    return callEtcd(this.#addressOf(this.leader), method, body);
+    return callEtcd(this.#getAddress(this.leader), method, body);
   }
 }
 

@@ -1,14 +1,14 @@
 import { z } from 'zod';
-import { bindClaim, claimOf, CLAIMS } from '../claims.ts';
-import { becomeReady } from '../etcd-pods.ts';
+import { bindClaim, getClaimName, CLAIMS } from '../claims.ts';
+import { waitUntilReady } from '../etcd-pods.ts';
 import type { KubeApiserver } from '../kube-apiserver.ts';
 import type { KubeObject } from '../kube-client.ts';
 import { startKubelet, type KubeletOptions } from '../kubelet.ts';
-import { allocateAddresses, runsCommands } from '../pod-processes.ts';
-import { temporaryDirectory } from '../reaper.ts';
+import { allocateAddresses, createCommandRunner } from '../pod-processes.ts';
+import { createTemporaryDirectory } from '../reaper.ts';
 import { until } from '../until.ts';
 import { API_VERSION, CLUSTER_LABEL, CLUSTERS, OPERATOR } from './manifests.ts';
-import { callEtcd, Membership, type AddressOf } from './membership.ts';
+import { callEtcd, Membership, type GetAddress } from './membership.ts';
 import { PODS, StandInOperator, type ClusterSpec } from './operator.ts';
 
 const WAIT = { timeoutMs: 90_000, intervalMs: 250 };
@@ -19,7 +19,7 @@ interface Parts {
   readonly api: KubeApiserver;
   readonly name: string;
   readonly nodes: readonly string[];
-  readonly addressOf: AddressOf;
+  readonly getAddress: GetAddress;
   readonly operator: StandInOperator;
   readonly cleanUp: () => Promise<void>;
 }
@@ -36,33 +36,33 @@ export class OperatedEtcd {
 
   /** Makes no EtcdCluster yet. `network` is the first three bytes of the pods' loopback addresses. */
   static async start(api: KubeApiserver, name: string, network: string): Promise<OperatedEtcd> {
-    const volumes = await temporaryDirectory('claims');
+    const volumes = await createTemporaryDirectory('claims');
     const addresses = allocateAddresses(network);
-    const runPod = runsCommands(api, { addressOf: addresses, claimsDirectory: volumes.path });
+    const runPod = createCommandRunner(api, { getAddress: addresses, claimsDirectory: volumes.path });
     const run: KubeletOptions['run'] = async (pod) => {
-      await bindClaim(api, await api.admin.get(`${CLAIMS}/${claimOf(pod.metadata.name)}`));
+      await bindClaim(api, await api.admin.get(`${CLAIMS}/${getClaimName(pod.metadata.name)}`));
       return runPod(pod);
     };
     const nodes = [0, 1, 2].map((index) => `node-${name}-${index}`);
     const kubelets = await Promise.all(nodes.map((nodeName) => startKubelet({ api, nodeName, run })));
-    const addressOf = (pod: string): string => addresses('default', pod);
-    const operator = new StandInOperator(name, await api.client(OPERATOR), addressOf);
+    const getAddress = (pod: string): string => addresses('default', pod);
+    const operator = new StandInOperator(name, await api.createClient(OPERATOR), getAddress);
     operator.start();
     const cleanUp = async (): Promise<void> => {
       await Promise.all(kubelets.map((kubelet) => kubelet.stop()));
       await volumes.remove();
     };
-    return new OperatedEtcd({ api, name, nodes, addressOf, operator, cleanUp });
+    return new OperatedEtcd({ api, name, nodes, getAddress, operator, cleanUp });
   }
 
   /** Creates the EtcdCluster, waits for three voters, and writes a key. */
   async create(teardown: ClusterSpec['teardown']): Promise<void> {
-    const { api, name, nodes, addressOf } = this.#parts;
+    const { api, name, nodes, getAddress } = this.#parts;
     const spec: ClusterSpec = { teardown, size: 3, nodes: [...nodes] };
     const cluster = { apiVersion: API_VERSION, kind: 'EtcdCluster', metadata: { name }, spec };
     await api.admin.create(CLUSTERS, cluster);
     await this.waitForVoters(3);
-    const put = async () => callEtcd(addressOf(await this.findLeader()), 'kv/put', { key: KEY });
+    const put = async () => callEtcd(getAddress(await this.findLeader()), 'kv/put', { key: KEY });
     await until('a key is written', put, WAIT);
   }
 
@@ -83,10 +83,10 @@ export class OperatedEtcd {
       if (names.length !== count || pods.some(({ metadata }) => metadata.deletionTimestamp)) {
         throw new Error(`the pods are ${names.join(', ')}`);
       }
-      const etcd = await Membership.read(this.#parts.addressOf, names);
+      const etcd = await Membership.read(this.#parts.getAddress, names);
       const areVoters = names.every((pod) => etcd.find(pod)?.isLearner === false);
       if (!areVoters || etcd.members.length !== count) throw new Error(JSON.stringify(etcd));
-      await becomeReady(this.#parts.api, ...names.map((pod) => `${PODS}/${pod}`));
+      await waitUntilReady(this.#parts.api, ...names.map((pod) => `${PODS}/${pod}`));
       return names;
     };
     return until(`${this.#parts.name} has ${count} voters`, probe, WAIT);
@@ -107,8 +107,8 @@ export class OperatedEtcd {
 
   /** Returns true if the key that `create` wrote is still there. */
   async hasKey(): Promise<boolean> {
-    const { addressOf } = this.#parts;
-    const read = async () => callEtcd(addressOf(await this.findLeader()), 'kv/range', { key: KEY });
+    const { getAddress } = this.#parts;
+    const read = async () => callEtcd(getAddress(await this.findLeader()), 'kv/range', { key: KEY });
     return rangeSchema.parse(await until('the key is read', read, WAIT)).count === '1';
   }
 
@@ -119,6 +119,6 @@ export class OperatedEtcd {
 
   async #readMembership(): Promise<Membership> {
     const pods = (await this.listPods()).map(({ metadata }) => metadata.name);
-    return Membership.read(this.#parts.addressOf, pods);
+    return Membership.read(this.#parts.getAddress, pods);
   }
 }

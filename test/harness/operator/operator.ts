@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
-import { claimOf, CLAIMS } from '../claims.ts';
+import { getClaimName, CLAIMS } from '../claims.ts';
 import { KubeError, type KubeClient, type KubeObject } from '../kube-client.ts';
 import {
   buildClaim,
@@ -12,7 +12,7 @@ import {
   FINALIZER,
   MEMBERS,
 } from './manifests.ts';
-import { Membership, type AddressOf } from './membership.ts';
+import { Membership, type GetAddress } from './membership.ts';
 
 export const PODS = '/api/v1/namespaces/default/pods';
 export const SERVICES = '/api/v1/namespaces/default/services';
@@ -45,8 +45,8 @@ interface Cluster extends z.infer<typeof clusterSpecSchema> {
   readonly existing: ReadonlySet<string>;
 }
 
-const nameOf = ({ metadata }: KubeObject): string => metadata.name;
-const ordinalOf = (member: KubeObject): number => Number(nameOf(member).split('-').at(-1));
+const getName = ({ metadata }: KubeObject): string => metadata.name;
+const getOrdinal = (member: KubeObject): number => Number(getName(member).split('-').at(-1));
 
 /**
  * A stand-in for the etcd operators that use bare pods: an EtcdCluster owns a headless Service and EtcdMembers, and
@@ -56,16 +56,16 @@ export class StandInOperator {
   /** The message of each 403 that it got. */
   readonly denials: string[] = [];
   readonly #client: KubeClient;
-  readonly #addressOf: AddressOf;
+  readonly #getAddress: GetAddress;
   readonly #cluster: string;
   #lastOrdinal = -1;
   #running: { readonly stop: AbortController; readonly done: Promise<void> } | undefined;
 
   /** Operates the EtcdCluster of this name, whenever there is one. */
-  constructor(cluster: string, client: KubeClient, addressOf: AddressOf) {
+  constructor(cluster: string, client: KubeClient, getAddress: GetAddress) {
     this.#cluster = cluster;
     this.#client = client;
-    this.#addressOf = addressOf;
+    this.#getAddress = getAddress;
   }
 
   start(): void {
@@ -98,8 +98,8 @@ export class StandInOperator {
     return {
       ...clusterSpecSchema.parse(object.spec),
       object,
-      members: members.toSorted((one, other) => ordinalOf(one) - ordinalOf(other)),
-      existing: new Set(lists.flat().map(nameOf)),
+      members: members.toSorted((one, other) => getOrdinal(one) - getOrdinal(other)),
+      existing: new Set(lists.flat().map(getName)),
     };
   }
 
@@ -114,7 +114,7 @@ export class StandInOperator {
     } else if (members.length === 0) {
       await this.#createMember(cluster, this.#nameNextMember(cluster));
     } else if (paused && (teardown === 'Finalizer' || members.length === 1)) {
-      await this.#deleteAll(cluster, PODS, members.map(nameOf));
+      await this.#deleteAll(cluster, PODS, members.map(getName));
     } else {
       await this.#resize(cluster, paused ? 1 : cluster.size);
     }
@@ -127,9 +127,9 @@ export class StandInOperator {
   }
 
   async #tearDown(cluster: Cluster): Promise<void> {
-    const pods = cluster.members.map(nameOf);
+    const pods = cluster.members.map(getName);
     if (!(await this.#deleteAll(cluster, PODS, pods))) return;
-    if (!(await this.#deleteAll(cluster, CLAIMS, pods.map(claimOf)))) return;
+    if (!(await this.#deleteAll(cluster, CLAIMS, pods.map(getClaimName)))) return;
     await this.#setFinalizers([]);
   }
 
@@ -138,8 +138,8 @@ export class StandInOperator {
     const { members, replace } = cluster;
     const leaving = members.find(({ metadata }) => metadata.uid === replace) ?? members.slice(size).at(-1);
     for (const member of members) if (member !== leaving) await this.#runMember(cluster, member);
-    const etcd = await Membership.read(this.#addressOf, members.map(nameOf));
-    const learner = members.map((one) => etcd.find(nameOf(one))).find((one) => one?.isLearner);
+    const etcd = await Membership.read(this.#getAddress, members.map(getName));
+    const learner = members.map((one) => etcd.find(getName(one))).find((one) => one?.isLearner);
     if (learner !== undefined) {
       await etcd.promote(learner);
     } else if (leaving !== undefined) {
@@ -152,7 +152,7 @@ export class StandInOperator {
   }
 
   #nameNextMember({ teardown, members }: Cluster): string {
-    const ordinals = new Set(members.map(ordinalOf));
+    const ordinals = new Set(members.map(getOrdinal));
     let ordinal = teardown === 'Finalizer' ? 0 : this.#lastOrdinal + 1;
     while (ordinals.has(ordinal)) ordinal += 1;
     return `${this.#cluster}-${ordinal}`;
@@ -160,13 +160,13 @@ export class StandInOperator {
 
   async #createMember({ object, members, nodes }: Cluster, name: string): Promise<void> {
     const nodeName = nodes[members.length % nodes.length] ?? '';
-    const member = buildMember(object, { name, nodeName, peers: members.map(nameOf) });
-    this.#lastOrdinal = ordinalOf(await this.#client.create(MEMBERS, member));
+    const member = buildMember(object, { name, nodeName, peers: members.map(getName) });
+    this.#lastOrdinal = getOrdinal(await this.#client.create(MEMBERS, member));
   }
 
   async #runMember({ existing, teardown }: Cluster, member: KubeObject): Promise<void> {
-    const name = nameOf(member);
-    if (!existing.has(claimOf(name))) {
+    const name = getName(member);
+    if (!existing.has(getClaimName(name))) {
       const hasLabels = teardown === 'GarbageCollector';
       await this.#client.create(CLAIMS, buildClaim(member, { hasLabels }));
     }
@@ -177,13 +177,13 @@ export class StandInOperator {
 
   /** Takes the next step; a leader is removed like any other member. */
   async #removeMember(cluster: Cluster, etcd: Membership, member: KubeObject): Promise<void> {
-    const name = nameOf(member);
+    const name = getName(member);
     const listed = etcd.find(name);
     // What follows comes at once, while the others may still be electing a leader.
     if (listed !== undefined) await etcd.remove(listed);
     if (cluster.teardown === 'Finalizer') {
       if (!(await this.#deleteAll(cluster, PODS, [name]))) return;
-      if (!(await this.#deleteAll(cluster, CLAIMS, [claimOf(name)]))) return;
+      if (!(await this.#deleteAll(cluster, CLAIMS, [getClaimName(name)]))) return;
     }
     await this.#client.delete(`${MEMBERS}/${name}`);
   }

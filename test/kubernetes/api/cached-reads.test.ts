@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import type { KubernetesApi, KubernetesObject } from '../../../src/kubernetes/api/api.ts';
 import { withCachedReads } from '../../../src/kubernetes/api/cached-reads.ts';
 import { untypedResource } from '../../../src/kubernetes/api/resources.ts';
@@ -7,7 +7,7 @@ const PODS = untypedResource('/api/v1', 'pods', 'default');
 const OTHERS = { ...PODS, namespace: 'other' };
 
 /** An API that remembers what it was asked. */
-function counted(answer: () => Promise<KubernetesObject | null>) {
+function createCountingApi(answer: () => Promise<KubernetesObject | null>) {
   const asked: string[] = [];
   const api: Pick<KubernetesApi, 'get' | 'list' | 'replace'> = {
     async get(resource, name) {
@@ -31,8 +31,8 @@ describe('cached reads', () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());
 
-  it('send each distinct request once within the cache time', async () => {
-    const { api, asked } = counted(async () => null);
+  test('send each distinct request once within the cache time', async () => {
+    const { api, asked } = createCountingApi(async () => null);
     const shared = withCachedReads(api, 500);
     const read = () =>
       Promise.all([
@@ -54,10 +54,10 @@ describe('cached reads', () => {
     expect(asked).toEqual([...once, ...once]);
   });
 
-  it('share a failure until the cache time is over', async () => {
+  test('share a failure until the cache time is over', async () => {
     const answers = [Promise.reject(new Error('down')), Promise.resolve(null)];
     answers[0]?.catch(() => undefined);
-    const { api } = counted(() => answers.shift() ?? Promise.resolve(null));
+    const { api } = createCountingApi(() => answers.shift() ?? Promise.resolve(null));
     const shared = withCachedReads(api, 500);
     await expect(shared.get(PODS, 'a', 1)).rejects.toThrow('down');
     await expect(shared.get(PODS, 'a', 1)).rejects.toThrow('down');
@@ -65,8 +65,8 @@ describe('cached reads', () => {
     expect(await shared.get(PODS, 'a', 1)).toBeNull();
   });
 
-  it('pass writes through', async () => {
-    const { api, asked } = counted(async () => null);
+  test('pass writes through', async () => {
+    const { api, asked } = createCountingApi(async () => null);
     const shared = withCachedReads(api, 500);
     const pod = { metadata: { name: 'a', uid: 'u', resourceVersion: '1' } };
     await shared.replace(PODS, pod, { timeoutMs: 1 });

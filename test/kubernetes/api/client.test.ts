@@ -1,15 +1,24 @@
 import { chmod, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { ApiError, isTransient, nullIfUnreadable, type Resource } from '../../../src/kubernetes/api/api.ts';
 import { connectKubernetes, type KubernetesConnection } from '../../../src/kubernetes/api/client.ts';
 import type { ClusterAccess } from '../../../src/kubernetes/api/kube-config.ts';
 import { CertificateAuthority, writeCertificate } from '../../harness/certificates.ts';
-import { silentListener } from '../../harness/loopback.ts';
+import { startSilentListener } from '../../harness/loopback.ts';
 import { connectProxy } from '../../harness/proxies.ts';
 import { until } from '../../harness/until.ts';
-import { answer, answers, breaksOff, FakeApiServer, listOf, object, silent, status } from './fake-api-server.ts';
+import {
+  answer,
+  answerWith,
+  breakOff,
+  FakeApiServer,
+  buildList,
+  object,
+  staySilent,
+  status,
+} from './fake-api-server.ts';
 import { untypedResource } from '../../../src/kubernetes/api/resources.ts';
 
 const MAPS: Resource = untypedResource('/api/v1', 'configmaps', 'default');
@@ -36,7 +45,7 @@ async function open(access?: ClusterAccess): Promise<KubernetesConnection> {
   return api;
 }
 
-async function failureOf(promise: Promise<unknown>): Promise<ApiError> {
+async function catchFailure(promise: Promise<unknown>): Promise<ApiError> {
   const failure: unknown = await promise.then(
     () => undefined,
     (error: unknown) => error,
@@ -45,17 +54,18 @@ async function failureOf(promise: Promise<unknown>): Promise<ApiError> {
   throw new Error('no ApiError', { cause: failure });
 }
 
-function asked(): readonly string[] {
+function listRequests(): readonly string[] {
   return server.requests.map(({ method, path }) => `${method} ${path}`);
 }
 
 const big = (name: string) => ({ ...object(name, 5), data: 'x'.repeat(400_000) });
-const page = (items: readonly unknown[], metadata: object = { continue: 'more' }) => answers(200, { metadata, items });
+const page = (items: readonly unknown[], metadata: object = { continue: 'more' }) =>
+  answerWith(200, { metadata, items });
 
 describe('requests', () => {
-  it('gets an object live and unchanged', async () => {
+  test('gets an object live and unchanged', async () => {
     const sent = { ...object('a', 5), data: { at: '2024-01-01T00:00:00Z' }, unheardOf: [1] };
-    server.next(answers(200, sent));
+    server.enqueue(answerWith(200, sent));
     const api = await open();
     expect(await api.get(MAPS, 'a', MS)).toEqual(sent);
     expect(server.requests).toMatchObject([
@@ -64,22 +74,22 @@ describe('requests', () => {
     expect(api.namespace).toBe('here');
   });
 
-  it('distinguishes a missing object from a missing kind', async () => {
-    server.next(answers(404, status(404, 'NotFound', { name: 'a' })), answers(404, '404 page not found'));
+  test('distinguishes a missing object from a missing kind', async () => {
+    server.enqueue(answerWith(404, status(404, 'NotFound', { name: 'a' })), answerWith(404, '404 page not found'));
     const api = await open();
     expect(await api.get(GUARDS, 'a', MS)).toBe(null);
-    expect(await failureOf(api.get(GUARDS, 'a', MS))).toMatchObject({
+    expect(await catchFailure(api.get(GUARDS, 'a', MS))).toMatchObject({
       code: 'not-found',
       message:
         "can't get etcdguards.etcd-guard.io a in namespace default: the API server does not serve etcdguards at /apis/etcd-guard.io/v1alpha1; is their CustomResourceDefinition installed? (404 page not found)",
     });
   });
 
-  it('lists in pages, and adds apiVersion and kind to the items', async () => {
-    const first = { ...Object(listOf(9, object('a', 5))) };
-    server.next(
-      answers(200, { ...first, metadata: { resourceVersion: '9', continue: 'more' } }),
-      answers(200, listOf(9, object('b', 6))),
+  test('lists in pages, and adds apiVersion and kind to the items', async () => {
+    const first = { ...Object(buildList(9, object('a', 5))) };
+    server.enqueue(
+      answerWith(200, { ...first, metadata: { resourceVersion: '9', continue: 'more' } }),
+      answerWith(200, buildList(9, object('b', 6))),
     );
     const api = await open();
     const everywhere = { ...MAPS, namespace: null };
@@ -95,21 +105,21 @@ describe('requests', () => {
     expect(server.requests[0]?.query).toEqual(selected);
   });
 
-  it('reads only the first page of a list with a limit', async () => {
-    const first = { ...Object(listOf(9, object('a', 5))) };
-    server.next(answers(200, { ...first, metadata: { resourceVersion: '9', continue: 'more' } }));
+  test('reads only the first page of a list with a limit', async () => {
+    const first = { ...Object(buildList(9, object('a', 5))) };
+    server.enqueue(answerWith(200, { ...first, metadata: { resourceVersion: '9', continue: 'more' } }));
     expect(await (await open()).list(MAPS, { limit: 1 }, MS)).toHaveLength(1);
     expect(server.requests).toMatchObject([{ query: { limit: '1' } }]);
   });
 
-  it('restarts a list without paging when its snapshot has expired', async () => {
-    server.next(
-      answers(200, {
+  test('restarts a list without paging when its snapshot has expired', async () => {
+    server.enqueue(
+      answerWith(200, {
         metadata: { resourceVersion: '9', continue: 'more' },
         items: [object('a', 5)],
       }),
-      answers(410, status(410, 'Expired')),
-      answers(200, listOf(12, object('b', 10))),
+      answerWith(410, status(410, 'Expired')),
+      answerWith(200, buildList(12, object('b', 10))),
     );
     const api = await open();
     const found = await api.list(MAPS, {}, MS);
@@ -121,8 +131,8 @@ describe('requests', () => {
     ]);
   });
 
-  it('keeps only what passes the filter', async () => {
-    server.next(answers(200, listOf(9, object('a', 5), object('b', 6))));
+  test('keeps only what passes the filter', async () => {
+    server.enqueue(answerWith(200, buildList(9, object('a', 5), object('b', 6))));
     const api = await open();
     const found = await api.list(MAPS, { filter: ({ metadata }) => metadata.name === 'b' }, MS);
     expect(found).toMatchObject([object('b', 6)]);
@@ -132,7 +142,7 @@ describe('requests', () => {
     const sizeLimit = { maxObjects: 4, maxBytes: 2 ** 20 };
     const pair = [object('a', 5), object('b', 6)];
 
-    it.each([
+    test.each([
       ['too many objects', page(pair), 3, 'there are more than 4'],
       [
         'too many announced objects',
@@ -143,32 +153,32 @@ describe('requests', () => {
       ['too many bytes', page([big('a')]), 3, 'they take more than 1 MiB'],
     ])('fails at %s', async (_, handler, requests, why) => {
       server.handle = handler;
-      expect(await failureOf((await open()).list(MAPS, { sizeLimit }, MS))).toMatchObject({
+      expect(await catchFailure((await open()).list(MAPS, { sizeLimit }, MS))).toMatchObject({
         code: 'too-large',
         message: `can't list configmaps in namespace default: ${why}`,
       });
       expect(server.requests).toHaveLength(requests);
     });
 
-    it('does not wait for the end of a page that is too long', async () => {
+    test('does not wait for the end of a page that is too long', async () => {
       server.handle = (_request, response) => void response.write(' '.repeat(2 ** 20 + 1));
-      expect((await failureOf((await open()).list(MAPS, { sizeLimit }, MS))).code).toBe('too-large');
+      expect((await catchFailure((await open()).list(MAPS, { sizeLimit }, MS))).code).toBe('too-large');
     });
 
-    it('counts only the bytes that are kept, and may reach the limit exactly', async () => {
-      server.next(page([big('a'), big('b')]), page([big('c'), big('d')], {}));
+    test('counts only the bytes that are kept, and may reach the limit exactly', async () => {
+      server.enqueue(page([big('a'), big('b')]), page([big('c'), big('d')], {}));
       const api = await open();
       const found = await api.list(MAPS, { sizeLimit, transform: ({ metadata }) => ({ metadata }) }, MS);
       expect(found).toHaveLength(4);
     });
   });
 
-  it('treats a list without items as empty', async () => {
-    server.next(answers(200, { metadata: { resourceVersion: '9' }, items: null }));
+  test('treats a list without items as empty', async () => {
+    server.enqueue(answerWith(200, { metadata: { resourceVersion: '9' }, items: null }));
     expect(await (await open()).list(MAPS, {}, MS)).toEqual([]);
   });
 
-  it('sends create, replace and patch with the right method, path and content type', async () => {
+  test('sends create, replace and patch with the right method, path and content type', async () => {
     server.handle = (request, response) => {
       answer(response, request.method === 'POST' ? 201 : 200, object('a', 8));
     };
@@ -211,10 +221,10 @@ describe('requests', () => {
     ]);
   });
 
-  it('passes dryRun and fieldManager with a write', async () => {
-    server.handle = answers(200, object('a', 1));
+  test('passes dryRun and fieldManager with a write', async () => {
+    server.handle = answerWith(200, object('a', 1));
     const api = await open();
-    server.next(answers(201, { metadata: { name: 'a', uid: 'uid-a' } }));
+    server.enqueue(answerWith(201, { metadata: { name: 'a', uid: 'uid-a' } }));
     await api.create(MAPS, {}, MS, { dryRun: true, fieldManager: 'me' });
     await api.patch(MAPS, 'a', {}, { timeoutMs: MS, fieldManager: 'me' });
     await api.replace(MAPS, object('a', 1), { timeoutMs: MS, dryRun: true, fieldManager: 'me' });
@@ -225,33 +235,33 @@ describe('requests', () => {
     ]);
   });
 
-  it('deletes with preconditions, and ignores an object that is already gone', async () => {
+  test('deletes with preconditions, and ignores an object that is already gone', async () => {
     const api = await open();
-    server.next(answers(200, { kind: 'Status', status: 'Success' }));
+    server.enqueue(answerWith(200, { kind: 'Status', status: 'Success' }));
     await api.delete(MAPS, object('a', 7), MS);
     const preconditions = { uid: 'uid-a', resourceVersion: '7' };
     expect(server.requests).toMatchObject([{ method: 'DELETE', body: { preconditions } }]);
-    server.next(answers(404, status(404, 'NotFound', { name: 'a' })));
+    server.enqueue(answerWith(404, status(404, 'NotFound', { name: 'a' })));
     await api.delete(MAPS, object('a', 7), MS);
-    server.next(answers(409, status(409, 'Conflict')));
-    expect(await failureOf(api.delete(MAPS, object('a', 7), MS))).toMatchObject({
+    server.enqueue(answerWith(409, status(409, 'Conflict')));
+    expect(await catchFailure(api.delete(MAPS, object('a', 7), MS))).toMatchObject({
       code: 'conflict',
     });
   });
 
-  it("keeps the path prefix of the server's URL", async () => {
-    server.handle = answers(200, object('a', 1));
+  test("keeps the path prefix of the server's URL", async () => {
+    server.handle = answerWith(200, object('a', 1));
     const at = { server: `${server.url}/k8s/clusters/c-1/` };
     const api = await open(await server.access(directory, {}, at));
     await api.get(MAPS, 'a', MS);
-    expect(asked()).toEqual(['GET /k8s/clusters/c-1/api/v1/namespaces/default/configmaps/a']);
+    expect(listRequests()).toEqual(['GET /k8s/clusters/c-1/api/v1/namespaces/default/configmaps/a']);
   });
 });
 
 describe('a dry run', () => {
-  it('sends its options in the body, and leaves the connection reusable', async () => {
+  test('sends its options in the body, and leaves the connection reusable', async () => {
     const api = await open();
-    server.handle = answers(404, status(404, 'NotFound', { name: 'etcd-0' }));
+    server.handle = answerWith(404, status(404, 'NotFound', { name: 'etcd-0' }));
     const pod = { namespace: 'default', name: 'etcd-0', uid: 'u-1', operation: 'delete' } as const;
     expect(await api.dryRun(pod, MS)).toEqual({ kind: 'gone' });
     expect(await api.dryRun(pod, MS)).toEqual({ kind: 'gone' });
@@ -337,33 +347,33 @@ describe('refusals', () => {
         "the API server's answer to update etcdguards.etcd-guard.io a (status) in namespace default is no object with name, uid and resourceVersion",
     },
   ];
-  it.each(cases)('$says.0 $message', async ({ says: [code, body], ...expected }) => {
-    server.handle = answers(code, body);
+  test.each(cases)('$says.0 $message', async ({ says: [code, body], ...expected }) => {
+    server.handle = answerWith(code, body);
     const api = await open();
     const wanted = object('a', 7);
     const options = { subresource: 'status', timeoutMs: MS } as const;
-    const failure = await failureOf(api.replace(GUARDS, wanted, options));
+    const failure = await catchFailure(api.replace(GUARDS, wanted, options));
     expect({ code: failure.code, message: failure.message }).toEqual(expected);
   });
 
-  it.each([
+  test.each([
     ...[302, 401, 408, 418, 429, 500, 502, 503, 504].map((code) => [code, true] as const),
     ...[400, 403, 404, 409, 413, 422].map((code) => [code, false] as const),
   ])('%i is transient: %s', async (code, expected) => {
-    server.handle = answers(code, status(code, 'Other'));
-    const failure = await failureOf((await open()).list(MAPS, {}, MS));
+    server.handle = answerWith(code, status(code, 'Other'));
+    const failure = await catchFailure((await open()).list(MAPS, {}, MS));
     expect(isTransient(failure)).toBe(expected);
   });
 
-  it('does not mistake a 401 for a missing permission or object', async () => {
-    server.handle = answers(401, status(401, 'Unauthorized'));
+  test('does not mistake a 401 for a missing permission or object', async () => {
+    server.handle = answerWith(401, status(401, 'Unauthorized'));
     await expect(nullIfUnreadable((await open()).get(MAPS, 'a', MS))).rejects.toThrow('credentials');
   });
 
-  it('say "in all namespaces" for a cluster-wide request', async () => {
-    server.handle = answers(403, status(403, 'Forbidden', { message: 'x cannot list resource' }));
+  test('say "in all namespaces" for a cluster-wide request', async () => {
+    server.handle = answerWith(403, status(403, 'Forbidden', { message: 'x cannot list resource' }));
     const api = await open();
-    expect(await failureOf(api.list({ ...MAPS, namespace: null }, {}, MS))).toMatchObject({
+    expect(await catchFailure(api.list({ ...MAPS, namespace: null }, {}, MS))).toMatchObject({
       code: 'forbidden',
       message: 'missing permission "list" on "configmaps" in all namespaces: x cannot list resource',
     });
@@ -371,47 +381,50 @@ describe('refusals', () => {
 });
 
 describe('a retry', () => {
-  it('follows a 429 with Retry-After, for writes too', async () => {
-    server.next(answers(429, status(429, 'TooManyRequests'), { 'retry-after': '0' }), answers(201, object('a', 1)));
+  test('follows a 429 with Retry-After, for writes too', async () => {
+    server.enqueue(
+      answerWith(429, status(429, 'TooManyRequests'), { 'retry-after': '0' }),
+      answerWith(201, object('a', 1)),
+    );
     expect(await (await open()).create(MAPS, {}, MS)).toEqual(object('a', 1));
   });
 
-  it('is skipped when Retry-After exceeds the timeout', async () => {
-    server.handle = answers(429, status(429, 'TooManyRequests'), { 'retry-after': '6' });
-    expect(await failureOf((await open()).get(MAPS, 'a', MS))).toMatchObject({ code: 'refused' });
-    expect(asked()).toHaveLength(1);
+  test('is skipped when Retry-After exceeds the timeout', async () => {
+    server.handle = answerWith(429, status(429, 'TooManyRequests'), { 'retry-after': '6' });
+    expect(await catchFailure((await open()).get(MAPS, 'a', MS))).toMatchObject({ code: 'refused' });
+    expect(listRequests()).toHaveLength(1);
   });
 
-  it('is skipped for callers that want to fail fast, unless Retry-After is 0', async () => {
+  test('is skipped for callers that want to fail fast, unless Retry-After is 0', async () => {
     const starting = status(503, 'ServiceUnavailable');
-    server.next(
-      answers(503, starting, { 'retry-after': '0' }),
-      answers(200, object('a', 1)),
-      answers(503, starting, { 'retry-after': '1' }),
+    server.enqueue(
+      answerWith(503, starting, { 'retry-after': '0' }),
+      answerWith(200, object('a', 1)),
+      answerWith(503, starting, { 'retry-after': '1' }),
     );
     const api = await open();
     api.failFast();
     expect(await api.get(MAPS, 'a', MS)).toEqual(object('a', 1));
-    expect(await failureOf(api.get(MAPS, 'a', MS))).toMatchObject({ code: 'refused' });
-    expect(asked()).toHaveLength(3);
+    expect(await catchFailure(api.get(MAPS, 'a', MS))).toMatchObject({ code: 'refused' });
+    expect(listRequests()).toHaveLength(3);
   });
 
-  it('happens once after a server error, for reads only', async () => {
-    server.handle = answers(503, status(503, 'ServiceUnavailable'));
+  test('happens once after a server error, for reads only', async () => {
+    server.handle = answerWith(503, status(503, 'ServiceUnavailable'));
     const api = await open();
-    expect(await failureOf(api.get(MAPS, 'a', MS))).toMatchObject({ code: 'refused' });
-    expect(await failureOf(api.create(MAPS, {}, MS))).toMatchObject({ code: 'refused' });
-    expect(asked().map((line) => line.split(' ')[0])).toEqual(['GET', 'GET', 'POST']);
+    expect(await catchFailure(api.get(MAPS, 'a', MS))).toMatchObject({ code: 'refused' });
+    expect(await catchFailure(api.create(MAPS, {}, MS))).toMatchObject({ code: 'refused' });
+    expect(listRequests().map((line) => line.split(' ')[0])).toEqual(['GET', 'GET', 'POST']);
   });
 
-  it('happens when a connection breaks in the middle of an answer, for reads only', async () => {
-    server.next(breaksOff, answers(200, object('a', 1)));
+  test('happens when a connection breaks in the middle of an answer, for reads only', async () => {
+    server.enqueue(breakOff, answerWith(200, object('a', 1)));
     const api = await open();
     expect(await api.get(MAPS, 'a', MS)).toEqual(object('a', 1));
-    server.handle = breaksOff;
-    expect((await failureOf(api.get(MAPS, 'a', MS))).code).toBe('unreachable');
-    expect((await failureOf(api.patch(MAPS, 'a', {}, { timeoutMs: MS }))).code).toBe('unreachable');
-    expect(asked().filter((line) => line.startsWith('PATCH'))).toHaveLength(1);
+    server.handle = breakOff;
+    expect((await catchFailure(api.get(MAPS, 'a', MS))).code).toBe('unreachable');
+    expect((await catchFailure(api.patch(MAPS, 'a', {}, { timeoutMs: MS }))).code).toBe('unreachable');
+    expect(listRequests().filter((line) => line.startsWith('PATCH'))).toHaveLength(1);
   });
 });
 
@@ -424,94 +437,94 @@ describe('the timeout of a request', () => {
     late: false,
   };
 
-  async function outcome(access: ClusterAccess): Promise<unknown> {
+  async function getOutcome(access: ClusterAccess): Promise<unknown> {
     const api = await open(access);
     const began = performance.now();
-    const { code, message } = await failureOf(api.get(MAPS, 'a', HALF_OPEN_MS));
+    const { code, message } = await catchFailure(api.get(MAPS, 'a', HALF_OPEN_MS));
     return { code, message, late: performance.now() - began > HALF_OPEN_MS + 1_000 };
   }
 
-  it('expires when the server never answers', async () => {
-    server.handle = silent;
-    expect(await outcome(await server.access(directory))).toEqual(TIMED_OUT);
+  test('expires when the server never answers', async () => {
+    server.handle = staySilent;
+    expect(await getOutcome(await server.access(directory))).toEqual(TIMED_OUT);
     await until('the request is given up', () => server.openConnections === 0);
   });
 
-  it('expires when the body never ends', async () => {
+  test('expires when the body never ends', async () => {
     server.handle = (_request, response) => {
       response.writeHead(200).write('{');
     };
-    expect(await outcome(await server.access(directory))).toEqual(TIMED_OUT);
+    expect(await getOutcome(await server.access(directory))).toEqual(TIMED_OUT);
   });
 
-  it('expires when the TLS handshake hangs', async () => {
-    const listener = await silentListener();
-    expect(await outcome(await server.access(directory, {}, { server: `https://${listener.address}` }))).toEqual(
+  test('expires when the TLS handshake hangs', async () => {
+    const listener = await startSilentListener();
+    expect(await getOutcome(await server.access(directory, {}, { server: `https://${listener.address}` }))).toEqual(
       TIMED_OUT,
     );
     await listener.close();
   });
 
-  it('expires when a proxy hangs', async () => {
-    const listener = await silentListener();
+  test('expires when a proxy hangs', async () => {
+    const listener = await startSilentListener();
     const proxied = { server: 'https://192.0.2.1', 'proxy-url': `http://${listener.address}` };
-    expect(await outcome(await server.access(directory, {}, proxied))).toEqual(TIMED_OUT);
+    expect(await getOutcome(await server.access(directory, {}, proxied))).toEqual(TIMED_OUT);
     await listener.close();
   });
 
-  it('expires when a credential plugin hangs', async () => {
+  test('expires when a credential plugin hangs', async () => {
     const plugin = { apiVersion: 'client.authentication.k8s.io/v1', command: 'sleep', args: ['2'] };
-    expect(await outcome(await server.access(directory, { exec: plugin }))).toEqual(TIMED_OUT);
+    expect(await getOutcome(await server.access(directory, { exec: plugin }))).toEqual(TIMED_OUT);
   });
 
-  it('is not extended by pages', async () => {
-    server.handle = answers(200, {
+  test('is not extended by pages', async () => {
+    server.handle = answerWith(200, {
       metadata: { resourceVersion: '1', continue: 'more' },
       items: [],
     });
     const api = await open();
-    expect(await failureOf(api.list(MAPS, {}, HALF_OPEN_MS))).toMatchObject({ code: 'timeout' });
+    expect(await catchFailure(api.list(MAPS, {}, HALF_OPEN_MS))).toMatchObject({ code: 'timeout' });
   });
 
-  it('fails a request at once when it has already expired', async () => {
+  test('fails a request at once when it has already expired', async () => {
     const api = await open();
-    expect(await failureOf(api.get(MAPS, 'a', -1))).toMatchObject({ code: 'timeout' });
+    expect(await catchFailure(api.get(MAPS, 'a', -1))).toMatchObject({ code: 'timeout' });
   });
 });
 
 describe('connections', () => {
-  it('are reused', async () => {
-    server.handle = answers(200, object('a', 1));
+  test('are reused', async () => {
+    server.handle = answerWith(200, object('a', 1));
     const api = await open();
     for (let turn = 0; turn < 100; turn += 1) await api.get(MAPS, 'a', MS);
     expect(server.connections).toBe(1);
   });
 
-  it('are limited to 32 during a burst of requests', async () => {
-    server.handle = answers(200, object('a', 1));
+  test('are limited to 32 during a burst of requests', async () => {
+    server.handle = answerWith(200, object('a', 1));
     const api = await open();
     await Promise.all(Array.from({ length: 500 }, () => api.get(MAPS, 'a', MS)));
     expect(server.connections).toBeLessThanOrEqual(32);
   });
 
-  it('that hang neither delay the timeouts of queued requests nor block later ones', async () => {
-    server.handle = silent;
+  test('that hang neither delay the timeouts of queued requests nor block later ones', async () => {
+    server.handle = staySilent;
     const api = await open();
-    const hanging = Array.from({ length: 32 }, () => failureOf(api.get(MAPS, 'a', 600)));
-    const waiting = Array.from({ length: 8 }, () => failureOf(api.get(MAPS, 'a', 150)));
+    const hanging = Array.from({ length: 32 }, () => catchFailure(api.get(MAPS, 'a', 600)));
+    const waiting = Array.from({ length: 8 }, () => catchFailure(api.get(MAPS, 'a', 150)));
     expect((await Promise.all(waiting)).map(({ code }) => code)).toEqual(Array(8).fill('timeout'));
     expect(server.requests.length).toBeLessThanOrEqual(32);
     expect((await Promise.all(hanging)).map(({ code }) => code)).toEqual(Array(32).fill('timeout'));
-    server.handle = answers(200, object('a', 1));
+    server.handle = answerWith(200, object('a', 1));
     await Promise.all(Array.from({ length: 64 }, () => api.get(MAPS, 'a', MS)));
   });
 
-  it('are reopened after the server has closed them', async () => {
-    server.handle = answers(200, object('a', 1));
+  test('are reopened after the server has closed them', async () => {
+    server.handle = answerWith(200, object('a', 1));
     const api = await open();
     await api.get(MAPS, 'a', MS);
     await server.stop();
-    expect(await failureOf(api.get(MAPS, 'a', MS))).toMatchObject({
+    expect(await catchFailure(api.get(MAPS, 'a', MS))).toMatchObject({
       code: 'unreachable',
       message: `can't reach the API server at ${server.url} (get configmaps a in namespace default): connect ECONNREFUSED ${server.url.slice('http://'.length)}`,
     });
@@ -519,10 +532,10 @@ describe('connections', () => {
     expect(await api.get(MAPS, 'a', MS)).toEqual(object('a', 1));
   });
 
-  it('are closed with the client, which fails pending requests', async () => {
-    server.handle = silent;
+  test('are closed with the client, which fails pending requests', async () => {
+    server.handle = staySilent;
     const api = await open();
-    const pending = failureOf(api.get(MAPS, 'a', MS));
+    const pending = catchFailure(api.get(MAPS, 'a', MS));
     await until('it is asked', () => server.requests.length === 1);
     api.close();
     api.close();
@@ -531,7 +544,7 @@ describe('connections', () => {
       message: 'the connection to the API server was closed',
     });
     await until('the connection is closed', () => server.openConnections === 0);
-    expect(await failureOf(api.get(MAPS, 'a', MS))).toMatchObject({ code: 'unreachable' });
+    expect(await catchFailure(api.get(MAPS, 'a', MS))).toMatchObject({ code: 'unreachable' });
     expect(server.connections).toBe(1);
   });
 });
@@ -551,7 +564,7 @@ function accept(...tokens: readonly string[]): void {
 }
 
 describe('credentials', () => {
-  it('follow the rotated token of a service account', async () => {
+  test('follow the rotated token of a service account', async () => {
     const token = join(directory, 'token');
     await writeFile(token, 'first\n');
     await writeFile(join(directory, 'namespace'), 'etcd-guard');
@@ -576,7 +589,7 @@ describe('credentials', () => {
     }
   });
 
-  it('are kept while the token file is briefly missing', async () => {
+  test('are kept while the token file is briefly missing', async () => {
     const tokenFile = join(directory, 'token');
     await writeFile(tokenFile, 'first');
     accept('first');
@@ -590,15 +603,15 @@ describe('credentials', () => {
     });
   });
 
-  it('are reported as missing when the token file does not exist', async () => {
+  test('are reported as missing when the token file does not exist', async () => {
     const api = await open(await server.access(directory, { tokenFile: 'token' }));
-    expect(await failureOf(api.get(MAPS, 'a', MS))).toMatchObject({
+    expect(await catchFailure(api.get(MAPS, 'a', MS))).toMatchObject({
       code: 'unreachable',
       message: `no credentials for the API server: ENOENT: no such file or directory, open '${directory}/token'`,
     });
   });
 
-  it('come from a plugin, which is asked again when they are refused', async () => {
+  test('come from a plugin, which is asked again when they are refused', async () => {
     const plugin = join(directory, 'plugin');
     const text = `#!/bin/sh
 echo run >> ${directory}/runs
@@ -613,33 +626,33 @@ echo '{"kind":"ExecCredential","status":{"token":"'$token'"}}'
     const exec = { apiVersion: 'client.authentication.k8s.io/v1', command: './plugin' };
     const api = await open(await server.access(directory, { exec }));
     await Promise.all([api.get(MAPS, 'a', MS), api.get(MAPS, 'a', MS)]);
-    const runs = async (): Promise<string> => readFile(join(directory, 'runs'), 'utf8');
-    expect(await runs()).toBe('run\n');
+    const readRuns = async (): Promise<string> => readFile(join(directory, 'runs'), 'utf8');
+    expect(await readRuns()).toBe('run\n');
     await writeFile(join(directory, 'token'), 'second');
     accept('second');
     expect(await api.get(MAPS, 'a', MS)).toEqual(object('a', 1));
-    expect(await runs()).toBe('run\nrun\n');
+    expect(await readRuns()).toBe('run\nrun\n');
     // Refused for good, it is not asked again and again.
     accept('third');
     for (let turn = 0; turn < 3; turn += 1) {
-      expect((await failureOf(api.get(MAPS, 'a', MS))).code).toBe('unauthorized');
+      expect((await catchFailure(api.get(MAPS, 'a', MS))).code).toBe('unauthorized');
     }
-    expect(await runs()).toBe('run\nrun\n');
+    expect(await readRuns()).toBe('run\nrun\n');
   });
 
-  it('are reported as missing, with the plugin’s redacted output, when a plugin fails', async () => {
+  test('are reported as missing, with the plugin’s redacted output, when a plugin fails', async () => {
     const script = 'echo "log in first (bearer s3cret-s3cret)" >&2; exit 1';
     const plugin = { apiVersion: 'v1', command: 'sh', args: ['-c', script] };
     const api = await open(await server.access(directory, { exec: plugin }));
-    expect(await failureOf(api.get(MAPS, 'a', MS))).toMatchObject({
+    expect(await catchFailure(api.get(MAPS, 'a', MS))).toMatchObject({
       code: 'unreachable',
       message: 'no credentials for the API server: log in first (bearer …)',
     });
     expect(server.connections).toBe(0);
   });
 
-  it('may be a user name and password, or absent', async () => {
-    server.handle = answers(200, object('a', 1));
+  test('may be a user name and password, or absent', async () => {
+    server.handle = answerWith(200, object('a', 1));
     const user = { username: 'me', password: 'pass' };
     await (await open(await server.access(directory, user))).get(MAPS, 'a', MS);
     await (await open(await server.access(directory))).get(MAPS, 'a', MS);
@@ -656,11 +669,11 @@ describe('TLS', () => {
   beforeAll(async () => {
     authority = await CertificateAuthority.create();
     secure = await FakeApiServer.start(authority);
-    secure.handle = answers(200, object('a', 1));
+    secure.handle = answerWith(200, object('a', 1));
   });
   afterAll(() => secure.stop());
 
-  it('presents a client certificate, and the new one once the file has changed', async () => {
+  test('presents a client certificate, and the new one once the file has changed', async () => {
     const write = async (commonName: string): Promise<void> => {
       await writeCertificate(directory, 'client', await authority.issue({ commonName }));
     };
@@ -679,32 +692,32 @@ describe('TLS', () => {
     await until('the old connection is closed', () => secure.openConnections === 1);
   });
 
-  it('rejects a server certificate from another CA', async () => {
+  test('rejects a server certificate from another CA', async () => {
     const other = await CertificateAuthority.create('other');
     const cluster = { 'certificate-authority-data': btoa(other.cert) };
     const api = await open(await secure.access(directory, {}, cluster));
-    const failure = await failureOf(api.get(MAPS, 'a', MS));
+    const failure = await catchFailure(api.get(MAPS, 'a', MS));
     expect(failure.code).toBe('unreachable');
     expect(failure.message).toMatch(/certificate.*\((UNABLE|SELF_SIGNED)\w+\)$/);
   });
 
-  it.each([
+  test.each([
     ['a name', 'kubernetes.default.svc'],
     ['an IP', '10.96.0.1'],
     ['an IPv6 address', 'fd00::1'],
   ])('checks the certificate against tls-server-name: %s', async (_what, name) => {
     const right = await FakeApiServer.start(authority, [name]);
-    right.handle = answers(200, object('a', 1));
+    right.handle = answerWith(200, object('a', 1));
     const cluster = { 'tls-server-name': name };
     const api = await open(await right.access(directory, {}, cluster));
     await expect(api.get(MAPS, 'a', MS)).resolves.toMatchObject({ metadata: { name: 'a' } });
     const wrong = await open(await secure.access(directory, {}, cluster));
-    const failure = await failureOf(wrong.get(MAPS, 'a', MS));
+    const failure = await catchFailure(wrong.get(MAPS, 'a', MS));
     expect(failure.message).toContain("does not match certificate's altnames");
     await right.stop();
   });
 
-  it('goes through a proxy, and reuses the connection', async () => {
+  test('goes through a proxy, and reuses the connection', async () => {
     const proxy = await connectProxy({ '127.0.0.1': new URL(secure.url).host });
     const cluster = { 'proxy-url': `http://${proxy.address}` };
     const api = await open(await secure.access(directory, {}, cluster));

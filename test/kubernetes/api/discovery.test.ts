@@ -28,7 +28,7 @@ async function ask(path: string): Promise<unknown> {
   return CONTENT[path] ?? { kind: 'Status', code: 404 };
 }
 
-async function nonsense(): Promise<unknown> {
+async function rejectAsMalformed(): Promise<unknown> {
   return undefined;
 }
 
@@ -49,6 +49,6 @@ test('lists resources without their subresources, each in its preferred version'
 
 test('returns no resources for a group that is missing or malformed', async () => {
   expect(await discoverResources('example.com', ask)).toBeNull();
-  expect(await discoverResources('apps', nonsense)).toBeNull();
-  expect(await discoverResources('', nonsense)).toEqual(new Map());
+  expect(await discoverResources('apps', rejectAsMalformed)).toBeNull();
+  expect(await discoverResources('', rejectAsMalformed)).toEqual(new Map());
 });

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { formatDryRunNotice, allowed, denied, errored } from '../../../src/webhook/admission/response.ts';
 
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
@@ -11,22 +11,22 @@ import { status } from './fake-api-server.ts';
 const POD: DryRunRequest = { namespace: 'shop', name: 'etcd-0', uid: 'u-1', operation: 'delete' };
 const ASKED = { apiVersion: 'admission.k8s.io/v1', uid: 'r-1' } as const;
 
-function answerOf(code: number, body: unknown, headers: ApiReply['headers'] = {}): ApiReply {
+function buildReply(code: number, body: unknown, headers: ApiReply['headers'] = {}): ApiReply {
   return { status: code, headers, text: JSON.stringify(body) };
 }
 
 /** As the API server passes a webhook's refusal on. */
-function refusedBy(review: ReturnType<typeof denied>): ApiReply {
+function buildRefusal(review: ReturnType<typeof denied>): ApiReply {
   const { status: refusal } = review.response;
   if (refusal === undefined) throw new Error('it was allowed');
-  return answerOf(refusal.code, {
+  return buildReply(refusal.code, {
     kind: 'Status',
     ...refusal,
     message: `${REFUSED}${refusal.message}`,
   });
 }
 
-async function asked(
+async function runDryRun(
   answer: ApiReply,
   request = POD,
   discovery: unknown = {},
@@ -35,18 +35,18 @@ async function asked(
   const heard = await dryRun(request, (call) => {
     const method = getMethod(call);
     calls.push({ method, path: buildPath(call), body: call.body });
-    return Promise.resolve(method === 'GET' ? answerOf(200, discovery) : answer);
+    return Promise.resolve(method === 'GET' ? buildReply(200, discovery) : answer);
   });
   return { heard, calls };
 }
 
-async function said(answer: ApiReply): Promise<DryRunAnswer> {
-  return (await asked(answer)).heard;
+async function getAnswer(answer: ApiReply): Promise<DryRunAnswer> {
+  return (await runDryRun(answer)).heard;
 }
 
 describe('a dry run through the API server', () => {
-  it('sets dryRun in both the query and the body, with the pod’s uid as a precondition', async () => {
-    const { calls } = await asked(answerOf(200, {}));
+  test('sets dryRun in both the query and the body, with the pod’s uid as a precondition', async () => {
+    const { calls } = await runDryRun(buildReply(200, {}));
     expect(calls).toMatchObject([
       {
         method: 'DELETE',
@@ -56,12 +56,12 @@ describe('a dry run through the API server', () => {
     ]);
   });
 
-  it.each([
+  test.each([
     ['policy/v1', { resources: [{ name: 'pods/eviction', group: 'policy', version: 'v1' }] }],
     ['policy/v1beta1', { resources: [{ name: 'pods/eviction', group: 'policy', version: 'v1beta1' }] }],
     ['policy/v1', 'nonsense'],
   ])('evicts with the API version that the server has: %s', async (apiVersion, discovery) => {
-    const { calls } = await asked(answerOf(201, {}), { ...POD, operation: 'eviction' }, discovery);
+    const { calls } = await runDryRun(buildReply(201, {}), { ...POD, operation: 'eviction' }, discovery);
     expect(calls).toMatchObject([
       { method: 'GET', path: '/api/v1' },
       {
@@ -76,11 +76,11 @@ describe('a dry run through the API server', () => {
     ]);
   });
 
-  it('returns a refusal by etcd-guard with its reason and its whole message', async () => {
+  test('returns a refusal by etcd-guard with its reason and its whole message', async () => {
     const message = `etcd-0 leads ${'and leads '.repeat(100)}`.trim();
     for (const operation of ['delete', 'eviction'] as const) {
       const refusal = denied(ASKED, { operation, message, audit: { reason: 'LeaderProtected' } });
-      expect(await said(refusedBy(refusal))).toStrictEqual({
+      expect(await getAnswer(buildRefusal(refusal))).toStrictEqual({
         kind: 'refused',
         reason: 'LeaderProtected',
         message,
@@ -89,92 +89,92 @@ describe('a dry run through the API server', () => {
     }
   });
 
-  it('parses several warnings, including ones with quotes', async () => {
+  test('parses several warnings, including ones with quotes', async () => {
     const warning = '299 - "first, of two", 299 - "second \\"quoted\\" \\\\ one"';
-    expect(await said(answerOf(200, {}, { warning }))).toStrictEqual({
+    expect(await getAnswer(buildReply(200, {}, { warning }))).toStrictEqual({
       kind: 'allowed',
       warnings: ['first, of two', 'second "quoted" \\ one'],
       reason: null,
     });
   });
 
-  it('takes the reason from etcd-guard’s notice, and ignores an unknown reason', async () => {
+  test('takes the reason from etcd-guard’s notice, and ignores an unknown reason', async () => {
     const notice = formatDryRunNotice('etcd-0', 'Spared');
     const { warnings = [] } = allowed(ASKED, { warnings: [notice, 'one more'] }).response;
     const warning = warnings.map((text) => `299 - "${text}"`).join(', ');
-    expect(await said(answerOf(200, {}, { warning }))).toStrictEqual({
+    expect(await getAnswer(buildReply(200, {}, { warning }))).toStrictEqual({
       kind: 'allowed',
       warnings: ['one more'],
       reason: 'Spared',
     });
     const forged = '299 - "etcd-guard would let etcd-0 go (Gladly)."';
-    expect(await said(answerOf(200, {}, { warning: forged }))).toMatchObject({ reason: null });
+    expect(await getAnswer(buildReply(200, {}, { warning: forged }))).toMatchObject({ reason: null });
   });
 
-  it('treats a pod as gone when another pod has taken its name', async () => {
+  test('treats a pod as gone when another pod has taken its name', async () => {
     const message =
       'Operation cannot be fulfilled on Pod "etcd-0": the UID in the precondition (a) does not match the UID in record (b). The object might have been deleted and then recreated';
     const conflict = { kind: 'Status', code: 409, reason: 'Conflict', message };
-    expect(await said(answerOf(409, conflict))).toStrictEqual({ kind: 'gone' });
-    const other = answerOf(409, { ...conflict, message: 'try again' });
-    await expect(said(other)).rejects.toMatchObject({ code: 'conflict' });
+    expect(await getAnswer(buildReply(409, conflict))).toStrictEqual({ kind: 'gone' });
+    const other = buildReply(409, { ...conflict, message: 'try again' });
+    await expect(getAnswer(other)).rejects.toMatchObject({ code: 'conflict' });
   });
 
-  it('treats a failing or unreachable etcd-guard as unanswered', async () => {
-    expect(await said(refusedBy(errored(ASKED, 'it failed')))).toStrictEqual({
+  test('treats a failing or unreachable etcd-guard as unanswered', async () => {
+    expect(await getAnswer(buildRefusal(errored(ASKED, 'it failed')))).toStrictEqual({
       kind: 'unanswered',
       message: 'it failed',
     });
     const message = 'Internal error occurred: failed calling webhook "pods.etcd-guard.io": connection refused';
-    expect(await said(answerOf(500, status(500, 'InternalError', { message })))).toStrictEqual({
+    expect(await getAnswer(buildReply(500, status(500, 'InternalError', { message })))).toStrictEqual({
       kind: 'unanswered',
       message,
     });
   });
 
-  it('distinguishes a refusal by a PDB or another webhook from a missing permission', async () => {
+  test('distinguishes a refusal by a PDB or another webhook from a missing permission', async () => {
     const other = { kind: 'refused', reason: null, warnings: [] };
     const budget = {
       ...status(429, 'TooManyRequests', { message: 'would violate the disruption budget' }),
       details: { causes: [{ reason: 'DisruptionBudget', message: 'needs 3' }] },
     };
-    expect(await said(answerOf(429, budget))).toMatchObject(other);
+    expect(await getAnswer(buildReply(429, budget))).toMatchObject(other);
     const webhook = { message: 'admission webhook "other.io" denied the request: not today' };
-    expect(await said(answerOf(403, status(403, 'Forbidden', webhook)))).toStrictEqual({
+    expect(await getAnswer(buildReply(403, status(403, 'Forbidden', webhook)))).toStrictEqual({
       ...other,
       message: 'not today',
     });
     const policy = { message: 'pods "etcd-0" is forbidden: policy \'floor\' denied request: no' };
-    expect(await said(answerOf(422, status(422, 'Invalid', policy)))).toMatchObject(other);
+    expect(await getAnswer(buildReply(422, status(422, 'Invalid', policy)))).toMatchObject(other);
     const right = {
       message: 'pods "etcd-0" is forbidden: User "me" cannot delete resource "pods" in API group ""',
     };
-    await expect(said(answerOf(403, status(403, 'Forbidden', right)))).rejects.toMatchObject({
+    await expect(getAnswer(buildReply(403, status(403, 'Forbidden', right)))).rejects.toMatchObject({
       code: 'forbidden',
     });
   });
 
-  it('recognises a pod that is gone, and throws on unrelated errors', async () => {
+  test('recognises a pod that is gone, and throws on unrelated errors', async () => {
     const gone = status(404, 'NotFound', { name: 'etcd-0' });
-    expect(await said(answerOf(404, gone))).toStrictEqual({ kind: 'gone' });
+    expect(await getAnswer(buildReply(404, gone))).toStrictEqual({ kind: 'gone' });
     for (const code of [401, 404, 409, 429, 503]) {
-      await expect(said(answerOf(code, status(code, 'Other')))).rejects.toBeInstanceOf(ApiError);
+      await expect(getAnswer(buildReply(code, status(code, 'Other')))).rejects.toBeInstanceOf(ApiError);
     }
   });
 
-  it('strips terminal control codes from a message', async () => {
+  test('strips terminal control codes from a message', async () => {
     const message = `${REFUSED}red \u001B[31malert\nnext line`;
-    expect(await said(answerOf(403, status(403, 'Forbidden', { message })))).toMatchObject({
+    expect(await getAnswer(buildReply(403, status(403, 'Forbidden', { message })))).toMatchObject({
       message: 'red [31malert next line',
     });
   });
 });
 
-it('keeps the line breaks of a refusal by etcd-guard, but not those of other webhooks', async () => {
+test('keeps the line breaks of a refusal by etcd-guard, but not those of other webhooks', async () => {
   const refusal = { operation: 'delete', message: 'No.\nNext:\n  wait' } as const;
   const ours = denied(ASKED, { ...refusal, audit: { reason: 'QuorumLost' } });
-  expect(await said(refusedBy(ours))).toMatchObject({ message: refusal.message });
-  expect(await said(refusedBy(denied(ASKED, refusal)))).toMatchObject({
+  expect(await getAnswer(buildRefusal(ours))).toMatchObject({ message: refusal.message });
+  expect(await getAnswer(buildRefusal(denied(ASKED, refusal)))).toMatchObject({
     message: 'No. Next: wait',
   });
 });

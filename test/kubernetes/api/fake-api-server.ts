@@ -15,7 +15,7 @@ import { stringify } from 'yaml';
 import type { KubernetesObject } from '../../../src/kubernetes/api/api.ts';
 import type { ClusterAccess } from '../../../src/kubernetes/api/kube-config.ts';
 import type { CertificateAuthority } from '../../harness/certificates.ts';
-import { freePort } from '../../harness/loopback.ts';
+import { findFreePort } from '../../harness/loopback.ts';
 
 export interface Received {
   readonly method: string;
@@ -63,8 +63,8 @@ export class FakeApiServer {
     authority: CertificateAuthority | null = null,
     names: readonly string[] = ['127.0.0.1'],
   ): Promise<FakeApiServer> {
-    const server = authority === null ? createServer() : await tlsServer(authority, names);
-    const fake = new FakeApiServer(server, await freePort(), authority);
+    const server = authority === null ? createServer() : await buildTlsServer(authority, names);
+    const fake = new FakeApiServer(server, await findFreePort(), authority);
     await fake.listen();
     return fake;
   }
@@ -80,7 +80,7 @@ export class FakeApiServer {
   }
 
   /** Answers the next requests, one each, in this order. */
-  next(...handlers: readonly Handler[]): void {
+  enqueue(...handlers: readonly Handler[]): void {
     this.#next.push(...handlers);
   }
 
@@ -130,7 +130,7 @@ export class FakeApiServer {
   }
 }
 
-async function tlsServer(authority: CertificateAuthority, names: readonly string[]): Promise<Server> {
+async function buildTlsServer(authority: CertificateAuthority, names: readonly string[]): Promise<Server> {
   const { cert, key } = await authority.issue({ commonName: 'fake', names });
   return createTlsServer({
     cert,
@@ -152,15 +152,15 @@ export function answer(
 }
 
 /** A handler that gives this answer. */
-export function answers(code: number, body: unknown, headers?: Readonly<Record<string, string>>): Handler {
+export function answerWith(code: number, body: unknown, headers?: Readonly<Record<string, string>>): Handler {
   return (_request, response) => answer(response, code, body, headers);
 }
 
 /** Reads the request and says nothing. */
-export const silent: Handler = () => undefined;
+export const staySilent: Handler = () => undefined;
 
 /** Resets the connection in the middle of the body. */
-export const breaksOff: Handler = (_request, response) => {
+export const breakOff: Handler = (_request, response) => {
   response.writeHead(200, { 'content-type': 'application/json', 'content-length': '1000' });
   response.write('{"metadata":{"name":', () => response.socket?.resetAndDestroy());
 };
@@ -181,7 +181,7 @@ export function object(name: string, version: number | string): KubernetesObject
   };
 }
 
-export function listOf(version: number | string, ...items: readonly unknown[]): unknown {
+export function buildList(version: number | string, ...items: readonly unknown[]): unknown {
   return {
     apiVersion: 'v1',
     kind: 'ConfigMapList',

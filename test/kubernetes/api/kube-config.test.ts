@@ -1,7 +1,7 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { findClusterAccess, readClusterAccess, type ResolvedConfig } from '../../../src/kubernetes/api/kube-config.ts';
 
@@ -13,7 +13,7 @@ describe('the cluster configuration', () => {
     HOME: '/home/me',
   };
 
-  it('comes from --kubeconfig, then KUBECONFIG, then the pod, then the home directory', () => {
+  test('comes from --kubeconfig, then KUBECONFIG, then the pod, then the home directory', () => {
     expect(findClusterAccess('given', environment)).toEqual({
       kind: 'kubeconfig',
       files: ['given'],
@@ -32,7 +32,7 @@ describe('the cluster configuration', () => {
     expect(findClusterAccess(null, {})).toBe(null);
   });
 
-  it('supports an IPv6 service host', () => {
+  test('supports an IPv6 service host', () => {
     const pod = { KUBERNETES_SERVICE_HOST: 'fd00::1', KUBERNETES_SERVICE_PORT: '443' };
     expect(findClusterAccess(null, pod)).toMatchObject({ server: 'https://[fd00::1]:443' });
   });
@@ -61,7 +61,7 @@ describe('a kubeconfig', () => {
     return readClusterAccess({ kind: 'kubeconfig', files });
   }
 
-  it('has its relative paths resolved against its directory', async () => {
+  test('has its relative paths resolved against its directory', async () => {
     expect(await read(WHOLE)).toEqual({
       server: 'https://one',
       namespace: 'here',
@@ -84,7 +84,7 @@ describe('a kubeconfig', () => {
     });
   });
 
-  it('is merged from several files, where the first file with an entry wins', async () => {
+  test('is merged from several files, where the first file with an entry wins', async () => {
     const first = {
       clusters: null,
       contexts: [{ name: 'y', context: { cluster: 'c' } }],
@@ -98,7 +98,7 @@ describe('a kubeconfig', () => {
     });
   });
 
-  it('uses the requested context instead of the current one', async () => {
+  test('uses the requested context instead of the current one', async () => {
     const file = join(directory, 'config');
     const other = { name: 'z', context: { cluster: 'c', user: 'u', namespace: 'there' } };
     await writeFile(file, stringify({ ...WHOLE, contexts: [...WHOLE.contexts, other] }));
@@ -149,20 +149,20 @@ describe('a kubeconfig', () => {
       'its proxy-url is not a URL that begins with http://, https:// or socks5://',
     ],
   ];
-  it('is reported as missing when none of several files exists', async () => {
+  test('is reported as missing when none of several files exists', async () => {
     const files = ['one', 'two'].map((name) => join(directory, name));
     await expect(readClusterAccess({ kind: 'kubeconfig', files })).rejects.toThrow(
       `can't use the kubeconfig ${files.join(':')}: none of these files exists; give --kubeconfig FILE`,
     );
   });
 
-  it('has at most twenty of its contexts listed in an error', async () => {
+  test('has at most twenty of its contexts listed in an error', async () => {
     const context = { cluster: 'c' };
     const contexts = Array.from({ length: 30 }, (_, at) => ({ name: `context-${at}`, context }));
     await expect(read({ ...WHOLE, contexts })).rejects.toThrow(/context-26 and 10 more$/);
   });
 
-  it.each(BROKEN)('with %s is rejected with an explanation', async (_what, content, why) => {
+  test.each(BROKEN)('with %s is rejected with an explanation', async (_what, content, why) => {
     await expect(read(content)).rejects.toMatchObject({
       name: 'ApiError',
       code: 'unreachable',

@@ -27,15 +27,15 @@ afterEach(async () => {
 
 function replica(identity: string): Replica {
   const told: string[] = [];
-  const through = <T>(request: () => Promise<T>): Promise<T> =>
+  const intercept = <T>(request: () => Promise<T>): Promise<T> =>
     made.cut ? Promise.reject(new ApiError('unreachable', 'the link is cut')) : request();
   const link: KubernetesApi = {
-    get: (...args) => through(() => api.get(...args)),
-    list: (...args) => through(() => api.list(...args)),
-    create: (...args) => through(() => api.create(...args)),
-    replace: (...args) => through(() => api.replace(...args)),
-    patch: (...args) => through(() => api.patch(...args)),
-    delete: (...args) => through(() => api.delete(...args)),
+    get: (...args) => intercept(() => api.get(...args)),
+    list: (...args) => intercept(() => api.list(...args)),
+    create: (...args) => intercept(() => api.create(...args)),
+    replace: (...args) => intercept(() => api.replace(...args)),
+    patch: (...args) => intercept(() => api.patch(...args)),
+    delete: (...args) => intercept(() => api.delete(...args)),
     watch: (...args) => api.watch(...args),
     close: () => undefined,
   };
@@ -51,7 +51,7 @@ function replica(identity: string): Replica {
   return made;
 }
 
-function spec(): unknown {
+function readSpec(): unknown {
   return api.at('Lease', 'status')['spec'];
 }
 
@@ -64,7 +64,7 @@ describe('a Lease', () => {
     const first = replica('a');
     await advance(0);
     expect(first.told).toEqual(['held']);
-    expect(spec()).toEqual({
+    expect(readSpec()).toEqual({
       holderIdentity: 'a',
       leaseDurationSeconds: 15,
       acquireTime: '2026-03-04T05:06:07.000000Z',
@@ -74,7 +74,7 @@ describe('a Lease', () => {
     const second = replica('b');
     await advance(120_000);
     expect([first.told, second.told]).toEqual([['held'], []]);
-    expect(spec()).toMatchObject({
+    expect(readSpec()).toMatchObject({
       holderIdentity: 'a',
       acquireTime: '2026-03-04T05:06:07.000000Z',
       renewTime: '2026-03-04T05:08:07.000000Z',
@@ -88,10 +88,10 @@ describe('a Lease', () => {
     await advance(5_000);
     await first.lease.stop();
     expect(first.told).toEqual(['held', 'lost']);
-    expect(spec()).toMatchObject({ holderIdentity: '' });
+    expect(readSpec()).toMatchObject({ holderIdentity: '' });
     await advance(2_500);
     expect(second.told).toEqual(['held']);
-    expect(spec()).toMatchObject({ holderIdentity: 'b', leaseTransitions: 1 });
+    expect(readSpec()).toMatchObject({ holderIdentity: 'b', leaseTransitions: 1 });
   });
 
   test('passes to another replica 15 s after its holder has crashed, not before', async () => {
@@ -136,7 +136,7 @@ describe('a Lease', () => {
       expect(second.told).toEqual([]);
       await advance(4_000);
       expect(second.told).toEqual(['held']);
-      expect(spec()).toMatchObject({ leaseTransitions: 5 });
+      expect(readSpec()).toMatchObject({ leaseTransitions: 5 });
     },
   );
 

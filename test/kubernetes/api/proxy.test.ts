@@ -1,14 +1,14 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { findProxy } from '../../../src/kubernetes/api/proxy.ts';
 
-function through(server: string, environment: Readonly<Record<string, string>>): string | null {
+function getProxy(server: string, environment: Readonly<Record<string, string>>): string | null {
   return findProxy(new URL(server), environment);
 }
 
 const PROXY = 'http://proxy.example:3128';
 
 describe('the proxy of the environment', () => {
-  it.each([
+  test.each([
     [{ HTTPS_PROXY: PROXY }, 'https://api.example:6443', PROXY],
     [{ https_proxy: PROXY }, 'https://api.example:6443', PROXY],
     [{ HTTPS_PROXY: '', https_proxy: PROXY }, 'https://api.example', PROXY],
@@ -21,15 +21,15 @@ describe('the proxy of the environment', () => {
     [{ HTTPS_PROXY: PROXY }, 'http://api.example', null],
     [{ NO_PROXY: '*' }, 'https://api.example', null],
   ])('with %j for %s is %s', (environment, server, proxy) => {
-    expect(through(server, environment)).toBe(proxy);
+    expect(getProxy(server, environment)).toBe(proxy);
   });
 
-  it.each(['localhost:6443', '127.0.0.1:6443', '127.8.9.1', '[::1]:6443'])('is never used for %s', (host) => {
-    expect(through(`https://${host}`, { HTTPS_PROXY: PROXY })).toBeNull();
+  test.each(['localhost:6443', '127.0.0.1:6443', '127.8.9.1', '[::1]:6443'])('is never used for %s', (host) => {
+    expect(getProxy(`https://${host}`, { HTTPS_PROXY: PROXY })).toBeNull();
   });
 
   // What Go's own httpproxy says of each: true is without a proxy.
-  it.each([
+  test.each([
     ['*', 'api.example', true],
     ['example.com', 'example.com', true],
     ['example.com', 'api.example.com:6443', true],
@@ -60,6 +60,6 @@ describe('the proxy of the environment', () => {
     ['', 'api.example', false],
   ])('NO_PROXY=%s leaves out %s: %s', (none, host, left) => {
     const environment = { HTTPS_PROXY: PROXY, no_proxy: none };
-    expect(through(`https://${host}`, environment)).toBe(left ? null : PROXY);
+    expect(getProxy(`https://${host}`, environment)).toBe(left ? null : PROXY);
   });
 });

@@ -2,18 +2,18 @@ import type { ServerResponse } from 'node:http';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { Resource, WatchEvents } from '../../../src/kubernetes/api/api.ts';
 import { connectKubernetes, type KubernetesConnection } from '../../../src/kubernetes/api/client.ts';
 import { WATCH_TIMING, type WatchTiming } from '../../../src/kubernetes/api/watch.ts';
 import { until } from '../../harness/until.ts';
 import {
   answer,
-  answers,
+  answerWith,
   FakeApiServer,
-  listOf,
+  buildList,
   object,
-  silent,
+  staySilent,
   status,
   type Handler,
   type Received,
@@ -35,17 +35,17 @@ let listed: unknown;
 let stopWatch: () => void;
 
 const events: WatchEvents = {
-  onListed: (objects) => told.push(['listed', ...objects.map(text)].join(' ')),
-  onChanged: (changed) => told.push(`changed ${text(changed)}`),
-  onDeleted: (gone) => told.push(`gone ${text(gone)}`),
+  onListed: (objects) => told.push(['listed', ...objects.map(formatObject)].join(' ')),
+  onChanged: (changed) => told.push(`changed ${formatObject(changed)}`),
+  onDeleted: (gone) => told.push(`gone ${formatObject(gone)}`),
   onFailed: ({ code, message }) => told.push(`failed ${code}: ${message}`),
 };
 
-function text({ metadata }: { metadata: { name: string; resourceVersion: string } }): string {
+function formatObject({ metadata }: { metadata: { name: string; resourceVersion: string } }): string {
   return `${metadata.name}@${metadata.resourceVersion}`;
 }
 
-const opens: Handler = (_request, response) => {
+const openStream: Handler = (_request, response) => {
   response.writeHead(200, { 'content-type': 'application/json' }).flushHeaders();
   stream = response;
 };
@@ -55,10 +55,10 @@ beforeEach(async () => {
   server = await FakeApiServer.start();
   told = [];
   stream = null;
-  listed = listOf(10, object('a', 5));
+  listed = buildList(10, object('a', 5));
   server.handle = (request, response) => {
     if (request.query['watch'] === undefined) answer(response, 200, listed);
-    else opens(request, response);
+    else openStream(request, response);
   };
 });
 afterEach(async () => {
@@ -73,16 +73,16 @@ async function start(timing: WatchTiming = QUICK, own: Partial<WatchEvents> = {}
   stopWatch = () => watch.stop();
 }
 
-function watches(): readonly Received[] {
+function listWatches(): readonly Received[] {
   return server.requests.filter(({ query }) => query['watch'] !== undefined);
 }
 
-function lists(): number {
-  return server.requests.length - watches().length;
+function countLists(): number {
+  return server.requests.length - listWatches().length;
 }
 
-async function opened(count: number): Promise<ServerResponse> {
-  return until(`${count} watches`, () => (watches().length === count && stream !== null ? stream : undefined));
+async function waitUntilOpened(count: number): Promise<ServerResponse> {
+  return until(`${count} watches`, () => (listWatches().length === count && stream !== null ? stream : undefined));
 }
 
 function line(type: string, content: unknown): string {
@@ -90,24 +90,24 @@ function line(type: string, content: unknown): string {
 }
 
 /** All that was told, once it is that much. */
-async function heard(count: number): Promise<readonly string[]> {
+async function waitForEvents(count: number): Promise<readonly string[]> {
   await until('it is told', () => told.length >= count).catch(() => undefined);
   return told;
 }
 
-const failing = (): never => {
+const fail = (): never => {
   throw new Error('listener');
 };
 
 describe('a watch', () => {
-  it('lists, and then watches from that resourceVersion', async () => {
+  test('lists, and then watches from that resourceVersion', async () => {
     await start();
-    const first = await opened(1);
+    const first = await waitUntilOpened(1);
     first.write(line('ADDED', object('b', 11)) + line('MODIFIED', object('a', 12)));
     first.write(line('UNHEARD_OF', {}) + line('DELETED', object('a', 13)));
-    expect(await heard(4)).toEqual(['listed a@5', 'changed b@11', 'changed a@12', 'gone a@13']);
-    expect(lists()).toBe(1);
-    const [request] = watches();
+    expect(await waitForEvents(4)).toEqual(['listed a@5', 'changed b@11', 'changed a@12', 'gone a@13']);
+    expect(countLists()).toBe(1);
+    const [request] = listWatches();
     const { timeoutSeconds, ...query } = request?.query ?? {};
     expect(query).toEqual({
       watch: 'true',
@@ -120,40 +120,40 @@ describe('a watch', () => {
     expect(server.requests[0]?.query).toEqual({ labelSelector: 'app=x', limit: '500' });
   });
 
-  it('resumes after the last event or bookmark when the server ends it', async () => {
+  test('resumes after the last event or bookmark when the server ends it', async () => {
     await start();
-    (await opened(1)).end(line('MODIFIED', object('a', 12)));
-    (await opened(2)).end(line('BOOKMARK', { metadata: { resourceVersion: '20' } }));
+    (await waitUntilOpened(1)).end(line('MODIFIED', object('a', 12)));
+    (await waitUntilOpened(2)).end(line('BOOKMARK', { metadata: { resourceVersion: '20' } }));
     // From a cache that lags.
-    (await opened(3)).end(line('BOOKMARK', { metadata: { resourceVersion: '15' } }));
-    await opened(4);
-    expect(watches().map(({ query }) => query['resourceVersion'])).toEqual(['10', '12', '20', '20']);
-    expect(lists()).toBe(1);
-    expect(await heard(2)).toEqual(['listed a@5', 'changed a@12']);
+    (await waitUntilOpened(3)).end(line('BOOKMARK', { metadata: { resourceVersion: '15' } }));
+    await waitUntilOpened(4);
+    expect(listWatches().map(({ query }) => query['resourceVersion'])).toEqual(['10', '12', '20', '20']);
+    expect(countLists()).toBe(1);
+    expect(await waitForEvents(2)).toEqual(['listed a@5', 'changed a@12']);
   });
 
-  it('resumes when the connection breaks in the middle of an event', async () => {
+  test('resumes when the connection breaks in the middle of an event', async () => {
     await start();
-    const first = await opened(1);
+    const first = await waitUntilOpened(1);
     const event = line('MODIFIED', { ...object('a', 12), data: 'é' });
     const bytes = Buffer.from(event + event.slice(0, 30));
     // Also in the middle of a character.
     const cut = bytes.indexOf('é') + 1;
     first.write(bytes.subarray(0, cut));
     await new Promise((resolve) => first.write(bytes.subarray(cut), resolve));
-    expect(await heard(2)).toEqual(['listed a@5', 'changed a@12']);
+    expect(await waitForEvents(2)).toEqual(['listed a@5', 'changed a@12']);
     first.socket?.resetAndDestroy();
-    (await opened(2)).write(line('MODIFIED', object('a', 13)));
-    expect(await heard(4)).toEqual([
+    (await waitUntilOpened(2)).write(line('MODIFIED', object('a', 13)));
+    expect(await waitForEvents(4)).toEqual([
       'listed a@5',
       'changed a@12',
       `failed unreachable: can't reach the API server at ${server.url} (watch configmaps): aborted (ECONNRESET)`,
       'changed a@13',
     ]);
-    expect(watches()[1]?.query['resourceVersion']).toBe('12');
+    expect(listWatches()[1]?.query['resourceVersion']).toBe('12');
   });
 
-  it.each<[string, (response: ServerResponse) => void]>([
+  test.each<[string, (response: ServerResponse) => void]>([
     ['an Expired event', (response) => response.end(line('ERROR', status(410, 'Expired')))],
     ['a Gone event', (response) => response.end(line('ERROR', { kind: 'Status', reason: 'Gone' }))],
     ['HTTP 410', (response) => answer(response, 410, status(410, 'Expired'))],
@@ -161,18 +161,18 @@ describe('a watch', () => {
     let first = true;
     server.handle = (request, response) => {
       if (request.query['watch'] === undefined) return answer(response, 200, listed);
-      if (!first) return opens(request, response);
+      if (!first) return openStream(request, response);
       first = false;
-      listed = listOf(30, object('b', 25));
+      listed = buildList(30, object('b', 25));
       end(response);
     };
     await start();
-    await opened(2);
-    expect(await heard(2)).toEqual(['listed a@5', 'listed b@25']);
-    expect(watches()[1]?.query['resourceVersion']).toBe('30');
+    await waitUntilOpened(2);
+    expect(await waitForEvents(2)).toEqual(['listed a@5', 'listed b@25']);
+    expect(listWatches()[1]?.query['resourceVersion']).toBe('30');
   });
 
-  it.each<[string, string, string]>([
+  test.each<[string, string, string]>([
     [
       'another error',
       line('ERROR', status(500, 'InternalError')),
@@ -186,55 +186,58 @@ describe('a watch', () => {
     ],
   ])('lists again after %s, and reports it', async (_what, sent, message) => {
     await start();
-    (await opened(1)).write(sent);
-    await opened(2);
-    expect(await heard(3)).toEqual(['listed a@5', `failed refused: ${message}`, 'listed a@5']);
+    (await waitUntilOpened(1)).write(sent);
+    await waitUntilOpened(2);
+    expect(await waitForEvents(3)).toEqual(['listed a@5', `failed refused: ${message}`, 'listed a@5']);
   });
 
-  it('reports an object that leaves the selector and matches it again', async () => {
+  test('reports an object that leaves the selector and matches it again', async () => {
     await start();
-    const first = await opened(1);
+    const first = await waitUntilOpened(1);
     first.write(line('DELETED', object('a', 13)) + line('ADDED', object('a', 14)));
-    expect(await heard(3)).toEqual(['listed a@5', 'gone a@13', 'changed a@14']);
+    expect(await waitForEvents(3)).toEqual(['listed a@5', 'gone a@13', 'changed a@14']);
   });
 
-  it('notices when it has stalled', async () => {
+  test('notices when it has stalled', async () => {
     await start({ ...QUICK, watchSeconds: [1, 1], overdueMs: 50 });
-    await opened(2);
-    expect(await heard(2)).toEqual(['listed a@5', 'failed timeout: the API server did not end a watch within 2 s']);
-    expect(watches()[0]?.query['timeoutSeconds']).toBe('1');
+    await waitUntilOpened(2);
+    expect(await waitForEvents(2)).toEqual([
+      'listed a@5',
+      'failed timeout: the API server did not end a watch within 2 s',
+    ]);
+    expect(listWatches()[0]?.query['timeoutSeconds']).toBe('1');
     await until('the dead one is closed', () => server.openConnections === 1);
   });
 
-  it('lists again from time to time', async () => {
+  test('lists again from time to time', async () => {
     server.handle = (request, response) => {
       if (request.query['watch'] === undefined) return answer(response, 200, listed);
-      opens(request, response);
+      openStream(request, response);
       setTimeout(() => response.end(), Number(request.query['timeoutSeconds']) * 1_000);
     };
     await start({ ...QUICK, relistMs: [100, 200] });
-    await opened(1);
-    listed = listOf(30);
-    expect(await heard(2)).toEqual(['listed a@5', 'listed']);
+    await waitUntilOpened(1);
+    listed = buildList(30);
+    expect(await waitForEvents(2)).toEqual(['listed a@5', 'listed']);
   });
 
-  it('keeps watching while a list fails', async () => {
+  test('keeps watching while a list fails', async () => {
     server.handle = (request, response) => {
-      if (request.query['watch'] !== undefined) return opens(request, response);
-      if (lists() > 1) return answer(response, 429, status(429, 'TooManyRequests'));
+      if (request.query['watch'] !== undefined) return openStream(request, response);
+      if (countLists() > 1) return answer(response, 429, status(429, 'TooManyRequests'));
       answer(response, 200, listed);
     };
     await start({ ...QUICK, relistMs: [0, 0], backoffMs: [1, 1_000] });
-    (await opened(1)).end();
-    (await opened(2)).write(line('MODIFIED', object('a', 12)));
-    expect(await heard(3)).toEqual([
+    (await waitUntilOpened(1)).end();
+    (await waitUntilOpened(2)).write(line('MODIFIED', object('a', 12)));
+    expect(await waitForEvents(3)).toEqual([
       'listed a@5',
       'failed refused: the API server refused to list configmaps with HTTP 429: TooManyRequests',
       'changed a@12',
     ]);
   });
 
-  it('waits longer each time while it fails', async () => {
+  test('waits longer each time while it fails', async () => {
     const waits: number[] = [];
     let last = 0;
     server.handle = (_request, response) => {
@@ -258,9 +261,9 @@ describe('a watch', () => {
     );
   });
 
-  it('resumes after the API server was down', async () => {
+  test('resumes after the API server was down', async () => {
     await start();
-    await opened(1);
+    await waitUntilOpened(1);
     await server.stop();
     await until('it fails', () => told.length > 3);
     stream = null;
@@ -268,27 +271,27 @@ describe('a watch', () => {
     await until('it follows again', () => stream !== null);
     told = [];
     (await until('a watch', () => stream ?? undefined)).write(line('MODIFIED', object('a', 12)));
-    expect(await heard(1)).toEqual(['changed a@12']);
-    expect(lists()).toBe(1);
+    expect(await waitForEvents(1)).toEqual(['changed a@12']);
+    expect(countLists()).toBe(1);
   });
 
-  it('continues when a listener throws', async () => {
-    await start(QUICK, { onChanged: failing });
-    const first = await opened(1);
+  test('continues when a listener throws', async () => {
+    await start(QUICK, { onChanged: fail });
+    const first = await waitUntilOpened(1);
     first.write(line('MODIFIED', object('a', 12)) + line('DELETED', object('a', 13)));
-    expect(await heard(3)).toEqual([
+    expect(await waitForEvents(3)).toEqual([
       'listed a@5',
       'failed refused: an event of a watch could not be used',
       'gone a@13',
     ]);
-    expect(watches()).toHaveLength(1);
+    expect(listWatches()).toHaveLength(1);
   });
 });
 
 describe('a watch that is stopped', () => {
-  it('reports nothing more and closes its connection', async () => {
+  test('reports nothing more and closes its connection', async () => {
     await start();
-    const first = await opened(1);
+    const first = await waitUntilOpened(1);
     stopWatch();
     stopWatch();
     first.write(line('MODIFIED', object('a', 12)));
@@ -296,21 +299,21 @@ describe('a watch that is stopped', () => {
     expect(told).toEqual(['listed a@5']);
   });
 
-  it('by a listener ends at once', async () => {
+  test('by a listener ends at once', async () => {
     await start(QUICK, {
       onChanged: (changed) => {
         events.onChanged(changed);
         stopWatch();
       },
     });
-    const first = await opened(1);
+    const first = await waitUntilOpened(1);
     first.write(line('MODIFIED', object('a', 12)) + line('MODIFIED', object('a', 13)));
     await until('the connection is closed', () => server.openConnections === 0);
     expect(told).toEqual(['listed a@5', 'changed a@12']);
   });
 
-  it('during its list aborts the list', async () => {
-    server.handle = silent;
+  test('during its list aborts the list', async () => {
+    server.handle = staySilent;
     await start();
     await until('it lists', () => server.requests.length === 1);
     stopWatch();
@@ -318,8 +321,8 @@ describe('a watch that is stopped', () => {
     expect(told).toEqual([]);
   });
 
-  it('by closing the client can’t be started again', async () => {
-    server.handle = answers(500, 'no');
+  test('by closing the client can’t be started again', async () => {
+    server.handle = answerWith(500, 'no');
     await start({ ...QUICK, backoffMs: [10_000, 10_000] });
     await until('it waits', () => told.length === 1);
     api.close();

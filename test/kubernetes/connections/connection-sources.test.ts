@@ -53,7 +53,7 @@ function client(change: Readonly<Record<string, string>>) {
   return secretObject('etcd-client', { ...data, ...change });
 }
 
-async function faultOf(members: Readonly<Record<string, unknown>>): Promise<string | undefined> {
+async function findFault(members: Readonly<Record<string, unknown>>): Promise<string | undefined> {
   const object = new FakeKubernetes(guardObject({ spec: { members } })).at('EtcdGuard', 'etcd');
   const { guard, problems } = parseGuard(object);
   if (guard === undefined) throw new Error(JSON.stringify(problems));
@@ -62,7 +62,7 @@ async function faultOf(members: Readonly<Record<string, unknown>>): Promise<stri
 
 describe('credentials from keys of several objects', () => {
   test('are used to connect, and each object is read once', async () => {
-    expect(await faultOf(MEMBERS)).toBeUndefined();
+    expect(await findFault(MEMBERS)).toBeUndefined();
     expect(made).toEqual([
       {
         tls: {
@@ -81,19 +81,19 @@ describe('credentials from keys of several objects', () => {
   });
 
   test('are used for the next request when one of the objects has changed', async () => {
-    await faultOf(MEMBERS);
-    await faultOf(MEMBERS);
+    await findFault(MEMBERS);
+    await findFault(MEMBERS);
     const authority = await CertificateAuthority.create('another');
     api.put(configMap({ binaryData: { 'bundle.crt': btoa(authority.cert) } }));
-    await faultOf(MEMBERS);
+    await findFault(MEMBERS);
     expect(made.map(({ tls }) => tls?.ca?.toString())).toEqual([ca, authority.cert]);
   });
 
   test('take the user from a Secret or from the EtcdGuard', async () => {
     const { password } = MEMBERS.auth;
     api.put(client({ user: 'kate\n' }));
-    await faultOf({ auth: { password, username: { name: 'etcd-client', key: 'user' } } });
-    await faultOf({ auth: { password, user: 'ann' } });
+    await findFault({ auth: { password, username: { name: 'etcd-client', key: 'user' } } });
+    await findFault({ auth: { password, user: 'ann' } });
     expect(made.map(({ auth }) => auth?.username)).toEqual(['kate', 'ann']);
   });
 
@@ -102,7 +102,7 @@ describe('credentials from keys of several objects', () => {
     [{ serverName: 'etcd' }, { ca: null, cert: null, key: null, serverName: 'etcd' }],
     [{ insecureSkipVerify: true }, { ca: null, cert: null, key: null, serverName: null, insecureSkipVerify: true }],
   ])('are not needed for TLS with %j', async (tls, settings) => {
-    expect(await faultOf({ tls })).toBeUndefined();
+    expect(await findFault({ tls })).toBeUndefined();
     expect(made).toEqual([{ tls: settings, auth: null }]);
     expect(api.calls).toEqual([]);
   });
@@ -161,7 +161,7 @@ describe('an unusable key is reported with its object', () => {
     ],
   ])('%s', async (_what, change, fault) => {
     change();
-    expect(await faultOf(MEMBERS)).toBe(fault);
+    expect(await findFault(MEMBERS)).toBe(fault);
     expect(made).toEqual([]);
   });
 
@@ -173,7 +173,7 @@ describe('an unusable key is reported with its object', () => {
       passphrase: 'x',
     });
     api.put(client({ 'key.pem': encrypted.toString() }));
-    expect(await faultOf(MEMBERS)).toBe(
+    expect(await findFault(MEMBERS)).toBe(
       `${CLIENT} (spec.members.tls.keySecret) has an unusable key.pem: it has a passphrase: store it without one`,
     );
   });

@@ -52,7 +52,7 @@ function guard(members: Readonly<Record<string, unknown>>, uid = 'g'): EtcdGuard
   return decoded.guard;
 }
 
-async function faultOf(members: Readonly<Record<string, unknown>>): Promise<string | undefined> {
+async function findFault(members: Readonly<Record<string, unknown>>): Promise<string | undefined> {
   return (await connections.connectTo(guard(members), 1_000)).failure;
 }
 
@@ -141,7 +141,7 @@ describe('an unusable Secret', () => {
   const title = 'Secret default/tls (spec.members.tls)';
 
   test('is reported when it is missing', async () => {
-    expect(await faultOf({ tls: { secretName: 'none' } })).toBe(
+    expect(await findFault({ tls: { secretName: 'none' } })).toBe(
       'Secret default/none (spec.members.tls) does not exist; it must have the keys ca.crt, tls.crt and tls.key',
     );
     expect(made).toEqual([]);
@@ -149,7 +149,7 @@ describe('an unusable Secret', () => {
 
   test('is reported when it can’t be read', async () => {
     api.fault = () => new ApiError('forbidden', 'missing permission "get" on "secrets"');
-    expect(await faultOf({ auth: AUTH })).toBe(
+    expect(await findFault({ auth: AUTH })).toBe(
       'Secret default/auth (spec.members.auth) can\'t be read: no permission "get" on it (deploy/webhook/components/secrets gives it to etcd-guard)',
     );
   });
@@ -161,7 +161,7 @@ describe('an unusable Secret', () => {
     [{ 'ca.crt': 'no PEM' }, 'has an unusable ca.crt: it holds no certificate'],
   ])('is reported when it has %j: %s', async (change, fault) => {
     api.put(secretObject('tls', { ...pem, ...change }));
-    expect(await faultOf({ tls: TLS })).toBe(`${title} ${fault}`);
+    expect(await findFault({ tls: TLS })).toBe(`${title} ${fault}`);
   });
 
   test('is reported without its content when it has invalid PEM or a mismatched key', async () => {
@@ -173,7 +173,7 @@ describe('an unusable Secret', () => {
       { 'tls.key': otherKey },
     ]) {
       api.put(secretObject('tls', { ...pem, ...change }));
-      const fault = await faultOf({ tls: TLS });
+      const fault = await findFault({ tls: TLS });
       expect(fault).toContain(`${title} has an unusable `);
       expect(fault).not.toContain('SECRET');
     }
@@ -186,13 +186,13 @@ describe('an unusable Secret', () => {
     [{ username: '\n', password: 'x' }, 'has a username that is empty'],
   ])('is reported when it has only %j: %s', async (data, fault) => {
     api.put(secretObject('auth', data));
-    expect(await faultOf({ auth: AUTH })).toBe(`Secret default/auth (spec.members.auth) ${fault}`);
+    expect(await findFault({ auth: AUTH })).toBe(`Secret default/auth (spec.members.auth) ${fault}`);
   });
 
   test('leaves the existing connection open for when it can be read again', async () => {
     await connections.connectTo(guard({ auth: AUTH }), 1_000);
     api.fault = () => new ApiError('timeout', 'slow');
-    await faultOf({ auth: AUTH });
+    await findFault({ auth: AUTH });
     api.fault = () => null;
     await connections.connectTo(guard({ auth: AUTH }), 1_000);
     expect(made.map(({ etcd }) => etcd.closed)).toEqual([0]);

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { truncateToBytes, buildEvent, generateEventName } from '../../../src/kubernetes/events/event-object.ts';
 import type { EventSeries } from '../../../src/kubernetes/events/event-object.ts';
 
@@ -19,20 +19,20 @@ const SERIES: EventSeries = {
 };
 
 describe('an Event', () => {
-  it('has a multi-line refusal on one line', () => {
+  test('has a multi-line refusal on one line', () => {
     const newEvent = { ...SERIES.newEvent, message: 'No.\nNext:\n  wait' };
     expect(buildEvent({ ...SERIES, newEvent }, 'host_1')).toMatchObject({
       message: 'No. Next: `wait`.',
     });
   });
 
-  it('leaves out a command that does not fit instead of truncating it', () => {
+  test('leaves out a command that does not fit instead of truncating it', () => {
     const message = `No.\nNext:\n  remove && ${'x'.repeat(1_024)} && add\n[3 voters]`;
     const newEvent = { ...SERIES.newEvent, message };
     expect(buildEvent({ ...SERIES, newEvent }, 'host_1')).toMatchObject({ message: 'No.' });
   });
 
-  it('about a pod has all fields set', () => {
+  test('about a pod has all fields set', () => {
     expect(buildEvent(SERIES, 'host_1')).toStrictEqual({
       apiVersion: 'v1',
       kind: 'Event',
@@ -57,7 +57,7 @@ describe('an Event', () => {
     });
   });
 
-  it('refers to an EtcdGuard by its API version, and omits an unknown uid', () => {
+  test('refers to an EtcdGuard by its API version, and omits an unknown uid', () => {
     const guard = { ...SERIES.involvedObject, kind: 'EtcdGuard' as const, name: 'etcd', uid: 'u' };
     expect(buildEvent({ ...SERIES, involvedObject: guard }, 'h')).toMatchObject({
       involvedObject: { apiVersion: 'etcd-guard.io/v1alpha1', kind: 'EtcdGuard', uid: 'u' },
@@ -66,20 +66,20 @@ describe('an Event', () => {
     expect(pod).not.toContain('"uid"');
   });
 
-  it('has a unique name', () => {
+  test('has a unique name', () => {
     const names = Array.from({ length: 100 }, () => generateEventName(SERIES.involvedObject));
     expect(new Set(names).size).toBe(100);
     expect(names[0]).toMatch(/^etcd-0\.[0-9a-f]{16}$/);
   });
 
-  it('has a valid name, however long the object’s name is', () => {
+  test('has a valid name, however long the object’s name is', () => {
     const name = `${'a'.repeat(198)}-.${'b'.repeat(53)}`;
     expect(generateEventName({ ...SERIES.involvedObject, name })).toMatch(/^a{198}\.[0-9a-f]{16}$/);
   });
 });
 
 describe('a message', () => {
-  it('is truncated by bytes, but never inside a character', () => {
+  test('is truncated by bytes, but never inside a character', () => {
     expect(truncateToBytes('short', 5)).toBe('short');
     expect(truncateToBytes('äöüäöü', 9)).toBe('äöü…');
     expect(truncateToBytes('äöüäöü', 10)).toBe('äöü…');
@@ -88,7 +88,7 @@ describe('a message', () => {
     expect(truncateToBytes('\ud83d', 8)).toBe('\ufffd');
   });
 
-  it('stays within its limit for any text', () => {
+  test('stays within its limit for any text', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'binary', maxLength: 30 }), fc.integer({ min: 3, max: 50 }), (text, most) => {
         const cut = truncateToBytes(text, most);

@@ -1,11 +1,11 @@
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import type { ObjectReference } from '../../../src/webhook/admission/guard-source.ts';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import { EventRecorder, MAX_PENDING } from '../../../src/kubernetes/events/events.ts';
 import { FakeKubernetes, type FakeApiFault } from '../../fakes/fake-kubernetes.ts';
-import { settled } from '../../concurrency/fake-clock.ts';
-import { fakeTimers } from '../../concurrency/fake-timers.ts';
+import { flushPromises } from '../../concurrency/fake-clock.ts';
+import { useFakeTimers } from '../../concurrency/fake-timers.ts';
 import { untypedResource } from '../../../src/kubernetes/api/resources.ts';
 
 const POD: ObjectReference = { kind: 'Pod', namespace: 'default', name: 'etcd-0', uid: 'p' };
@@ -13,14 +13,14 @@ const GUARD: ObjectReference = { kind: 'EtcdGuard', namespace: 'default', name: 
 const EPOCH_MS = Date.parse('2026-03-04T05:06:01Z');
 
 let api: FakeKubernetes;
-let clock: ReturnType<typeof fakeTimers>;
+let clock: ReturnType<typeof useFakeTimers>;
 let told: string[];
 let dropped: number;
 let events: EventRecorder;
 
 beforeEach(() => {
   api = new FakeKubernetes();
-  clock = fakeTimers(EPOCH_MS);
+  clock = useFakeTimers(EPOCH_MS);
   told = [];
   dropped = 0;
   events = replica('replica-1');
@@ -49,7 +49,7 @@ function newEvent(involvedObjects: readonly ObjectReference[], message = 'words'
   };
 }
 
-async function stored(): Promise<readonly Readonly<Record<string, unknown>>[]> {
+async function listStored(): Promise<readonly Readonly<Record<string, unknown>>[]> {
   const resource = untypedResource('/api/v1', 'events', 'default');
   const before = api.calls.length;
   const all = await api.list(resource, {}, 1_000);
@@ -57,29 +57,29 @@ async function stored(): Promise<readonly Readonly<Record<string, unknown>>[]> {
   return all;
 }
 
-function writes(): readonly string[] {
+function listWrites(): readonly string[] {
   return api.calls.map(({ verb }) => verb);
 }
 
 describe('Events', () => {
-  it('are written asynchronously, on every involved object', async () => {
+  test('are written asynchronously, on every involved object', async () => {
     events.recordEvent(newEvent([POD, GUARD]));
-    expect(writes()).toStrictEqual([]);
+    expect(listWrites()).toStrictEqual([]);
     await clock.advance(0);
-    expect(writes()).toStrictEqual(['create', 'create']);
-    expect(await stored()).toMatchObject([
+    expect(listWrites()).toStrictEqual(['create', 'create']);
+    expect(await listStored()).toMatchObject([
       { kind: 'Event', involvedObject: { kind: 'Pod', uid: 'p' }, count: 1 },
       { kind: 'Event', involvedObject: { kind: 'EtcdGuard', uid: 'g' }, count: 1 },
     ]);
   });
 
-  it('that repeat are merged into one, with a count and the last message, in few writes', async () => {
+  test('that repeat are merged into one, with a count and the last message, in few writes', async () => {
     for (let turn = 1; turn <= 500; turn += 1) {
       events.recordEvent(newEvent([POD], `try ${turn}`));
       await clock.advance(20);
     }
     await clock.advance(60_000);
-    expect(await stored()).toMatchObject([
+    expect(await listStored()).toMatchObject([
       {
         count: 500,
         message: 'try 500',
@@ -87,11 +87,11 @@ describe('Events', () => {
         lastTimestamp: '2026-03-04T05:06:10Z',
       },
     ]);
-    expect(writes()).toStrictEqual(['create', 'patch', 'patch']);
+    expect(listWrites()).toStrictEqual(['create', 'patch', 'patch']);
     expect(clock.timers).toBe(0);
   });
 
-  it('that keep repeating are written less and less often, and promptly again after a pause', async () => {
+  test('that keep repeating are written less and less often, and promptly again after a pause', async () => {
     const written: number[] = [];
     api.hold = (_, at) => void (at === 'start' && written.push(Math.round(clock.now() / 1_000)));
     for (let second = 0; second < 200; second += 1) {
@@ -107,20 +107,20 @@ describe('Events', () => {
     }
     expect(written).toStrictEqual([400, 405]);
     await clock.advance(60_000);
-    expect(await stored()).toMatchObject([{ count: 210 }]);
+    expect(await listStored()).toMatchObject([{ count: 210 }]);
   });
 
-  it('are kept separate by object, reason and type', async () => {
+  test('are kept separate by object, reason and type', async () => {
     events.recordEvent(newEvent([POD]));
     events.recordEvent({ ...newEvent([POD]), reason: 'QuorumLost' });
     events.recordEvent({ ...newEvent([POD]), type: 'Normal' });
     events.recordEvent(newEvent([{ ...POD, uid: 'its successor' }]));
     events.recordEvent(newEvent([{ ...POD, name: 'etcd-1' }]));
     await clock.advance(0);
-    expect(await stored()).toHaveLength(5);
+    expect(await listStored()).toHaveLength(5);
   });
 
-  it('are merged only with the last 1,024 series', async () => {
+  test('are merged only with the last 1,024 series', async () => {
     for (let at = 0; at < 1_025; at += 1) {
       events.recordEvent(newEvent([{ ...POD, name: `pod-${at}` }]));
       await clock.advance(0);
@@ -130,72 +130,72 @@ describe('Events', () => {
     events.recordEvent(newEvent([{ ...POD, name: 'pod-1' }]));
     events.recordEvent(newEvent([{ ...POD, name: 'pod-0' }]));
     await clock.advance(0);
-    expect(writes()).toStrictEqual(['patch', 'create']);
+    expect(listWrites()).toStrictEqual(['patch', 'create']);
   });
 
-  it('of two replicas are written separately', async () => {
+  test('of two replicas are written separately', async () => {
     const other = replica('replica-2');
     events.recordEvent(newEvent([POD]));
     other.recordEvent(newEvent([POD]));
     await clock.advance(0);
-    expect(await stored()).toHaveLength(2);
-    expect(writes()).toStrictEqual(['create', 'create']);
+    expect(await listStored()).toHaveLength(2);
+    expect(listWrites()).toStrictEqual(['create', 'create']);
   });
 
-  it('are created again when the API server has dropped them', async () => {
+  test('are created again when the API server has dropped them', async () => {
     events.recordEvent(newEvent([POD]));
     await clock.advance(10_000);
     api.fault = ({ verb }) => (verb === 'patch' ? new ApiError('not-found', 'forgotten') : null);
     events.recordEvent(newEvent([POD]));
     events.recordEvent(newEvent([POD]));
     await clock.advance(0);
-    expect(writes()).toStrictEqual(['create', 'patch', 'create']);
-    expect((await stored()).slice(1)).toMatchObject([{ count: 2, firstTimestamp: '2026-03-04T05:06:11Z' }]);
+    expect(listWrites()).toStrictEqual(['create', 'patch', 'create']);
+    expect((await listStored()).slice(1)).toMatchObject([{ count: 2, firstTimestamp: '2026-03-04T05:06:11Z' }]);
     expect(told).toStrictEqual([]);
   });
 
-  it('of 1,000 pods at once are written two at a time, and dropped beyond the queue limit', async () => {
+  test('of 1,000 pods at once are written two at a time, and dropped beyond the queue limit', async () => {
     let running = 0;
     let most = 0;
     api.hold = async (_, at) => {
       running += at === 'start' ? 1 : -1;
       most = Math.max(most, running);
       // Longer than it takes until the next begins.
-      await settled();
-      await settled();
+      await flushPromises();
+      await flushPromises();
     };
     for (let at = 0; at < 1_000; at += 1) {
       events.recordEvent(newEvent([{ ...POD, name: `pod-${at}`, uid: `${at}` }]));
     }
     await clock.advance(0);
-    await vi.waitFor(() => expect(writes()).toHaveLength(MAX_PENDING));
+    await vi.waitFor(() => expect(listWrites()).toHaveLength(MAX_PENDING));
     expect(most).toBe(2);
     expect(dropped).toBe(1_000 - MAX_PENDING);
   });
 });
 
-function fails(fault: FakeApiFault | null): void {
+function failWith(fault: FakeApiFault | null): void {
   api.fault = () => fault;
 }
 
 describe('writing Events to a failing API server', () => {
-  it('logs a refusal once, and tries again only for new Events', async () => {
-    fails(new ApiError('forbidden', 'missing permission "create" on "events"'));
+  test('logs a refusal once, and tries again only for new Events', async () => {
+    failWith(new ApiError('forbidden', 'missing permission "create" on "events"'));
     for (let turn = 0; turn < 1_000; turn += 1) {
       events.recordEvent(newEvent([POD]));
       await clock.advance(100);
     }
     expect(told).toStrictEqual(['failing: ApiError: missing permission "create" on "events"']);
-    expect(writes().length).toBeLessThan(10);
-    expect(dropped).toBe(writes().length);
-    fails(null);
+    expect(listWrites().length).toBeLessThan(10);
+    expect(dropped).toBe(listWrites().length);
+    failWith(null);
     events.recordEvent(newEvent([POD]));
     await clock.advance(60_000);
-    expect(await stored()).toMatchObject([{ count: 1_001 }]);
+    expect(await listStored()).toMatchObject([{ count: 1_001 }]);
     expect(told.slice(1)).toStrictEqual(['written again']);
   });
 
-  it('logs once a minute when writes fail and succeed in turn', async () => {
+  test('logs once a minute when writes fail and succeed in turn', async () => {
     let turn = 0;
     api.fault = () => ((turn += 1) % 2 === 0 ? null : new ApiError('invalid', 'no'));
     for (let at = 0; at < 100; at += 1) {
@@ -205,30 +205,30 @@ describe('writing Events to a failing API server', () => {
     expect(told).toStrictEqual(['failing: ApiError: no', 'written again', 'failing: ApiError: no', 'written again']);
   });
 
-  it('writes the Events once the API server is back', async () => {
-    fails(new ApiError('unreachable', "can't reach the API server"));
+  test('writes the Events once the API server is back', async () => {
+    failWith(new ApiError('unreachable', "can't reach the API server"));
     events.recordEvent(newEvent([POD, GUARD]));
     await clock.advance(20_000);
-    fails(null);
+    failWith(null);
     await clock.advance(60_000);
-    expect(await stored()).toMatchObject([{ count: 1 }, { count: 1 }]);
+    expect(await listStored()).toMatchObject([{ count: 1 }, { count: 1 }]);
     expect(told).toHaveLength(2);
     expect(dropped).toBe(0);
   });
 
-  it('gives up after ten attempts, and tries again for a new Event', async () => {
-    fails(new ApiError('unreachable', 'away'));
+  test('gives up after ten attempts, and tries again for a new Event', async () => {
+    failWith(new ApiError('unreachable', 'away'));
     events.recordEvent(newEvent([POD]));
     await clock.advance(1_000_000);
-    expect(writes()).toHaveLength(10);
+    expect(listWrites()).toHaveLength(10);
     expect([dropped, clock.timers]).toStrictEqual([1, 0]);
-    fails(null);
+    failWith(null);
     events.recordEvent(newEvent([POD]));
     await clock.advance(0);
-    expect(await stored()).toMatchObject([{ count: 2 }]);
+    expect(await listStored()).toMatchObject([{ count: 2 }]);
   });
 
-  it('leaves a single Event when the answer to a write was lost', async () => {
+  test('leaves a single Event when the answer to a write was lost', async () => {
     // The fake answers late by the real clock: here the loss itself is what matters.
     events.recordEvent(newEvent([POD]));
     api.hold = (_, at) => {
@@ -237,26 +237,26 @@ describe('writing Events to a failing API server', () => {
     await clock.advance(0);
     api.hold = () => undefined;
     await clock.advance(60_000);
-    expect(await stored()).toMatchObject([{ count: 1 }]);
-    expect(writes()).toStrictEqual(['create', 'create', 'patch']);
+    expect(await listStored()).toMatchObject([{ count: 1 }]);
+    expect(listWrites()).toStrictEqual(['create', 'create', 'patch']);
   });
 });
 
 describe('closing the recorder', () => {
-  it('writes the pending Events', async () => {
+  test('writes the pending Events', async () => {
     events.recordEvent(newEvent([POD]));
     await clock.advance(0);
     events.recordEvent(newEvent([POD, GUARD]));
     await events.close(2_000);
-    expect(await stored()).toMatchObject([{ count: 2 }, { count: 1 }]);
+    expect(await listStored()).toMatchObject([{ count: 2 }, { count: 1 }]);
     expect(clock.timers).toBe(0);
     events.recordEvent(newEvent([POD]));
     await clock.advance(60_000);
     expect(dropped).toBe(1);
-    expect(writes()).toHaveLength(3);
+    expect(listWrites()).toHaveLength(3);
   });
 
-  it('waits no longer than its timeout', async () => {
+  test('waits no longer than its timeout', async () => {
     api.hold = () => new Promise(() => undefined);
     events.recordEvent(newEvent([POD, GUARD]));
     let over = false;
@@ -268,13 +268,13 @@ describe('closing the recorder', () => {
     await closing;
   });
 
-  it('returns at once when nothing is pending, and does not retry failed writes', async () => {
+  test('returns at once when nothing is pending, and does not retry failed writes', async () => {
     await events.close(2_000);
     const other = replica('replica-2');
     api.fault = () => new ApiError('unreachable', 'away');
     other.recordEvent(newEvent([POD, GUARD]));
     await other.close(2_000);
-    expect(writes()).toStrictEqual(['create', 'create']);
+    expect(listWrites()).toStrictEqual(['create', 'create']);
     expect(dropped).toBe(2);
   });
 });

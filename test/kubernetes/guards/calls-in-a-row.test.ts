@@ -63,7 +63,7 @@ function putUserGuard(name: string, spec = {}, status = {}) {
   return api.put(guardObject({ name, spec, status: { ...statusWith(PODS), ...status } }));
 }
 
-function deleting(name: string): GuardedRequest {
+function deleteRequest(name: string): GuardedRequest {
   const pod = parsePodSnapshot(api.at('Pod', name));
   if (pod === null) throw new Error('a pod needs a name');
   return { ...deletion(name), pod };
@@ -90,10 +90,13 @@ describe('with an auto-made EtcdGuard, and API calls that take two seconds', () 
     expect(api.calls).toEqual([{ verb: 'get', plural: 'pods', name }]);
   });
 
-  test.each([eviction, deleting])('allows removing a follower after three sequential calls: %o', async (request) => {
-    expect(await review(request('etcd-1'))).toBe('allow Spared after 3');
-    expect(api.calls.filter(({ plural }) => plural === 'etcdguards')).toHaveLength(2);
-  });
+  test.each([eviction, deleteRequest])(
+    'allows removing a follower after three sequential calls: %o',
+    async (request) => {
+      expect(await review(request('etcd-1'))).toBe('allow Spared after 3');
+      expect(api.calls.filter(({ plural }) => plural === 'etcdguards')).toHaveLength(2);
+    },
+  );
 
   test('allows evicting a follower that the status does not list yet after four sequential calls', async () => {
     watched = [toCachedGuard(putAutoMadeGuard(['etcd-0']))];

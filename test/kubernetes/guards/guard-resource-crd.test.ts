@@ -3,36 +3,36 @@ import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { guardSpec } from '../../../src/kubernetes/guards/guard-resource-schema.ts';
 import { getField } from '../../../src/text/json.ts';
-import { fieldsOfCrd, manifest, undescribed } from '../../harness/crd-fields.ts';
+import { listCrdFields, readManifest, findUndescribed } from '../../harness/crd-fields.ts';
 import { INVALID_SPECS, VALID_MEMBERS } from './guard-resource-specs.ts';
 
-const crd = manifest('10-crd.yaml');
-const crdFields = fieldsOfCrd(crd);
+const crd = readManifest('10-crd.yaml');
+const crdFields = listCrdFields(crd);
 const rules = z.array(z.object({ rule: z.string(), message: z.string() }));
 
 /** What the CRD's rules for this field say against it; nothing if the spec has no such field. */
-function brokenRules(spec: object, field: string): readonly string[] {
+function listBrokenRules(spec: object, field: string): readonly string[] {
   const self = field
     .split('.')
     .slice(1)
     .reduce<unknown>((value, name) => getField(value, name), spec);
   if (self === undefined) return [];
-  return rulesOf(field)
+  return listRules(field)
     .filter(({ rule }) => evaluate(rule, { self }) !== true)
     .map(({ message }) => message);
 }
 
-function rulesOf(field: string): z.infer<typeof rules> {
+function listRules(field: string): z.infer<typeof rules> {
   return rules.parse(crdFields.get(field)?.['x-kubernetes-validations']);
 }
 
-function accepts(field: string, self: string): boolean {
-  return rulesOf(field).every(({ rule }) => evaluate(rule, { self }) === true);
+function isAccepted(field: string, self: string): boolean {
+  return listRules(field).every(({ rule }) => evaluate(rule, { self }) === true);
 }
 
 describe('the CRD', () => {
   test('describes every field', () => {
-    expect(undescribed(crdFields)).toEqual([]);
+    expect(findUndescribed(crdFields)).toEqual([]);
   });
 
   test.each([
@@ -47,7 +47,7 @@ describe('the CRD', () => {
     ['CONTROLLERS', false],
     ['group: ', false],
   ])('validates the handOff caller %s as accepted: %s', (self, taken) => {
-    expect(accepts('spec.policy.handOff[]', self)).toBe(taken);
+    expect(isAccepted('spec.policy.handOff[]', self)).toBe(taken);
   });
 
   test.each([
@@ -57,13 +57,13 @@ describe('the CRD', () => {
     ['controllers', false],
     ['group: ', false],
   ])('validates the exempt caller %s as accepted: %s', (self, taken) => {
-    expect(accepts('spec.policy.exempt[]', self)).toBe(taken);
+    expect(isAccepted('spec.policy.exempt[]', self)).toBe(taken);
   });
 
   test.each(INVALID_SPECS.filter(({ field }) => /members\.(tls|auth)(\.(ca|cert))?$/.test(field)))(
     'rejects $name with the same message as etcd-guard',
     ({ spec, field, problem }) => {
-      const message = brokenRules(spec, field);
+      const message = listBrokenRules(spec, field);
       expect(message).toHaveLength(1);
       expect(problem).toBe(`${field}: ${message[0]}`);
     },
@@ -71,7 +71,7 @@ describe('the CRD', () => {
 
   test.each(VALID_MEMBERS)('accepts members reached by $name', ({ members }) => {
     const fields = ['tls', 'tls.ca', 'tls.cert', 'auth'].map((field) => `spec.members.${field}`);
-    const broken = fields.flatMap((field) => brokenRules({ members }, field));
+    const broken = fields.flatMap((field) => listBrokenRules({ members }, field));
     expect(broken).toEqual([]);
     expect(guardSpec.safeParse({ selector: { matchLabels: { app: 'etcd' } }, members }).success).toBe(true);
   });
@@ -100,7 +100,7 @@ describe('the CRD', () => {
 test('the patch for old servers takes out all CEL rules and nothing else', () => {
   const patch = z
     .array(z.strictObject({ op: z.literal('remove'), path: z.string() }))
-    .parse(manifest('../overlays/webhook/legacy/crd-without-cel.yaml'));
+    .parse(readManifest('../overlays/webhook/legacy/crd-without-cel.yaml'));
   const paths: string[] = [];
   const visit = (value: unknown, path: string): void => {
     if (typeof value !== 'object' || value === null) return;

@@ -29,13 +29,13 @@ function odd(json: string): KubernetesObject {
   return parsed;
 }
 
-function decoded(content: Readonly<Record<string, unknown>>): EtcdGuard {
+function decode(content: Readonly<Record<string, unknown>>): EtcdGuard {
   const result = parseGuard(object(content));
-  if (result.guard === undefined) throw new Error(texts(result).join('\n'));
+  if (result.guard === undefined) throw new Error(listProblemTexts(result).join('\n'));
   return result.guard;
 }
 
-function texts({ problems = [] }: ParsedGuard): readonly string[] {
+function listProblemTexts({ problems = [] }: ParsedGuard): readonly string[] {
   return problems.map(({ path, message }) => (path === '' ? message : `${path}: ${message}`));
 }
 
@@ -72,19 +72,19 @@ describe('parsing an EtcdGuard', () => {
   });
 
   test('keeps every field of a full spec', () => {
-    const guard = decoded({ spec: FULL_SPEC });
+    const guard = decode({ spec: FULL_SPEC });
     expect(guard.spec).toEqual(FULL_SPEC);
     const policy: Policy = guard.spec.policy;
     expect(policy.maxRaftLag).toBe(1);
   });
 
   test('fills in the other defaults when the policy sets one field', () => {
-    const { spec } = decoded({ spec: { selector, policy: { handOff: [] } } });
+    const { spec } = decode({ spec: { selector, policy: { handOff: [] } } });
     expect(spec.policy).toEqual({ ...DEFAULT_SPEC.policy, handOff: [] });
   });
 
   test('accepts a list item without apiVersion and kind', () => {
-    expect(texts(parseGuard({ metadata, spec: { selector } }))).toEqual([]);
+    expect(listProblemTexts(parseGuard({ metadata, spec: { selector } }))).toEqual([]);
   });
 
   test('marks one that is being deleted as terminating', () => {
@@ -119,7 +119,7 @@ describe('parsing an EtcdGuard', () => {
         },
       ],
     };
-    const guard = decoded({
+    const guard = decode({
       spec: { selector },
       status: { ...shown, disruptedPods: { 'uid-1': entry } },
     });
@@ -132,13 +132,13 @@ describe('parsing an EtcdGuard', () => {
     ['the voters that an earlier version counted', { voters: 3 }, true],
     ['neither', { conditions: [], members: [] }, false],
   ])('tells whether a quorum was seen from a status with %s', (_, status, seen) => {
-    expect(decoded({ spec: { selector }, status })).toMatchObject({ hasSeenQuorum: seen });
+    expect(decode({ spec: { selector }, status })).toMatchObject({ hasSeenQuorum: seen });
   });
 });
 
 describe('parsing an EtcdGuard that the current CRD would reject', () => {
   test.each([...INVALID_SPECS, ...UNMEETABLE_SPECS])('reports $name', ({ spec, problem }) => {
-    expect(texts(parseGuard(object({ spec })))).toEqual([problem]);
+    expect(listProblemTexts(parseGuard(object({ spec })))).toEqual([problem]);
   });
 
   test('rejects another API version', () => {
@@ -146,12 +146,12 @@ describe('parsing an EtcdGuard that the current CRD would reject', () => {
       ...object({ spec: { selector } }),
       apiVersion: 'etcd-guard.io/v2',
     });
-    expect(texts(result)).toEqual(['apiVersion: must be etcd-guard.io/v1alpha1 (found "etcd-guard.io/v2")']);
+    expect(listProblemTexts(result)).toEqual(['apiVersion: must be etcd-guard.io/v1alpha1 (found "etcd-guard.io/v2")']);
   });
 
   test('ignores fields of a newer version inside a list, too', () => {
     const file = { configMap: 'hello', mountPath: '/etc/config', inInitContainers: true };
-    const guard = decoded({ spec: { selector, inject: { files: [{ ...file, mode: 420 }] } } });
+    const guard = decode({ spec: { selector, inject: { files: [{ ...file, mode: 420 }] } } });
     expect(guard.spec.inject?.files).toEqual([file]);
     expect(guard.ignoredFields).toEqual(['spec.inject.files[0].mode']);
   });
@@ -163,7 +163,7 @@ describe('parsing an EtcdGuard that the current CRD would reject', () => {
       policy: { spare: 1, pace: { perHour: 3 } },
       zones: ['a'],
     };
-    const guard = decoded({ spec });
+    const guard = decode({ spec });
     expect(guard.spec).toEqual({
       ...DEFAULT_SPEC,
       selector,
@@ -180,14 +180,14 @@ describe('parsing an EtcdGuard that the current CRD would reject', () => {
 
   test('rejects an unknown field in the selector, which might narrow it', () => {
     const result = parseGuard(object({ spec: { selector: { ...selector, matchFields: [] } } }));
-    expect(texts(result)).toEqual(['spec.selector.matchFields: unknown field']);
+    expect(listProblemTexts(result)).toEqual(['spec.selector.matchFields: unknown field']);
     expect(result).toMatchObject({ selector: null });
   });
 
   test('reports all problems at once, and still returns the selector', () => {
     const spec = { selector, policy: { leader: 'No', newer: 1 }, members: { port: -1 } };
     const result = parseGuard(object({ spec }));
-    expect(texts(result).toSorted()).toEqual([
+    expect(listProblemTexts(result).toSorted()).toEqual([
       'spec.members.port: must be at least 1 (found -1)',
       'spec.policy.leader: must be Deny or HandOff (found "No")',
     ]);
@@ -207,7 +207,7 @@ describe('parsing an EtcdGuard that the current CRD would reject', () => {
 
   test('does not quote an invalid Secret name', () => {
     const members = { auth: { secretName: 'hunter2!' } };
-    expect(texts(parseGuard(object({ spec: { selector, members } }))).join()).not.toMatch(/hunter2/);
+    expect(listProblemTexts(parseGuard(object({ spec: { selector, members } }))).join()).not.toMatch(/hunter2/);
   });
 
   test.each([
@@ -228,7 +228,7 @@ describe('parsing an EtcdGuard that the current CRD would reject', () => {
       ['spec: must be object (found "x")', 'status: must be object (found 7)'],
     ],
   ])('reports the problems of %s', (json, expected) => {
-    expect(texts(parseGuard(odd(json)))).toEqual(expected);
+    expect(listProblemTexts(parseGuard(odd(json)))).toEqual(expected);
   });
 });
 
@@ -257,19 +257,19 @@ describe('a status', () => {
   ])('is invalid when its ledger is %s, since an overlooked entry could cost a member', (...parts) => {
     const [, disruptedPods, problem] = parts;
     const result = parseGuard(object({ spec, status: { disruptedPods } }));
-    expect(texts(result)).toEqual([problem]);
+    expect(listProblemTexts(result)).toEqual([problem]);
     expect(result).toMatchObject({ selector });
   });
 
   test('may hold entries with reasons and fields that only another version knows', () => {
     const newer = { ...entry, reason: 'Rebalanced', zone: 'a' };
-    const guard = decoded({ spec, status: { disruptedPods: { a: newer } } });
+    const guard = decode({ spec, status: { disruptedPods: { a: newer } } });
     // What is left out here would be left out of the object by the next write.
     expect(guard.ledger).toEqual({ a: newer });
   });
 
   test('has the fields left out that another version writes in a different form', () => {
     const status = { leader: 'etcd-0', voters: 'three', members: [{ health: 'Great' }], term: 7 };
-    expect(decoded({ spec, status }).status).toEqual({ leader: 'etcd-0' });
+    expect(decode({ spec, status }).status).toEqual({ leader: 'etcd-0' });
   });
 });

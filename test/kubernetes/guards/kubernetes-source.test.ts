@@ -38,20 +38,20 @@ beforeEach(() => {
   vi.useFakeTimers({ now: NOW_MS });
   etcd = new FakeEtcd(PODS);
   api = new FakeKubernetes(guardObject(), ...PODS.map((pod) => podObject(pod)));
-  source = newSource();
+  source = createSource();
 });
 afterEach(() => {
   reader.close();
   vi.useRealTimers();
 });
 
-function newSource(connect = () => etcd): KubernetesSource {
+function createSource(connect = () => etcd): KubernetesSource {
   reader = new ClusterReader({ api, connect, nowMs: () => Date.now(), onView: () => undefined });
   return new KubernetesSource(reader);
 }
 
 /** The DELETE of a pod as the API server shows it. */
-function deleting(name: string, pod: PodOptions = {}, request: RequestOptions = {}): GuardedRequest {
+function deleteRequest(name: string, pod: PodOptions = {}, request: RequestOptions = {}): GuardedRequest {
   const snapshot = parsePodSnapshot(podObject(name, pod));
   if (snapshot === null) throw new Error('a pod needs a name');
   return { ...deletion(name, request), pod: snapshot };
@@ -70,12 +70,12 @@ async function judge(request: GuardedRequest): Promise<ReviewResult> {
   return judged;
 }
 
-async function verdictOn(request: GuardedRequest): Promise<string> {
+async function getVerdict(request: GuardedRequest): Promise<string> {
   const { verdict } = await judge(request);
   return `${verdict.kind} ${verdict.reason}`;
 }
 
-async function refusalOf(request: GuardedRequest): Promise<string> {
+async function getRefusal(request: GuardedRequest): Promise<string> {
   const { verdict } = await judge(request);
   return `${verdict.kind} ${verdict.reason}: ${verdict.message}`;
 }
@@ -84,18 +84,18 @@ async function read(request: GuardedRequest): Promise<GuardedTarget> {
   return source.read(request, 9_000);
 }
 
-function only<T>(items: readonly T[]): T {
+function getOnly<T>(items: readonly T[]): T {
   const [first, ...more] = items;
   if (first === undefined || more.length > 0) throw new Error(`${items.length} items`);
   return first;
 }
 
-function entries(): Readonly<Record<string, unknown>> {
+function readEntries(): Readonly<Record<string, unknown>> {
   return JSON.parse(JSON.stringify(api.at('EtcdGuard', 'etcd')['status'] ?? {})).disruptedPods ?? {};
 }
 
 const forbidden = new ApiError('forbidden', 'missing permission "get" on them');
-const failing = (plural: string, verb: FakeApiCall['verb'], error: ApiError | 'hangs') => {
+const failCalls = (plural: string, verb: FakeApiCall['verb'], error: ApiError | 'hangs') => {
   api.fault = (call) => (call.plural === plural && call.verb === verb ? error : null);
 };
 
@@ -105,7 +105,7 @@ describe('the order of reading', () => {
     const order: string[] = [];
     api.hold = ({ verb, plural }, at) => void (at === 'start' && order.push(`${verb} ${plural}`));
     etcd.hold = (call, at) => void (at === 'start' && order.push(call));
-    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
+    expect(await getVerdict(deleteRequest('etcd-1'))).toBe('allow Spared');
     expect(order).toEqual(['list etcdguards', 'get namespaces', 'list pods', 'ask', 'prove', 'replace etcdguards']);
   });
 
@@ -132,7 +132,7 @@ describe('the order of reading', () => {
       }
     };
     etcd.hold = () => void (open.size > 0 && overlaps.push('etcd'));
-    await verdictOn(eviction('etcd-1'));
+    await getVerdict(eviction('etcd-1'));
     expect(overlaps).toEqual([]);
   });
 });
@@ -144,14 +144,14 @@ describe('which pods are protected', () => {
       { key: 'canary', operator: 'DoesNotExist' },
     ];
     api.put(guardObject({ spec: { selector: { matchExpressions } } }));
-    expect((await read(deleting('etcd-1'))).clusters[0]?.pods.map(({ name }) => name)).toEqual(PODS);
+    expect((await read(deleteRequest('etcd-1'))).clusters[0]?.pods.map(({ name }) => name)).toEqual(PODS);
     const canary = { labels: { app: 'etcd', canary: 'yes' } };
-    expect(await verdictOn(deleting('etcd-1', canary))).toBe('allow NotGuarded');
+    expect(await getVerdict(deleteRequest('etcd-1', canary))).toBe('allow NotGuarded');
   });
 
   test('allows deleting a pod that nothing selects, with a warning if it looks like etcd', async () => {
     const labels = { 'app.kubernetes.io/name': 'etcd' };
-    const { verdict } = await judge(deleting('etcd-7', { labels }));
+    const { verdict } = await judge(deleteRequest('etcd-7', { labels }));
     expect([verdict.reason, verdict.warnings.length]).toEqual(['NotGuarded', 1]);
   });
 
@@ -160,33 +160,33 @@ describe('which pods are protected', () => {
       const guard = guardObject({ spec });
       const metadata = { ...guard.metadata, deletionTimestamp: '2026-03-04T05:06:07Z' };
       api.put({ ...guard, metadata });
-      expect(await verdictOn(deleting('etcd-0'))).toBe('allow NotGuarded');
+      expect(await getVerdict(deleteRequest('etcd-0'))).toBe('allow NotGuarded');
     }
   });
 
   test('refuses to delete a pod that two EtcdGuards select, and names both', async () => {
     api.put(guardObject({ name: 'twin' }));
-    const text = await refusalOf(deleting('etcd-1'));
+    const text = await getRefusal(deleteRequest('etcd-1'));
     expect(text).toMatch(/^deny AmbiguousGuard: .*default\/etcd, default\/twin/);
     expect(etcd.calls).toEqual([]);
   });
 
   test('refuses to delete a pod of an invalid EtcdGuard, and names the field', async () => {
     api.put(guardObject({ spec: { members: { port: 99_999 } } }));
-    expect(await refusalOf(deleting('etcd-1'))).toMatch(
+    expect(await getRefusal(deleteRequest('etcd-1'))).toMatch(
       /^deny Unverifiable: .*EtcdGuard default\/etcd is not valid: spec\.members\.port: must be at most 65535/,
     );
     const other = { labels: { app: 'web' } };
-    expect(await verdictOn(deleting('web-1', other))).toBe('allow NotGuarded');
+    expect(await getVerdict(deleteRequest('web-1', other))).toBe('allow NotGuarded');
   });
 
   test('protects whatever looks like etcd when the selector is invalid, unless another EtcdGuard selects it', async () => {
     api.put(guardObject({ spec: { selector: 'etcd' } }));
-    expect(await refusalOf(deleting('etcd-1'))).toMatch(/^deny Unverifiable: .*spec\.selector/);
+    expect(await getRefusal(deleteRequest('etcd-1'))).toMatch(/^deny Unverifiable: .*spec\.selector/);
     const other = { labels: { app: 'web' } };
-    expect(await verdictOn(deleting('web-1', other))).toBe('allow NotGuarded');
+    expect(await getVerdict(deleteRequest('web-1', other))).toBe('allow NotGuarded');
     api.put(guardObject({ name: 'valid' }));
-    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
+    expect(await getVerdict(deleteRequest('etcd-1'))).toBe('allow Spared');
   });
 });
 
@@ -198,35 +198,35 @@ function namespace(deletionTimestamp?: string) {
 describe('a namespace that is being deleted', () => {
   test('is not protected, since its pods may have to go before its EtcdGuards', async () => {
     api.put(namespace());
-    expect(await verdictOn(deleting('etcd-0'))).toBe('deny LeaderProtected');
+    expect(await getVerdict(deleteRequest('etcd-0'))).toBe('deny LeaderProtected');
     api.put(namespace('2026-01-01T00:00:00Z'));
-    for (const request of [deleting('etcd-0'), eviction('etcd-0')]) {
+    for (const request of [deleteRequest('etcd-0'), eviction('etcd-0')]) {
       const { verdict } = await judge(request);
       expect(verdict).toMatchObject({ kind: 'allow', reason: 'NotGuarded', warnings: [] });
     }
-    expect(entries()).toEqual({});
+    expect(readEntries()).toEqual({});
   });
 
   test('stays protected when the namespace can’t be read', async () => {
     api.put(namespace('2026-01-01T00:00:00Z'));
     for (const fault of [forbidden, 'hangs'] as const) {
-      failing('namespaces', 'get', fault);
-      expect(await verdictOn(deleting('etcd-0'))).toBe('deny LeaderProtected');
+      failCalls('namespaces', 'get', fault);
+      expect(await getVerdict(deleteRequest('etcd-0'))).toBe('deny LeaderProtected');
     }
   });
 });
 
 describe('an eviction', () => {
   test('of a pod that does not exist is allowed as NotGuarded', async () => {
-    expect(await verdictOn(eviction('etcd-9'))).toBe('allow NotGuarded');
+    expect(await getVerdict(eviction('etcd-9'))).toBe('allow NotGuarded');
   });
 
   test('judges the pod that is there now', async () => {
     api.put(podObject('etcd-1', { uid: 'second' }));
     const stale = { preconditionUid: 'uid-of-etcd-1' };
-    expect(await verdictOn(eviction('etcd-1', stale))).toBe('allow PreconditionStale');
-    expect(await verdictOn(eviction('etcd-1', { preconditionUid: 'second' }))).toBe('allow Spared');
-    expect(Object.keys(entries())).toEqual(['second']);
+    expect(await getVerdict(eviction('etcd-1', stale))).toBe('allow PreconditionStale');
+    expect(await getVerdict(eviction('etcd-1', { preconditionUid: 'second' }))).toBe('allow Spared');
+    expect(Object.keys(readEntries())).toEqual(['second']);
   });
 
   test('of a pod that is replaced while it is looked up judges the later one', async () => {
@@ -250,13 +250,13 @@ describe('a hand-off', () => {
 
   test.each([
     ['an eviction', {}, eviction('etcd-0')],
-    ['a controller', {}, deleting('etcd-0', {}, { user: { ...alice, name: CONTROLLER } })],
-    ['a user by name', { handOff: ['alice'] }, deleting('etcd-0', {}, { user: alice })],
-    ['a user by group', { handOff: ['group:dba'] }, deleting('etcd-0', {}, { user: alice })],
-    ['anybody', { leader: 'HandOff', handOff: [] }, deleting('etcd-0')],
+    ['a controller', {}, deleteRequest('etcd-0', {}, { user: { ...alice, name: CONTROLLER } })],
+    ['a user by name', { handOff: ['alice'] }, deleteRequest('etcd-0', {}, { user: alice })],
+    ['a user by group', { handOff: ['group:dba'] }, deleteRequest('etcd-0', {}, { user: alice })],
+    ['anybody', { leader: 'HandOff', handOff: [] }, deleteRequest('etcd-0')],
   ])('for %s goes to a member whose node is not cordoned', async (_, policy, request) => {
     api.put(guardObject({ spec: { policy } }));
-    expect(await verdictOn(request)).toBe('allow Spared');
+    expect(await getVerdict(request)).toBe('allow Spared');
     expect(etcd.moves).toEqual(['etcd-2']);
   });
 
@@ -270,34 +270,34 @@ describe('a hand-off', () => {
   test('avoids cordoned nodes even when the successors first need a proof', async () => {
     etcd.member('etcd-1').lagEntries = 5_000;
     etcd.member('etcd-2').lagEntries = 5_000;
-    expect(await verdictOn(eviction('etcd-0'))).toBe('allow Spared');
+    expect(await getVerdict(eviction('etcd-0'))).toBe('allow Spared');
     expect(etcd.moves).toEqual(['etcd-2']);
   });
 
   test.each(['hangs', forbidden] as const)('goes ahead when Nodes can’t be read: %s', async (fault) => {
-    failing('nodes', 'get', fault);
-    expect(await verdictOn(eviction('etcd-0'))).toBe('allow Spared');
+    failCalls('nodes', 'get', fault);
+    expect(await getVerdict(eviction('etcd-0'))).toBe('allow Spared');
     expect(etcd.moves).toEqual(['etcd-1']);
   });
 
   test('is refused, and nothing moves, when reading Nodes leaves no time', async () => {
-    failing('nodes', 'get', 'hangs');
+    failCalls('nodes', 'get', 'hangs');
     etcd.hold = (call, at) =>
       call === 'ask' && at === 'end' ? new Promise((resolve) => setTimeout(resolve, 9_000)) : undefined;
-    expect(await verdictOn(eviction('etcd-0'))).toMatch(/^deny /);
+    expect(await getVerdict(eviction('etcd-0'))).toMatch(/^deny /);
     expect(etcd.moves).toEqual([]);
-    expect(entries()).toEqual({});
+    expect(readEntries()).toEqual({});
   });
 
   test('reads a node only once when all pods run on it', async () => {
     for (const pod of PODS) api.put(podObject(pod, { spec: { nodeName: 'node-of-etcd-2' } }));
-    expect(await verdictOn(eviction('etcd-0'))).toBe('allow Spared');
+    expect(await getVerdict(eviction('etcd-0'))).toBe('allow Spared');
     expect(api.calls.filter(({ plural }) => plural === 'nodes')).toHaveLength(1);
   });
 
   test('by hand takes cordoned nodes into account too, whatever the policy', async () => {
     api.put(guardObject({ spec: { policy: { handOff: [] } } }));
-    const { withSuccessorFacts } = only((await read(eviction('etcd-0'))).clusters);
+    const { withSuccessorFacts } = getOnly((await read(eviction('etcd-0'))).clusters);
     const pods = await withSuccessorFacts?.(1_000);
     expect(pods?.map(({ cordoned }) => cordoned)).toEqual([false, true, false]);
   });
@@ -306,49 +306,49 @@ describe('a hand-off', () => {
 describe('a deletion', () => {
   test('judges the pod in the request, although a newer one has its name', async () => {
     api.put(podObject('etcd-1', { uid: 'second', annotations: { 'etcd-guard.io/break-glass': 'x' } }));
-    const found = await read(deleting('etcd-1'));
+    const found = await read(deleteRequest('etcd-1'));
     expect(found.target).toMatchObject({ uid: 'uid-of-etcd-1', breakGlass: null });
   });
 
   test('recognises its own ledger entry by uid, not by name', async () => {
-    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
-    const { reservations } = only((await read(deleting('etcd-1', { uid: 'older' }))).clusters);
+    expect(await getVerdict(deleteRequest('etcd-1'))).toBe('allow Spared');
+    const { reservations } = getOnly((await read(deleteRequest('etcd-1', { uid: 'older' }))).clusters);
     expect(reservations.map(({ pod, isForTarget }) => [pod, isForTarget])).toEqual([['etcd-1', false]]);
-    const again = only((await read(deleting('etcd-1'))).clusters);
+    const again = getOnly((await read(deleteRequest('etcd-1'))).clusters);
     expect(again.reservations.map(({ isForTarget }) => isForTarget)).toEqual([true]);
   });
 
   test('includes its pod among the pods even when the list no longer has it', async () => {
     api.remove('Pod', 'etcd-1');
-    const { pods } = only((await read(deleting('etcd-1'))).clusters);
+    const { pods } = getOnly((await read(deleteRequest('etcd-1'))).clusters);
     expect(pods.find(({ name }) => name === 'etcd-1')).toMatchObject({ address: null });
   });
 
   test('of a terminating pod is allowed whatever else fails', async () => {
     const terminating = { terminating: true };
     for (const plural of ['etcdguards', 'pods', 'secrets']) {
-      failing(plural, 'list', forbidden);
-      expect(await verdictOn(deleting('etcd-0', terminating))).toMatch(/^allow /);
+      failCalls(plural, 'list', forbidden);
+      expect(await getVerdict(deleteRequest('etcd-0', terminating))).toMatch(/^allow /);
     }
     api.fault = () => null;
     api.calls.length = 0;
-    expect(await verdictOn(deleting('etcd-0', terminating))).toBe('allow AlreadyGoing');
+    expect(await getVerdict(deleteRequest('etcd-0', terminating))).toBe('allow AlreadyGoing');
     expect(api.calls).toHaveLength(1);
   });
 
   test('with break-glass is allowed although pods and Secrets can’t be read', async () => {
     const annotations = { 'etcd-guard.io/break-glass': 'the disk is gone' };
-    failing('pods', 'list', forbidden);
-    expect(await verdictOn(deleting('etcd-0', { annotations }))).toBe('allow BreakGlass');
+    failCalls('pods', 'list', forbidden);
+    expect(await getVerdict(deleteRequest('etcd-0', { annotations }))).toBe('allow BreakGlass');
     api.fault = () => null;
     api.put(guardObject({ spec: { members: { auth: { secretName: 'none' } } } }));
-    expect(await verdictOn(deleting('etcd-0', { annotations }))).toBe('allow BreakGlass');
-    expect(Object.keys(entries())).toEqual(['uid-of-etcd-0']);
+    expect(await getVerdict(deleteRequest('etcd-0', { annotations }))).toBe('allow BreakGlass');
+    expect(Object.keys(readEntries())).toEqual(['uid-of-etcd-0']);
   });
 });
 
-async function target(pod: PodOptions = {}): Promise<TargetFacts> {
-  return (await read(deleting('etcd-2', pod))).target;
+async function readTarget(pod: PodOptions = {}): Promise<TargetFacts> {
+  return (await read(deleteRequest('etcd-2', pod))).target;
 }
 
 describe('KnownDown', () => {
@@ -363,21 +363,21 @@ describe('KnownDown', () => {
 
   test('applies on a Ready node, by the pod’s current status in the API server', async () => {
     etcd.start('etcd-1');
-    expect(await verdictOn(deleting('etcd-2'))).toBe('allow KnownDown');
+    expect(await getVerdict(deleteRequest('etcd-2'))).toBe('allow KnownDown');
     api.put(podObject('etcd-2'));
-    expect((await target({ status: waiting })).downCause).toBeNull();
+    expect((await readTarget({ status: waiting })).downCause).toBeNull();
   });
 
   test('does not apply when the node is not Ready, missing, slow to read or forbidden', async () => {
     api.put(nodeObject('node-of-etcd-2', { ready: false }));
-    expect((await target()).downCause).toBeNull();
+    expect((await readTarget()).downCause).toBeNull();
     api.remove('Node', 'node-of-etcd-2');
-    expect((await target()).downCause).toBeNull();
+    expect((await readTarget()).downCause).toBeNull();
     api.put(nodeObject('node-of-etcd-2'));
-    failing('nodes', 'get', forbidden);
-    expect((await target()).downCause).toBeNull();
-    failing('nodes', 'get', 'hangs');
-    const reading = target();
+    failCalls('nodes', 'get', forbidden);
+    expect((await readTarget()).downCause).toBeNull();
+    failCalls('nodes', 'get', 'hangs');
+    const reading = readTarget();
     await vi.advanceTimersByTimeAsync(3_000);
     expect((await reading).downCause).toBeNull();
   });
@@ -391,18 +391,18 @@ describe('KnownDown', () => {
     };
     api.put(podObject('etcd-2', lost));
     api.put(nodeObject('node-of-etcd-2', { ready: false }));
-    expect(await verdictOn(deleting('etcd-2', lost))).toBe('deny QuorumLost');
+    expect(await getVerdict(deleteRequest('etcd-2', lost))).toBe('deny QuorumLost');
     api.put(nodeObject('node-of-etcd-2', { ready: false, outOfService: true }));
-    expect(await verdictOn(deleting('etcd-2', lost))).toBe('allow KnownDown');
+    expect(await getVerdict(deleteRequest('etcd-2', lost))).toBe('allow KnownDown');
     // It is back, and the taint is still there.
     etcd.start('etcd-1');
     etcd.start('etcd-2');
-    etcd.lead('etcd-2');
-    expect(await verdictOn(deleting('etcd-2', lost))).toBe('deny LeaderProtected');
+    etcd.setLeader('etcd-2');
+    expect(await getVerdict(deleteRequest('etcd-2', lost))).toBe('deny LeaderProtected');
   });
 
   test('does not apply by the status of another pod with the same name', async () => {
-    expect((await target({ uid: 'older' })).downCause).toBeNull();
+    expect((await readTarget({ uid: 'older' })).downCause).toBeNull();
   });
 });
 
@@ -419,21 +419,21 @@ describe('a pod on a lost node, while etcd has no leader', () => {
   });
 
   test('may be deleted or evicted, and is reserved', async () => {
-    expect(await verdictOn(deleting('etcd-2', lost))).toBe('allow KnownDown');
-    expect(Object.keys(entries())).toEqual(['uid-of-etcd-2']);
-    expect(await verdictOn(eviction('etcd-2'))).toBe('allow KnownDown');
+    expect(await getVerdict(deleteRequest('etcd-2', lost))).toBe('allow KnownDown');
+    expect(Object.keys(readEntries())).toEqual(['uid-of-etcd-2']);
+    expect(await getVerdict(eviction('etcd-2'))).toBe('allow KnownDown');
   });
 
   test('may be deleted when only its config file says that the data is on the PVC', async () => {
     const configured = { spec: configFileSpec('etcd-2'), status };
     api.put(podObject('etcd-2', configured));
     api.put(configFileObject('/data/etcd'));
-    expect(await verdictOn(deleting('etcd-2', configured))).toBe('allow KnownDown');
+    expect(await getVerdict(deleteRequest('etcd-2', configured))).toBe('allow KnownDown');
   });
 
   test('is kept when its node can’t be read, and the denial says so', async () => {
-    failing('nodes', 'get', forbidden);
-    expect(await refusalOf(deleting('etcd-2', lost))).toMatch(
+    failCalls('nodes', 'get', forbidden);
+    expect(await getRefusal(deleteRequest('etcd-2', lost))).toMatch(
       /^deny QuorumLost: .*Its node node-of-etcd-2 could not be read.*Next: retry/s,
     );
   });
@@ -442,10 +442,10 @@ describe('a pod on a lost node, while etcd has no leader', () => {
     ['its node is Ready', () => api.put(nodeObject('node-of-etcd-2'))],
     ['it is Ready', () => api.put(podObject('etcd-2', { spec: lost.spec }))],
     ['its PVC is being deleted', () => api.put(claimObject('data-etcd-2', { terminating: true }))],
-    ['its PVC can’t be read', () => failing('persistentvolumeclaims', 'get', 'hangs')],
+    ['its PVC can’t be read', () => failCalls('persistentvolumeclaims', 'get', 'hangs')],
   ])('is kept when %s', async (_, change) => {
     change();
-    expect(await verdictOn(deleting('etcd-2', lost))).toMatch(/^deny /);
+    expect(await getVerdict(deleteRequest('etcd-2', lost))).toMatch(/^deny /);
   });
 });
 
@@ -475,7 +475,7 @@ async function place(configFile: string, ...mounts: readonly string[]) {
   const args = [`--config-file=${configFile}`, '--data-dir=/elsewhere'];
   const spec = { volumes, containers: [{ name: 'etcd', ports, args, volumeMounts }] };
   api.put(podObject('etcd-2', { spec, status: WAITING }));
-  return (await target({ spec, status: WAITING })).data;
+  return (await readTarget({ spec, status: WAITING })).data;
 }
 
 function configure(data: Readonly<Record<string, string>>): void {
@@ -484,12 +484,12 @@ function configure(data: Readonly<Record<string, string>>): void {
 }
 
 /** Why it can't be told, where the file is on that ConfigMap. */
-async function untold(file = '/etc/etcd/e.yaml'): Promise<unknown> {
+async function readUnknownData(file = '/etc/etcd/e.yaml'): Promise<unknown> {
   const data = await place(file, 'whole:/etc/etcd', 'claim:/var/etcd/data');
   return data.kind === 'unknown' ? data.why : data;
 }
 
-function unread(reason: string, file = '/etc/etcd/e.yaml'): string {
+function unreadableMessage(reason: string, file = '/etc/etcd/e.yaml'): string {
   return `its config file ${file} can't be read: ${reason}`;
 }
 
@@ -526,7 +526,7 @@ describe('the config file of a member that is down', () => {
     const record = (warning: Error): number => warnings.push(warning);
     process.on('warning', record);
     configure({ 'e.yaml': 'name: !secret one\ndata-dir: /var/etcd/data' });
-    const location = await untold();
+    const location = await readUnknownData();
     // Warnings are emitted on the next tick.
     await new Promise((resolve) => process.nextTick(resolve));
     process.off('warning', record);
@@ -534,27 +534,29 @@ describe('the config file of a member that is down', () => {
   });
 
   test('is named, with the cause, when it can’t be read', async () => {
-    expect(await untold('/host/e.yaml')).toBe(unread('it is not mounted from a ConfigMap', '/host/e.yaml'));
+    expect(await readUnknownData('/host/e.yaml')).toBe(
+      unreadableMessage('it is not mounted from a ConfigMap', '/host/e.yaml'),
+    );
     configure({ 'e.yaml': 'data-dir: [' });
-    expect(await untold()).toBe(unread('it is not YAML'));
+    expect(await readUnknownData()).toBe(unreadableMessage('it is not YAML'));
     configure({});
-    expect(await untold()).toBe(unread('ConfigMap etcd-config does not have it'));
+    expect(await readUnknownData()).toBe(unreadableMessage('ConfigMap etcd-config does not have it'));
     api.remove('ConfigMap', 'etcd-config');
-    expect(await untold()).toBe(unread('there is no ConfigMap etcd-config'));
-    failing('configmaps', 'get', forbidden);
-    expect(await untold()).toBe(unread('missing permission "get" on them'));
+    expect(await readUnknownData()).toBe(unreadableMessage('there is no ConfigMap etcd-config'));
+    failCalls('configmaps', 'get', forbidden);
+    expect(await readUnknownData()).toBe(unreadableMessage('missing permission "get" on them'));
   });
 
   test('is not trusted when several sources of its volume may provide it', async () => {
     expect(await place('/etc/etcd/e.yaml', 'two:/etc/etcd', 'claim:/var/etcd/data')).toEqual({
       kind: 'unknown',
-      why: unread('several sources of its volume may provide it'),
+      why: unreadableMessage('several sources of its volume may provide it'),
     });
   });
 
   test('is not read while the member runs', async () => {
     api.put(podObject('etcd-2'));
-    await target();
+    await readTarget();
     expect(api.calls.filter(({ plural }) => plural === 'configmaps')).toEqual([]);
   });
 
@@ -566,8 +568,8 @@ describe('the config file of a member that is down', () => {
     const spec = { volumes, containers: [{ name: 'etcd', args, volumeMounts }] };
     api = new FakeKubernetes(guardObject(), podObject('etcd-0', { spec }));
     configure({ 'e.yaml': CONFIG });
-    source = newSource();
-    expect(await refusalOf(eviction('etcd-0'))).toMatch(/^deny LeaderProtected: /);
+    source = createSource();
+    expect(await getRefusal(eviction('etcd-0'))).toMatch(/^deny LeaderProtected: /);
     api.put(guardObject({ spec: { policy: { quorum: 'Warn' } } }));
     expect((await judge(eviction('etcd-0'))).verdict).toMatchObject({
       kind: 'allow',
@@ -587,33 +589,33 @@ function putFormerFive(replicas: number | null, spec: Readonly<Record<string, un
 describe('an etcd that has had five voters, and has three', () => {
   test('still expects five while its StatefulSet has five replicas', async () => {
     putFormerFive(5);
-    expect(await refusalOf(deleting('etcd-1'))).toContain(
+    expect(await getRefusal(deleteRequest('etcd-1'))).toContain(
       'would keep 2 healthy voters and needs 3 for 5 expected voters.',
     );
     etcd.stop('etcd-2');
-    expect(await verdictOn(deleting('etcd-2'))).toBe('allow NothingToLose');
+    expect(await getVerdict(deleteRequest('etcd-2'))).toBe('allow NothingToLose');
   });
 
   test('can spare one after a scale-down, or when its StatefulSet can’t be read', async () => {
     putFormerFive(3);
-    expect(await verdictOn(deleting('etcd-1', {}, { dryRun: true }))).toBe('allow Spared');
+    expect(await getVerdict(deleteRequest('etcd-1', {}, { dryRun: true }))).toBe('allow Spared');
     putFormerFive(5);
-    failing('statefulsets', 'get', forbidden);
-    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
+    failCalls('statefulsets', 'get', forbidden);
+    expect(await getVerdict(deleteRequest('etcd-1'))).toBe('allow Spared');
   });
 
   test('expects the number in members.voters, whatever it had before', async () => {
     putFormerFive(5, { members: { voters: 3 } });
-    expect(await verdictOn(deleting('etcd-1', {}, { dryRun: true }))).toBe('allow Spared');
+    expect(await getVerdict(deleteRequest('etcd-1', {}, { dryRun: true }))).toBe('allow Spared');
     api.put(guardObject({ spec: { members: { voters: 5 } } }));
-    expect(await verdictOn(deleting('etcd-1'))).toBe('deny QuorumAtRisk');
+    expect(await getVerdict(deleteRequest('etcd-1'))).toBe('deny QuorumAtRisk');
     expect(api.calls.filter(({ plural }) => plural === 'statefulsets')).toEqual([]);
   });
 
   test('can spare one of three when it is only growing to five', async () => {
     putFormerFive(5);
     api.put(guardObject({ status: { voters: 3 } }));
-    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
+    expect(await getVerdict(deleteRequest('etcd-1'))).toBe('allow Spared');
   });
 });
 
@@ -623,15 +625,15 @@ describe('the pod of a Job that has the labels of its etcd', () => {
   test('may be deleted or evicted although etcd can’t be judged', async () => {
     api.put(podObject('backup-x', backup));
     for (const pod of PODS) etcd.stop(pod);
-    expect(await verdictOn(deleting('backup-x', backup))).toBe('allow NotGuarded');
-    expect(await verdictOn(eviction('backup-x'))).toBe('allow NotGuarded');
-    expect((await judge(deleting('backup-x', backup))).verdict.warnings).toEqual([]);
+    expect(await getVerdict(deleteRequest('backup-x', backup))).toBe('allow NotGuarded');
+    expect(await getVerdict(eviction('backup-x'))).toBe('allow NotGuarded');
+    expect((await judge(deleteRequest('backup-x', backup))).verdict.warnings).toEqual([]);
   });
 
   test('is not contacted as a member', async () => {
     api.put(podObject('backup-x', backup));
-    const { clusters } = await read(deleting('etcd-1'));
-    expect(only(clusters).endpoints.map(({ pod }) => pod)).toEqual(PODS);
+    const { clusters } = await read(deleteRequest('etcd-1'));
+    expect(getOnly(clusters).endpoints.map(({ pod }) => pod)).toEqual(PODS);
   });
 });
 
@@ -643,18 +645,18 @@ describe('an exempt caller', () => {
     api.put(guardObject({ spec: { policy: { exempt: [operator] } } }));
     const asked: string[] = [];
     etcd.hold = (call) => void asked.push(call);
-    expect(await verdictOn(deleting('etcd-1', {}, { user }))).toBe('allow ExemptCaller');
+    expect(await getVerdict(deleteRequest('etcd-1', {}, { user }))).toBe('allow ExemptCaller');
     expect(asked).toEqual([]);
-    expect(await verdictOn(deleting('etcd-2'))).toBe('deny QuorumAtRisk');
-    expect(await verdictOn(eviction('etcd-2', { user }))).toBe('allow ExemptCaller');
-    expect(entries()).toMatchObject({
+    expect(await getVerdict(deleteRequest('etcd-2'))).toBe('deny QuorumAtRisk');
+    expect(await getVerdict(eviction('etcd-2', { user }))).toBe('allow ExemptCaller');
+    expect(readEntries()).toMatchObject({
       'uid-of-etcd-1': { reason: 'ExemptCaller', by: operator },
       'uid-of-etcd-2': { reason: 'ExemptCaller', by: operator },
     });
   });
 
   test('does not exist by default', async () => {
-    expect(await verdictOn(deleting('etcd-0', {}, { user }))).toBe('deny LeaderProtected');
+    expect(await getVerdict(deleteRequest('etcd-0', {}, { user }))).toBe('deny LeaderProtected');
   });
 });
 
@@ -668,30 +670,30 @@ describe('a suspended EtcdGuard', () => {
     suspend(true);
     const asked: string[] = [];
     etcd.hold = (call) => void asked.push(call);
-    expect(await verdictOn(deleting('etcd-0'))).toBe('allow Suspended');
-    expect(await verdictOn(eviction('etcd-1'))).toBe('allow Suspended');
+    expect(await getVerdict(deleteRequest('etcd-0'))).toBe('allow Suspended');
+    expect(await getVerdict(eviction('etcd-1'))).toBe('allow Suspended');
     expect(asked).toEqual([]);
-    expect(entries()).toEqual({});
+    expect(readEntries()).toEqual({});
     suspend(false);
-    expect(await verdictOn(deleting('etcd-0'))).toBe('deny LeaderProtected');
+    expect(await getVerdict(deleteRequest('etcd-0'))).toBe('deny LeaderProtected');
   });
 
   test('allows a deletion although its pods can’t be read', async () => {
     suspend(true);
-    failing('pods', 'list', forbidden);
-    expect(await verdictOn(deleting('etcd-0'))).toBe('allow Suspended');
+    failCalls('pods', 'list', forbidden);
+    expect(await getVerdict(deleteRequest('etcd-0'))).toBe('allow Suspended');
   });
 
   test('does not override another EtcdGuard that selects the pod too', async () => {
     suspend(true);
     api.put(guardObject({ name: 'twin' }));
-    expect(await verdictOn(deleting('etcd-0'))).toBe('deny AmbiguousGuard');
+    expect(await getVerdict(deleteRequest('etcd-0'))).toBe('deny AmbiguousGuard');
   });
 
   test('allows evicting the leader at once when it is suspended during the hand-off', async () => {
     etcd.hold = (call, at) => void (call === 'moveLeader' && at === 'start' && suspend(true));
-    expect(await verdictOn(eviction('etcd-0'))).toBe('allow Suspended');
-    expect(await verdictOn(deleting('etcd-2'))).toBe('allow Suspended');
+    expect(await getVerdict(eviction('etcd-0'))).toBe('allow Suspended');
+    expect(await getVerdict(deleteRequest('etcd-2'))).toBe('allow Suspended');
   });
 });
 
@@ -722,8 +724,8 @@ test.each([
     uid: kind,
   }));
   api.put({ ...guard, metadata: { ...guard.metadata, labels, ownerReferences } });
-  const request = deleting('etcd-0', { owner: 'etcd-0', ownerKind: 'KvMember' });
-  expect(await verdictOn({ ...request, user: { name, groups: [] } })).toBe(verdict);
+  const request = deleteRequest('etcd-0', { owner: 'etcd-0', ownerKind: 'KvMember' });
+  expect(await getVerdict({ ...request, user: { name, groups: [] } })).toBe(verdict);
 });
 
 describe('with shutdown: Allow, the leader of a StatefulSet', () => {
@@ -746,12 +748,12 @@ describe('with shutdown: Allow, the leader of a StatefulSet', () => {
   ])('%s', async (_, replicas, metadata, verdict) => {
     const set = statefulSetObject('etcd', replicas);
     api.put({ ...set, metadata: { ...set.metadata, ...metadata } });
-    expect(await verdictOn(deleting('etcd-0', owned))).toBe(verdict);
+    expect(await getVerdict(deleteRequest('etcd-0', owned))).toBe(verdict);
   });
 
   test('is kept when the StatefulSet can’t be read', async () => {
-    failing('statefulsets', 'get', forbidden);
-    expect(await verdictOn(deleting('etcd-0', owned))).toBe('deny LeaderProtected');
+    failCalls('statefulsets', 'get', forbidden);
+    expect(await getVerdict(deleteRequest('etcd-0', owned))).toBe('deny LeaderProtected');
   });
 
   test('is kept when the StatefulSet is of another API group, or the pod has none', async () => {
@@ -759,7 +761,7 @@ describe('with shutdown: Allow, the leader of a StatefulSet', () => {
     const pod = podObject('etcd-0');
     const metadata = { ...pod.metadata, ownerReferences: [{ ...owner, name: 'etcd' }] };
     api.put({ ...pod, metadata });
-    expect(await verdictOn(deleting('etcd-0'))).toBe('deny LeaderProtected');
+    expect(await getVerdict(deleteRequest('etcd-0'))).toBe('deny LeaderProtected');
     expect((await read(eviction('etcd-0'))).target.shutDown).toBeUndefined();
   });
 });
@@ -773,7 +775,7 @@ describe('the advice about a voter without a pod', () => {
 
   test('is to remove it when its ordinal is at or above the replicas', async () => {
     api.put(statefulSetObject('etcd', 2));
-    expect(await refusalOf(deleting('etcd-1', owned))).toMatch(
+    expect(await getRefusal(deleteRequest('etcd-1', owned))).toMatch(
       /\nNext: remove etcd-2 from etcd:\n {2}kubectl .* etcdctl .*member remove a3\n/,
     );
   });
@@ -783,7 +785,7 @@ describe('the advice about a voter without a pod', () => {
     for (const pod of ['etcd-0', 'etcd-1']) api.put(podObject(pod, { ...owned, spec }));
     api.put(statefulSetObject('etcd', 2));
     api.put(guardObject({ spec: { members: { tls: { insecureSkipVerify: true } } } }));
-    expect(await refusalOf(deleting('etcd-1', { ...owned, spec }))).toMatch(
+    expect(await getRefusal(deleteRequest('etcd-1', { ...owned, spec }))).toMatch(
       /etcdctl --endpoints=URL --cacert=FILE .*member remove a3\n/,
     );
   });
@@ -791,16 +793,16 @@ describe('the advice about a voter without a pod', () => {
   test('is to wait when its StatefulSet will make a pod, or can’t be read', async () => {
     const advice = 'Next: wait for the pod of etcd-2';
     api.put(statefulSetObject('etcd', 3));
-    expect(await refusalOf(deleting('etcd-1', owned))).toContain(advice);
+    expect(await getRefusal(deleteRequest('etcd-1', owned))).toContain(advice);
     api.put(statefulSetObject('etcd', 2));
-    failing('statefulsets', 'get', forbidden);
-    expect(await refusalOf(deleting('etcd-1', owned))).toContain(advice);
+    failCalls('statefulsets', 'get', forbidden);
+    expect(await getRefusal(deleteRequest('etcd-1', owned))).toContain(advice);
   });
 
   test('is not to wait when its StatefulSet recreates all pods', async () => {
     const spec = { replicas: 3, updateStrategy: { type: 'Recreate' } };
     api.put({ ...statefulSetObject('etcd', 3), spec });
-    expect(await refusalOf(deleting('etcd-1', owned))).toContain('Next: replace one pod at a time');
+    expect(await getRefusal(deleteRequest('etcd-1', owned))).toContain('Next: replace one pod at a time');
   });
 });
 
@@ -830,14 +832,16 @@ describe('with updateStrategy: Recreate', () => {
   ])('lets the controller delete all pods at once, %s it has written its status', async (_, seen) => {
     putRecreatingSet('Allow', seen);
     for (const pod of PODS) api.put(claimObject(`data-${pod}`));
-    const requests = PODS.map((pod) => deleting(pod, { ...podOfRevision('old'), spec: claimingSpec(pod) }, CONTROLLER));
-    expect(await Promise.all(requests.map(verdictOn))).toEqual(PODS.map(() => 'allow Suspended'));
+    const requests = PODS.map((pod) =>
+      deleteRequest(pod, { ...podOfRevision('old'), spec: claimingSpec(pod) }, CONTROLLER),
+    );
+    expect(await Promise.all(requests.map(getVerdict))).toEqual(PODS.map(() => 'allow Suspended'));
   });
 
   test('a leader whose data would be lost with its pod is judged as usual', async () => {
     putRecreatingSet('Allow', 2);
     const spec = { ...claimingSpec('etcd-0'), volumes: [{ name: 'data', emptyDir: {} }] };
-    expect(await verdictOn(deleting('etcd-0', { ...podOfRevision('old'), spec }))).toBe('deny LeaderProtected');
+    expect(await getVerdict(deleteRequest('etcd-0', { ...podOfRevision('old'), spec }))).toBe('deny LeaderProtected');
   });
 
   test.each([
@@ -849,7 +853,7 @@ describe('with updateStrategy: Recreate', () => {
     api.put(claimObject('data-etcd-0'));
     if (dataDir !== null) api.put(configFileObject(dataDir));
     const pod = { ...podOfRevision('old'), spec: configFileSpec('etcd-0') };
-    expect(await verdictOn(deleting('etcd-0', pod))).toBe(verdict);
+    expect(await getVerdict(deleteRequest('etcd-0', pod))).toBe(verdict);
   });
 
   test.each([
@@ -862,7 +866,7 @@ describe('with updateStrategy: Recreate', () => {
     arrange();
     api.put(claimObject('data-etcd-0'));
     const pod = { ...podOfRevision(revision), spec: claimingSpec('etcd-0') };
-    expect(await verdictOn(deleting('etcd-0', pod, request))).toBe('deny LeaderProtected');
+    expect(await getVerdict(deleteRequest('etcd-0', pod, request))).toBe('deny LeaderProtected');
   });
 });
 
@@ -885,12 +889,12 @@ describe('with quorum: Warn, a silent pod whose data is on a PVC', () => {
   ])('that is the only pod, with the status %o, gets %s', async (status, verdict) => {
     setUp(status);
     for (const name of PODS.slice(1)) api.remove('Pod', name);
-    expect(await verdictOn(deleting('etcd-0', pod))).toBe(verdict);
+    expect(await getVerdict(deleteRequest('etcd-0', pod))).toBe(verdict);
   });
 
   test('is kept when there are pods that the status does not list yet', async () => {
     setUp({ voters: 1 });
-    expect(await verdictOn(deleting('etcd-0', pod))).toBe('deny Unverifiable');
+    expect(await getVerdict(deleteRequest('etcd-0', pod))).toBe('deny Unverifiable');
   });
 });
 
@@ -900,7 +904,7 @@ describe('when the API server fails', () => {
     [eviction('etcd-1'), 'etcdguards', 'list'],
     [eviction('etcd-1'), 'pods', 'get'],
   ] as const)('refuses when it can’t find out what is protected (%#)', async (request, plural, verb) => {
-    failing(plural, verb, forbidden);
+    failCalls(plural, verb, forbidden);
     const error = await read(request).catch((caught: unknown) => caught);
     expect(error).toBeInstanceOf(GuardSourceError);
     expect(error).toMatchObject({
@@ -910,142 +914,144 @@ describe('when the API server fails', () => {
   });
 
   test('refuses everything when the CustomResourceDefinition is missing', async () => {
-    failing('etcdguards', 'list', new ApiError('not-found', 'it is not served'));
-    await expect(read(deleting('etcd-1'))).rejects.toThrow(
+    failCalls('etcdguards', 'list', new ApiError('not-found', 'it is not served'));
+    await expect(read(deleteRequest('etcd-1'))).rejects.toThrow(
       'it is not served. Next: install the CustomResourceDefinition, or delete the webhook configuration if you are removing etcd-guard.',
     );
   });
 
   test('gives up on a hanging read before the request’s deadline', async () => {
-    failing('etcdguards', 'list', 'hangs');
+    failCalls('etcdguards', 'list', 'hangs');
     const reading = source.read(deletion('etcd-1'), 1_000).catch((caught: unknown) => caught);
     await vi.advanceTimersByTimeAsync(950);
     expect(await reading).toBeInstanceOf(GuardSourceError);
   });
 
   test('answers Unverifiable when pods can’t be read, and keeps all ledger entries', async () => {
-    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
-    const before = entries();
+    expect(await getVerdict(deleteRequest('etcd-1'))).toBe('allow Spared');
+    const before = readEntries();
     const selector = { matchLabels: { app: 'etcd' } };
     const spec = { selector, policy: { unknown: 'Allow' } };
     api.change('EtcdGuard', 'etcd', (guard) => ({ ...guard, spec }));
-    failing('pods', 'list', new ApiError('timeout', 'it did not answer'));
-    expect(await verdictOn(deleting('etcd-2'))).toBe('allow Unverifiable');
-    expect(entries()).toEqual(before);
-    const { message } = (await judge(deleting('etcd-2'))).verdict;
+    failCalls('pods', 'list', new ApiError('timeout', 'it did not answer'));
+    expect(await getVerdict(deleteRequest('etcd-2'))).toBe('allow Unverifiable');
+    expect(readEntries()).toEqual(before);
+    const { message } = (await judge(deleteRequest('etcd-2'))).verdict;
     expect(message).toContain("its pods can't be read: it did not answer");
     api.change('EtcdGuard', 'etcd', (guard) => ({ ...guard, spec: { selector } }));
-    expect(await refusalOf(deleting('etcd-2'))).toContain(
+    expect(await getRefusal(deleteRequest('etcd-2'))).toContain(
       "its pods can't be read: it did not answer.\nNext: retry.\nOverride",
     );
-    failing('pods', 'list', forbidden);
-    expect(await refusalOf(deleting('etcd-2'))).toContain('Next: fix that, then retry.\nOverride');
+    failCalls('pods', 'list', forbidden);
+    expect(await getRefusal(deleteRequest('etcd-2'))).toContain('Next: fix that, then retry.\nOverride');
   });
 
   test('answers Unverifiable when a Secret can’t be read, so that a drain keeps retrying', async () => {
     api.put(guardObject({ spec: { members: { tls: { secretName: 'tls' } } } }));
-    failing('secrets', 'get', forbidden);
-    expect(await refusalOf(eviction('etcd-1'))).toMatch(
+    failCalls('secrets', 'get', forbidden);
+    expect(await getRefusal(eviction('etcd-1'))).toMatch(
       /^deny Unverifiable: .*Secret default\/tls \(spec\.members\.tls\) can't be read: no permission "get" on it \(deploy/,
     );
   });
 
   test('names a missing Secret, and allows the deletion once it exists', async () => {
     api.put(guardObject({ spec: { members: { auth: { secretName: 'auth' } } } }));
-    expect(await refusalOf(deleting('etcd-1'))).toContain('Secret default/auth (spec.members.auth) does not exist');
+    expect(await getRefusal(deleteRequest('etcd-1'))).toContain(
+      'Secret default/auth (spec.members.auth) does not exist',
+    );
     api.put(secretObject('auth', { username: 'root', password: 'secret\n' }));
-    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
+    expect(await getVerdict(deleteRequest('etcd-1'))).toBe('allow Spared');
   });
 
   test('answers Unverifiable when the ledger can’t be written', async () => {
-    failing('etcdguards', 'replace', forbidden);
-    expect(await refusalOf(deleting('etcd-1'))).toMatch(/^deny Unverifiable: .*no reservation/);
+    failCalls('etcdguards', 'replace', forbidden);
+    expect(await getRefusal(deleteRequest('etcd-1'))).toMatch(/^deny Unverifiable: .*no reservation/);
   });
 });
 
 describe('the ledger', () => {
   test('is not written in a dry run', async () => {
-    for (const request of [deleting('etcd-1', {}, { dryRun: true }), eviction('etcd-0', { dryRun: true })]) {
-      expect(await verdictOn(request)).toBe('allow Spared');
+    for (const request of [deleteRequest('etcd-1', {}, { dryRun: true }), eviction('etcd-0', { dryRun: true })]) {
+      expect(await getVerdict(request)).toBe('allow Spared');
     }
-    expect(entries()).toEqual({});
+    expect(readEntries()).toEqual({});
     expect(etcd.moves).toEqual([]);
   });
 
   test('blocks another deletion until the reserved pod has been replaced', async () => {
-    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
-    expect(await verdictOn(deleting('etcd-2'))).toBe('deny QuorumAtRisk');
+    expect(await getVerdict(deleteRequest('etcd-1'))).toBe('allow Spared');
+    expect(await getVerdict(deleteRequest('etcd-2'))).toBe('deny QuorumAtRisk');
     api.put(podObject('etcd-1', { terminating: true }));
-    expect(await verdictOn(deleting('etcd-2'))).toBe('deny QuorumAtRisk');
+    expect(await getVerdict(deleteRequest('etcd-2'))).toBe('deny QuorumAtRisk');
     api.put(podObject('etcd-1', { uid: 'second' }));
-    expect(await verdictOn(deleting('etcd-2'))).toBe('allow Spared');
-    expect(Object.keys(entries())).toEqual(['uid-of-etcd-2']);
+    expect(await getVerdict(deleteRequest('etcd-2'))).toBe('allow Spared');
+    expect(Object.keys(readEntries())).toEqual(['uid-of-etcd-2']);
   });
 
   test('blocks another deletion for at most 120 s', async () => {
-    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
+    expect(await getVerdict(deleteRequest('etcd-1'))).toBe('allow Spared');
     vi.setSystemTime(NOW_MS + 119_000);
-    expect(await verdictOn(deleting('etcd-2'))).toBe('deny QuorumAtRisk');
+    expect(await getVerdict(deleteRequest('etcd-2'))).toBe('deny QuorumAtRisk');
     vi.setSystemTime(NOW_MS + 121_000);
-    expect(await verdictOn(deleting('etcd-2'))).toBe('allow Spared');
+    expect(await getVerdict(deleteRequest('etcd-2'))).toBe('allow Spared');
   });
 
   test('still counts an entry that expires while the pods are read, since its pod may go just then', async () => {
-    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
+    expect(await getVerdict(deleteRequest('etcd-1'))).toBe('allow Spared');
     vi.setSystemTime(NOW_MS + 119_990);
     api.hold = ({ plural }, at) => {
       // The pod has been read as it was, and is on its way by the time the reading ends.
       if (plural === 'pods' && at === 'end') vi.setSystemTime(NOW_MS + 121_000);
     };
-    expect(await verdictOn(deleting('etcd-2'))).toBe('deny QuorumAtRisk');
+    expect(await getVerdict(deleteRequest('etcd-2'))).toBe('deny QuorumAtRisk');
   });
 
   test('lets any replica allow the same deletion again without rewriting its entry', async () => {
-    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
-    const before = entries();
+    expect(await getVerdict(deleteRequest('etcd-1'))).toBe('allow Spared');
+    const before = readEntries();
     reader.close();
-    source = newSource();
+    source = createSource();
     vi.setSystemTime(NOW_MS + 50_000);
-    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
-    expect(entries()).toEqual(before);
+    expect(await getVerdict(deleteRequest('etcd-1'))).toBe('allow Spared');
+    expect(readEntries()).toEqual(before);
     vi.setSystemTime(NOW_MS + 75_000);
-    expect(await refusalOf(deleting('etcd-1'))).toMatch(/QuorumAtRisk: .*allowed 75 s ago/);
+    expect(await getRefusal(deleteRequest('etcd-1'))).toMatch(/QuorumAtRisk: .*allowed 75 s ago/);
   });
 
   test('is written again when an entry ends between the decision and its answer', async () => {
-    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
+    expect(await getVerdict(deleteRequest('etcd-1'))).toBe('allow Spared');
     api.hold = ({ verb, plural }, at) => {
       if (verb !== 'get' || plural !== 'etcdguards' || at !== 'start') return;
       api.hold = () => undefined;
       api.change('EtcdGuard', 'etcd', (guard) => ({ ...guard, status: {} }));
     };
-    expect(await verdictOn(deleting('etcd-1'))).toBe('allow Spared');
-    expect(Object.keys(entries())).toEqual(['uid-of-etcd-1']);
+    expect(await getVerdict(deleteRequest('etcd-1'))).toBe('allow Spared');
+    expect(Object.keys(readEntries())).toEqual(['uid-of-etcd-1']);
   });
 
   test('is not needed when the EtcdGuard is deleted before the write: the pod is NotGuarded', async () => {
     api.hold = ({ verb }, at) => {
       if (verb === 'replace' && at === 'start') api.remove('EtcdGuard', 'etcd');
     };
-    expect(await verdictOn(deleting('etcd-1'))).toBe('allow NotGuarded');
+    expect(await getVerdict(deleteRequest('etcd-1'))).toBe('allow NotGuarded');
   });
 
   test('makes the second of two simultaneous reviews decide again', async () => {
-    const both = await Promise.all([verdictOn(deleting('etcd-1')), verdictOn(deleting('etcd-2'))]);
+    const both = await Promise.all([getVerdict(deleteRequest('etcd-1')), getVerdict(deleteRequest('etcd-2'))]);
     expect(both.sort()).toEqual(['allow Spared', 'deny QuorumAtRisk']);
   });
 
   test('has its entry released when a hand-off fails', async () => {
     etcd.whenMoved = 'fails';
-    expect(await verdictOn(eviction('etcd-0'))).toBe('deny LeaderProtected');
-    expect(entries()).toEqual({});
+    expect(await getVerdict(eviction('etcd-0'))).toBe('deny LeaderProtected');
+    expect(readEntries()).toEqual({});
   });
 });
 
 test('does not connect to etcd for a pod that no EtcdGuard selects', async () => {
   const connect = vi.fn<() => FakeEtcd>(() => etcd);
   reader.close();
-  const lazy = newSource(connect);
+  const lazy = createSource(connect);
   await lazy.read(deletion('web-1', { metadata: { labels: { app: 'web' } } }), 1_000);
   expect(connect).not.toHaveBeenCalled();
 });
@@ -1056,8 +1062,8 @@ describe('the advice of a denial', () => {
     const env = [{ name: 'ETCD_FORCE_NEW_CLUSTER', value: 'true' }];
     const pod = { spec: { containers: [{ name: 'etcd', env }] } };
     api = new FakeKubernetes(guardObject(), podObject('etcd-0', pod));
-    source = newSource();
-    expect(await refusalOf(deleting('etcd-0', pod))).toMatch(
+    source = createSource();
+    expect(await getRefusal(deleteRequest('etcd-0', pod))).toMatch(
       /Next: add no members yet: etcd-0 runs with --force-new-cluster.*restart the pod first.*\nOverride/,
     );
   });
@@ -1083,7 +1089,7 @@ describe('the advice of a denial', () => {
       const containerStatuses = [{ name: 'etcd', state: { waiting: { reason: 'ImagePullBackOff' } } }];
       api.put(podObject('etcd-0', { owner: 'etcd', labels, status: { containerStatuses } }));
       etcd.stop('etcd-0');
-      const refusal = await refusalOf(deleting('etcd-2'));
+      const refusal = await getRefusal(deleteRequest('etcd-2'));
       expect(refusal).toMatch(/^deny QuorumAtRisk: .*ImagePullBackOff/);
       expect(/Next: if the new template fixes etcd-0.*\n {2}(.*)/.exec(refusal)?.[1]).toBe(command);
     },
@@ -1091,7 +1097,9 @@ describe('the advice of a denial', () => {
 
   test('is not to replace a member whose PVC could not be read', async () => {
     api.put(podObject('etcd-1', { spec: claimingSpec('etcd-1') }));
-    failing('persistentvolumeclaims', 'get', new ApiError('timeout', 'late'));
-    expect(await refusalOf(deleting('etcd-2'))).toMatch(/the PVC of etcd-1 can't be read\.\n.*\nNext: retry once/);
+    failCalls('persistentvolumeclaims', 'get', new ApiError('timeout', 'late'));
+    expect(await getRefusal(deleteRequest('etcd-2'))).toMatch(
+      /the PVC of etcd-1 can't be read\.\n.*\nNext: retry once/,
+    );
   });
 });

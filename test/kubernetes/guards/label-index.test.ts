@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { LabelIndex } from '../../../src/kubernetes/guards/label-index.ts';
 import { matchesLabels } from '../../../src/kubernetes/guards/label-selector.ts';
 import { anyLabels, validSelectors } from './selectors.ts';
 
-it('selects the same objects as a pass over all of them', () => {
+test('selects the same objects as a pass over all of them', () => {
   fc.assert(
     fc.property(fc.array(anyLabels), fc.array(validSelectors), (labelSets, selectors) => {
       const objects = labelSets.map((labels) => ({ metadata: { labels } }));
@@ -18,7 +18,7 @@ it('selects the same objects as a pass over all of them', () => {
   );
 });
 
-it('reads the labels of an object once for each key, however many selectors there are', () => {
+test('reads the labels of an object once for each key, however many selectors there are', () => {
   let reads = 0;
   const pods = Array.from({ length: 1_000 }, (_, at) => ({
     get metadata() {

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import {
   findContradictoryKey,
   mayOverlap,
@@ -25,7 +25,7 @@ describe('matchLabels', () => {
     { matchLabels: { empty: '' }, matches: true },
     { matchLabels: { constructor: 'Object' }, matches: false },
   ];
-  it.each(cases)('$matchLabels: $matches', ({ matchLabels, matches }) => {
+  test.each(cases)('$matchLabels: $matches', ({ matchLabels, matches }) => {
     expect(matchesLabels({ matchLabels }, labels)).toBe(matches);
   });
 });
@@ -45,11 +45,11 @@ describe('matchExpressions', () => {
     { key: 'app', operator: 'DoesNotExist', matches: false },
     { key: '__proto__', operator: 'DoesNotExist', matches: true },
   ];
-  it.each(cases)('$key $operator $values: $matches', ({ matches, ...requirement }) => {
+  test.each(cases)('$key $operator $values: $matches', ({ matches, ...requirement }) => {
     expect(matchesLabels({ matchExpressions: [requirement] }, labels)).toBe(matches);
   });
 
-  it('must all match, together with matchLabels', () => {
+  test('must all match, together with matchLabels', () => {
     const exists: LabelRequirement = { key: 'tier', operator: 'Exists' };
     const absent: LabelRequirement = { key: 'missing', operator: 'Exists' };
     const matchLabels = { app: 'etcd' };
@@ -59,7 +59,7 @@ describe('matchExpressions', () => {
   });
 });
 
-it('an empty selector matches every pod', () => {
+test('an empty selector matches every pod', () => {
   expect(matchesLabels({}, labels)).toBe(true);
   expect(matchesLabels({}, {})).toBe(true);
 });
@@ -71,7 +71,7 @@ describe('a contradiction', () => {
     { key: 'app', operator: 'NotIn', values: ['web', 'etcd'] },
     { key: 'app', operator: 'DoesNotExist' },
   ];
-  it.each(impossible)('is found between app=etcd and $operator $values', (requirement) => {
+  test.each(impossible)('is found between app=etcd and $operator $values', (requirement) => {
     expect(findContradictoryKey({ ...etcd, matchExpressions: [requirement] })).toBe('app');
   });
 
@@ -81,11 +81,11 @@ describe('a contradiction', () => {
     { key: 'app', operator: 'Exists' },
     { key: 'tier', operator: 'DoesNotExist' },
   ];
-  it.each(possible)('is not found between app=etcd and $key $operator $values', (requirement) => {
+  test.each(possible)('is not found between app=etcd and $key $operator $values', (requirement) => {
     expect(findContradictoryKey({ ...etcd, matchExpressions: [requirement] })).toBeNull();
   });
 
-  it('is found among expressions alone, allowing for a pod without the label', () => {
+  test('is found among expressions alone, allowing for a pod without the label', () => {
     const exists: LabelRequirement = { key: 'app', operator: 'Exists' };
     const missing: LabelRequirement = { key: 'app', operator: 'DoesNotExist' };
     const other: LabelRequirement = { key: 'app', operator: 'NotIn', values: ['a', 'x'] };
@@ -99,7 +99,7 @@ describe('a contradiction', () => {
 describe('two selectors', () => {
   const etcd = { matchLabels: { app: 'etcd' } };
 
-  it.each<[string, LabelSelector]>([
+  test.each<[string, LabelSelector]>([
     ['the same', etcd],
     ['another label', { matchLabels: { tier: 'db' } }],
     ['nothing', {}],
@@ -108,7 +108,7 @@ describe('two selectors', () => {
     expect(mayOverlap(etcd, other)).toBe(true);
   });
 
-  it.each<[string, LabelSelector]>([
+  test.each<[string, LabelSelector]>([
     ['another value', { matchLabels: { app: 'other' } }],
     ['no such label', { matchExpressions: [{ key: 'app', operator: 'DoesNotExist' }] }],
     ['any other value', { matchExpressions: [{ key: 'app', operator: 'NotIn', values: ['etcd'] }] }],
@@ -117,7 +117,7 @@ describe('two selectors', () => {
   });
 });
 
-it.each<[LabelSelector, string]>([
+test.each<[LabelSelector, string]>([
   [{ matchLabels: { app: 'etcd', 'a.io/tier': '' } }, 'app=etcd,a.io/tier='],
   [{ matchExpressions: [{ key: 'app', operator: 'In', values: ['a', 'b'] }] }, 'app in (a,b)'],
   [{ matchExpressions: [{ key: 'app', operator: 'NotIn', values: ['a'] }] }, 'app notin (a)'],
@@ -149,7 +149,7 @@ const anyLabels = fc.dictionary(
   fc.constantFrom('etcd', 'web', ''),
 );
 
-it('a valid selector matches the same pods after it is formatted for the API server', async () => {
+test('a valid selector matches the same pods after it is formatted for the API server', async () => {
   const pods = untypedResource('/api/v1', 'pods', 'default');
   await fc.assert(
     fc.asyncProperty(selectors, anyLabels, async (selector, given) => {

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
 import { reviewPodRequest } from '../../../src/webhook/admission/review.ts';
 import type { GuardedRequest } from '../../../src/webhook/admission/request.ts';
@@ -13,7 +13,7 @@ import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts'
 import { KubernetesSource } from '../../../src/kubernetes/guards/kubernetes-source.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
-import { guardObject, ipOf, podObject, statusWith } from '../../fakes/kubernetes-objects.ts';
+import { guardObject, getIp, podObject, statusWith } from '../../fakes/kubernetes-objects.ts';
 import { Interleaving, moves, type Moves } from '../../fakes/interleaving.ts';
 import { deletion, eviction } from '../../fakes/requests.ts';
 
@@ -69,8 +69,8 @@ class Replica {
       resolve('crashed');
     };
     const reader = new ClusterReader({
-      api: this.#mortal(api),
-      connect: () => this.#mortal(etcd),
+      api: this.#makeCrashable(api),
+      connect: () => this.#makeCrashable(etcd),
       nowMs: this.nowMs,
       onView: () => undefined,
     });
@@ -82,17 +82,17 @@ class Replica {
   readonly nowMs = (): number => Date.now() + this.skewMs;
 
   /** What was sent arrives, but nobody is there to hear of it or to send anything more. */
-  #mortal<T extends object>(port: T): T {
+  #makeCrashable<T extends object>(port: T): T {
     return new Proxy(port, {
       get: (target, name) => {
         const method: unknown = Reflect.get(target, name);
         if (typeof method !== 'function') return method;
         return async (...args: unknown[]): Promise<unknown> => {
-          if (this.#dead) return forever();
+          if (this.#dead) return waitForever();
           try {
             return await Reflect.apply(method, target, args);
           } finally {
-            if (this.#dead) await forever();
+            if (this.#dead) await waitForever();
           }
         };
       },
@@ -129,7 +129,7 @@ class World {
       return 'loses its answer';
     };
     this.#readBy = named ? 'name' : 'list';
-    this.#replicas = [0, skewMs].map((skew) => this.#replica(skew));
+    this.#replicas = [0, skewMs].map((skew) => this.#createReplica(skew));
   }
 
   /** Returns all that went wrong. */
@@ -163,11 +163,11 @@ class World {
     }
   }
 
-  #replica(skewMs: number): Replica {
+  #createReplica(skewMs: number): Replica {
     return new Replica(this.api, this.etcd, { skewMs, readBy: this.#readBy });
   }
 
-  #podAt(index: number): string {
+  #getPodAt(index: number): string {
     return `etcd-${index % this.#pods.length}`;
   }
 
@@ -176,17 +176,17 @@ class World {
     if (old === undefined) return;
     this.#steps.log(`replica ${index} crashes`);
     old.crash();
-    this.#replicas[index] = this.#replica(old.skewMs);
+    this.#replicas[index] = this.#createReplica(old.skewMs);
   }
 
   async #review({ kind, member, replica: index, startMs, goMs }: Review): Promise<void> {
-    await passing(startMs);
-    const pod = this.#podAt(member);
+    await sleep(startMs);
+    const pod = this.#getPodAt(member);
     const object = this.api.find('Pod', pod);
     const replica = this.#replicas[index];
     if (object === null || replica === undefined) return;
     const { uid } = object.metadata;
-    const request = kind === 'delete' ? deletionOf(object) : eviction(pod);
+    const request = kind === 'delete' ? buildDeletion(object) : eviction(pod);
     const deadline = createDeadline(TIMEOUT_MS, monotonicMs(), monotonicMs);
     const context = { guards: replica.source, nowMs: replica.nowMs };
     const judged = Promise.resolve(reviewPodRequest(request, context, deadline)).catch(() => null);
@@ -194,16 +194,16 @@ class World {
     if (result === null || result === 'crashed') return;
     const { verdict } = result;
     this.#steps.log(`${kind} ${pod} at ${index}: ${verdict.kind} ${verdict.reason}`);
-    if (verdict.kind === 'allow' && verdict.reason !== 'AlreadyGoing') await this.#letGo(pod, uid, goMs);
+    if (verdict.kind === 'allow' && verdict.reason !== 'AlreadyGoing') await this.#removePod(pod, uid, goMs);
   }
 
   /** The API server deletes the pod that it showed, unless something behind the webhook takes too long. */
-  async #letGo(pod: string, uid: string, goMs: number): Promise<void> {
+  async #removePod(pod: string, uid: string, goMs: number): Promise<void> {
     if (!this.#isThere(pod, uid)) return;
     const untilMs = Date.now() + REQUEST_MS;
     this.#going.set(uid, untilMs);
     this.#check();
-    await passing(goMs);
+    await sleep(goMs);
     await this.#steps.step(`delete ${pod}`);
     if (Date.now() > untilMs || !this.#isThere(pod, uid)) return;
     // A pod is terminating before its process ends, and a new one of its name begins without an IP.
@@ -217,7 +217,7 @@ class World {
     this.api.put(podObject(pod, { uid: next, ip: null }));
     await this.#steps.step(`start ${pod}`);
     this.etcd.start(pod);
-    this.api.put(podObject(pod, { uid: next, ip: ipOf(pod) }));
+    this.api.put(podObject(pod, { uid: next, ip: getIp(pod) }));
     this.#steps.log(`${pod} is back`);
   }
 
@@ -227,7 +227,7 @@ class World {
   }
 
   /** Whose members are down, are stopping, or may be deleted at any moment. */
-  #gone(): ReadonlySet<string> {
+  #listGone(): ReadonlySet<string> {
     const gone = this.#pods.filter((pod) => {
       const { metadata } = this.api.at('Pod', pod);
       if (metadata.deletionTimestamp !== undefined || !this.etcd.member(pod).running) return true;
@@ -237,16 +237,16 @@ class World {
   }
 
   #check(): void {
-    const gone = this.#gone();
-    if (this.#pods.length - gone.size < getQuorumSize(this.#pods.length)) this.#steps.fault('too many go');
-    if (gone.has(this.etcd.leader ?? '')) this.#steps.fault('the leader goes');
-    const candidates = this.#candidates();
+    const gone = this.#listGone();
+    if (this.#pods.length - gone.size < getQuorumSize(this.#pods.length)) this.#steps.recordFault('too many go');
+    if (gone.has(this.etcd.leader ?? '')) this.#steps.recordFault('the leader goes');
+    const candidates = this.#listCandidates();
     const lost = this.etcd.members.filter(({ id, pod }) => candidates.has(id) && gone.has(pod));
-    if (lost.length > 0) this.#steps.fault('a candidate goes');
+    if (lost.length > 0) this.#steps.recordFault('a candidate goes');
   }
 
   /** Of hand-offs whose entry lives by any replica's clock. */
-  #candidates(): ReadonlySet<string> {
+  #listCandidates(): ReadonlySet<string> {
     const ledger = parseGuard(this.api.at('EtcdGuard', 'etcd')).guard?.ledger ?? {};
     const living = Object.entries(ledger).filter(
       ([uid, { pod, time }]) => this.#isThere(pod, uid) && Date.now() - Date.parse(time) < 100_000,
@@ -255,23 +255,23 @@ class World {
   }
 }
 
-function deletionOf(object: unknown): GuardedRequest {
+function buildDeletion(object: unknown): GuardedRequest {
   const pod = parsePodSnapshot(object);
   if (pod === null) throw new Error('a pod needs a name');
   return { ...deletion(pod.name), pod };
 }
 
-function passing(ms: number): Promise<void> | void {
+function sleep(ms: number): Promise<void> | void {
   return ms === 0 ? undefined : new Promise((resolve) => void setTimeout(resolve, ms));
 }
 
-function forever(): Promise<never> {
+function waitForever(): Promise<never> {
   return new Promise(() => undefined);
 }
 
 const replica = fc.nat({ max: 1 });
 const anyMember = fc.oneof({ arbitrary: fc.nat({ max: 2 }), weight: 2 }, fc.nat({ max: 4 }));
-const reviewOf = (member: fc.Arbitrary<number>): fc.Arbitrary<Review> =>
+const buildReview = (member: fc.Arbitrary<number>): fc.Arbitrary<Review> =>
   fc.record({
     kind: fc.constantFrom('delete' as const, 'evict' as const),
     member,
@@ -279,7 +279,7 @@ const reviewOf = (member: fc.Arbitrary<number>): fc.Arbitrary<Review> =>
     startMs: fc.constantFrom(0, 0, 100, 400, 1_100),
     goMs: fc.constantFrom(0, 0, 500, 2_000),
   });
-const reviews: fc.Arbitrary<Action> = reviewOf(anyMember);
+const reviews: fc.Arbitrary<Action> = buildReview(anyMember);
 const disturbances: readonly fc.Arbitrary<Action>[] = [
   moves,
   fc.record({ kind: fc.constant('crash'), replica }),
@@ -295,14 +295,14 @@ const script = fc.array(fc.oneof({ arbitrary: reviews, weight: 7 }, ...disturban
 });
 /** The leader asked for again and again, by both replicas, while its hand-off goes wrong. */
 const contested: fc.Arbitrary<Action[]> = fc.array(
-  fc.oneof({ arbitrary: reviewOf(fc.constant(0)), weight: 3 }, { arbitrary: reviews, weight: 2 }),
+  fc.oneof({ arbitrary: buildReview(fc.constant(0)), weight: 3 }, { arbitrary: reviews, weight: 2 }),
   { minLength: 3, maxLength: 10, size: 'max' },
 );
 const sizes = fc.constantFrom(3, 3, 5);
 const skews = fc.constantFrom(0, -10_000, 10_000);
 
 describe('two replicas, in any order of their steps', { timeout: 120_000 }, () => {
-  it.each([
+  test.each([
     ['list EtcdGuards and pods', false],
     ['read by name, from a cache that may lag', true],
   ])(
@@ -317,7 +317,7 @@ describe('two replicas, in any order of their steps', { timeout: 120_000 }, () =
     },
   );
 
-  it('stay safe when a hand-off moves leadership and its answer is lost', async () => {
+  test('stay safe when a hand-off moves leadership and its answer is lost', async () => {
     await fc.assert(
       fc.asyncProperty(fc.scheduler(), skews, contested, async (scheduler, skew, given) => {
         const world = new World(3, scheduler, skew, true);

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { formatSelector, matchesLabels, type LabelSelector } from '../../../src/kubernetes/guards/label-selector.ts';
 import { mergeSelectors } from '../../../src/kubernetes/guards/merge-selectors.ts';
 import { anyLabels, validSelectors } from './selectors.ts';
@@ -10,7 +10,7 @@ const merge = (maxCount: number, ...labelSets: readonly Record<string, string>[]
     maxCount,
   ).map(formatSelector);
 
-it('the merged selectors are few, and match whatever one of the given ones matches', () => {
+test('the merged selectors are few, and match whatever one of the given ones matches', () => {
   const maxCounts = fc.integer({ min: 1, max: 4 });
   fc.assert(
     fc.property(fc.array(validSelectors), maxCounts, anyLabels, (selectors, maxCount, labels) => {
@@ -23,21 +23,21 @@ it('the merged selectors are few, and match whatever one of the given ones match
   );
 });
 
-it('a few selectors stay as they are', () => {
+test('a few selectors stay as they are', () => {
   expect(merge(2, { app: 'a' }, { app: 'b' }, { app: 'a' })).toEqual(['app=a', 'app=b']);
 });
 
-it('a merged selector keeps every key that all of its parts require', () => {
+test('a merged selector keeps every key that all of its parts require', () => {
   const releases = ['a', 'b', 'c'].map((release) => ({ app: 'etcd', release, [release]: 'own' }));
   expect(merge(2, ...releases)).toEqual(['app in (etcd),release in (a,b,c)']);
 });
 
-it('a selector with other labels, or with none, does not widen the others', () => {
+test('a selector with other labels, or with none, does not widen the others', () => {
   const apps = ['a', 'b', 'c'].map((app) => ({ app }));
   expect(merge(3, {}, { tier: 'db' }, ...apps)).toEqual(['app in (a,b,c)', '', 'tier=db']);
 });
 
-it('values that would not fit into a URL are left out', () => {
+test('values that would not fit into a URL are left out', () => {
   const apps = Array.from({ length: 100 }, (_, at) => ({ app: String(at).padEnd(63, 'x') }));
   expect(merge(3, ...apps)).toEqual(['app']);
 });

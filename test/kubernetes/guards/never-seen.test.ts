@@ -37,7 +37,7 @@ function useApi(next: FakeKubernetes): void {
 const monotonicMs = (): number => performance.now();
 
 /** By a replica that has just started, and so remembers nothing. */
-async function verdictOn(name: string, request: RequestOptions = {}) {
+async function getVerdict(name: string, request: RequestOptions = {}) {
   const reader = new ClusterReader({
     api,
     connect: () => etcd,
@@ -57,8 +57,8 @@ async function verdictOn(name: string, request: RequestOptions = {}) {
   return (await judged).verdict;
 }
 
-async function outcomeOf(name: string, request: RequestOptions = {}): Promise<string> {
-  const { kind, reason } = await verdictOn(name, request);
+async function getOutcome(name: string, request: RequestOptions = {}): Promise<string> {
+  const { kind, reason } = await getVerdict(name, request);
   return `${kind} ${reason}`;
 }
 
@@ -66,38 +66,38 @@ function silenceAll(): void {
   for (const pod of PODS) etcd.stop(pod);
 }
 
-function status(): Readonly<Record<string, unknown>> {
+function readStatus(): Readonly<Record<string, unknown>> {
   return { ...Object(api.at('EtcdGuard', 'etcd')['status']) };
 }
 
 describe('an EtcdGuard that has never seen a quorum', () => {
   test('allows a deletion that it can’t judge, with a warning and a reservation', async () => {
     silenceAll();
-    const verdict = await verdictOn('etcd-0');
+    const verdict = await getVerdict('etcd-0');
     expect(verdict).toMatchObject({ kind: 'allow', reason: 'Unverifiable' });
     expect(verdict.warnings.join()).toMatch(/^EtcdGuard default\/etcd is not in force yet: /);
     expect(verdict.warnings.every((text) => text.length <= 256)).toBe(true);
-    expect(Object(status()['disruptedPods'])).toMatchObject({
+    expect(Object(readStatus()['disruptedPods'])).toMatchObject({
       [api.at('Pod', 'etcd-0').metadata.uid]: { reason: 'Unverifiable' },
     });
-    expect(await outcomeOf('etcd-1')).toBe('allow Unverifiable');
+    expect(await getOutcome('etcd-1')).toBe('allow Unverifiable');
   });
 
   test('allows a deletion when a Secret is missing', async () => {
     const members = { tls: { secretName: 'etcd-tls' } };
     api.put(guardObject({ spec: { members, policy: POLICY } }));
-    expect(await outcomeOf('etcd-0')).toBe('allow Unverifiable');
+    expect(await getOutcome('etcd-0')).toBe('allow Unverifiable');
     api.put(guardObject({ spec: { members, policy: POLICY }, status: { voters: 3 } }));
-    expect(await outcomeOf('etcd-0')).toBe('deny Unverifiable');
+    expect(await getOutcome('etcd-0')).toBe('deny Unverifiable');
   });
 
   test('refuses when etcd can’t be asked only because of a timeout', async () => {
     etcd.hold = () => new Promise(() => undefined);
-    expect(await outcomeOf('etcd-0')).toBe('deny Unverifiable');
+    expect(await getOutcome('etcd-0')).toBe('deny Unverifiable');
     const members = { tls: { secretName: 'etcd-tls' } };
     api.put(guardObject({ spec: { members, policy: POLICY } }));
     api.fault = ({ plural }) => (plural === 'secrets' ? 'hangs' : null);
-    expect(await outcomeOf('etcd-0')).toBe('deny Unverifiable');
+    expect(await getOutcome('etcd-0')).toBe('deny Unverifiable');
   });
 
   test('refuses to delete a leader that etcd has just named, although later reads fail', async () => {
@@ -105,17 +105,17 @@ describe('an EtcdGuard that has never seen a quorum', () => {
     api.hold = ({ verb }, at) => {
       if (verb === 'replace' && at === 'end') api.fault = () => 'hangs';
     };
-    expect(await outcomeOf('etcd-0')).toBe('deny LeaderProtected');
+    expect(await getOutcome('etcd-0')).toBe('deny LeaderProtected');
   });
 
   test.each([
     ['refusing to delete the leader', 'etcd-0', 'deny LeaderProtected'],
     ['allowing a follower’s deletion', 'etcd-2', 'allow Spared'],
   ])('is in force from its first review on, after %s', async (_, pod, first) => {
-    expect(await outcomeOf(pod)).toBe(first);
-    expect(status()).toMatchObject({ quorumSeenTime: '2026-03-04T05:06:07.000Z' });
+    expect(await getOutcome(pod)).toBe(first);
+    expect(readStatus()).toMatchObject({ quorumSeenTime: '2026-03-04T05:06:07.000Z' });
     silenceAll();
-    expect(await outcomeOf('etcd-1')).toBe('deny Unverifiable');
+    expect(await getOutcome('etcd-1')).toBe('deny Unverifiable');
   });
 
   test('refuses when another replica sees a quorum during the review', async () => {
@@ -123,13 +123,13 @@ describe('an EtcdGuard that has never seen a quorum', () => {
     etcd.hold = (_, at) => {
       if (at === 'end') api.put({ ...api.at('EtcdGuard', 'etcd'), status: { quorumSeenTime: 'now' } });
     };
-    expect(await outcomeOf('etcd-0')).toBe('deny Unverifiable');
+    expect(await getOutcome('etcd-0')).toBe('deny Unverifiable');
   });
 
   test('writes nothing in a dry run', async () => {
-    expect(await outcomeOf('etcd-0', { dryRun: true })).toBe('deny LeaderProtected');
+    expect(await getOutcome('etcd-0', { dryRun: true })).toBe('deny LeaderProtected');
     silenceAll();
-    expect(await outcomeOf('etcd-0', { dryRun: true })).toBe('allow Unverifiable');
+    expect(await getOutcome('etcd-0', { dryRun: true })).toBe('allow Unverifiable');
     expect(api.calls.filter(({ verb }) => verb === 'replace')).toEqual([]);
   });
 
@@ -142,8 +142,8 @@ describe('an EtcdGuard that has never seen a quorum', () => {
         }
       })(),
     );
-    expect(await outcomeOf('etcd-0')).toBe('deny LeaderProtected');
-    expect(await outcomeOf('etcd-2')).toBe('allow Spared');
+    expect(await getOutcome('etcd-0')).toBe('deny LeaderProtected');
+    expect(await getOutcome('etcd-2')).toBe('allow Spared');
   });
 });
 
@@ -155,12 +155,12 @@ describe('a pod without any sign of etcd', () => {
   test('is not a member while its EtcdGuard has never seen a quorum', async () => {
     api.put(guardObject({ spec: { selector, inject: { readinessGate: true } } }));
     api.put(pod);
-    expect(await outcomeOf('web-0')).toBe('allow NotAMember');
+    expect(await getOutcome('web-0')).toBe('allow NotAMember');
   });
 
   test('may be a member once its EtcdGuard has seen a quorum', async () => {
     api.put(guardObject({ spec: { selector }, status: { quorumSeenTime: '2026-03-04T05:06:07Z' } }));
     api.put(pod);
-    expect(await outcomeOf('web-0')).toBe('deny Unverifiable');
+    expect(await getOutcome('web-0')).toBe('deny Unverifiable');
   });
 });

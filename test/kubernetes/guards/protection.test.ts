@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import {
   discoverWebhookScope,
   LOOKS_LIKE_ETCD,
@@ -15,11 +15,11 @@ function configuration(content: object): KubernetesObject {
   return { metadata: { name: 'etcd-guard', uid: 'u', resourceVersion: '1' }, ...content };
 }
 
-function failing(code: ApiError['code']) {
+function failWith(code: ApiError['code']) {
   return () => Promise.reject(new ApiError(code, code));
 }
 
-function whyNot(namespaceSelector: unknown, labels: Record<string, string>): string | null {
+function explainUnprotected(namespaceSelector: unknown, labels: Record<string, string>): string | null {
   const { webhooks } = webhookObject(namespaceSelector);
   const scope = parseWebhookScope(configuration({ webhooks }), 'etcd-guard');
   return findNamespaceGap(scope, { name: 'shop', labels })?.message ?? null;
@@ -29,7 +29,7 @@ const { webhooks: shipped } = webhookObject();
 const asShipped = shipped[0]?.namespaceSelector;
 
 describe('a namespace', () => {
-  it.each([
+  test.each([
     [{ 'etcd-guard.io/protect': 'enabled' }, null],
     [
       { team: 'db' },
@@ -44,10 +44,10 @@ describe('a namespace', () => {
       `namespace shop is excluded by the webhook's namespaceSelector, ${SO}`,
     ],
   ])('with the labels %j, under the shipped webhook, has the gap: %s', (labels, message) => {
-    expect(whyNot(asShipped, labels)).toBe(message);
+    expect(explainUnprotected(asShipped, labels)).toBe(message);
   });
 
-  it.each([
+  test.each([
     [undefined, {}, null],
     [{}, {}, null],
     [{ matchLabels: { a: 'b' } }, { a: 'b' }, null],
@@ -62,10 +62,10 @@ describe('a namespace', () => {
       `namespace shop is excluded because of its label c, ${SO}: kubectl label namespace shop c-`,
     ],
   ])('under the selector %j, with the labels %j, has the gap: %s', (selector, labels, message) => {
-    expect(whyNot(selector ?? {}, labels)).toBe(message);
+    expect(explainUnprotected(selector ?? {}, labels)).toBe(message);
   });
 
-  it('is reported as WebhookNotRegistered when no webhook covers pod deletions', () => {
+  test('is reported as WebhookNotRegistered when no webhook covers pod deletions', () => {
     const update = { apiGroups: [''], operations: ['UPDATE'], resources: ['pods'] };
     const others = configuration({ webhooks: [{ name: 'x.etcd-guard.io', rules: [update] }] });
     for (const object of [null, others]) {
@@ -78,7 +78,7 @@ describe('a namespace', () => {
     }
   });
 
-  it('is judged by the default label when the webhook configuration is malformed', () => {
+  test('is judged by the default label when the webhook configuration is malformed', () => {
     const odd = configuration({ webhooks: [{ name: 'x', namespaceSelector: { matchLabel: 1 } }] });
     const found = findNamespaceGap(parseWebhookScope(odd, 'mine'), { name: 'shop', labels: {} });
     expect(found?.message).toContain('is not labelled etcd-guard.io/protect=enabled');
@@ -88,40 +88,40 @@ describe('a namespace', () => {
     }
   });
 
-  it('has its pods filtered for signs of etcd when its webhook has that match condition', () => {
+  test('has its pods filtered for signs of etcd when its webhook has that match condition', () => {
     const { webhooks } = webhookObject({ matchLabels: { a: 'b' } });
     const matchConditions = [{ name: LOOKS_LIKE_ETCD, expression: 'true' }];
     const both = [...shipped.map((one) => ({ ...one, matchConditions })), ...webhooks];
     const scope = parseWebhookScope(configuration({ webhooks: both }), 'etcd-guard');
-    const looks = (labels: Record<string, string>) => filtersForEtcdPods(scope, { name: 'shop', labels });
-    expect(looks({ 'etcd-guard.io/protect': 'enabled' })).toBe(true);
-    expect(looks({ a: 'b' })).toBe(false);
-    expect(looks({ 'etcd-guard.io/protect': 'enabled', a: 'b' })).toBe(false);
+    const isFiltered = (labels: Record<string, string>) => filtersForEtcdPods(scope, { name: 'shop', labels });
+    expect(isFiltered({ 'etcd-guard.io/protect': 'enabled' })).toBe(true);
+    expect(isFiltered({ a: 'b' })).toBe(false);
+    expect(isFiltered({ 'etcd-guard.io/protect': 'enabled', a: 'b' })).toBe(false);
   });
 
-  it('is covered by a webhook of etcd-guard in a configuration of any name', async () => {
+  test('is covered by a webhook of etcd-guard in a configuration of any name', async () => {
     const metadata = { name: 'mine', uid: 'u', resourceVersion: '1' };
     const contents = [{}, { webhooks: [{ name: 'pods.example.org' }] }, webhookObject()];
     const all = contents.map((content) => ({ ...configuration(content), metadata }));
     const { webhooks } = await discoverWebhookScope({
       list: async ({ parse }) => all.map(parse),
-      get: failing('timeout'),
+      get: failWith('timeout'),
     });
     expect(webhooks.map(({ namespaceSelector }) => namespaceSelector)).toEqual([asShipped]);
   });
 
-  it.each([
+  test.each([
     ['is gone', async () => null, 'WebhookNotRegistered'],
     [
       'selects other namespaces',
       async () => configuration({ webhooks: webhookObject({ matchLabels: { a: 'b' } }).webhooks }),
       'NamespaceNotLabelled',
     ],
-    ['may not be read either', failing('forbidden'), undefined],
-    ['times out', failing('timeout'), undefined],
+    ['may not be read either', failWith('forbidden'), undefined],
+    ['times out', failWith('timeout'), undefined],
   ])('is judged by the standard configuration when listing is forbidden and that one %s', async (_, read, reason) => {
     const scope = await discoverWebhookScope({
-      list: failing('forbidden'),
+      list: failWith('forbidden'),
       get: ({ parse }) => read().then((object) => object && parse(object)),
     });
     const labels = { 'etcd-guard.io/protect': 'enabled' };
@@ -129,7 +129,7 @@ describe('a namespace', () => {
   });
 
   // ExclusiveLocks are asked about deletions of pods too, and guard none.
-  it.each([
+  test.each([
     [{ service: { path: '/validate' } }, true],
     [{ service: { path: '/lock' } }, false],
     [{ url: 'https://10.0.0.1:8443/validate' }, true],

@@ -33,7 +33,7 @@ afterEach(() => {
 const monotonicMs = (): number => performance.now();
 
 /** The verdict on a DELETE, and what took a consistent LIST for it. */
-async function outcome(name: string): Promise<string> {
+async function getOutcome(name: string): Promise<string> {
   const pod = parsePodSnapshot(api.at('Pod', name));
   if (pod === null) throw new Error('a pod needs a name');
   const context = { guards: new KubernetesSource(reader, 'name'), nowMs: () => Date.now() };
@@ -50,12 +50,12 @@ async function outcome(name: string): Promise<string> {
 }
 
 test('a healthy follower and the leader are judged without a list', async () => {
-  expect(await outcome('etcd-0')).toBe('deny LeaderProtected');
-  expect(await outcome('etcd-1')).toBe('allow Spared');
+  expect(await getOutcome('etcd-0')).toBe('deny LeaderProtected');
+  expect(await getOutcome('etcd-1')).toBe('allow Spared');
 });
 
 test('a follower that was replaced is asked at its new address at once', async () => {
-  expect(await outcome('etcd-0')).toBe('deny LeaderProtected');
+  expect(await getOutcome('etcd-0')).toBe('deny LeaderProtected');
   api.put(podObject('etcd-1', { uid: 'its-successor', ip: '10.0.9.9' }));
   const ask = etcd.ask.bind(etcd);
   const asked: (string | null)[] = [];
@@ -63,7 +63,7 @@ test('a follower that was replaced is asked at its new address at once', async (
     asked.push(...endpoints.map(({ address }) => address));
     return ask(endpoints, withinMs);
   };
-  await outcome('etcd-0');
+  await getOutcome('etcd-0');
   expect(asked).toEqual(['10.0.0.0:2379', '10.0.9.9:2379', '10.0.0.2:2379']);
 });
 
@@ -82,7 +82,7 @@ describe('while the cache of the API server lags', () => {
     api.stallCache();
     change();
     putGuard({ name: 'second' });
-    expect(await outcome('etcd-0')).toMatch(/^deny \w+, etcdguards/);
+    expect(await getOutcome('etcd-0')).toMatch(/^deny \w+, etcdguards/);
   });
 
   test.each<[string, () => void]>([
@@ -92,14 +92,14 @@ describe('while the cache of the API server lags', () => {
     before();
     api.stallCache();
     putGuard({}, { generation: 2 });
-    expect(await outcome('etcd-0')).toMatch(/^deny LeaderProtected/);
+    expect(await getOutcome('etcd-0')).toMatch(/^deny LeaderProtected/);
   });
 
   test('keeps a leader that a new EtcdGuard protects when the cached one can’t ask etcd', async () => {
     putGuard({ spec: { members: { tls: { secretName: 'gone' } }, policy: { unknown: 'Allow' } } });
     api.stallCache();
     putGuard({ name: 'second' });
-    expect(await outcome('etcd-0')).toMatch(/^deny AmbiguousGuard/);
+    expect(await getOutcome('etcd-0')).toMatch(/^deny AmbiguousGuard/);
   });
 
   test('keeps a leader that an auto-made EtcdGuard protects when the user’s has seen no quorum', async () => {
@@ -107,7 +107,7 @@ describe('while the cache of the API server lags', () => {
     putGuard({ spec: { policy: { leader: 'HandOff' } }, status });
     api.stallCache();
     putGuard({ name: 'made', status: { ...status, voters: 3 } }, { labels: AUTO_MADE_LABELS });
-    expect(await outcome('etcd-0')).toMatch(/^deny LeaderProtected/);
+    expect(await getOutcome('etcd-0')).toMatch(/^deny LeaderProtected/);
   });
 
   test('uses the ledger of a user’s new EtcdGuard, not that of the auto-made one before it', async () => {
@@ -118,54 +118,54 @@ describe('while the cache of the API server lags', () => {
       name: 'second',
       status: { ...statusWith(PODS), disruptedPods: { 'uid-of-etcd-2': entry } },
     });
-    expect(await outcome('etcd-1')).toMatch(/^deny QuorumAtRisk/);
+    expect(await getOutcome('etcd-1')).toMatch(/^deny QuorumAtRisk/);
   });
 
   test('does not call a pod ambiguous because of an EtcdGuard that is gone', async () => {
     putGuard({ name: 'second' });
     api.stallCache();
     api.remove('EtcdGuard', 'second');
-    expect(await outcome('etcd-1')).toMatch(/^allow Spared/);
+    expect(await getOutcome('etcd-1')).toMatch(/^allow Spared/);
   });
 
   test('still makes and honours reservations', async () => {
     api.stallCache();
     putGuard({});
-    expect(await outcome('etcd-1')).toBe('allow Spared');
-    expect(await outcome('etcd-2')).toBe('deny QuorumAtRisk');
+    expect(await getOutcome('etcd-1')).toBe('allow Spared');
+    expect(await getOutcome('etcd-2')).toBe('deny QuorumAtRisk');
   });
 });
 
 describe('all pods are listed', () => {
   test('when the status is of another generation', async () => {
     api.put(guardObject({ status: { ...statusWith(PODS), observedGeneration: 0 } }));
-    expect(await outcome('etcd-1')).toBe('allow Spared, etcdguards, pods');
+    expect(await getOutcome('etcd-1')).toBe('allow Spared, etcdguards, pods');
   });
 
   test('when a member has no known pod, since it may still have one', async () => {
     api.put(guardObject({ status: statusWith(['etcd-0']) }));
-    expect(await outcome('etcd-1')).toBe('allow Spared, etcdguards, pods');
+    expect(await getOutcome('etcd-1')).toBe('allow Spared, etcdguards, pods');
   });
 
   test('when one pod can’t be read', async () => {
     const failure = new ApiError('timeout', 'no answer');
     api.fault = ({ verb, name }) => (verb === 'get' && name === 'etcd-2' ? failure : null);
-    expect(await outcome('etcd-1')).toBe('allow Spared, etcdguards, pods');
+    expect(await getOutcome('etcd-1')).toBe('allow Spared, etcdguards, pods');
   });
 
   test('when a member is silent, since its pod may have been replaced', async () => {
     etcd.stop('etcd-2');
-    expect(await outcome('etcd-0')).toBe('deny LeaderProtected, etcdguards, pods');
+    expect(await getOutcome('etcd-0')).toBe('deny LeaderProtected, etcdguards, pods');
   });
 
   test('before leadership is handed over', async () => {
     putGuard({ spec: { policy: { leader: 'HandOff' } } });
-    expect(await outcome('etcd-0')).toBe('allow Spared, etcdguards, pods');
+    expect(await getOutcome('etcd-0')).toBe('allow Spared, etcdguards, pods');
   });
 
   test('before a deletion is refused for the quorum', async () => {
     api.remove('Pod', 'etcd-2');
-    expect(await outcome('etcd-1')).toBe('deny QuorumAtRisk, etcdguards, pods');
+    expect(await getOutcome('etcd-1')).toBe('deny QuorumAtRisk, etcdguards, pods');
   });
 });
 
@@ -175,7 +175,7 @@ test('a ledger entry counts while its pod exists, even after its labels have cha
   };
   api.put(guardObject({ status: { ...statusWith(PODS), disruptedPods } }));
   api.put(podObject('etcd-2', { labels: { app: 'other' } }));
-  expect(await outcome('etcd-1')).toMatch(/^deny QuorumAtRisk/);
+  expect(await getOutcome('etcd-1')).toMatch(/^deny QuorumAtRisk/);
 });
 
 test('unknown: Allow does not allow deleting a leader that the first round named, if the second names none', async () => {
@@ -184,7 +184,7 @@ test('unknown: Allow does not allow deleting a leader that the first round named
   etcd.hold = () => {
     if (etcd.calls.length > 1) etcd.member('etcd-1').reach = 'hangs';
   };
-  expect(await outcome('etcd-0')).toMatch(/^deny LeaderProtected/);
+  expect(await getOutcome('etcd-0')).toMatch(/^deny LeaderProtected/);
   expect(etcd.calls).toEqual(['ask', 'ask']);
 });
 
@@ -196,13 +196,13 @@ describe.each(['pods', 'etcdguards'])('when a LIST of %s fails', (listed) => {
 
   test('nothing is concluded from a pod that was not read', async () => {
     putGuard({ status: statusWith(['etcd-0']) });
-    expect(await outcome('etcd-1')).toMatch(/^deny Unverifiable/);
+    expect(await getOutcome('etcd-1')).toMatch(/^deny Unverifiable/);
   });
 
   test('unknown: Allow does not allow deleting a member just found to be the leader or needed', async () => {
     putGuard({ spec: { policy: { unknown: 'Allow' } } });
     api.remove('Pod', 'etcd-2');
-    expect(await outcome('etcd-0')).toMatch(/^deny LeaderProtected, etcdguards/);
-    expect(await outcome('etcd-1')).toMatch(/^deny QuorumAtRisk, etcdguards/);
+    expect(await getOutcome('etcd-0')).toMatch(/^deny LeaderProtected, etcdguards/);
+    expect(await getOutcome('etcd-1')).toMatch(/^deny QuorumAtRisk, etcdguards/);
   });
 });

@@ -37,11 +37,11 @@ function read(pods: readonly LedgerPod[] = PODS): LedgerSnapshot {
   return { object, guard, pods, readAtMs: Date.now() };
 }
 
-function entries(): Ledger {
+function readEntries(): Ledger {
   return read().guard.ledger;
 }
 
-async function reserved(entry: NewReservation, reading = read()) {
+async function reserve(entry: NewReservation, reading = read()) {
   const held = await ledger.reserve(reading, TARGET, entry);
   if (held === 'conflict') throw new Error('a conflict');
   return held;
@@ -69,7 +69,7 @@ function interfere(times: number): void {
 
 describe('reserve', () => {
   test('writes one entry, and leaves the rest of the status as it is', async () => {
-    await reserved(handOff);
+    await reserve(handOff);
     expect(api.at('EtcdGuard', 'etcd')).toMatchObject({
       spec: { selector: { matchLabels: { app: 'etcd' } } },
       status: {
@@ -85,7 +85,7 @@ describe('reserve', () => {
         },
       },
     });
-    expect(Object.keys(entries()['a'] ?? {})).not.toContain('gracePeriodSeconds');
+    expect(Object.keys(readEntries()['a'] ?? {})).not.toContain('gracePeriodSeconds');
   });
 
   test('lets one of several callers with the same reading win, without a write by the others', async () => {
@@ -106,7 +106,7 @@ describe('reserve', () => {
     ]);
     expect(both).toMatchObject([{ status: 'rejected' }, { value: 'conflict' }]);
     await ledger.reserve(reading, { uid: 'b', name: 'etcd-1' }, plain);
-    expect(Object.keys(entries())).toEqual(['b']);
+    expect(Object.keys(readEntries())).toEqual(['b']);
   });
 
   test('waits for hanging writes of other callers no longer than its own timeout', async () => {
@@ -120,14 +120,14 @@ describe('reserve', () => {
     const timeout = { status: 'rejected', reason: { code: 'timeout' } };
     expect(await all).toMatchObject([timeout, { value: 'conflict' }, { value: 'conflict' }]);
     expect(api.calls.filter(({ verb }) => verb === 'replace')).toHaveLength(1);
-    expect(entries()).toEqual({});
+    expect(readEntries()).toEqual({});
   });
 
   test('conflicts when the EtcdGuard has changed in any way since it was read', async () => {
     const reading = read();
     api.change('EtcdGuard', 'etcd', (guard) => ({ ...guard, status: { leader: 'etcd-2' } }));
     expect(await ledger.reserve(reading, TARGET, plain)).toBe('conflict');
-    expect(entries()).toEqual({});
+    expect(readEntries()).toEqual({});
   });
 
   test('conflicts when the EtcdGuard is gone or was recreated', async () => {
@@ -145,18 +145,18 @@ describe('reserve', () => {
       { uid: 'd', terminating: true },
       { uid: 'f', terminating: false },
     ];
-    await reserved(plain, read([...PODS, ...more]));
-    expect(Object.keys(entries()).sort()).toEqual(['a', 'b', 'f']);
+    await reserve(plain, read([...PODS, ...more]));
+    expect(Object.keys(readEntries()).sort()).toEqual(['a', 'b', 'f']);
   });
 
   test('truncates a very long user name', async () => {
-    await reserved({ ...plain, by: 'x'.repeat(10_000) });
-    expect(entries()['a']?.by).toHaveLength(256);
+    await reserve({ ...plain, by: 'x'.repeat(10_000) });
+    expect(readEntries()['a']?.by).toHaveLength(256);
   });
 
   test('rejects with the API server’s error', async () => {
     api.fault = () => new ApiError('forbidden', 'you may not');
-    await expect(reserved(plain)).rejects.toThrow('you may not');
+    await expect(reserve(plain)).rejects.toThrow('you may not');
   });
 
   test('releases a hand-off entry when the answer to its write is lost, but leaves a plain entry', async () => {
@@ -170,11 +170,11 @@ describe('reserve', () => {
         lost = true;
         return 'loses its answer';
       };
-      const writing = reserved(entry).catch((error: unknown) => error);
+      const writing = reserve(entry).catch((error: unknown) => error);
       await vi.advanceTimersByTimeAsync(API_MS);
       expect(await writing).toMatchObject({ code: 'timeout' });
       await vi.advanceTimersByTimeAsync(10);
-      expect(Object.keys(entries())).toEqual(left);
+      expect(Object.keys(readEntries())).toEqual(left);
     }
   });
 });
@@ -182,46 +182,46 @@ describe('reserve', () => {
 describe('release', () => {
   test('removes the entry and nothing else', async () => {
     putEntries(['b', 1_000]);
-    const before = entries();
-    const held = await reserved(handOff);
+    const before = readEntries();
+    const held = await reserve(handOff);
     await held.release();
-    expect(entries()).toEqual(before);
+    expect(readEntries()).toEqual(before);
     expect(api.at('EtcdGuard', 'etcd')['status']).toMatchObject(SHOWN);
   });
 
   test('restores the entry that it replaced', async () => {
-    await reserved(plain);
-    const before = entries();
-    const held = await reserved(handOff);
+    await reserve(plain);
+    const before = readEntries();
+    const held = await reserve(handOff);
     await held.release();
-    expect(entries()).toEqual(before);
+    expect(readEntries()).toEqual(before);
   });
 
   test('leaves an entry that another review wrote meanwhile, even in the same millisecond', async () => {
-    const held = await reserved(handOff);
-    await reserved(handOff);
-    const after = entries();
+    const held = await reserve(handOff);
+    await reserve(handOff);
+    const after = readEntries();
     await held.release();
-    expect(entries()).toEqual(after);
+    expect(readEntries()).toEqual(after);
   });
 
   test('retries after conflicts', async () => {
-    const held = await reserved(handOff);
+    const held = await reserve(handOff);
     interfere(12);
     await held.release();
-    expect(entries()).toEqual({});
+    expect(readEntries()).toEqual({});
   });
 
   test('retries while the API server is unreachable, but not for ever', async () => {
-    const held = await reserved(handOff);
+    const held = await reserve(handOff);
     let failures = 3;
     api.fault = () => (failures-- > 0 ? new ApiError('unreachable', 'gone for a moment') : null);
     const released = held.release();
     await vi.advanceTimersByTimeAsync(1_000);
     await released;
-    expect(entries()).toEqual({});
+    expect(readEntries()).toEqual({});
 
-    const other = await reserved(handOff);
+    const other = await reserve(handOff);
     api.fault = () => new ApiError('unreachable', 'gone');
     api.calls.length = 0;
     const given = other.release();
@@ -231,24 +231,24 @@ describe('release', () => {
   });
 
   test.each(['refused', 'unauthorized'] as const)('retries after a failure with the code %s', async (code) => {
-    const held = await reserved(handOff);
+    const held = await reserve(handOff);
     let failures = 3;
     api.fault = () => (failures-- > 0 ? new ApiError(code, 'not now') : null);
     const released = held.release();
     await vi.advanceTimersByTimeAsync(1_000);
     await released;
-    expect(entries()).toEqual({});
+    expect(readEntries()).toEqual({});
   });
 
   test('never rejects', async () => {
     for (const fault of [new ApiError('forbidden', 'you may not'), new ApiError('invalid', 'no')]) {
       api.fault = () => null;
-      const held = await reserved(handOff);
+      const held = await reserve(handOff);
       api.fault = () => fault;
       await expect(held.release()).resolves.toBeUndefined();
     }
     api.fault = () => null;
-    const held = await reserved(handOff);
+    const held = await reserve(handOff);
     api.remove('EtcdGuard', 'etcd');
     await expect(held.release()).resolves.toBeUndefined();
   });
@@ -256,7 +256,7 @@ describe('release', () => {
 
 describe('confirm', () => {
   test('checks that a plain entry still exists, and writes nothing', async () => {
-    await reserved(plain);
+    await reserve(plain);
     const reading = read();
     const before = api.at('EtcdGuard', 'etcd');
     expect(await ledger.confirm(reading, 'a')).toBe('persisted');
@@ -264,9 +264,9 @@ describe('confirm', () => {
   });
 
   test('conflicts when the entry was replaced or has ended, or its EtcdGuard is gone', async () => {
-    await reserved(plain);
+    await reserve(plain);
     const reading = read();
-    await reserved(handOff);
+    await reserve(handOff);
     expect(await ledger.confirm(reading, 'a')).toBe('conflict');
     api.put(guardObject());
     expect(await ledger.confirm(reading, 'a')).toBe('conflict');
@@ -275,22 +275,22 @@ describe('confirm', () => {
   });
 
   test('keeps the writer of a hand-off entry from releasing it, and keeps the successor', async () => {
-    const held = await reserved(handOff);
-    const { time, ...entry } = entries()['a'] ?? { time: '' };
+    const held = await reserve(handOff);
+    const { time, ...entry } = readEntries()['a'] ?? { time: '' };
     expect(await ledger.confirm(read(), 'a')).toBe('persisted');
     await held.release();
-    expect(entries()['a']).toMatchObject(entry);
-    expect(Date.parse(entries()['a']?.time ?? '')).toBe(Date.parse(time));
+    expect(readEntries()['a']).toMatchObject(entry);
+    expect(Date.parse(readEntries()['a']?.time ?? '')).toBe(Date.parse(time));
   });
 
   test('conflicts when a hand-off entry changes meanwhile', async () => {
-    await reserved(handOff);
+    await reserve(handOff);
     interfere(1);
     expect(await ledger.confirm(read(), 'a')).toBe('conflict');
   });
 
   test('rejects when the API server is unreachable', async () => {
-    await reserved(plain);
+    await reserve(plain);
     const reading = read();
     api.fault = () => new ApiError('unreachable', 'gone');
     await expect(ledger.confirm(reading, 'a')).rejects.toThrow('gone');

@@ -16,22 +16,22 @@ test('sorts the EtcdGuards that select a pod by name', () => {
 
 test('a user’s EtcdGuard takes precedence over an auto-made one', () => {
   const byItself = guard('etcd', { 'etcd-guard.io/made-by': 'auto-protect' });
-  expect(namesOf(byItself)).toEqual(['etcd']);
-  expect(namesOf(byItself, guard('mine'))).toEqual(['mine']);
-  expect(namesOf(byItself, guard('mine'), guard('yours'))).toEqual(['mine', 'yours']);
+  expect(listNames(byItself)).toEqual(['etcd']);
+  expect(listNames(byItself, guard('mine'))).toEqual(['mine']);
+  expect(listNames(byItself, guard('mine'), guard('yours'))).toEqual(['mine', 'yours']);
 });
 
 test('a user’s EtcdGuard replaces a working auto-made one only once it has seen a quorum or is suspended', () => {
   const status = { quorumSeenTime: '2026-03-04T05:06:07Z' };
   const working = { ...guard('etcd', { 'etcd-guard.io/made-by': 'auto-protect' }), status };
   const mine = guard('mine');
-  expect(namesOf(working, mine)).toEqual(['etcd']);
-  expect(namesOf(working, mine, guard('yours'))).toEqual(['etcd']);
-  expect(namesOf(working, { ...mine, status, spec: { ...mine.spec, members: { port: 0 } } })).toEqual(['etcd']);
-  expect(namesOf(working, { ...mine, status })).toEqual(['mine']);
-  expect(namesOf(working, { ...mine, spec: { ...mine.spec, suspend: true } })).toEqual(['mine']);
+  expect(listNames(working, mine)).toEqual(['etcd']);
+  expect(listNames(working, mine, guard('yours'))).toEqual(['etcd']);
+  expect(listNames(working, { ...mine, status, spec: { ...mine.spec, members: { port: 0 } } })).toEqual(['etcd']);
+  expect(listNames(working, { ...mine, status })).toEqual(['mine']);
+  expect(listNames(working, { ...mine, spec: { ...mine.spec, suspend: true } })).toEqual(['mine']);
 });
 
-function namesOf(...objects: Parameters<typeof findSelectingGuards>[0]): readonly string[] {
+function listNames(...objects: Parameters<typeof findSelectingGuards>[0]): readonly string[] {
   return findSelectingGuards(objects, { labels: { app: 'etcd' } }).map(({ object }) => object.metadata.name);
 }

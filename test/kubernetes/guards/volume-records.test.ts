@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
 import { KubernetesSource } from '../../../src/kubernetes/guards/kubernetes-source.ts';
@@ -11,7 +11,7 @@ import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { claimingSpec, claimObject, guardObject, nodeObject, podObject } from '../../fakes/kubernetes-objects.ts';
 import { deletion } from '../../fakes/requests.ts';
-import { judge, outcome } from '../../webhook/admission/reviewing.ts';
+import { judge, formatOutcome } from '../../webhook/admission/reviewing.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const timeLeft = (): number => 1_000;
@@ -45,7 +45,7 @@ async function renew(records: VolumeRecords = {}): Promise<VolumeRecords> {
 }
 
 describe('the records of volumes', () => {
-  it('are keyed by the uid of the PVC, or else of the pod', async () => {
+  test('are keyed by the uid of the PVC, or else of the pod', async () => {
     const state = { clusterId: 'c1', raftIndex: '1000000' };
     expect(await renew()).toEqual({
       'uid-of-data-etcd-0': { pod: 'etcd-0', claim: 'data-etcd-0', member: 'a1', ...state },
@@ -54,7 +54,7 @@ describe('the records of volumes', () => {
     });
   });
 
-  it('are also kept for each pod when all mount one PVC that may not hold their data', async () => {
+  test('are also kept for each pod when all mount one PVC that may not hold their data', async () => {
     api.put(claimObject('backups'));
     for (const pod of PODS) {
       const { containers, ...spec } = claimingSpec(pod, 'backups');
@@ -70,7 +70,7 @@ describe('the records of volumes', () => {
     expect(Object.keys(await renew()).toSorted()).toEqual(['uid-of-backups', ...PODS.map((pod) => `uid-of-${pod}`)]);
   });
 
-  it('are overwritten by the next answer, even with a lower raft index', async () => {
+  test('are overwritten by the next answer, even with a lower raft index', async () => {
     const current = await renew();
     const outdated = Object.entries(current).map(
       ([uid, record]) => [uid, { ...record, raftIndex: '9999999' }] as const,
@@ -78,7 +78,7 @@ describe('the records of volumes', () => {
     expect(await renew(Object.fromEntries(outdated))).toEqual(current);
   });
 
-  it('survive a silent member, an absent pod and PVCs that cannot be read', async () => {
+  test('survive a silent member, an absent pod and PVCs that cannot be read', async () => {
     const records = await renew();
     etcd.stop('etcd-2');
     api.remove('Pod', 'etcd-1');
@@ -87,7 +87,7 @@ describe('the records of volumes', () => {
     expect(await renew(records)).toEqual(records);
   });
 
-  it('are removed when their volumes are gone', async () => {
+  test('are removed when their volumes are gone', async () => {
     const records = await renew();
     etcd.stop('etcd-1');
     api.remove('PersistentVolumeClaim', 'data-etcd-1');
@@ -97,7 +97,7 @@ describe('the records of volumes', () => {
     expect(Object.keys(await renew(records))).toEqual(['uid-of-data-etcd-0']);
   });
 
-  it('are parsed one by one, and are empty in the status of an earlier version', async () => {
+  test('are parsed one by one, and are empty in the status of an earlier version', async () => {
     const records = await renew();
     const volumes = { ...records, broken: { pod: 'etcd-3', raftIndex: 'many' } };
     expect(parseVolumeRecords(guardObject({ status: { volumes } }))).toEqual(records);
@@ -119,7 +119,7 @@ async function review(restart = false): Promise<string> {
     pod: null,
     ...(restart && { restart: true as const }),
   };
-  return outcome(await judge(new KubernetesSource(reader), request));
+  return formatOutcome(await judge(new KubernetesSource(reader), request));
 }
 
 describe('a pod that is down', () => {
@@ -128,7 +128,7 @@ describe('a pod that is down', () => {
     [{ name: 'data', emptyDir: {} }],
   ] as const;
 
-  it('keeps its emptyDir while the others are behind its record', async () => {
+  test('keeps its emptyDir while the others are behind its record', async () => {
     putDownPod(...ON_EMPTY_DIR);
     const record = { pod: 'etcd-2', member: 'a3', clusterId: 'c1', raftIndex: '1000001' };
     api.put(guardObject({ status: { volumes: { 'uid-of-etcd-2': record } } }));
@@ -137,7 +137,7 @@ describe('a pod that is down', () => {
     expect(await review()).toBe('allow KnownDown');
   });
 
-  it('is restarted without a quorum only if its data is on a volume', async () => {
+  test('is restarted without a quorum only if its data is on a volume', async () => {
     etcd.stop('etcd-1');
     putDownPod({});
     expect(await review(true)).toBe('deny QuorumLost');

@@ -65,7 +65,7 @@ async function judge(pod: string) {
   return (await reviewPodRequest(request, { guards, nowMs: () => Date.now() }, deadline)).verdict;
 }
 
-async function verdictOn(pod: string): Promise<string> {
+async function getVerdict(pod: string): Promise<string> {
   const { kind, reason } = await judge(pod);
   return `${kind} ${reason}`;
 }
@@ -100,23 +100,23 @@ describe.each([
     crash('etcd-2');
     crash('etcd-1');
     lose();
-    expect(await verdictOn('etcd-2')).toBe('deny QuorumLost');
+    expect(await getVerdict('etcd-2')).toBe('deny QuorumLost');
     etcd.start('etcd-1');
-    expect(await verdictOn('etcd-2')).toBe('allow NothingToLose');
+    expect(await getVerdict('etcd-2')).toBe('allow NothingToLose');
   });
 
   test('refuses to delete its ended pod while no quorum can be verified', async () => {
     for (const pod of PODS) end(pod);
     lose();
-    expect(await verdictOn('etcd-1')).toBe('allow NotRunningHere');
-    expect(await verdictOn('etcd-2')).toBe('deny Unverifiable');
+    expect(await getVerdict('etcd-1')).toBe('allow NotRunningHere');
+    expect(await getVerdict('etcd-2')).toBe('deny Unverifiable');
   });
 
   test('refuses to delete the member when the quorum needs it, even with quorum: Warn', async () => {
     api.put(guardObject({ spec: { policy: { quorum: 'Warn' } } }));
     lose();
     etcd.stop('etcd-1');
-    expect(await verdictOn('etcd-2')).toBe('deny QuorumAtRisk');
+    expect(await getVerdict('etcd-2')).toBe('deny QuorumAtRisk');
   });
 
   test('refuses to delete the member when pods can’t be read, even with unknown: Allow', async () => {
@@ -124,8 +124,8 @@ describe.each([
     lose();
     const { fault } = api;
     api.fault = (call) => (call.plural === 'pods' ? new ApiError('timeout', 'busy') : fault(call));
-    expect(await verdictOn('etcd-2')).toBe('deny Unverifiable');
-    expect(await verdictOn('etcd-1')).toBe('allow Unverifiable');
+    expect(await getVerdict('etcd-2')).toBe('deny Unverifiable');
+    expect(await getVerdict('etcd-1')).toBe('allow Unverifiable');
   });
 });
 
@@ -141,21 +141,21 @@ test('does not count on a member whose PVC is being deleted, but allows deleting
   const { kind, message } = await judge('etcd-2');
   expect(kind).toBe('deny');
   expect(message).toContain('etcd-1 would lose its data with its pod (on PVC data-etcd-1, which is being deleted).');
-  expect(await verdictOn('etcd-1')).toBe('allow Spared');
+  expect(await getVerdict('etcd-1')).toBe('allow Spared');
 });
 
 test('treats a PVC owned by an existing StatefulSet as outliving its pod', async () => {
   crash('etcd-2');
   crash('etcd-1');
   api.put(claimObject('data-etcd-2', { owner: SET }));
-  expect(await verdictOn('etcd-2')).toBe('allow KnownDown');
+  expect(await getVerdict('etcd-2')).toBe('allow KnownDown');
 });
 
 test('treats PVCs owned by a StatefulSet of another API group as outliving their pods', async () => {
   const owner = { ...SET, apiVersion: 'apps.kruise.io/v1beta1' };
   api.remove('StatefulSet', 'etcd');
   for (const pod of PODS) api.put(claimObject(`data-${pod}`, { owner }));
-  expect(await verdictOn('etcd-2')).toBe('allow Spared');
+  expect(await getVerdict('etcd-2')).toBe('allow Spared');
 });
 
 test('ignores a terminating PVC that holds only a backup', async () => {
@@ -168,22 +168,22 @@ test('ignores a terminating PVC that holds only a backup', async () => {
   crash('etcd-2');
   api.put(podObject('etcd-2', { spec: { ...spec, volumes, containers }, status: WAITING }));
   api.put(claimObject('backup', { terminating: true }));
-  expect(await verdictOn('etcd-2')).toBe('allow KnownDown');
+  expect(await getVerdict('etcd-2')).toBe('allow KnownDown');
 });
 
 test('assumes that volumes outlive their pods without permission to read PVCs', async () => {
   crash('etcd-2');
   crash('etcd-1');
   api.fault = ({ plural }) => (plural === 'persistentvolumeclaims' ? new ApiError('forbidden', 'no such right') : null);
-  expect(await verdictOn('etcd-2')).toBe('allow KnownDown');
+  expect(await getVerdict('etcd-2')).toBe('allow KnownDown');
 });
 
 test('reviews a pod with no more API calls beside 100 other EtcdGuards, and reads none of their PVCs', async () => {
   api.put(guardObject({ status: { voters: 3 } }));
   api.put(podObject('db-0', { labels: { app: 'db' } }));
   const review = async () => [
-    await recordCalls(api, () => verdictOn('etcd-0')),
-    await recordCalls(api, () => verdictOn('db-0')),
+    await recordCalls(api, () => getVerdict('etcd-0')),
+    await recordCalls(api, () => getVerdict('db-0')),
   ];
   const alone = await review();
   expect(alone.map(({ calls }) => calls.length)).toEqual([7, 1]);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { parsePodSnapshot } from '../../../src/pods/pod.ts';
 import { getDataRetention } from '../../../src/kubernetes/members/data-retention.ts';
 
@@ -15,7 +15,7 @@ const VOLUMES = [
 ];
 
 /** As `VOLUME:PATH`. */
-function mounting(...mounts: readonly string[]): Json {
+function containerWithMounts(...mounts: readonly string[]): Json {
   const volumeMounts = mounts.map((mount) => {
     const [name, mountPath] = mount.split(':');
     return { name, mountPath };
@@ -23,7 +23,7 @@ function mounting(...mounts: readonly string[]): Json {
   return { volumeMounts };
 }
 
-function place(containers: readonly Json[], more: Json = {}) {
+function locateData(containers: readonly Json[], more: Json = {}) {
   const metadata = { name: 'etcd-0', namespace: 'shop', uid: 'u' };
   const named = containers.map((container, at) => ({ name: `c${at}`, ...container }));
   const spec = { nodeName: 'a', volumes: VOLUMES, containers: named, ...more };
@@ -38,18 +38,18 @@ const ON_NOTHING = { kind: 'lost', where: 'in its container, on no volume', inCo
 const PORT = { ports: [{ containerPort: 2379 }] };
 
 describe('the data of a pod', () => {
-  it.each<[string, Json, unknown]>([
+  test.each<[string, Json, unknown]>([
     [
       'an emptyDir below /var/run',
-      { args: ['--data-dir=/var/run/etcd/default.etcd'], ...mounting('scratch:/var/run/etcd') },
+      { args: ['--data-dir=/var/run/etcd/default.etcd'], ...containerWithMounts('scratch:/var/run/etcd') },
       ON_EMPTY_DIR,
     ],
-    ['no volume', { args: ['--data-dir=/var/lib/etcd'], ...mounting('tls:/tls') }, ON_NOTHING],
+    ['no volume', { args: ['--data-dir=/var/lib/etcd'], ...containerWithMounts('tls:/tls') }, ON_NOTHING],
     [
       'a PVC, beside an emptyDir for config files',
       {
         env: [{ name: 'ETCD_DATA_DIR', value: '/bitnami/etcd/data' }],
-        ...mounting('scratch:/opt/conf/', 'scratch:/tmp', 'claim:/bitnami/etcd'),
+        ...containerWithMounts('scratch:/opt/conf/', 'scratch:/tmp', 'claim:/bitnami/etcd'),
       },
       STAYS,
     ],
@@ -57,61 +57,61 @@ describe('the data of a pod', () => {
       'a PVC mounted above it, beside an emptyDir elsewhere',
       {
         args: ['--data-dir', '/var/lib/data'],
-        ...mounting('claim:/var/lib', 'scratch:/etc/etcd/clusterstate'),
+        ...containerWithMounts('claim:/var/lib', 'scratch:/etc/etcd/clusterstate'),
       },
       STAYS,
     ],
     [
       'a hostPath',
-      { args: ['--data-dir=/var/lib/etcd'], ...mounting('host:/var/lib/etcd') },
+      { args: ['--data-dir=/var/lib/etcd'], ...containerWithMounts('host:/var/lib/etcd') },
       { ...STAYS, onHostPath: true },
     ],
     [
       'an ephemeral volume',
-      { args: ['--data-dir=/data'], ...mounting('generic:/data') },
+      { args: ['--data-dir=/data'], ...containerWithMounts('generic:/data') },
       { kind: 'lost', where: 'on an ephemeral volume' },
     ],
     [
       'an inline CSI volume',
-      { args: ['--data-dir=/data'], ...mounting('inline:/data') },
+      { args: ['--data-dir=/data'], ...containerWithMounts('inline:/data') },
       { kind: 'lost', where: 'on an ephemeral volume' },
     ],
     [
       'the deepest of several mounts',
-      { args: ['--data-dir=/a/b/c'], ...mounting('claim:/a', 'scratch:/a/b') },
+      { args: ['--data-dir=/a/b/c'], ...containerWithMounts('claim:/a', 'scratch:/a/b') },
       ON_EMPTY_DIR,
     ],
     [
       'no volume when a mount only shares its prefix',
-      { args: ['--data-dir=/data-1'], ...mounting('claim:/data') },
+      { args: ['--data-dir=/data-1'], ...containerWithMounts('claim:/data') },
       ON_NOTHING,
     ],
     [
       'a mount of the directory that etcd makes in it',
-      { args: ['--data-dir=/data'], ...mounting('claim:/data/member') },
+      { args: ['--data-dir=/data'], ...containerWithMounts('claim:/data/member') },
       STAYS,
     ],
-    ['a volume mounted at the root', { args: ['--data-dir=/data'], ...mounting('claim:/') }, STAYS],
+    ['a volume mounted at the root', { args: ['--data-dir=/data'], ...containerWithMounts('claim:/') }, STAYS],
     [
       'an emptyDir when its WAL is there',
-      { args: ['--data-dir=/data', '--wal-dir=/wal'], ...mounting('claim:/data', 'scratch:/wal') },
+      { args: ['--data-dir=/data', '--wal-dir=/wal'], ...containerWithMounts('claim:/data', 'scratch:/wal') },
       ON_EMPTY_DIR,
     ],
     [
       'a hostPath when its WAL is there',
-      { args: ['--data-dir=/data', '--wal-dir=/wal'], ...mounting('claim:/data', 'host:/wal') },
+      { args: ['--data-dir=/data', '--wal-dir=/wal'], ...containerWithMounts('claim:/data', 'host:/wal') },
       { ...STAYS, onHostPath: true },
     ],
     [
       'an unknown type of volume',
-      { args: ['--data-dir=/data'], ...mounting('new:/data') },
+      { args: ['--data-dir=/data'], ...containerWithMounts('new:/data') },
       { kind: 'unknown', why: 'it is on a volume of type teleport' },
     ],
   ])('is found on %s', (_what, container, expected) => {
-    expect(place([container])).toEqual(expected);
+    expect(locateData([container])).toEqual(expected);
   });
 
-  it.each<[string, Json]>([
+  test.each<[string, Json]>([
     ['a flag with one dash', { command: ['etcd', '-data-dir=/data'] }],
     ['a separate argument', { command: ['etcd'], args: ['--data-dir', '/data'] }],
     ['the last of two flags', { args: ['--data-dir=/other', '--data-dir=/data'] }],
@@ -145,21 +145,21 @@ describe('the data of a pod', () => {
       { args: ['--data-dir=/data/$(ID)'], env: [{ name: 'ID', valueFrom: { secretKeyRef: {} } }] },
     ],
   ])('is looked for where %s names it', (_what, container) => {
-    expect(place([{ ...container, ...mounting('claim:/data', 'scratch:/x') }])).toEqual(STAYS);
-    expect(place([{ ...container, ...mounting('scratch:/data', 'claim:/x') }])).toEqual(ON_EMPTY_DIR);
+    expect(locateData([{ ...container, ...containerWithMounts('claim:/data', 'scratch:/x') }])).toEqual(STAYS);
+    expect(locateData([{ ...container, ...containerWithMounts('scratch:/data', 'claim:/x') }])).toEqual(ON_EMPTY_DIR);
   });
 
-  it('is located without expanding an escaped variable', () => {
+  test('is located without expanding an escaped variable', () => {
     const env = [{ name: 'DIR', value: '/data' }];
     const container = {
       args: ['--data-dir=/x/$$(DIR)'],
       env,
-      ...mounting('claim:/x', 'scratch:/data'),
+      ...containerWithMounts('claim:/x', 'scratch:/data'),
     };
-    expect(place([container])).toEqual(STAYS);
+    expect(locateData([container])).toEqual(STAYS);
   });
 
-  it.each<[string, Json, string]>([
+  test.each<[string, Json, string]>([
     [
       'a value that the pod does not show',
       { args: ['--data-dir=$(DIR)'], envFrom: [{ configMapRef: { name: 'x' } }] },
@@ -182,18 +182,18 @@ describe('the data of a pod', () => {
     ],
     ['an empty container spec', {}, "it names no data directory, and its image's default is not known"],
   ])('can’t be located from %s', (_what, container, why) => {
-    expect(place([{ ...container, ...mounting('claim:/data') }])).toEqual({ kind: 'unknown', why });
+    expect(locateData([{ ...container, ...containerWithMounts('claim:/data') }])).toEqual({ kind: 'unknown', why });
   });
 });
 
 describe('data without a configured directory', () => {
-  const ON_CLAIM = mounting('claim:/var/lib/etcd', 'scratch:/tmp');
+  const ON_CLAIM = containerWithMounts('claim:/var/lib/etcd', 'scratch:/tmp');
   const UNKNOWN = {
     kind: 'unknown',
     why: "it names no data directory, and its image's default is not known",
   };
 
-  it.each([
+  test.each([
     'quay.io/coreos/etcd:v3.5.7',
     'gcr.io/etcd-development/etcd:v3.4.24',
     'registry.example:5000/etcd:v3.6.1-arm64',
@@ -204,12 +204,12 @@ describe('data without a configured directory', () => {
     'registry.example/google_containers/etcd:3.6.5-0',
     'etcd:3.7.0-0',
   ])('is below /var/lib/etcd in %s', (image) => {
-    expect(place([{ image, ...ON_CLAIM }])).toEqual(STAYS);
-    expect(place([{ image, ...mounting('scratch:/var/lib/etcd', 'claim:/x') }])).toEqual(ON_EMPTY_DIR);
-    expect(place([{ image, args: ['--data-dir=x'], ...ON_CLAIM }])).toEqual(STAYS);
+    expect(locateData([{ image, ...ON_CLAIM }])).toEqual(STAYS);
+    expect(locateData([{ image, ...containerWithMounts('scratch:/var/lib/etcd', 'claim:/x') }])).toEqual(ON_EMPTY_DIR);
+    expect(locateData([{ image, args: ['--data-dir=x'], ...ON_CLAIM }])).toEqual(STAYS);
   });
 
-  it.each([
+  test.each([
     'quay.io/coreos/etcd:v3.5.6',
     'gcr.io/etcd-development/etcd:v3.4.23',
     'etcd:v3.3.27',
@@ -217,32 +217,34 @@ describe('data without a configured directory', () => {
     'etcd:3.4.27-0',
     'registry.example/google_containers/etcd:3.6.4-0',
   ])('is below the root in %s, on no volume, whatever is mounted elsewhere', (image) => {
-    expect(place([{ image, ...ON_CLAIM }])).toEqual(ON_NOTHING);
-    expect(place([{ image, workingDir: '/var/lib/etcd', ...ON_CLAIM }])).toEqual(STAYS);
-    expect(place([{ image, ...mounting('claim:/default.etcd') }])).toEqual(STAYS);
+    expect(locateData([{ image, ...ON_CLAIM }])).toEqual(ON_NOTHING);
+    expect(locateData([{ image, workingDir: '/var/lib/etcd', ...ON_CLAIM }])).toEqual(STAYS);
+    expect(locateData([{ image, ...containerWithMounts('claim:/default.etcd') }])).toEqual(STAYS);
   });
 
-  it.each(['docker.io/bitnamilegacy/etcd:latest', 'registry.example/etcd:3.5.21-debian-12-r1'])(
+  test.each(['docker.io/bitnamilegacy/etcd:latest', 'registry.example/etcd:3.5.21-debian-12-r1'])(
     'is where Bitnami’s entrypoint puts it in %s',
     (image) => {
-      expect(place([{ image, ...mounting('claim:/bitnami/etcd') }])).toEqual(STAYS);
-      expect(place([{ image, ...ON_CLAIM }])).toEqual(ON_NOTHING);
-      expect(place([{ image, command: ['etcd'], ...mounting('claim:/bitnami/etcd') }])).toEqual(UNKNOWN);
+      expect(locateData([{ image, ...containerWithMounts('claim:/bitnami/etcd') }])).toEqual(STAYS);
+      expect(locateData([{ image, ...ON_CLAIM }])).toEqual(ON_NOTHING);
+      expect(locateData([{ image, command: ['etcd'], ...containerWithMounts('claim:/bitnami/etcd') }])).toEqual(
+        UNKNOWN,
+      );
     },
   );
 
-  it('is located regardless of a sidecar with a Bitnami image', () => {
+  test('is located regardless of a sidecar with a Bitnami image', () => {
     const etcd = { image: 'etcd:v3.5.17', ...ON_CLAIM };
     const shell = { image: 'registry.example/os-shell:12-debian-12-r3' };
-    expect(place([{ ...etcd, args: ['--data-dir=/var/lib/etcd'] }, shell])).toEqual(STAYS);
+    expect(locateData([{ ...etcd, args: ['--data-dir=/var/lib/etcd'] }, shell])).toEqual(STAYS);
   });
 
-  it('is located although args are deeply nested lists', () => {
+  test('is located although args are deeply nested lists', () => {
     const nested: unknown = JSON.parse('['.repeat(100_000) + ']'.repeat(100_000));
-    expect(place([{ image: 'etcd:v3.5.17', args: nested, ...ON_CLAIM }])).toEqual(STAYS);
+    expect(locateData([{ image: 'etcd:v3.5.17', args: nested, ...ON_CLAIM }])).toEqual(STAYS);
   });
 
-  it.each<[string, Json]>([
+  test.each<[string, Json]>([
     ['no image', {}],
     ['a digest alone', { image: 'quay.io/coreos/etcd@sha256:0123' }],
     ['a tag without a version', { image: 'quay.io/coreos/etcd:latest' }],
@@ -253,44 +255,44 @@ describe('data without a configured directory', () => {
       { image: 'etcd:v3.5.6', command: ['sh', '-c', 'cd /var/lib/etcd && exec etcd'] },
     ],
   ])('can’t be located from the image: %s', (_what, container) => {
-    expect(place([{ ...container, ...ON_CLAIM }])).toEqual(UNKNOWN);
+    expect(locateData([{ ...container, ...ON_CLAIM }])).toEqual(UNKNOWN);
   });
 
-  it('is where a sidecar’s --data-dir points, on a volume that both mount', () => {
-    const etcd = { ...PORT, args: ['start-etcd'], ...mounting('claim:/var/etcd/data', 'tls:/tls') };
-    const backup = { args: ['server', '--data-dir=/d/new.etcd'], ...mounting('claim:/d') };
-    const unrelated = { args: ['--data-dir=/d'], ...mounting('host:/d') };
-    expect(place([etcd, backup])).toEqual(STAYS);
-    expect(place([etcd, unrelated])).toMatchObject({ kind: 'unknown' });
+  test('is where a sidecar’s --data-dir points, on a volume that both mount', () => {
+    const etcd = { ...PORT, args: ['start-etcd'], ...containerWithMounts('claim:/var/etcd/data', 'tls:/tls') };
+    const backup = { args: ['server', '--data-dir=/d/new.etcd'], ...containerWithMounts('claim:/d') };
+    const unrelated = { args: ['--data-dir=/d'], ...containerWithMounts('host:/d') };
+    expect(locateData([etcd, backup])).toEqual(STAYS);
+    expect(locateData([etcd, unrelated])).toMatchObject({ kind: 'unknown' });
   });
 
-  it('is lost with the pod when no volume could hold it', () => {
-    expect(place([mounting('tls:/tls', 'scratch:/tmp')])).toEqual(ON_NOTHING);
-    expect(place([{}])).toEqual(ON_NOTHING);
+  test('is lost with the pod when no volume could hold it', () => {
+    expect(locateData([containerWithMounts('tls:/tls', 'scratch:/tmp')])).toEqual(ON_NOTHING);
+    expect(locateData([{}])).toEqual(ON_NOTHING);
   });
 });
 
 describe('locating the data among several containers', () => {
-  const etcd = { args: ['--data-dir=/data'], ...mounting('claim:/data') };
-  const other = { args: ['--data-dir=/data'], ...mounting('scratch:/data') };
+  const etcd = { args: ['--data-dir=/data'], ...containerWithMounts('claim:/data') };
+  const other = { args: ['--data-dir=/data'], ...containerWithMounts('scratch:/data') };
 
-  it('uses the container with the member’s port', () => {
-    expect(place([{ ...etcd, ...PORT }, other])).toEqual(STAYS);
-    expect(place([etcd, { ...other, ...PORT }])).toEqual(ON_EMPTY_DIR);
+  test('uses the container with the member’s port', () => {
+    expect(locateData([{ ...etcd, ...PORT }, other])).toEqual(STAYS);
+    expect(locateData([etcd, { ...other, ...PORT }])).toEqual(ON_EMPTY_DIR);
   });
 
-  it('uses the container that names a data directory when none has the port', () => {
-    expect(place([etcd, mounting('scratch:/logs')])).toEqual(STAYS);
+  test('uses the container that names a data directory when none has the port', () => {
+    expect(locateData([etcd, containerWithMounts('scratch:/logs')])).toEqual(STAYS);
   });
 
-  it('assumes data loss when any of several candidates would lose it', () => {
-    expect(place([etcd, other])).toEqual(ON_EMPTY_DIR);
+  test('assumes data loss when any of several candidates would lose it', () => {
+    expect(locateData([etcd, other])).toEqual(ON_EMPTY_DIR);
   });
 
-  it('considers a native sidecar, but not an ordinary init container', () => {
+  test('considers a native sidecar, but not an ordinary init container', () => {
     const initContainers = [{ name: 'i', restartPolicy: 'Always', ...PORT, ...etcd }];
-    expect(place([mounting('scratch:/tmp')], { initContainers })).toEqual(STAYS);
+    expect(locateData([containerWithMounts('scratch:/tmp')], { initContainers })).toEqual(STAYS);
     const preparing = [{ name: 'i', ...PORT, ...other }];
-    expect(place([etcd], { initContainers: preparing })).toEqual(STAYS);
+    expect(locateData([etcd], { initContainers: preparing })).toEqual(STAYS);
   });
 });

@@ -1,8 +1,8 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { getEtcdSettings } from '../../../src/kubernetes/members/etcd-settings.ts';
 import { UNKNOWN_VALUE } from '../../../src/pods/etcd-options.ts';
 
-it('treats variables that expand exponentially as unknown', () => {
+test('treats variables that expand exponentially as unknown', () => {
   const doubling = Array.from({ length: 20 }, (_, at) => ({
     name: `V${at + 1}`,
     value: `$(V${at})$(V${at})`,
@@ -12,15 +12,15 @@ it('treats variables that expand exponentially as unknown', () => {
   expect([getValue('data-dir') === UNKNOWN_VALUE, getValue('name')]).toEqual([true, 'a']);
 });
 
-it('does not read a config file that is too long', () => {
+test('does not read a config file that is too long', () => {
   const container = {
     args: ['--config-file=/config/file'],
     volumeMounts: [{ name: 'config', mountPath: '/config' }],
   };
   const pod = { spec: { volumes: [{ name: 'config', configMap: { name: 'kv' } }] } };
-  const hiddenWith = (comments: number) => {
+  const parseWithComments = (comments: number) => {
     const file = `${'#\n'.repeat(comments)}listen-client-urls: http://0.0.0.0:2379`;
     return getEtcdSettings({ name: 'etcd', ...container }, pod, new Map([['kv', { file }]])).unreadableConfigFile;
   };
-  expect([hiddenWith(4_000), hiddenWith(9_000)]).toEqual([null, '/config/file']);
+  expect([parseWithComments(4_000), parseWithComments(9_000)]).toEqual([null, '/config/file']);
 });

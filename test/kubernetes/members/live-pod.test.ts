@@ -110,7 +110,7 @@ describe('the address of a member', () => {
   });
 });
 
-function portOf(container: Readonly<Record<string, unknown>>): number {
+function getPort(container: Readonly<Record<string, unknown>>): number {
   return getMemberPort(specWith(), pod({ spec: { containers: [{ name: 'etcd', ...container }] } }));
 }
 
@@ -134,20 +134,20 @@ describe('the port of a member', () => {
     [['--listen-client-urls'], 2379],
     [[1111], 2379],
   ])('with the arguments %j is %i', (args, port) => {
-    expect(portOf({ args })).toBe(port);
-    expect(portOf({ command: ['etcd', ...args] })).toBe(port);
+    expect(getPort({ args })).toBe(port);
+    expect(getPort({ command: ['etcd', ...args] })).toBe(port);
   });
 
   test('comes from the environment, unless a flag overrides it', () => {
     const env = [{ name: 'ETCD_LISTEN_CLIENT_URLS', value: 'http://0.0.0.0:2222' }];
-    expect(portOf({ env })).toBe(2222);
-    expect(portOf({ env, args: ['--listen-client-urls=http://0.0.0.0:1111'] })).toBe(1111);
+    expect(getPort({ env })).toBe(2222);
+    expect(getPort({ env, args: ['--listen-client-urls=http://0.0.0.0:1111'] })).toBe(1111);
     const from = [{ name: 'ETCD_LISTEN_CLIENT_URLS', valueFrom: { configMapKeyRef: {} } }];
-    expect(portOf({ env: from })).toBe(2379);
+    expect(getPort({ env: from })).toBe(2379);
   });
 
   test('comes from a container port named client, in any container', () => {
-    expect(portOf({ ports: [{ name: 'peer', containerPort: 1 }] })).toBe(2379);
+    expect(getPort({ ports: [{ name: 'peer', containerPort: 1 }] })).toBe(2379);
     const ports = [{ name: 'client', containerPort: 3333 }];
     const containers = [{ name: 'proxy' }, { name: 'etcd', ports }];
     expect(getMemberPort(specWith(), pod({ spec: { containers } }))).toBe(3333);

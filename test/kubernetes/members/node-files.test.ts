@@ -1,7 +1,7 @@
 import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { ConnectionSettings } from '../../../src/etcd/types.ts';
 import { Connections } from '../../../src/kubernetes/connections/connections.ts';
 import { parseGuard } from '../../../src/kubernetes/guards/guard-resource.ts';
@@ -16,15 +16,15 @@ let authority: CertificateAuthority;
 let made: ConnectionSettings[];
 let connections: Connections;
 
-const at = (name: string): string => join(directory, name);
+const getPath = (name: string): string => join(directory, name);
 
 beforeEach(async () => {
   directory = await mkdtemp(join(tmpdir(), 'node-files-'));
   authority = await CertificateAuthority.create();
-  await writeFile(at('ca.crt'), authority.cert);
+  await writeFile(getPath('ca.crt'), authority.cert);
   await renew();
   made = [];
-  const files = { caFile: at('ca.crt'), certFile: at('client.crt'), keyFile: at('client.key') };
+  const files = { caFile: getPath('ca.crt'), certFile: getPath('client.crt'), keyFile: getPath('client.key') };
   connections = new Connections(
     new FakeKubernetes(),
     (settings) => {
@@ -43,8 +43,8 @@ afterEach(async () => {
 async function renew(): Promise<string> {
   const { cert, key } = await authority.issue({ commonName: 'healthcheck-client' });
   for (const [name, content] of Object.entries({ 'client.crt': cert, 'client.key': key })) {
-    await writeFile(at('next'), content);
-    await rename(at('next'), at(name));
+    await writeFile(getPath('next'), content);
+    await rename(getPath('next'), getPath(name));
   }
   return cert;
 }
@@ -58,7 +58,7 @@ async function connect(namespace = 'etcd-control-plane') {
 }
 
 describe('the client certificate of the node', () => {
-  it('is read for each request, and its connection is kept until it is renewed', async () => {
+  test('is read for each request, and its connection is kept until it is renewed', async () => {
     await connect();
     await connect();
     expect(made).toHaveLength(1);
@@ -68,17 +68,17 @@ describe('the client certificate of the node', () => {
     expect(made[1]?.tls?.cert?.toString()).toBe(cert);
   });
 
-  it('is not used for an EtcdGuard of another namespace', async () => {
+  test('is not used for an EtcdGuard of another namespace', async () => {
     expect((await connect('default')).failure).toBe(
       'spec.members.tls.fromNode is only for EtcdGuards in the namespace etcd-control-plane',
     );
     expect(made).toEqual([]);
   });
 
-  it('is reported with its path when it is missing', async () => {
-    await rm(at('client.key'));
+  test('is reported with its path when it is missing', async () => {
+    await rm(getPath('client.key'));
     expect((await connect()).failure).toBe(
-      `the node's etcd certificate set (spec.members.tls.fromNode) can't be read: ${at('client.key')}: ENOENT: etcd's certificates are not in the node directory that etcd-guard's Deployment mounts; apply what etcd-guard init control-plane -n kube-system prints`,
+      `the node's etcd certificate set (spec.members.tls.fromNode) can't be read: ${getPath('client.key')}: ENOENT: etcd's certificates are not in the node directory that etcd-guard's Deployment mounts; apply what etcd-guard init control-plane -n kube-system prints`,
     );
   });
 });

@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { KubernetesSource } from '../../../src/kubernetes/guards/kubernetes-source.ts';
 import { createPodReviewHandler } from '../../../src/webhook/admission/pod-handler.ts';
 import {
@@ -29,17 +29,17 @@ describe('a pod that the quorum needs', () => {
   testNeededObject(PODS, 'etcd-1');
 });
 
-it('makes no access review for a follower that can be spared', async () => {
+test('makes no access review for a follower that can be spared', async () => {
   expect(await review(PODS, 'etcd-1', OPERATOR)).toMatchObject({ reason: 'Spared' });
   expect(accessReviews).toEqual([]);
 });
 
-it('moves leadership for the operator, although policy.handOff does not name it', async () => {
+test('moves leadership for the operator, although policy.handOff does not name it', async () => {
   expect(await review(PODS, 'etcd-0', OPERATOR)).toMatchObject({ reason: 'Spared' });
   expect(etcd.moves).toEqual(['etcd-1']);
 });
 
-it('allows the operator to delete the leader when leadership can’t be moved', async () => {
+test('allows the operator to delete the leader when leadership can’t be moved', async () => {
   etcd.whenMoved = 'fails';
   expect(await review(PODS, 'etcd-0', OPERATOR)).toMatchObject({ reason: 'ExemptCaller' });
   expect(listReservedPods()).toEqual(['etcd-0']);

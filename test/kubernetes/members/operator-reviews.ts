@@ -1,4 +1,4 @@
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 import type { AccessQuery } from '../../../src/kubernetes/api/access-review.ts';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import type { ServedResource } from '../../../src/kubernetes/api/discovery.ts';
@@ -118,7 +118,7 @@ export function listReservedPods(): readonly string[] {
 export function testNeededObject(webhook: Webhook, name: string): void {
   beforeEach(() => etcd.stop('etcd-2'));
 
-  it('may be deleted by the operator, with a warning and a reservation', async () => {
+  test('may be deleted by the operator, with a warning and a reservation', async () => {
     expect(await review(webhook, name, OPERATOR)).toMatchObject({
       allowed: true,
       reason: 'ExemptCaller',
@@ -140,7 +140,7 @@ export function testNeededObject(webhook: Webhook, name: string): void {
     });
   });
 
-  it('may be deleted by the operator when its owner is cluster-scoped', async () => {
+  test('may be deleted by the operator when its owner is cluster-scoped', async () => {
     putMembers(`${GROUP}/v1`, 'SharedEtcd');
     expect(await review(webhook, name, OPERATOR)).toMatchObject({ allowed: true });
     expect(accessReviews[0]?.resourceAttributes).toMatchObject({
@@ -149,13 +149,13 @@ export function testNeededObject(webhook: Webhook, name: string): void {
     });
   });
 
-  it('may be deleted by the operator when the ledger can’t be written', async () => {
+  test('may be deleted by the operator when the ledger can’t be written', async () => {
     api.fault = ({ verb }) => (verb === 'replace' ? new ApiError('refused', 'HTTP 500') : null);
     expect(await review(webhook, name, OPERATOR)).toMatchObject({ allowed: true });
     expect(listReservedPods()).toEqual([]);
   });
 
-  it.each([ARGO_CD, PIPELINE, ALL_GROUPS])(
+  test.each([ARGO_CD, PIPELINE, ALL_GROUPS])(
     'may not be deleted by %s, which has a wildcard, and the denial mentions policy.exempt',
     async (user) => {
       expect(await review(webhook, name, user)).toMatchObject({
@@ -165,13 +165,13 @@ export function testNeededObject(webhook: Webhook, name: string): void {
     },
   );
 
-  it('may not be deleted by any other account', async () => {
+  test('may not be deleted by any other account', async () => {
     const { allowed, message } = await review(webhook, name, 'system:serviceaccount:ci:runner');
     expect(allowed).toBe(false);
     expect(message).not.toContain('operator');
   });
 
-  it('may not be deleted while the access review fails, and the denial gives the cause', async () => {
+  test('may not be deleted while the access review fails, and the denial gives the cause', async () => {
     accessFailure = new ApiError('forbidden', 'missing permission "create"');
     expect(await review(webhook, name, OPERATOR)).toMatchObject({
       allowed: false,
@@ -179,7 +179,7 @@ export function testNeededObject(webhook: Webhook, name: string): void {
     });
   });
 
-  it.each([
+  test.each([
     ['a person', 'jane', () => undefined],
     ['the garbage collector', `${KUBE_SYSTEM}generic-garbage-collector`, () => undefined],
     ['the operator without shutdown: Allow', OPERATOR, () => api.put(guardObject())],

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { parsePodSnapshot } from '../../../src/pods/pod.ts';
 import { buildFactsFromName, getTargetFacts } from '../../../src/kubernetes/members/pod-facts.ts';
 
@@ -12,11 +12,11 @@ function facts(pod: { metadata?: Json; spec?: Json; status?: Json }, memberPort 
 }
 
 describe('the facts of a pod', () => {
-  it('are those of its name alone when the pod is empty', () => {
+  test('are those of its name alone when the pod is empty', () => {
     expect(facts({})).toEqual(buildFactsFromName('default', 'etcd-0'));
   });
 
-  it.each([
+  test.each([
     [{ metadata: { uid: 'u' } }, { uid: 'u' }],
     [{ metadata: { deletionTimestamp: '2026-01-01T00:00:00Z' } }, { terminating: true }],
     [{ metadata: { annotations: { 'kubernetes.io/config.mirror': 'x' } } }, { mirror: true }],
@@ -61,7 +61,7 @@ describe('the facts of a pod', () => {
     expect(facts(pod)).toMatchObject(expected);
   });
 
-  it('never say that its container is down, since its node’s readiness is unknown', () => {
+  test('never say that its container is down, since its node’s readiness is unknown', () => {
     const status = { containerStatuses: [{ name: 'etcd', state: { waiting: {} } }] };
     expect(facts({ status }).downCause).toBeNull();
   });

@@ -15,7 +15,7 @@ function unready(lastTransitionTime: string) {
 }
 
 /** What is known of a pod with this status. */
-function explained(status: Readonly<Record<string, unknown>>, spec: Readonly<Record<string, unknown>> = {}) {
+function explain(status: Readonly<Record<string, unknown>>, spec: Readonly<Record<string, unknown>> = {}) {
   const api = new FakeKubernetes(podObject('etcd-1', { status, spec }), guardObject());
   const pod = toLivePod(parsePod(api.at('Pod', 'etcd-1')));
   const { guard } = parseGuard(api.at('EtcdGuard', 'etcd'));
@@ -63,7 +63,7 @@ test.each([
   ],
 ])('describes a container %s', (_, container, words, ended) => {
   const containerStatuses = [{ name: 'etcd', ...container }];
-  const found = explained({ containerStatuses, conditions: unready('2026-03-04T05:09:00Z') });
+  const found = explain({ containerStatuses, conditions: unready('2026-03-04T05:09:00Z') });
   expect(found && describeCause(found)).toBe(words);
   expect(found).toMatchObject(ended ?? { kind: 'ContainerWaiting' });
 });
@@ -71,12 +71,12 @@ test.each([
 test('treats a container as stuck when it has been down for minutes', () => {
   const containerStatuses = [{ name: 'etcd', state: crashed }];
   const conditions = unready('2026-03-04T05:07:00Z');
-  expect(explained({ containerStatuses, conditions })).toMatchObject({ isStuck: true });
+  expect(explain({ containerStatuses, conditions })).toMatchObject({ isStuck: true });
 });
 
 test('reports a pod that can’t be scheduled', () => {
   const conditions = [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable' }];
-  expect(explained({ containerStatuses: [], conditions })).toEqual({
+  expect(explain({ containerStatuses: [], conditions })).toEqual({
     kind: 'Unscheduled',
     reason: 'Unschedulable',
   });
@@ -87,21 +87,21 @@ test.each([
   '0/3 nodes are available: 1 node(s) were unschedulable, 2 node(s) had volume node affinity conflict.',
 ])('reports a pod whose node is cordoned: %s', (message) => {
   const conditions = [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message }];
-  expect(explained({ containerStatuses: [], conditions })).toEqual({ kind: 'NodeCordoned' });
+  expect(explain({ containerStatuses: [], conditions })).toEqual({ kind: 'NodeCordoned' });
 });
 
 test('reports nothing while etcd runs, even if another container has crashed', () => {
-  expect(explained({})).toBeUndefined();
+  expect(explain({})).toBeUndefined();
   const beside = { name: 'backup', state: crashed };
   const etcd = { name: 'etcd', state: { running: {} } };
-  expect(explained({ containerStatuses: [beside, etcd] })).toBeUndefined();
+  expect(explain({ containerStatuses: [beside, etcd] })).toBeUndefined();
 });
 
 test('reports a native sidecar like any other container', () => {
   const initContainers = [{ name: 'etcd', restartPolicy: 'Always', ports: [{ containerPort: 2379 }] }];
   const initContainerStatuses = [{ name: 'etcd', state: crashed }];
   const containerStatuses = [{ name: 'app', state: { running: {} } }];
-  const found = explained(
+  const found = explain(
     { containerStatuses, initContainerStatuses },
     { containers: [{ name: 'app' }], initContainers },
   );

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
 import { KubernetesSource } from '../../../src/kubernetes/guards/kubernetes-source.ts';
@@ -15,7 +15,7 @@ const monotonicMs = (): number => performance.now();
 function setUp(size: number, leader: number) {
   const pods = Array.from({ length: size }, (_, ordinal) => `etcd-${ordinal}`);
   const etcd = new FakeEtcd(pods);
-  etcd.lead(`etcd-${leader}`);
+  etcd.setLeader(`etcd-${leader}`);
   const api = new FakeKubernetes(guardObject());
   const context = { api, connect: () => etcd, nowMs: Date.now, onView: () => undefined };
   const guards = new KubernetesSource(new ClusterReader(context), 'name');
@@ -54,14 +54,14 @@ function listOrders(pods: readonly string[]): readonly (readonly string[])[] {
 describe.each([3, 5].flatMap((size) => Array.from({ length: size }, (_, leader) => [size, leader])))(
   'with %i members, of which etcd-%i leads,',
   (size = 0, leader = 0) => {
-    it('a rolling update changes the leader once, or twice if the first pod to go leads', async () => {
+    test('a rolling update changes the leader once, or twice if the first pod to go leads', async () => {
       const { pods, etcd, setTemplate, replacePod } = setUp(size, leader);
       setTemplate('new');
       for (const pod of pods.toReversed()) await replacePod(pod);
       expect(etcd.moves).toEqual(leader === size - 1 ? ['etcd-0', 'etcd-1'] : [`etcd-${leader + 1}`]);
     });
 
-    it('draining all nodes changes the leader once, or twice if the first node has the leader', async () => {
+    test('draining all nodes changes the leader once, or twice if the first node has the leader', async () => {
       for (const order of listOrders(setUp(size, leader).pods)) {
         const { etcd, replacePod } = setUp(size, leader);
         for (const pod of order) await replacePod(pod);
@@ -72,7 +72,7 @@ describe.each([3, 5].flatMap((size) => Array.from({ length: size }, (_, leader) 
   },
 );
 
-it('prefers an updated pod to a newer one that a rollback has made outdated', async () => {
+test('prefers an updated pod to a newer one that a rollback has made outdated', async () => {
   const { etcd, setTemplate, replacePod } = setUp(3, 0);
   setTemplate('new');
   await replacePod('etcd-2');
@@ -81,7 +81,7 @@ it('prefers an updated pod to a newer one that a rollback has made outdated', as
   expect(etcd.moves).toEqual(['etcd-1']);
 });
 
-it('takes the newest pod if the StatefulSet can’t be read', async () => {
+test('takes the newest pod if the StatefulSet can’t be read', async () => {
   const { etcd, api, setTemplate, replacePod } = setUp(3, 0);
   setTemplate('new');
   api.fault = ({ plural }) => (plural === 'statefulsets' ? new ApiError('refused', '503') : null);
@@ -89,7 +89,7 @@ it('takes the newest pod if the StatefulSet can’t be read', async () => {
   expect(etcd.moves).toEqual(['etcd-2']);
 });
 
-it.each([
+test.each([
   ['karpenter.sh/disrupted', 'etcd-1'],
   ['karpenter.sh/disruption', 'etcd-1'],
   ['ToBeDeletedByClusterAutoscaler', 'etcd-1'],

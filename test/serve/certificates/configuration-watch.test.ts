@@ -6,7 +6,7 @@ import { OURS, World } from './world.ts';
 const MINUTE_MS = 60_000;
 
 /** The API server's side of one watch, and how often was told of a change. */
-function watched() {
+function startWatch() {
   const followed: { events?: WatchEvents; fieldSelector?: string | undefined } = {};
   const api: Pick<KubernetesApi, 'watch'> = {
     watch(_resource, { fieldSelector }, events) {
@@ -30,11 +30,11 @@ function watched() {
 }
 
 test('only the named configuration is watched, which is all that the permissions allow', () => {
-  expect(watched().followed.fieldSelector).toBe('metadata.name=etcd-guard');
+  expect(startWatch().followed.fieldSelector).toBe('metadata.name=etcd-guard');
 });
 
 test('a continuous stream of changes is rate-limited, and the limit recovers after a pause', () => {
-  const { told, change } = watched();
+  const { told, change } = startWatch();
   for (let turn = 0; turn < 20; turn += 1) change();
   expect(told.times).toBe(20);
   for (; told.nowMs < 10 * MINUTE_MS; told.nowMs += 100) change();

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import type { X509Certificate } from 'node:crypto';
 import * as fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { ApiError, type KubernetesApi } from '../../../src/kubernetes/api/api.ts';
 import {
-  certificates,
+  parseCertificates,
   CONFIGURATION,
   DAY_MS,
   isValidFor,
@@ -90,7 +90,7 @@ class SteppedReplica {
 
   constructor(world: World) {
     this.#api = new SteppedApi(world.api);
-    this.replica = world.replica({ api: this.#api });
+    this.replica = world.addReplica({ api: this.#api });
   }
 
   /** To the next call, or from there over it. */
@@ -104,10 +104,10 @@ class SteppedReplica {
     while (this.#looking) await this.step('none');
   }
 
-  async #look(): Promise<void> {
+  async #reconcile(): Promise<void> {
     this.#looking = true;
     try {
-      await this.replica.look();
+      await this.replica.reconcile();
     } finally {
       this.#looking = false;
       this.#api.end();
@@ -116,7 +116,7 @@ class SteppedReplica {
 
   #begin(): void {
     this.#api.begin();
-    void this.#look();
+    void this.#reconcile();
   }
 }
 
@@ -164,7 +164,7 @@ class Callers {
 }
 
 function trustsAnybody(bundle: string, nowMs: number): boolean {
-  return certificates(bundle).some(({ validToDate }) => validToDate.getTime() >= nowMs);
+  return parseCertificates(bundle).some(({ validToDate }) => validToDate.getTime() >= nowMs);
 }
 
 const which = fc.nat({ max: REPLICAS - 1 });
@@ -213,7 +213,7 @@ class Play {
 
   async play(happened: Event): Promise<void> {
     this.callers.observe();
-    await this.#happen(happened);
+    await this.#apply(happened);
     this.callers.observe();
     this.callers.expectToTrust(this.replicas.map(({ replica }) => replica));
   }
@@ -223,8 +223,8 @@ class Play {
     if (this.world.api.find(CONFIGURATION, PLACE.configuration) === null) this.world.api.put(OURS);
     for (const stepped of this.replicas) await stepped.finish();
     for (let time = 0; time < 45; time += 1) {
-      for (const { finish, look } of this.replicas.map(whole)) {
-        await look();
+      for (const { finish, reconcile } of this.replicas.map(runUninterrupted)) {
+        await reconcile();
         await finish();
         this.callers.observe();
         this.callers.expectToTrust(this.replicas.map(({ replica }) => replica));
@@ -233,20 +233,20 @@ class Play {
     }
     const { 'ca.crt': ca = '', 'tls.crt': leaf = '' } = this.world.stored;
     // One that was put back may have them in another order.
-    assert.deepEqual(this.world.bundles.map(fingerprints), [fingerprints(ca)]);
-    assert.ok(isValidFor(certificates(leaf)[0] ?? fail(), ca, this.world.nowMs));
+    assert.deepEqual(this.world.bundles.map(listFingerprints), [listFingerprints(ca)]);
+    assert.ok(isValidFor(parseCertificates(leaf)[0] ?? fail(), ca, this.world.nowMs));
     for (const { replica } of this.replicas) assert.equal(replica.served.at(-1)?.cert, leaf);
   }
 
-  async #happen(happened: Event): Promise<void> {
+  async #apply(happened: Event): Promise<void> {
     const { world } = this;
     switch (happened.kind) {
       case 'step':
-        return this.#at(happened.which).step('none');
+        return this.#getReplica(happened.which).step('none');
       case 'fault':
-        return this.#at(happened.which).step(happened.fault);
+        return this.#getReplica(happened.which).step(happened.fault);
       case 'look': {
-        const stepped = this.#at(happened.which);
+        const stepped = this.#getReplica(happened.which);
         await stepped.step('none');
         return stepped.finish();
       }
@@ -261,7 +261,7 @@ class Play {
     }
   }
 
-  #at(index: number): SteppedReplica {
+  #getReplica(index: number): SteppedReplica {
     return this.replicas[index] ?? fail();
   }
 }
@@ -275,7 +275,7 @@ function interfere(world: World, what: Interference): void {
     case 'remove ca.key': {
       if (!isThere) return;
       const { 'ca.key': _key, ...others } = world.stored;
-      world.api.put({ ...secret(others), metadata: metadataOf(world) });
+      world.api.put({ ...secret(others), metadata: getMetadata(world) });
       return;
     }
     case 'delete the Secret':
@@ -292,17 +292,17 @@ function interfere(world: World, what: Interference): void {
   }
 }
 
-function fingerprints(pem: string): readonly string[] {
-  return certificates(pem)
+function listFingerprints(pem: string): readonly string[] {
+  return parseCertificates(pem)
     .map(({ fingerprint256 }) => fingerprint256)
     .sort();
 }
 
-function whole(stepped: SteppedReplica) {
-  return { look: () => stepped.step('none'), finish: () => stepped.finish() };
+function runUninterrupted(stepped: SteppedReplica) {
+  return { reconcile: () => stepped.step('none'), finish: () => stepped.finish() };
 }
 
-function metadataOf(world: World) {
+function getMetadata(world: World) {
   const { name, namespace = '', labels = {}, annotations = {} } = world.api.at(SECRET, PLACE.secret).metadata;
   return { name, namespace, labels, annotations };
 }
@@ -324,7 +324,7 @@ const AFTER_YEARS: readonly Event[] = [
 
 describe('replicas that stop, fail and race between any two API server calls', () => {
   // Not both at once: then nothing would tell of a replica that serves.
-  it.each([
+  test.each([
     ['the Secret', lossOfSecret],
     ['the caBundle', lossOfTrust],
   ])('serve only trusted certificates and converge on one, even if %s is removed', async (_, loss) => {

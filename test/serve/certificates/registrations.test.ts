@@ -3,7 +3,7 @@ import type { CertificateLocation } from '../../../src/serve/certificates/contex
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import { certificateWithoutSubject } from '../../webhook/server/without-subject.ts';
 import {
-  bundlesOf,
+  listBundles,
   CONFIGURATION,
   configuration,
   OUR_SERVICE,
@@ -28,29 +28,29 @@ const MISSING = `there is no ValidatingWebhookConfiguration ${LOCKS}: no lock is
 describe('a second webhook configuration', () => {
   test('gets the same caBundle as the first', async () => {
     const world = new World(OURS, OF_LOCKS);
-    await world.replica({ place }).live(SETTLE_MS);
+    await world.addReplica({ place }).runFor(SETTLE_MS);
     const [bundle = ''] = world.bundles;
     expect(bundle).toContain('BEGIN CERTIFICATE');
-    expect(bundlesOf(world.api.find(CONFIGURATION, LOCKS))).toEqual([bundle, bundle]);
+    expect(listBundles(world.api.find(CONFIGURATION, LOCKS))).toEqual([bundle, bundle]);
   });
 
   test('that is created later gets the caBundle at the next poll', async () => {
     const world = new World(OURS);
-    const replica = world.replica({ place });
-    await replica.live(SETTLE_MS);
-    expect(replica.complaints()).toEqual([MISSING]);
+    const replica = world.addReplica({ place });
+    await replica.runFor(SETTLE_MS);
+    expect(replica.listWarnings()).toEqual([MISSING]);
     world.api.put(OF_LOCKS);
-    await replica.live(POLL_MS);
+    await replica.runFor(POLL_MS);
     const [bundle] = world.bundles;
-    expect(bundlesOf(world.api.find(CONFIGURATION, LOCKS))).toEqual([bundle, bundle]);
+    expect(listBundles(world.api.find(CONFIGURATION, LOCKS))).toEqual([bundle, bundle]);
     expect(replica.served).toHaveLength(1);
   });
 
   test('gets its caBundle while the first is missing', async () => {
     const world = new World(OF_LOCKS);
-    const replica = world.replica({ place });
-    await replica.live(SETTLE_MS);
-    const [bundle = ''] = bundlesOf(world.api.find(CONFIGURATION, LOCKS));
+    const replica = world.addReplica({ place });
+    await replica.runFor(SETTLE_MS);
+    const [bundle = ''] = listBundles(world.api.find(CONFIGURATION, LOCKS));
     expect(bundle).toContain('BEGIN CERTIFICATE');
     expect(replica.served).toHaveLength(1);
   });
@@ -59,17 +59,17 @@ describe('a second webhook configuration', () => {
     const world = new World(OURS, OF_LOCKS);
     world.api.fault = ({ verb, name }) =>
       verb === 'patch' && name === LOCKS ? new ApiError('forbidden', 'not allowed') : null;
-    const replica = world.replica({ place });
-    await replica.live(2 * SETTLE_MS);
+    const replica = world.addReplica({ place });
+    await replica.runFor(2 * SETTLE_MS);
     expect(replica.served).toHaveLength(1);
-    expect(replica.complaints()).toContain('not allowed');
+    expect(replica.listWarnings()).toContain('not allowed');
     expect(world.bundles[0]).toContain('BEGIN CERTIFICATE');
-    expect(bundlesOf(world.api.find(CONFIGURATION, LOCKS))).toEqual(['', '']);
+    expect(listBundles(world.api.find(CONFIGURATION, LOCKS))).toEqual(['', '']);
   });
 
   test('is not read unless it is configured', async () => {
     const world = new World(OURS, OF_LOCKS);
-    await world.replica().live(SETTLE_MS);
+    await world.addReplica().runFor(SETTLE_MS);
     expect(world.api.calls.filter(({ name }) => name === LOCKS)).toEqual([]);
     expect(PLACE.addOnConfigurations).toBeUndefined();
   });
@@ -78,8 +78,8 @@ describe('a second webhook configuration', () => {
 test('a caBundle with a certificate that has no subject is replaced like any other', async () => {
   const world = new World(OURS);
   world.putBundles((await certificateWithoutSubject('etcd-guard.etcd-guard.svc')).cert);
-  const replica = world.replica();
-  await replica.live(SETTLE_MS);
+  const replica = world.addReplica();
+  await replica.runFor(SETTLE_MS);
   expect(replica.served).toHaveLength(1);
   expect(world.bundles).toEqual([world.stored['ca.crt']]);
 });

@@ -1,10 +1,10 @@
 import { X509Certificate } from 'node:crypto';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import type { FakeApiCall } from '../../fakes/fake-kubernetes.ts';
 import { CertificateAuthority } from '../../harness/certificates.ts';
 import {
-  certificates,
+  parseCertificates,
   configuration,
   CONFIGURATION,
   DAY_MS,
@@ -25,16 +25,16 @@ import {
 const ONLY_CA = 1;
 
 /** A world where one replica serves, and is trusted since a while. */
-async function established(...others: Parameters<World['api']['put']>[]) {
+async function createEstablished(...others: Parameters<World['api']['put']>[]) {
   const world = new World(OURS);
   for (const [other] of others) world.api.put(other);
-  const replica = world.replica();
-  await replica.live(2 * SETTLE_MS);
+  const replica = world.addReplica();
+  await replica.runFor(2 * SETTLE_MS);
   replica.log.length = 0;
   return { world, replica };
 }
 
-function trusts(world: World, { serves }: Replica): boolean {
+function isTrusted(world: World, { serves }: Replica): boolean {
   return (
     serves !== null &&
     world.bundles.length > 0 &&
@@ -42,19 +42,19 @@ function trusts(world: World, { serves }: Replica): boolean {
   );
 }
 
-function writes(world: World): readonly string[] {
+function listWrites(world: World): readonly string[] {
   return world.api.calls
     .filter(({ verb }) => ['create', 'replace', 'patch'].includes(verb))
     .map(({ verb, plural }) => `${verb} ${plural}`);
 }
 
-function refused(verb: FakeApiCall['verb'], plural: string, code: ApiError['code'] = 'forbidden') {
+function refuseCalls(verb: FakeApiCall['verb'], plural: string, code: ApiError['code'] = 'forbidden') {
   return (call: FakeApiCall) =>
     call.verb === verb && call.plural === plural ? new ApiError(code, `${verb} ${plural}: no`) : null;
 }
 
 /** Content of a Secret that some authority has made for our Service. */
-async function handmade(validMs: number, nowMs: number) {
+async function createManualSecret(validMs: number, nowMs: number) {
   const authority = await CertificateAuthority.create('handmade');
   const issued = await authority.issue({
     commonName: 'etcd-guard',
@@ -71,10 +71,10 @@ async function handmade(validMs: number, nowMs: number) {
 }
 
 describe('the first start', () => {
-  it('creates a CA and a certificate, serves it, and makes the webhooks trust it', async () => {
+  test('creates a CA and a certificate, serves it, and makes the webhooks trust it', async () => {
     const world = new World(OURS);
-    const replica = world.replica();
-    expect(await replica.look()).toBe(POLL_MS);
+    const replica = world.addReplica();
+    expect(await replica.reconcile()).toBe(POLL_MS);
     expect(Object.keys(world.stored).sort()).toStrictEqual(['ca.crt', 'ca.key', 'tls.crt', 'tls.key']);
     expect(world.api.at(SECRET, PLACE.secret)).toMatchObject({
       apiVersion: 'v1',
@@ -87,9 +87,9 @@ describe('the first start', () => {
       },
     });
     expect(replica.served.map(({ cert }) => cert)).toStrictEqual([world.stored['tls.crt']]);
-    expect(trusts(world, replica)).toBe(true);
+    expect(isTrusted(world, replica)).toBe(true);
     expect(world.bundles).toStrictEqual([world.stored['ca.crt']]);
-    expect(replica.messages()).toStrictEqual([
+    expect(replica.listMessages()).toStrictEqual([
       'made a new authority',
       'issued a new certificate',
       'serving a new certificate',
@@ -98,143 +98,143 @@ describe('the first start', () => {
     expect(replica.unusable).toBe(0);
   });
 
-  it('creates what a TLS server and its clients need, and no more', async () => {
-    const { world } = await established();
+  test('creates what a TLS server and its clients need, and no more', async () => {
+    const { world } = await createEstablished();
     const leaf = new X509Certificate(world.stored['tls.crt'] ?? '');
     expect(leaf.subjectAltName).toBe(SERVICE_NAMES.map((name) => `DNS:${name}`).join(', '));
     expect(leaf.keyUsage).toStrictEqual(['1.3.6.1.5.5.7.3.1']);
     expect(leaf.ca).toBe(false);
     expect(leaf.publicKey.asymmetricKeyDetails).toMatchObject({ namedCurve: 'prime256v1' });
-    const [authority, ...others] = certificates(world.stored['ca.crt'] ?? '');
+    const [authority, ...others] = parseCertificates(world.stored['ca.crt'] ?? '');
     expect(others).toStrictEqual([]);
     expect(authority?.subject).toMatch(/^CN=etcd-guard CA [0-9a-f]{8}$/);
     expect(authority?.ca).toBe(true);
   });
 
-  it('is followed by a read every five seconds and no more writes', async () => {
-    const { world, replica } = await established();
+  test('is followed by a read every five seconds and no more writes', async () => {
+    const { world, replica } = await createEstablished();
     world.api.calls.length = 0;
-    await replica.live(60_000);
-    expect(writes(world)).toStrictEqual([]);
+    await replica.runFor(60_000);
+    expect(listWrites(world)).toStrictEqual([]);
     expect(world.api.calls).toHaveLength(24);
     expect(replica.log).toStrictEqual([]);
   });
 
-  it('of several replicas at the same time gives them one certificate', async () => {
+  test('of several replicas at the same time gives them one certificate', async () => {
     const world = new World(OURS);
-    const replicas = [world.replica(), world.replica(), world.replica()];
-    await Promise.all(replicas.map((replica) => replica.look()));
-    await Promise.all(replicas.map((replica) => replica.look()));
+    const replicas = [world.addReplica(), world.addReplica(), world.addReplica()];
+    await Promise.all(replicas.map((replica) => replica.reconcile()));
+    await Promise.all(replicas.map((replica) => replica.reconcile()));
     const last = replicas.map(({ served }) => served.at(-1)?.cert);
     expect(new Set(last).size).toBe(1);
-    expect(replicas.every((replica) => trusts(world, replica))).toBe(true);
-    expect(replicas.flatMap((replica) => replica.complaints())).toStrictEqual([]);
+    expect(replicas.every((replica) => isTrusted(world, replica))).toBe(true);
+    expect(replicas.flatMap((replica) => replica.listWarnings())).toStrictEqual([]);
   });
 
-  it('fills a Secret that was created beforehand, so no permission to create one is needed', async () => {
+  test('fills a Secret that was created beforehand, so no permission to create one is needed', async () => {
     const world = new World(OURS);
     world.api.put({ ...secret({}), data: null });
-    const replica = world.replica();
-    await replica.look();
-    expect(trusts(world, replica)).toBe(true);
-    expect(replica.complaints()).toStrictEqual([]);
+    const replica = world.addReplica();
+    await replica.reconcile();
+    expect(isTrusted(world, replica)).toBe(true);
+    expect(replica.listWarnings()).toStrictEqual([]);
   });
 
-  it('without a writable Secret stays unready, logs that once, and keeps retrying', async () => {
+  test('without a writable Secret stays unready, logs that once, and keeps retrying', async () => {
     const world = new World(OURS);
-    world.api.fault = refused('create', 'secrets');
-    const replica = world.replica();
-    for (let time = 0; time < 5; time += 1) expect(await replica.look()).toBe(500);
+    world.api.fault = refuseCalls('create', 'secrets');
+    const replica = world.addReplica();
+    for (let time = 0; time < 5; time += 1) expect(await replica.reconcile()).toBe(500);
     expect(replica.served).toStrictEqual([]);
     expect(world.bundles).toStrictEqual(['']);
-    expect(replica.complaints()).toStrictEqual([
+    expect(replica.listWarnings()).toStrictEqual([
       'create secrets: no (not ready: a certificate that is not shared would break the other replicas)',
     ]);
     world.api.fault = () => null;
-    await replica.look();
-    expect(trusts(world, replica)).toBe(true);
-    expect(replica.messages()).toContain('that is over');
+    await replica.reconcile();
+    expect(isTrusted(world, replica)).toBe(true);
+    expect(replica.listMessages()).toContain('that is over');
   });
 
-  it('keeps retrying while the API server is unreachable', async () => {
+  test('keeps retrying while the API server is unreachable', async () => {
     const world = new World(OURS);
     world.api.fault = () => new ApiError('unreachable', 'nobody there');
-    const replica = world.replica();
-    await replica.look();
-    await replica.look();
-    expect(replica.complaints()).toStrictEqual(['nobody there']);
+    const replica = world.addReplica();
+    await replica.reconcile();
+    await replica.reconcile();
+    expect(replica.listWarnings()).toStrictEqual(['nobody there']);
     world.api.fault = () => null;
-    await replica.look();
-    expect(trusts(world, replica)).toBe(true);
+    await replica.reconcile();
+    expect(isTrusted(world, replica)).toBe(true);
   });
 
-  it('uses the certificate that another replica has stored', async () => {
-    const { world, replica } = await established();
-    const second = world.replica();
-    await second.look();
+  test('uses the certificate that another replica has stored', async () => {
+    const { world, replica } = await createEstablished();
+    const second = world.addReplica();
+    await second.reconcile();
     expect(second.served.map(({ cert }) => cert)).toStrictEqual([replica.served[0]?.cert]);
-    expect(second.messages()).toStrictEqual(['serving a new certificate']);
+    expect(second.listMessages()).toStrictEqual(['serving a new certificate']);
   });
 });
 
 describe('the webhook configuration', () => {
-  it('is repaired within one poll when its caBundle was wiped or replaced', async () => {
-    const { world, replica } = await established();
-    for (const wrong of ['', 'no certificate', (await handmade(DAY_MS, world.nowMs))['ca.crt']]) {
+  test('is repaired within one poll when its caBundle was wiped or replaced', async () => {
+    const { world, replica } = await createEstablished();
+    for (const wrong of ['', 'no certificate', (await createManualSecret(DAY_MS, world.nowMs))['ca.crt']]) {
       world.putBundles(wrong);
-      await replica.look();
-      expect(trusts(world, replica)).toBe(true);
+      await replica.reconcile();
+      expect(isTrusted(world, replica)).toBe(true);
       world.nowMs += POLL_MS;
     }
-    expect(writes(world).slice(-3)).toStrictEqual(
+    expect(listWrites(world).slice(-3)).toStrictEqual(
       Array.from({ length: 3 }, () => 'patch validatingwebhookconfigurations'),
     );
   });
 
-  it('is refilled at each poll, however often its caBundle is emptied', async () => {
-    const { world, replica } = await established();
+  test('is refilled at each poll, however often its caBundle is emptied', async () => {
+    const { world, replica } = await createEstablished();
     for (let time = 0; time < 60; time += 1) {
       world.putBundles('');
-      await replica.look();
-      expect(trusts(world, replica)).toBe(true);
+      await replica.reconcile();
+      expect(isTrusted(world, replica)).toBe(true);
       world.nowMs += POLL_MS;
     }
-    expect(replica.complaints()).toStrictEqual([]);
+    expect(replica.listWarnings()).toStrictEqual([]);
   });
 
-  it('is rewritten less and less often while another client keeps changing its caBundle', async () => {
-    const { world, replica } = await established();
-    const { 'ca.crt': rival } = await handmade(DAY_MS, world.nowMs);
+  test('is rewritten less and less often while another client keeps changing its caBundle', async () => {
+    const { world, replica } = await createEstablished();
+    const { 'ca.crt': rival } = await createManualSecret(DAY_MS, world.nowMs);
     world.api.calls.length = 0;
     for (let time = 0; time < 240; time += 1) {
       world.putBundles(rival);
-      await replica.look();
+      await replica.reconcile();
       world.nowMs += POLL_MS;
     }
     // Twenty minutes: some at once, then after 10 s, 20 s, 40 s … and every five minutes.
-    expect(writes(world).length).toBeLessThan(20);
-    expect(writes(world).length).toBeGreaterThan(8);
-    expect(replica.complaints()).toStrictEqual([
+    expect(listWrites(world).length).toBeLessThan(20);
+    expect(listWrites(world).length).toBeGreaterThan(8);
+    expect(replica.listWarnings()).toStrictEqual([
       'another client keeps changing the caBundle of ValidatingWebhookConfiguration etcd-guard: writing it less and less often; if it is cert-manager, use --tls-cert and --tls-key',
     ]);
     // What the rival has not written is no part of it.
     world.putBundles('');
-    await replica.look();
-    expect(trusts(world, replica)).toBe(true);
+    await replica.reconcile();
+    expect(isTrusted(world, replica)).toBe(true);
     world.putBundles(rival);
-    await replica.look();
-    expect(trusts(world, replica)).toBe(false);
-    await replica.live(3_600_000);
-    expect(trusts(world, replica)).toBe(true);
+    await replica.reconcile();
+    expect(isTrusted(world, replica)).toBe(false);
+    await replica.runFor(3_600_000);
+    expect(isTrusted(world, replica)).toBe(true);
     world.putBundles(rival);
-    await replica.look();
-    expect(trusts(world, replica)).toBe(true);
+    await replica.reconcile();
+    expect(isTrusted(world, replica)).toBe(true);
   });
 
-  it('never gets the caBundle of an older Secret written over that of a newer one', async () => {
-    const { world, replica } = await established();
-    const second = world.replica();
-    await second.look();
+  test('never gets the caBundle of an older Secret written over that of a newer one', async () => {
+    const { world, replica } = await createEstablished();
+    const second = world.addReplica();
+    await second.reconcile();
     world.putBundles('');
     const written: string[] = [];
     let overtaken = false;
@@ -247,35 +247,35 @@ describe('the webhook configuration', () => {
         overtaken = true;
         const { 'ca.key': _key, ...others } = world.stored;
         world.api.put(secret(others));
-        await second.look();
+        await second.reconcile();
       }
     };
-    await replica.look();
+    await replica.reconcile();
     expect(overtaken).toBe(true);
-    expect(written.map((bundle) => certificates(bundle).length)).toStrictEqual([2]);
+    expect(written.map((bundle) => parseCertificates(bundle).length)).toStrictEqual([2]);
     expect(world.bundles).toStrictEqual([world.stored['ca.crt']]);
   });
 
-  it('may be missing: the certificate is served, and trusted once the configuration exists', async () => {
+  test('may be missing: the certificate is served, and trusted once the configuration exists', async () => {
     const world = new World();
-    const replica = world.replica();
-    await replica.look();
+    const replica = world.addReplica();
+    await replica.reconcile();
     expect(replica.served).toHaveLength(1);
-    expect(replica.complaints()).toStrictEqual([
+    expect(replica.listWarnings()).toStrictEqual([
       'there is no ValidatingWebhookConfiguration etcd-guard: nothing is guarded until there is',
     ]);
     world.api.put(OURS);
-    await replica.look();
-    expect(trusts(world, replica)).toBe(true);
+    await replica.reconcile();
+    expect(isTrusted(world, replica)).toBe(true);
     world.api.remove(CONFIGURATION, 'etcd-guard');
-    await replica.look();
+    await replica.reconcile();
     world.api.put(OURS);
-    await replica.look();
-    expect(trusts(world, replica)).toBe(true);
+    await replica.reconcile();
+    expect(isTrusted(world, replica)).toBe(true);
     expect(replica.served).toHaveLength(1);
   });
 
-  it("is changed only in webhooks that name etcd-guard's Service or a URL", async () => {
+  test("is changed only in webhooks that name etcd-guard's Service or a URL", async () => {
     const foreign = {
       service: { namespace: 'other', name: 'etcd-guard' },
       caBundle: 'Zm9yZWlnbg==',
@@ -288,8 +288,8 @@ describe('the webhook configuration', () => {
         webhook('by address', { url: 'https://[::1]:8443/validate' }),
       ),
     );
-    const replica = world.replica();
-    await replica.look();
+    const replica = world.addReplica();
+    await replica.reconcile();
     const [ours, other, outside, byAddress] = world.bundles;
     expect(other).toBe('foreign');
     expect([ours, outside, byAddress]).toStrictEqual(Array.from({ length: 3 }, () => world.stored['ca.crt']));
@@ -304,230 +304,230 @@ describe('the webhook configuration', () => {
     ]);
   });
 
-  it('without a webhook for etcd-guard is left alone, and that is logged', async () => {
+  test('without a webhook for etcd-guard is left alone, and that is logged', async () => {
     const world = new World(OURS);
-    const replica = world.replica({ place: { service: 'renamed' } });
-    await replica.look();
+    const replica = world.addReplica({ place: { service: 'renamed' } });
+    await replica.reconcile();
     expect(world.bundles).toStrictEqual(['']);
-    expect(replica.complaints()).toStrictEqual([
+    expect(replica.listWarnings()).toStrictEqual([
       'no webhook of ValidatingWebhookConfiguration etcd-guard names the Service etcd-guard/renamed or a URL: nothing is guarded',
     ]);
   });
 
-  it('with a new URL causes a new certificate for that host name', async () => {
-    const { world, replica } = await established();
+  test('with a new URL causes a new certificate for that host name', async () => {
+    const { world, replica } = await createEstablished();
     world.api.put(configuration(webhook('outside', { url: 'https://guard.example:8443/validate' })));
-    await replica.look();
+    await replica.reconcile();
     expect(replica.served).toHaveLength(2);
     expect(replica.serves?.checkHost('guard.example')).toBe('guard.example');
-    expect(trusts(world, replica)).toBe(true);
+    expect(isTrusted(world, replica)).toBe(true);
   });
 
-  it.each(['get', 'patch'] as const)(
+  test.each(['get', 'patch'] as const)(
     'that etcd-guard may not %s is left to the administrator, and the certificate is still served',
     async (verb) => {
       const world = new World(OURS);
-      world.api.fault = refused(verb, 'validatingwebhookconfigurations');
-      const replica = world.replica();
-      await replica.look();
+      world.api.fault = refuseCalls(verb, 'validatingwebhookconfigurations');
+      const replica = world.addReplica();
+      await replica.reconcile();
       expect(replica.served).toHaveLength(1);
       expect(world.bundles).toStrictEqual(['']);
-      expect(replica.complaints()).toHaveLength(1);
+      expect(replica.listWarnings()).toHaveLength(1);
       world.putBundles(world.stored['ca.crt'] ?? '');
-      expect(trusts(world, replica)).toBe(true);
+      expect(isTrusted(world, replica)).toBe(true);
     },
   );
 });
 
 describe('renewal', () => {
-  it('of the certificate happens a month before it expires, with the same CA', async () => {
-    const { world, replica } = await established();
+  test('of the certificate happens a month before it expires, with the same CA', async () => {
+    const { world, replica } = await createEstablished();
     const ca = world.stored['ca.crt'];
     world.nowMs += 59 * DAY_MS;
-    await replica.look();
+    await replica.reconcile();
     expect(replica.served).toHaveLength(1);
     world.nowMs += DAY_MS;
-    await replica.look();
+    await replica.reconcile();
     expect(replica.served).toHaveLength(2);
     expect(world.stored['ca.crt']).toBe(ca);
-    expect(trusts(world, replica)).toBe(true);
-    expect(replica.messages()).toStrictEqual(['issued a new certificate', 'serving a new certificate']);
-    await replica.look();
+    expect(isTrusted(world, replica)).toBe(true);
+    expect(replica.listMessages()).toStrictEqual(['issued a new certificate', 'serving a new certificate']);
+    await replica.reconcile();
     expect(replica.served).toHaveLength(2);
   });
 
-  it('of the CA publishes the new one before using it, and drops the old one after its certificates expire', async () => {
-    const { world, replica } = await established();
+  test('of the CA publishes the new one before using it, and drops the old one after its certificates expire', async () => {
+    const { world, replica } = await createEstablished();
     const [old = ''] = world.bundles;
     world.nowMs += 7 * 365 * DAY_MS;
     // A certificate of that time; the authority is due with it.
-    await replica.look();
+    await replica.reconcile();
     const first = replica.serves;
-    expect(certificates(world.stored['ca.crt'] ?? '')).toHaveLength(2);
+    expect(parseCertificates(world.stored['ca.crt'] ?? '')).toHaveLength(2);
     expect(world.bundles).toStrictEqual([world.stored['ca.crt']]);
     expect(world.bundles[0]).toContain(old.trim());
-    expect(replica.messages()).toStrictEqual(['made a new authority', 'wrote the caBundle']);
+    expect(replica.listMessages()).toStrictEqual(['made a new authority', 'wrote the caBundle']);
     world.nowMs += SETTLE_MS - 1;
-    await replica.look();
+    await replica.reconcile();
     expect(replica.serves?.fingerprint256).toBe(first?.fingerprint256);
     world.nowMs += 1;
-    await replica.look();
+    await replica.reconcile();
     expect(replica.serves?.fingerprint256).not.toBe(first?.fingerprint256);
-    expect(trusts(world, replica)).toBe(true);
-    expect(certificates(world.bundles[0] ?? '')).toHaveLength(2);
+    expect(isTrusted(world, replica)).toBe(true);
+    expect(parseCertificates(world.bundles[0] ?? '')).toHaveLength(2);
     world.nowMs += 91 * DAY_MS;
-    await replica.look();
-    await replica.look();
-    expect(certificates(world.bundles[0] ?? '')).toHaveLength(ONLY_CA);
+    await replica.reconcile();
+    await replica.reconcile();
+    expect(parseCertificates(world.bundles[0] ?? '')).toHaveLength(ONLY_CA);
     expect(world.bundles[0]).not.toContain(old.trim());
     expect(world.annotations).toStrictEqual({});
-    expect(trusts(world, replica)).toBe(true);
+    expect(isTrusted(world, replica)).toBe(true);
   });
 
-  it('of the CA keeps the old one as long as one of its certificates is valid', async () => {
-    const { world, replica } = await established();
+  test('of the CA keeps the old one as long as one of its certificates is valid', async () => {
+    const { world, replica } = await createEstablished();
     world.nowMs += 6.6 * 365 * DAY_MS;
-    await replica.live(SETTLE_MS);
+    await replica.runFor(SETTLE_MS);
     // Due on one day with the authority: a certificate for 90 days from now on.
-    await replica.live(2 * SETTLE_MS);
+    await replica.runFor(2 * SETTLE_MS);
     const leafOfOld = replica.serves?.validToDate.getTime() ?? 0;
-    const before = certificates(world.stored['ca.crt'] ?? '').length;
+    const before = parseCertificates(world.stored['ca.crt'] ?? '').length;
     world.nowMs += 0.2 * 365 * DAY_MS;
-    await replica.live(2 * SETTLE_MS);
+    await replica.runFor(2 * SETTLE_MS);
     expect(before).toBe(ONLY_CA);
-    expect(certificates(world.stored['ca.crt'] ?? '')).toHaveLength(2);
+    expect(parseCertificates(world.stored['ca.crt'] ?? '')).toHaveLength(2);
     expect(Date.parse(world.annotations['etcd-guard.io/retire-after'] ?? '')).toBe(leafOfOld);
     world.nowMs = leafOfOld - 60_000;
-    await replica.look();
-    expect(certificates(world.bundles[0] ?? '')).toHaveLength(2);
+    await replica.reconcile();
+    expect(parseCertificates(world.bundles[0] ?? '')).toHaveLength(2);
     world.nowMs = leafOfOld + 60_000;
-    await replica.look();
-    expect(certificates(world.bundles[0] ?? '')).toHaveLength(ONLY_CA);
+    await replica.reconcile();
+    expect(parseCertificates(world.bundles[0] ?? '')).toHaveLength(ONLY_CA);
   });
 
-  it('by removing ca.key creates a new CA, and keeps the old one trusted', async () => {
-    const { world, replica } = await established();
+  test('by removing ca.key creates a new CA, and keeps the old one trusted', async () => {
+    const { world, replica } = await createEstablished();
     const { 'ca.key': _key, ...others } = world.stored;
     world.api.put(secret(others));
-    await replica.look();
-    expect(certificates(world.bundles[0] ?? '')).toHaveLength(2);
-    await replica.live(2 * SETTLE_MS);
+    await replica.reconcile();
+    expect(parseCertificates(world.bundles[0] ?? '')).toHaveLength(2);
+    await replica.runFor(2 * SETTLE_MS);
     expect(replica.served).toHaveLength(2);
-    expect(trusts(world, replica)).toBe(true);
-    expect(replica.complaints()).toStrictEqual([]);
+    expect(isTrusted(world, replica)).toBe(true);
+    expect(replica.listWarnings()).toStrictEqual([]);
   });
 
-  it('continues where a dead replica has stopped', async () => {
-    const { world } = await established();
+  test('continues where a dead replica has stopped', async () => {
+    const { world } = await createEstablished();
     world.nowMs += 7 * 365 * DAY_MS;
     for (const stopsBefore of ['patch', 'replace'] as const) {
       // Each of these dies before its first call of that kind.
       world.api.fault = ({ verb, plural }) =>
         verb === stopsBefore && (verb === 'patch' || plural === 'secrets') ? new ApiError('unreachable', 'gone') : null;
-      await world.replica().look();
+      await world.addReplica().reconcile();
     }
     world.api.fault = () => null;
-    const last = world.replica();
-    await last.live(3 * SETTLE_MS);
-    expect(trusts(world, last)).toBe(true);
+    const last = world.addReplica();
+    await last.runFor(3 * SETTLE_MS);
+    expect(isTrusted(world, last)).toBe(true);
     expect(last.serves?.validToDate.getTime()).toBeGreaterThan(world.nowMs);
-    expect(certificates(world.stored['ca.crt'] ?? '')).toHaveLength(ONLY_CA + 1);
+    expect(parseCertificates(world.stored['ca.crt'] ?? '')).toHaveLength(ONLY_CA + 1);
   });
 
-  it('that can’t be written keeps the old certificate, and says so', async () => {
-    const { world, replica } = await established();
+  test('that can’t be written keeps the old certificate, and says so', async () => {
+    const { world, replica } = await createEstablished();
     world.nowMs += 61 * DAY_MS;
-    world.api.fault = refused('replace', 'secrets');
-    await replica.look();
-    await replica.look();
+    world.api.fault = refuseCalls('replace', 'secrets');
+    await replica.reconcile();
+    await replica.reconcile();
     expect(replica.served).toHaveLength(1);
-    expect(replica.complaints()).toStrictEqual([
+    expect(replica.listWarnings()).toStrictEqual([
       'replace secrets: no (serving the old certificate until 2026-06-02T05:06:07.000Z)',
     ]);
   });
 
-  it('recovers when everything in the Secret has expired while no replica was running', async () => {
-    const { world } = await established();
+  test('recovers when everything in the Secret has expired while no replica was running', async () => {
+    const { world } = await createEstablished();
     world.nowMs += 11 * 365 * DAY_MS;
-    const replica = world.replica();
-    await replica.live(3 * SETTLE_MS);
-    expect(trusts(world, replica)).toBe(true);
+    const replica = world.addReplica();
+    await replica.runFor(3 * SETTLE_MS);
+    expect(isTrusted(world, replica)).toBe(true);
   });
 
-  it("of an expired CA succeeds even if the caBundle can't be patched", async () => {
-    const { world } = await established();
+  test("of an expired CA succeeds even if the caBundle can't be patched", async () => {
+    const { world } = await createEstablished();
     world.nowMs += 11 * 365 * DAY_MS;
-    world.api.fault = refused('patch', 'validatingwebhookconfigurations');
-    const replica = world.replica();
-    await replica.live(3 * SETTLE_MS);
+    world.api.fault = refuseCalls('patch', 'validatingwebhookconfigurations');
+    const replica = world.addReplica();
+    await replica.runFor(3 * SETTLE_MS);
     expect(replica.serves?.validToDate.getTime()).toBeGreaterThan(world.nowMs);
     expect(isValidFor(replica.serves ?? new X509Certificate(''), world.stored['ca.crt'] ?? '', world.nowMs)).toBe(true);
   });
 });
 
 describe('clocks', () => {
-  it('that are set back do not cause a new certificate', async () => {
-    const { world, replica } = await established();
+  test('that are set back do not cause a new certificate', async () => {
+    const { world, replica } = await createEstablished();
     world.api.calls.length = 0;
     replica.aheadMs = -30 * 60_000;
-    await replica.live(60_000);
-    expect(writes(world)).toStrictEqual([]);
+    await replica.runFor(60_000);
+    expect(listWrites(world)).toStrictEqual([]);
   });
 
-  it.each([-2 * 365, -40, 40, 70, 100, 2 * 365, 11 * 365])(
+  test.each([-2 * 365, -40, 40, 70, 100, 2 * 365, 11 * 365])(
     'that are %i days off on one replica break no trust, and cause no endless renewals',
     async (days) => {
-      const { world, replica } = await established();
-      const wrong = world.replica({ aheadMs: days * DAY_MS });
+      const { world, replica } = await createEstablished();
+      const wrong = world.addReplica({ aheadMs: days * DAY_MS });
       for (let time = 0; time < 30; time += 1) {
         world.api.calls.length = 0;
-        await wrong.look();
-        await replica.look();
-        expect(trusts(world, replica)).toBe(true);
-        expect(wrong.serves === null || trusts(world, wrong)).toBe(true);
+        await wrong.reconcile();
+        await replica.reconcile();
+        expect(isTrusted(world, replica)).toBe(true);
+        expect(wrong.serves === null || isTrusted(world, wrong)).toBe(true);
         world.nowMs += POLL_MS;
       }
-      expect(writes(world)).toStrictEqual([]);
+      expect(listWrites(world)).toStrictEqual([]);
     },
   );
 
-  it('that were wrong at the first start need no restart once they are corrected', async () => {
+  test('that were wrong at the first start need no restart once they are corrected', async () => {
     const world = new World(OURS);
-    const replica = world.replica({ aheadMs: 3 * 365 * DAY_MS });
-    await replica.live(SETTLE_MS);
-    expect(trusts(world, replica)).toBe(false);
+    const replica = world.addReplica({ aheadMs: 3 * 365 * DAY_MS });
+    await replica.runFor(SETTLE_MS);
+    expect(isTrusted(world, replica)).toBe(false);
     replica.aheadMs = 0;
-    await replica.live(3 * SETTLE_MS);
-    expect(trusts(world, replica)).toBe(true);
+    await replica.runFor(3 * SETTLE_MS);
+    expect(isTrusted(world, replica)).toBe(true);
     world.api.calls.length = 0;
-    await replica.live(60_000);
-    expect(writes(world)).toStrictEqual([]);
+    await replica.runFor(60_000);
+    expect(listWrites(world)).toStrictEqual([]);
   });
 });
 
 describe('the Secret', () => {
-  it('is restored unchanged when it is deleted', async () => {
-    const { world, replica } = await established();
+  test('is restored unchanged when it is deleted', async () => {
+    const { world, replica } = await createEstablished();
     const before = world.stored;
     world.api.remove(SECRET, PLACE.secret);
-    await replica.look();
+    await replica.reconcile();
     expect(world.stored).toStrictEqual(before);
     expect(replica.served).toHaveLength(1);
-    expect(replica.messages()).toStrictEqual(['put the certificate that is served back into the Secret']);
+    expect(replica.listMessages()).toStrictEqual(['put the certificate that is served back into the Secret']);
   });
 
-  it('deleted while no replica runs is replaced, and the new certificate is not served until it is trusted', async () => {
-    const { world } = await established();
+  test('deleted while no replica runs is replaced, and the new certificate is not served until it is trusted', async () => {
+    const { world } = await createEstablished();
     world.api.remove(SECRET, PLACE.secret);
-    const replica = world.replica();
-    await replica.look();
+    const replica = world.addReplica();
+    await replica.reconcile();
     expect(replica.served).toStrictEqual([]);
-    expect(certificates(world.bundles[0] ?? '')).toHaveLength(2);
-    await replica.live(2 * SETTLE_MS);
-    expect(trusts(world, replica)).toBe(true);
+    expect(parseCertificates(world.bundles[0] ?? '')).toHaveLength(2);
+    await replica.runFor(2 * SETTLE_MS);
+    expect(isTrusted(world, replica)).toBe(true);
   });
 
-  it.each([
+  test.each([
     ['invalid values', { 'ca.crt': 'rubbish', 'ca.key': 'rubbish', 'tls.crt': '', 'tls.key': 'x' }],
     [
       'binary data',
@@ -537,112 +537,112 @@ describe('the Secret', () => {
       },
     ],
   ])('that etcd-guard owns and that holds %s is restored from what is served', async (_, data) => {
-    const { world, replica } = await established();
+    const { world, replica } = await createEstablished();
     const before = world.stored;
     world.api.put(secret(data));
-    await replica.look();
+    await replica.reconcile();
     expect(world.stored).toStrictEqual(before);
     expect(replica.unusable).toBe(1);
-    expect(replica.complaints()[0]).toContain('ca.crt contains something other than PEM certificates');
-    expect(trusts(world, replica)).toBe(true);
+    expect(replica.listWarnings()[0]).toContain('ca.crt contains something other than PEM certificates');
+    expect(isTrusted(world, replica)).toBe(true);
   });
 
-  it('that etcd-guard owns and that is invalid at startup is replaced', async () => {
+  test('that etcd-guard owns and that is invalid at startup is replaced', async () => {
     const world = new World(OURS);
     world.api.put(secret({ 'ca.crt': 'rubbish', other: 'kept' }));
-    const replica = world.replica();
-    await replica.look();
-    expect(trusts(world, replica)).toBe(true);
+    const replica = world.addReplica();
+    await replica.reconcile();
+    expect(isTrusted(world, replica)).toBe(true);
     expect(world.stored['other']).toBe('kept');
   });
 
-  it('with a key that does not match its certificate gets a new pair, and the old one is served until then', async () => {
-    const { world, replica } = await established();
-    const other = await handmade(DAY_MS, world.nowMs);
+  test('with a key that does not match its certificate gets a new pair, and the old one is served until then', async () => {
+    const { world, replica } = await createEstablished();
+    const other = await createManualSecret(DAY_MS, world.nowMs);
     world.api.put(secret({ ...world.stored, 'tls.key': other['tls.key'] }));
-    await replica.look();
-    expect(replica.complaints()).toStrictEqual([
+    await replica.reconcile();
+    expect(replica.listWarnings()).toStrictEqual([
       'Secret etcd-guard/etcd-guard-tls: the key in tls.key does not belong to the certificate in tls.crt',
     ]);
     expect(replica.served).toHaveLength(2);
-    expect(trusts(world, replica)).toBe(true);
+    expect(isTrusted(world, replica)).toBe(true);
   });
 
-  it('with a wrong key for its CA gets a new CA', async () => {
-    const { world, replica } = await established();
-    const other = await handmade(DAY_MS, world.nowMs);
+  test('with a wrong key for its CA gets a new CA', async () => {
+    const { world, replica } = await createEstablished();
+    const other = await createManualSecret(DAY_MS, world.nowMs);
     world.api.put(secret({ ...world.stored, 'ca.key': other['ca.key'] }));
-    await replica.live(2 * SETTLE_MS);
-    expect(certificates(world.stored['ca.crt'] ?? '')).toHaveLength(2);
+    await replica.runFor(2 * SETTLE_MS);
+    expect(parseCertificates(world.stored['ca.crt'] ?? '')).toHaveLength(2);
     expect(replica.served).toHaveLength(2);
-    expect(trusts(world, replica)).toBe(true);
+    expect(isTrusted(world, replica)).toBe(true);
   });
 
-  it('that etcd-guard does not own is never changed', async () => {
+  test('that etcd-guard does not own is never changed', async () => {
     const world = new World(OURS);
-    const data = await handmade(DAY_MS, world.nowMs);
+    const data = await createManualSecret(DAY_MS, world.nowMs);
     world.api.put(secret(data, {}));
-    const replica = world.replica();
-    await replica.look();
-    await replica.look();
+    const replica = world.addReplica();
+    await replica.reconcile();
+    await replica.reconcile();
     expect(world.stored).toStrictEqual(data);
     expect(replica.served).toStrictEqual([]);
-    expect(replica.complaints()).toStrictEqual([
+    expect(replica.listWarnings()).toStrictEqual([
       "Secret etcd-guard/etcd-guard-tls is not etcd-guard's: delete it, or label it app.kubernetes.io/managed-by=etcd-guard to have it replaced, or name another with --certificate-secret",
     ]);
     expect(replica.unusable).toBe(1);
   });
 
-  it('that changes owner leaves the current certificate served and trusted', async () => {
-    const { world, replica } = await established();
+  test('that changes owner leaves the current certificate served and trusted', async () => {
+    const { world, replica } = await createEstablished();
     world.api.put(secret({}, {}));
     world.putBundles('');
-    await replica.look();
-    expect(trusts(world, replica)).toBe(true);
+    await replica.reconcile();
+    expect(isTrusted(world, replica)).toBe(true);
     expect(world.stored).toStrictEqual({});
   });
 
-  it('with another CA in it is adopted without ever serving an untrusted certificate', async () => {
-    const { world, replica } = await established();
-    const second = world.replica();
-    await second.look();
-    world.api.put(secret(await handmade(3_600_000, world.nowMs)));
+  test('with another CA in it is adopted without ever serving an untrusted certificate', async () => {
+    const { world, replica } = await createEstablished();
+    const second = world.addReplica();
+    await second.reconcile();
+    world.api.put(secret(await createManualSecret(3_600_000, world.nowMs)));
     for (let time = 0; time < 20; time += 1) {
-      await replica.look();
-      expect(trusts(world, replica)).toBe(true);
-      expect(trusts(world, second)).toBe(true);
-      await second.look();
+      await replica.reconcile();
+      expect(isTrusted(world, replica)).toBe(true);
+      expect(isTrusted(world, second)).toBe(true);
+      await second.reconcile();
       world.nowMs += POLL_MS;
     }
     // Its authority lasts a day, so that it is renewed too.
     expect(replica.serves?.validToDate.getTime()).toBeGreaterThan(world.nowMs + 80 * DAY_MS);
     expect(second.served.at(-1)).toStrictEqual(replica.served.at(-1));
-    expect(certificates(world.stored['ca.crt'] ?? '')[0]?.subject).toMatch(/^CN=etcd-guard CA /);
+    expect(parseCertificates(world.stored['ca.crt'] ?? '')[0]?.subject).toMatch(/^CN=etcd-guard CA /);
   });
 
-  it('is restored at each poll, however often it is deleted', async () => {
-    const { world, replica } = await established();
+  test('is restored at each poll, however often it is deleted', async () => {
+    const { world, replica } = await createEstablished();
     const before = world.stored;
     for (let time = 0; time < 30; time += 1) {
       world.api.remove(SECRET, PLACE.secret);
-      await replica.look();
+      await replica.reconcile();
       expect(world.stored).toStrictEqual(before);
       world.nowMs += POLL_MS;
     }
-    expect(replica.complaints()).toStrictEqual([]);
+    expect(replica.listWarnings()).toStrictEqual([]);
   });
 
-  it('is rewritten only a limited number of times when something keeps reverting it', async () => {
-    const { world, replica } = await established();
+  test('is rewritten only a limited number of times when something keeps reverting it', async () => {
+    const { world, replica } = await createEstablished();
     world.nowMs += 61 * DAY_MS;
     const reverted = secret(world.stored);
     world.api.calls.length = 0;
     for (let time = 0; time < 240; time += 1) {
       world.api.put(reverted);
-      await replica.look();
+      await replica.reconcile();
       world.nowMs += POLL_MS;
     }
-    expect(writes(world).length).toBeLessThan(20);
-    expect(trusts(world, replica)).toBe(true);
+    expect(listWrites(world).length).toBeLessThan(20);
+    expect(isTrusted(world, replica)).toBe(true);
   });
 });

@@ -1,10 +1,10 @@
 import { connect } from 'node:tls';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { createSelfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
 import { startWebhook } from '../../webhook/server/client.ts';
 
 describe('selfSignedCertificate', () => {
-  it('is valid for a year, for the local names and the host', async () => {
+  test('is valid for a year, for the local names and the host', async () => {
     const now = new Date('2026-03-01T00:00:00Z');
     const { leaf } = await createSelfSignedCertificate(now, 'box');
     expect(leaf.validToDate).toEqual(new Date('2027-03-01T00:00:00Z'));
@@ -15,7 +15,7 @@ describe('selfSignedCertificate', () => {
     expect(leaf.verify(leaf.publicKey)).toBe(true);
   });
 
-  it('is trusted by a client that is given its PEM', async () => {
+  test('is trusted by a client that is given its PEM', async () => {
     const certificate = await createSelfSignedCertificate(new Date());
     const { port, close } = await startWebhook({ certificate });
     const authorized = await new Promise((resolve, reject) => {

@@ -71,7 +71,7 @@ export class World {
     this.api = new FakeKubernetes(...seeds);
   }
 
-  replica(options: ReplicaOptions = {}): Replica {
+  addReplica(options: ReplicaOptions = {}): Replica {
     return new Replica(this, options);
   }
 
@@ -89,14 +89,14 @@ export class World {
 
   /** The caBundle of each webhook. */
   get bundles(): readonly string[] {
-    return bundlesOf(this.api.find(CONFIGURATION, PLACE.configuration));
+    return listBundles(this.api.find(CONFIGURATION, PLACE.configuration));
   }
 
   /** Writes these caBundles, as somebody else would. */
   putBundles(caBundle: string): void {
     this.api.change(CONFIGURATION, PLACE.configuration, (object) => ({
       ...object,
-      webhooks: clientsOf(object).map(([one, client]) => ({
+      webhooks: listClients(object).map(([one, client]) => ({
         ...one,
         clientConfig: { ...client, caBundle: Buffer.from(caBundle).toString('base64') },
       })),
@@ -144,29 +144,29 @@ export class Replica {
     return last === undefined ? null : new X509Certificate(last.cert);
   }
 
-  look(): Promise<number> {
+  reconcile(): Promise<number> {
     return this.#rotator.reconcile();
   }
 
   /** Looks as often as it does by itself, over this time. */
-  async live(ms: number): Promise<void> {
+  async runFor(ms: number): Promise<void> {
     for (const end = this.#world.nowMs + ms; this.#world.nowMs < end;) {
-      await this.look();
+      await this.reconcile();
       this.#world.nowMs += POLL_MS;
     }
   }
 
-  messages(): readonly string[] {
+  listMessages(): readonly string[] {
     return this.log.map(({ message }) => message);
   }
 
   /** The reasons of what needed attention. */
-  complaints(): readonly unknown[] {
+  listWarnings(): readonly unknown[] {
     return this.log.filter(({ level }) => level === 'error').map(({ fields }) => fields['why']);
   }
 }
 
-export function certificates(pem: string): readonly X509Certificate[] {
+export function parseCertificates(pem: string): readonly X509Certificate[] {
   const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
   return blocks.map((block) => new X509Certificate(block));
 }
@@ -175,7 +175,7 @@ export function certificates(pem: string): readonly X509Certificate[] {
 export function isValidFor(leaf: X509Certificate, bundle: string, nowMs: number): boolean {
   const isTimely = (one: X509Certificate): boolean =>
     one.validFromDate.getTime() <= nowMs && nowMs <= one.validToDate.getTime();
-  return certificates(bundle).some(
+  return parseCertificates(bundle).some(
     (authority) =>
       authority.ca &&
       leaf.checkIssued(authority) &&
@@ -185,15 +185,15 @@ export function isValidFor(leaf: X509Certificate, bundle: string, nowMs: number)
   );
 }
 
-export function bundlesOf(object: KubernetesObject | null): readonly string[] {
-  return clientsOf(object).map(([, { caBundle }]) =>
+export function listBundles(object: KubernetesObject | null): readonly string[] {
+  return listClients(object).map(([, { caBundle }]) =>
     typeof caBundle === 'string' ? Buffer.from(caBundle, 'base64').toString() : '',
   );
 }
 
 type Fields = Readonly<Record<string, unknown>>;
 
-function clientsOf(object: KubernetesObject | null): readonly (readonly [Fields, Fields])[] {
+function listClients(object: KubernetesObject | null): readonly (readonly [Fields, Fields])[] {
   const webhooks: readonly { readonly clientConfig: Fields }[] = JSON.parse(JSON.stringify(object?.['webhooks'] ?? []));
   return webhooks.map((one) => [one, one.clientConfig]);
 }

@@ -1,10 +1,10 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { parseTraceSettings } from '../../../src/telemetry/tracing/settings.ts';
 
 const OTLP = { OTEL_EXPORTER_OTLP_ENDPOINT: 'http://collector:4318' };
 
 describe('traces', () => {
-  it.each<[string, Record<string, string>, boolean]>([
+  test.each<[string, Record<string, string>, boolean]>([
     ['by default', {}, false],
     ['for an endpoint', OTLP, true],
     ['for a traces-specific endpoint', { OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: 'http://c:4318/v1/traces' }, true],
@@ -20,7 +20,7 @@ describe('traces', () => {
     });
   });
 
-  it.each([
+  test.each([
     ['traceidratio', 0.25],
     ['ParentBased_TraceIdRatio', 0.25],
     ['always_on', 1],
@@ -34,7 +34,7 @@ describe('traces', () => {
     });
   });
 
-  it('fall back to defaults for invalid settings, and report them', () => {
+  test('fall back to defaults for invalid settings, and report them', () => {
     const environment = {
       ...OTLP,
       OTEL_TRACES_SAMPLER: 'sometimes',

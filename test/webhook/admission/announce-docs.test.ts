@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { EVENT_TYPES } from '../../../src/webhook/admission/events.ts';
 
 const PAGE = new URL('../../../docs/observability.md', import.meta.url);
 
-it('docs/observability.md has every reason that an Event can have, with its type, and no other', () => {
+test('docs/observability.md has every reason that an Event can have, with its type, and no other', () => {
   const rows = readFileSync(PAGE, 'utf8').matchAll(/^\| (?<reasons>\w[\w, ]*) \| (?<type>Normal|Warning) \|/gm);
   const documented = [...rows].flatMap(({ groups }) =>
     (groups?.['reasons'] ?? '').split(', ').map((reason) => `${reason} ${groups?.['type']}`),

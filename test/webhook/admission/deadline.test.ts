@@ -1,13 +1,13 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
 
 function clock(startMs: number) {
   let nowMs = startMs;
-  return { now: () => nowMs, pass: (ms: number) => void (nowMs += ms) };
+  return { now: () => nowMs, advance: (ms: number) => void (nowMs += ms) };
 }
 
 describe('a deadline', () => {
-  it.each([
+  test.each([
     { timeoutMs: 1_000, allowedMs: 900, memberMs: 300 },
     { timeoutMs: 3_000, allowedMs: 2_700, memberMs: 900 },
     { timeoutMs: 5_000, allowedMs: 4_500, memberMs: 1_500 },
@@ -21,28 +21,28 @@ describe('a deadline', () => {
     expect(deadline.memberTimeoutMs).toBe(memberMs);
   });
 
-  it('starts when the request arrives, not when it is processed', () => {
+  test('starts when the request arrives, not when it is processed', () => {
     const time = clock(4_000);
     expect(createDeadline(10_000, 1_000, time.now).remainingMs()).toBe(6_000);
   });
 
-  it('gives a member no more time than is left, and never a negative time', () => {
+  test('gives a member no more time than is left, and never a negative time', () => {
     const time = clock(0);
     const deadline = createDeadline(10_000, 0, time.now);
-    time.pass(8_000);
+    time.advance(8_000);
     expect(deadline.callTimeoutMs()).toBe(1_000);
     expect(deadline.memberTimeoutMs).toBe(2_000);
-    time.pass(5_000);
+    time.advance(5_000);
     expect(deadline.callTimeoutMs()).toBe(0);
     expect(deadline.remainingMs()).toBe(0);
   });
 
-  it('allows three rounds in a row even with a timeout of one second', () => {
+  test('allows three rounds in a row even with a timeout of one second', () => {
     const time = clock(0);
     const deadline = createDeadline(1_000, 0, time.now);
     for (let round = 0; round < 3; round += 1) {
       expect(deadline.callTimeoutMs()).toBeCloseTo(300);
-      time.pass(deadline.callTimeoutMs());
+      time.advance(deadline.callTimeoutMs());
     }
     expect(deadline.remainingMs()).toBeCloseTo(0);
   });

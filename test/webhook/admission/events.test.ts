@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { createPodReviewHandler } from '../../../src/webhook/admission/pod-handler.ts';
 import { buildPodEvents, type NewEvent } from '../../../src/webhook/admission/events.ts';
 import {
@@ -11,7 +11,7 @@ import type { Policy } from '../../../src/decision/situation.ts';
 import { createLogger } from '../../../src/telemetry/logger.ts';
 import { Metrics } from '../../../src/telemetry/metrics.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
-import { loadedGuard, sourceOf } from '../../fakes/guards.ts';
+import { loadedGuard, createSource } from '../../fakes/guards.ts';
 import { deletion } from '../../fakes/requests.ts';
 import { deleteReview, evictionReview, imageReview, type DeletionOptions } from '../../harness/guard-process.ts';
 
@@ -26,11 +26,11 @@ interface Setup {
 
 function cluster(policy: Partial<Policy> = {}): Setup {
   const etcd = new FakeEtcd(PODS);
-  return { etcd, source: sourceOf(etcd, loadedGuard({ pods: PODS, policy })) };
+  return { etcd, source: createSource(etcd, loadedGuard({ pods: PODS, policy })) };
 }
 
 /** What is announced about one review, and whether that was allowed. */
-async function announced(
+async function reviewWithEvents(
   source: GuardSource,
   review: unknown,
 ): Promise<{ readonly told: readonly NewEvent[]; readonly body: unknown }> {
@@ -53,7 +53,7 @@ function handler(source: GuardSource, recordEvent: (one: NewEvent) => void) {
   });
 }
 
-function broken(error: Error): GuardSource {
+function failingSource(error: Error): GuardSource {
   return {
     read() {
       throw error;
@@ -61,15 +61,15 @@ function broken(error: Error): GuardSource {
   };
 }
 
-function brokenGlass(options: DeletionOptions = {}): unknown {
+function breakGlassReview(options: DeletionOptions = {}): unknown {
   const annotations = { 'etcd-guard.io/break-glass': 'disk on fire' };
   return deleteReview('etcd-0', { metadata: { annotations }, ...options });
 }
 
 describe('a review records an Event', () => {
-  it("for a refusal, on the pod and its EtcdGuard, with the caller's name", async () => {
+  test("for a refusal, on the pod and its EtcdGuard, with the caller's name", async () => {
     const { source } = cluster();
-    const { told } = await announced(source, deleteReview('etcd-0'));
+    const { told } = await reviewWithEvents(source, deleteReview('etcd-0'));
     expect(told).toStrictEqual([
       {
         involvedObjects: [POD, GUARD],
@@ -83,18 +83,18 @@ describe('a review records an Event', () => {
     ]);
   });
 
-  it('for a refusal by two EtcdGuards, on both', async () => {
+  test('for a refusal by two EtcdGuards, on both', async () => {
     const [one, two] = ['one', 'two'].map((name) => loadedGuard({ name, pods: PODS }));
     if (one === undefined || two === undefined) throw new Error('two guards are needed');
-    const source = sourceOf(new FakeEtcd(PODS), one, two);
-    const { told } = await announced(source, deleteReview('etcd-0'));
+    const source = createSource(new FakeEtcd(PODS), one, two);
+    const { told } = await reviewWithEvents(source, deleteReview('etcd-0'));
     expect(told).toMatchObject([{ reason: 'AmbiguousGuard', action: 'Refused' }]);
     expect(told[0]?.involvedObjects).toStrictEqual([POD, { ...GUARD, name: 'one' }, { ...GUARD, name: 'two' }]);
   });
 
-  it("for a hand-off, with the new leader's name", async () => {
+  test("for a hand-off, with the new leader's name", async () => {
     const { source } = cluster();
-    const { told } = await announced(source, evictionReview('etcd-0'));
+    const { told } = await reviewWithEvents(source, evictionReview('etcd-0'));
     expect(told).toStrictEqual([
       {
         involvedObjects: [{ ...POD, uid: null }, GUARD],
@@ -107,10 +107,10 @@ describe('a review records an Event', () => {
     ]);
   });
 
-  it('for a hand-off that failed, and for one that was refused', async () => {
+  test('for a hand-off that failed, and for one that was refused', async () => {
     const { etcd, source } = cluster();
     etcd.whenMoved = 'fails';
-    expect((await announced(source, evictionReview('etcd-0'))).told).toMatchObject([
+    expect((await reviewWithEvents(source, evictionReview('etcd-0'))).told).toMatchObject([
       {
         type: 'Warning',
         reason: 'HandOffFailed',
@@ -119,14 +119,14 @@ describe('a review records an Event', () => {
       },
     ]);
     etcd.stop('etcd-1');
-    expect((await announced(source, evictionReview('etcd-0'))).told).toMatchObject([
+    expect((await reviewWithEvents(source, evictionReview('etcd-0'))).told).toMatchObject([
       { type: 'Warning', reason: 'HandOffRefused', action: 'Refused' },
     ]);
   });
 
-  it('for break-glass', async () => {
+  test('for break-glass', async () => {
     const { source } = cluster();
-    expect((await announced(source, brokenGlass())).told).toMatchObject([
+    expect((await reviewWithEvents(source, breakGlassReview())).told).toMatchObject([
       {
         involvedObjects: [POD, GUARD],
         type: 'Warning',
@@ -137,17 +137,17 @@ describe('a review records an Event', () => {
     ]);
   });
 
-  it('for an exempt caller', async () => {
+  test('for an exempt caller', async () => {
     const { source } = cluster({ exempt: ['alice'] });
-    expect((await announced(source, deleteReview('etcd-0'))).told).toMatchObject([
+    expect((await reviewWithEvents(source, deleteReview('etcd-0'))).told).toMatchObject([
       { involvedObjects: [POD, GUARD], type: 'Normal', reason: 'ExemptCaller', action: 'Allowed' },
     ]);
   });
 
-  it('for a refused in-place restart of a member', async () => {
+  test('for a refused in-place restart of a member', async () => {
     const { etcd, source } = cluster();
     etcd.stop('etcd-2');
-    expect((await announced(source, imageReview('etcd-1'))).told).toMatchObject([
+    expect((await reviewWithEvents(source, imageReview('etcd-1'))).told).toMatchObject([
       {
         reason: 'QuorumAtRisk',
         message: expect.stringMatching(/^Restart of etcd-1 by alice refused: /),
@@ -155,29 +155,29 @@ describe('a review records an Event', () => {
     ]);
   });
 
-  it('for a pod whose EtcdGuard is suspended', async () => {
-    const source = sourceOf(new FakeEtcd(PODS), loadedGuard({ pods: PODS, suspend: true }));
-    expect((await announced(source, deleteReview('etcd-0'))).told).toMatchObject([
+  test('for a pod whose EtcdGuard is suspended', async () => {
+    const source = createSource(new FakeEtcd(PODS), loadedGuard({ pods: PODS, suspend: true }));
+    expect((await reviewWithEvents(source, deleteReview('etcd-0'))).told).toMatchObject([
       { involvedObjects: [POD, GUARD], type: 'Normal', reason: 'Suspended', action: 'Allowed' },
     ]);
   });
 
-  it('for a deletion that only the policy allows, under a reason that no refusal uses', async () => {
+  test('for a deletion that only the policy allows, under a reason that no refusal uses', async () => {
     const unknown = cluster({ unknown: 'Allow' });
     for (const pod of PODS) unknown.etcd.stop(pod);
-    expect((await announced(unknown.source, deleteReview('etcd-0'))).told).toMatchObject([
+    expect((await reviewWithEvents(unknown.source, deleteReview('etcd-0'))).told).toMatchObject([
       { type: 'Warning', reason: 'UnverifiableAllowed', action: 'Allowed' },
     ]);
     const short = cluster({ quorum: 'Warn' });
     short.etcd.stop('etcd-2');
-    expect((await announced(short.source, deleteReview('etcd-1'))).told).toMatchObject([
+    expect((await reviewWithEvents(short.source, deleteReview('etcd-1'))).told).toMatchObject([
       { type: 'Warning', reason: 'QuorumAtRiskAllowed', action: 'Allowed' },
     ]);
   });
 
-  it('on the pod when the EtcdGuards could not be read', async () => {
-    const source = broken(new GuardSourceError('Refused, since the API server is away.'));
-    expect((await announced(source, deleteReview('etcd-0'))).told).toStrictEqual([
+  test('on the pod when the EtcdGuards could not be read', async () => {
+    const source = failingSource(new GuardSourceError('Refused, since the API server is away.'));
+    expect((await reviewWithEvents(source, deleteReview('etcd-0'))).told).toStrictEqual([
       {
         involvedObjects: [POD],
         type: 'Warning',
@@ -188,21 +188,21 @@ describe('a review records an Event', () => {
     ]);
   });
 
-  it('without the text of an internal error', async () => {
-    const { told } = await announced(broken(new Error('secret')), deleteReview('etcd-0'));
+  test('without the text of an internal error', async () => {
+    const { told } = await reviewWithEvents(failingSource(new Error('secret')), deleteReview('etcd-0'));
     expect(told).toHaveLength(1);
     expect(told[0]?.message).not.toContain('secret');
   });
 
-  it("with the caller's name sanitized and truncated to one line", async () => {
+  test("with the caller's name sanitized and truncated to one line", async () => {
     const { source } = cluster();
     const user = `eve\n\u202E${'x'.repeat(300)}`;
-    const { told } = await announced(source, deleteReview('etcd-0', { user }));
+    const { told } = await reviewWithEvents(source, deleteReview('etcd-0', { user }));
     expect(told[0]?.message).toMatch(/^Delete of etcd-0 by eve x{95}… refused: etcd-0 leads /);
   });
 });
 
-it('the deletion of a member that is known to be down records a Normal Event', () => {
+test('the deletion of a member that is known to be down records a Normal Event', () => {
   const involvedObjects: readonly ObjectReference[] = [{ ...POD, kind: 'Pod' }];
   const { policy } = loadedGuard({ pods: PODS }).guard;
   const verdict = { kind: 'allow', reason: 'KnownDown', message: 'It is down.' } as const;
@@ -225,17 +225,17 @@ it('the deletion of a member that is known to be down records a Normal Event', (
 });
 
 describe('a review records no Event', () => {
-  it('for a dry run', async () => {
+  test('for a dry run', async () => {
     const { source } = cluster();
     const dry = { dryRun: true };
-    for (const review of [deleteReview('etcd-0', dry), evictionReview('etcd-0', dry), brokenGlass(dry)]) {
-      expect((await announced(source, review)).told).toStrictEqual([]);
+    for (const review of [deleteReview('etcd-0', dry), evictionReview('etcd-0', dry), breakGlassReview(dry)]) {
+      expect((await reviewWithEvents(source, review)).told).toStrictEqual([]);
     }
-    const failing = broken(new GuardSourceError('away'));
-    expect((await announced(failing, deleteReview('etcd-0', dry))).told).toStrictEqual([]);
+    const failing = failingSource(new GuardSourceError('away'));
+    expect((await reviewWithEvents(failing, deleteReview('etcd-0', dry))).told).toStrictEqual([]);
   });
 
-  it('for a spare follower, a terminating pod or an unprotected pod', async () => {
+  test('for a spare follower, a terminating pod or an unprotected pod', async () => {
     const { source } = cluster();
     const metadata = { deletionTimestamp: '2026-03-04T05:06:07Z' };
     for (const review of [
@@ -243,7 +243,7 @@ describe('a review records no Event', () => {
       deleteReview('etcd-0', { metadata }),
       deleteReview('web-0', { metadata: { labels: { app: 'etcd' } } }),
     ]) {
-      expect((await announced(source, review)).told).toStrictEqual([]);
+      expect((await reviewWithEvents(source, review)).told).toStrictEqual([]);
     }
   });
 });
@@ -252,13 +252,13 @@ function fail(): never {
   throw new Error('no room');
 }
 
-it('a failure to record an Event does not change the answer', async () => {
+test('a failure to record an Event does not change the answer', async () => {
   const at = { timeoutMs: 2_000, arrivedAtMs: performance.now() };
   const review = deleteReview('etcd-0');
   const { source } = cluster();
-  const expected = await announced(source, review);
+  const expected = await reviewWithEvents(source, review);
   expect((await handler(source, fail)(review, at)).body).toStrictEqual(expected.body);
-  const failing = broken(new GuardSourceError('away'));
-  const failed = await announced(failing, review);
+  const failing = failingSource(new GuardSourceError('away'));
+  const failed = await reviewWithEvents(failing, review);
   expect((await handler(failing, fail)(review, at)).body).toStrictEqual(failed.body);
 });

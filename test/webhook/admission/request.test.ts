@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { parsePodSnapshot } from '../../../src/pods/pod.ts';
 import { decodeReview } from './decode-review.ts';
 
@@ -129,7 +129,7 @@ function eviction(over: Record<string, unknown> = {}): Record<string, unknown> {
 }
 
 describe('decodeReview of a deletion', () => {
-  it('takes the pod from oldObject, even if the request has no name', () => {
+  test('takes the pod from oldObject, even if the request has no name', () => {
     expect(decodeReview(review(deletion()))).toEqual({
       kind: 'request',
       asked: { apiVersion: 'admission.k8s.io/v1', uid: 'u1' },
@@ -147,32 +147,32 @@ describe('decodeReview of a deletion', () => {
     });
   });
 
-  it('keeps the API version of the request', () => {
+  test('keeps the API version of the request', () => {
     expect(decodeReview(review(deletion(), 'admission.k8s.io/v1beta1'))).toMatchObject({
       kind: 'request',
       asked: { apiVersion: 'admission.k8s.io/v1beta1' },
     });
   });
 
-  it.each([undefined, null])('accepts a body of kind %s', (kind) => {
+  test.each([undefined, null])('accepts a body of kind %s', (kind) => {
     const body = { apiVersion: 'admission.k8s.io/v1', kind, request: deletion() };
     expect(decodeReview(body)).toMatchObject({ kind: 'request' });
   });
 
-  it.each([
+  test.each([
     ['request.dryRun', { dryRun: true }],
     ['options.dryRun', { options: { dryRun: ['All'] } }],
   ])('sees a dry run in %s', (_where, over) => {
     expect(decodeReview(review(deletion(over)))).toMatchObject({ request: { dryRun: true } });
   });
 
-  it('uses defaults when the options are absent', () => {
+  test('uses defaults when the options are absent', () => {
     expect(decodeReview(review(deletion({ options: null })))).toMatchObject({
       request: { dryRun: false, preconditionUid: null, gracePeriodSeconds: null },
     });
   });
 
-  it.each([
+  test.each([
     ['none', undefined],
     ['null', null],
     ['an array', [POD]],
@@ -190,7 +190,7 @@ describe('decodeReview of a deletion', () => {
 });
 
 describe('decodeReview of an eviction', () => {
-  it('names the pod and carries no snapshot', () => {
+  test('names the pod and carries no snapshot', () => {
     expect(decodeReview(review(eviction()))).toEqual({
       kind: 'request',
       asked: { apiVersion: 'admission.k8s.io/v1', uid: 'u2' },
@@ -208,7 +208,7 @@ describe('decodeReview of an eviction', () => {
     });
   });
 
-  it('reads dry run, precondition and grace period from the deleteOptions', () => {
+  test('reads dry run, precondition and grace period from the deleteOptions', () => {
     const object = {
       metadata: { name: 'etcd-1' },
       deleteOptions: { dryRun: ['All'], preconditions: { uid: 'p' }, gracePeriodSeconds: 0 },
@@ -218,7 +218,7 @@ describe('decodeReview of an eviction', () => {
     });
   });
 
-  it('reports an eviction that names no pod as unusable', () => {
+  test('reports an eviction that names no pod as unusable', () => {
     expect(decodeReview(review(eviction({ name: '', object: null })))).toEqual({
       kind: 'unusable',
       asked: { apiVersion: 'admission.k8s.io/v1', uid: 'u2' },
@@ -228,7 +228,7 @@ describe('decodeReview of an eviction', () => {
 });
 
 describe('decodeReview of anything else', () => {
-  it.each([
+  test.each([
     ['another operation', { operation: 'UPDATE' }],
     ['an unknown operation', { operation: 'EXPLODE' }],
     ['CREATE of a pod', { operation: 'CREATE' }],
@@ -249,7 +249,7 @@ describe('decodeReview of a malformed body', () => {
   const notAnObject = 'the body is not a JSON object';
   const noRequest = 'the review has no request';
   const noReview = 'the body is not an AdmissionReview of admission.k8s.io/v1 or admission.k8s.io/v1beta1';
-  it.each([
+  test.each([
     [null, notAnObject],
     [undefined, notAnObject],
     [[], notAnObject],
@@ -271,7 +271,7 @@ describe('decodeReview of a malformed body', () => {
     expect(decodeReview(body)).toEqual({ kind: 'malformed', error });
   });
 
-  it('survives 100,000 levels of nesting anywhere', () => {
+  test('survives 100,000 levels of nesting anywhere', () => {
     const nested: unknown = JSON.parse('['.repeat(100_000) + ']'.repeat(100_000));
     expect(decodeReview(nested)).toEqual({ kind: 'malformed', error: notAnObject });
     const inside = deletion({ oldObject: { metadata: nested, spec: nested } });
@@ -282,7 +282,7 @@ describe('decodeReview of a malformed body', () => {
 });
 
 describe('decodePod', () => {
-  it("reads the pod's controller", () => {
+  test("reads the pod's controller", () => {
     const owner = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'etcd', uid: 'u' };
     const controller = { ...owner, controller: true };
     const ownerReferences = [{ kind: 'ConfigMap', name: 'other' }, controller];
@@ -290,7 +290,7 @@ describe('decodePod', () => {
     expect(parsePodSnapshot({ metadata })?.owner).toEqual(owner);
   });
 
-  it('recognizes a terminating pod, a mirror pod and one that was never scheduled', () => {
+  test('recognizes a terminating pod, a mirror pod and one that was never scheduled', () => {
     const pod = parsePodSnapshot({
       metadata: {
         name: 'p',
@@ -318,7 +318,7 @@ describe('decodePod', () => {
     });
   });
 
-  it('does not treat a pod without a spec, or with a malformed nodeName, as never scheduled', () => {
+  test('does not treat a pod without a spec, or with a malformed nodeName, as never scheduled', () => {
     const metadata = { name: 'p', namespace: 'n' };
     expect(parsePodSnapshot({ metadata })).toMatchObject({ nodeName: null, neverScheduled: false });
     expect(parsePodSnapshot({ metadata, spec: { nodeName: 5 } })).toMatchObject({
@@ -327,7 +327,7 @@ describe('decodePod', () => {
     });
   });
 
-  it('keeps hostile keys as plain labels', () => {
+  test('keeps hostile keys as plain labels', () => {
     const pod = parsePodSnapshot(
       JSON.parse('{"metadata":{"name":"p","namespace":"n","labels":{"__proto__":"x","constructor":"y","n":1}}}'),
     );
@@ -339,7 +339,7 @@ describe('decodePod', () => {
     expect(Object.hasOwn(Object.prototype, 'x')).toBe(false);
   });
 
-  it.each([
+  test.each([
     [{ running: {} }, 'running'],
     [{ waiting: { reason: 'CrashLoopBackOff' } }, 'waiting'],
     [{ terminated: { exitCode: 1 } }, 'terminated'],

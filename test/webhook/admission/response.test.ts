@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import {
   allowed,
   denied,
@@ -11,7 +11,7 @@ import {
 const ASKED = { apiVersion: 'admission.k8s.io/v1', uid: 'u1' } as const;
 
 describe('the response', () => {
-  it('to an allowed request is minimal', () => {
+  test('to an allowed request is minimal', () => {
     expect(allowed(ASKED)).toEqual({
       apiVersion: 'admission.k8s.io/v1',
       kind: 'AdmissionReview',
@@ -19,7 +19,7 @@ describe('the response', () => {
     });
   });
 
-  it('carries warnings and audit annotations, in the API version of the request', () => {
+  test('carries warnings and audit annotations, in the API version of the request', () => {
     const audit = { decision: 'allow', reason: 'Spared', guard: 'default/etcd', member: '' };
     expect(allowed({ ...ASKED, apiVersion: 'admission.k8s.io/v1beta1' }, { warnings: ['last'], audit })).toEqual({
       apiVersion: 'admission.k8s.io/v1beta1',
@@ -33,7 +33,7 @@ describe('the response', () => {
     });
   });
 
-  it('to a mutation carries a JSON Patch in base64, and none if nothing changes', () => {
+  test('to a mutation carries a JSON Patch in base64, and none if nothing changes', () => {
     const operations = [{ op: 'add', path: '/metadata/labels/a~1b', value: 'ü' }];
     const { response } = patched(ASKED, operations, { warnings: ['so'] });
     const { patch = '', ...rest } = response;
@@ -42,14 +42,14 @@ describe('the response', () => {
     expect(patched(ASKED, [], {})).toEqual(allowed(ASKED));
   });
 
-  it('leaves out warnings and annotations that are empty', () => {
+  test('leaves out warnings and annotations that are empty', () => {
     expect(allowed(ASKED, { warnings: ['', ' \n'], audit: {} }).response).toEqual({
       uid: 'u1',
       allowed: true,
     });
   });
 
-  it('to a denied DELETE is 403 Forbidden', () => {
+  test('to a denied DELETE is 403 Forbidden', () => {
     expect(denied(ASKED, { operation: 'delete', message: 'it leads' }).response).toEqual({
       uid: 'u1',
       allowed: false,
@@ -57,7 +57,7 @@ describe('the response', () => {
     });
   });
 
-  it('to a denied eviction is 429 with the cause DisruptionBudget', () => {
+  test('to a denied eviction is 429 with the cause DisruptionBudget', () => {
     const audit = { reason: 'LeaderProtected' };
     expect(denied(ASKED, { operation: 'eviction', message: 'it leads', audit }).response).toEqual({
       uid: 'u1',
@@ -75,7 +75,7 @@ describe('the response', () => {
     });
   });
 
-  it('to an internal failure or an unusable request is a refusal too', () => {
+  test('to an internal failure or an unusable request is a refusal too', () => {
     expect(errored(ASKED, 'the guard failed').response).toEqual({
       uid: 'u1',
       allowed: false,
@@ -96,16 +96,16 @@ describe('the response', () => {
 });
 
 describe('a warning', () => {
-  it('is kept whole up to 256 characters, and truncated with an ellipsis beyond that', () => {
+  test('is kept whole up to 256 characters, and truncated with an ellipsis beyond that', () => {
     expect(warn('x'.repeat(256))).toEqual(['x'.repeat(256)]);
     expect(warn('x'.repeat(257))).toEqual([`${'x'.repeat(255)}…`]);
   });
 
-  it('is never cut inside a character', () => {
+  test('is never cut inside a character', () => {
     expect(warn(`${'x'.repeat(254)}😀😀`)).toEqual([`${'x'.repeat(254)}…`]);
   });
 
-  it('is one line of well-formed text', () => {
+  test('is one line of well-formed text', () => {
     expect(warn('two\r\nlines\u0000and \ud800')).toEqual(['two lines and \ufffd']);
   });
 });

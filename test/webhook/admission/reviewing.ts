@@ -12,7 +12,7 @@ export async function judge(source: GuardSource, request: GuardedRequest, timeou
 }
 
 /** Lets fake time pass, in small steps, until the promise settles. */
-export async function settled<T>(promise: Promise<T>, withinMs = 60_000): Promise<T> {
+export async function settle<T>(promise: Promise<T>, withinMs = 60_000): Promise<T> {
   const end = promise.then(
     () => true,
     () => true,
@@ -25,10 +25,10 @@ export async function settled<T>(promise: Promise<T>, withinMs = 60_000): Promis
   throw new Error(`nothing settled within ${withinMs} ms`);
 }
 
-export function outcome({ verdict }: ReviewResult): string {
+export function formatOutcome({ verdict }: ReviewResult): string {
   return `${verdict.kind} ${verdict.reason}`;
 }
 
-export async function outcomeOf(source: GuardSource, request: GuardedRequest): Promise<string> {
-  return outcome(await settled(judge(source, request)));
+export async function getOutcome(source: GuardSource, request: GuardedRequest): Promise<string> {
+  return formatOutcome(await settle(judge(source, request)));
 }

@@ -3,7 +3,7 @@ import type { Server } from 'node:http';
 import { Server as TlsServer } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { loadBearerToken, type TokenCheck } from '../../../src/webhook/server/bearer-token.ts';
 import { buildSecureContextOptions } from '../../../src/webhook/server/certificate.ts';
 import { createObservabilityServer } from '../../../src/webhook/server/observability-server.ts';
@@ -21,7 +21,7 @@ beforeAll(async () => {
 afterAll(() => rm(directory, { recursive: true }));
 
 describe('the token of the metrics port', () => {
-  it.each([
+  test.each([
     [`Bearer ${TOKEN}`, true],
     [`bearer  ${TOKEN} `, true],
     [`Bearer ${TOKEN}x`, false],
@@ -37,7 +37,7 @@ describe('the token of the metrics port', () => {
     expect(isAuthorized(header)).toBe(admitted);
   });
 
-  it.each(['', '\n', 'short', 'with blank inside', 'line\nline-two', 'x'.repeat(5_000)])(
+  test.each(['', '\n', 'short', 'with blank inside', 'line\nline-two', 'x'.repeat(5_000)])(
     'is rejected if the file holds %j, and the error does not repeat the content',
     async (content) => {
       await writeFile(file, content);
@@ -48,7 +48,7 @@ describe('the token of the metrics port', () => {
     },
   );
 
-  it('is reloaded, and the old one is kept if the new one is invalid', async () => {
+  test('is reloaded, and the old one is kept if the new one is invalid', async () => {
     await writeFile(file, TOKEN);
     const token = await loadBearerToken(file);
     const failed: string[] = [];
@@ -96,11 +96,11 @@ describe.each(['http', 'https'] as const)('the metrics port over %s with a token
     return send({ port, path, method: 'GET', headers }, protocol);
   }
 
-  it.each(['/healthz', '/readyz'])('answers probes at %s without the token', async (path) => {
+  test.each(['/healthz', '/readyz'])('answers probes at %s without the token', async (path) => {
     expect(await get(path)).toMatchObject({ status: 200, body: 'ok\n' });
   });
 
-  it.each(['/metrics', '/', '/metrics/', '/Metrics', '/anything', '/healthz/../metrics', '//metrics'])(
+  test.each(['/metrics', '/', '/metrics/', '/Metrics', '/anything', '/healthz/../metrics', '//metrics'])(
     'answers 401 at %s without the right token',
     async (path) => {
       const refused = {
@@ -113,12 +113,12 @@ describe.each(['http', 'https'] as const)('the metrics port over %s with a token
     },
   );
 
-  it('answers requests that have the token', async () => {
+  test('answers requests that have the token', async () => {
     expect(await get('/metrics', `Bearer ${TOKEN}`)).toMatchObject({ status: 200, body: 'up 1\n' });
     expect((await get('/', `Bearer ${TOKEN}`)).status).toBe(200);
   });
 
-  it('accepts a new certificate while it runs', async () => {
+  test('accepts a new certificate while it runs', async () => {
     if (!(server instanceof TlsServer)) return;
     server.setSecureContext(buildSecureContextOptions(await createSelfSignedCertificate(new Date())));
     expect((await get('/healthz')).status).toBe(200);

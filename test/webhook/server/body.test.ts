@@ -8,7 +8,7 @@ import {
   type ServerResponse,
 } from 'node:http';
 import { Socket } from 'node:net';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ByteBudget, readBody, type Body } from '../../../src/webhook/server/body.ts';
 import { listen } from './client.ts';
 
@@ -16,7 +16,7 @@ const KIB = 1024;
 const ROOM = 64 * KIB;
 const LIMIT = 48 * KIB;
 
-function told(body: Body): string {
+function describeBody(body: Body): string {
   if (body === 'disconnected') return body;
   return Buffer.isBuffer(body) ? `complete ${body.length}` : body.kind;
 }
@@ -28,7 +28,7 @@ describe('bodies that are received at the same time', () => {
   function take(request: IncomingMessage, response: ServerResponse): void {
     const { url = '' } = request;
     readBody(request, LIMIT, room, (body) => {
-      outcomes.set(url, told(body));
+      outcomes.set(url, describeBody(body));
       ends.set(url, (ends.get(url) ?? 0) + 1);
       response.end();
     });
@@ -51,7 +51,7 @@ describe('bodies that are received at the same time', () => {
     return sending;
   }
 
-  it('lose only the largest when the memory budget is exhausted', async () => {
+  test('lose only the largest when the memory budget is exhausted', async () => {
     const small = await begin('/small', 4 * KIB);
     const large = await begin('/large', 40 * KIB);
     const second = await begin('/second', 30 * KIB);
@@ -63,7 +63,7 @@ describe('bodies that are received at the same time', () => {
     large.destroy();
   });
 
-  it('release their memory budget, however they end', async () => {
+  test('release their memory budget, however they end', async () => {
     for (let nth = 0; nth < 20; nth += 1) {
       const cut = await begin(`/cut${nth}`, 30 * KIB);
       cut.destroy();
@@ -78,11 +78,11 @@ describe('bodies that are received at the same time', () => {
     expect([...ends.values()].every((times) => times === 1)).toBe(true);
   });
 
-  it('are reassembled correctly, however small their chunks', async () => {
+  test('are reassembled correctly, however small their chunks', async () => {
     const pieces = Array.from({ length: 3_000 }, (_, nth) => String.fromCharCode(97 + (nth % 26)));
     const received = createServer((request, response) => {
       readBody(request, LIMIT, room, (body) => {
-        response.end(Buffer.isBuffer(body) ? body : told(body));
+        response.end(Buffer.isBuffer(body) ? body : describeBody(body));
       });
     });
     const at = await listen(received);
@@ -100,7 +100,7 @@ describe('bodies that are received at the same time', () => {
 describe('a large body', () => {
   const MIB = 1024 * KIB;
 
-  it('stays intact while its buffer grows', () => {
+  test('stays intact while its buffer grows', () => {
     const chunks = Array.from({ length: 100 }, () => randomBytes(16 * KIB));
     const request = new IncomingMessage(new Socket());
     const bodies: Body[] = [];
@@ -112,7 +112,7 @@ describe('a large body', () => {
     expect(bodies.map((body) => Buffer.isBuffer(body) && body.equals(sent))).toEqual([true]);
   });
 
-  it('leaves no memory to the garbage collector when it is aborted', () => {
+  test('leaves no memory to the garbage collector when it is aborted', () => {
     const chunk = Buffer.alloc(16 * KIB);
     const request = new IncomingMessage(new Socket());
     const bytesBefore = process.memoryUsage().arrayBuffers;

@@ -3,7 +3,7 @@ import { mkdtemp, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { checkCertificate, loadCertificate, type ServingCertificate } from '../../../src/webhook/server/certificate.ts';
 import type { ServerError } from '../../../src/webhook/server/error.ts';
 import type { Poller } from '../../../src/concurrency/poll.ts';
@@ -31,7 +31,7 @@ async function replace(file: string, text: string): Promise<void> {
   await rename(`${file}.new`, file);
 }
 
-function servedBy(port: number): Promise<string | undefined> {
+function readServedFingerprint(port: number): Promise<string | undefined> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host: '127.0.0.1', port, rejectUnauthorized: false });
     socket.once('error', reject);
@@ -43,7 +43,7 @@ function servedBy(port: number): Promise<string | undefined> {
 }
 
 describe('a certificate in files', () => {
-  it('is loaded together with its parsed leaf', async () => {
+  test('is loaded together with its parsed leaf', async () => {
     const made = await createSelfSignedCertificate(new Date());
     await write(made);
     const { leaf, ...pair } = (await loadCertificate(files)).value;
@@ -51,7 +51,7 @@ describe('a certificate in files', () => {
     expect(leaf.fingerprint256).toBe(new X509Certificate(made.cert).fingerprint256);
   });
 
-  it('that is invalid gives an error that names the file', async () => {
+  test('that is invalid gives an error that names the file', async () => {
     const [one, other] = [await createSelfSignedCertificate(new Date()), await createSelfSignedCertificate(new Date())];
     await expect(loadCertificate(files)).rejects.toMatchObject({
       code: 'file-unreadable',
@@ -74,7 +74,7 @@ describe('a certificate in files', () => {
     });
   });
 
-  it('is refused if its key is encrypted', async () => {
+  test('is refused if its key is encrypted', async () => {
     const { cert } = await createSelfSignedCertificate(new Date());
     const { privateKey } = generateKeyPairSync('ec', {
       namedCurve: 'P-256',
@@ -113,7 +113,7 @@ describe('a certificate that is watched', () => {
     );
   }
 
-  it('is reloaded while requests run, and none of them is dropped', async () => {
+  test('is reloaded while requests run, and none of them is dropped', async () => {
     const { webhook, port, close } = await startWebhook({ certificate: first });
     await follow((certificate) => {
       webhook.useCertificate(certificate);
@@ -126,7 +126,7 @@ describe('a certificate that is watched', () => {
     for (let round = 0; round < 3; round += 1) {
       const next = await createSelfSignedCertificate(new Date());
       await write(next);
-      await expect.poll(() => servedBy(port)).toBe(next.leaf.fingerprint256);
+      await expect.poll(() => readServedFingerprint(port)).toBe(next.leaf.fingerprint256);
     }
     stop.abort();
     await load;
@@ -134,7 +134,7 @@ describe('a certificate that is watched', () => {
     await close();
   });
 
-  it('stays in use when the new one is invalid, and each invalid version is reported once', async () => {
+  test('stays in use when the new one is invalid, and each invalid version is reported once', async () => {
     const { webhook, port, close } = await startWebhook({ certificate: first });
     await follow((certificate) => {
       webhook.useCertificate(certificate);
@@ -150,15 +150,15 @@ describe('a certificate that is watched', () => {
       'certificate-invalid',
       'file-unreadable',
     ]);
-    expect(await servedBy(port)).toBe(first.leaf.fingerprint256);
+    expect(await readServedFingerprint(port)).toBe(first.leaf.fingerprint256);
     const next = await createSelfSignedCertificate(new Date());
     await write(next);
-    await expect.poll(() => servedBy(port)).toBe(next.leaf.fingerprint256);
+    await expect.poll(() => readServedFingerprint(port)).toBe(next.leaf.fingerprint256);
     expect([failed.length, reloaded.length]).toEqual([3, 1]);
     await close();
   });
 
-  it('follows the swap of symbolic links with which Kubernetes updates a Secret', async () => {
+  test('follows the swap of symbolic links with which Kubernetes updates a Secret', async () => {
     const next = await createSelfSignedCertificate(new Date());
     for (const [name, made] of Object.entries({ one: first, two: next })) {
       await writeFile(join(directory, `${name}.crt`), made.cert);

@@ -4,7 +4,7 @@ import { Agent } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, createServer, type TLSSocket } from 'node:tls';
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { ClientAuthenticator, loadClientAuthority } from '../../../src/webhook/server/client-authority.ts';
 import type { ServerError } from '../../../src/webhook/server/error.ts';
 import type { RejectionKind } from '../../../src/webhook/server/rejection.ts';
@@ -52,12 +52,12 @@ function review(port: number, certificate?: Certificate, path = '/validate'): Pr
 }
 
 describe('a webhook with a client CA', () => {
-  it('answers a client whose certificate is from that CA', async () => {
+  test('answers a client whose certificate is from that CA', async () => {
     const { port } = await webhook();
     expect(await review(port, apiserver)).toMatchObject({ status: 200, body: ALLOWED });
   });
 
-  it.each(['/validate', '/nothing', '/%'])(
+  test.each(['/validate', '/nothing', '/%'])(
     'answers 401 at %s without a certificate, and closes the connection',
     async (path) => {
       const bad: RejectionKind[] = [];
@@ -72,7 +72,7 @@ describe('a webhook with a client CA', () => {
     },
   );
 
-  it('rejects expired certificates, and those from another CA even with the same name', async () => {
+  test('rejects expired certificates, and those from another CA even with the same name', async () => {
     const { port } = await webhook();
     const foreign = await review(port, await other.issue({ commonName: 'system:kube-apiserver' }));
     expect(foreign).toMatchObject({
@@ -87,7 +87,7 @@ describe('a webhook with a client CA', () => {
     expect((await review(port, expired)).body).toEqual({ error: EXPIRED });
   });
 
-  it.each([
+  test.each([
     ['its common name', ['system:kube-apiserver']],
     ['a DNS name', ['nobody', 'api.example']],
   ])('accepts a client by %s', async (_what, names) => {
@@ -95,7 +95,7 @@ describe('a webhook with a client CA', () => {
     expect((await review(port, apiserver)).status).toBe(200);
   });
 
-  it.each([
+  test.each([
     ['api.example', 200],
     ['another.example', 403],
   ])('uses the DNS name of a certificate without a subject: %s', async (name, status) => {
@@ -104,7 +104,7 @@ describe('a webhook with a client CA', () => {
     expect((await review(started.port, certificate)).status).toBe(status);
   });
 
-  it.each([
+  test.each([
     ['a partial name', { commonName: 'xsystem:kube-apiserver' }],
     ['its organization', { commonName: 'x', organizations: ['system:kube-apiserver'] }],
     ['a name that contains a line break', { commonName: 'x\nCN=system:kube-apiserver' }],
@@ -116,7 +116,7 @@ describe('a webhook with a client CA', () => {
     expect(answer).toMatchObject({ status: 403, body: { error: WRONG_NAME } });
   });
 
-  it('rejects a client whose certificate expires during the connection, or before it resumes a session', async () => {
+  test('rejects a client whose certificate expires during the connection, or before it resumes a session', async () => {
     const { port } = await webhook();
     const agent = new Agent({
       ...apiserver,
@@ -129,7 +129,7 @@ describe('a webhook with a client CA', () => {
     expect((await send({ port, body: REVIEW, agent })).status).toBe(200);
     await expect.poll(() => agent.freeSockets).not.toEqual({});
     const [kept] = Object.values(agent.freeSockets).flat();
-    const session = await sessionOf(port);
+    const session = await openSession(port);
     const { validToDate } = new X509Certificate(apiserver.cert);
     vi.useFakeTimers({ toFake: ['Date'], now: validToDate.getTime() - 1 });
     expect((await send({ port, body: REVIEW, agent })).status).toBe(200);
@@ -140,11 +140,11 @@ describe('a webhook with a client CA', () => {
       body: { error: EXPIRED },
     });
     expect([...sockets]).toEqual([kept]);
-    expect(await resumed(port, session)).toEqual({ reused: true, status: 401 });
+    expect(await resumeSession(port, session)).toEqual({ reused: true, status: 401 });
     agent.destroy();
   });
 
-  it('rejects resumed sessions and open connections after the CA changes', async () => {
+  test('rejects resumed sessions and open connections after the CA changes', async () => {
     const { webhook: server, port } = await webhook();
     const kept = new Agent({
       ...apiserver,
@@ -153,17 +153,17 @@ describe('a webhook with a client CA', () => {
       rejectUnauthorized: false,
     });
     expect((await send({ port, body: REVIEW, agent: kept })).status).toBe(200);
-    const session = await sessionOf(port);
-    expect(await resumed(port, session)).toEqual({ reused: true, status: 200 });
+    const session = await openSession(port);
+    expect(await resumeSession(port, session)).toEqual({ reused: true, status: 200 });
     server.useClientAuthority(other.cert);
-    expect(await resumed(port, session)).toEqual({ reused: false, status: 401 });
+    expect(await resumeSession(port, session)).toEqual({ reused: false, status: 401 });
     expect((await send({ port, body: REVIEW, agent: kept })).status).toBe(401);
     kept.destroy();
     const next = await other.issue({ commonName: 'system:kube-apiserver' });
     expect((await review(port, next)).status).toBe(200);
   });
 
-  it('closes a connection after its current response when the CA changes', async () => {
+  test('closes a connection after its current response when the CA changes', async () => {
     const { promise: busy, resolve: answer } = Promise.withResolvers<void>();
     let asked = 0;
     started = await startWebhook({
@@ -192,7 +192,7 @@ function open(port: number, session?: Buffer): TLSSocket {
 const REQUEST = `POST /validate HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: ${REVIEW.length}\r\n\r\n${REVIEW}`;
 
 /** A session as TLS 1.3 gives it: once something has been read. */
-function sessionOf(port: number): Promise<Buffer> {
+function openSession(port: number): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const socket = open(port).on('error', reject);
     socket.once('session', (session) => {
@@ -204,7 +204,7 @@ function sessionOf(port: number): Promise<Buffer> {
   });
 }
 
-function resumed(port: number, session: Buffer): Promise<{ reused: boolean; status: number }> {
+function resumeSession(port: number, session: Buffer): Promise<{ reused: boolean; status: number }> {
   return new Promise((resolve, reject) => {
     const socket = open(port, session).on('error', reject);
     socket.write(REQUEST);
@@ -217,7 +217,7 @@ function resumed(port: number, session: Buffer): Promise<{ reused: boolean; stat
 }
 
 /** The server's side of a connection that presents this certificate. */
-async function connected(presented?: Certificate): Promise<readonly [TLSSocket, () => void]> {
+async function connectWith(presented?: Certificate): Promise<readonly [TLSSocket, () => void]> {
   const { cert, key } = await createSelfSignedCertificate(new Date());
   const server = createServer({
     cert,
@@ -243,11 +243,11 @@ async function connected(presented?: Certificate): Promise<readonly [TLSSocket, 
 }
 
 describe('ClientAuthenticator', () => {
-  it.each([
+  test.each([
     ['accepts', ['api.example'], null],
     ['rejects', ['nobody'], 'Forbidden'],
   ])('%s every request of a connection after reading its certificate once', async (_what, names, kind) => {
-    const [socket, close] = await connected(apiserver);
+    const [socket, close] = await connectWith(apiserver);
     const looks = vi.spyOn(socket, 'getPeerX509Certificate');
     const gate = new ClientAuthenticator(names);
     const found = [1, 2, 3].map(() => gate.checkClient(socket)?.kind ?? null);
@@ -256,9 +256,9 @@ describe('ClientAuthenticator', () => {
     close();
   });
 
-  it('keeps connections apart, and rejects anything that is not a TLS socket', async () => {
-    const [good, closeGood] = await connected(apiserver);
-    const [bare, closeBare] = await connected();
+  test('keeps connections apart, and rejects anything that is not a TLS socket', async () => {
+    const [good, closeGood] = await connectWith(apiserver);
+    const [bare, closeBare] = await connectWith();
     const gate = new ClientAuthenticator([]);
     const kinds = [good, bare, good, {}, null].map((one) => gate.checkClient(one)?.kind ?? null);
     expect(kinds).toEqual([null, 'Unauthenticated', null, 'Unauthenticated', 'Unauthenticated']);
@@ -266,8 +266,8 @@ describe('ClientAuthenticator', () => {
     closeBare();
   });
 
-  it('keeps reporting the original reason for a rejection after the certificate expires', async () => {
-    const [socket, close] = await connected(await other.issue({ commonName: 'system:kube-apiserver' }));
+  test('keeps reporting the original reason for a rejection after the certificate expires', async () => {
+    const [socket, close] = await connectWith(await other.issue({ commonName: 'system:kube-apiserver' }));
     let nowMs = Date.now();
     const gate = new ClientAuthenticator([], () => nowMs);
     const before = gate.checkClient(socket);
@@ -288,7 +288,7 @@ describe('the client CA file', () => {
   });
   afterAll(() => rm(directory, { recursive: true }));
 
-  it.each([
+  test.each([
     ['nothing', '', /it holds no certificate/],
     ['a key', apiserverKey, /it holds no certificate/],
     [
@@ -303,7 +303,7 @@ describe('the client CA file', () => {
     expect(String(error)).not.toContain('PRIVATE KEY');
   });
 
-  it('is reloaded, and an invalid new version is ignored and reported once', async () => {
+  test('is reloaded, and an invalid new version is ignored and reported once', async () => {
     await writeFile(file, authority.cert);
     const reloaded: string[] = [];
     const failed: ServerError[] = [];

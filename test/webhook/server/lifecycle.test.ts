@@ -1,13 +1,13 @@
 import { once } from 'node:events';
 import { connect as connectTcp } from 'node:net';
 import { Agent } from 'node:https';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Reply } from '../../../src/webhook/admission/response.ts';
 import { startServers, type RunningServers } from '../../../src/webhook/server/lifecycle.ts';
 import { createObservabilityServer } from '../../../src/webhook/server/observability-server.ts';
 import { createSelfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
 import type { WebhookServer } from '../../../src/webhook/server/webhook-server.ts';
-import { freePort } from '../../harness/loopback.ts';
+import { findFreePort } from '../../harness/loopback.ts';
 import { until } from '../../harness/until.ts';
 import { createWebhook, RawConnection, send, type Answer } from './client.ts';
 
@@ -29,11 +29,11 @@ async function start(handle: () => Promise<Reply> = async () => OK): Promise<Sta
     version: '0',
   });
   const running = await startServers({ webhook, metricsServer, listen: ANY, metricsListen: ANY });
-  const port = portOf(running.https);
-  return { running, webhook, port, httpPort: portOf(running.http) };
+  const port = getPort(running.https);
+  return { running, webhook, port, httpPort: getPort(running.http) };
 }
 
-function portOf(address: string): number {
+function getPort(address: string): number {
   return Number(address.slice(address.lastIndexOf(':') + 1));
 }
 
@@ -68,7 +68,7 @@ function gate(): { handle: () => Promise<Reply>; entered: () => number; open: ()
 }
 
 describe('startServers', () => {
-  it('reports both addresses and is ready', async () => {
+  test('reports both addresses and is ready', async () => {
     const started = await start();
     expect(started.running.https).toMatch(/^127\.0\.0\.1:\d+$/);
     expect(started.running.http).toMatch(/^127\.0\.0\.1:\d+$/);
@@ -76,7 +76,7 @@ describe('startServers', () => {
     await started.running.shutdown(0);
   });
 
-  it('leaves nothing bound when the second address is taken', async () => {
+  test('leaves nothing bound when the second address is taken', async () => {
     const taken = await start();
     const webhook = await createWebhook();
     const metricsServer = createObservabilityServer({
@@ -95,10 +95,10 @@ describe('startServers', () => {
 });
 
 describe('a second address', () => {
-  it('answers like the first, and waits for open requests at shutdown', async () => {
+  test('answers like the first, and waits for open requests at shutdown', async () => {
     const { handle, entered, open } = gate();
     const { running, port } = await start(handle);
-    const free = await freePort();
+    const free = await findFreePort();
     await running.addListener({ host: '127.0.0.1', port: free });
     const answering = send({ port: free, body: '{}' });
     await until('it was asked', () => entered() === 1);
@@ -111,7 +111,7 @@ describe('a second address', () => {
     await expect(send({ port, body: '{}' })).rejects.toThrow(/ECONNREFUSED/);
   });
 
-  it('is named in the error if it is in use', async () => {
+  test('is named in the error if it is in use', async () => {
     const { running, port } = await start();
     await expect(running.addListener({ host: '127.0.0.1', port })).rejects.toThrow(
       `127.0.0.1:${port} is already in use by another process`,
@@ -121,7 +121,7 @@ describe('a second address', () => {
 });
 
 describe('shutdown', () => {
-  it('becomes unready first and keeps serving for the delay, closing each connection', async () => {
+  test('becomes unready first and keeps serving for the delay, closing each connection', async () => {
     const started = await start();
     const agent = new Agent({ keepAlive: true });
     const before = await send({ port: started.port, body: '{}', agent });
@@ -147,7 +147,7 @@ describe('shutdown', () => {
     await expect(readyz(started)).rejects.toMatchObject({ code: 'ECONNREFUSED' });
   });
 
-  it('waits for the requests in flight, not for connections without one', async () => {
+  test('waits for the requests in flight, not for connections without one', async () => {
     const { handle, entered, open } = gate();
     const started = await start(handle);
     const unused = await RawConnection.open(started.port);
@@ -168,7 +168,7 @@ describe('shutdown', () => {
     await stopping.promise;
   });
 
-  it('does not wait for a handshake on the metrics port', async () => {
+  test('does not wait for a handshake on the metrics port', async () => {
     const certificate = await createSelfSignedCertificate(new Date());
     const webhook = await createWebhook();
     const metricsServer = createObservabilityServer({
@@ -179,14 +179,14 @@ describe('shutdown', () => {
     });
     const running = await startServers({ webhook, metricsServer, listen: ANY, metricsListen: ANY });
     const accepted = once(metricsServer, 'connection');
-    const silent = connectTcp(portOf(running.http), '127.0.0.1');
+    const silent = connectTcp(getPort(running.http), '127.0.0.1');
     silent.on('error', () => undefined).resume();
     await accepted;
     await running.shutdown(0);
     await expect.poll(() => silent.closed, { timeout: 3_000 }).toBe(true);
   }, 5_000);
 
-  it('ends idle connections at once', async () => {
+  test('ends idle connections at once', async () => {
     const started = await start();
     const agent = new Agent({ keepAlive: true });
     await send({ port: started.port, body: '{}', agent });
@@ -194,7 +194,7 @@ describe('shutdown', () => {
     await expect.poll(() => Object.values(agent.freeSockets).flat()).toEqual([]);
   });
 
-  it('cuts off what is still open at the deadline', async () => {
+  test('cuts off what is still open at the deadline', async () => {
     const { handle, entered } = gate();
     const started = await start(handle);
     const answer = send({ port: started.port, body: '{}' });

@@ -1,9 +1,9 @@
 import { createServer } from 'node:net';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { formatAddress, listenOn, parseListenAddress } from '../../../src/webhook/server/listen.ts';
 
 describe('parseListenAddress', () => {
-  it.each([
+  test.each([
     ['0.0.0.0:8443', { host: '0.0.0.0', port: 8443 }],
     [':8443', { host: null, port: 8443 }],
     ['[::]:8443', { host: '::', port: 8443 }],
@@ -13,7 +13,7 @@ describe('parseListenAddress', () => {
     expect(parseListenAddress(text)).toEqual(expected);
   });
 
-  it.each(['', '8443', '::1:8443', 'localhost', 'localhost:', 'localhost:65536', 'a:b', '[]:1'])(
+  test.each(['', '8443', '::1:8443', 'localhost', 'localhost:', 'localhost:65536', 'a:b', '[]:1'])(
     'refuses %j',
     (text) => {
       expect(parseListenAddress(text)).toBeNull();
@@ -22,14 +22,14 @@ describe('parseListenAddress', () => {
 });
 
 describe('formatAddress', () => {
-  it('puts IPv6 in brackets', () => {
+  test('puts IPv6 in brackets', () => {
     expect(formatAddress({ host: '::1', port: 80 })).toBe('[::1]:80');
     expect(formatAddress({ host: '127.0.0.1', port: 80 })).toBe('127.0.0.1:80');
   });
 });
 
 describe('listenOn', () => {
-  it('reports an address that is in use, and one that is not local', async () => {
+  test('reports an address that is in use, and one that is not local', async () => {
     const [first, second] = [createServer(), createServer()];
     const bound = await listenOn(first, { host: '127.0.0.1', port: 0 });
     await expect(listenOn(second, bound)).rejects.toMatchObject({

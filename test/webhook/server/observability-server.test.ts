@@ -1,6 +1,6 @@
 import { connect, type Socket } from 'node:net';
 import type { Server } from 'node:http';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { createObservabilityServer } from '../../../src/webhook/server/observability-server.ts';
 import { WebhookServer } from '../../../src/webhook/server/webhook-server.ts';
 import { createSelfSignedCertificate } from '../../../src/serve/certificates/issue.ts';
@@ -41,7 +41,7 @@ describe('the plain HTTP server', () => {
     return send({ port, path, method, headers: {} }, 'http');
   }
 
-  it('closes connections that request a lot and read nothing, and keeps serving', async () => {
+  test('closes connections that request a lot and read nothing, and keeps serving', async () => {
     const MIB = 1024 * 1024;
     metrics = 'x'.repeat(10 * MIB);
     const answering = new Set<Socket>();
@@ -62,11 +62,11 @@ describe('the plain HTTP server', () => {
   const TEXT = { ...NO_STORE, 'content-type': 'text/plain; charset=utf-8' };
   const JSON_TYPE = { ...NO_STORE, 'content-type': 'application/json; charset=utf-8' };
 
-  it('answers /healthz while it runs', async () => {
+  test('answers /healthz while it runs', async () => {
     expect(await get('/healthz')).toEqual({ status: 200, headers: TEXT, body: 'ok\n' });
   });
 
-  it('is ready, or says why not', async () => {
+  test('is ready, or says why not', async () => {
     expect(await get('/readyz')).toEqual({ status: 200, headers: TEXT, body: 'ok\n' });
     unready = 'shutting down';
     expect(await get('/readyz')).toEqual({
@@ -77,7 +77,7 @@ describe('the plain HTTP server', () => {
     unready = null;
   });
 
-  it('renders the metrics according to the Accept header', async () => {
+  test('renders the metrics according to the Accept header', async () => {
     const headers = { ...NO_STORE, 'content-type': 'text/plain; version=0.0.4' };
     expect(await get('/metrics')).toEqual({ status: 200, headers, body: 'up 1\n# ' });
     const asked = { port, path: '/metrics', method: 'GET', headers: { accept: 'text/*;q=0.5' } };
@@ -88,7 +88,7 @@ describe('the plain HTTP server', () => {
     });
   });
 
-  it('reports an internal error without revealing it to the caller', async () => {
+  test('reports an internal error without revealing it to the caller', async () => {
     metrics = new Error('secret');
     const answer = await get('/metrics');
     metrics = '';
@@ -96,7 +96,7 @@ describe('the plain HTTP server', () => {
     expect(failures).toEqual([new Error('secret')]);
   });
 
-  it('has a page without scripts that links to the rest', async () => {
+  test('has a page without scripts that links to the rest', async () => {
     unready = '<script>';
     const { status, headers, body } = await get('/');
     unready = null;
@@ -110,7 +110,7 @@ describe('the plain HTTP server', () => {
     expect(body).not.toContain('<script');
   });
 
-  it('answers 404 to other paths and 405 to other methods', async () => {
+  test('answers 404 to other paths and 405 to other methods', async () => {
     expect(await get('/validate')).toEqual({
       status: 404,
       headers: JSON_TYPE,
@@ -125,7 +125,7 @@ describe('the plain HTTP server', () => {
   });
 });
 
-it('the webhook is ready once it listens and has a certificate, until it shuts down', async () => {
+test('the webhook is ready once it listens and has a certificate, until it shuts down', async () => {
   const webhook = new WebhookServer({ handlers: new Map() });
   expect(webhook.unreadyReason).toBe('not listening yet');
   await listen(webhook.server);

@@ -1,8 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { parseGoDuration, RequestTimeouts } from '../../../src/webhook/server/request-timeout.ts';
 
 describe('parseGoDuration', () => {
-  it.each([
+  test.each([
     ['5s', 5_000],
     ['1m30s', 90_000],
     ['500ms', 500],
@@ -15,13 +15,13 @@ describe('parseGoDuration', () => {
     expect(parseGoDuration(text)).toBeCloseTo(expected, 6);
   });
 
-  it.each(['', '5', 's', '5 s', '-5s', '0s', '5S', '1m30', '1e3s', '9'.repeat(400), 'soon'])('refuses %j', (text) => {
+  test.each(['', '5', 's', '5 s', '-5s', '0s', '5S', '1m30', '1e3s', '9'.repeat(400), 'soon'])('refuses %j', (text) => {
     expect(parseGoDuration(text)).toBeNull();
   });
 });
 
 describe('the estimated timeout of a caller', () => {
-  it.each([
+  test.each([
     ['/validate', 10_000],
     ['/validate?', 10_000],
     ['/validate?timeout=', 10_000],
@@ -37,7 +37,7 @@ describe('the estimated timeout of a caller', () => {
     expect(timeouts.estimateMs(url)).toBe(expected);
   });
 
-  it("is reduced by up to a second if it is below the webhook's configured timeout", () => {
+  test("is reduced by up to a second if it is below the webhook's configured timeout", () => {
     const timeouts = new RequestTimeouts();
     const heard = ['10s', '5s', '2s', '1s', '10s'].map((timeout) =>
       timeouts.estimateMs(`/validate?timeout=${timeout}`),
@@ -45,7 +45,7 @@ describe('the estimated timeout of a caller', () => {
     expect(heard).toEqual([10_000, 4_000, 1_000, 500, 10_000]);
   });
 
-  it.each(['/VALIDATE', '/validate/', 'https://localhost/validate'])(
+  test.each(['/VALIDATE', '/validate/', 'https://localhost/validate'])(
     'is tracked per path, even if the path is spelt %s',
     (path) => {
       const timeouts = new RequestTimeouts();

@@ -3,7 +3,7 @@ import { gzipSync } from 'node:zlib';
 import { Agent } from 'node:https';
 import { connect as connectTcp } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { Reply } from '../../../src/webhook/admission/response.ts';
 import type { ReviewTiming } from '../../../src/webhook/admission/request.ts';
 import type { RejectionKind } from '../../../src/webhook/server/rejection.ts';
@@ -36,7 +36,7 @@ describe('the webhook server', () => {
   });
   afterAll(() => started.close());
 
-  async function live(): Promise<void> {
+  async function expectAlive(): Promise<void> {
     await expect(send({ port: started.port, body: REVIEW })).resolves.toEqual({
       status: 200,
       headers: { 'content-type': 'application/json', connection: 'close' },
@@ -44,9 +44,9 @@ describe('the webhook server', () => {
     });
   }
 
-  it('answers a review', live);
+  test('answers a review', expectAlive);
 
-  it.each([
+  test.each([
     ['a charset', { 'content-type': 'application/json; charset=utf-8' }, '/validate?timeout=5s'],
     ['another spelling', { 'content-type': 'Application/JSON' }, '/validate/'],
     ['capitals in the path', JSON_HEADERS, '/VALIDATE/?timeout=5s'],
@@ -57,7 +57,7 @@ describe('the webhook server', () => {
   });
 
   const notAnObject = 'the body is not a JSON object';
-  it.each([
+  test.each([
     ['null', 'null', notAnObject],
     ['an array', `[${REVIEW}]`, notAnObject],
     ['a string', '"review"', notAnObject],
@@ -70,10 +70,10 @@ describe('the webhook server', () => {
     const answer = await send({ port: started.port, body });
     expect(answer).toMatchObject({ status: 400, body: { error } });
     expect(bad).toEqual([]);
-    await live();
+    await expectAlive();
   });
 
-  it.each([
+  test.each([
     ['an unknown operation', { uid: 'u1', operation: 'EXPLODE' }],
     ['an unknown subresource', { uid: 'u1', operation: 'CREATE', subResource: 'nothing' }],
   ])('allows %s', async (_what, request) => {
@@ -81,7 +81,7 @@ describe('the webhook server', () => {
     expect(answer).toMatchObject({ status: 200, body: ALLOWED });
   });
 
-  it('echoes the uid of a DELETE without a usable pod', async () => {
+  test('echoes the uid of a DELETE without a usable pod', async () => {
     const resource = { group: '', version: 'v1', resource: 'pods' };
     const body = review({ uid: 'u9', operation: 'DELETE', resource, oldObject: {} });
     const answer = await send({ port: started.port, body });
@@ -91,7 +91,7 @@ describe('the webhook server', () => {
     });
   });
 
-  it.each([
+  test.each([
     ['invalid JSON', '{"apiVersion":'],
     ['an empty body', ''],
     ['text', 'hello'],
@@ -102,12 +102,12 @@ describe('the webhook server', () => {
       body: { error: 'the body is not valid JSON' },
     });
     expect(bad).toEqual(['NotJson']);
-    await live();
+    await expectAlive();
   });
 
   const wrongType = 'the content type has to be application/json';
   const compressed = 'a compressed body is not accepted';
-  it.each([
+  test.each([
     ['text', { 'content-type': 'text/plain' }, REVIEW, wrongType],
     ['a longer type', { 'content-type': 'application/json-patch+json' }, REVIEW, wrongType],
     ['no type', {}, REVIEW, wrongType],
@@ -119,10 +119,10 @@ describe('the webhook server', () => {
       body: { error },
     });
     expect(bad).toEqual(['UnsupportedMediaType']);
-    await live();
+    await expectAlive();
   });
 
-  it.each([
+  test.each([
     ['with Content-Length', Buffer.alloc(9 * MIB, 0x20)],
     ['in chunks', megabytes(9)],
   ])('answers 413 to 9 MiB %s', async (_what, body) => {
@@ -132,10 +132,10 @@ describe('the webhook server', () => {
       body: { error: `the body is larger than ${8 * MIB} bytes` },
     });
     expect(bad).toEqual(['TooLarge']);
-    await live();
+    await expectAlive();
   });
 
-  it.each([
+  test.each([
     ['brackets', '['.repeat(MIB)],
     ['keys', `{${Array.from({ length: 300_000 }, (_, index) => `"k${index}":1`).join(',')}}`],
   ])('answers 413 to %s that would exhaust memory', async (_what, body) => {
@@ -145,30 +145,30 @@ describe('the webhook server', () => {
       body: { error: 'the body holds more than 500000 values' },
     });
     expect(bad).toEqual(['TooLarge']);
-    await live();
+    await expectAlive();
   });
 
-  it('does not count the content of a string as JSON values', async () => {
+  test('does not count the content of a string as JSON values', async () => {
     const note = '\\",:[{'.repeat(MIB / 8);
     const body = REVIEW.replace('{', `{"note":${JSON.stringify(note)},`);
     const answer = await send({ port: started.port, body });
     expect(answer).toMatchObject({ status: 200, body: ALLOWED });
   });
 
-  it('answers 413 as soon as a large body is announced, and closes the connection', async () => {
+  test('answers 413 as soon as a large body is announced, and closes the connection', async () => {
     const connection = await RawConnection.open(started.port);
     connection.socket.write(`${HEAD}Content-Length: ${9 * MIB}\r\n\r\n`);
     await expect.poll(() => connection.text).toContain('HTTP/1.1 413 ');
     await expect.poll(() => connection.closed, { timeout: 3_000 }).toBe(true);
   });
 
-  it('accepts a body of exactly 8 MiB', async () => {
+  test('accepts a body of exactly 8 MiB', async () => {
     const body = REVIEW.padEnd(8 * MIB, ' ');
     const answer = await send({ port: started.port, body });
     expect(answer).toMatchObject({ status: 200, body: ALLOWED });
   });
 
-  it.each(['GET', 'PUT', 'DELETE', 'OPTIONS'])('answers 405 to %s', async (method) => {
+  test.each(['GET', 'PUT', 'DELETE', 'OPTIONS'])('answers 405 to %s', async (method) => {
     await expect(send({ port: started.port, method, headers: {} })).resolves.toEqual({
       status: 405,
       headers: { 'content-type': 'application/json', connection: 'close', allow: 'POST' },
@@ -177,7 +177,7 @@ describe('the webhook server', () => {
     expect(bad).toEqual(['MethodNotAllowed']);
   });
 
-  it.each(['/', '/validated', '/validate/x', '/validate//', '/%zz', '/metrics', 'https://[/x'])(
+  test.each(['/', '/validated', '/validate/x', '/validate//', '/%zz', '/metrics', 'https://[/x'])(
     'answers 404 to %s',
     async (path) => {
       await expect(send({ port: started.port, path, body: REVIEW })).resolves.toEqual({
@@ -189,21 +189,21 @@ describe('the webhook server', () => {
     },
   );
 
-  it('answers a path that cannot be decoded without a stack trace', async () => {
+  test('answers a path that cannot be decoded without a stack trace', async () => {
     const answer = await send({ port: started.port, path: '/%', body: REVIEW });
     expect(JSON.stringify(answer)).not.toMatch(/ at |node_modules/);
     expect([400, 404]).toContain(answer.status);
   });
 
-  it('survives a request that is cut off half way', async () => {
+  test('survives a request that is cut off half way', async () => {
     const connection = await RawConnection.open(started.port);
     connection.socket.write(`${HEAD}Content-Length: 1000\r\n\r\n{"api`);
     connection.socket.destroy();
-    await live();
+    await expectAlive();
     expect(bad).toEqual([]);
   });
 
-  it.each([
+  test.each([
     ['input that is not HTTP', 'hello\r\n\r\n', '400 Bad Request', 'the request is not valid HTTP'],
     [
       'oversized headers',
@@ -221,19 +221,19 @@ describe('the webhook server', () => {
         `HTTP/1.1 ${status}\r\nContent-Type: application/json\r\nContent-Length: ${body.length}\r\nConnection: close\r\n\r\n${body}`,
       );
     await expect.poll(() => connection.closed, { timeout: 3_000 }).toBe(true);
-    await live();
+    await expectAlive();
   });
 
-  it('survives plain HTTP on the TLS port', async () => {
+  test('survives plain HTTP on the TLS port', async () => {
     const socket = connectTcp(started.port, '127.0.0.1');
     socket.on('error', () => undefined);
     socket.write('GET / HTTP/1.1\r\n\r\n');
     socket.resume();
     await expect.poll(() => socket.closed).toBe(true);
-    await live();
+    await expectAlive();
   });
 
-  it('keeps a connection alive for the next review, longer than an API server does', async () => {
+  test('keeps a connection alive for the next review, longer than an API server does', async () => {
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
     const first = await send({ port: started.port, body: REVIEW, agent });
     const second = await send({ port: started.port, body: 'no json', agent });
@@ -262,7 +262,7 @@ describe('a handler other than /validate', () => {
   });
   afterAll(() => started.close());
 
-  it.each([
+  test.each([
     ['/validate?timeout=10s', 200, 'reviews'],
     ['/first', 200, 'first'],
     ['/first?timeout=10s', 200, 'first'],
@@ -277,7 +277,7 @@ describe('a handler other than /validate', () => {
     });
   });
 
-  it('has the same checks of body, content type and method as /validate', async () => {
+  test('has the same checks of body, content type and method as /validate', async () => {
     const { port } = started;
     const path = '/first';
     await expect(send({ port, path, body: 'no json' })).resolves.toMatchObject({ status: 400 });
@@ -294,7 +294,7 @@ describe('a handler other than /validate', () => {
 const echoTimeout: ReviewHandler = (_review, { timeoutMs }) => Promise.resolve({ status: 200, body: timeoutMs });
 
 describe('timeouts and handler failures', () => {
-  it('timeouts are tracked for each path separately', async () => {
+  test('timeouts are tracked for each path separately', async () => {
     const handlers = new Map([
       ['/validate', echoTimeout],
       ['/mutate', echoTimeout],
@@ -308,7 +308,7 @@ describe('timeouts and handler failures', () => {
     expect(timeoutsMs).toEqual([10_000, 5_000, 4_000]);
   });
 
-  it('the handler gets the timeout and the arrival time', async () => {
+  test('the handler gets the timeout and the arrival time', async () => {
     const contexts: ReviewTiming[] = [];
     const handle = async (_review: unknown, context: ReviewTiming): Promise<Reply> => {
       contexts.push(context);
@@ -326,7 +326,7 @@ describe('timeouts and handler failures', () => {
     await close();
   });
 
-  it.each<[string, ReviewHandler]>([
+  test.each<[string, ReviewHandler]>([
     ['rejects', () => Promise.reject(Object.assign(new Error('secret'), { status: 400 }))],
     ['resolves without a body', async () => ({ status: 200, body: undefined })],
     [
@@ -370,7 +370,7 @@ describe('a slow sender', () => {
   });
   afterAll(() => started.close());
 
-  it.each([
+  test.each([
     ['in the headers', 'POST /val'],
     ['in the body', `${HEAD}Content-Length: 100\r\n\r\n{`],
     ['in the chunks', `${HEAD}Transfer-Encoding: chunked\r\n\r\n1\r\n{\r\n`],
@@ -385,7 +385,7 @@ describe('a slow sender', () => {
     expect(handled).toBe(0);
   });
 
-  it('is not confused with a connection that was opened ahead of its use', async () => {
+  test('is not confused with a connection that was opened ahead of its use', async () => {
     let expired = 0;
     started.webhook.server.on('clientError', () => {
       expired += 1;
@@ -400,7 +400,7 @@ describe('a slow sender', () => {
     await expect.poll(() => connection.text, { timeout: 3_000 }).toContain(TIMED_OUT);
   });
 
-  it('is not confused with a connection that is idle between two reviews', async () => {
+  test('is not confused with a connection that is idle between two reviews', async () => {
     const connection = await RawConnection.open(started.port);
     connection.socket.write(`${HEAD}Content-Length: 2\r\n\r\n{}`);
     await expect.poll(() => connection.text).toMatch(/^HTTP\/1\.1 200 OK\r\n/);
@@ -413,7 +413,7 @@ describe('a slow sender', () => {
     connection.socket.destroy();
   });
 
-  it('with an unfinished handshake is closed before an established connection, whichever came first', async () => {
+  test('with an unfinished handshake is closed before an established connection, whichever came first', async () => {
     const small = await startWebhook({ limits: { connections: 2 } });
     const { server } = small.webhook;
     async function open() {
@@ -434,7 +434,7 @@ describe('a slow sender', () => {
     await small.close();
   });
 
-  it('is not confused with an unused connection, which the idle timeout closes', async () => {
+  test('is not confused with an unused connection, which the idle timeout closes', async () => {
     const impatient = await startWebhook({ limits: { requestTimeoutMs: 40, idleTimeoutMs: 100 } });
     const connection = await RawConnection.open(impatient.port);
     await expect.poll(() => connection.closed, { timeout: 3_000 }).toBe(true);

@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { AutoProtectController } from '../../../../src/addons/discovery/auto/controller.ts';
 import type { ConnectionTestResult, ConnectionTest } from '../../../../src/addons/discovery/connection-check.ts';
 import { ApiError } from '../../../../src/kubernetes/api/api.ts';
@@ -95,21 +95,21 @@ function install(options: Partial<typeof USUAL> = {}): void {
   });
 }
 
-const pass = (seconds = 5) => vi.advanceTimersByTimeAsync(seconds * 1_000);
-const guard = (name = 'etcd') => api.find('EtcdGuard', name);
-const reasons = () => controller.findings.map(({ reason }) => reason);
-const eventReasons = () => events.map(({ reason }) => reason);
-const label = () => api.at('Namespace', 'default').metadata.labels?.[PROTECT];
-const writes = () =>
+const advanceSeconds = (seconds = 5) => vi.advanceTimersByTimeAsync(seconds * 1_000);
+const findGuard = (name = 'etcd') => api.find('EtcdGuard', name);
+const listReasons = () => controller.findings.map(({ reason }) => reason);
+const listEventReasons = () => events.map(({ reason }) => reason);
+const readLabel = () => api.at('Namespace', 'default').metadata.labels?.[PROTECT];
+const listWrites = () =>
   api.calls.filter(({ verb }) => verb !== 'get' && verb !== 'list').map(({ verb, plural }) => `${verb} ${plural}`);
 
 async function edit(patch: Json): Promise<void> {
   await api.patch(guardsIn('default'), 'etcd', patch, WITHIN);
-  await pass();
+  await advanceSeconds();
 }
 
 /** The guard has looked at its etcd. */
-const sees = (status: Json) => edit({ status: { observedGeneration: 0, ...status } });
+const setStatus = (status: Json) => edit({ status: { observedGeneration: 0, ...status } });
 
 function putUserGuard(status: Json, spec: Json = {}): void {
   api.put(guardObject({ name: 'mine', spec, status: { observedGeneration: 1, ...status } }));
@@ -122,32 +122,32 @@ function removePods(firstOrdinal = 0): void {
 
 async function relabel(value: string | null): Promise<void> {
   await api.patch(NAMESPACES, 'default', { metadata: { labels: { [PROTECT]: value } } }, WITHIN);
-  await pass();
+  await advanceSeconds();
 }
 
 /** Removes the label every five seconds, as a tool might. */
-async function fight(minutes: number): Promise<void> {
+async function keepDeletingGuard(minutes: number): Promise<void> {
   for (let second = 0; second < 60 * minutes; second += 5) await relabel(null);
 }
 
 describe('a new etcd', () => {
-  it('gets a dry run, the namespace label and an EtcdGuard with no copied metadata once it is Ready', async () => {
+  test('gets a dry run, the namespace label and an EtcdGuard with no copied metadata once it is Ready', async () => {
     const metadata = { labels: { 'argocd.argoproj.io/instance': 'shop' }, annotations: { a: 'b' } };
     install({ metadata, ready: 'False' });
-    await pass();
-    expect([writes(), events, reasons()]).toEqual([[], [], ['NotReady']]);
+    await advanceSeconds();
+    expect([listWrites(), events, listReasons()]).toEqual([[], [], ['NotReady']]);
     install({ metadata });
-    await pass();
-    expect(writes()).toEqual(['create etcdguards', 'patch namespaces', 'create etcdguards']);
-    expect(label()).toBe('auto');
-    expect(guard()?.metadata).toEqual(
+    await advanceSeconds();
+    expect(listWrites()).toEqual(['create etcdguards', 'patch namespaces', 'create etcdguards']);
+    expect(readLabel()).toBe('auto');
+    expect(findGuard()?.metadata).toEqual(
       expect.objectContaining({
         labels: { 'etcd-guard.io/made-by': 'auto-protect' },
         annotations: { 'etcd-guard.io/discovered': expect.any(String) },
         ownerReferences: [{ apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'etcd', uid: 'uid-of-set-etcd' }],
       }),
     );
-    expect(guard()?.['spec']).toEqual({
+    expect(findGuard()?.['spec']).toEqual({
       selector: {
         matchLabels: { app: 'etcd' },
         matchExpressions: [{ key: 'job-name', operator: 'DoesNotExist' }],
@@ -162,7 +162,7 @@ describe('a new etcd', () => {
     });
   });
 
-  it.each([
+  test.each([
     ['its own, after a scale-down', ['etcd-3', 'etcd-4'], 'Pending'],
     ['outside any StatefulSet here', ['etcd-3'], 'SeveralStatefulSets'],
     ["partly another StatefulSet's", ['etcd-3', 'other-1'], 'SeveralStatefulSets'],
@@ -170,47 +170,47 @@ describe('a new etcd', () => {
     trial = async () => ({ kind: 'reached', voters: 5, absentVoters, message: '' });
     install();
     install({ name: 'other', labels: { app: 'other' }, replicas: 0 });
-    await pass();
-    expect(reasons()).toEqual([reason]);
+    await advanceSeconds();
+    expect(listReasons()).toEqual([reason]);
   });
 
-  it('gets its EtcdGuard as soon as a quorum answers, although a pod is not Ready', async () => {
+  test('gets its EtcdGuard as soon as a quorum answers, although a pod is not Ready', async () => {
     install({ ready: 'False' });
-    await pass();
-    expect([guard(), reasons()]).toEqual([null, ['NotReady']]);
+    await advanceSeconds();
+    expect([findGuard(), listReasons()]).toEqual([null, ['NotReady']]);
     trial = async () => ({ kind: 'reached', voters: 3, message: '' });
-    await pass(30);
-    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+    await advanceSeconds(30);
+    expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Enforce');
   });
 
-  it('is not contacted while too few pods run for a quorum', async () => {
+  test('is not contacted while too few pods run for a quorum', async () => {
     trial = vi.fn<typeof trial>(trial);
     install({ ready: 'False' });
     removePods(1);
-    await pass(60);
+    await advanceSeconds(60);
     expect(trial).not.toHaveBeenCalled();
   });
 
-  it('leaves the namespace label protect=enabled unchanged', async () => {
+  test('leaves the namespace label protect=enabled unchanged', async () => {
     await relabel('enabled');
     install();
-    await pass();
-    expect([label(), reasons()]).toEqual(['enabled', ['Pending']]);
+    await advanceSeconds();
+    expect([readLabel(), listReasons()]).toEqual(['enabled', ['Pending']]);
   });
 
-  it('gets no EtcdGuard until a quorum of its replicas has joined', async () => {
+  test('gets no EtcdGuard until a quorum of its replicas has joined', async () => {
     trial = async () => ({ kind: 'reached', voters: 1, message: '' });
     install();
-    await pass();
-    expect([guard(), reasons()]).toEqual([null, ['NotReady']]);
+    await advanceSeconds();
+    expect([findGuard(), listReasons()]).toEqual([null, ['NotReady']]);
     trial = async () => ({ kind: 'reached', voters: 2, message: '' });
-    await pass(30);
-    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+    await advanceSeconds(30);
+    expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Enforce');
   });
 
   const password = { name: 'ETCD_ROOT_PASSWORD' };
   const secretKeyRef = { name: 'root', key: 'password' };
-  it.each<[string, Partial<typeof USUAL>, Parameters<FakeKubernetes['put']>[0]?]>([
+  test.each<[string, Partial<typeof USUAL>, Parameters<FakeKubernetes['put']>[0]?]>([
     ['HostNetwork', { podSpec: { hostNetwork: true } }],
     ['SystemNamespace', { namespace: 'kube-system' }, namespaceObject('kube-system', {})],
     ['NeedsSecrets', { container: { env: [{ ...password, valueFrom: { secretKeyRef } }] } }],
@@ -221,14 +221,14 @@ describe('a new etcd', () => {
   ])('gets no EtcdGuard and one Event when it can’t be protected: %s', async (reason, options, beside) => {
     if (beside !== undefined) api.put(beside);
     install(options);
-    await pass(3_600);
-    expect(writes()).toEqual([]);
+    await advanceSeconds(3_600);
+    expect(listWrites()).toEqual([]);
     expect(events).toMatchObject([{ reason, type: 'Warning', involvedObjects: [{ kind: 'StatefulSet' }] }]);
     expect(api.calls.filter(({ plural }) => plural === 'secrets')).toEqual([]);
     expect(api.calls.filter(({ plural }) => plural === 'pods').length).toBeLessThan(15);
   });
 
-  it.each([
+  test.each([
     [
       'a config file',
       'listen-client-urls: http://0.0.0.0:2379\ninitial-cluster: a,canary',
@@ -248,39 +248,39 @@ describe('a new etcd', () => {
       },
       podSpec: { volumes: [{ name: 'config', secret: { secretName: 'config' } }] },
     });
-    await pass();
+    await advanceSeconds();
     expect(events).toMatchObject([{ reason: 'UnknownConnection', message: expect.not.stringContaining('canary') }]);
   });
 
-  it('has at most 16 of its ConfigMaps read, however many it mounts', async () => {
+  test('has at most 16 of its ConfigMaps read, however many it mounts', async () => {
     const volumes = Array.from({ length: 500 }, (_, at) => ({ configMap: { name: `c${at}` } }));
     install({ podSpec: { volumes } });
-    await pass();
+    await advanceSeconds();
     const read = api.calls.filter(({ plural }) => plural === 'configmaps').map(({ name }) => name);
-    expect([new Set(read).size, reasons()]).toEqual([16, ['Pending']]);
+    expect([new Set(read).size, listReasons()]).toEqual([16, ['Pending']]);
   });
 
-  it('is reported when it spans several StatefulSets or has none', async () => {
+  test('is reported when it spans several StatefulSets or has none', async () => {
     const args = [LISTENS, '--initial-cluster=a=http://a-0.etcd:2380,b=http://b-0.etcd:2380'];
     for (const name of ['a', 'b']) install({ name, args, replicas: 1, labels: { name } });
     for (const name of ['synced-0', 'synced-1']) api.put(podObject(name, { owner: 'vcluster', ownerKind: 'Service' }));
-    await pass();
-    expect(reasons()).toEqual(['SeveralStatefulSets', 'SeveralStatefulSets', 'NoStatefulSet']);
+    await advanceSeconds();
+    expect(listReasons()).toEqual(['SeveralStatefulSets', 'SeveralStatefulSets', 'NoStatefulSet']);
     expect(controller.findings.at(-1)).toMatchObject({
       podCount: 2,
       involvedObject: { name: 'synced-0' },
     });
   });
 
-  it('is reported as SystemNamespace when it runs in kube-system without a StatefulSet', async () => {
+  test('is reported as SystemNamespace when it runs in kube-system without a StatefulSet', async () => {
     const pod = podObject('kv', { owner: 'kv', ownerKind: 'ReplicaSet' });
     api.put(namespaceObject('kube-system', {}));
     api.put({ ...pod, metadata: { ...pod.metadata, namespace: 'kube-system' } });
-    await pass();
-    expect(reasons()).toEqual(['SystemNamespace']);
+    await advanceSeconds();
+    expect(listReasons()).toEqual(['SystemNamespace']);
   });
 
-  it.each([
+  test.each([
     ['its StatefulSet is terminating', () => install({ metadata: GOING })],
     ['its namespace is terminating', () => api.put({ kind: 'Namespace', metadata: { name: 'default', ...GOING } })],
     ['the Lease is lost', () => start({ mayWrite: () => false })],
@@ -288,215 +288,215 @@ describe('a new etcd', () => {
   ])('gets neither an EtcdGuard nor an Event when %s', async (_, change) => {
     install();
     change();
-    await pass(60);
-    expect([writes(), events]).toEqual([[], []]);
+    await advanceSeconds(60);
+    expect([listWrites(), events]).toEqual([[], []]);
   });
 
-  it('leaves its namespace unlabelled while a quota refuses the EtcdGuard', async () => {
+  test('leaves its namespace unlabelled while a quota refuses the EtcdGuard', async () => {
     api.fault = ({ verb }) => (verb === 'create' ? new ApiError('forbidden', 'exceeded quota') : null);
     install();
-    await pass(60);
-    expect(label()).toBeUndefined();
+    await advanceSeconds(60);
+    expect(readLabel()).toBeUndefined();
     expect(events).toMatchObject([{ reason: 'GuardRefused', message: expect.stringContaining('quota') }]);
     api.fault = () => null;
-    await pass(120);
-    expect(guard()).not.toBeNull();
+    await advanceSeconds(120);
+    expect(findGuard()).not.toBeNull();
   });
 
-  it('gets no EtcdGuard once its namespace has reached the limit', async () => {
+  test('gets no EtcdGuard once its namespace has reached the limit', async () => {
     start({ limit: 6 });
     for (const name of 'abcdefghi') install({ name, labels: { name } });
-    await pass();
+    await advanceSeconds();
     expect(await api.list(guardsIn('default'), {}, 1_000)).toHaveLength(6);
     expect(events.map(({ reason }) => reason)).toEqual(Array(3).fill('TooManyGuards'));
   });
 
-  it('is not held up by a namespace with many etcds, and at most four are tried at once', async () => {
+  test('is not held up by a namespace with many etcds, and at most four are tried at once', async () => {
     const never = vi.fn<ConnectionTest>(() => new Promise(() => undefined));
     start({
       testConnection: (etcd, members) => (etcd.namespace === 'default' ? trial() : never(etcd, members)),
     });
-    const crowd = async (...namespaces: readonly string[]) => {
+    const addNamespaces = async (...namespaces: readonly string[]) => {
       for (const namespace of namespaces) {
         api.put(namespaceObject(namespace, {}));
         for (const name of 'abcde') install({ name, namespace, labels: { name } });
       }
-      await pass();
+      await advanceSeconds();
     };
-    await crowd('one');
+    await addNamespaces('one');
     install();
-    await pass();
-    expect(guard()).not.toBeNull();
-    await crowd('two', 'three', 'four', 'five');
+    await advanceSeconds();
+    expect(findGuard()).not.toBeNull();
+    await addNamespaces('two', 'three', 'four', 'five');
     expect(never).toHaveBeenCalledTimes(4);
   });
 
-  it('gets its EtcdGuard although the connection test of another etcd in its namespace throws', async () => {
+  test('gets its EtcdGuard although the connection test of another etcd in its namespace throws', async () => {
     start({
       testConnection: ({ name }) => (name === 'a' ? Promise.reject(new Error('odd')) : trial()),
     });
     for (const name of 'ab') install({ name, labels: { name } });
-    await pass();
-    expect(guard('b')).not.toBeNull();
+    await advanceSeconds();
+    expect(findGuard('b')).not.toBeNull();
   });
 
-  it('gets quorum: Warn with one member, and Enforce from the time that three are healthy', async () => {
+  test('gets quorum: Warn with one member, and Enforce from the time that three are healthy', async () => {
     install({ replicas: 1 });
-    await pass();
+    await advanceSeconds();
     install();
-    await sees({ ...HEALTHY, healthyVoters: 2, health: '2/3' });
-    expect(guard()).toHaveProperty('spec.policy.quorum', 'Warn');
-    await sees(HEALTHY);
-    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
-    await sees({ voters: 2, expectedVoters: 3, healthyVoters: 2, health: '2/2' });
-    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+    await setStatus({ ...HEALTHY, healthyVoters: 2, health: '2/3' });
+    expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Warn');
+    await setStatus(HEALTHY);
+    expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+    await setStatus({ voters: 2, expectedVoters: 3, healthyVoters: 2, health: '2/2' });
+    expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Enforce');
   });
 });
 
 describe('an auto-made EtcdGuard', () => {
   beforeEach(async () => {
     install();
-    await pass();
+    await advanceSeconds();
   });
 
-  it('records one Event when it does not reach its etcd, and one when it does', async () => {
-    await sees({});
-    await pass(3_600);
-    await sees(HEALTHY);
-    await pass(3_600);
+  test('records one Event when it does not reach its etcd, and one when it does', async () => {
+    await setStatus({});
+    await advanceSeconds(3_600);
+    await setStatus(HEALTHY);
+    await advanceSeconds(3_600);
     expect(events.map(({ reason }) => reason)).toEqual(['NotReached', 'AutoProtected']);
   });
 
-  it('retests its connection after a TLS failure, but not when etcd is silent', async () => {
+  test('retests its connection after a TLS failure, but not when etcd is silent', async () => {
     trial = vi.fn<typeof trial>(trial);
-    await sees({ reason: 'NotInForceNoAnswer' });
-    await pass(60);
+    await setStatus({ reason: 'NotInForceNoAnswer' });
+    await advanceSeconds(60);
     expect(trial).not.toHaveBeenCalled();
-    await sees({ reason: 'NotInForceTLS' });
-    await pass(120);
+    await setStatus({ reason: 'NotInForceTLS' });
+    await advanceSeconds(120);
     expect(trial).toHaveBeenCalled();
   });
 
-  it('keeps a connection that works, and adopts new settings once it does not', async () => {
-    await sees(HEALTHY);
+  test('keeps a connection that works, and adopts new settings once it does not', async () => {
+    await setStatus(HEALTHY);
     install({ args: SELF_SIGNED });
-    await pass();
-    expect(guard()).toHaveProperty('spec.members', {});
-    await sees({ leader: null });
-    expect(guard()).toHaveProperty('spec.members', {});
+    await advanceSeconds();
+    expect(findGuard()).toHaveProperty('spec.members', {});
+    await setStatus({ leader: null });
+    expect(findGuard()).toHaveProperty('spec.members', {});
     trial = async () => ({ kind: 'reached', voters: 3, message: '' });
-    await pass(60);
-    expect(guard()).toHaveProperty('spec.members', { tls: { insecureSkipVerify: true } });
+    await advanceSeconds(60);
+    expect(findGuard()).toHaveProperty('spec.members', { tls: { insecureSkipVerify: true } });
     install();
-    await pass();
-    expect(guard()).not.toHaveProperty('spec.members.tls');
+    await advanceSeconds();
+    expect(findGuard()).not.toHaveProperty('spec.members.tls');
   });
 
-  it.each([
+  test.each([
     { members: { tls: { serverName: 'mine' } }, policy: { quorum: 'Warn' } },
     { suspend: true },
     { selector: { matchLabels: { app: 'other' } } },
   ])('keeps a user’s edit: %j', async (spec) => {
     await edit({ spec });
-    const edited = guard()?.['spec'];
+    const edited = findGuard()?.['spec'];
     install({ args: SELF_SIGNED });
-    await sees({ healthyVoters: 3 });
+    await setStatus({ healthyVoters: 3 });
     start();
-    await pass(3_600);
-    expect(guard()?.['spec']).toEqual(edited);
+    await advanceSeconds(3_600);
+    expect(findGuard()?.['spec']).toEqual(edited);
   });
 
-  it('narrows its selector when it would select the pods of another etcd', async () => {
+  test('narrows its selector when it would select the pods of another etcd', async () => {
     install({ name: 'events', labels: { app: 'etcd', role: 'events' } });
-    await pass(10);
-    expect(guard()).toHaveProperty('spec.selector.matchExpressions.1', {
+    await advanceSeconds(10);
+    expect(findGuard()).toHaveProperty('spec.selector.matchExpressions.1', {
       key: 'role',
       operator: 'DoesNotExist',
     });
-    expect(guard('events')).not.toBeNull();
+    expect(findGuard('events')).not.toBeNull();
   });
 
-  it.each([
+  test.each([
     ['its namespace opts out', () => relabel('disabled')],
     ['its StatefulSet opts out', async () => install({ metadata: { labels: { [PROTECT]: 'disabled' } } })],
     ['a user’s EtcdGuard sees its leader', async () => putUserGuard(HEALTHY)],
   ])('is deleted for good when %s', async (_, change) => {
     await change();
-    await pass();
-    expect(guard()).toBeNull();
-    await pass(3_600);
-    expect([guard(), eventReasons()]).toEqual([null, ['GuardRemoved']]);
+    await advanceSeconds();
+    expect(findGuard()).toBeNull();
+    await advanceSeconds(3_600);
+    expect([findGuard(), listEventReasons()]).toEqual([null, ['GuardRemoved']]);
   });
 
-  it('becomes the user’s when they apply an EtcdGuard of the same name', async () => {
+  test('becomes the user’s when they apply an EtcdGuard of the same name', async () => {
     const applied = JSON.stringify(guardObject({ spec: { policy: { unknown: 'AllowUntilSeen' } } }));
     await edit({
       metadata: { annotations: { 'kubectl.kubernetes.io/last-applied-configuration': applied } },
     });
     await relabel('disabled');
-    expect(guard()).toHaveProperty('spec.policy', { unknown: 'AllowUntilSeen' });
-    expect(guard()).not.toHaveProperty('metadata.ownerReferences');
+    expect(findGuard()).toHaveProperty('spec.policy', { unknown: 'AllowUntilSeen' });
+    expect(findGuard()).not.toHaveProperty('metadata.ownerReferences');
   });
 
-  it('restores a removed namespace label at once, with an Event', async () => {
+  test('restores a removed namespace label at once, with an Event', async () => {
     for (let time = 0; time < 10; time += 1) {
       await relabel(null);
-      expect(label()).toBe('auto');
-      await pass(600);
+      expect(readLabel()).toBe('auto');
+      await advanceSeconds(600);
     }
-    expect(new Set(eventReasons())).toEqual(new Set(['LabelRestored']));
+    expect(new Set(listEventReasons())).toEqual(new Set(['LabelRestored']));
   });
 
-  it('restores the namespace label once a minute when a tool keeps removing it', async () => {
-    const countRestored = () => eventReasons().filter((reason) => reason === 'LabelRestored').length;
-    await fight(3);
+  test('restores the namespace label once a minute when a tool keeps removing it', async () => {
+    const countRestored = () => listEventReasons().filter((reason) => reason === 'LabelRestored').length;
+    await keepDeletingGuard(3);
     const before = countRestored();
-    await fight(10);
+    await keepDeletingGuard(10);
     expect(countRestored() - before).toBeLessThanOrEqual(11);
-    expect(eventReasons()).toContain('LabelRemoved');
-    await pass(61);
-    expect(label()).toBe('auto');
+    expect(listEventReasons()).toContain('LabelRemoved');
+    await advanceSeconds(61);
+    expect(readLabel()).toBe('auto');
   });
 
-  it('reports a namespace label that a policy refuses, and retries', async () => {
+  test('reports a namespace label that a policy refuses, and retries', async () => {
     controller.stop();
     await relabel(null);
     api.fault = ({ verb }) => (verb === 'patch' ? new ApiError('forbidden', 'denied') : null);
     start();
-    await pass(60);
-    expect([label(), eventReasons()]).toEqual([undefined, ['LabelRemoved']]);
+    await advanceSeconds(60);
+    expect([readLabel(), listEventReasons()]).toEqual([undefined, ['LabelRemoved']]);
     api.fault = () => null;
-    await pass(61);
-    expect(label()).toBe('auto');
+    await advanceSeconds(61);
+    expect(readLabel()).toBe('auto');
   });
 
-  it('is recreated after growing pauses when deleted, with an Event on how to opt out', async () => {
+  test('is recreated after growing pauses when deleted, with an Event on how to opt out', async () => {
     for (const seconds of [10, 20, 40]) {
       api.remove('EtcdGuard', 'etcd');
-      await pass(seconds);
-      expect(guard()).toBeNull();
-      await pass();
-      expect(guard()).not.toBeNull();
+      await advanceSeconds(seconds);
+      expect(findGuard()).toBeNull();
+      await advanceSeconds();
+      expect(findGuard()).not.toBeNull();
     }
     expect(events[0]?.message).toContain(`kubectl label statefulset etcd -n default ${PROTECT}=disabled`);
   });
 
-  it('gets its owner reference back after a restore', async () => {
+  test('gets its owner reference back after a restore', async () => {
     await edit({ metadata: { ownerReferences: null } });
-    expect(guard()).toHaveProperty('metadata.ownerReferences.0.uid', 'uid-of-set-etcd');
+    expect(findGuard()).toHaveProperty('metadata.ownerReferences.0.uid', 'uid-of-set-etcd');
     install({ metadata: { uid: 'anew' }, replicas: 0 });
-    await pass();
-    expect(guard()).toMatchObject({
+    await advanceSeconds();
+    expect(findGuard()).toMatchObject({
       metadata: { ownerReferences: [{ uid: 'anew' }] },
       spec: { policy: { quorum: 'Enforce' } },
     });
   });
 
-  it('stays while the API server does not answer', async () => {
-    await sees(HEALTHY);
+  test('stays while the API server does not answer', async () => {
+    await setStatus(HEALTHY);
     api.fault = ({ plural }) => (plural === 'statefulsets' ? 'hangs' : null);
-    await pass(3_600);
-    expect(reasons()).toEqual(['AutoProtected']);
+    await advanceSeconds(3_600);
+    expect(listReasons()).toEqual(['AutoProtected']);
   });
 });
 
@@ -506,32 +506,32 @@ describe('an auto-made EtcdGuard of an earlier version', () => {
   /** Turns the guard into what the API server has stored for a version that wrote no `handOff`. */
   async function upgradeWith(spec: Json): Promise<void> {
     install({ args: SELF_SIGNED });
-    await pass();
+    await advanceSeconds();
     controller.stop();
     const key = 'etcd-guard.io/discovered';
-    const written: Json = JSON.parse(guard()?.metadata.annotations?.[key] ?? '');
+    const written: Json = JSON.parse(findGuard()?.metadata.annotations?.[key] ?? '');
     await edit({
       metadata: { annotations: { [key]: JSON.stringify({ ...written, handOff: undefined }) } },
       spec: { policy: { leader: 'Deny', handOff: DEFAULT_CALLERS, maxRaftLag: 1_000 } },
     });
     await edit({ spec });
     start();
-    await pass();
+    await advanceSeconds();
   }
 
-  it.each([{}, { policy: { leader: 'HandOff' } }, { policy: { shutdown: null } }, { suspend: false }])(
+  test.each([{}, { policy: { leader: 'HandOff' } }, { policy: { shutdown: null } }, { suspend: false }])(
     'gets the hand-off for service accounts, once: %j',
     async (spec) => {
       await upgradeWith(spec);
-      expect(guard()).toHaveProperty('spec.policy.handOff', MACHINES);
+      expect(findGuard()).toHaveProperty('spec.policy.handOff', MACHINES);
       await edit({ spec: { policy: { handOff: DEFAULT_CALLERS } } });
       start();
-      await pass(3_600);
-      expect(guard()).toHaveProperty('spec.policy.handOff', DEFAULT_CALLERS);
+      await advanceSeconds(3_600);
+      expect(findGuard()).toHaveProperty('spec.policy.handOff', DEFAULT_CALLERS);
     },
   );
 
-  it.each([
+  test.each([
     { policy: { handOff: ['Evictions'] } },
     { policy: { shutdown: 'Deny' } },
     { policy: { exempt: ['alice'] } },
@@ -539,13 +539,13 @@ describe('an auto-made EtcdGuard of an earlier version', () => {
     { members: { tls: { serverName: 'mine' } } },
   ])('stays as it is if a user has edited it: %j', async (spec) => {
     await upgradeWith(spec);
-    expect(guard()).toMatchObject({ spec });
-    expect(guard()).not.toHaveProperty('spec.policy.handOff', MACHINES);
+    expect(findGuard()).toMatchObject({ spec });
+    expect(findGuard()).not.toHaveProperty('spec.policy.handOff', MACHINES);
   });
 
-  it('gets back the shutdown: Allow that a rollback has removed, even if it was edited', async () => {
+  test('gets back the shutdown: Allow that a rollback has removed, even if it was edited', async () => {
     await upgradeWith({ policy: { shutdown: null, unknown: 'Allow' } });
-    expect(guard()).toMatchObject({ spec: { policy: { shutdown: 'Allow', unknown: 'Allow' } } });
+    expect(findGuard()).toMatchObject({ spec: { policy: { shutdown: 'Allow', unknown: 'Allow' } } });
   });
 });
 
@@ -561,50 +561,50 @@ describe('an auto-made EtcdGuard that is in force', () => {
 
   beforeEach(async () => {
     install();
-    await pass();
-    await sees(HEALTHY);
+    await advanceSeconds();
+    await setStatus(HEALTHY);
     events.length = 0;
   });
 
-  it('enforces the quorum after a scale-down without member remove', async () => {
+  test('enforces the quorum after a scale-down without member remove', async () => {
     install({ replicas: 2 });
     removePods(2);
-    await sees({ healthyVoters: 2, health: '2/3' });
-    await pass(3_600);
-    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+    await setStatus({ healthyVoters: 2, health: '2/3' });
+    await advanceSeconds(3_600);
+    expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Enforce');
     expect(events).toEqual([]);
   });
 
-  it('switches to quorum: Warn, with one Event, once the member list and the StatefulSet have shrunk', async () => {
-    await sees(TWO_OF_THREE);
+  test('switches to quorum: Warn, with one Event, once the member list and the StatefulSet have shrunk', async () => {
+    await setStatus(TWO_OF_THREE);
     install({ replicas: 2 });
     removePods(2);
-    await pass();
-    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
-    await sees({ expectedVoters: null });
-    expect(guard()).toHaveProperty('spec.policy.quorum', 'Warn');
-    await pass(3_600);
+    await advanceSeconds();
+    expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+    await setStatus({ expectedVoters: null });
+    expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Warn');
+    await advanceSeconds(3_600);
     expect(events).toMatchObject([{ reason: 'QuorumNotEnforced', type: 'Warning' }]);
   });
 
-  it('enforces the quorum of three replicas although the status has forgotten a voter', async () => {
-    await sees({ ...TWO_OF_THREE, expectedVoters: null });
-    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+  test('enforces the quorum of three replicas although the status has forgotten a voter', async () => {
+    await setStatus({ ...TWO_OF_THREE, expectedVoters: null });
+    expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Enforce');
   });
 
-  it.each(['true', 'yes', ''])('stays if its StatefulSet or pods are labelled protect=%j', async (value) => {
+  test.each(['true', 'yes', ''])('stays if its StatefulSet or pods are labelled protect=%j', async (value) => {
     const { uid } = api.at('EtcdGuard', 'etcd').metadata;
     install({
       metadata: { labels: { [PROTECT]: value } },
       labels: { app: 'etcd', [PROTECT]: value },
     });
-    await pass(60);
-    expect([guard()?.metadata.uid, reasons(), events]).toEqual([uid, ['AutoProtected'], []]);
+    await advanceSeconds(60);
+    expect([findGuard()?.metadata.uid, listReasons(), events]).toEqual([uid, ['AutoProtected'], []]);
   });
 
-  it('stays, and reports it, if the label of its namespace gets an unknown value', async () => {
+  test('stays, and reports it, if the label of its namespace gets an unknown value', async () => {
     await relabel('true');
-    expect(guard()).not.toBeNull();
+    expect(findGuard()).not.toBeNull();
     expect(events).toMatchObject([
       {
         reason: 'LabelRemoved',
@@ -615,48 +615,48 @@ describe('an auto-made EtcdGuard that is in force', () => {
 
   const twoPods = { selector: { matchExpressions: [{ key: 'last', operator: 'DoesNotExist' }] } };
 
-  it.each([
+  test.each([
     ['has seen no quorum', {}, {}, 'EtcdGuard mine has not seen a quorum'],
     ['is invalid', HEALTHY, { members: { port: 0 } }, 'EtcdGuard mine has not seen a quorum'],
     ['leaves out a pod', HEALTHY, twoPods, 'EtcdGuard mine does not select etcd-2.'],
   ])('stays beside a user’s EtcdGuard that %s, until that is corrected', async (_, status, spec, problem) => {
     labelLastPod();
     putUserGuard(status, spec);
-    await pass(3_600);
-    expect(guard()).not.toBeNull();
+    await advanceSeconds(3_600);
+    expect(findGuard()).not.toBeNull();
     expect(events).toMatchObject([{ reason: 'NotReplaced', message: expect.stringContaining(problem) }]);
     api.remove('EtcdGuard', 'mine');
     putUserGuard(HEALTHY);
-    await pass();
-    expect(guard()).toBeNull();
+    await advanceSeconds();
+    expect(findGuard()).toBeNull();
   });
 
-  it('stays while the pod that a user’s EtcdGuard leaves out is absent', async () => {
+  test('stays while the pod that a user’s EtcdGuard leaves out is absent', async () => {
     removePods(2);
     putUserGuard(HEALTHY, twoPods);
-    await pass(60);
-    expect(guard()).not.toBeNull();
+    await advanceSeconds(60);
+    expect(findGuard()).not.toBeNull();
   });
 
-  it('stays beside a user’s EtcdGuard that saw a quorum only with an earlier spec', async () => {
+  test('stays beside a user’s EtcdGuard that saw a quorum only with an earlier spec', async () => {
     putUserGuard({ ...HEALTHY, observedGeneration: 0 });
-    await pass(60);
-    expect(guard()).not.toBeNull();
+    await advanceSeconds(60);
+    expect(findGuard()).not.toBeNull();
   });
 
-  it('is recreated when the user’s EtcdGuard that replaced it is narrowed', async () => {
+  test('is recreated when the user’s EtcdGuard that replaced it is narrowed', async () => {
     putUserGuard(HEALTHY);
-    await pass();
-    expect(guard()).toBeNull();
+    await advanceSeconds();
+    expect(findGuard()).toBeNull();
     labelLastPod();
     api.remove('EtcdGuard', 'mine');
     putUserGuard(HEALTHY, twoPods);
-    await pass();
-    expect(guard()).not.toBeNull();
+    await advanceSeconds();
+    expect(findGuard()).not.toBeNull();
   });
 
-  it('keeps its selector while a recreated StatefulSet has not adopted its pods', async () => {
-    const spec = guard()?.['spec'];
+  test('keeps its selector while a recreated StatefulSet has not adopted its pods', async () => {
+    const spec = findGuard()?.['spec'];
     install({ metadata: { uid: 'anew' } });
     for (const name of ['etcd-0', 'etcd-1', 'etcd-2']) {
       api.change('Pod', name, (pod) => ({
@@ -664,59 +664,59 @@ describe('an auto-made EtcdGuard that is in force', () => {
         metadata: { ...pod.metadata, labels: { app: 'etcd', role: 'voter' } },
       }));
     }
-    await pass(60);
-    expect(guard()?.['spec']).toEqual(spec);
+    await advanceSeconds(60);
+    expect(findGuard()?.['spec']).toEqual(spec);
   });
 
-  it.each([
+  test.each([
     ['fails', serverError],
     ['is forbidden', new ApiError('forbidden', 'denied by a policy')],
   ])('is not reported as unprotected when a patch %s, and the patch is retried', async (_, error) => {
     await api.patch(guardsIn('default'), 'etcd', { metadata: { ownerReferences: null } }, WITHIN);
     api.fault = ({ verb }) => (verb === 'patch' ? error : null);
-    await pass();
-    expect([reasons(), events]).toEqual([['AutoProtected'], []]);
+    await advanceSeconds();
+    expect([listReasons(), events]).toEqual([['AutoProtected'], []]);
     api.fault = () => null;
-    await pass(30);
-    expect(guard()).toHaveProperty('metadata.ownerReferences');
+    await advanceSeconds(30);
+    expect(findGuard()).toHaveProperty('metadata.ownerReferences');
   });
 
-  it('records no Event when the garbage collector deletes it before the pods', async () => {
+  test('records no Event when the garbage collector deletes it before the pods', async () => {
     api.remove('StatefulSet', 'etcd');
     api.remove('EtcdGuard', 'etcd');
-    await pass(60);
-    expect([reasons(), events]).toEqual([[], []]);
+    await advanceSeconds(60);
+    expect([listReasons(), events]).toEqual([[], []]);
   });
 
-  it('records no Event when it is deleted after a scale-down to 0, before the pods have ended', async () => {
+  test('records no Event when it is deleted after a scale-down to 0, before the pods have ended', async () => {
     install({ replicas: 0 });
     api.remove('EtcdGuard', 'etcd');
-    await pass(60);
-    expect([reasons(), events]).toEqual([[], []]);
+    await advanceSeconds(60);
+    expect([listReasons(), events]).toEqual([[], []]);
   });
 
-  it('records no Event when it is deleted with its StatefulSet in the middle of a reconcile', async () => {
+  test('records no Event when it is deleted with its StatefulSet in the middle of a reconcile', async () => {
     api.fault = ({ verb, plural }) => {
-      if (verb === 'list' && plural === 'etcdguards' && guard() !== null) {
+      if (verb === 'list' && plural === 'etcdguards' && findGuard() !== null) {
         api.remove('StatefulSet', 'etcd');
         api.remove('EtcdGuard', 'etcd');
       }
       return null;
     };
-    await pass(3_600);
-    expect([guard(), events]).toEqual([null, []]);
+    await advanceSeconds(3_600);
+    expect([findGuard(), events]).toEqual([null, []]);
   });
 });
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const CLAIMS = PODS.map((pod) => `data-${pod}`);
-const listOwners = () => guard()?.metadata.ownerReferences?.map(({ name }) => name);
+const listOwners = () => findGuard()?.metadata.ownerReferences?.map(({ name }) => name);
 
 async function installWithClaims(): Promise<void> {
   install();
   for (const claim of CLAIMS) api.put(claimObject(claim));
-  await pass();
-  await sees({ ...HEALTHY, volumes: recordClaims(PODS) });
+  await advanceSeconds();
+  await setStatus({ ...HEALTHY, volumes: recordClaims(PODS) });
   events.length = 0;
 }
 
@@ -724,95 +724,95 @@ async function installWithClaims(): Promise<void> {
 async function uninstall(): Promise<void> {
   api.remove('StatefulSet', 'etcd');
   removePods();
-  const ownerReferences = guard()?.metadata.ownerReferences?.slice(1);
+  const ownerReferences = findGuard()?.metadata.ownerReferences?.slice(1);
   await edit({ metadata: { ownerReferences }, status: { leader: null } });
 }
 
 describe('an auto-made EtcdGuard with recorded PVCs', () => {
   beforeEach(installWithClaims);
 
-  it('is owned by its StatefulSet and by the PVCs that it currently records', async () => {
+  test('is owned by its StatefulSet and by the PVCs that it currently records', async () => {
     expect(listOwners()).toEqual(['etcd', ...CLAIMS]);
-    expect(guard()?.metadata.ownerReferences?.[1]).toEqual({
+    expect(findGuard()?.metadata.ownerReferences?.[1]).toEqual({
       apiVersion: 'v1',
       kind: 'PersistentVolumeClaim',
       name: 'data-etcd-0',
       uid: 'uid-of-data-etcd-0',
     });
-    await sees({ volumes: { 'uid-of-data-etcd-1': null } });
+    await setStatus({ volumes: { 'uid-of-data-etcd-1': null } });
     expect(listOwners()).toEqual(['etcd', 'data-etcd-0', 'data-etcd-2']);
   });
 
-  it('does not get a deleted PVC back as its owner while the status still records it', async () => {
+  test('does not get a deleted PVC back as its owner while the status still records it', async () => {
     api.remove('PersistentVolumeClaim', 'data-etcd-2');
-    await edit({ metadata: { ownerReferences: guard()?.metadata.ownerReferences?.slice(0, 2) } });
+    await edit({ metadata: { ownerReferences: findGuard()?.metadata.ownerReferences?.slice(0, 2) } });
     expect(listOwners()).toEqual(['etcd', 'data-etcd-0', 'data-etcd-1']);
   });
 
-  it('outlives its etcd with one Event, and does not count towards the limit', async () => {
+  test('outlives its etcd with one Event, and does not count towards the limit', async () => {
     await uninstall();
-    await pass(3_600);
-    expect([listOwners(), reasons()]).toEqual([CLAIMS, ['EtcdDeleted']]);
+    await advanceSeconds(3_600);
+    expect([listOwners(), listReasons()]).toEqual([CLAIMS, ['EtcdDeleted']]);
     expect(events).toMatchObject([{ type: 'Normal', involvedObjects: [{ kind: 'EtcdGuard' }] }]);
     start({ limit: 1 });
     install({ name: 'other', labels: { app: 'other' } });
-    await pass();
-    expect(guard('other')).not.toBeNull();
+    await advanceSeconds();
+    expect(findGuard('other')).not.toBeNull();
   });
 
-  it('does not get a terminating StatefulSet back as its owner', async () => {
+  test('does not get a terminating StatefulSet back as its owner', async () => {
     install({ metadata: GOING });
-    await edit({ metadata: { ownerReferences: guard()?.metadata.ownerReferences?.slice(1) } });
+    await edit({ metadata: { ownerReferences: findGuard()?.metadata.ownerReferences?.slice(1) } });
     expect(listOwners()).toEqual(CLAIMS);
   });
 
-  it('gives up its selector for a renamed StatefulSet, and gets it back when its own returns', async () => {
+  test('gives up its selector for a renamed StatefulSet, and gets it back when its own returns', async () => {
     const selector = { matchLabels: { app: 'etcd' } };
     await uninstall();
     install({ name: 'renamed' });
-    await pass(10);
-    expect(guard('renamed')).toMatchObject({ spec: { selector } });
-    expect(guard()).not.toHaveProperty('spec.selector.matchLabels.app');
+    await advanceSeconds(10);
+    expect(findGuard('renamed')).toMatchObject({ spec: { selector } });
+    expect(findGuard()).not.toHaveProperty('spec.selector.matchLabels.app');
     expect(listOwners()).toEqual(CLAIMS);
     api.remove('StatefulSet', 'renamed');
     for (const ordinal of [0, 1, 2]) api.remove('Pod', `renamed-${ordinal}`);
     install();
-    await pass();
-    expect(guard()).toHaveProperty('spec.selector.matchLabels', selector.matchLabels);
+    await advanceSeconds();
+    expect(findGuard()).toHaveProperty('spec.selector.matchLabels', selector.matchLabels);
   });
 
-  it('keeps its selector while its orphaned pods run', async () => {
-    const spec = guard()?.['spec'];
+  test('keeps its selector while its orphaned pods run', async () => {
+    const spec = findGuard()?.['spec'];
     api.remove('StatefulSet', 'etcd');
     install({ name: 'renamed' });
-    await pass(60);
-    expect(guard()?.['spec']).toEqual(spec);
+    await advanceSeconds(60);
+    expect(findGuard()?.['spec']).toEqual(spec);
   });
 
-  it('is no longer suspended once a new StatefulSet adopts it', async () => {
+  test('is no longer suspended once a new StatefulSet adopts it', async () => {
     await edit({ spec: { suspend: true } });
     await uninstall();
-    expect(guard()).toHaveProperty('spec.suspend', true);
+    expect(findGuard()).toHaveProperty('spec.suspend', true);
     install({ metadata: { uid: 'anew' } });
-    await pass();
-    expect(guard()).not.toHaveProperty('spec.suspend');
+    await advanceSeconds();
+    expect(findGuard()).not.toHaveProperty('spec.suspend');
     expect(listOwners()).toEqual(['etcd', ...CLAIMS]);
   });
 
-  it('is deleted once it has neither owners nor an etcd', async () => {
+  test('is deleted once it has neither owners nor an etcd', async () => {
     await uninstall();
     await edit({ metadata: { ownerReferences: null } });
     expect(listOwners()).toEqual(CLAIMS);
     await edit({ metadata: { ownerReferences: null }, status: null });
-    expect(guard()).toBeNull();
+    expect(findGuard()).toBeNull();
   });
 
-  it('restores the namespace label after its etcd is gone, and is deleted when the namespace opts out', async () => {
+  test('restores the namespace label after its etcd is gone, and is deleted when the namespace opts out', async () => {
     await uninstall();
     await relabel(null);
-    expect(label()).toBe('auto');
+    expect(readLabel()).toBe('auto');
     await relabel('disabled');
-    expect(guard()).toBeNull();
+    expect(findGuard()).toBeNull();
   });
 });
 
@@ -821,14 +821,14 @@ const setField = (deletionProtection: boolean | null) => edit({ spec: { policy: 
 describe('deletion protection', () => {
   const FIELD = 'spec.policy.deletionProtection';
 
-  it('is set on a new EtcdGuard', async () => {
+  test('is set on a new EtcdGuard', async () => {
     start({ deletionProtection: true });
     install();
-    await pass(1);
-    expect(guard()).toHaveProperty(FIELD, true);
+    await advanceSeconds(1);
+    expect(findGuard()).toHaveProperty(FIELD, true);
   });
 
-  it.each([
+  test.each([
     ['running', async () => undefined],
     ['stopped', async () => install({ replicas: 0 })],
     ['suspended', () => edit({ spec: { suspend: true } })],
@@ -837,18 +837,18 @@ describe('deletion protection', () => {
     await installWithClaims();
     await change();
     start({ deletionProtection: true });
-    await pass();
-    expect(guard()).toHaveProperty(FIELD, true);
+    await advanceSeconds();
+    expect(findGuard()).toHaveProperty(FIELD, true);
     start();
-    await pass();
-    expect(guard()).not.toHaveProperty(FIELD);
+    await advanceSeconds();
+    expect(findGuard()).not.toHaveProperty(FIELD);
   });
 
-  it('stays without the flag if a user has set it', async () => {
+  test('stays without the flag if a user has set it', async () => {
     await installWithClaims();
     await setField(true);
-    await pass(3_600);
-    expect(guard()).toHaveProperty(FIELD, true);
+    await advanceSeconds(3_600);
+    expect(findGuard()).toHaveProperty(FIELD, true);
   });
 
   describe('once set by auto-protect', () => {
@@ -857,45 +857,45 @@ describe('deletion protection', () => {
       await installWithClaims();
     });
 
-    it('comes back if a rollback has pruned the field', async () => {
+    test('comes back if a rollback has pruned the field', async () => {
       controller.stop();
       await setField(null);
       start({ deletionProtection: true });
-      await pass();
-      expect(guard()).toHaveProperty(FIELD, true);
+      await advanceSeconds();
+      expect(findGuard()).toHaveProperty(FIELD, true);
     });
 
-    it('stays off through an uninstall, and is on again for the next installation', async () => {
+    test('stays off through an uninstall, and is on again for the next installation', async () => {
       await setField(false);
       await uninstall();
-      await pass(3_600);
-      expect(guard()).toHaveProperty(FIELD, false);
+      await advanceSeconds(3_600);
+      expect(findGuard()).toHaveProperty(FIELD, false);
       install({ metadata: { uid: 'anew' } });
-      await pass();
-      expect(guard()).toHaveProperty(FIELD, true);
+      await advanceSeconds();
+      expect(findGuard()).toHaveProperty(FIELD, true);
     });
 
-    it.each([true, false])(
+    test.each([true, false])(
       'keeps a user’s EtcdGuard from taking over until that sets the field to %s',
       async (value) => {
         putUserGuard(HEALTHY);
-        await pass(60);
+        await advanceSeconds(60);
         expect(events).toMatchObject([
           { reason: 'NotReplaced', message: expect.stringContaining('deletionProtection') },
         ]);
         api.remove('EtcdGuard', 'mine');
         putUserGuard(HEALTHY, { policy: { deletionProtection: value } });
-        await pass();
-        expect(guard()).toBeNull();
+        await advanceSeconds();
+        expect(findGuard()).toBeNull();
       },
     );
 
-    it('stays when a user applies an EtcdGuard of the same name without it', async () => {
+    test('stays when a user applies an EtcdGuard of the same name without it', async () => {
       const applied = JSON.stringify(guardObject());
       await edit({
         metadata: { annotations: { 'kubectl.kubernetes.io/last-applied-configuration': applied } },
       });
-      expect(guard()).toHaveProperty('spec.policy', { deletionProtection: true });
+      expect(findGuard()).toHaveProperty('spec.policy', { deletionProtection: true });
     });
   });
 });
@@ -905,7 +905,7 @@ const passwordFrom = (name: string) => ({
 });
 
 describe('the connection settings of an auto-made EtcdGuard', () => {
-  it('stay through an outage when they were found by trial, although the StatefulSet was edited', async () => {
+  test('stay through an outage when they were found by trial, although the StatefulSet was edited', async () => {
     let isUp = true;
     start({
       async testConnection(_, { tls }) {
@@ -916,46 +916,46 @@ describe('the connection settings of an auto-made EtcdGuard', () => {
       },
     });
     install({ args: SELF_SIGNED });
-    await pass();
-    await sees(HEALTHY);
+    await advanceSeconds();
+    await setStatus(HEALTHY);
     install({ args: [...SELF_SIGNED, '--log-level=debug'] });
     isUp = false;
-    await sees({ leader: null });
-    await pass(3_600);
-    expect(guard()).toHaveProperty('spec.members', {});
+    await setStatus({ leader: null });
+    await advanceSeconds(3_600);
+    expect(findGuard()).toHaveProperty('spec.members', {});
   });
 
-  it('follow the pod spec without an answer from etcd when they have never worked', async () => {
+  test('follow the pod spec without an answer from etcd when they have never worked', async () => {
     install();
-    await pass();
+    await advanceSeconds();
     install({ args: SELF_SIGNED });
-    await sees({});
-    expect(guard()).toHaveProperty('spec.members', { tls: { insecureSkipVerify: true } });
+    await setStatus({});
+    expect(findGuard()).toHaveProperty('spec.members', { tls: { insecureSkipVerify: true } });
   });
 
-  it('follow a renamed Secret during an outage, once the old one is gone', async () => {
+  test('follow a renamed Secret during an outage, once the old one is gone', async () => {
     start({ readsAllSecrets: true });
     for (const name of ['old', 'new']) api.put(secretObject(name, { password: 'secret' }));
     install({ container: passwordFrom('old') });
-    await pass();
-    await sees(HEALTHY);
+    await advanceSeconds();
+    await setStatus(HEALTHY);
     install({ container: passwordFrom('new') });
-    await sees({ leader: null });
-    expect(guard()).toHaveProperty('spec.members.auth.password.name', 'old');
+    await setStatus({ leader: null });
+    expect(findGuard()).toHaveProperty('spec.members.auth.password.name', 'old');
     api.remove('Secret', 'old');
-    await pass(60);
-    expect(guard()).toHaveProperty('spec.members.auth.password.name', 'new');
+    await advanceSeconds(60);
+    expect(findGuard()).toHaveProperty('spec.members.auth.password.name', 'new');
   });
 });
 
-it('counts an etcd as unprotected while the API server fails, and records an Event only when it is forbidden', async () => {
+test('counts an etcd as unprotected while the API server fails, and records an Event only when it is forbidden', async () => {
   api.fault = ({ verb }) => (verb === 'patch' ? new ApiError('refused', 'answers 500') : null);
   install();
-  await pass(60);
-  expect([reasons(), events]).toEqual([['GuardRefused'], []]);
+  await advanceSeconds(60);
+  expect([listReasons(), events]).toEqual([['GuardRefused'], []]);
   api.fault = ({ verb }) => (verb === 'patch' ? new ApiError('forbidden', 'denied') : null);
-  await pass(600);
-  expect(eventReasons()).toEqual(['GuardRefused']);
+  await advanceSeconds(600);
+  expect(listEventReasons()).toEqual(['GuardRefused']);
 });
 
 describe('the size limit of a namespace', () => {
@@ -977,70 +977,70 @@ describe('the size limit of a namespace', () => {
     });
   });
 
-  it('is reported and retried when pods exceed it, while other namespaces get their EtcdGuards', async () => {
+  test('is reported and retried when pods exceed it, while other namespaces get their EtcdGuards', async () => {
     putLargePods('etcd-client');
     install();
     api.put(namespaceObject('small', {}));
     install({ name: 'other', namespace: 'small' });
-    await pass(3);
-    expect([guard(), guard('other')?.metadata.name]).toEqual([null, 'other']);
+    await advanceSeconds(3);
+    expect([findGuard(), findGuard('other')?.metadata.name]).toEqual([null, 'other']);
     expect(controller.findings).toContainEqual(expect.objectContaining({ reason: 'NamespaceTooLarge', podCount: 3 }));
     const cause = "can't list pods in namespace default: they take more than 16 MiB";
     expect(events).toMatchObject([{ type: 'Warning', message: expect.stringContaining(cause) }]);
     expect(log).toContain(cause);
     for (let at = 0; at < 17; at += 1) api.remove('Pod', `task-${at}`);
-    await pass(10);
-    expect(guard()).not.toBeNull();
+    await advanceSeconds(10);
+    expect(findGuard()).not.toBeNull();
   });
 
-  it('does not count large pods that are not etcd', async () => {
+  test('does not count large pods that are not etcd', async () => {
     putLargePods('shop');
     install();
-    await pass(1);
-    expect(reasons()).toEqual(['Pending']);
+    await advanceSeconds(1);
+    expect(listReasons()).toEqual(['Pending']);
   });
 
-  it('does not cost an etcd its EtcdGuard when exceeded, until a user opts out', async () => {
+  test('does not cost an etcd its EtcdGuard when exceeded, until a user opts out', async () => {
     install();
-    await pass();
-    await sees({ ...HEALTHY, quorumSeenTime: '2026-03-04T05:06:07Z' });
-    const before = guard();
+    await advanceSeconds();
+    await setStatus({ ...HEALTHY, quorumSeenTime: '2026-03-04T05:06:07Z' });
+    const before = findGuard();
     putLargePods('etcd-client');
     // Without replicas and pods, a user guard that selects the template would take over.
     install({ replicas: 0 });
     putUserGuard(HEALTHY);
-    await pass(3);
-    expect([guard(), reasons()]).toEqual([before, ['ScaledToZeroOrPaused']]);
+    await advanceSeconds(3);
+    expect([findGuard(), listReasons()]).toEqual([before, ['ScaledToZeroOrPaused']]);
     expect(log).toContain('more than 16 MiB');
     await relabel('disabled');
-    expect(guard()).toBeNull();
+    expect(findGuard()).toBeNull();
   });
 
-  it('does not make an etcd that a user’s EtcdGuard selects count as unprotected', async () => {
+  test('does not make an etcd that a user’s EtcdGuard selects count as unprotected', async () => {
     putLargePods('etcd-client');
     putUserGuard(HEALTHY);
     install();
-    await pass(1);
-    expect([events, reasons()]).toEqual([[], []]);
+    await advanceSeconds(1);
+    expect([events, listReasons()]).toEqual([[], []]);
     expect(log).toContain('more than 16 MiB');
   });
 
-  it('affects only the etcds that need Secrets when Secrets exceed it', async () => {
+  test('affects only the etcds that need Secrets when Secrets exceed it', async () => {
     for (let at = 0; at < 13; at += 1) api.put(secretObject(`backup-${at}`, { file: MIB }));
     install({ args: SELF_SIGNED });
     install({ name: 'plain', labels: { app: 'plain' } });
-    await pass(1);
-    expect(reasons()).toEqual(['NamespaceTooLarge', 'Pending']);
+    await advanceSeconds(1);
+    expect(listReasons()).toEqual(['NamespaceTooLarge', 'Pending']);
     expect(events[0]?.message).toContain("can't list secrets in namespace default");
   });
 
-  it.each([
+  test.each([
     [5_000, 'Pending'],
     [5_001, 'NamespaceTooLarge'],
   ])('applies to certificates: %i of them give %s', async (count, reason) => {
     api.put(secretObject('bundle', { 'ca.crt': '-----BEGIN CERTIFICATE-----\n'.repeat(count) }));
     install({ args: SELF_SIGNED });
-    await pass(1);
-    expect(reasons()).toEqual([reason]);
+    await advanceSeconds(1);
+    expect(listReasons()).toEqual([reason]);
   });
 });

@@ -1,8 +1,8 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { UNPROTECTED_MESSAGES } from '../../../../src/addons/discovery/auto/findings.ts';
 import { EXPLANATIONS } from '../../../../src/cli/explain/reasons.ts';
 
-it("explain knows every reason of auto-protect's Events and metric, and no other", () => {
+test("explain knows every reason of auto-protect's Events and metric, and no other", () => {
   const explained = EXPLANATIONS.filter(({ outcome }) => outcome.endsWith('(auto-protect)'));
   expect(new Set(explained.map(({ reason }) => reason))).toEqual(
     new Set([

@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { AutoProtectController } from '../../../../src/addons/discovery/auto/controller.ts';
 import type { ConnectionTest } from '../../../../src/addons/discovery/connection-check.ts';
 import { ApiError } from '../../../../src/kubernetes/api/api.ts';
@@ -56,11 +56,11 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-const pass = (seconds = 5) => vi.advanceTimersByTimeAsync(seconds * 1_000);
-const guard = (name = 'kv') => api.find('EtcdGuard', name);
-const reasons = () => controller.findings.map(({ reason }) => reason);
-const eventReasons = () => events.map(({ reason }) => reason);
-const lists = (resource: string) => api.calls.filter(({ verb, plural }) => verb === 'list' && plural === resource);
+const advanceSeconds = (seconds = 5) => vi.advanceTimersByTimeAsync(seconds * 1_000);
+const findGuard = (name = 'kv') => api.find('EtcdGuard', name);
+const listReasons = () => controller.findings.map(({ reason }) => reason);
+const listEventReasons = () => events.map(({ reason }) => reason);
+const countLists = (resource: string) => api.calls.filter(({ verb, plural }) => verb === 'list' && plural === resource);
 
 function putMembers(options: MemberPodOptions = {}, names = MEMBERS): void {
   for (const name of names) api.put(memberPod(name, options));
@@ -72,15 +72,15 @@ function putOtherService(): void {
 }
 
 /** Writes the status of a guard that sees this many healthy voters. */
-async function seeVoters(voters: number, more: Json = {}): Promise<void> {
+async function setVoters(voters: number, more: Json = {}): Promise<void> {
   const counts = { voters, healthyVoters: voters, health: `${voters}/${voters}` };
   const status = { observedGeneration: 0, leader: 'kv-a', ...counts, ...more };
   await api.patch(guardsIn('default'), 'kv', { status }, { timeoutMs: 1_000 });
-  await pass();
+  await advanceSeconds();
 }
 
 describe("an operator's etcd", () => {
-  it('gets quorum: Enforce when it is found with three pods, one of them still a learner', async () => {
+  test('gets quorum: Enforce when it is found with three pods, one of them still a learner', async () => {
     testConnection = async () => ({
       kind: 'reached',
       voters: 2,
@@ -90,31 +90,31 @@ describe("an operator's etcd", () => {
     });
     api.put(headlessService());
     putMembers();
-    await pass();
-    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+    await advanceSeconds();
+    expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Enforce');
   });
 
-  it.each([
+  test.each([
     ['with a port of etcd', {}],
     ['without ports', PORTLESS],
   ])('is protected through its Service %s when the pods come later', async (_, service) => {
     api.put(headlessService(service));
-    await pass(20);
+    await advanceSeconds(20);
     putMembers({ ready: 'False' });
-    await pass(20);
-    expect([guard(), reasons()]).toEqual([null, ['NotReady']]);
+    await advanceSeconds(20);
+    expect([findGuard(), listReasons()]).toEqual([null, ['NotReady']]);
     putMembers();
-    await pass(40);
+    await advanceSeconds(40);
     const { controller: _controller, ...owner } = controlledBy('KvCluster', 'kv');
-    expect(guard()?.metadata.ownerReferences).toEqual([owner]);
-    expect(guard()).toHaveProperty('spec.selector', SELECTOR);
-    expect(guard()).toHaveProperty('spec.policy', {
+    expect(findGuard()?.metadata.ownerReferences).toEqual([owner]);
+    expect(findGuard()).toHaveProperty('spec.selector', SELECTOR);
+    expect(findGuard()).toHaveProperty('spec.policy', {
       handOff: ['Evictions', 'Controllers', 'group:system:serviceaccounts'],
       quorum: 'Enforce',
       unknown: 'AllowUntilSeen',
       shutdown: 'Allow',
     });
-    await seeVoters(3);
+    await setVoters(3);
     expect(events).toMatchObject([
       {
         reason: 'AutoProtected',
@@ -124,62 +124,62 @@ describe("an operator's etcd", () => {
     ]);
   });
 
-  it('is reported as unprotected although the first pod of its Service runs no etcd', async () => {
+  test('is reported as unprotected although the first pod of its Service runs no etcd', async () => {
     putMembers({ spec: { containers: [{ name: 'backup' }] }, metadata: { ownerReferences: [] } }, ['a-backup']);
     putMembers();
     api.put(headlessService(PORTLESS));
-    await pass(40);
-    expect([guard(), reasons()]).toEqual([null, ['SharedLabels']]);
+    await advanceSeconds(40);
+    expect([findGuard(), listReasons()]).toEqual([null, ['SharedLabels']]);
   });
 
-  it('is protected from its first member on, with quorum: Enforce once three are healthy', async () => {
+  test('is protected from its first member on, with quorum: Enforce once three are healthy', async () => {
     api.put(headlessService());
     putMembers({}, ['kv-a']);
-    await pass();
-    expect(guard()).toMatchObject({ spec: { selector: SELECTOR, policy: { quorum: 'Warn' } } });
+    await advanceSeconds();
+    expect(findGuard()).toMatchObject({ spec: { selector: SELECTOR, policy: { quorum: 'Warn' } } });
     putMembers({ labels: {} }, ['kv-b', 'kv-c']);
-    await seeVoters(3, { healthyVoters: 2, health: '2/3' });
-    expect(guard()).toHaveProperty('spec.policy.quorum', 'Warn');
-    await seeVoters(3);
-    expect(guard()).toMatchObject({ spec: { selector: SELECTOR, policy: { quorum: 'Enforce' } } });
+    await setVoters(3, { healthyVoters: 2, health: '2/3' });
+    expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Warn');
+    await setVoters(3);
+    expect(findGuard()).toMatchObject({ spec: { selector: SELECTOR, policy: { quorum: 'Enforce' } } });
   });
 
-  it('keeps all members protected when its Service selects fewer of them', async () => {
+  test('keeps all members protected when its Service selects fewer of them', async () => {
     api.put(headlessService());
     putMembers();
-    await pass();
-    await seeVoters(3);
+    await advanceSeconds();
+    await setVoters(3);
     const selector = { store: 'kv', role: 'voter' };
     putMembers({ labels: selector }, ['kv-a']);
     api.put(headlessService({ spec: { selector } }));
-    await pass(60);
-    expect(guard()).toHaveProperty('spec.selector', SELECTOR);
+    await advanceSeconds(60);
+    expect(findGuard()).toHaveProperty('spec.selector', SELECTOR);
   });
 
-  it("keeps its EtcdGuard while a user's EtcdGuard may leave out a pod that is absent", async () => {
+  test("keeps its EtcdGuard while a user's EtcdGuard may leave out a pod that is absent", async () => {
     api.put(headlessService());
     putMembers();
-    await pass();
-    await seeVoters(3);
+    await advanceSeconds();
+    await setVoters(3);
     api.remove('Pod', 'kv-c');
     const status = { observedGeneration: 1, leader: 'kv-a', voters: 3 };
     api.put(guardObject({ name: 'mine', spec: { selector: SELECTOR }, status }));
-    await pass(60);
-    expect(guard()).not.toBeNull();
+    await advanceSeconds(60);
+    expect(findGuard()).not.toBeNull();
     putMembers();
-    await seeVoters(3, { leader: 'kv-b' });
-    await pass(600);
-    expect(guard()).toBeNull();
+    await setVoters(3, { leader: 'kv-b' });
+    await advanceSeconds(600);
+    expect(findGuard()).toBeNull();
   });
 
-  it("gets an EtcdGuard owned by its pods' common controller when the Service has none", async () => {
+  test("gets an EtcdGuard owned by its pods' common controller when the Service has none", async () => {
     api.put(headlessService({ metadata: { ownerReferences: [] } }));
     putMembers({ metadata: { ownerReferences: [controlledBy('KvSet', 'set')] } });
-    await pass();
-    expect(guard()).toHaveProperty('metadata.ownerReferences.0.uid', 'uid-of-KvSet-set');
+    await advanceSeconds();
+    expect(findGuard()).toHaveProperty('metadata.ownerReferences.0.uid', 'uid-of-KvSet-set');
   });
 
-  it('is protected beside a Job with its labels, and beside another etcd', async () => {
+  test('is protected beside a Job with its labels, and beside another etcd', async () => {
     api.put(
       podObject('backup', {
         labels: { store: 'kv', 'job-name': 'x' },
@@ -191,19 +191,19 @@ describe("an operator's etcd", () => {
       api.put(headlessService({ name }));
       putMembers({ service: name }, [`${name}-a`, `${name}-b`, `${name}-c`]);
     }
-    await pass();
-    expect(reasons()).toEqual(['Pending', 'Pending']);
+    await advanceSeconds();
+    expect(listReasons()).toEqual(['Pending', 'Pending']);
   });
 
-  it('is not ready if a member joins between the list of pods and the connection test', async () => {
+  test('is not ready if a member joins between the list of pods and the connection test', async () => {
     testConnection = async () => ({ kind: 'reached', voters: 3, podCount: 3, message: '' });
     api.put(headlessService());
     putMembers({}, ['kv-a', 'kv-b']);
-    await pass();
-    expect(reasons()).toEqual(['NotReady']);
+    await advanceSeconds();
+    expect(listReasons()).toEqual(['NotReady']);
   });
 
-  it('is protected although a listed member has no pod', async () => {
+  test('is protected although a listed member has no pod', async () => {
     testConnection = async () => ({
       kind: 'reached',
       voters: 3,
@@ -212,11 +212,11 @@ describe("an operator's etcd", () => {
     });
     api.put(headlessService());
     putMembers({}, ['kv-a', 'kv-b']);
-    await pass();
-    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+    await advanceSeconds();
+    expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Enforce');
   });
 
-  it.each<[string, string, () => void]>([
+  test.each<[string, string, () => void]>([
     [
       'NoStatefulSet',
       'its pods have no common owner',
@@ -239,28 +239,28 @@ describe("an operator's etcd", () => {
     api.put(headlessService());
     putMembers();
     change();
-    await pass(3_600);
+    await advanceSeconds(3_600);
     expect(api.calls.filter(({ verb }) => verb === 'create').map(({ name }) => name)).not.toContain('kv');
     expect(events.filter(({ involvedObjects }) => involvedObjects[0]?.name === 'kv')).toMatchObject([{ reason }]);
   });
 
-  it.each<[string, MemberPodOptions, object]>([
+  test.each<[string, MemberPodOptions, object]>([
     ['have no subdomain', { spec: { subdomain: '' } }, {}],
     ['have no operator', { metadata: { ownerReferences: [] }, labels: { component: 'x' } }, {}],
     ['have a Service that is not headless', { labels: { app: 'etcd' } }, { clusterIP: '10.1.1.1' }],
   ])('is only reported if its pods %s', async (_, options, spec) => {
     api.put(headlessService({ spec }));
     putMembers(options);
-    await pass(60);
-    expect([guard(), new Set(reasons())]).toEqual([null, new Set(['NoStatefulSet'])]);
+    await advanceSeconds(60);
+    expect([findGuard(), new Set(listReasons())]).toEqual([null, new Set(['NoStatefulSet'])]);
   });
 
-  it('is reported, and StatefulSets are still protected, without permission to list Services', async () => {
+  test('is reported, and StatefulSets are still protected, without permission to list Services', async () => {
     api.fault = ({ plural }) => (plural === 'services' ? new ApiError('forbidden', 'no') : null);
     putMembers({}, ['kv-a']);
     putStatefulSet('etcd');
-    await pass();
-    expect(reasons()).toEqual(['Pending', 'NoStatefulSet']);
+    await advanceSeconds();
+    expect(listReasons()).toEqual(['Pending', 'NoStatefulSet']);
   });
 });
 
@@ -279,7 +279,7 @@ function putStatefulSet(name: string): void {
 }
 
 describe('a Service that is not etcd’s', () => {
-  it.each([
+  test.each([
     ['is not headless', { spec: { clusterIP: '10.1.1.1' } }, 0],
     ['has other ports', { spec: { ports: [{ port: 80 }] } }, 0],
     ['has no selector', { spec: { selector: {} } }, 0],
@@ -288,9 +288,9 @@ describe('a Service that is not etcd’s', () => {
   ])('has its pods listed at most once if it %s', async (_, service, reads) => {
     putMembers({ spec: { containers: [{ name: 'worker' }] } });
     api.put(headlessService(service));
-    await pass(3_600);
+    await advanceSeconds(3_600);
     api.put(namespaceObject('default', { team: 'a' }));
-    await pass();
+    await advanceSeconds();
     expect(api.calls).toEqual(
       Array.from({ length: reads }, () => ({
         verb: 'list',
@@ -300,24 +300,24 @@ describe('a Service that is not etcd’s', () => {
     );
   });
 
-  it('has its pods listed less and less often, and not at all after it is deleted', async () => {
+  test('has its pods listed less and less often, and not at all after it is deleted', async () => {
     api.put(headlessService(PORTLESS));
-    await pass(3_600);
-    expect(lists('pods')).toHaveLength(15);
+    await advanceSeconds(3_600);
+    expect(countLists('pods')).toHaveLength(15);
     api.remove('Service', 'kv');
-    await pass(3_600);
-    expect(lists('pods')).toHaveLength(15);
+    await advanceSeconds(3_600);
+    expect(countLists('pods')).toHaveLength(15);
   });
 
-  it('does not take over the EtcdGuard of a deleted StatefulSet', async () => {
+  test('does not take over the EtcdGuard of a deleted StatefulSet', async () => {
     putStatefulSet('kv');
     api.put(headlessService({ spec: { selector: { app: 'kv' } } }));
-    await pass();
-    expect(lists('services')).toEqual([]);
+    await advanceSeconds();
+    expect(countLists('services')).toEqual([]);
     api.remove('StatefulSet', 'kv');
-    await pass(60);
-    expect(guard()).toHaveProperty('metadata.ownerReferences.0.kind', 'StatefulSet');
-    expect(reasons()).toEqual([]);
+    await advanceSeconds(60);
+    expect(findGuard()).toHaveProperty('metadata.ownerReferences.0.kind', 'StatefulSet');
+    expect(listReasons()).toEqual([]);
   });
 });
 
@@ -325,34 +325,34 @@ describe("the auto-made EtcdGuard of an operator's etcd", () => {
   beforeEach(async () => {
     api.put(headlessService(PORTLESS));
     putMembers();
-    await pass();
-    await seeVoters(3);
+    await advanceSeconds();
+    await setVoters(3);
     events.length = 0;
   });
 
-  it('enforces the quorum through replacements, and only warns after ten minutes below three voters', async () => {
+  test('enforces the quorum through replacements, and only warns after ten minutes below three voters', async () => {
     for (const name of ['kv-b', 'kv-c']) {
       api.remove('Pod', name);
-      await seeVoters(2);
-      await pass(500);
+      await setVoters(2);
+      await advanceSeconds(500);
       putMembers({}, [name]);
-      await seeVoters(3);
+      await setVoters(3);
     }
     api.remove('Pod', 'kv-c');
-    await seeVoters(2);
-    await pass(300);
-    await seeVoters(1);
-    await pass(280);
-    expect([guard()?.spec, events]).toMatchObject([{ policy: { quorum: 'Enforce' } }, []]);
-    await pass(20);
-    expect(guard()).toHaveProperty('spec.policy.quorum', 'Warn');
-    expect(eventReasons()).toEqual(['QuorumNotEnforced']);
+    await setVoters(2);
+    await advanceSeconds(300);
+    await setVoters(1);
+    await advanceSeconds(280);
+    expect([findGuard()?.spec, events]).toMatchObject([{ policy: { quorum: 'Enforce' } }, []]);
+    await advanceSeconds(20);
+    expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Warn');
+    expect(listEventReasons()).toEqual(['QuorumNotEnforced']);
   });
 
   const VOTERS = ['a', 'b'].map((id) => ({ pod: `kv-${id}`, id, health: 'Healthy' }));
   const UNMATCHED_POD = { pod: 'kv-c', health: 'Unknown' };
 
-  it.each([
+  test.each([
     ['a learner with a Pending pod', { ...UNMATCHED_POD, id: 'c', role: 'Learner' }],
     ['a learner without a pod', { id: 'c', role: 'Learner', health: 'Unknown' }],
     ['a learner whose role is unknown without a quorum', { id: 'c', health: 'Unknown' }],
@@ -360,44 +360,44 @@ describe("the auto-made EtcdGuard of an operator's etcd", () => {
   ])('enforces the quorum beside %s, until ten minutes after it has gone', async (_, third) => {
     if ('pod' in third) putMembers({ ready: 'False' }, ['kv-c']);
     else api.remove('Pod', 'kv-c');
-    await seeVoters(2, { members: [...VOTERS, third] });
-    await pass(3_600);
-    expect([guard()?.spec, events]).toMatchObject([{ policy: { quorum: 'Enforce' } }, []]);
+    await setVoters(2, { members: [...VOTERS, third] });
+    await advanceSeconds(3_600);
+    expect([findGuard()?.spec, events]).toMatchObject([{ policy: { quorum: 'Enforce' } }, []]);
     if ('pod' in third) api.remove('Pod', 'kv-c');
-    await seeVoters(2, { members: VOTERS });
-    await pass(580);
-    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
-    await pass(30);
-    expect(guard()).toHaveProperty('spec.policy.quorum', 'Warn');
+    await setVoters(2, { members: VOTERS });
+    await advanceSeconds(580);
+    expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+    await advanceSeconds(30);
+    expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Warn');
   });
 
-  it('enforces the quorum while the pod of a removed member hangs in Terminating', async () => {
+  test('enforces the quorum while the pod of a removed member hangs in Terminating', async () => {
     const pod = memberPod('kv-c');
     api.put({ ...pod, metadata: { ...pod.metadata, deletionTimestamp: '2026-01-01T00:00:00Z' } });
-    await seeVoters(2, { members: [...VOTERS, UNMATCHED_POD] });
-    await pass(3_600);
-    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+    await setVoters(2, { members: [...VOTERS, UNMATCHED_POD] });
+    await advanceSeconds(3_600);
+    expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Enforce');
   });
 
-  it('enforces the quorum while listed members have no pods', async () => {
+  test('enforces the quorum while listed members have no pods', async () => {
     for (const name of ['kv-b', 'kv-c']) api.remove('Pod', name);
-    await seeVoters(3, { healthyVoters: 1, health: '1/3' });
-    await pass(3_600);
-    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+    await setVoters(3, { healthyVoters: 1, health: '1/3' });
+    await advanceSeconds(3_600);
+    expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Enforce');
   });
 
-  it('stays as it is while the etcd is paused', async () => {
-    await seeVoters(1);
+  test('stays as it is while the etcd is paused', async () => {
+    await setVoters(1);
     for (const name of MEMBERS) api.remove('Pod', name);
-    await seeVoters(1, { leader: null });
-    await pass(3_600);
-    expect([reasons(), events]).toEqual([['ScaledToZeroOrPaused'], []]);
+    await setVoters(1, { leader: null });
+    await advanceSeconds(3_600);
+    expect([listReasons(), events]).toEqual([['ScaledToZeroOrPaused'], []]);
     putMembers({}, ['kv-a']);
-    await seeVoters(1);
-    expect(guard()).toHaveProperty('spec.policy.quorum', 'Enforce');
+    await setVoters(1);
+    expect(findGuard()).toHaveProperty('spec.policy.quorum', 'Enforce');
   });
 
-  it.each<[string, () => void, () => void]>([
+  test.each<[string, () => void, () => void]>([
     [
       'its namespace',
       () => api.put(namespaceObject('default', DISABLED)),
@@ -410,88 +410,88 @@ describe("the auto-made EtcdGuard of an operator's etcd", () => {
     ],
   ])('is deleted while %s opts out', async (_, optOut, optIn) => {
     optOut();
-    await pass(10);
-    expect([guard(), reasons(), eventReasons()]).toEqual([null, ['OptedOut'], ['GuardRemoved']]);
+    await advanceSeconds(10);
+    expect([findGuard(), listReasons(), listEventReasons()]).toEqual([null, ['OptedOut'], ['GuardRemoved']]);
     optIn();
-    await pass();
-    expect(guard()).not.toBeNull();
+    await advanceSeconds();
+    expect(findGuard()).not.toBeNull();
   });
 
-  it('is deleted when all of its pods opt out, but not when one does', async () => {
+  test('is deleted when all of its pods opt out, but not when one does', async () => {
     putMembers({ labels: DISABLED }, ['kv-a']);
-    await pass(610);
-    expect(guard()).not.toBeNull();
+    await advanceSeconds(610);
+    expect(findGuard()).not.toBeNull();
     putMembers({ labels: DISABLED });
-    await pass(610);
-    expect(guard()).toBeNull();
+    await advanceSeconds(610);
+    expect(findGuard()).toBeNull();
   });
 
-  it('is recreated after a pause when deleted, with an Event', async () => {
+  test('is recreated after a pause when deleted, with an Event', async () => {
     api.remove('EtcdGuard', 'kv');
-    await pass();
-    expect([guard(), eventReasons()]).toEqual([null, ['GuardDeleted']]);
-    await pass(10);
-    expect(guard()).not.toBeNull();
+    await advanceSeconds();
+    expect([findGuard(), listEventReasons()]).toEqual([null, ['GuardDeleted']]);
+    await advanceSeconds(10);
+    expect(findGuard()).not.toBeNull();
   });
 
-  it('records no Event when it is deleted with the Service, before the pods', async () => {
+  test('records no Event when it is deleted with the Service, before the pods', async () => {
     api.remove('Service', 'kv');
     api.remove('EtcdGuard', 'kv');
-    await pass(60);
-    expect([guard(), reasons(), events]).toEqual([null, [], []]);
+    await advanceSeconds(60);
+    expect([findGuard(), listReasons(), events]).toEqual([null, [], []]);
   });
 
-  it('gets the new owner reference after a restore', async () => {
+  test('gets the new owner reference after a restore', async () => {
     const owner = { ...controlledBy('KvCluster', 'kv'), uid: 'anew' };
     api.put(headlessService({ ...PORTLESS, metadata: { ownerReferences: [owner] } }));
-    await pass();
-    expect(guard()).toHaveProperty('metadata.ownerReferences.0.uid', 'anew');
+    await advanceSeconds();
+    expect(findGuard()).toHaveProperty('metadata.ownerReferences.0.uid', 'anew');
   });
 
-  it('keeps its selector when another pod gets the labels of the Service', async () => {
+  test('keeps its selector when another pod gets the labels of the Service', async () => {
     api.put(podObject('shell', { labels: { store: 'kv' }, spec: { containers: [] } }));
-    await pass(610);
-    expect(guard()).toHaveProperty('spec.selector', SELECTOR);
+    await advanceSeconds(610);
+    expect(findGuard()).toHaveProperty('spec.selector', SELECTOR);
   });
 
-  it("is deleted when a user's EtcdGuard takes over", async () => {
+  test("is deleted when a user's EtcdGuard takes over", async () => {
     const status = { observedGeneration: 1, leader: 'kv-a', voters: 3 };
     api.put(guardObject({ name: 'mine', spec: { selector: SELECTOR }, status }));
-    await pass();
-    expect([guard(), eventReasons()]).toEqual([null, ['GuardRemoved']]);
+    await advanceSeconds();
+    expect([findGuard(), listEventReasons()]).toEqual([null, ['GuardRemoved']]);
   });
 
-  it('takes its connection settings from the newest pod once the old ones no longer work', async () => {
+  test('takes its connection settings from the newest pod once the old ones no longer work', async () => {
     testConnection = async (_, { tls }) =>
       tls === undefined ? { kind: 'inconclusive', message: '' } : { kind: 'reached', voters: 3, message: '' };
     const args = ['--listen-client-urls=https://0.0.0.0:2379', '--auto-tls'];
     putMembers({ args, metadata: { creationTimestamp: '2026-03-04T05:06:07Z' } }, ['kv-b']);
-    await seeVoters(3, { leader: null });
-    expect(guard()).toHaveProperty('spec.members.tls', { insecureSkipVerify: true });
+    await setVoters(3, { leader: null });
+    expect(findGuard()).toHaveProperty('spec.members.tls', { insecureSkipVerify: true });
   });
 });
 
-it("does not restore an EtcdGuard's owner reference that the garbage collector has removed", async () => {
+test("does not restore an EtcdGuard's owner reference that the garbage collector has removed", async () => {
   api.put(headlessService());
   putMembers();
-  await pass();
+  await advanceSeconds();
   api.put(claimObject('data-kv-a'));
-  await seeVoters(3, { volumes: recordClaims(['kv-a']) });
-  const ownerReferences = guard()?.metadata.ownerReferences?.slice(1);
+  await setVoters(3, { volumes: recordClaims(['kv-a']) });
+  const ownerReferences = findGuard()?.metadata.ownerReferences?.slice(1);
   const patch = { metadata: { ownerReferences }, spec: { suspend: true } };
   await api.patch(guardsIn('default'), 'kv', patch, { timeoutMs: 1_000 });
-  await pass(60);
-  expect(guard()).toMatchObject(patch);
+  await advanceSeconds(60);
+  expect(findGuard()).toMatchObject(patch);
   expect(ownerReferences).toMatchObject([{ name: 'data-kv-a' }]);
 });
 
-it("restores the operator's object as owner of an EtcdGuard whose owners were all removed", async () => {
+test("restores the operator's object as owner of an EtcdGuard whose owners were all removed", async () => {
   api.put(headlessService());
   putMembers();
-  await pass();
-  await seeVoters(3, { volumes: recordClaims(['kv-a']) });
+  await advanceSeconds();
+  await setVoters(3, { volumes: recordClaims(['kv-a']) });
   const patch = { metadata: { ownerReferences: null } };
   await api.patch(guardsIn('default'), 'kv', patch, { timeoutMs: 1_000 });
-  await pass();
-  expect(guard()?.metadata.ownerReferences?.[0]).toMatchObject({ kind: 'KvCluster' });
+  await advanceSeconds();
+  expect(findGuard()?.metadata.ownerReferences?.[0]).toMatchObject({ kind: 'KvCluster' });
 });

@@ -1,7 +1,7 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { findStatefulSetEtcds } from '../../../../src/addons/discovery/auto/stateful-etcd.ts';
 
-it('lists the pods of a StatefulSet by descending ordinal, not by name', () => {
+test('lists the pods of a StatefulSet by descending ordinal, not by name', () => {
   const spec = {
     containers: [{ name: 'etcd', args: ['--listen-client-urls=http://0.0.0.0:2379'] }],
   };

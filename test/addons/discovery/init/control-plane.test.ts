@@ -1,11 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { propose } from '../../../../src/addons/discovery/init/init.ts';
 import { NOT_TESTED } from '../../../../src/addons/discovery/connection-check.ts';
-import { podsOf } from '../pods.ts';
+import { buildPods } from '../pods.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { namespaceObject } from '../../../fakes/kubernetes-objects.ts';
-import { said } from '../../../cli/said.ts';
+import { captureOutput } from '../../../cli/said.ts';
 
 const NODES = ['cp-1', 'cp-2', 'cp-3'];
 const MIRROR = { 'kubernetes.io/config.mirror': 'x' };
@@ -29,7 +29,7 @@ containers:
 `;
 
 function staticPods(spec: string, annotations: Readonly<Record<string, string>> = {}) {
-  return podsOf(spec, {
+  return buildPods(spec, {
     namespace: 'kube-system',
     owner: 'Node/cp',
     names: NODES,
@@ -46,7 +46,7 @@ function node(name: string, kubeletVersion: string, role: string, annotations: R
       nodeInfo: { kubeletVersion },
       addresses: [
         { type: 'Hostname', address: name },
-        { type: 'InternalIP', address: addressOf(name) },
+        { type: 'InternalIP', address: getAddress(name) },
       ],
     },
   };
@@ -63,7 +63,7 @@ function startedWith(...words: readonly string[]) {
 type Found = ReturnType<typeof node> | ReturnType<typeof staticPods>[number];
 
 /** cp-1 is 192.0.2.1. */
-function addressOf(name: string, net = '192.0.2'): string {
+function getAddress(name: string, net = '192.0.2'): string {
   return `${net}.${name.slice(-1)}`;
 }
 
@@ -89,7 +89,7 @@ const GUARD = {
 };
 
 async function run(kubernetes: FakeKubernetes, namespace: string | null = null) {
-  const { streams, out, err } = said();
+  const { streams, out, err } = captureOutput();
   const config = {
     command: 'init',
     cluster: { kind: 'cluster', kubeconfig: null, context: null },
@@ -106,7 +106,7 @@ async function run(kubernetes: FakeKubernetes, namespace: string | null = null) 
 const directory = (path: string) => ({ hostPath: { path, type: 'DirectoryOrCreate' } });
 
 describe('the etcd of the control plane', () => {
-  it.each([
+  test.each([
     [
       'kubeadm',
       staticPods(KUBEADM, { 'kubeadm.kubernetes.io/etcd.advertise-client-urls': 'x' }),
@@ -175,7 +175,7 @@ describe('the etcd of the control plane', () => {
     },
   );
 
-  it('gets nothing when it has too few members or etcd-guard is not installed', async () => {
+  test('gets nothing when it has too few members or etcd-guard is not installed', async () => {
     const [one] = staticPods(RKE2);
     const alone = await run(new FakeKubernetes(...(one ? [one] : []), GUARD), 'kube-system');
     expect(alone).toMatchObject({
@@ -190,7 +190,7 @@ describe('the etcd of the control plane', () => {
   });
 
   describe('the addresses of its members', () => {
-    const second = Object.fromEntries(NODES.map((name) => [name, `${addressOf(name, '198.51.100')}:2379`]));
+    const second = Object.fromEntries(NODES.map((name) => [name, `${getAddress(name, '198.51.100')}:2379`]));
     const kubeadmOn = (urls: (name: string) => string) =>
       NODES.flatMap((name) => {
         const spec = KUBEADM.replace(/--listen-client-urls=[^']*/, `--listen-client-urls=${urls(name)}`);
@@ -201,7 +201,7 @@ describe('the etcd of the control plane', () => {
         ];
       });
 
-    it.each<[string, readonly Found[], object]>([
+    test.each<[string, readonly Found[], object]>([
       [
         'kubeadm’s --apiserver-advertise-address',
         kubeadmOn((name) => `https://127.0.0.1:2379,https://${second[name]}`),
@@ -210,13 +210,13 @@ describe('the etcd of the control plane', () => {
       [
         'another port',
         kubeadmOn(() => 'https://0.0.0.0:12379'),
-        Object.fromEntries(NODES.map((name) => [name, `${addressOf(name)}:12379`])),
+        Object.fromEntries(NODES.map((name) => [name, `${getAddress(name)}:12379`])),
       ],
       [
         'k3s’ --node-ip',
         NODES.map((name) =>
           node(name, 'v1.34.1+k3s1', 'etcd', {
-            'etcd.k3s.cattle.io/node-address': addressOf(name, '198.51.100'),
+            'etcd.k3s.cattle.io/node-address': getAddress(name, '198.51.100'),
           }),
         ),
         second,
@@ -244,8 +244,8 @@ describe('the etcd of the control plane', () => {
       expect(err).toContain(`etcd-guard connects to its members at ${Object.values(addresses).join(', ')}`);
     });
 
-    it('are left out when they are the nodes’ own addresses', async () => {
-      const found = kubeadmOn((name) => `https://127.0.0.1:2379,https://${addressOf(name)}:2379`);
+    test('are left out when they are the nodes’ own addresses', async () => {
+      const found = kubeadmOn((name) => `https://127.0.0.1:2379,https://${getAddress(name)}:2379`);
       const { objects } = await run(new FakeKubernetes(...found, GUARD));
       expect(JSON.stringify(objects)).not.toContain('"addresses"');
     });
@@ -254,7 +254,7 @@ describe('the etcd of the control plane', () => {
   describe('its certificate directory', () => {
     const RKE2_ELSEWHERE = RKE2.replace('/var/lib/rancher/rke2', '/srv/kube');
 
-    it.each<[string, readonly Found[]]>([
+    test.each<[string, readonly Found[]]>([
       ['the static pod of RKE2 says', staticPods(RKE2_ELSEWHERE, { 'etcd.k3s.io/initial': '{}' })],
       ['the arguments of k3s say', NODES.map((name) => k3s(name, startedWith('server', '--data-dir', '/srv/kube/')))],
       [
@@ -268,7 +268,7 @@ describe('the etcd of the control plane', () => {
       });
     });
 
-    it('is reported as an error when it differs between nodes', async () => {
+    test('is reported as an error when it differs between nodes', async () => {
       const found = NODES.map((name) => k3s(name, name === 'cp-2' ? startedWith('-d', '/srv/kube') : {}));
       expect(await run(new FakeKubernetes(...found, GUARD))).toMatchObject({
         exitCode: 4,
@@ -279,7 +279,7 @@ describe('the etcd of the control plane', () => {
     });
   });
 
-  it('is reported with the reasons when etcd-guard could not reach it', async () => {
+  test('is reported with the reasons when etcd-guard could not reach it', async () => {
     const annotations = { 'kubeadm.kubernetes.io/etcd.advertise-client-urls': 'x' };
     const onLoopback = KUBEADM.replace(',https://192.0.2.1:2379', '');
     const found = [

@@ -1,10 +1,10 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { propose } from '../../../../src/addons/discovery/init/init.ts';
 import type { MembersSpec } from '../../../../src/addons/discovery/spec-fragment.ts';
 import type { ConnectionTestResult, ConnectionTest } from '../../../../src/addons/discovery/connection-check.ts';
 import { ApiError } from '../../../../src/kubernetes/api/api.ts';
 import { headlessService, memberPod } from '../operator-objects.ts';
-import { PLAIN_FLAGS, podsOf } from '../pods.ts';
+import { PLAIN_FLAGS, buildPods } from '../pods.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import {
   claimingSpec,
@@ -15,7 +15,7 @@ import {
   statefulSetObject,
 } from '../../../fakes/kubernetes-objects.ts';
 import { CertificateAuthority } from '../../../harness/certificates.ts';
-import { said } from '../../../cli/said.ts';
+import { captureOutput } from '../../../cli/said.ts';
 
 const ASKED = {
   command: 'init',
@@ -27,7 +27,7 @@ const ASKED = {
 
 type Options = Partial<Parameters<typeof propose>[0]>;
 
-function reached(voters: number): ConnectionTestResult {
+function reachedResult(voters: number): ConnectionTestResult {
   return { kind: 'reached', voters, message: 'tried' };
 }
 
@@ -38,7 +38,7 @@ async function run(
   options: Options = {},
   trial: ConnectionTestResult | ((members: MembersSpec) => ConnectionTestResult) = INCONCLUSIVE,
 ) {
-  const { streams, out, err } = said();
+  const { streams, out, err } = captureOutput();
   const api = Object.assign(kubernetes, { namespace: null });
   const ask: ConnectionTest = async (_, members) => (typeof trial === 'function' ? trial(members) : trial);
   const exitCode = await propose({ ...ASKED, ...options }, api, ask, streams);
@@ -102,8 +102,8 @@ spec:
 `;
 
 describe('etcd-guard init', () => {
-  it('prints what protects a cluster, and says what it has found', async () => {
-    const kubernetes = new FakeKubernetes(...podsOf(PLAIN_FLAGS), namespaceObject('default', {}));
+  test('prints what protects a cluster, and says what it has found', async () => {
+    const kubernetes = new FakeKubernetes(...buildPods(PLAIN_FLAGS), namespaceObject('default', {}));
     expect(await run(kubernetes)).toStrictEqual({
       exitCode: 0,
       out: PROTECTION,
@@ -111,8 +111,8 @@ describe('etcd-guard init', () => {
     });
   });
 
-  it('prints the same manifests after they are applied, and while a member is missing', async () => {
-    const [first, second] = podsOf(PLAIN_FLAGS).toReversed();
+  test('prints the same manifests after they are applied, and while a member is missing', async () => {
+    const [first, second] = buildPods(PLAIN_FLAGS).toReversed();
     const selector = { matchLabels: { app: 'etcd' } };
     const kubernetes = new FakeKubernetes(
       ...[first, second].flatMap((pod) => pod ?? []),
@@ -122,14 +122,14 @@ describe('etcd-guard init', () => {
     expect(await run(kubernetes)).toMatchObject({ exitCode: 0, out: PROTECTION });
   });
 
-  it('warns that a drain loses all data of a single member without a volume', async () => {
-    const { err } = await run(new FakeKubernetes(...podsOf(PLAIN_FLAGS, { names: ['etcd-0'] })));
+  test('warns that a drain loses all data of a single member without a volume', async () => {
+    const { err } = await run(new FakeKubernetes(...buildPods(PLAIN_FLAGS, { names: ['etcd-0'] })));
     expect(err).toContain("so a drain of its node takes all of etcd's data");
     expect((await runWithStatefulSet({}, {})).err).not.toContain('on no volume');
   });
 
-  it('warns when one node runs a quorum, and says nothing without permission to list nodes', async () => {
-    const pods = podsOf(`${PLAIN_FLAGS}nodeName: a`);
+  test('warns when one node runs a quorum, and says nothing without permission to list nodes', async () => {
+    const pods = buildPods(`${PLAIN_FLAGS}nodeName: a`);
     const kubernetes = new FakeKubernetes(...pods, nodeObject('a'), nodeObject('b'));
     const line = '\n  etcd loses its quorum with node a, which runs 3 of its 3 voters: spread';
     const told = { exitCode: 0, err: expect.stringContaining(line) };
@@ -140,14 +140,14 @@ describe('etcd-guard init', () => {
     expect((await run(kubernetes)).err).not.toContain('node');
   });
 
-  it.each([
+  test.each([
     ['a user', {}],
     ['auto-protect', { 'etcd-guard.io/made-by': 'auto-protect' }],
   ])('keeps the deletion protection of an EtcdGuard that %s made', async (_maker, labels) => {
     const runWith = (deletionProtection: boolean) => {
       const guard = guardObject({ spec: { policy: { deletionProtection } } });
       const labelled = { ...guard, metadata: { ...guard.metadata, labels } };
-      return run(new FakeKubernetes(...podsOf(PLAIN_FLAGS), labelled));
+      return run(new FakeKubernetes(...buildPods(PLAIN_FLAGS), labelled));
     };
     expect(await runWith(true)).toMatchObject({
       out: `${PROTECTION}    deletionProtection: true\n`,
@@ -156,14 +156,14 @@ describe('etcd-guard init', () => {
     expect(JSON.stringify(await runWith(false))).not.toContain('deletionProtection');
   });
 
-  it('prints the port when it is not the default', async () => {
-    const kubernetes = new FakeKubernetes(...podsOf(PLAIN_FLAGS.replace(':2379', ':4001')));
+  test('prints the port when it is not the default', async () => {
+    const kubernetes = new FakeKubernetes(...buildPods(PLAIN_FLAGS.replace(':2379', ':4001')));
     expect((await run(kubernetes)).out).toContain('  members:\n    port: 4001\n');
   });
 
-  it('keeps the namespace’s labels and annotations that kubectl has applied, with their current values', async () => {
+  test('keeps the namespace’s labels and annotations that kubectl has applied, with their current values', async () => {
     const applied = { labels: { team: 'a', gone: 'x' }, annotations: { contact: 'b' } };
-    const kubernetes = new FakeKubernetes(...podsOf(PLAIN_FLAGS), {
+    const kubernetes = new FakeKubernetes(...buildPods(PLAIN_FLAGS), {
       kind: 'Namespace',
       metadata: {
         name: 'default',
@@ -183,40 +183,40 @@ describe('etcd-guard init', () => {
 ---`);
   });
 
-  it('searches one namespace or all, and filters by name', async () => {
+  test('searches one namespace or all, and filters by name', async () => {
     const kubernetes = new FakeKubernetes(
-      ...podsOf(PLAIN_FLAGS),
-      ...podsOf(PLAIN_FLAGS, { namespace: 'shop', owner: 'StatefulSet/orders' }),
-      ...podsOf(PLAIN_FLAGS, { namespace: 'shop', owner: 'StatefulSet/stock' }),
+      ...buildPods(PLAIN_FLAGS),
+      ...buildPods(PLAIN_FLAGS, { namespace: 'shop', owner: 'StatefulSet/orders' }),
+      ...buildPods(PLAIN_FLAGS, { namespace: 'shop', owner: 'StatefulSet/stock' }),
     );
-    const titles = async (options: Options): Promise<readonly string[]> =>
+    const listTitles = async (options: Options): Promise<readonly string[]> =>
       (await run(kubernetes, options)).err.match(/^\w+\/\w+/gm) ?? [];
-    expect(await titles({})).toStrictEqual(['default/etcd']);
-    expect(await titles({ namespace: 'shop' })).toStrictEqual(['shop/orders', 'shop/stock']);
-    expect(await titles({ allNamespaces: true })).toHaveLength(3);
-    expect(await titles({ allNamespaces: true, names: ['stock-1', 'etcd'] })).toStrictEqual([
+    expect(await listTitles({})).toStrictEqual(['default/etcd']);
+    expect(await listTitles({ namespace: 'shop' })).toStrictEqual(['shop/orders', 'shop/stock']);
+    expect(await listTitles({ allNamespaces: true })).toHaveLength(3);
+    expect(await listTitles({ allNamespaces: true, names: ['stock-1', 'etcd'] })).toStrictEqual([
       'default/etcd',
       'shop/stock',
     ]);
   });
 
-  it.each<[string, FakeKubernetes, Options, string]>([
+  test.each<[string, FakeKubernetes, Options, string]>([
     [
       'there is no etcd',
-      new FakeKubernetes(...podsOf('containers: [{name: web, image: registry.example/web}]')),
+      new FakeKubernetes(...buildPods('containers: [{name: web, image: registry.example/web}]')),
       {},
       'etcd-guard: no etcd to protect in namespace default (-A for all)\n',
     ],
     [
       'none has that name',
-      new FakeKubernetes(...podsOf(PLAIN_FLAGS)),
+      new FakeKubernetes(...buildPods(PLAIN_FLAGS)),
       { names: ['db', 'kv'], allNamespaces: true },
       'etcd-guard: no etcd called db or kv to protect in any namespace\n',
     ],
     [
       'its members are static pods',
       new FakeKubernetes(
-        ...podsOf(PLAIN_FLAGS, {
+        ...buildPods(PLAIN_FLAGS, {
           owner: 'Node/a',
           names: ['etcd-a', 'etcd-b'],
           annotations: { 'kubernetes.io/config.mirror': 'x' },
@@ -230,7 +230,10 @@ etcd-guard: no etcd to protect in namespace default (-A for all)
     ],
     [
       'no label distinguishes its pods from others',
-      new FakeKubernetes(...podsOf(PLAIN_FLAGS), ...podsOf('containers: [{name: web}]', { owner: 'StatefulSet/web' })),
+      new FakeKubernetes(
+        ...buildPods(PLAIN_FLAGS),
+        ...buildPods('containers: [{name: web}]', { owner: 'StatefulSet/web' }),
+      ),
       {},
       `default/etcd: etcd (etcd-0, etcd-1, etcd-2), plain HTTP
   other pods of the namespace have the same labels: give its pods a label of their own, so that an EtcdGuard can select them
@@ -246,9 +249,9 @@ etcd-guard: no etcd to protect in namespace default (-A for all)
     const HIDDEN = '{containers: [{name: c, command: [etcd, --config-file=/node/etcd.conf]}]}';
     const LOCAL = ALONE.replace('http://[::]', 'unix:///run/etcd.sock,http://127.0.0.1');
 
-    it.each<[string, string, ConnectionTestResult, string]>([
+    test.each<[string, string, ConnectionTestResult, string]>([
       ['each pod may be a separate etcd', ALONE, INCONCLUSIVE, 'each of its pods runs an etcd of its own'],
-      ['each pod is a separate etcd', ALONE, reached(1), 'each of its pods runs an etcd of its own'],
+      ['each pod is a separate etcd', ALONE, reachedResult(1), 'each of its pods runs an etcd of its own'],
       [
         'its members report several clusters',
         PLAIN_FLAGS,
@@ -256,7 +259,7 @@ etcd-guard: no etcd to protect in namespace default (-A for all)
         "its pods belong to several etcd clusters: they don't form one cluster",
       ],
       ['its config file is hidden', HIDDEN, INCONCLUSIVE, '/node/etcd.conf has its settings, and'],
-      ['it listens only on loopback', LOCAL, reached(3), 'it listens only on loopback or a Unix socket'],
+      ['it listens only on loopback', LOCAL, reachedResult(3), 'it listens only on loopback or a Unix socket'],
       [
         'it rejects the connection settings',
         PLAIN_FLAGS,
@@ -264,12 +267,12 @@ etcd-guard: no etcd to protect in namespace default (-A for all)
         "etcd-0 does not tell. Its pods don't show which connection settings it needs",
       ],
     ])('prints nothing if %s', async (_title, spec, trial, why) => {
-      const { out, err } = await run(new FakeKubernetes(...podsOf(spec)), {}, trial);
+      const { out, err } = await run(new FakeKubernetes(...buildPods(spec)), {}, trial);
       expect(out).toBe('');
       expect(err).toContain(why);
     });
 
-    it('tries the certificates that the pods mount when the members reject the derived settings', async () => {
+    test('tries the certificates that the pods mount when the members reject the derived settings', async () => {
       const ca = await CertificateAuthority.create();
       const client = await ca.issue({ commonName: 'client' });
       const files = { 'ca.crt': ca.cert, 'tls.crt': client.cert, 'tls.key': client.key };
@@ -282,35 +285,35 @@ containers:
     env: [{name: ETCD_LISTEN_CLIENT_URLS, value: 'https://0.0.0.0:2379'}]
     volumeMounts: [{name: pki, mountPath: /pki}]
 `;
-      const kubernetes = new FakeKubernetes(...podsOf(spec), {
+      const kubernetes = new FakeKubernetes(...buildPods(spec), {
         kind: 'Secret',
         metadata: { name: 'pki', namespace: 'default' },
         data: Object.fromEntries(data),
       });
       const { out } = await run(kubernetes, {}, ({ tls }) =>
-        tls?.keySecret ? reached(3) : { kind: 'settings-rejected', message: 'it refuses our side' },
+        tls?.keySecret ? reachedResult(3) : { kind: 'settings-rejected', message: 'it refuses our side' },
       );
       expect(out).toContain('keySecret:\n        name: pki\n        key: tls.key\n');
     });
 
-    it('still reports an existing EtcdGuard', async () => {
-      const kubernetes = new FakeKubernetes(...podsOf(ALONE), guardObject());
+    test('still reports an existing EtcdGuard', async () => {
+      const kubernetes = new FakeKubernetes(...buildPods(ALONE), guardObject());
       expect((await run(kubernetes)).err).toContain('EtcdGuard etcd already selects its pods');
     });
 
-    it.each([ALONE, HIDDEN])('relies on what the members report: %s', async (spec) => {
-      const { out } = await run(new FakeKubernetes(...podsOf(spec)), {}, reached(3));
+    test.each([ALONE, HIDDEN])('relies on what the members report: %s', async (spec) => {
+      const { out } = await run(new FakeKubernetes(...buildPods(spec)), {}, reachedResult(3));
       expect(out).toContain('kind: EtcdGuard');
       expect(out).not.toContain('quorum: Warn');
     });
   });
 
-  it.each([
+  test.each([
     ['one member', ['etcd-0'], null, 'one member, and stops without it'],
     ['two members', ['etcd-0', 'etcd-1'], null, 'two members, and stops without either'],
     ['but not for the first of three replicas', ['etcd-0'], 3, null],
   ])('prints quorum: Warn for a small etcd: %s', async (_title, names, replicas, warning) => {
-    const kubernetes = new FakeKubernetes(...podsOf(PLAIN_FLAGS, { names }));
+    const kubernetes = new FakeKubernetes(...buildPods(PLAIN_FLAGS, { names }));
     if (replicas !== null) {
       const metadata = { name: 'etcd', namespace: 'default' };
       kubernetes.put({ kind: 'StatefulSet', metadata, spec: { replicas } });
@@ -320,9 +323,9 @@ containers:
     expect(err).toContain(warning ?? 'tried');
   });
 
-  it('never protects kube-system, and says how to remove its label', async () => {
+  test('never protects kube-system, and says how to remove its label', async () => {
     const kubernetes = new FakeKubernetes(
-      ...podsOf(PLAIN_FLAGS, { namespace: 'kube-system' }),
+      ...buildPods(PLAIN_FLAGS, { namespace: 'kube-system' }),
       namespaceObject('kube-system'),
     );
     const { exitCode, out, err } = await run(kubernetes, { allNamespaces: true });
@@ -330,16 +333,16 @@ containers:
     expect(err).toContain('kubectl label namespace kube-system etcd-guard.io/protect-\n');
   });
 
-  it.each([
+  test.each([
     [
       'is in the namespace of etcd-guard',
-      new FakeKubernetes(...podsOf(PLAIN_FLAGS, { namespace: 'etcd-guard' })),
+      new FakeKubernetes(...buildPods(PLAIN_FLAGS, { namespace: 'etcd-guard' })),
       'never asked about the pods of its own namespace',
     ],
     [
       'has the name of an EtcdGuard that selects other pods',
       new FakeKubernetes(
-        ...podsOf(PLAIN_FLAGS),
+        ...buildPods(PLAIN_FLAGS),
         guardObject({ spec: { selector: { matchLabels: { app: 'events' } } } }),
       ),
       'EtcdGuard etcd selects other pods',
@@ -358,7 +361,7 @@ spec:
       store: kv
     matchExpressions:`;
 
-    it.each([[['kv-a']], [['kv-a', 'kv-b', 'kv-c']]])(
+    test.each([[['kv-a']], [['kv-a', 'kv-b', 'kv-c']]])(
       'takes the name and the selector of their Service, and prints shutdown: Allow: %j',
       async (names) => {
         const kubernetes = new FakeKubernetes(headlessService(), ...names.map((name) => memberPod(name)));
@@ -369,13 +372,13 @@ spec:
       },
     );
 
-    it('counts the members that etcd lists, not those in --initial-cluster', async () => {
+    test('counts the members that etcd lists, not those in --initial-cluster', async () => {
       const spec = { containers: [{ name: 'etcd', args: ['--initial-cluster=a=x,b=y,c=z'] }] };
       const kubernetes = new FakeKubernetes(headlessService(), memberPod('kv-a', { spec }));
-      expect((await run(kubernetes, {}, reached(1))).out).toContain('quorum: Warn');
+      expect((await run(kubernetes, {}, reachedResult(1))).out).toContain('quorum: Warn');
     });
 
-    it('says that the selector is a guess if Services may not be read', async () => {
+    test('says that the selector is a guess if Services may not be read', async () => {
       const kubernetes = new FakeKubernetes(headlessService(), memberPod('kv-a'));
       kubernetes.fault = ({ plural }) => (plural === 'services' ? new ApiError('forbidden', 'no') : null);
       const { out, err } = await run(kubernetes);
@@ -389,7 +392,7 @@ spec:
     const TEMPLATES = { volumeClaimTemplates: [{ metadata: { name: 'data' } }] };
     const owner = { apiVersion: 'example.com/v1', kind: 'Kv', name: 'kv', controller: true };
 
-    it.each([
+    test.each([
       ['Helm', HELM],
       ['Argo CD', { annotations: { 'argocd.argoproj.io/tracking-id': 'kv' } }],
       ['Flux', { labels: { 'kustomize.toolkit.fluxcd.io/name': 'kv' } }],
@@ -401,16 +404,16 @@ spec:
       expect(err).toContain(`${tool} manages its StatefulSet, and its data outlives the StatefulSet`);
     });
 
-    const deleting = (when: string) => ({
+    const withRetention = (when: string) => ({
       ...TEMPLATES,
       persistentVolumeClaimRetentionPolicy: { [when]: 'Delete' },
     });
 
-    it.each([
+    test.each([
       ['is on an emptyDir', TEMPLATES, { volumes: [{ name: 'data', emptyDir: {} }] }],
       ['is on a PVC of the chart', {}, {}],
-      ['is deleted with it', deleting('whenDeleted'), {}],
-      ['is deleted by a scale-down', deleting('whenScaled'), {}],
+      ['is deleted with it', withRetention('whenDeleted'), {}],
+      ['is deleted by a scale-down', withRetention('whenScaled'), {}],
     ])(
       'prints no shutdown: Allow, and says what to do before uninstalling, when the data %s',
       async (_, spec, podSpec) => {
@@ -421,15 +424,15 @@ spec:
       },
     );
 
-    it('prints no shutdown: Allow when no tool manages it', async () => {
+    test('prints no shutdown: Allow when no tool manages it', async () => {
       const { out, err } = await runWithStatefulSet({}, TEMPLATES);
       expect(out).toContain('kind: EtcdGuard');
       expect(out + err).not.toMatch(/shutdown|uninstall/);
     });
   });
 
-  it('prints no second EtcdGuard for the same pods', async () => {
-    const kubernetes = new FakeKubernetes(...podsOf(PLAIN_FLAGS), guardObject({ name: 'mine' }));
+  test('prints no second EtcdGuard for the same pods', async () => {
+    const kubernetes = new FakeKubernetes(...buildPods(PLAIN_FLAGS), guardObject({ name: 'mine' }));
     const { exitCode, out, err } = await run(kubernetes);
     expect({ exitCode, err }).toStrictEqual({
       exitCode: 0,
@@ -439,8 +442,8 @@ spec:
     expect(out).not.toContain('kind: EtcdGuard');
   });
 
-  it('needs only the permission to list pods', async () => {
-    const kubernetes = new FakeKubernetes(...podsOf(PLAIN_FLAGS));
+  test('needs only the permission to list pods', async () => {
+    const kubernetes = new FakeKubernetes(...buildPods(PLAIN_FLAGS));
     kubernetes.fault = ({ plural }) => (plural === 'pods' ? null : new ApiError('forbidden', `no ${plural}`));
     const out = PROTECTION.replace(BUDGET, '');
     const err = expect.stringContaining(

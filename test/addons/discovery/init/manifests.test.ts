@@ -1,9 +1,9 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { SETTINGS_BY_DISTRIBUTION } from '../../../../src/addons/discovery/init/distributions.ts';
 import { buildStandInObjects } from '../../../../src/addons/discovery/init/stand-ins.ts';
-import { kustomization, ownObjects } from '../../../deploy/manifests.ts';
+import { readKustomization, readOwnObjects } from '../../../deploy/manifests.ts';
 
-it('deploy/control-plane is what init prints for kubeadm', () => {
+test('deploy/control-plane is what init prints for kubeadm', () => {
   const plane = {
     distribution: 'kubeadm',
     nodes: ['a', 'b', 'c'],
@@ -11,5 +11,5 @@ it('deploy/control-plane is what init prints for kubeadm', () => {
     addresses: {},
     obstacles: [],
   } as const;
-  expect(ownObjects(kustomization('control-plane'))).toEqual(buildStandInObjects(plane));
+  expect(readOwnObjects(readKustomization('control-plane'))).toEqual(buildStandInObjects(plane));
 });

@@ -7,7 +7,7 @@ import { ClusterReader } from '../../../../src/kubernetes/guards/cluster-reader.
 import { FakeEtcd } from '../../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { guardObject, podObject } from '../../../fakes/kubernetes-objects.ts';
-import { fakeTimers } from '../../../concurrency/fake-timers.ts';
+import { useFakeTimers } from '../../../concurrency/fake-timers.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const NOW = '2026-03-04T05:06:07.000Z';
@@ -34,14 +34,14 @@ let etcd: FakeEtcd;
 let api: FakeKubernetes;
 let gates: ReadinessGates;
 let holding: boolean;
-let clock: ReturnType<typeof fakeTimers>;
+let clock: ReturnType<typeof useFakeTimers>;
 let failures: ApiError[];
 
 beforeEach(() => {
   etcd = new FakeEtcd(PODS);
   api = new FakeKubernetes(guardObject(), ...PODS.map((pod) => podObject(pod, GATED)));
   holding = true;
-  clock = fakeTimers(Date.parse(NOW));
+  clock = useFakeTimers(Date.parse(NOW));
   failures = [];
   gates = new ReadinessGates({
     api,
@@ -54,7 +54,7 @@ afterEach(() => {
 });
 
 /** One look as the keeper of the status takes it; whether some pod waits. */
-async function look(): Promise<boolean> {
+async function reconcile(): Promise<boolean> {
   const reader = new ClusterReader({
     api,
     connect: () => etcd,
@@ -69,42 +69,42 @@ async function look(): Promise<boolean> {
   }
 }
 
-function conditionOf(pod: string) {
+function readCondition(pod: string) {
   const { conditions } = statusSchema.parse(api.at('Pod', pod)['status']);
   expect(conditions[0]).toEqual(READY);
   return conditions.find(({ type }) => type === 'etcd-guard.io/InSync');
 }
 
-function said(pod: string): string {
-  const { status = '', reason = '', message = '' } = conditionOf(pod) ?? {};
+function describeCondition(pod: string): string {
+  const { status = '', reason = '', message = '' } = readCondition(pod) ?? {};
   return `${status} ${reason}: ${message}`;
 }
 
-function writes(): number {
+function countWrites(): number {
   return api.calls.filter(({ verb }) => verb === 'patch').length;
 }
 
 describe('a pod with the readiness gate', () => {
   test('gets the condition written once when its member is a healthy voter', async () => {
-    expect(await look()).toBe(false);
-    expect(PODS.map(said)).toEqual([GOOD, GOOD, GOOD]);
-    expect(conditionOf('etcd-1')?.lastTransitionTime).toBe(NOW);
-    expect(writes()).toBe(3);
-    await look();
-    expect(writes()).toBe(3);
+    expect(await reconcile()).toBe(false);
+    expect(PODS.map(describeCondition)).toEqual([GOOD, GOOD, GOOD]);
+    expect(readCondition('etcd-1')?.lastTransitionTime).toBe(NOW);
+    expect(countWrites()).toBe(3);
+    await reconcile();
+    expect(countWrites()).toBe(3);
   });
 
   test('stays unready while its member is behind, without a write for each change of the lag', async () => {
     etcd.member('etcd-2').lagEntries = 5_000;
-    expect(await look()).toBe(true);
-    expect(said('etcd-2')).toBe('False Behind: Its member is 5000 entries behind.');
-    const before = writes();
+    expect(await reconcile()).toBe(true);
+    expect(describeCondition('etcd-2')).toBe('False Behind: Its member is 5000 entries behind.');
+    const before = countWrites();
     etcd.member('etcd-2').lagEntries = 1_000;
-    expect(await look()).toBe(true);
-    expect(writes()).toBe(before);
+    expect(await reconcile()).toBe(true);
+    expect(countWrites()).toBe(before);
     etcd.member('etcd-2').lagEntries = 999;
-    expect(await look()).toBe(false);
-    expect(said('etcd-2')).toBe(GOOD);
+    expect(await reconcile()).toBe(false);
+    expect(describeCondition('etcd-2')).toBe(GOOD);
   });
 
   test.each<[string, () => void, string]>([
@@ -134,16 +134,16 @@ describe('a pod with the readiness gate', () => {
     ],
   ])('stays unready while its member %s', async (_what, happens, expected) => {
     happens();
-    expect(await look()).toBe(true);
-    expect(said('etcd-2')).toBe(expected);
+    expect(await reconcile()).toBe(true);
+    expect(describeCondition('etcd-2')).toBe(expected);
   });
 
   test('stays unready while its member is a learner', async () => {
     etcd = new FakeEtcd(PODS, ['etcd-3']);
     api.put(podObject('etcd-3', GATED));
-    expect(await look()).toBe(true);
-    expect(said('etcd-3')).toBe('False Learner: Its member is a learner, without a vote.');
-    expect(said('etcd-0')).toBe(GOOD);
+    expect(await reconcile()).toBe(true);
+    expect(describeCondition('etcd-3')).toBe('False Learner: Its member is a learner, without a vote.');
+    expect(describeCondition('etcd-0')).toBe(GOOD);
   });
 
   test('stays unready while it answers as a member that the cluster does not list', async () => {
@@ -156,13 +156,15 @@ describe('a pod with the readiness gate', () => {
           ([pod], index) => (pod === 'etcd-3') === index >= endpoints.length,
         ),
       );
-    expect(await look()).toBe(true);
-    expect(said('etcd-3')).toBe('False NotAMember: It answers as member a5, which the cluster does not list.');
+    expect(await reconcile()).toBe(true);
+    expect(describeCondition('etcd-3')).toBe(
+      'False NotAMember: It answers as member a5, which the cluster does not list.',
+    );
   });
 });
 
 describe('a pod that was ready', () => {
-  beforeEach(look);
+  beforeEach(reconcile);
 
   test.each<[string, () => void]>([
     ['can’t be reached', () => etcd.stop('etcd-2')],
@@ -170,37 +172,37 @@ describe('a pod that was ready', () => {
     ['has no leader', () => PODS.forEach((pod) => void (etcd.member(pod).names = null))],
     ['is the only one running', () => ['etcd-0', 'etcd-1'].forEach((pod) => etcd.stop(pod))],
   ])('stays ready indefinitely when its member %s', async (_what, happens) => {
-    const before = writes();
+    const before = countWrites();
     happens();
     for (const _ of [1, 2, 3]) {
-      await look();
+      await reconcile();
       await clock.advance(10 * UNHEALTHY_GRACE_MS);
     }
-    expect(said('etcd-2')).toBe(GOOD);
-    expect(writes()).toBe(before);
+    expect(describeCondition('etcd-2')).toBe(GOOD);
+    expect(countWrites()).toBe(before);
   });
 
   test('stays ready for a grace period when its member is behind, and then turns unready', async () => {
     etcd.member('etcd-2').lagEntries = 5_000;
-    expect(await look()).toBe(true);
+    expect(await reconcile()).toBe(true);
     await clock.advance(UNHEALTHY_GRACE_MS - 1);
-    expect(await look()).toBe(true);
-    expect(said('etcd-2')).toBe(GOOD);
+    expect(await reconcile()).toBe(true);
+    expect(describeCondition('etcd-2')).toBe(GOOD);
     await clock.advance(1);
-    expect(await look()).toBe(true);
-    expect(said('etcd-2')).toBe('False Behind: Its member is 5000 entries behind.');
-    expect(conditionOf('etcd-2')?.lastTransitionTime).toBe('2026-03-04T05:06:17.000Z');
+    expect(await reconcile()).toBe(true);
+    expect(describeCondition('etcd-2')).toBe('False Behind: Its member is 5000 entries behind.');
+    expect(readCondition('etcd-2')?.lastTransitionTime).toBe('2026-03-04T05:06:17.000Z');
   });
 
   test('gets a new grace period when its member has caught up in between', async () => {
     const member = etcd.member('etcd-2');
     for (const lagEntries of [5_000, 0, 5_000]) {
       member.lagEntries = lagEntries;
-      await look();
+      await reconcile();
       await clock.advance(UNHEALTHY_GRACE_MS - 1);
     }
-    await look();
-    expect(said('etcd-2')).toBe(GOOD);
+    await reconcile();
+    expect(describeCondition('etcd-2')).toBe(GOOD);
   });
 
   test('stays ready while its deletion is only reserved, or under way', async () => {
@@ -208,39 +210,39 @@ describe('a pod that was ready', () => {
     const entry = { pod: 'etcd-1', time, by: 'alice', reason: 'Spared' };
     api.put(guardObject({ status: { disruptedPods: { 'uid-of-etcd-1': entry } } }));
     api.put(podObject('etcd-2', { ...GATED, terminating: true }));
-    const before = writes();
+    const before = countWrites();
     for (const _ of [1, 2]) {
-      await look();
+      await reconcile();
       await clock.advance(UNHEALTHY_GRACE_MS);
     }
-    expect(writes()).toBe(before);
+    expect(countWrites()).toBe(before);
   });
 
   test('gets a new reason but keeps its transition time while it stays unready', async () => {
     etcd.member('etcd-2').lagEntries = 5_000;
-    await look();
+    await reconcile();
     await clock.advance(UNHEALTHY_GRACE_MS);
-    await look();
-    const { lastTransitionTime } = conditionOf('etcd-2') ?? {};
+    await reconcile();
+    const { lastTransitionTime } = readCondition('etcd-2') ?? {};
     await clock.advance(5_000);
     etcd.stop('etcd-2');
-    await look();
-    expect(said('etcd-2')).toMatch(/^False NoAnswer/);
-    expect(conditionOf('etcd-2')?.lastTransitionTime).toBe(lastTransitionTime);
+    await reconcile();
+    expect(describeCondition('etcd-2')).toMatch(/^False NoAnswer/);
+    expect(readCondition('etcd-2')?.lastTransitionTime).toBe(lastTransitionTime);
   });
 });
 
 describe('nothing is written', () => {
   test('to pods without the gate', async () => {
     api = new FakeKubernetes(guardObject(), ...PODS.map((pod) => podObject(pod)));
-    expect(await look()).toBe(false);
-    expect(writes()).toBe(0);
+    expect(await reconcile()).toBe(false);
+    expect(countWrites()).toBe(0);
   });
 
   test('without the Lease', async () => {
     holding = false;
-    await look();
-    expect(writes()).toBe(0);
+    await reconcile();
+    expect(countWrites()).toBe(0);
   });
 });
 
@@ -250,6 +252,6 @@ test('reports a failed write, unless the pod is gone or was replaced', async () 
     if (verb !== 'patch') return null;
     return new ApiError(codes[PODS.indexOf(name)] ?? 'refused', name);
   };
-  await look();
+  await reconcile();
   expect(failures.map(({ code }) => code)).toEqual(['forbidden']);
 });

@@ -12,7 +12,7 @@ import { AUTO_MADE_LABELS } from '../../../../src/kubernetes/guards/auto-made.ts
 import { createLogger } from '../../../../src/telemetry/logger.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { guardObject } from '../../../fakes/kubernetes-objects.ts';
-import { applied } from '../json-patch.ts';
+import { applyPatch } from '../json-patch.ts';
 
 const AT = { timeoutMs: 5_000, arrivedAtMs: 0 };
 const FILE = { configMap: 'hello', mountPath: '/etc/config' };
@@ -42,7 +42,7 @@ function review(request: Readonly<Record<string, unknown>> = {}): unknown {
 }
 
 /** The answer's body, what the log says of the pod, and what was counted. */
-async function answered(body: unknown, api: Pick<FakeKubernetes, 'get' | 'list'> = new FakeKubernetes(GUARD, HELLO)) {
+async function sendReview(body: unknown, api: Pick<FakeKubernetes, 'get' | 'list'> = new FakeKubernetes(GUARD, HELLO)) {
   const told: unknown[] = [];
   const metrics = new Metrics('test');
   const write = (line: string): void => {
@@ -56,23 +56,23 @@ async function answered(body: unknown, api: Pick<FakeKubernetes, 'get' | 'list'>
     webhookConfiguration: 'etcd-guard',
   });
   const reply = await handle(body, AT);
-  return { reply, told, counted: await countedBy(metrics) };
+  return { reply, told, counted: await listCounted(metrics) };
 }
 
 /** The outcomes that were counted, one as often as it was. */
-async function countedBy(metrics: Metrics): Promise<readonly string[]> {
+async function listCounted(metrics: Metrics): Promise<readonly string[]> {
   const { body } = await metrics.renderExposition('');
   const series = body.matchAll(/^etcdguard_injections_total\{outcome="(\w+)"\} (\d+)$/gm);
   return [...series].flatMap(([, outcome, times]) => Array(Number(times)).fill(outcome));
 }
 
-function patchIn(reply: { readonly body: unknown }): unknown {
+function decodePatch(reply: { readonly body: unknown }): unknown {
   const text = JSON.stringify(reply.body);
   const [, patch = ''] = /"patch":"([^"]*)"/.exec(text) ?? [];
   return JSON.parse(Buffer.from(patch, 'base64').toString());
 }
 
-function plain(warnings?: readonly string[]): unknown {
+function allowedReply(warnings?: readonly string[]): unknown {
   return {
     status: 200,
     body: {
@@ -85,7 +85,7 @@ function plain(warnings?: readonly string[]): unknown {
 
 describe('a pod that opts in to injection', () => {
   test('is allowed with a JSON Patch when only the request names its namespace', async () => {
-    const { reply, told, counted } = await answered(review());
+    const { reply, told, counted } = await sendReview(review());
     expect(reply).toEqual({
       status: 200,
       body: {
@@ -100,7 +100,7 @@ describe('a pod that opts in to injection', () => {
         },
       },
     });
-    expect(applied(POD, patchIn(reply))).toMatchObject({
+    expect(applyPatch(POD, decodePatch(reply))).toMatchObject({
       metadata: { labels: { 'etcd-guard.io/injected': 'true' } },
       spec: { volumes: [{ name: 'etcd-guard-hello' }] },
     });
@@ -114,13 +114,13 @@ describe('a pod that opts in to injection', () => {
       ...made,
       metadata: { ...made.metadata, labels: AUTO_MADE_LABELS },
     });
-    expect((await answered(review(), api)).counted).toEqual(['injected']);
+    expect((await sendReview(review(), api)).counted).toEqual(['injected']);
   });
 
   test('gets no patch a second time', async () => {
-    const { reply } = await answered(review());
-    const object = applied(POD, patchIn(reply));
-    const second = await answered(review({ object }));
+    const { reply } = await sendReview(review());
+    const object = applyPatch(POD, decodePatch(reply));
+    const second = await sendReview(review({ object }));
     expect(second.reply).toMatchObject({ body: { response: { allowed: true } } });
     expect(JSON.stringify(second.reply)).not.toMatch(/patch|warnings/);
     expect(second.counted).toEqual(['unchanged']);
@@ -134,15 +134,15 @@ describe('a pod that opts in to injection', () => {
         return super.list(resource, options, timeoutMs);
       }
     }
-    const { reply } = await answered(review({ namespace: 'other' }), new Api(GUARD));
+    const { reply } = await sendReview(review({ namespace: 'other' }), new Api(GUARD));
     expect(asked).toEqual([{ namespace: 'other', timeoutMs: 2_000 }]);
     const why = 'no EtcdGuard in namespace other selects this pod.';
-    expect(reply).toEqual(plain([`Nothing is injected: ${why}`]));
+    expect(reply).toEqual(allowedReply([`Nothing is injected: ${why}`]));
   });
 
   test('gets a warning when its ConfigMap is missing, which is still mounted', async () => {
     const elsewhere = { kind: 'ConfigMap', metadata: { name: 'hello', namespace: 'other' } };
-    const { reply, counted } = await answered(review(), new FakeKubernetes(GUARD, elsewhere));
+    const { reply, counted } = await sendReview(review(), new FakeKubernetes(GUARD, elsewhere));
     expect(counted).toEqual(['incomplete']);
     expect(reply).toMatchObject({
       body: {
@@ -152,14 +152,14 @@ describe('a pod that opts in to injection', () => {
         },
       },
     });
-    expect(patchIn(reply)).toHaveLength(3);
+    expect(decodePatch(reply)).toHaveLength(3);
   });
 
   test('gets a warning with the cause when its ConfigMap can’t be read', async () => {
     const api = new FakeKubernetes(GUARD);
     api.fault = ({ plural }) =>
       plural === 'configmaps' ? new ApiError('forbidden', 'missing permission "get"') : null;
-    const { reply } = await answered(review(), api);
+    const { reply } = await sendReview(review(), api);
     expect(reply).toMatchObject({
       body: {
         response: {
@@ -167,13 +167,13 @@ describe('a pod that opts in to injection', () => {
         },
       },
     });
-    expect(patchIn(reply)).toHaveLength(3);
+    expect(decodePatch(reply)).toHaveLength(3);
   });
 
   test('gets a warning when it already has a volume of that name', async () => {
     const volumes = [{ name: 'etcd-guard-hello', emptyDir: {} }];
     const object = { ...POD, spec: { ...POD.spec, volumes } };
-    const { reply } = await answered(review({ object }));
+    const { reply } = await sendReview(review({ object }));
     expect(reply).toMatchObject({
       body: {
         response: {
@@ -214,8 +214,8 @@ describe('a pod that opts in to injection', () => {
       'EtcdGuard default/etcd is not valid: spec.selector: must be object (found "app=etcd").',
     ],
   ])('is allowed unchanged, with a warning, when it has %s', async (_what, guards, why) => {
-    const { reply, told, counted } = await answered(review(), new FakeKubernetes(...guards));
-    expect(reply).toEqual(plain([`Nothing is injected: ${why}`]));
+    const { reply, told, counted } = await sendReview(review(), new FakeKubernetes(...guards));
+    expect(reply).toEqual(allowedReply([`Nothing is injected: ${why}`]));
     expect(told).toEqual([{ pod: 'etcd-*', namespace: 'default', guard: null }]);
     expect(counted).toEqual(['incomplete']);
   });
@@ -225,8 +225,8 @@ describe('a pod that opts in to injection', () => {
     [new TypeError('x is undefined'), 'etcd-guard failed, and its log has the cause'],
   ])('is allowed unchanged when etcd-guard fails: %s', async (failure, why) => {
     const fail = (): Promise<never> => Promise.reject(failure);
-    const { reply, told, counted } = await answered(review(), { list: fail, get: fail });
-    expect(reply).toEqual(plain([`Nothing is injected: ${why}`]));
+    const { reply, told, counted } = await sendReview(review(), { list: fail, get: fail });
+    expect(reply).toEqual(allowedReply([`Nothing is injected: ${why}`]));
     expect(told).toEqual([{ pod: 'etcd-*', namespace: 'default', error: failure.message }]);
     expect(counted).toEqual(['failed']);
   });
@@ -256,14 +256,14 @@ describe('any other request', () => {
     ['no object', { object: null }],
   ])('is allowed without any API call: %s', async (_what, request) => {
     const api = new FakeKubernetes(GUARD);
-    const { reply, told } = await answered(review(request), api);
-    expect(reply).toEqual(plain());
+    const { reply, told } = await sendReview(review(request), api);
+    expect(reply).toEqual(allowedReply());
     expect(api.calls).toEqual([]);
     expect(told).toEqual([]);
   });
 
   test('is a bad request when the review has no request', async () => {
-    const { reply } = await answered({ kind: 'AdmissionReview' });
+    const { reply } = await sendReview({ kind: 'AdmissionReview' });
     expect(reply).toEqual({ status: 400, body: { error: 'the review has no request' } });
   });
 
@@ -272,7 +272,7 @@ describe('any other request', () => {
     await fc.assert(
       fc.asyncProperty(hostile, hostile, async (spec, metadata) => {
         const object = { metadata: { labels, ...Object(metadata) }, spec };
-        const { reply } = await answered(review({ object }));
+        const { reply } = await sendReview(review({ object }));
         expect(reply).toMatchObject({ status: 200, body: { response: { allowed: true } } });
       }),
     );

@@ -2,13 +2,13 @@ import { evaluate } from '@marcbachmann/cel-js';
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { DEFAULT_RESOURCES, lockSpec } from '../../../../src/addons/locks/cluster/schema.ts';
-import { fieldsOfCrd, manifest, undescribed } from '../../../harness/crd-fields.ts';
+import { listCrdFields, readManifest, findUndescribed } from '../../../harness/crd-fields.ts';
 
-const crdFields = fieldsOfCrd(manifest('components/exclusive-locks/crd.yaml'));
+const crdFields = listCrdFields(readManifest('components/exclusive-locks/crd.yaml'));
 
 describe('the CRD', () => {
   test('describes every field', () => {
-    expect(undescribed(crdFields)).toEqual([]);
+    expect(findUndescribed(crdFields)).toEqual([]);
   });
 
   test('defaults spec.resources to the same list as etcd-guard', () => {

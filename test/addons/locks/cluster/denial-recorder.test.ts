@@ -18,7 +18,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-function ledger(): DenialRecorder {
+function createRecorder(): DenialRecorder {
   return new DenialRecorder(api, (_error, denials) => (lost += denials));
 }
 
@@ -26,20 +26,20 @@ function deny(to: DenialRecorder, user = 'alice', lock = LOCK): void {
   to.record(lock, { user, resource: 'pods', name: 'my-pod' });
 }
 
-function status(): unknown {
+function readStatus(): unknown {
   return api.at('ExclusiveLock', 'lockred')['status'];
 }
 
-function writes(): number {
+function countWrites(): number {
   return api.calls.filter(({ verb }) => verb === 'replace').length;
 }
 
 describe('denials', () => {
   test('are written at once the first time, and in batches afterwards', async () => {
-    const written = ledger();
+    const written = createRecorder();
     deny(written);
     await vi.advanceTimersByTimeAsync(10);
-    expect(status()).toEqual({
+    expect(readStatus()).toEqual({
       denials: 1,
       lastDenied: {
         time: '2026-05-01T12:00:00.000Z',
@@ -50,22 +50,22 @@ describe('denials', () => {
     });
     for (let times = 0; times < 100; times += 1) deny(written, 'bob');
     await vi.advanceTimersByTimeAsync(2_500);
-    expect([writes(), status()]).toMatchObject([1, { denials: 1 }]);
+    expect([countWrites(), readStatus()]).toMatchObject([1, { denials: 1 }]);
     await vi.advanceTimersByTimeAsync(1_000);
-    expect([writes(), status()]).toMatchObject([2, { denials: 101, lastDenied: { user: 'bob' } }]);
+    expect([countWrites(), readStatus()]).toMatchObject([2, { denials: 101, lastDenied: { user: 'bob' } }]);
     await vi.advanceTimersByTimeAsync(60_000);
-    expect([writes(), vi.getTimerCount()]).toEqual([2, 0]);
+    expect([countWrites(), vi.getTimerCount()]).toEqual([2, 0]);
   });
 
   test('of two replicas add up, whoever writes first', async () => {
-    const [one, other] = [ledger(), ledger()];
+    const [one, other] = [createRecorder(), createRecorder()];
     for (let times = 0; times < 5; times += 1) {
       deny(one, 'alice');
       deny(other, 'bob');
       await vi.advanceTimersByTimeAsync(1_000);
     }
     await vi.advanceTimersByTimeAsync(60_000);
-    expect(status()).toMatchObject({ denials: 10 });
+    expect(readStatus()).toMatchObject({ denials: 10 });
     expect(lost).toBe(0);
   });
 
@@ -78,10 +78,10 @@ describe('denials', () => {
         lastDenied: { time: '2026-05-01T13:00:00Z', user: 'carl', resource: 'pods', name: 'x' },
       },
     }));
-    const written = ledger();
+    const written = createRecorder();
     deny(written);
     await vi.advanceTimersByTimeAsync(10);
-    expect(status()).toMatchObject({
+    expect(readStatus()).toMatchObject({
       matched: 3,
       novelty: true,
       denials: 1,
@@ -91,33 +91,33 @@ describe('denials', () => {
 
   test('are retried while the API server is down, but not for ever', async () => {
     api.fault = () => new ApiError('unreachable', 'away');
-    const written = ledger();
+    const written = createRecorder();
     deny(written);
     await vi.advanceTimersByTimeAsync(2_000);
     deny(written);
     api.fault = () => null;
     await vi.advanceTimersByTimeAsync(30_000);
-    expect([status(), lost]).toMatchObject([{ denials: 2 }, 0]);
+    expect([readStatus(), lost]).toMatchObject([{ denials: 2 }, 0]);
     api.fault = () => new ApiError('unreachable', 'away');
     deny(written);
     await vi.advanceTimersByTimeAsync(600_000);
-    expect([status(), lost, vi.getTimerCount()]).toMatchObject([{ denials: 2 }, 1, 0]);
+    expect([readStatus(), lost, vi.getTimerCount()]).toMatchObject([{ denials: 2 }, 1, 0]);
   });
 
   test('are dropped when their lock is gone or was recreated', async () => {
-    const written = ledger();
+    const written = createRecorder();
     deny(written, 'alice', { ...LOCK, uid: 'uid-before' });
     deny(written, 'alice', { ...LOCK, name: 'gone' });
     await vi.advanceTimersByTimeAsync(60_000);
-    expect([status(), lost, vi.getTimerCount()]).toEqual([undefined, 0, 0]);
+    expect([readStatus(), lost, vi.getTimerCount()]).toEqual([undefined, 0, 0]);
   });
 
   test('are flushed on close', async () => {
-    const written = ledger();
+    const written = createRecorder();
     deny(written);
     await vi.advanceTimersByTimeAsync(10);
     deny(written);
     await written.close(2_000);
-    expect(status()).toMatchObject({ denials: 2 });
+    expect(readStatus()).toMatchObject({ denials: 2 });
   });
 });

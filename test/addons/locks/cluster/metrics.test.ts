@@ -13,12 +13,12 @@ afterEach(() => {
 
 test('drops a series of refusals after a day without another', async () => {
   const metrics = new Metrics('test');
-  const counted = async (): Promise<readonly string[]> => {
+  const listCounted = async (): Promise<readonly string[]> => {
     const { body } = await metrics.renderExposition('');
     return body.split('\n').filter((line) => line.startsWith('etcdguard_lock'));
   };
   const denied = createDenialCounter(metrics);
-  expect(await counted()).toEqual([]);
+  expect(await listCounted()).toEqual([]);
   const denial = { resource: 'pods', namespace: 'default', lock: 'lockred' } as const;
   denied({ ...denial, operation: 'UPDATE' });
   denied({ ...denial, operation: 'UPDATE' });
@@ -27,7 +27,7 @@ test('drops a series of refusals after a day without another', async () => {
   const of = ',resource="pods",namespace="default",lock="lockred"}';
   const updates = `etcdguard_lock_denials_total{operation="UPDATE"${of}`;
   const deletes = `etcdguard_lock_denials_total{operation="DELETE"${of}`;
-  expect(await counted()).toEqual([`${updates} 2`, `${deletes} 1`]);
+  expect(await listCounted()).toEqual([`${updates} 2`, `${deletes} 1`]);
   vi.advanceTimersByTime(12 * HOUR_MS);
-  expect(await counted()).toEqual([`${deletes} 1`]);
+  expect(await listCounted()).toEqual([`${deletes} 1`]);
 });

@@ -13,7 +13,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-function faults(spec: Readonly<Record<string, unknown>>): readonly string[] {
+function findFaults(spec: Readonly<Record<string, unknown>>): readonly string[] {
   return parseLock(lockObject(spec)).problems.map(formatSpecProblem);
 }
 
@@ -90,7 +90,7 @@ describe('a lock', () => {
     ],
     [{ hours: 'nightly' }, 'spec.hours: unknown field'],
   ])('that is invalid reports the problem: %j', (spec, fault) => {
-    expect(faults(spec)).toEqual([fault]);
+    expect(findFaults(spec)).toEqual([fault]);
   });
 });
 

@@ -6,7 +6,7 @@ import { parseLock } from '../../../../src/addons/locks/cluster/resource.ts';
 import { LockStatusReconciler } from '../../../../src/addons/locks/cluster/status-reconciler.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { namespaceObject } from '../../../fakes/kubernetes-objects.ts';
-import { manifest } from '../../../harness/crd-fields.ts';
+import { readManifest } from '../../../harness/crd-fields.ts';
 import { until } from '../../../harness/until.ts';
 import { createLogger } from '../../../../src/telemetry/logger.ts';
 import { lockObject, CONFIGURATION } from './lock-objects.ts';
@@ -30,7 +30,7 @@ const POD = {
 };
 
 function webhook() {
-  return JSON.parse(JSON.stringify(manifest('components/exclusive-locks/webhook.yaml')));
+  return JSON.parse(JSON.stringify(readManifest('components/exclusive-locks/webhook.yaml')));
 }
 
 async function count(spec: Readonly<Record<string, unknown>>, { api = new FakeKubernetes(POD), unheld = '' } = {}) {
@@ -114,32 +114,32 @@ describe('the reconciler of lock statuses', () => {
     vi.useRealTimers();
   });
 
-  function status(name = 'lockred') {
+  function readStatus(name = 'lockred') {
     return parseLock(api.at('ExclusiveLock', name)).status;
   }
 
-  function inForce(): string | undefined {
-    return status().conditions?.find(({ type }) => type === 'InForce')?.reason;
+  function readInForce(): string | undefined {
+    return readStatus().conditions?.find(({ type }) => type === 'InForce')?.reason;
   }
 
-  function writes(): number {
+  function countWrites(): number {
     return api.calls.filter(({ verb }) => verb === 'replace').length;
   }
 
   test('writes what it finds, once', async () => {
     reconciler.start();
-    await until('a status is there', () => status().matched === 1);
-    expect(status().conditions?.map(({ type, reason }) => [type, reason])).toEqual([
+    await until('a status is there', () => readStatus().matched === 1);
+    expect(readStatus().conditions?.map(({ type, reason }) => [type, reason])).toEqual([
       ['Accepted', 'Accepted'],
       ['InForce', 'Enforced'],
       ['Counted', 'Counted'],
     ]);
-    expect(writes()).toBe(1);
+    expect(countWrites()).toBe(1);
   });
 
   test('rewrites lastCheckTime only once it is old', async () => {
     reconciler.start();
-    await until('a status is there', () => status().lastCheckTime === '2026-05-01T12:00:00.000Z');
+    await until('a status is there', () => readStatus().lastCheckTime === '2026-05-01T12:00:00.000Z');
     for (const [lastCheckTime, written] of [
       ['2026-05-01T11:59:30.000Z', 1],
       ['2026-05-01T11:50:00.000Z', 2],
@@ -149,28 +149,28 @@ describe('the reconciler of lock statuses', () => {
         ...object,
         status: { ...Object(object['status']), lastCheckTime },
       }));
-      const reads = (): number => api.calls.filter(({ verb }) => verb === 'get').length;
-      const before = reads();
+      const countReads = (): number => api.calls.filter(({ verb }) => verb === 'get').length;
+      const before = countReads();
       reconciler.start();
-      await until('it has been looked at', () => reads() > before + 1);
-      await until('it is written or not', () => writes() === written);
+      await until('it has been looked at', () => countReads() > before + 1);
+      await until('it is written or not', () => countWrites() === written);
     }
-    expect(status().lastCheckTime).toBe('2026-05-01T12:00:00.000Z');
+    expect(readStatus().lastCheckTime).toBe('2026-05-01T12:00:00.000Z');
   });
 
   test('follows new locks and changed ones, and keeps what others have written', async () => {
     reconciler.start();
-    await until('a status is there', () => status().matched === 1);
+    await until('a status is there', () => readStatus().matched === 1);
     const [was] = [api.at('ExclusiveLock', 'lockred')];
     api.put({ ...was, status: { ...Object(was['status']), denials: 7, novelty: true } });
     api.put(lockObject({ selector: { matchLabels: { aura: 'blue' } } }, { name: 'blue' }));
-    await until('the new one has one', () => status('blue').matched === 0);
+    await until('the new one has one', () => readStatus('blue').matched === 0);
     api.change('ExclusiveLock', 'lockred', (object) => ({
       ...object,
       metadata: { ...object.metadata, generation: 4 },
       spec: { selector: { matchLabels: { aura: 'blue' } } },
     }));
-    await until('the changed one too', () => status().observedGeneration === 4);
+    await until('the changed one too', () => readStatus().observedGeneration === 4);
     expect(api.at('ExclusiveLock', 'lockred')['status']).toMatchObject({
       matched: 0,
       denials: 7,
@@ -183,14 +183,14 @@ describe('the reconciler of lock statuses', () => {
     api.remove('ValidatingWebhookConfiguration', 'etcd-guard-locks');
     reconciler.start();
     await vi.advanceTimersByTimeAsync(5_000);
-    expect(inForce()).toBe('WebhookNotRegistered');
+    expect(readInForce()).toBe('WebhookNotRegistered');
     api.put(webhook());
     await vi.advanceTimersByTimeAsync(5_000);
-    expect(inForce()).toBe('Enforced');
-    const reads = () => api.calls.filter(({ plural }) => plural === 'validatingwebhookconfigurations').length;
-    const before = reads();
+    expect(readInForce()).toBe('Enforced');
+    const countReads = () => api.calls.filter(({ plural }) => plural === 'validatingwebhookconfigurations').length;
+    const before = countReads();
     await vi.advanceTimersByTimeAsync(20_000);
-    expect(reads()).toBe(before);
+    expect(countReads()).toBe(before);
   });
 
   test('notices within seconds that the webhook’s rules cover the lock’s resources', async () => {
@@ -201,14 +201,14 @@ describe('the reconciler of lock statuses', () => {
     }));
     reconciler.start();
     await vi.advanceTimersByTimeAsync(5_000);
-    expect(inForce()).toBe('ResourceNotAsked');
+    expect(readInForce()).toBe('ResourceNotAsked');
     const rules = [{ apiGroups: ['*'], operations: ['*'], resources: ['*'] }];
     api.change('ValidatingWebhookConfiguration', 'etcd-guard-locks', (object) => ({
       ...object,
       webhooks: [{ name: 'locks.etcd-guard.io', rules }],
     }));
     await vi.advanceTimersByTimeAsync(5_000);
-    expect(inForce()).toBe('Enforced');
+    expect(readInForce()).toBe('Enforced');
   });
 
   test('follows the labels of a lock’s namespace', async () => {
@@ -224,7 +224,7 @@ describe('the reconciler of lock statuses', () => {
         metadata: { ...object.metadata, labels: { 'etcd-guard.io/lock': value } },
       }));
       await vi.advanceTimersByTimeAsync(2_500);
-      expect(inForce()).toBe(reason);
+      expect(readInForce()).toBe(reason);
     }
   });
 
@@ -234,7 +234,7 @@ describe('the reconciler of lock statuses', () => {
     await until('it has looked', () => api.calls.some(({ plural }) => plural === 'configmaps'));
     await until('it has asked for the namespace', () => api.calls.some(({ plural }) => plural === 'namespaces'));
     reconciler.stop();
-    expect(writes()).toBe(0);
+    expect(countWrites()).toBe(0);
   });
 
   test('retries after a conflict, and reports what it can’t read', async () => {
@@ -245,7 +245,7 @@ describe('the reconciler of lock statuses', () => {
       return times === 1 ? new ApiError('conflict', 'somebody was faster') : null;
     };
     reconciler.start();
-    await until('a status is there', () => status().matched === 1);
+    await until('a status is there', () => readStatus().matched === 1);
     expect(failed).toEqual([]);
     api.fault = ({ plural }) => (plural === 'namespaces' ? new ApiError('unreachable', 'away') : null);
     api.put(lockObject({}, { name: 'second' }));

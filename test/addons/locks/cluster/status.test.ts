@@ -5,7 +5,7 @@ import { parseLock } from '../../../../src/addons/locks/cluster/resource.ts';
 import { readWebhookScope, parseWebhookScope } from '../../../../src/kubernetes/guards/protection.ts';
 import { buildLockStatus, findEnforcementGap, type LockFindings } from '../../../../src/addons/locks/cluster/status.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
-import { manifest } from '../../../harness/crd-fields.ts';
+import { readManifest } from '../../../harness/crd-fields.ts';
 import { lockObject } from './lock-objects.ts';
 
 const NOW = Date.parse('2026-05-01T12:00:00Z');
@@ -20,12 +20,12 @@ afterEach(() => {
 
 /** As shipped. */
 const shipped = parseWebhookScope(
-  JSON.parse(JSON.stringify(manifest('components/exclusive-locks/webhook.yaml'))),
+  JSON.parse(JSON.stringify(readManifest('components/exclusive-locks/webhook.yaml'))),
   'etcd-guard-locks',
   'locks',
 );
 
-function status(
+function buildStatus(
   spec: Readonly<Record<string, unknown>> = {},
   found: Partial<LockFindings> = {},
   object: KubernetesObject = lockObject(spec),
@@ -40,12 +40,15 @@ function status(
   });
 }
 
-function told(spec: Readonly<Record<string, unknown>> = {}, found: Partial<LockFindings> = {}): readonly string[] {
-  const { conditions = [] } = status(spec, found);
+function describeStatus(
+  spec: Readonly<Record<string, unknown>> = {},
+  found: Partial<LockFindings> = {},
+): readonly string[] {
+  const { conditions = [] } = buildStatus(spec, found);
   return conditions.map(({ type, status: is, reason }) => `${type} ${is} ${reason}`);
 }
 
-function reasonFor(
+function getReason(
   spec: Readonly<Record<string, unknown>>,
   labels: Readonly<Record<string, string>> = LABELLED,
   scope = shipped,
@@ -60,15 +63,15 @@ describe('the status of a lock', () => {
   test('says that all is well, and keeps what others write', () => {
     const lastDenied = { time: '2026-05-01T11:00:00Z', user: 'a', resource: 'pods', name: 'x' };
     const object = { ...lockObject(), status: { denials: 4, lastDenied } };
-    expect(status({}, {}, object)).toMatchObject({
+    expect(buildStatus({}, {}, object)).toMatchObject({
       observedGeneration: 3,
       matched: 2,
       exclusive: 'ServiceAccount default/jonny-op',
       denials: 4,
       lastDenied,
     });
-    expect(status()).not.toHaveProperty('reason');
-    expect(told()).toEqual(['Accepted True Accepted', 'InForce True Enforced', 'Counted True Counted']);
+    expect(buildStatus()).not.toHaveProperty('reason');
+    expect(describeStatus()).toEqual(['Accepted True Accepted', 'InForce True Enforced', 'Counted True Counted']);
   });
 
   test('has the time at which a condition changed, not that of the last check', () => {
@@ -81,7 +84,7 @@ describe('the status of a lock', () => {
       message: '',
     };
     const object = { ...lockObject(), status: { conditions: [condition] } };
-    const { conditions = [] } = status({}, {}, object);
+    const { conditions = [] } = buildStatus({}, {}, object);
     expect(conditions.map(({ lastTransitionTime }) => lastTransitionTime)).toEqual([
       new Date(NOW).toISOString(),
       then,
@@ -140,12 +143,12 @@ describe('the status of a lock', () => {
       ['Accepted False UnknownResource', 'InForce True Enforced'],
     ],
   ] as const)('reports %s', (_what, spec, found, reason, conditions) => {
-    expect(told(spec, found).slice(0, 2)).toEqual(conditions);
-    expect(status(spec, found).reason).toBe(reason);
+    expect(describeStatus(spec, found).slice(0, 2)).toEqual(conditions);
+    expect(buildStatus(spec, found).reason).toBe(reason);
   });
 
   test('reports uncounted resources in a condition, without setting the reason', () => {
-    const found = status({}, { uncountedResources: ['secrets (no permission to list them)'] });
+    const found = buildStatus({}, { uncountedResources: ['secrets (no permission to list them)'] });
     expect(found.reason).toBeUndefined();
     expect(found.conditions?.[2]).toMatchObject({
       status: 'False',
@@ -156,10 +159,11 @@ describe('the status of a lock', () => {
 
   test('calls uncounted resources locked only when they are', () => {
     const uncountedResources = ['secrets (no permission to list them)'];
-    const counted = (reason: string) =>
-      status({}, { uncountedResources, enforcementGap: buildFalseCondition(reason, 'm') }).conditions?.[2]?.message;
-    expect(counted('NamespaceNotLabelled')).toBe('matched leaves out secrets (no permission to list them)');
-    expect(counted('ResourceNotAsked')).toMatch(/; these are locked, too$/);
+    const buildCountedStatus = (reason: string) =>
+      buildStatus({}, { uncountedResources, enforcementGap: buildFalseCondition(reason, 'm') }).conditions?.[2]
+        ?.message;
+    expect(buildCountedStatus('NamespaceNotLabelled')).toBe('matched leaves out secrets (no permission to list them)');
+    expect(buildCountedStatus('ResourceNotAsked')).toMatch(/; these are locked, too$/);
   });
 
   test('lists the exclusive actors', () => {
@@ -167,17 +171,17 @@ describe('the status of a lock', () => {
       { kind: 'ServiceAccount', name: 'op', namespace: 'shop' },
       { kind: 'Group', name: 'ops:etcd' },
     ];
-    expect(status({ exclusive }).exclusive).toBe('ServiceAccount shop/op, Group ops:etcd');
-    expect(status({ exclusive: [] }).exclusive).toBe('nobody');
+    expect(buildStatus({ exclusive }).exclusive).toBe('ServiceAccount shop/op, Group ops:etcd');
+    expect(buildStatus({ exclusive: [] }).exclusive).toBe('nobody');
   });
 });
 
 describe('whether a lock is enforced', () => {
   test('is enforced for all default resources, EtcdGuards and ExclusiveLocks', () => {
-    expect(reasonFor({})).toBeNull();
+    expect(getReason({})).toBeNull();
     const all = ['CREATE', 'UPDATE', 'DELETE'];
     const own = ['etcdguards.etcd-guard.io', 'exclusivelocks.etcd-guard.io'];
-    expect(reasonFor({ operations: all, resources: own })).toBeNull();
+    expect(getReason({ operations: all, resources: own })).toBeNull();
   });
 
   test.each([
@@ -194,18 +198,18 @@ describe('whether a lock is enforced', () => {
       "namespace default is excluded by the webhook's namespaceSelector, so the lock has no effect there",
     ],
   ])('is not enforced in a namespace labelled %j', (labels, message) => {
-    expect(reasonFor({}, labels)).toBe(`NamespaceNotLabelled: ${message}`);
+    expect(getReason({}, labels)).toBe(`NamespaceNotLabelled: ${message}`);
   });
 
   test('is not enforced for a resource that no webhook rule names', () => {
-    expect(reasonFor({ resources: ['pods', 'leases.coordination.k8s.io'] })).toMatch(
+    expect(getReason({ resources: ['pods', 'leases.coordination.k8s.io'] })).toMatch(
       /^ResourceNotAsked: .* do not name leases\.coordination\.k8s\.io, so/,
     );
-    expect(reasonFor({ resources: ['jobs.batch'] })).toMatch(/^ResourceNotAsked/);
+    expect(getReason({ resources: ['jobs.batch'] })).toMatch(/^ResourceNotAsked/);
   });
 
   test('is not enforced without a webhook configuration', () => {
-    expect(reasonFor({}, LABELLED, parseWebhookScope(null, 'etcd-guard-locks', 'locks'))).toMatch(
+    expect(getReason({}, LABELLED, parseWebhookScope(null, 'etcd-guard-locks', 'locks'))).toMatch(
       /^WebhookNotRegistered: there is no ValidatingWebhookConfiguration etcd-guard-locks/,
     );
   });
@@ -213,22 +217,22 @@ describe('whether a lock is enforced', () => {
   test('reports no gap when the webhook configuration may not be read', async () => {
     const api = new FakeKubernetes();
     api.fault = () => new ApiError('forbidden', 'no');
-    expect(reasonFor({}, {}, await readWebhookScope(api, 'etcd-guard-locks', 'locks'))).toBeNull();
+    expect(getReason({}, {}, await readWebhookScope(api, 'etcd-guard-locks', 'locks'))).toBeNull();
   });
 
   test('is not enforced by a webhook that points to /validate', () => {
     const rules = [{ apiGroups: ['*'], operations: ['*'], resources: ['*/*'] }];
-    const asked = (path: string) => {
+    const buildWithWebhookPath = (path: string) => {
       const webhooks = [{ clientConfig: { url: `https://10.0.0.1:8443${path}` }, rules }];
-      return reasonFor({}, {}, parseWebhookScope({ ...lockObject(), webhooks }, 'x', 'locks'));
+      return getReason({}, {}, parseWebhookScope({ ...lockObject(), webhooks }, 'x', 'locks'));
     };
-    expect(asked('/lock')).toBeNull();
-    expect(asked('/validate')).toMatch(/^WebhookNotRegistered/);
+    expect(buildWithWebhookPath('/lock')).toBeNull();
+    expect(buildWithWebhookPath('/validate')).toMatch(/^WebhookNotRegistered/);
   });
 
   test('is enforced by webhook rules with wildcards', () => {
     const webhooks = [{ rules: [{ apiGroups: ['*'], operations: ['*'], resources: ['*/*'] }] }];
     const scope = parseWebhookScope({ ...lockObject(), webhooks }, 'x', 'locks');
-    expect(reasonFor({ resources: ['jobs.batch'] }, {}, scope)).toBeNull();
+    expect(getReason({ resources: ['jobs.batch'] }, {}, scope)).toBeNull();
   });
 });

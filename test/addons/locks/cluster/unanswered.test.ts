@@ -27,9 +27,9 @@ test.each([
     log: createLogger('info', { write: (line) => void said.push(line) }),
   });
   reconciler.start();
-  const status = () => parseLock(api.at('ExclusiveLock', 'lockred')).status;
-  await until('it says so', () => status().reason === 'WebhookNotRegistered');
-  expect(status()).toMatchObject({ matched: 0 });
+  const readStatus = () => parseLock(api.at('ExclusiveLock', 'lockred')).status;
+  await until('it says so', () => readStatus().reason === 'WebhookNotRegistered');
+  expect(readStatus()).toMatchObject({ matched: 0 });
   reconciler.stop();
   expect(said).toEqual([]);
 });
