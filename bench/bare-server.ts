@@ -8,9 +8,8 @@ import { answerParent } from './child.ts';
 import { RawEtcd } from './raw-etcd.ts';
 
 /**
- * What every webhook written in Node has to do at least: read the body, parse it, answer an
- * AdmissionReview that allows. With addresses it asks etcd for a round before each answer, and
- * decides nothing.
+ * The least that a webhook written in Node has to do: read the body, parse it, and answer with an AdmissionReview that
+ * allows. Given addresses, it also sends etcd one round of requests before each answer, but decides nothing.
  */
 const optionsSchema = z.object({
   certFile: z.string(),
@@ -51,7 +50,7 @@ function send(response: ServerResponse, text: string): void {
 
 let known = '';
 
-/** Checked once: a schema at every request would be a handicap. */
+/** Parses only the first review: validating every request would slow the baseline down. */
 function getUid(review: unknown): string {
   if (known === '') known = reviewSchema.parse(review).request.uid;
   return known;

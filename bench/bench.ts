@@ -20,7 +20,7 @@ export class Bench {
     process.stderr.write(`${line}\n`);
   }
 
-  /** The one of three members that most parts use, warmed up. */
+  /** Returns the warmed-up stage with three members that most parts share. */
   getStage(): Promise<Stage> {
     this.#common ??= this.createStage(3).then(async (stage) => {
       await this.warmUp(stage);
@@ -36,7 +36,7 @@ export class Bench {
     return (await this.#built).program;
   }
 
-  /** One of a part's own, which the part should stop. */
+  /** Creates a separate stage for one part, which has to stop it. */
   async createStage(members: number): Promise<Stage> {
     const { processors } = this;
     const main = await this.getProgram();
@@ -46,7 +46,7 @@ export class Bench {
     return stage;
   }
 
-  /** Everything once at full speed, until V8 has compiled what it will compile. */
+  /** Runs everything once at full speed, so that V8 has compiled the hot code. */
   async warmUp(stage: Stage): Promise<void> {
     const ms = this.options.lengths.warmUpMs;
     this.reportProgress('warming up');

@@ -46,7 +46,7 @@ export class Child {
     });
   }
 
-  /** Has the child do something and waits for what comes of it, which has to be of that shape. */
+  /** Sends the child a request and waits for its answer, which must match the schema. */
   async ask<T>(
     method: string,
     params: unknown,

@@ -6,7 +6,7 @@ import { podManifest, runningStatus } from './pods.ts';
 
 const AT_ONCE = 16;
 
-/** Namespaces, guards and pods of these numbers. */
+/** Creates the namespace, the EtcdGuard and the pods for each of these numbers. */
 export async function makeGuards(
   api: KubeApiserver,
   etcd: EtcdCluster,

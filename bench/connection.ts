@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, type TLSSocket } from 'node:tls';
 
-/** Where a webhook listens, and the authority (PEM) of its certificate. */
+/** Where a webhook listens, and the CA (PEM) of its certificate. */
 export interface Target {
   readonly host: string;
   readonly port: number;

@@ -22,7 +22,7 @@ answerParent({
     etcd = new RawEtcd(openSchema.parse(params).addresses);
     return null;
   },
-  /** One after another, so many or for so long: the milliseconds that each took. */
+  /** Sends requests one after another, by count or by duration, and reports the milliseconds of each. */
   async times(params) {
     const { kind, count = Infinity, ms = Infinity } = timesSchema.parse(params);
     const taken: number[] = [];

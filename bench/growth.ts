@@ -9,7 +9,7 @@ import { deletionReview } from './reviews.ts';
 import { ALLOWED, REFUSED, type Stage } from './stage.ts';
 import { median } from './statistics.ts';
 
-/** A process with so many guards. */
+/** The figures of a process that has this many EtcdGuards. */
 export interface Growth {
   readonly guards: number;
   readonly readyMs: number;
@@ -31,9 +31,9 @@ const READY_MS = 60_000;
 
 interface GrowthOptions {
   readonly guards: number;
-  /** The arguments that say where they come from. */
+  /** The arguments that say where the EtcdGuards come from. */
   readonly source: readonly string[];
-  /** How long it takes to come to rest, and how long it is then watched. */
+  /** How long to wait until the process is idle, and how long to measure it then. */
   readonly settleMs: number;
   readonly steadyMs: number;
   /** Anything else to be measured during `steadyMs`. */

@@ -7,7 +7,7 @@ export function getNamespace(index: number): string {
   return index === 0 ? 'default' : `team-${index}`;
 }
 
-/** A guard of this etcd. All that differ in number only guard the same members. */
+/** Returns an EtcdGuard for this etcd. All numbers protect the same members. */
 export function guardDocument(etcd: EtcdCluster, index = 0): unknown {
   const pairs = etcd.members.map(({ name, address }) => [name, address] as const);
   return {

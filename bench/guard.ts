@@ -76,7 +76,7 @@ export class Guard {
     return this.#process.exitCode === null && this.#process.signalCode === null;
   }
 
-  /** Whether it has ended or does so now: a request fails before the end of a process is known. */
+  /** True if the process has ended or ends within this time: a request fails before the exit is reported. */
   async waitForExit(withinMs = 5_000): Promise<boolean> {
     if (!this.running) return true;
     const signal = AbortSignal.timeout(withinMs);

@@ -25,7 +25,7 @@ const rateSchema = z.object({
 });
 
 const shots = new Map<string, Shot>();
-/** By port: idle ones cost a server nothing, and handshakes are nobody's measure here. */
+/** Connections by port. Idle ones cost a server nothing, and handshakes are not what is measured. */
 const pools = new Map<number, Connection[]>();
 
 function getShot(name: string): Shot {
@@ -41,7 +41,7 @@ async function openConnections(target: Target, count: number): Promise<readonly 
   return pool.slice(0, count);
 }
 
-/** The milliseconds that it took. */
+/** Sends one request and returns how many milliseconds it took. */
 async function fire(connection: Connection, { request, expected }: Shot): Promise<number> {
   const start = performance.now();
   const answer = await connection.post(request);
@@ -61,7 +61,7 @@ async function measureLatencies(one: Shot, count: number): Promise<readonly numb
   return taken;
 }
 
-/** As many as go through in that time; the connections take turns at the kinds of request. */
+/** Sends as many requests as fit in that time. Each connection alternates between the kinds of request. */
 async function measureRate(kinds: readonly Shot[], connections: number, ms: number) {
   const [first] = kinds;
   if (first === undefined) throw new Error('nothing to send');

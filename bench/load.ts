@@ -45,7 +45,7 @@ export class Load {
     return this.#child.ask('latencies', { name, count }, { result: timesSchema, withinMs });
   }
 
-  /** The connections take turns at the kinds of request. */
+  /** Measures the request rate. Each connection alternates between the kinds of request. */
   measureRate(
     names: readonly string[],
     { connections, ms }: { readonly connections: number; readonly ms: number },

@@ -14,7 +14,7 @@ export interface OneByOne {
 
 export type Timed = ShotName | EtcdTime;
 
-/** A few requests of each kind in turn, again and again: what else the machine does hits all alike. */
+/** Alternates between the kinds of request, a few of each at a time, so that other load affects all of them alike. */
 export async function measureOneByOne(
   stage: Stage,
   shots: readonly ShotName[],

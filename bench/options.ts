@@ -11,10 +11,10 @@ export interface Lengths {
   readonly starvedRounds: number;
   readonly starts: number;
   readonly warmUpMs: number;
-  /** At one connection: turns of every measure, and how often it is asked in each. */
+  /** With one connection: how many turns each measurement gets, and how many requests a turn has. */
   readonly turns: number;
   readonly perTurn: number;
-  /** At many connections: turns of every measure, and how long each lasts. */
+  /** With many connections: how many turns each measurement gets, and how long a turn lasts. */
   readonly loadTurns: number;
   readonly loadMs: number;
   readonly fullLoadMs: number;
@@ -121,7 +121,7 @@ export function parseOptions(args: readonly string[]): Options | null {
   return { ...draft, lengths: draft.quick ? QUICK : FULL };
 }
 
-/** Each takes what follows it from the rest; false: that is wrong. */
+/** Each flag takes its value from the remaining arguments, and returns false if the value is invalid. */
 const FLAGS: Readonly<Record<string, (draft: Draft, rest: string[]) => boolean>> = {
   '--quick'(draft) {
     draft.quick = true;

@@ -34,7 +34,7 @@ export class Processors {
     return new Processors({ load: first, compared }, words);
   }
 
-  /** All threads that it has; those that it makes later follow. */
+  /** Pins all threads of the process. Threads that it starts later inherit this. */
   async place(pid: number, role: Role): Promise<void> {
     const processor = this.#of[role];
     if (processor === null) return;

@@ -11,7 +11,10 @@ const ETCD = {
 };
 const SHOP = { name: 'shop', image: 'shop:bench', ports: [{ name: 'http', containerPort: 8080 }] };
 
-/** A pod that is bound to a node, of some 10 KB; nothing runs it. One of another app than etcd looks like none. */
+/**
+ * Returns a pod of about 10 KB that is bound to a node; nothing runs it. Unless its app is etcd, it has no sign of
+ * etcd.
+ */
 export function podManifest({ name, namespace, app }: PodOfBench): unknown {
   const annotations = { 'example.com/notes': 'All is well. '.repeat(650) };
   return {

@@ -2,8 +2,8 @@ import { execa } from 'execa';
 import { readdir, readFile } from 'node:fs/promises';
 
 /**
- * Milliseconds of processor time that all threads of a process have had so far: unlike time on the
- * clock, hardly any more on a busy machine. NaN where the kernel doesn't tell (Linux does).
+ * Returns the CPU milliseconds that all threads of a process have used. Unlike wall-clock time, this hardly grows on a
+ * busy machine. NaN except on Linux.
  */
 export async function readProcessorMs(pid: number): Promise<number> {
   try {

@@ -3,7 +3,7 @@ import { formatMarkdown } from './docs.ts';
 import { deletionReview } from './reviews.ts';
 import { formatColumns, type Measured, type Row } from './result.ts';
 
-/** For people: where it ran, every aim and how it was met, and the figures behind them. */
+/** Formats the report for people: where it ran, each aim with its result, and the figures behind them. */
 export function formatText(measured: Measured): string {
   const results = [...measured.results.values()];
   const rows = results.flatMap((result) => result.rows);
@@ -68,7 +68,7 @@ function measureReviewBytes(): number {
   return deletionReview({ name: 'shop-0', app: 'shop', dryRun: false }).length;
 }
 
-/** For machines: everything. */
+/** Formats all results as JSON. */
 export function formatJson(measured: Measured): string {
   const { options, results } = measured;
   const rows = [...results.values()].flatMap((result) => result.rows);

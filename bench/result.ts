@@ -64,7 +64,7 @@ export function formatMs(ms: number): string {
   return dashIfUnknown(ms, `${ms.toFixed(2)} ms`);
 }
 
-/** Of milliseconds. */
+/** Takes milliseconds. */
 export function formatMicroseconds(ms: number): string {
   return dashIfUnknown(ms, `${(ms * 1000).toFixed(0)} µs`);
 }
@@ -81,7 +81,7 @@ function dashIfUnknown(value: number, text: string): string {
   return Number.isNaN(value) ? '-' : text;
 }
 
-/** What was to be measured didn't come about: that counts as missed. */
+/** Returns the row for a measurement that failed, which counts as a missed aim. */
 export function buildFailedRow(what: string, error: unknown): Row {
   const reason = String(error).split('\n', 1)[0] ?? '';
   return { what, measured: 'failed', against: reason, figure: Number.NaN, aim: '', met: false };

@@ -54,7 +54,7 @@ export class Stage {
     this.#parts = parts;
   }
 
-  /** Who answers a kind of request. */
+  /** Returns the pid of the process that answers this kind of request. */
   getPid(shot: ShotName): number {
     if (shot === 'bare') return this.#parts.bare.child.pid;
     if (shot === 'bare with a round') return this.#parts.bareRound.child.pid;
@@ -85,7 +85,7 @@ export class Stage {
     return this.buildTarget(shot === 'bare with a round' ? bareRound : this.guard);
   }
 
-  /** Waits until it knows who leads, whom a review can be about. */
+  /** Waits until the leader is known, and returns the pods that a review can be about. */
   async readRoles(): Promise<{ readonly leader: string; readonly follower: string | null }> {
     const leader = await this.etcd.waitForLeader();
     const [follower] = await this.etcd.listFollowers();
@@ -116,7 +116,7 @@ interface Parts {
   stop(): Promise<void>;
 }
 
-/** Starts a real etcd, the guard, bare servers, and those who ask them. */
+/** Starts a real etcd, etcd-guard, the bare servers, and their clients. */
 export async function setStage(options: StageOptions): Promise<Stage> {
   const started: { stop(): Promise<unknown> }[] = [];
   const stop = async (): Promise<void> => {

@@ -33,7 +33,10 @@ export async function forEachNumber(
   await Promise.all(Array.from({ length: CONCURRENCY }, worker));
 }
 
-/** Creates what a chart and the controllers would for one etcd: a StatefulSet, claims, Ready pods, and for TLS two Secrets. */
+/**
+ * Creates what a chart and the controllers would for one etcd: a StatefulSet, claims, Ready pods, and for TLS two
+ * Secrets.
+ */
 export async function createEtcd(
   admin: KubeClient,
   etcd: EtcdCluster,

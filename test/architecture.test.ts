@@ -23,7 +23,7 @@ const LAYERS = [
   'text',
 ];
 
-/** Of folders that do I/O, upper layers may use only these files: ports, and what is as pure as they are. */
+/** In folders that do I/O, upper layers may import only these files: ports, and pure modules. */
 const PORTS_ONLY: Readonly<Record<string, RegExp>> = {
   etcd: /^etcd\/(types|connect)\.ts$/,
 };

@@ -11,7 +11,7 @@ import { Pod } from './pod.ts';
 const PODS_OF_A_NODE = 110;
 /** Half of the time for which the API server waits. */
 const BURST_AIM_SECONDS = 5;
-/** For what a replica does after its start. */
+/** Time for a replica to finish its start-up work. */
 const SETTLE_MS = 2_000;
 const COUNTED_EVICTIONS = 20;
 const REVIEWS = 'etcdguard_admission_requests_total';

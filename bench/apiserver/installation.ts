@@ -20,10 +20,10 @@ export const AUTO = 'tenant';
 export const BY_HAND = 'by-hand';
 /** No webhook selects it. */
 export const UNWATCHED = 'unwatched';
-/** Apart from the pods, whose deletions would otherwise be held against the locks, too. */
+/** Separate from the pods, whose deletions would otherwise be checked against the locks, too. */
 export const WITH_LOCKS = 'with-locks';
 
-/** Those of the README's command, and locks, whose webhook sees only its own namespace. */
+/** The values of the README's command, plus locks, whose webhook sees only its own namespace. */
 const VALUES = [FAIL_FOR_ETCD, DELETION_PROTECTION, 'exclusiveLocks.enabled=true'];
 const HOSTS = ['127.0.0.234', '127.0.0.235', '127.0.0.236'];
 const WAIT = { timeoutMs: 120_000, intervalMs: 250 };

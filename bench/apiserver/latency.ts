@@ -29,7 +29,7 @@ interface Kind {
   readonly atMost?: number;
   /** How many consistent LISTs its review makes in a row. Its aim leaves room for each to wait. */
   readonly lists?: number;
-  /** Milliseconds of the change alone; whatever it took away is back afterwards. */
+  /** Makes the change and returns how many milliseconds it took. Restores what it removed afterwards. */
   readonly take: () => Promise<number>;
 }
 
@@ -45,7 +45,10 @@ const FOLLOWER_EVICTION = 'eviction of a follower, reserved';
 const BESIDE_LOCK = 'label of a ConfigMap beside an ExclusiveLock';
 const PLAIN_LABEL = 'label of a ConfigMap that no webhook sees';
 
-/** Times the same changes where no webhook sees them, where the API server finds no sign of etcd, and where the guard is asked. */
+/**
+ * Times the same changes where no webhook sees them, where the API server finds no sign of etcd, and where the guard is
+ * asked.
+ */
 export async function measureLatency(bench: Bench, installation: Installation): Promise<PartResult> {
   const kinds = [...(await listPodKinds(installation)), ...(await listLockKinds(installation))];
   return report(await measure(bench, kinds));

@@ -54,11 +54,17 @@ export interface Etcd {
   readonly members: Members;
   /** No other etcd has a pod on it. */
   readonly node: Node;
-  /** Leaves the guard only the CPU that it requests during the work, if it protects this etcd. All that it protects feel that. */
+  /**
+   * Leaves the guard only the CPU that it requests during the work, if it protects this etcd. All that it protects feel
+   * that.
+   */
   readonly withStarvedGuard: (work: () => Promise<void>) => Promise<void>;
 }
 
-/** An API server with real controllers, stand-ins for scheduler and kubelets, and the README's installation of the guard. */
+/**
+ * An API server with real controllers, stand-ins for scheduler and kubelets, and the README's installation of the
+ * guard.
+ */
 export class World {
   readonly #api: KubeApiserver;
   readonly #replicaPids: readonly number[];

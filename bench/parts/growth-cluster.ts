@@ -15,7 +15,7 @@ export async function measureGrowthCluster(bench: Bench): Promise<PartResult> {
   bench.reportProgress('starting an API server');
   const api = await startKubeApiserver();
   try {
-    // As in an installation: without it each guard says that nobody asks about its pods.
+    // As in a real installation. Without it, each EtcdGuard reports that no webhook covers its pods.
     await install(api, ['60-webhook.yaml']);
     const kubeconfig = await api.writeKubeconfig({ user: GUARD_USER });
     const source = [`--kubeconfig=${kubeconfig}`];

@@ -3,7 +3,7 @@ import { grow, buildGrowthFigures, buildGrowthRows, buildGrowthTables, type Grow
 import { writeGuards } from '../guard-documents.ts';
 import { buildFailedRow, type PartResult, type Row } from '../result.ts';
 
-/** Many guards from a file. All have the same members, so that it is the guard that grows. */
+/** Measures many EtcdGuards from a file. All have the same members, so that only etcd-guard's own cost grows. */
 export async function measureGrowth(bench: Bench): Promise<PartResult> {
   const stage = await bench.getStage();
   const measured: Growth[] = [];

@@ -6,7 +6,7 @@ import { SHOTS, type ShotName, type Stage } from '../stage.ts';
 import { median } from '../statistics.ts';
 
 const CONNECTIONS = [1, 32, 256] as const;
-/** Where the aims are. */
+/** The number of connections that the aims apply to. */
 const MANY = 32;
 
 interface Slice extends Rate {
@@ -14,7 +14,7 @@ interface Slice extends Rate {
   readonly processorMs: number;
 }
 
-/** Of a kind of request at a number of connections, the medians of its slices. */
+/** The medians of the slices for one kind of request and one number of connections. */
 interface Figures {
   readonly name: ShotName;
   readonly connections: number;

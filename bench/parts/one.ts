@@ -6,8 +6,8 @@ import { SHOTS } from '../stage.ts';
 type Measured = ReadonlyMap<Timed, OneByOne>;
 
 /**
- * Latency at one connection: in loops of the same kind, and one of each in turn, when each comes to
- * a process that has slept and to caches that others have used, as a review does.
+ * Measures latency on one connection, in two ways: in loops of the same request, and alternating between the kinds. The
+ * second is closer to a real review, which finds the process idle and the CPU caches cold.
  */
 export async function measureOne(bench: Bench): Promise<PartResult> {
   const stage = await bench.getStage();

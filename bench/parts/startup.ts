@@ -8,10 +8,7 @@ import { Guard, type GuardOptions } from '../guard.ts';
 import { atMost, none, type PartResult } from '../result.ts';
 import { median } from '../statistics.ts';
 
-/**
- * Starts guards beside the one on stage, one after another, in turn with a Node that does nothing;
- * wherever the kernel puts them.
- */
+/** Measures start-up time, alternating with a Node process that does nothing. Neither is pinned to a processor. */
 export async function measureStartup(bench: Bench): Promise<PartResult> {
   const { starts } = bench.options.lengths;
   const { guardOptions } = await bench.getStage();

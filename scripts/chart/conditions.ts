@@ -1,4 +1,4 @@
-/** One way to install: the switches that are on, and what is at some place of the manifests then. */
+/** One way to install: the switches that are on, and what the manifests then contain at some place. */
 export interface Sample<Value> {
   readonly on: ReadonlySet<string>;
   readonly value: Value;
@@ -7,7 +7,9 @@ export interface Sample<Value> {
 /** When something is there: with one of these switches, or without any of them; null: always. */
 export type Condition = { readonly not: boolean; readonly anyOf: readonly string[] } | null;
 
-/** What tells those who have something from those who lack it. Throws where no such condition does. */
+/**
+ * Finds the condition that separates the samples that have something from those that lack it. Throws if there is none.
+ */
 export function findCondition(having: readonly Sample<unknown>[], lacking: readonly Sample<unknown>[]): Condition {
   if (lacking.length === 0) return null;
   for (const [one, other, not] of [

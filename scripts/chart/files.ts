@@ -14,7 +14,7 @@ import { componentValue, COMPONENT_VALUES, put, VALUES, type Schema } from './va
 export const CHART = 'deploy/chart';
 const TEMPLATES = `${CHART}/templates`;
 
-/** What is made of deploy/webhook and its components: paths in the repository, and what is to stand there. */
+/** Generates the chart from deploy/webhook and its components. Returns the content of each file by its path. */
 export async function generateFiles(root: string, kubectl: string): Promise<ReadonlyMap<string, string>> {
   const all = await renderSamples(root, kubectl);
   const switches = (await listComponents(root)).filter(hasSwitch);
@@ -34,7 +34,7 @@ export async function generateFiles(root: string, kubectl: string): Promise<Read
   ]);
 }
 
-/** The switch of a component, and what else there is to set of it. */
+/** Returns the values of the chart, including each component's switch and settings. */
 async function resolveChartValues(root: string, component: string): Promise<readonly ResolvedValue[]> {
   const own = componentValue(component, await readPurpose(root, component));
   const [group = ''] = own.name.split('.');
@@ -88,7 +88,7 @@ function renderValuesTable(values: readonly ResolvedValue[]): string {
   );
 }
 
-/** What Helm holds the values against; a misspelt one is refused. */
+/** Builds the schema that Helm validates values against, so that a misspelt value is rejected. */
 function buildSchema(values: readonly ResolvedValue[]): unknown {
   const root: Record<string, unknown> = {};
   for (const { name, description, schema } of values) {

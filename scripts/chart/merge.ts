@@ -9,7 +9,7 @@ export type Node =
   | { readonly kind: 'map' | 'list'; readonly parts: readonly Part[] };
 
 export interface Part {
-  /** The field, or what tells an element of a list from the others. */
+  /** The field's name, or the key that identifies a list element. */
   readonly key: string;
   readonly when: Condition;
   readonly node: Node;
@@ -46,7 +46,7 @@ function getFields(value: unknown): Fields | undefined {
   return new Map<string, unknown>(Object.entries(value));
 }
 
-/** Elements of lists are told apart by name, as Kubernetes does, or else by all that they have. */
+/** List elements are identified by name, as in Kubernetes, or else by their whole content. */
 function getElements(value: unknown): Fields | undefined {
   if (!Array.isArray(value)) return undefined;
   return new Map(value.map((element: unknown) => [getIdentity(element), element]));
@@ -66,7 +66,7 @@ function mergeParts(samples: readonly Sample<Fields>[]): readonly Part[] {
   });
 }
 
-/** All keys once; what only some have stands before what follows it there. */
+/** Returns each key once. A key that only some samples have goes before the key that follows it there. */
 function mergeOrders(orders: readonly (readonly string[])[]): readonly string[] {
   const all: string[] = [];
   for (const order of orders) {
@@ -79,7 +79,7 @@ function mergeOrders(orders: readonly (readonly string[])[]): readonly string[] 
   return all;
 }
 
-/** The first sample's value last, as what is there otherwise. */
+/** Puts the first sample's value last, as the default case. */
 function mergeCases(samples: readonly Sample<unknown>[]): readonly Part[] {
   const values = new Map(samples.map(({ value }) => [JSON.stringify(value), value]));
   const [usual, ...others] = [...values].map(([key, value]): Part => {

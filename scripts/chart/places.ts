@@ -4,8 +4,7 @@ import type { Objects } from './samples.ts';
 import type { Value } from './values.ts';
 
 /**
- * Where something stands: the kind of its object, the object's name, and the fields down to it. Elements of
- * lists are named by what tells them from the others.
+ * A place in the manifests: the object's kind, its name, and the path of fields. List elements are named by their key.
  */
 export type Place = readonly string[];
 
@@ -20,7 +19,7 @@ function matches(pattern: string, [kind = '', name = '', ...fields]: Place): boo
   return wanted.length === fields.length && wanted.every((field, index) => field === '*' || field === fields[index]);
 }
 
-/** The value that stands for what the manifests have at this place; elsewhere than there it may be something else. */
+/** Finds the chart value that replaces what the manifests have at this place. */
 export function findValueAt(values: readonly ResolvedValue[], place: Place, found: unknown) {
   return values.find(
     ({ at, ofWebhooks = [], fallback }) =>
@@ -61,7 +60,7 @@ function findBelow(from: unknown, [first, ...rest]: readonly string[]): readonly
 const PROTECTED = { 'etcd-guard.io/protect': 'enabled' };
 const EXPRESSION = { key: 'etcd-guard.io/protect', operator: 'In', values: ['enabled'] };
 
-/** A template for what says which namespaces are protected, whatever object it is in. */
+/** Returns the template for the selector of protected namespaces, in whichever object it appears. */
 export function buildSelectorTemplate(found: unknown): string | undefined {
   if (isDeepStrictEqual(found, { matchLabels: PROTECTED })) return 'toYaml .Values.namespaceSelector';
   if (isDeepStrictEqual(found, EXPRESSION)) return 'include "etcd-guard.protected" .';
@@ -78,7 +77,7 @@ const WORDS: readonly (readonly [RegExp, string])[] = [
   [/^\('etcd-guard\.io\/protect' in .*\)$/, '{{ include "etcd-guard.isSelected" . | quote }}'],
 ];
 
-/** A template in place of a text that a value changes. */
+/** Returns the template for a text that depends on a value. */
 export function buildWordTemplate(text: string): string | undefined {
   const found = WORDS.find(([pattern]) => pattern.test(text));
   return found && text.replace(...found);

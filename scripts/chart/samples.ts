@@ -91,7 +91,7 @@ export function parseObjects(text: string): Objects {
   return Object.fromEntries(all.map((one) => [`${one.kind}/${one.metadata.name}`, one]));
 }
 
-/** The first sentence of what a component says of itself. */
+/** Returns the first sentence of a component's description. */
 export async function readPurpose(root: string, component: string): Promise<string> {
   const file = join(root, 'deploy/webhook/components', component, 'kustomization.yaml');
   const text = await readFile(file, 'utf8');

@@ -13,7 +13,7 @@ import { getSwitchName } from './values.ts';
 
 type Lines = readonly string[];
 
-/** What an object is made for at all, besides the components that bring it. */
+/** Conditions for rendering an object, in addition to those of the components that add it. */
 const WANTED: Readonly<Record<string, string>> = {
   CustomResourceDefinition: '.Values.crds.enabled',
   // Otherwise it is that of the release, which Helm itself makes.
@@ -41,7 +41,7 @@ export function hasSwitch(component: string): boolean {
   return !(component in CHOSEN);
 }
 
-/** Values that are put among what stands at a place, after the kind of the object or its kind and name. */
+/** Values whose entries are merged into a place, by the object's kind or by its kind and name. */
 const AMONG: Readonly<Record<string, string>> = {
   'Deployment spec.template.metadata.labels': '.Values.podLabels',
   'Deployment spec.template.metadata.annotations': '.Values.podAnnotations',
@@ -99,7 +99,7 @@ export class TemplateWriter {
     return listValuesAddedTo(this.#values, place);
   }
 
-  /** A field that the manifests bring as well as a value: lists have the elements of both, in maps the value wins. */
+  /** Writes a field that both the manifests and a value set. Lists get the elements of both; in maps the value wins. */
   #writeTogether(
     { key, when, node }: Part,
     place: Place,
@@ -153,7 +153,7 @@ export class TemplateWriter {
     return [name, ...this.#writeInner(node, place, indent + 2)];
   }
 
-  /** That of a value, where what stands here is its default. */
+  /** Returns a value's template if the manifests have that value's default here. */
   #findTemplate(node: Node, place: Place): string | undefined {
     const found = toPlain(node);
     if (found === undefined) return undefined;
@@ -183,7 +183,7 @@ export class TemplateWriter {
       return found === undefined ? [] : this.#writeInner(found.node, [...place, field], 4);
     };
     const ofAll = `include "etcd-guard.annotations" (list . "${kind}")`;
-    // The authority of cert-manager is for every webhook configuration, whatever component it is of.
+    // cert-manager injects its CA into every webhook configuration, including those of components.
     const annotations = kind.endsWith('WebhookConfiguration') ? [] : writeOwn('annotations');
     return [
       ...this.#writeInner({ kind: 'map', parts: rest }, place, 2),
@@ -196,7 +196,7 @@ export class TemplateWriter {
     ];
   }
 
-  /** What only values bring, besides the fields that are there. */
+  /** Writes the fields that only values add. */
   #writeAdditions(place: Place, indent: number, there: readonly string[]): Lines {
     const pad = ' '.repeat(indent);
     const missing = this.#listAddedValues(place).filter(({ field }) => !there.includes(field));
@@ -236,7 +236,7 @@ function wrapInCondition(condition: string | null, pad: string, lines: Lines): L
   return [`${pad}{{- if ${condition} }}`, ...lines, `${pad}{{- end }}`];
 }
 
-/** An element's first field carries its dash, so that it must always be there. */
+/** The first field of an element carries the dash, so it must be one that is always present. */
 function nameFirst(parts: readonly Part[]): readonly Part[] {
   const first =
     parts.find(({ key }) => key === 'apiVersion' || key === 'name') ?? parts.find(({ when }) => when === null);
@@ -264,7 +264,7 @@ function formatScalar(value: unknown): string {
   return template ?? escapeBraces(stringify(value, { lineWidth: 0, singleQuote: true }).trimEnd());
 }
 
-/** What Helm would take for a template is kept as it is. */
+/** Escapes text that Helm would read as a template. */
 function escapeBraces(words: string): string {
   return words.replaceAll('{{', '{{ "{{" }}');
 }

@@ -12,9 +12,9 @@ export interface Schema {
   readonly propertyNames?: { readonly not: { readonly enum: readonly string[] } };
 }
 
-/** What people set of the chart. */
+/** A value of the chart. */
 export interface Value {
-  /** With dots between its parts. */
+  /** The dotted path. */
   readonly name: string;
   readonly description: string;
   readonly schema: Schema;
@@ -26,7 +26,7 @@ export interface Value {
   readonly template?: string;
   /** Where it is put if it is set; manifests have nothing there. */
   readonly into?: string;
-  /** Without `at`. */
+  /** The default, if there is no `at`. */
   readonly fallback?: unknown;
 }
 
@@ -37,7 +37,7 @@ const CHOICE = { type: ['boolean', 'null'] };
 const MAP = { type: 'object' };
 const OBJECTS = { type: 'array', items: MAP };
 const TEXTS = { type: 'object', additionalProperties: TEXT };
-/** By this one everything finds the guard's pods. */
+/** Selectors find etcd-guard's pods by this label. */
 const LABELS = { ...TEXTS, propertyNames: { not: { enum: ['app.kubernetes.io/name'] } } };
 
 const POD = 'Deployment spec.template.spec';
@@ -235,7 +235,7 @@ export const VALUES: readonly Value[] = [
   },
 ];
 
-/** What there is to set of components besides; each stands below the component's switch. */
+/** Further settings of components. Each is listed below its component's switch. */
 export const COMPONENT_VALUES: readonly Value[] = [
   {
     name: 'autoProtect.secrets',
@@ -272,7 +272,7 @@ export const COMPONENT_VALUES: readonly Value[] = [
   },
 ];
 
-/** What turns a component on. */
+/** Returns the name of the value that turns a component on. */
 export function getSwitchName(component: string): string {
   const name = component.replaceAll(/-(\w)/g, (_, letter: string) => letter.toUpperCase());
   return `${name}.enabled`;
@@ -284,7 +284,7 @@ export function componentValue(component: string, description: string): Value {
 
 const treeSchema = z.record(z.string(), z.unknown());
 
-/** Puts something at a name with dots into nested objects, which it makes as they are missed. */
+/** Sets a dotted path in nested objects, and creates the objects that are missing. */
 export function put(tree: Record<string, unknown>, name: string, value: unknown): void {
   const [first = '', ...rest] = name.split('.');
   if (rest.length === 0) {

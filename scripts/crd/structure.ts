@@ -9,7 +9,7 @@ const schema = z.record(z.string(), z.unknown());
 
 const PROPERTIES = ['spec', 'versions', 0, 'schema', 'openAPIV3Schema', 'properties'];
 
-/** What both can say; the rest of a CRD is for people, or for the API server alone. */
+/** The keywords that JSON Schema and CRDs share. The rest of a CRD is documentation, or only for the API server. */
 const KEYWORDS = [
   'type',
   'enum',
@@ -30,7 +30,7 @@ const KEYWORDS = [
 export interface Checked {
   readonly spec: z.ZodType;
   readonly status: z.ZodType;
-  /** Of `kubectl get`, by fields of the status. */
+  /** The columns of `kubectl get`, by status field. */
   readonly columns?: readonly Readonly<Record<'title' | 'field' | 'description', string>>[];
 }
 
@@ -52,7 +52,7 @@ export function withStructure(crd: string, { columns = [], ...checked }: Checked
 
 const COLUMNS = ['spec', 'versions', 0, 'additionalPrinterColumns'];
 
-/** A new one comes last: scripts count on where the others have always stood. */
+/** New columns go last, because scripts rely on the position of the others. */
 function putColumn(document: Document, column: Schema): void {
   const all = z.array(schema).parse(toPlain(document, COLUMNS) ?? []);
   if (all.length === 0) document.setIn(COLUMNS, document.createNode([]));
@@ -107,18 +107,18 @@ function adapt(document: Document, at: Path, wanted: Schema): void {
   }
 }
 
-/** undefined takes it away. */
+/** Setting undefined removes the field. */
 function put(document: Document, at: Path, value: unknown): void {
   if (value === undefined) document.deleteIn(at);
   else document.setIn(at, value);
 }
 
-/** Empty where it has none. */
+/** Returns an empty object if the keyword is missing. */
 function getParts(one: Schema, keyword: string): Schema {
   return schema.safeParse(one[keyword]).data ?? {};
 }
 
-/** Made anew where it is missing. */
+/** Creates the node if it is missing. */
 function getNodeAt(document: Document, at: Path): Schema {
   const node = toPlain(document, at);
   if (node !== undefined) return schema.parse(node);
@@ -126,7 +126,7 @@ function getNodeAt(document: Document, at: Path): Schema {
   return {};
 }
 
-/** What both can say, said in one way. */
+/** Returns the shared keywords in a normal form. */
 function toComparable(one: Schema): Schema {
   const { pattern, required, maximum, ...rest } = one;
   if (rest['format'] === 'date-time') return { type: rest['type'] };

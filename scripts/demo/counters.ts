@@ -4,7 +4,7 @@ import { printChapter, check, printOutput, printRemark, request } from './narrat
 import type { Shell } from './shell.ts';
 import type { Refusals } from './story.ts';
 
-/** `delete/LeaderProtected` to its number. */
+/** Counts by labels, such as `delete/LeaderProtected`. */
 type Counts = ReadonlyMap<string, number>;
 
 interface Question {
@@ -52,7 +52,7 @@ async function showMetrics(guard: Guard, { metric }: Question): Promise<void> {
   }
 }
 
-/** As soon as its last scrape is as recent as what is expected. */
+/** Waits until the last scrape includes the expected counts. */
 async function ask(
   prometheus: Prometheus,
   shell: Shell,

@@ -26,7 +26,7 @@ export class Front {
     return front;
   }
 
-  /** The API server would go on using the connection that it has: now it has to make another. */
+  /** Closes open connections, since the API server would otherwise keep using the one it has. */
   turnTo(target: number): void {
     this.#turn = target;
     for (const socket of this.#open) socket.destroy();

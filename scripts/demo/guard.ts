@@ -11,7 +11,7 @@ export const PROGRAM = fileURLToPath(new URL('../../dist/main.js', import.meta.u
 
 const CA_FILE = 'guard-ca.crt';
 
-/** Its last DELETE of a pod that goes is a review, too. */
+/** The kubelet's final DELETE of a terminating pod is reviewed, too. */
 const KUBELET = /^system:node:/;
 
 const listeningSchema = z.object({ https: z.string(), http: z.string() });
@@ -45,11 +45,11 @@ interface Replica {
   readonly http: string;
 }
 
-/** `etcd-guard serve`, one replica or several, with a certificate that an authority of the demo signed. */
+/** One or more replicas of `etcd-guard serve`, with a certificate signed by the demo's CA. */
 export class Guard {
-  /** https://127.0.0.1:PORT; of several replicas, what passes connections on to them. */
+  /** https://127.0.0.1:PORT. With several replicas, this is the address of the load balancer. */
   readonly url: string;
-  /** PEM of the authority to trust. */
+  /** The CA to trust, in PEM. */
   readonly ca: string;
   readonly #replicas: readonly Replica[];
   readonly #front: Front | null;
@@ -107,12 +107,12 @@ export class Guard {
     });
   }
 
-  /** The next review is another replica's than the named one's. */
+  /** Sends the next review to a replica other than this one. */
   askAnother(than: string): void {
     this.#front?.turnTo(this.#replicas.findIndex(({ process }) => process.name !== than));
   }
 
-  /** SIGTERM, and checks that every replica took that well. */
+  /** Sends SIGTERM, and checks that every replica exits cleanly. */
   async stop(): Promise<void> {
     const exits = await Promise.all(this.#replicas.map(({ process }) => process.stop()));
     await this.#front?.close();
@@ -151,7 +151,7 @@ function hasDecided(log: string, pod: string, sinceMs: number): boolean {
   });
 }
 
-/** undefined for a line that has not come to its end yet. */
+/** Returns undefined for an incomplete line. */
 function parseJson(line: string): unknown {
   try {
     return JSON.parse(line);

@@ -15,7 +15,7 @@ const WITHOUT_CEL = 'overlays/webhook/legacy/crd-without-cel.yaml';
 const POLICY = 'webhook/components/deletion-protection/policy.yaml';
 const CRD = 'etcdguards.etcd-guard.io';
 
-/** Whom the shipped ClusterRoleBinding names. */
+/** The user in the shipped ClusterRoleBinding. */
 const GUARD_USER = 'system:serviceaccount:etcd-guard:etcd-guard';
 
 /** `1.31.2` */
@@ -25,10 +25,7 @@ export async function readVersion({ admin }: KubeApiserver): Promise<string> {
   return gitVersion.replaceAll(/^v|-.*$/g, '');
 }
 
-/**
- * Makes the custom resource, the admission policy and the rights that ship with the guard; the
- * kubeconfig that it returns gives those rights and no others.
- */
+/** Installs the CRD, the admission policy and the shipped RBAC. Returns a kubeconfig with exactly those permissions. */
 export async function install(api: KubeApiserver, directory: string): Promise<string> {
   const patch = {
     path: basename(WITHOUT_CEL),

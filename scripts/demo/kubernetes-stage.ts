@@ -40,7 +40,7 @@ export class KubernetesStage implements Stage {
   readonly guard: Guard;
   readonly #parts: Parts;
   readonly #kubelets: readonly Kubelet[];
-  /** Which of both were in the ledger. */
+  /** Which of the two pods were in the ledger. */
   #reserved: readonly string[] = [];
 
   private constructor(parts: Parts, guard: Guard, kubelets: readonly Kubelet[]) {
@@ -210,7 +210,7 @@ export class KubernetesStage implements Stage {
     ];
   }
 
-  /** What goes comes back after ten seconds: a StatefulSet without its controller. */
+  /** Recreates deleted pods after ten seconds, in place of the StatefulSet controller. */
   async keepRunning(signal: AbortSignal): Promise<void> {
     const { api, etcd, shell } = this.#parts;
     const goneAt = new Map<string, number>();
@@ -247,7 +247,7 @@ export class KubernetesStage implements Stage {
       changed: onGuardChanged,
       deleted: onGuardChanged,
     };
-    // Should it end early, what it has not heard is missed below.
+    // If the watch ends early, the check below fails for the missing entries.
     const watch = this.#parts.api.admin.watch(GUARDS, handlers, ended.signal).catch(() => undefined);
     await Promise.race([watching, watch]);
     const result = await what();
@@ -261,7 +261,7 @@ export class KubernetesStage implements Stage {
     return this.#toAttempt(pod, await trying(), sinceMs);
   }
 
-  /** Replicas take turns, so that none answers what it was itself that allowed. */
+  /** Replicas take turns, so that a request never goes to the replica that allowed the previous one. */
   async #toAttempt(pod: string, { exitCode, text }: CommandOutcome, sinceMs: number): Promise<Attempt> {
     const by = await this.guard.findAnsweringReplica(pod, sinceMs);
     this.guard.askAnother(by);
@@ -299,10 +299,10 @@ function getNode(pod: string): string {
   return pod.replace(/^etcd/, 'node');
 }
 
-/** Nothing is said of ports: each pod names its own. */
+/** The manifest has no ports: each pod declares its own. */
 function guardManifest({ members }: EtcdCluster): string {
   const hosts = new Set(members.map(({ host }) => host));
-  // Where loopback has but one address, a pod's own can't tell it from another.
+  // If loopback has only one address, pods can't be told apart by their IPs.
   const shared = hosts.size < members.length;
   const addresses = Object.fromEntries(members.map(({ name, address }) => [name, address]));
   return stringify({

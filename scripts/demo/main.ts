@@ -80,7 +80,7 @@ async function setUp(kubernetes: boolean, signal: AbortSignal): Promise<DemoPart
   return { ...parts, kubeconfig: api?.kubeconfig ?? null, prometheus, stage };
 }
 
-/** One loopback address a member, as pods have; nothing where there is but one, as on macOS. */
+/** Returns a loopback address for each member, as pods have. Returns none if there is only one, as on macOS. */
 async function chooseAddresses(): Promise<EtcdClusterOptions> {
   const hosts = ['127.0.0.11', '127.0.0.12', '127.0.0.13'];
   try {
@@ -91,7 +91,7 @@ async function chooseAddresses(): Promise<EtcdClusterOptions> {
   }
 }
 
-/** A directory with all programs that are shown, so that they can be called as they are shown. */
+/** Creates a directory with all programs that the demo shows, so that the commands work as printed. */
 async function writeCommands(directory: string, api: KubeApiserver | null): Promise<string> {
   const bin = join(directory, 'bin');
   const writeScript = (name: string, command: string): Promise<void> =>
@@ -100,11 +100,11 @@ async function writeCommands(directory: string, api: KubeApiserver | null): Prom
   await writeScript('etcd-guard', `'${process.execPath}' '${PROGRAM}'`);
   if (api !== null) {
     const kubectl = requireBinary('kubectl', api.binaries);
-    // It keeps what it has heard of the server below HOME; flags are not for plugins.
+    // kubectl keeps its discovery cache below HOME, and plugins take no kubectl flags.
     await writeScript('kubectl', `env HOME='${directory}' '${kubectl}'`);
     await writeScript('kubectl-etcd_guard', `'${process.execPath}' '${PROGRAM}'`);
   }
-  // Refusals tell to use it, and it may be in the PATH of this process alone.
+  // Refusals recommend this program, and it may be only in this process's PATH.
   await writeScript('etcdctl', `'${requireBinary('etcdctl')}'`);
   return bin;
 }
@@ -176,9 +176,9 @@ async function takeDown({ stage, etcd, prometheus }: DemoParts): Promise<void> {
   await Promise.all([stage.stop(), etcd.stop(), prometheus?.stop()]);
 }
 
-/** Signals that ask for the end, and a reader of the output who has had enough. */
+/** Ends the demo on a signal, or when the reader of its output closes the pipe. */
 class Interruption {
-  /** What the end by a signal is to mean; 128 and the signal's number otherwise, as in shells. */
+  /** The exit code after a signal. By default it is 128 plus the signal's number, as in shells. */
   exitCode: number | undefined;
   /** The exit code to end with. */
   readonly ended: Promise<number>;

@@ -1,9 +1,9 @@
 import { styleText } from 'node:util';
 
-/** Something did not come out as the demo announced it. */
+/** The result differs from what the demo announced. */
 export class UnexpectedOutcome extends Error {}
 
-/** Checks what is about to be said. */
+/** Throws unless the claim that the demo is about to print is true. */
 export function check(holds: boolean, otherwise: string): asserts holds {
   if (!holds) throw new UnexpectedOutcome(otherwise);
 }
@@ -11,33 +11,33 @@ export function check(holds: boolean, otherwise: string): asserts holds {
 let chapters = 0;
 let silent = false;
 
-/** The story may go on for a moment while everything is being cleared away. */
+/** Suppresses output: the story may go on for a moment during cleanup. */
 export function silence(): void {
   silent = true;
 }
 
-/** The next chapter: what it is going to show. */
+/** Prints the heading of the next chapter. */
 export function printChapter(title: string): void {
   chapters += 1;
   write(`\n${style('bold', `${chapters}. ${title}`)}\n`);
 }
 
-/** What is being done, in the words in which it is done. */
+/** Prints a command as a user would type it. */
 export function printCommand(text: string): void {
   write(`${style('cyan', `$ ${text}`)}\n`);
 }
 
-/** What is being sent, where no program does it. */
+/** Prints a request that the demo sends itself. */
 export function request(text: string): void {
   write(`${style('cyan', `> ${text}`)}\n`);
 }
 
-/** What a program said, as it said it. */
+/** Prints a program's output unchanged. */
 export function printOutput(line: string): void {
   write(`${line}\n`);
 }
 
-/** What was found when the outcome was checked; like a comment in a shell. */
+/** Prints the result of a check, as a shell comment. */
 export function printRemark(text: string): void {
   write(`${style('green', `# ${text}`)}\n`);
 }

@@ -18,8 +18,8 @@ const USER = { username: 'kubernetes-admin', groups: ['system:masters', 'system:
 const GRACE_SECONDS = 30;
 const GUARDS_FILE = 'guards.yaml';
 /**
- * The guard looks at members that it let go once a second, and has to see this one silent to
- * know it again when it is back. No real pod is replaced faster than that.
+ * etcd-guard polls reserved members once a second, and must see this one down to notice when it is back. No real pod is
+ * replaced faster than that.
  */
 const AWAY_MS = 2_500;
 
@@ -45,7 +45,7 @@ interface Parts {
   readonly directory: string;
 }
 
-/** Posts to a guard that reads its guards from a file what an API server would, and does to members what the kubelet would. */
+/** Plays the API server and the kubelet for an etcd-guard that reads its EtcdGuards from a file. */
 export class ReviewsStage implements Stage {
   readonly guard: Guard;
   readonly #parts: Parts;
@@ -93,7 +93,7 @@ export class ReviewsStage implements Stage {
   /** It is in the guard's memory. */
   async showReservation(): Promise<void> {}
 
-  /** There is nowhere to write them to but the log. */
+  /** Without an API server, Events only go to the log. */
   async showEvents(): Promise<void> {}
 
   async showDeletionProtection(): Promise<void> {
@@ -146,7 +146,7 @@ export class ReviewsStage implements Stage {
       const review = deletion(this.#manifest(name), true);
       await writeFile(join(this.#parts.directory, `delete-${name}.json`), JSON.stringify(review));
     }
-    // Nobody is taken away here, so nobody has to come back.
+    // No member was stopped, so none has to be restarted.
     if (!signal.aborted) await once(signal, 'abort');
   }
 
@@ -162,7 +162,7 @@ export class ReviewsStage implements Stage {
     return etcdPod(this.#parts.etcd.member(pod), { nodeName: `node-of-${pod}` });
   }
 
-  /** Waits until it holds no reservation any more: who was allowed to go has come back. */
+  /** Waits until etcd-guard holds no reservation, which means that the deleted member is back. */
   async #waitForNoReservations(): Promise<void> {
     await until('etcd-guard holds no reservation', async () => {
       const reservations = await this.guard.readMetric('etcdguard_reservations');

@@ -1,9 +1,9 @@
 import type { Guard } from './guard.ts';
 
-/** What an attempt to take a pod away came to. */
+/** The result of an attempt to delete or evict a pod. */
 export interface Attempt {
   readonly allowed: boolean;
-  /** What the caller got to read. */
+  /** The text that the caller received. */
   readonly text: string;
   /** How the caller sees the outcome: `exit code 1`. */
   readonly outcome: string;
@@ -12,13 +12,13 @@ export interface Attempt {
 /** Terminating pods are `going`. */
 export type Presence = 'there' | 'going' | 'gone';
 
-/** What the guard counts of members that vote. */
+/** etcd-guard's counts of the voting members. */
 export interface Health {
   readonly voters: number;
   readonly healthy: number;
 }
 
-/** Who was what when the suggestions were made: it changes as they are tried. */
+/** The pods' roles when the suggestions were made. Trying the suggestions changes them. */
 export interface Pods {
   readonly leader: string;
   readonly followers: readonly [string, string];
@@ -33,31 +33,31 @@ export interface Suggestion {
 /** Where the demo plays: with an API server, or with the reviews that one would send. */
 export interface Stage {
   readonly guard: Guard;
-  /** Shows what makes pods guarded, until it does. */
+  /** Shows how pods get protected, and waits until they are. */
   protect(): Promise<void>;
-  /** Shows the cluster as the guard sees it, which has to be like this. */
+  /** Shows the cluster as etcd-guard sees it, and checks that it matches. */
   showCluster(leader: string, health: Health): Promise<void>;
   /** As `kubectl delete pod` does it; ends once an allowed one is gone. */
   deletePod(pod: string): Promise<Attempt>;
   /** The same for two pods at the same moment. */
   deleteBoth(pods: readonly [string, string]): Promise<readonly [Attempt, Attempt]>;
-  /** Of two at the same moment: shows how every replica knew that this one was going, where that can be seen. */
+  /** After two concurrent deletions, shows the reservation by which every replica knew of the allowed one. */
   showReservation(pod: string): Promise<void>;
   /** As `kubectl drain` does it, for the node of this pod; ends once an allowed one is gone. */
   drain(pod: string): Promise<Attempt>;
   /** A delete as a dry run, which is not shown. */
   dryRun(pod: string): Promise<Attempt>;
   getPresence(pod: string): Promise<Presence>;
-  /** Shows what others find of it afterwards, these reasons among them, if they do. */
+  /** Shows the Events, if this stage has any, and checks that these reasons are among them. */
   showEvents(reasons: readonly string[]): Promise<void>;
   /** Stops etcd, shows that its data can't be deleted, and starts it again. */
   showDeletionProtection(): Promise<void>;
-  /** Brings a pod back that went, and its member with it, until all members are healthy. */
+  /** Recreates a deleted pod, and waits until all members are healthy. */
   bringBack(pod: string): Promise<void>;
-  /** To try afterwards; each works at any time, after any other. */
+  /** Returns commands to try afterwards. They work in any order. */
   listSuggestions(pods: Pods): readonly Suggestion[];
-  /** Until the signal: pods that go come back after a while. */
+  /** Recreates deleted pods after a while, until the signal aborts. */
   keepRunning(signal: AbortSignal): Promise<void>;
-  /** The stage, and the guard with it. */
+  /** Stops the stage and etcd-guard. */
   stop(): Promise<void>;
 }

@@ -66,7 +66,7 @@ async function showOneFollowerAtATime(scene: Scene): Promise<void> {
   await restorePod(scene, first);
 }
 
-/** Why the other one was refused. */
+/** Returns the reason why the second deletion was refused. */
 async function showConcurrentDeletions(scene: Scene): Promise<'QuorumAtRisk' | 'Unverifiable'> {
   const { stage } = scene;
   const pods = await getTwoFollowers(scene);
@@ -79,7 +79,7 @@ async function showConcurrentDeletions(scene: Scene): Promise<'QuorumAtRisk' | '
   const [one, other] = first.allowed ? outcomes : ([outcomes[1], outcomes[0]] as const);
   check(!other.attempt.allowed, 'both were allowed to go');
   await expectDeleted(scene, one.pod, one.attempt);
-  // The one that went may have done so while it was asked for a proof that the quorum stays.
+  // The allowed member may have stopped while it was being asked to prove the quorum.
   const unproven = ` can spare ${other.pod}: `;
   expectRefused(other.attempt, buildQuorumMessage(other.pod), unproven);
   await expectToStay(scene, other.pod);
@@ -138,7 +138,7 @@ interface Tried {
   readonly attempt: Attempt;
 }
 
-/** The one that is refused as leader; or one that is allowed to go, which none may be. */
+/** Returns the pod that is refused as the leader, or one that was allowed, which must not happen. */
 async function tryDeletingLeader(pods: readonly string[], stage: Stage): Promise<Tried | undefined> {
   const tried = await Promise.all(pods.map(async (pod) => ({ pod, attempt: await stage.dryRun(pod) })));
   return (
@@ -162,7 +162,7 @@ function buildQuorumMessage(pod: string): string {
   return `Without ${pod}, etcd cluster default/etcd `;
 }
 
-/** With one of these sentences. */
+/** Checks that the attempt was refused with one of these sentences. */
 function expectRefused({ allowed, text }: Attempt, ...sentences: readonly string[]): void {
   const expected = sentences.map((sentence) => `"${sentence.trim()} ..."`).join(' or ');
   check(!allowed, `this was allowed instead of refused with ${expected}`);

@@ -9,10 +9,10 @@ interface Panel {
   readonly description: string;
   readonly kind: 'stat' | 'timeseries' | 'table';
   readonly unit: string;
-  /** Of 24. */
+  /** In grid columns, out of 24. */
   readonly width: number;
   readonly queries: readonly Query[];
-  /** Value from which on it is green, red below; none: no colours. */
+  /** The panel is green from this value on and red below it. Without it, the panel has no colours. */
   readonly goodFrom?: number;
 }
 

@@ -10,7 +10,7 @@ const MONITORING = 'deploy/webhook/components/monitoring';
 /** The source of both forms of the alerts. */
 export const RULES = `${MONITORING}/etcd-guard.rules.yml`;
 
-/** What is made of the code and of the alerts: paths in the repository, and what is to stand there. */
+/** Generates files from the metrics and the alerts. Returns the content of each file by its path. */
 export async function generateFiles(root: string): Promise<ReadonlyMap<string, string>> {
   const alerts = await readAlerts(join(root, RULES));
   const docs = await readFile(join(root, 'docs/metrics.md'), 'utf8');

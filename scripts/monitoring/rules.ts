@@ -11,7 +11,7 @@ const alertSchema = z.strictObject({
     summary: z.string(),
     description: z.string(),
     runbook: z.string().optional(),
-    /** Instead of the path, where somebody has made a link of it. */
+    /** Replaces the path with a link. */
     runbook_url: z.string().optional(),
   }),
 });

@@ -3,7 +3,7 @@ import { loadHooks } from '../../src/cli/hooks.ts';
 import { METRICS, type MetricDescription } from '../../src/telemetry/metric-definitions.ts';
 import type { Alert } from './rules.ts';
 
-/** The text with what stands between the marks of this name replaced; throws if they are not there. */
+/** Replaces the text between the markers of this name. Throws if they are missing. */
 export function replaceBetween(text: string, name: string, content: string): string {
   const [begin, end] = [`<!-- begin ${name} -->`, `<!-- end ${name} -->`];
   const [from, to] = [text.indexOf(begin), text.indexOf(end)];

@@ -140,8 +140,8 @@ export interface TargetFacts {
   /** Why the pod's member can't be running, or null if it might be running. */
   readonly downCause: DownCause | null;
   /**
-   * Set if neither the pod nor its node is Ready, as when the node is unreachable. Unlike with a `downCause`, the member
-   * might be running.
+   * Set if neither the pod nor its node is Ready, as when the node is unreachable. Unlike with a `downCause`, the
+   * member might be running.
    */
   readonly onLostNode?: true;
   /** Set if the Node was needed for these two facts, and its read failed. Used only in messages. */

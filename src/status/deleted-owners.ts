@@ -12,8 +12,8 @@ import type { OwnerReference } from '../objects/metadata.ts';
 type Snapshot = Pick<ClusterSnapshot, 'object' | 'guard' | 'api' | 'livePods'>;
 
 /**
- * Returns the DataKept=False condition if the owners of recorded claims are deleted. Returns null otherwise, and while a
- * claim is terminating, which is worse and has other advice. Rejects with an ApiError.
+ * Returns the DataKept=False condition if the owners of recorded claims are deleted. Returns null otherwise, and while
+ * a claim is terminating, which is worse and has other advice. Rejects with an ApiError.
  */
 export async function readDeletedOwnerCondition(snapshot: Snapshot): Promise<ConditionState | null> {
   const { object, guard, api } = snapshot;

@@ -52,8 +52,8 @@ function findNextUpdate(set: StatefulSet, replicas: readonly (LivePod | undefine
   if (type === 'OnDelete') return null;
   const updatable = replicas.slice(0, Math.max(0, count - (rollingUpdate?.partition ?? 0)));
   const needsUpdate = (pod: LivePod | undefined): pod is LivePod => pod?.terminating === false && isOutdated(pod, set);
-  // From Kubernetes 1.37 on, the controller replaces unready pods first, and then waits for them. An earlier one may go on
-  // with a higher ordinal, but it retries at once when the replaced pod gets Ready.
+  // From Kubernetes 1.37 on, the controller replaces unready pods first, and then waits for them. An earlier one may go
+  // on with a higher ordinal, but it retries at once when the replaced pod gets Ready.
   if (updatable.some((pod) => pod !== undefined && !isReady(pod) && !isOutdated(pod, set))) return null;
   const next = updatable.find((pod) => needsUpdate(pod) || !isReady(pod));
   return needsUpdate(next) ? next : null;

@@ -80,7 +80,9 @@ export class ProtectedNamespaces {
     if (this.#isConfigurationMissing) await this.#pollScope();
   }
 
-  /** Returns the protection of these pods in the namespace `name`. Reports no gap until the initial reads have finished. */
+  /**
+   * Returns the protection of these pods in the namespace `name`. Reports no gap until the initial reads have finished.
+   */
   findProtection(name: string, pods: readonly PodSnapshot[]): Protection {
     if (this.#scope === null || !this.#namespaces.hasSynced) return { protectionGap: null };
     const namespace = this.#namespaces.get({ name }) ?? { name, labels: {} };

@@ -9,7 +9,7 @@ import { Metrics } from '../../src/telemetry/metrics.ts';
 import { openTraces } from '../../src/serve/traces.ts';
 import { createValidationWebhook } from '../../src/webhook/admission/validation-webhook.ts';
 
-/** The warnings for who writes this object, with one add-on and these arguments of `serve`. */
+/** Returns the warnings for a write of this object, with one add-on and these arguments of `serve`. */
 export async function getAdvice(
   object: unknown,
   serve: (context: AddOnContext) => RunningAddOn,

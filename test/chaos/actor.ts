@@ -4,9 +4,9 @@ import type { Dice } from './dice.ts';
 import { now, type History } from './history.ts';
 import { NAMESPACE, type Pods } from './pods.ts';
 
-/** Ways to have a pod taken away. */
+/** The ways to delete or evict a pod. */
 type PodAction = 'delete' | 'force' | 'dry-run' | 'evict' | 'evict-dry-run' | 'collection';
-/** Or its data: the DELETE of its claim. */
+/** An action on a pod, or the DELETE of its PVC. */
 export type Action = PodAction | 'claim';
 
 const DEEDS: Readonly<Record<PodAction, number>> = {
@@ -28,7 +28,7 @@ export interface ActorContext {
   readonly dice: Dice;
   /** The member that leads, as far as anybody knows. */
   readonly leader: () => string | null;
-  /** Nobody deletes anything for now. */
+  /** True while actors must not delete anything. */
   readonly shouldHold: () => boolean;
 }
 
@@ -57,7 +57,7 @@ export class Actor {
     }
   }
 
-  /** The HTTP code of what came of it; 0 if nothing came. */
+  /** Returns the HTTP status of the response, or 0 if there was none. */
   async do(deed: Action, pod: string): Promise<number> {
     const { name, history } = this.#context;
     const from = now();

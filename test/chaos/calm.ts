@@ -3,7 +3,7 @@ import type { Actor } from './actor.ts';
 import { now, type History } from './history.ts';
 import type { World } from './world.ts';
 
-/** To become whole again once everything is healed. */
+/** How long the cluster may take to recover after all faults have ended. */
 const WHOLE_MS = 90_000;
 /** A reservation that nobody used may stand for two minutes. */
 const WITHIN_MS = 150_000;
@@ -18,8 +18,8 @@ export interface Calm {
 }
 
 /**
- * With everything healed and nobody else asking: waits until the cluster is whole, has each follower
- * deleted in turn, and sees the leader refused all the while.
+ * Runs with no faults and no actors: waits until the cluster is healthy, deletes each follower in turn, and checks that
+ * the leader is refused throughout.
  */
 export async function runCalmPhase(calm: Calm): Promise<void> {
   const { world, history, round, over } = calm;
@@ -54,7 +54,7 @@ export async function runCalmPhase(calm: Calm): Promise<void> {
   });
 }
 
-/** As the runbook of a Terminating claim has it: one after the other, the leader last. */
+/** Replaces members as the runbook for a Terminating PVC says: one at a time, the leader last. */
 async function replaceLosing(calm: Calm): Promise<void> {
   const { world } = calm;
   for (;;) {
@@ -73,13 +73,13 @@ function describeWithCause(error: unknown): string {
   return error.cause === undefined ? error.message : `${error.message}: ${describeWithCause(error.cause)}`;
 }
 
-/** How often it was refused. */
+/** Returns how often the leader's deletion was refused. */
 async function tryLeader({ world, actor }: Calm): Promise<number> {
   const leader = world.getLeader();
   return leader !== null && (await actor.do('delete', leader)) === 403 ? 1 : 0;
 }
 
-/** The first that is let go, once it is back. */
+/** Deletes the first pod that is allowed, and returns its name once it is back. */
 async function deleteOneOf(names: readonly string[], calm: Calm): Promise<string | null> {
   const { actor, world, over } = calm;
   for (const name of names) {

@@ -215,7 +215,7 @@ describe('the quorum check', () => {
     ['without a leader', (t) => belief('etcd-2', null, t), (t) => belief('etcd-2', 'etcd-0', t)],
   ])('reports a deletion if another member was %s during the whole review', (how, fail, mend) => {
     expect(listBrokenPromises(fail(LATER - 1_000), review('etcd-1', LATER))).toEqual(['quorum']);
-    // What fails later than the review begins no guard can foresee.
+    // etcd-guard can't foresee a failure that happens after the review has begun.
     expect(listBrokenPromises(fail(LATER - 50), review('etcd-1', LATER))).toEqual([]);
     const started = how === 'dead' ? [process('etcd-2', 'started', LATER - 700)] : [];
     const mended = [fail(LATER - 1_000), ...started, mend(LATER - 500)];
@@ -227,7 +227,7 @@ describe('the quorum check', () => {
     const down = { reason: 'KnownDown' };
     expect(listBrokenPromises(dead, review('etcd-1', LATER, down))).toEqual([]);
     expect(listBrokenPromises(review('etcd-1', LATER, down))).toEqual(['quorum']);
-    // The second time it is allowed under the entry of the first, and given its reason.
+    // The second request is allowed under the first one's entry, and gets its reason.
     const back = [process('etcd-1', 'started', LATER + 100), belief('etcd-1', 'etcd-0', LATER + 200)];
     const again = review('etcd-1', LATER + 1_000, down);
     expect(listBrokenPromises(dead, review('etcd-1', LATER, down), ...back, again)).toEqual([]);

@@ -20,7 +20,7 @@ export interface Violation {
   readonly what: string;
 }
 
-/** What a history comes to. */
+/** The result of checking a history. */
 export interface Findings {
   readonly violations: readonly Violation[];
   /**
@@ -32,15 +32,15 @@ export interface Findings {
   readonly unansweredByFault: number;
 }
 
-/** Between what a member knew and its line about it, in a log that counts milliseconds. */
+/** The delay between a member's change of state and its log line, whose timestamps are in milliseconds. */
 const MARGIN_MS = 50;
-/** An API request lives no longer: what was allowed has been done by then or never will be. */
+/** The longest life of an API request. An allowed deletion has happened by then or never will. */
 const REQUEST_MS = 60_000;
-/** On a busy machine a guard takes a member for silent after this time, however well it is. */
+/** On a busy machine, etcd-guard treats a member as silent after this time even if it is healthy. */
 const SILENT_MS = 2_000;
 /** How long an entry lives. */
 const AGAIN_MS = 120_000;
-/** Nobody goes because of these: the pod goes already, or it has no vote. */
+/** These reasons remove no voter: the pod is already terminating, or its member has no vote. */
 const HARMLESS: ReadonlySet<string> = new Set([
   'AlreadyGoing',
   'NotGuarded',
@@ -50,10 +50,10 @@ const HARMLESS: ReadonlySet<string> = new Set([
   'BreakGlass',
   'ExemptCaller',
 ]);
-/** Of a dead member: that it is dead is what is checked. */
+/** Reasons for allowing a dead member. The check is that it really was dead. */
 const DEAD: ReadonlySet<string> = new Set(['KnownDown', 'NotRunningHere']);
 
-/** Judges what was recorded; with `finished`, also what only the end shows. */
+/** Checks the history. With `finished`, also runs the checks that need a complete run. */
 export function check(events: readonly Event[], finished: boolean): Findings {
   return new Check(events).run(finished);
 }
@@ -62,7 +62,7 @@ interface Permit {
   readonly pod: string;
   readonly uid: string;
   readonly t: number;
-  /** When its request was over, at the latest, and whether it was refused after all. */
+  /** The latest time at which its request ended, and whether the request was refused after all. */
   readonly endsAt: number;
   readonly refused: boolean;
   /** An eviction takes whichever pod has the name when it is carried out. */
@@ -75,7 +75,7 @@ class Check {
   readonly #violations: Violation[] = [];
   readonly #requests: readonly EventOf<'request'>[];
   readonly #podEvents: readonly EventOf<'pod'>[];
-  /** Of pods and claims, by their uids. */
+  /** The life cycles of pods and PVCs, by uid. */
   readonly #lives = new Map<string, (EventOf<'pod'> | EventOf<'claim'>)[]>();
   readonly #lostClaims: readonly Permit[];
   #permits: readonly Permit[] = [];
@@ -119,13 +119,13 @@ class Check {
     this.#checkTime(review);
     if (review.outcome !== 'allow' || review.dryRun) return;
     if (review.operation === 'claim') {
-      // All of them are a member's.
+      // Every pod belongs to a member.
       if (!HARMLESS.has(review.reason) || review.reason === 'NotGuarded') this.#checkClaim(review);
       return;
     }
     if (HARMLESS.has(review.reason)) return;
     this.#checkLeader(review);
-    // Who is allowed again under an entry is given the reason of the first time.
+    // A pod that is allowed again under an entry gets the reason of the first time.
     const again = this.#permits.some(({ uid, t }) => uid === review.uid && review.t - t < AGAIN_MS);
     if (DEAD.has(review.reason) && !(again && this.#wasHealthy(review))) this.#checkDead(review);
     else this.#checkQuorum(review);
@@ -136,7 +136,7 @@ class Check {
     const { from, t, replica, outcome, timeoutMs } = review;
     const tookMs = t - from;
     const inTime = (outcome === 'allow' || outcome === 'deny') && tookMs <= timeoutMs;
-    // Who hangs up early has not waited for the answer.
+    // If the API server hung up early, the answer was not late.
     if (inTime || (outcome === 'abandoned' && tookMs < timeoutMs)) return;
     if (!this.#timeline.wasReplicaHealthy(replica, from, t)) {
       this.#unansweredByFault += 1;
@@ -166,7 +166,7 @@ class Check {
     this.#addViolation('quorum', review, `${describe(review)}: but its member was well all the time`);
   }
 
-  /** A member that is well leaves the member list first. */
+  /** A healthy member must leave the member list before its PVC is deleted. */
   #checkClaim(review: Review): void {
     if (review.t - review.from < SILENT_MS && this.#wasHealthy(review)) {
       this.#addViolation('claims', review, `${describe(review)}: but its member was well all the time`);
@@ -176,7 +176,7 @@ class Check {
     this.#permits = [...this.#permits, this.#toPermit(review)];
   }
 
-  /** By every set of voters that there may have been too many are gone. */
+  /** Reports a violation if too many voters are gone under every possible set of voters. */
   #checkQuorum(review: Review, promise: PromiseName = 'quorum'): void {
     const { pod, from, t } = review;
     const sets = this.#timeline.listVotersWithin(from - MARGIN_MS, t);
@@ -192,7 +192,7 @@ class Check {
     this.#addViolation(promise, review, `${describe(review)}: of ${voters} voters ${why}`);
   }
 
-  /** Who else can't be counted on, and why. */
+  /** Returns the other members that were unavailable during the review, each with the cause. */
   #listGoneDuring({ pod, from, t }: Review): ReadonlyMap<string, string> {
     const gone = new Map<string, string>();
     const voters = new Set(this.#timeline.listVotersWithin(from - MARGIN_MS, t).flat());
@@ -204,7 +204,7 @@ class Check {
         gone.set(permit.pod, `was allowed away ${Math.round(t - permit.t)} ms before`);
       }
     }
-    // While no guard answered, nobody had to allow it.
+    // While no replica answered, PVCs could be deleted without a review.
     for (const claim of this.#lostClaims) {
       if (claim.t < from - MARGIN_MS && this.#isOut(claim, t)) gone.set(claim.pod, 'loses its data');
     }
@@ -219,7 +219,7 @@ class Check {
     const endsAt = answered ? request.t : t + REQUEST_MS;
     const byName = operation === 'eviction';
     const refused = answered && request.code >= 400;
-    // Which pod an eviction has taken shows afterwards.
+    // Which pod an eviction deleted is known only afterwards.
     const taken = this.#podEvents.findLast(
       (one) => one.name === pod && one.state !== 'created' && one.t <= endsAt + MARGIN_MS,
     );
@@ -227,7 +227,7 @@ class Check {
     return { pod, uid, t, endsAt, refused, byName };
   }
 
-  /** Allowed away, and may yet go or has gone and is not back. */
+  /** True if the member's deletion was allowed and may still happen, or has happened and the member is not back. */
   #isOut(permit: Permit, moment: number): boolean {
     const { pod, uid, endsAt } = permit;
     if (moment < endsAt && permit.byName) return true;

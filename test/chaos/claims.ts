@@ -75,7 +75,7 @@ export class Claims {
   }
 }
 
-/** Whose data is on the claim of this name. */
+/** Returns the member whose data is on this PVC. */
 export function getMember(claimName: string): string {
   return claimName.replace(getClaimName(''), '');
 }

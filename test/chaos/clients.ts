@@ -36,7 +36,7 @@ export class EtcdClients {
     );
   }
 
-  /** Whether the member serves a linearizable read to whoever connects now. */
+  /** True if the member serves a linearizable read on a new connection. */
   async isServing({ address }: Member): Promise<boolean> {
     const client = connectTo(address);
     try {
@@ -49,7 +49,7 @@ export class EtcdClients {
     }
   }
 
-  /** All that was written, by a linearizable read, page by page; writers may have left a broken connection behind. */
+  /** Reads all keys with a linearizable read, page by page. Writers may have left a broken connection behind. */
   async *readAll({ address }: Member): AsyncGenerator<readonly (readonly [string, string])[]> {
     const client = connectTo(address);
     const end = Buffer.from(PREFIX.replace('/', '0'));
@@ -105,7 +105,7 @@ export async function write(
   }
 }
 
-/** etcdctl at these members; throws with what it said. */
+/** Runs etcdctl against these members. Throws with its output if it fails. */
 export async function etcdctl(members: readonly Member[], ...args: readonly string[]): Promise<string> {
   const endpoints = members.map(({ address }) => address).join(',');
   const { stdout } = await execa(

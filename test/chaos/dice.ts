@@ -8,7 +8,7 @@ export class Dice {
     this.#next = randomNumbers(seed);
   }
 
-  /** A stream of its own for each purpose: that one asks more often changes no other. */
+  /** Returns a separate stream for each purpose, so that drawing more from one doesn't change the others. */
   static for(seed: number, purpose: string): Dice {
     let mixed = seed;
     for (const char of purpose) mixed = Math.imul(mixed ^ (char.codePointAt(0) ?? 0), 0x01000193);
@@ -41,7 +41,7 @@ export class Dice {
     return ranked.toSorted((a, b) => a.rank - b.rank).map(({ item }) => item);
   }
 
-  /** A key of the record, as often as its number among all numbers. */
+  /** Picks a key of the record, using its value as the weight. */
   pickWeighted<K extends string>(weights: Readonly<Partial<Record<K, number>>>): K {
     const all = Object.entries<number | undefined>(weights);
     const sum = all.reduce((total, [, weight = 0]) => total + weight, 0);

@@ -8,7 +8,7 @@ import type { Pods } from './pods.ts';
 import type { Replicas } from './replicas.ts';
 import { isDoneToMember, type Fault } from './schedule.ts';
 
-/** Whom faults are done to. */
+/** What faults can be injected into. */
 export interface Targets {
   readonly members: readonly Member[];
   readonly replicas: Replicas;
@@ -16,7 +16,7 @@ export interface Targets {
   readonly pods: Pods;
   readonly membership: Membership;
   readonly history: History;
-  /** Who deletes claims. */
+  /** The actor that deletes PVCs. */
   readonly careless: Actor;
 }
 
@@ -26,12 +26,12 @@ type Undo = () => Promise<void> | void;
 
 const STUTTER_MS = [250, 150] as const;
 
-/** Does a round's faults when their time comes, and undoes each when its time is over. */
+/** Injects each fault of a round at its start time, and undoes it at its end. */
 export class Faults {
   readonly #victims: Targets;
   readonly #timers = new Set<NodeJS.Timeout>();
   readonly #running = new Set<Promise<void>>();
-  /** What was done and not undone yet. */
+  /** The faults that are still active. */
   readonly #undone = new Set<() => void>();
   #alarmed = false;
 
@@ -50,7 +50,7 @@ export class Faults {
     }
   }
 
-  /** Does nothing more, and undoes all that was done. */
+  /** Stops injecting faults, and undoes the active ones. */
   async heal(): Promise<void> {
     for (const timer of this.#timers) clearTimeout(timer);
     this.#timers.clear();
@@ -240,7 +240,7 @@ export class Faults {
 
   /** As if its space had run out: no writes until somebody disarms it. */
   async #raiseAlarm(member: Member): Promise<Undo> {
-    // Even of an alarm that was not answered in time: it may be raised all the same.
+    // Set before the call: an alarm may be raised even if the call times out.
     this.#alarmed = true;
     await this.#victims.membership.raiseNoSpace(member);
     return () => this.#disarmAlarms();

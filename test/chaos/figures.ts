@@ -2,7 +2,7 @@ import type { Findings } from './check.ts';
 import type { Event, EventOf, Review } from './history.ts';
 import { Timeline } from './timeline.ts';
 
-/** What was done, and what came of it, in lines for a terminal. */
+/** Formats what the run did and its results, as lines for a terminal. */
 export function formatFigures(events: readonly Event[], findings: Findings): readonly string[] {
   const filterBy = <K extends Event['kind']>(kind: K): readonly EventOf<K>[] =>
     events.filter((event): event is EventOf<K> => event.kind === kind);

@@ -50,8 +50,8 @@ type Request = z.infer<typeof reviewSchema>['request'];
 type Answer = Pick<Review, 'outcome' | 'reason' | 'message'> & { readonly body: string };
 
 /**
- * What the API server takes for the guard: passes each review on to the next replica that listens,
- * and records what was asked and answered, and when.
+ * A proxy between the API server and the replicas. It forwards each review to the next replica that listens, and
+ * records the request, the answer and their times.
  */
 export class Front {
   readonly port: number;
@@ -101,7 +101,7 @@ export class Front {
 
   async #serve(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
     const from = now();
-    // Set when the API server goes before it has its answer.
+    // Set if the API server disconnects before the answer.
     const left = new AbortController();
     response.on('close', () => left.abort());
     response.on('error', () => left.abort());
@@ -181,7 +181,7 @@ function getOperation({ operation }: Request, url: string): Review['operation'] 
   return operation === 'DELETE' ? 'delete' : 'eviction';
 }
 
-/** A claim that is being deleted, or has no volume yet, is nobody's: a guard does not annotate that. */
+/** A PVC that is being deleted, or has no volume yet, belongs to no member, so its review has no annotations. */
 function isInUse({ oldObject }: Request): boolean {
   return oldObject?.metadata.deletionTimestamp === undefined && oldObject?.status?.phase === 'Bound';
 }
@@ -194,7 +194,7 @@ export interface FrontInit {
   readonly history: History;
   readonly replicas: Replicas;
   readonly broken: Breakage | null;
-  /** Of the pod that has this name now; empty if none has. */
+  /** Returns the uid of the pod that has this name now, or an empty string. */
   readonly getUid: (pod: string) => string;
 }
 
@@ -206,7 +206,7 @@ function parseAnswer(body: string): Answer {
   const { response } = answerSchema.parse(JSON.parse(body));
   return {
     outcome: response.allowed ? 'allow' : 'deny',
-    // Only what a guard has to do with is annotated: an eviction of a pod that is not there is not.
+    // Only reviews that concern an EtcdGuard are annotated. The eviction of a missing pod is not.
     reason: response.auditAnnotations?.reason ?? (response.allowed ? 'NotGuarded' : ''),
     message: response.allowed ? '' : (response.status?.message ?? ''),
     body,
@@ -215,7 +215,7 @@ function parseAnswer(body: string): Answer {
 
 const SLOW_MS = 10_500;
 
-/** What a guard would say that is broken in this way. */
+/** Returns the answer of an etcd-guard that is broken in this way. */
 async function brokenAnswer(broken: Breakage, review: string): Promise<Answer> {
   const { apiVersion, request } = reviewSchema.parse(JSON.parse(review));
   const metadata = z

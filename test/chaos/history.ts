@@ -21,27 +21,27 @@ const eventSchema = z.discriminatedUnion('kind', [
     etcd: z.string(),
   }),
   z.object({ t, kind: z.literal('phase'), round: z.number(), phase: z.enum(['faults', 'calm']) }),
-  /** Done to the world, or undone. */
+  /** A fault was injected or undone. */
   z.object({ t, kind: z.literal('fault'), what: z.looseObject({ kind: z.string() }) }),
   z.object({ t, kind: z.literal('healed'), what: z.looseObject({ kind: z.string() }) }),
   z.object({ t, kind: z.literal('trouble'), message: z.string() }),
   /** The sets of voters that there may be from now on: two while the membership changes. */
   z.object({ t, kind: z.literal('voters'), sets: z.array(z.array(z.string())) }),
-  /** `ending`: told to, it answers nobody any more. */
+  /** `ending`: it was told to stop, and no longer answers. */
   z.object({
     t,
     kind: z.literal('process'),
     member: z.string(),
     state: z.enum(['started', 'ending', 'ended', 'paused', 'resumed']),
   }),
-  /** `slowed`: it may miss deadlines without being of no use. */
+  /** `slowed`: it still works, but may miss deadlines. */
   z.object({
     t,
     kind: z.literal('link'),
     member: z.string(),
     state: z.enum(['cut', 'joined', 'slowed', 'freed']),
   }),
-  /** Whom a member takes for the leader, by its own log. */
+  /** The leader according to a member's own log. */
   z.object({
     t,
     kind: z.literal('belief'),
@@ -56,7 +56,7 @@ const eventSchema = z.discriminatedUnion('kind', [
     uid: z.string(),
     state: z.enum(['created', 'terminating', 'gone']),
   }),
-  /** Of a member's claim. */
+  /** The state of a member's PVC. */
   z.object({
     t,
     kind: z.literal('claim'),
@@ -105,7 +105,7 @@ const eventSchema = z.discriminatedUnion('kind', [
   z.object({ t, kind: z.literal('ledger'), entries: z.record(z.string(), z.unknown()) }),
   /** Acknowledged by etcd. */
   z.object({ t, kind: z.literal('write'), key: z.string(), value: z.string() }),
-  /** Read back at the end; several lines make the whole. */
+  /** Keys that were read back at the end. They may take several lines. */
   z.object({ t, kind: z.literal('found'), pairs: z.array(z.tuple([z.string(), z.string()])) }),
   /** A calm round: which followers could be deleted, how often the leader was refused. */
   z.object({
@@ -127,22 +127,22 @@ export type Event = z.infer<typeof eventSchema>;
 export type EventOf<K extends Event['kind']> = Extract<Event, { kind: K }>;
 export type Review = EventOf<'review'>;
 
-/** What is left to say once the time is known. */
+/** An event without its time. */
 export type Untimed = WithoutTime<Event>;
 
-/** Records what happens, in a file and for those who check on the way. */
+/** Records events in a file, and in memory for the checks during the run. */
 export class History extends EventLog<Event> {
   constructor(path: string) {
     super(path, eventSchema);
   }
 }
 
-/** The clock that members write their logs by. */
+/** Returns the time on the clock that members use in their logs. */
 export function now(): number {
   return Date.now();
 }
 
-/** Throws where a line is none of a history's. */
+/** Throws if a line is not an event. */
 export function readHistory(path: string): readonly Event[] {
   return readEvents(path, eventSchema);
 }

@@ -19,14 +19,14 @@ import { Run } from './run.ts';
 import { buildSchedule } from './schedule.ts';
 
 const EXIT = { kept: 0, broken: 1, usage: 2, missing: 3 } as const;
-/** Of each promise. */
+/** How many violations of each promise are printed. */
 const SHOWN = 3;
 
 function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-/** Judges a history as it lies on the disk, and says so. */
+/** Checks the history in this file and prints the result. */
 function judge(path: string): number {
   const events = readHistory(path);
   const findings = check(
@@ -52,7 +52,7 @@ function reportVerdict({ violations }: Findings, path: string): number {
 
 async function run(options: RunOptions): Promise<number> {
   const path = options.history ?? join(tmpdir(), `chaos-${options.seed}-${Date.now()}.jsonl`);
-  // Said first: whoever interrupts the run has it too.
+  // Printed first, so that it is known even if the run is interrupted.
   print(`history: ${path}`);
   const { revision } = options;
   const program = revision === null ? options.program : await buildEarlierProgram({ revision });

@@ -18,7 +18,7 @@ export interface MemberInit {
   readonly history: History;
   /** Where its logs go. */
   readonly directory: string;
-  /** Names of members by their ids, as they become known. */
+  /** Member names by id, filled in as the ids become known. */
   readonly names: Map<string, string>;
 }
 
@@ -42,7 +42,7 @@ export class Member {
   #over = false;
   #id: string | undefined;
   #leader: string | null = null;
-  /** One start or stop after the other. */
+  /** Serializes starts and stops. */
   #turn: Promise<unknown> = Promise.resolve();
 
   constructor(init: MemberInit) {
@@ -66,12 +66,12 @@ export class Member {
     return `http://${this.place.host}:${PEER_PORT}`;
   }
 
-  /** hex; undefined until its log has told it. */
+  /** In hex. Undefined until the member has logged it. */
   get id(): string | undefined {
     return this.#id;
   }
 
-  /** The name of whom it takes for the leader. */
+  /** The name of the leader according to this member. */
   get leader(): string | null {
     return this.#leader;
   }
@@ -84,7 +84,7 @@ export class Member {
     return this.#process?.active === true;
   }
 
-  /** The container of this pod begins: a fresh pod is in no back-off. */
+  /** Starts the container for this pod. A new pod has no back-off. */
   runFor(uid: string): Promise<void> {
     return this.#enqueue(async () => {
       if (this.#owner !== undefined && this.#owner !== uid) await this.#stop(0);
@@ -103,7 +103,7 @@ export class Member {
     });
   }
 
-  /** Its volume is a new one: it ends, and its next start is that of an empty member. */
+  /** Gives the member a new volume: it stops, and starts empty the next time. */
   wipe(): Promise<void> {
     return this.#enqueue(async () => {
       this.#owner = undefined;
@@ -136,13 +136,13 @@ export class Member {
     this.#process?.resume();
   }
 
-  /** If its pod is there and nothing holds it. */
+  /** Starts the member if its pod exists and nothing holds it down. */
   wake(): Promise<void> {
     this.held = false;
     return this.#enqueue(() => this.#start());
   }
 
-  /** Reads on in its logs. */
+  /** Reads the new lines of its logs. */
   async readLogs(): Promise<void> {
     for (const tail of this.#tails) {
       for (const line of await tail.readLines()) this.#onLogLine(line);

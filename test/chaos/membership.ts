@@ -5,7 +5,7 @@ import type { History } from './history.ts';
 import type { Member } from './member.ts';
 import type { Pods } from './pods.ts';
 
-/** For each step; a removal has to come about, or the cluster stays larger than it was. */
+/** The timeout of each step. A removal must succeed, or the cluster stays larger than it was. */
 const WITHIN_MS = { add: 25_000, promote: 20_000, remove: 60_000 } as const;
 
 type VoterSets = readonly (readonly string[])[];
@@ -17,7 +17,7 @@ export class Membership {
   readonly #pods: Pods;
   readonly #clients: EtcdClients;
   readonly #spare: (number: number) => Promise<Member | undefined>;
-  /** In etcd's member list. */
+  /** The members in etcd's member list. */
   #listed: readonly Member[] = [];
   /** The sets of voters that there may be: several while they change. */
   #voters: VoterSets;
@@ -25,12 +25,12 @@ export class Membership {
   #adding = 0;
 
   constructor(init: {
-    /** Those that the cluster begins with. */
+    /** The initial members. */
     readonly members: readonly Member[];
     readonly history: History;
     readonly pods: Pods;
     readonly clients: EtcdClients;
-    /** A place for one more; undefined once there is none left. */
+    /** Returns an unused member, or undefined if there is none left. */
     readonly getSpare: (number: number) => Promise<Member | undefined>;
   }) {
     this.#members = init.members;
@@ -51,7 +51,7 @@ export class Membership {
     return this.#adding > 0;
   }
 
-  /** A learner that becomes a voter after a while. Returns what removes it. */
+  /** Adds a learner and promotes it after a while. Returns the function that removes it. */
   async grow(learnerMs: number): Promise<() => Promise<void>> {
     const member = await this.#spare(this.#grown);
     if (member === undefined) throw new Error('there is no place for another member');
@@ -76,7 +76,10 @@ export class Membership {
     if (listed !== undefined) await this.#remove(member, listed.id);
   }
 
-  /** As start scripts of charts do it for an empty directory: under its old id the member could lose what it had voted for. */
+  /**
+   * Removes the member and adds it again, as the start scripts of charts do for an empty directory. Under its old id it
+   * could lose what it had voted for.
+   */
   async replace(member: Member): Promise<void> {
     await member.wipe();
     await this.leave(member);
@@ -95,7 +98,7 @@ export class Membership {
       );
   }
 
-  /** Its id. */
+  /** Returns the new member's id. */
   async #add(member: Member, timeoutMs: number, ...flags: readonly string[]): Promise<string> {
     this.#adding += 1;
     try {
@@ -133,7 +136,7 @@ export class Membership {
     this.#list(this.#listed.filter((one) => one !== member));
   }
 
-  /** Until it is done, and if it fails, both may be so. */
+  /** Both sets of voters are possible until the change is done, and stay so if it fails. */
   async #change(change: (voters: readonly string[]) => readonly string[], work: () => Promise<unknown>): Promise<void> {
     this.#recordVoters([...this.#voters, ...this.#voters.map(change)]);
     await work();
@@ -145,7 +148,7 @@ export class Membership {
     this.#history.add({ kind: 'voters', sets: this.#voters.map((set) => [...set]) });
   }
 
-  /** What an empty member is started with has to be the list. */
+  /** An empty member must be started with the current member list. */
   #list(members: readonly Member[]): void {
     this.#listed = members;
     const initialCluster = members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',');
@@ -167,7 +170,7 @@ function withVoter({ name }: Member): (voters: readonly string[]) => readonly st
   return (voters) => [...voters.filter((one) => one !== name), name].toSorted();
 }
 
-/** With what it came from: a step that ran out of time says there why it never came about. */
+/** Includes the error's cause, which says why a step timed out. */
 export function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const why = error.cause instanceof Error ? `: ${error.cause.message}` : '';

@@ -6,7 +6,7 @@ import type { CutFrom } from './schedule.ts';
 /** A network and a disk for each member, or none: loopback addresses and plain directories. */
 export interface Network {
   readonly namespaces: boolean;
-  /** One more. */
+  /** Adds a place for one more member. */
   add(): Promise<Place>;
 }
 
@@ -14,12 +14,12 @@ export interface Network {
 export interface Place {
   readonly host: string;
   readonly dataDir: string;
-  /** The command that runs this one there. */
+  /** Returns the command line that runs this command in the member's namespaces. */
   wrapCommand(command: string, args: readonly string[]): readonly [string, readonly string[]];
   cut(from: CutFrom, way: 'both' | 'in' | 'out'): Promise<void>;
-  /** Some of what is sent gets lost on the way. */
+  /** Drops some of the packets that the member sends. */
   dropPackets(): Promise<void>;
-  /** What is sent queues up behind a slow line. */
+  /** Limits the member's bandwidth. */
   slowDown(): Promise<void>;
   join(): Promise<void>;
   fillDisk(): Promise<void>;
@@ -88,8 +88,8 @@ async function makePlace(bridge: ManagedProcess, subnet: string, index: number):
 }
 
 /**
- * Holds a network and a list of mounts without a name: they go with the last process in them, so
- * that nothing stays behind however this ends.
+ * Starts a process that holds unnamed network and mount namespaces. They disappear with their last process, so nothing
+ * is left behind however the run ends.
  */
 async function startHolder(name: string): Promise<ManagedProcess> {
   return ManagedProcess.start('unshare', ['--net', '--mount', 'sleep', 'infinity'], {
@@ -137,7 +137,7 @@ class NamespacePlace implements Place {
           guards: `${other} ${this.#outside}`,
           peers: `! ${other} ${this.#outside}`,
         }[from];
-        // Not its own loopback.
+        // Its own loopback traffic is not affected.
         return `iptables -A ${chain} ${chain === 'INPUT' ? '-i' : '-o'} eth0 ${whom} -j DROP`;
       }),
     );
@@ -157,7 +157,7 @@ class NamespacePlace implements Place {
   }
 
   async fillDisk(): Promise<void> {
-    // It ends where the disk does.
+    // Writes until the disk is full.
     await run(this.#holder, [`dd if=/dev/zero of=${DATA}/filler bs=64k 2>/dev/null || true`]);
   }
 

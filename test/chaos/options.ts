@@ -19,7 +19,7 @@ const MISPLACED: Readonly<Record<Setting, readonly string[]>> = {
   outage: QUORUM_ONLY,
 };
 
-/** What a run is made from. */
+/** The options of a run. */
 export interface RunOptions {
   readonly command: 'run';
   readonly setting: Setting;

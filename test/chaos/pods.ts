@@ -12,7 +12,7 @@ export const NAMESPACE = 'default';
 const PODS = `/api/v1/namespaces/${NAMESPACE}/pods`;
 const CREATE_EVERY_MS = 250;
 
-/** Pods, the kubelets that run them, and who makes them anew as a StatefulSet would. */
+/** The pods, their kubelets, and a stand-in for the StatefulSet controller. */
 export class Pods {
   readonly #api: KubeApiserver;
   readonly #history: History;
@@ -36,7 +36,7 @@ export class Pods {
     this.#work.push(this.#watch(), this.#keep(), this.#claims.watch(this.#over.signal));
   }
 
-  /** A node of its own, and a pod from now on. With `replace`, by which it joins anew, it has its data on a claim. */
+  /** Gives the member a node and a pod. With `replace`, which makes it rejoin, its data is on a PVC. */
   async add(member: Member, replace?: () => Promise<void>): Promise<void> {
     const start: KubeletOptions['run'] = async ({ metadata: { uid = '' } }) => {
       await member.runFor(uid);
@@ -60,7 +60,7 @@ export class Pods {
     this.#wanted.set(member.name, member);
   }
 
-  /** No pod any more: the one that it has is deleted, as often as it takes. */
+  /** Deletes the member's pod for good, retrying until that is allowed. */
   retire({ name }: Member): void {
     this.#wanted.delete(name);
     this.#work.push(this.#remove(name));
@@ -88,7 +88,7 @@ export class Pods {
     return this.#kubelets.flatMap(({ refusals }) => refusals.map(({ pod, message }) => `${pod}: ${message}`));
   }
 
-  /** What the kubelet says of the container, when it ends or begins again within its pod. */
+  /** Reports the container's status as the kubelet would when it stops or restarts within its pod. */
   async report(name: string, state: 'running' | 'terminated'): Promise<void> {
     const pod = this.#current.get(name);
     if (pod === undefined) return;

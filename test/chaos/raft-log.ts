@@ -1,7 +1,7 @@
 import { open, type FileHandle } from 'node:fs/promises';
 import { z } from 'zod';
 
-/** A member's word about who leads. */
+/** The leader according to one member. */
 export interface Belief {
   /** Milliseconds since the epoch. */
   readonly t: number;

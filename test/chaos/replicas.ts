@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url';
 import { startGuard, type GuardProcess } from '../harness/guard-process.ts';
 import type { History } from './history.ts';
 
-/** The built program, several times, with clocks of their own. */
+/** Replicas of the built program, each with its own clock. */
 export class Replicas {
   readonly #program: string;
   readonly #kubeconfig: string;
@@ -31,7 +31,7 @@ export class Replicas {
     return this.#all[replica];
   }
 
-  /** As a Service: whoever listens, in turn. Who is paused is still taken for alive. */
+  /** Picks the listening replicas in turn, as a Service does. A paused replica still counts as alive. */
   pickNext(turn: number): number {
     const listening = this.#all.flatMap((one, index) => (one?.process.running ? [index] : []));
     return listening[turn % listening.length] ?? 0;
@@ -85,7 +85,7 @@ export class Replicas {
     if (this.#all[replica] === started) this.#all[replica] = undefined;
   }
 
-  /** The program as it is, but for its clock. */
+  /** Writes a wrapper that runs the program with a skewed clock. */
   async #writeClockSkew(skewMs: number): Promise<string> {
     if (skewMs === 0) return this.#program;
     await mkdir(this.#directory, { recursive: true });

@@ -14,7 +14,7 @@ const ROUND_MS = 60_000;
 const WRITERS = 3;
 const PROGRESS_MS = 5_000;
 const CHECK_MS = 15_000;
-/** Whose requests are meant: people, and a controller that is given a hand-off. */
+/** The identities of the actors: users, and a controller that gets hand-offs. */
 const IDENTITIES = ['alice', 'bob', 'system:serviceaccount:kube-system:statefulset-controller'];
 
 /** One run from start to end. */
@@ -108,7 +108,7 @@ export class Run {
 
   async #createActor(world: World, name: string, round: number): Promise<Actor> {
     const index = Number(/\d+/.exec(name)?.[0] ?? 0);
-    // One name each, so that a review can be told to whose request it belongs.
+    // Each actor has its own user name, so that reviews can be matched to requests.
     const user = IDENTITIES[index] ?? `user-${index}`;
     const groups = ['system:masters'];
     return new Actor({
@@ -167,7 +167,7 @@ export class Run {
     });
   }
 
-  /** Says how it goes every few seconds, and ends the run once a promise is broken. */
+  /** Prints progress every few seconds, and ends the run once a promise is broken. */
   #startProgressOutput(world: World): () => void {
     const startedAt = now();
     const telling = setInterval(() => {
@@ -186,7 +186,7 @@ export class Run {
     };
   }
 
-  /** Of what is old enough for all logs about it to have been read. */
+  /** Lists the violations that are old enough for all logs about them to have been read. */
   #listViolations(): readonly Violation[] {
     const settled = now() - 3_000;
     return check(

@@ -1,9 +1,9 @@
 import { Dice } from './dice.ts';
 
-/** From whom a member is cut off. Guards stand for everybody outside: guards, writers, etcdctl. */
+/** What a member is cut off from. `guards` covers all clients: etcd-guard, the writers and etcdctl. */
 export type CutFrom = 'peers' | 'guards' | 'all';
 
-/** What is done to the world at a moment of a round, and for how long. */
+/** A fault, with its start time in the round and its duration. */
 export type Fault = { readonly atMs: number; readonly forMs: number } & (
   | {
       readonly kind: 'kill' | 'crash' | 'restart' | 'reboot' | 'pause' | 'stutter';
@@ -26,10 +26,10 @@ export type Fault = { readonly atMs: number; readonly forMs: number } & (
 );
 
 export type FaultKind = Fault['kind'];
-/** Claims are deleted beside the rest, as nothing makes room for that. */
+/** PVC deletions are scheduled separately: they may overlap any other fault. */
 type Drawn = Exclude<FaultKind, 'claims'>;
 
-/** What a round is made from. */
+/** The parameters of a round. */
 export interface Round {
   readonly seed: number;
   readonly number: number;
@@ -40,7 +40,7 @@ export interface Round {
 }
 
 const REPLICAS = 2;
-/** How often what is done, in proportion. */
+/** The relative frequency of each kind of fault. */
 const WEIGHTS: Readonly<Record<Drawn, number>> = {
   kill: 10,
   crash: 8,
@@ -74,7 +74,7 @@ const LENGTHS: Readonly<Partial<Record<Drawn, readonly [number, number]>>> = {
 };
 const LENGTH: readonly [number, number] = [700, 9_000];
 
-/** All that is done in a round, in order: the same for the same round. */
+/** Returns the faults of a round in order. The same round always gives the same faults. */
 export function buildSchedule(round: Round): readonly Fault[] {
   const dice = Dice.for(round.seed, `round ${round.number}`);
   const faults: Fault[] = [];
@@ -133,7 +133,7 @@ function draw(dice: Dice, round: Round, atMs: number): Fault {
   }
 }
 
-/** Who or what a fault is done to: nothing else is done to it at the same time. */
+/** Returns the target of a fault. A target has only one fault at a time. */
 export function getLane(fault: Fault): string {
   if ('member' in fault) return fault.kind === 'move' ? 'leadership' : `member ${fault.member}`;
   if ('replica' in fault) return `replica ${fault.replica}`;
@@ -154,10 +154,10 @@ function fits(
   return current.filter(isDoneToMember).length < spared;
 }
 
-/** Before the next thing is done to the same. */
+/** The pause between two faults of the same target. */
 const SETTLE_MS = 500;
 
-/** Whether it takes a member away for a while, or keeps it from the others. */
+/** True if the fault stops a member for a while, or separates it from the others. */
 export function isDoneToMember(fault: Fault): boolean {
   return 'member' in fault && fault.kind !== 'move' && fault.kind !== 'alarm';
 }

@@ -9,7 +9,7 @@ interface MemberState {
   readonly slowed: boolean;
   /** It was told to end. */
   readonly ending: boolean;
-  /** Whom it takes for the leader. */
+  /** The leader according to this member. */
   readonly leader: string | null;
   /** How many processes it has had. */
   readonly starts: number;
@@ -28,7 +28,7 @@ const UNKNOWN: MemberState = {
 
 type MemberEvent = EventOf<'process'> | EventOf<'link'> | EventOf<'belief'>;
 
-/** What was true of whom and when, from a history in any order. */
+/** Answers questions about the members' states over time. The history may be in any order. */
 export class Timeline {
   readonly #members = new Map<string, MemberState[]>();
   readonly #voters: EventOf<'voters'>[] = [];
@@ -48,12 +48,12 @@ export class Timeline {
     return sliceByTime(this.#voters, from, to).flatMap(({ sets }) => sets);
   }
 
-  /** Whether at some moment it ran, was reached and knew a leader: else nobody can have relied on it. */
+  /** True if at some moment the member ran, was reachable and knew a leader. Otherwise nobody can have relied on it. */
   wasUseful(member: string, from: number, to: number): boolean {
     return this.#listStates(member, from, to).some(isUseful);
   }
 
-  /** Whether all the time it ran, was reached without delay and knew a leader: nobody can call it dead. */
+  /** True if the member ran, was reachable without delay and knew a leader for the whole time. */
   wasHealthy(member: string, from: number, to: number): boolean {
     const states = this.#listStates(member, from, to);
     return states.length > 0 && states.every((state) => isUseful(state) && !state.slowed && !state.ending);
@@ -66,8 +66,8 @@ export class Timeline {
   }
 
   /**
-   * Whom a quorum of voters, all of them running or paused, took for the leader in this time, one
-   * after the other; null stands for a moment without.
+   * Lists the leaders that a quorum of running or paused voters agreed on during this time, in order. Null stands for a
+   * period without one.
    */
   listConfirmedWithin(voters: readonly string[], from: number, to: number): readonly (string | null)[] {
     const moments = voters.flatMap((member) => this.#listStates(member, from, to).map((s) => s.t));
@@ -92,7 +92,7 @@ export class Timeline {
     }
     const quorum = Math.floor(voters.length / 2) + 1;
     const [winner] = [...votes].find(([, count]) => count >= quorum) ?? [];
-    // Followers go on naming one that has died, for an election timeout.
+    // Followers keep naming a dead leader for one election timeout.
     if (winner === undefined || this.#listStates(winner, moment, moment)[0]?.running !== true) {
       return null;
     }
@@ -115,7 +115,7 @@ export function sortByTime(events: readonly Event[]): readonly Event[] {
   return events.toSorted((a, b) => a.t - b.t);
 }
 
-/** What was so at `from`, and what came until `to`. */
+/** Returns the entry that was current at `from`, and the later ones until `to`. */
 function sliceByTime<T extends { readonly t: number }>(sorted: readonly T[], from: number, to: number): readonly T[] {
   const next = findFirstAfter(sorted, from);
   const states: T[] = sorted.slice(Math.max(0, next - 1), next);

@@ -132,7 +132,7 @@ export class World {
     return world;
   }
 
-  /** The member that a quorum of those that run takes for the leader. */
+  /** Returns the leader according to a quorum of the running members. */
   getLeader(): string | null {
     const votes = this.members.map(({ leader }) => leader).filter((name) => name !== null);
     const quorum = Math.floor(this.members.length / 2) + 1;
@@ -176,7 +176,7 @@ export class World {
       await this.pods.add(member, () => this.membership.replace(member));
     }
     const [first] = this.members;
-    // No controller acts on it, but by it a claim is in use between two pods, too.
+    // No controller acts on the StatefulSet, but it marks a PVC as in use between two pods.
     const replicas = this.members.length;
     await this.api.apply(statefulSet({ name: 'etcd', claims: true }, { replicas, port: first?.port }));
     await this.api.apply({
@@ -198,7 +198,7 @@ export class World {
     }
   }
 
-  /** What the guards have reserved, for those who read the history. */
+  /** Records the reservations in the history, for diagnosis. */
   async #watchLedger(history: History): Promise<void> {
     let known = '{}';
     const onGuardChanged = ({ status }: { readonly status?: Readonly<Record<string, unknown>> }): void => {

@@ -6,7 +6,7 @@ const CLUSTER = { kind: 'cluster', kubeconfig: null, context: null };
 const ASKED = { guards: CLUSTER, namespace: null, via: 'auto' };
 const KNOWN = 'the commands are init, serve, status, check, wait, handoff, explain, completion';
 
-/** Of each command, what has to be there. */
+/** The required arguments of each command. */
 const LEAST = {
   init: 'init',
   serve: 'serve',

@@ -28,7 +28,7 @@ export class FakeClock implements Clock {
     return this.after(ms, run);
   }
 
-  /** Those that were to fire after exactly so long, with nothing in between that had to wait. */
+  /** Fires the timers that are due after exactly this time, without yielding in between. */
   fireNow(ms: number): void {
     for (const timer of this.#timers) {
       if (timer.atMs !== this.#nowMs + ms) continue;

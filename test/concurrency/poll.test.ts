@@ -4,7 +4,7 @@ import { startPolling } from '../../src/concurrency/poll.ts';
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-/** Counts looks, each of which takes that long. */
+/** Starts polling, and counts the polls. Each takes this long. */
 function startCountingPolls(lookMs: number) {
   const seen = { looks: 0 };
   const repeating = startPolling(async () => {

@@ -331,7 +331,7 @@ function getCause(name: string): Cause {
   return cause;
 }
 
-/** Of a pod that tells nothing of its member; null: it does. */
+/** Returns the answer of a pod that says nothing about its member, or null if it gives a Status. */
 function findNonAnswer(words: Words, pod: string): Answer | null {
   const rejected = words.getValue('rejects', pod);
   if (rejected) return { kind: 'error', cause: getCause(rejected) };

@@ -6,7 +6,7 @@ import type { Decision } from '../../src/decision/verdict.ts';
 import { decideNaively, type Core } from './naive.ts';
 import { lostNodeScenes, scenes, smallScenes, type Scene } from './random-situation.ts';
 
-/** NAIVE_RUNS=500000 for a long look; each run compares three situations. */
+/** NAIVE_RUNS=500000 for a long run. Each run compares three situations. */
 const RUNS = Number(process.env['NAIVE_RUNS'] ?? 20_000);
 
 /** The part of a decision that does not depend on wording. */

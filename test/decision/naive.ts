@@ -23,7 +23,7 @@ export type Core =
   | { readonly kind: 'prove'; readonly pods: readonly string[] }
   | { readonly kind: 'handOff'; readonly reason: Reason; readonly to: MemberId };
 
-/** A member that the target may be, or null: it is nobody. */
+/** A member that the target may be, or null for none. */
 type Reading = MemberId | null;
 
 export interface World {
@@ -104,7 +104,7 @@ export function decideWithoutEtcdOrPhase(s: Situation, id: Reading = null): Core
   return null;
 }
 
-/** Of several guards each has to say so. */
+/** With several EtcdGuards, all have to agree. */
 function isVolumeLost({ target: { data } }: Situation): boolean {
   return 'viaClaimDeletion' in data;
 }
@@ -248,7 +248,7 @@ function isHostOf(pod: PodFacts, member: ListedMember): boolean {
   );
 }
 
-/** The members that a pod takes up for itself. */
+/** Returns the members that a pod claims to be. */
 export function listClaimedIds(w: World, pod: PodFacts): MemberId[] {
   const status = getStatus(w, pod.name);
   if (status === null) return listMatchingIds(w, pod);
@@ -482,7 +482,7 @@ export function isAheadOfOthers(w: World, pods: readonly string[], recorded?: Da
   );
 }
 
-/** No quorum of its etcd was ever seen, nor is one now; what passes by itself is no reason to rely on that. */
+/** True if no quorum was ever seen and none is seen now. A transient failure is no reason to rely on that. */
 function wasNeverSeen(s: Situation, guard: Guard, w: World | null): boolean {
   const isSeenNow = w !== null && w.list !== null && w.leader !== null;
   const passes = ['OutOfTime', 'LedgerUnavailable', 'ReadFailed'].includes(s.obstacle?.kind ?? '');
@@ -544,7 +544,7 @@ function judgeSelfNamed(w: World, id: MemberId, after: After): Core | null {
   return refuted ? null : { kind: 'deny', reason: 'LeaderProtected', member: id };
 }
 
-/** Anybody's word counts here: an ended pod that somebody still names is looked at more closely. */
+/** Any member's answer counts here: an ended pod that is still named as leader is checked more closely. */
 function isNamedLeader(w: World): boolean {
   const named = w.heard.flatMap(({ status }) => (status.leader === null ? [] : [status.leader]));
   return w.list === null ? named.length > 0 : listReadings(w).some((id) => id !== null && named.includes(id));
@@ -625,7 +625,7 @@ function isHandOffEnabled(s: Situation, guard: Guard): boolean {
   });
 }
 
-/** Whose deletions are meant to have another pod instead. */
+/** True for controllers, which delete a pod in order to replace it. */
 function isController(user: string): boolean {
   const [, account] = /^system:serviceaccount:kube-system:(.*)$/.exec(user) ?? [];
   if (account === undefined) {
@@ -660,7 +660,7 @@ function decideAsFollower(w: World, id: MemberId, after: After): Core {
   return allow(s, findOwnEntry(s)?.reason ?? getFollowerReason(w, id, after), id, 'required');
 }
 
-/** Lag alone never refuses unasked. */
+/** Lag alone never leads to a refusal without asking the member. */
 function askLaggards(w: World, after: After): Core | null {
   const short = after.members.length < after.quorum;
   const lagAlone = short && after.members.length + after.laggards.length >= after.quorum;
@@ -689,7 +689,7 @@ function allow(s: Situation, reason: Reason, member: MemberId | null, reserve: '
   return { kind: 'allow', reason, member, reserve: nothing ? 'no' : reserve };
 }
 
-/** A reservation that stands was made before, and does not tell what was seen since. */
+/** An existing reservation is older, and does not record what was seen since. */
 function allowWithNewEntry(s: Situation, reason: Reason, member: MemberId | null = null): Core {
   return { kind: 'allow', reason, member, reserve: s.request.dryRun ? 'no' : 'required' };
 }
@@ -703,7 +703,7 @@ function judgeUnverifiable(s: Situation, guard: Guard, member: MemberId | null, 
   return wasNeverSeen(s, guard, w) ? allowWithNewEntry(s, 'Unverifiable', member) : refused;
 }
 
-/** A refusal of any reading refuses; then what any must find out; only then is it allowed. */
+/** A refusal in any reading wins, then any request for more facts, and only then an allow. */
 function combine(verdicts: readonly Core[]): Core {
   const refusal = verdicts.find(({ kind }) => kind === 'deny');
   if (refusal !== undefined) return refusal;

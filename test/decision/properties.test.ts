@@ -192,7 +192,7 @@ function findSoundAnswer({ situation, answers }: Scene): StatusAnswer | null {
   return null;
 }
 
-/** Under quorum: Warn all that are left have to prove it, and so fewer may where more may not. */
+/** Under `quorum: Warn` all remaining members have to give the proof, so more healthy members can make it harder. */
 function isEnforced({ situation: { guards } }: Scene): boolean {
   return guards[0]?.policy.quorum !== 'Warn';
 }
@@ -307,7 +307,7 @@ function isAnswerFrom(answer: Answer | undefined, id: MemberId): boolean {
   return answer?.kind === 'status' && answer.id === id;
 }
 
-/** Rows that let a healthy voter go, or may. */
+/** True for the rows that allow, or may allow, the deletion of a healthy voter. */
 function needsProof(verdict: Verdict): verdict is Allow {
   return verdict.kind === 'allow' && ['Spared', 'NothingToLose'].includes(verdict.reason);
 }
@@ -348,7 +348,7 @@ describe('safety, checked against the raw answers', () => {
   });
 });
 
-/** The lists of voters of whom, by their own list, more than half name this member. */
+/** Returns the voter lists in which a majority, by its own list, names this member as leader. */
 function findListsOfLeader(at: Situation, id: MemberId | null): readonly (readonly ListedMember[])[] {
   const statuses = [...(at.answers ?? [])].flatMap(([, a]) => (a.kind === 'status' ? [a] : []));
   return statuses.flatMap(({ memberList, clusterId }) => {

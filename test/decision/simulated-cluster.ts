@@ -61,7 +61,7 @@ export interface Member {
   stalledSince: number | null;
 }
 
-/** How somebody came to lead. */
+/** How a member became the leader. */
 interface Election {
   readonly moment: number;
   readonly by: 'cluster' | 'guard';
@@ -105,7 +105,7 @@ export class SimulatedCluster {
     return found;
   }
 
-  /** The member that leads in truth: it claims to, and a quorum follows. */
+  /** Returns the real leader: it claims to lead, and a quorum follows it. */
   findLeader(): Member | null {
     const claiming = this.members.filter((member) => this.#isLeading(member));
     return claiming.sort((a, b) => b.term - a.term)[0] ?? null;
@@ -119,7 +119,7 @@ export class SimulatedCluster {
     return this.members.filter((member) => canReach(member, leader) && isActive(member) && member.term <= leader.term);
   }
 
-  /** Takes note of who can be of use; to be called after every event. */
+  /** Records which members are available. Call it after every event. */
   tick(): void {
     this.moment += 1;
     const leader = this.findLeader();

@@ -28,11 +28,11 @@ export interface LedgerEntry {
   readonly reliedOn: boolean;
 }
 
-/** Parts of the design that a run can go without, to see that it is they that keep the cluster safe. */
+/** Parts of the design that a run can turn off, to show that safety depends on them. */
 export interface Design {
   readonly proof: boolean;
   readonly ledger: boolean;
-  /** A request that is allowed under an entry that is there already makes sure of it. */
+  /** A request that is allowed under an existing entry confirms that entry. */
   readonly keep: boolean;
   /** A hand-off that fails puts back the entry that it replaced, which somebody may rely on. */
   readonly restore: boolean;
@@ -50,7 +50,7 @@ export const FULL_DESIGN: Design = {
   data: true,
 };
 
-/** What may be otherwise than a cluster's keepers would wish. */
+/** Adverse conditions of a run. */
 export interface Surroundings {
   /** How far the second guard's clock is ahead of the first one's. */
   readonly clocksApartMs: number;
@@ -69,8 +69,8 @@ export interface Surroundings {
   /** Some requests come from etcd's own operator. */
   readonly operator?: true;
   /**
-   * Custom resources control the pods in place of a StatefulSet, and most requests come from the garbage collector. Pods
-   * have readiness probes. Now and then all members crash, or a guard is cut off from all.
+   * Custom resources control the pods in place of a StatefulSet, and most requests come from the garbage collector.
+   * Pods have readiness probes. Now and then all members crash, or a guard is cut off from all.
    */
   readonly collector?: true;
   /**
@@ -79,7 +79,7 @@ export interface Surroundings {
    */
   readonly lostNodes?: true;
   readonly stalledDisks?: true;
-  /** etcd refuses each move of leadership, as when the guard lacks that right. */
+  /** etcd refuses each move of leadership, as when etcd-guard lacks that permission. */
   readonly refusedMoves?: true;
 }
 
@@ -93,7 +93,7 @@ export interface World {
   readonly design: Design;
   readonly surroundings: Surroundings;
   nowMs: number;
-  /** Hand-offs that were made in place of one that nobody went on with. */
+  /** How many hand-offs replaced an abandoned one. */
   resumed: number;
   entries: readonly LedgerEntry[];
   version: number;
@@ -142,7 +142,7 @@ export function isShownReady(member: Member, { onLostNodes }: World): boolean {
 
 const LIVES_MS = 120_000;
 const TIME_ALLOWED_MS = 9_000;
-/** A hand-off that was entered so long ago is nobody's any more. */
+/** A hand-off counts as abandoned after this time. */
 const ABANDONED_MS = 35_000;
 
 /** Thrown where a request has no time left. */
@@ -317,7 +317,7 @@ export class SimulatedGuard {
     return nowMs + (this.#ask.guard === 1 ? surroundings.clocksApartMs : 0);
   }
 
-  /** A time to come is now. */
+  /** A time in the future counts as now. */
   #ageMs(atMs: number): number {
     return Math.max(0, this.#clockMs() - atMs);
   }

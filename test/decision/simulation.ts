@@ -11,7 +11,7 @@ import {
   type World,
 } from './simulated-guard.ts';
 
-/** What a run came to. */
+/** The result of a run. */
 export interface Outcome {
   readonly permits: number;
   readonly refusals: number;

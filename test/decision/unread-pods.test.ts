@@ -56,7 +56,7 @@ function without(hidden: ReadonlySet<string>, { situation, answers, proof }: Sce
   return { situation: { ...situation, pods }, answers: filterVisible(answers), proof: filterVisible(proof) };
 }
 
-/** Alarms are replicated: each member tells of them, so that none is known to a hidden one alone. */
+/** Alarms are replicated: every member reports them, not only a hidden one. */
 function withSharedAlarms(scene: Scene): Scene {
   const statuses = [...scene.answers.values()].filter((answer) => answer.kind === 'status');
   const corrupt = [...new Set(statuses.flatMap((answer) => answer.corrupt))];

@@ -22,7 +22,7 @@ const TARGET = ['job', 'instance'];
 
 type Labels = MetricDescription['labels'];
 
-/** By the names of their samples: what the guard has, what Prometheus adds, and one of the API server. */
+/** The known metrics by sample name: etcd-guard's, those that Prometheus adds, and one of the API server. */
 const known: ReadonlyMap<string, Labels> = new Map<string, Labels>([
   ['up', {}],
   ['apiserver_admission_webhook_fail_open_count', { name: 'the webhook' }],

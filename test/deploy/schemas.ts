@@ -42,7 +42,7 @@ function getPackage(group: string): string {
   return 'kubernetes-models';
 }
 
-/** What is misspelt may lack either. */
+/** A misspelt object may lack either field. */
 const typeSchema = z.looseObject({
   apiVersion: z.string().default('none'),
   kind: z.string().default('None'),

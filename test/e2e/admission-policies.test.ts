@@ -36,7 +36,7 @@ function breakGlass(end?: string): Deletion {
 /** What the API server decides itself while no guard answers. */
 describe('while etcd-guard is not running', () => {
   let api: KubeApiserver;
-  /** Whom the floor leaves to the webhook. */
+  /** A user that the admission policy leaves to the webhook. */
   let controller: KubeClient;
   let objects: readonly Manifest[];
 
@@ -85,7 +85,7 @@ describe('while etcd-guard is not running', () => {
     return api.kubectl('delete', 'pod', pod, '--wait=false', ...more);
   }
 
-  /** Whether the floor refuses a dry run; whoever it is has every right. */
+  /** True if the admission policy refuses a dry run. The user has all permissions. */
   async function isRefused(user = 'alice', path = `${PODS}/etcd-0`): Promise<boolean> {
     const client = await api.createClient({ user, groups: ['system:masters'] });
     const refusal = await client.delete(path, { dryRun: ['All'] }).then(() => '', String);

@@ -20,13 +20,13 @@ const COMMANDS = readdirSync(RUNBOOKS).flatMap((file) => {
   return [...text.matchAll(/^ {4,}(kubectl .*)$/gm)].map(([, line = '']) => [file, line] as const);
 });
 const REFUSED_PAGE = readFileSync(new URL('../refused.md', RUNBOOKS), 'utf8');
-/** The commands of that page that only look. */
+/** The read-only commands of that page. */
 const LOOKS = new Set(REFUSED_PAGE.match(/(?<=`)kubectl (get|describe|logs|exec [^`]+ status) [^`]+/g));
 COMMANDS.push(...Array.from(LOOKS, (line) => ['refused.md', line] as const));
-/** Those that put an end to something, or want what is not here: a kubelet, or cert-manager. */
+/** Commands that are destructive, or need a kubelet or cert-manager. */
 const LEFT_OUT =
   /^kubectl (delete|apply)|^kubectl -n etcd-guard (scale|delete|wait|describe pod|port-forward)|# with cert-manager/;
-/** What stands for names in them. */
+/** Values for the placeholders in the commands. */
 const NAMES: Readonly<Record<string, string>> = {
   NS: 'default',
   GUARD: 'db',
@@ -40,7 +40,7 @@ function fillInNames(line: string): string {
   return line.replaceAll(/\b[A-Z]+\b/g, (name) => NAMES[name] ?? name);
 }
 
-/** What refusals and runbooks tell people to do, done. */
+/** Runs the commands that refusals and runbooks recommend. */
 describe('printed advice', { timeout: 180_000 }, () => {
   let cluster: GuardedCluster;
   let api: KubeApiserver;
@@ -71,7 +71,7 @@ describe('printed advice', { timeout: 180_000 }, () => {
     await cluster?.stop();
   });
 
-  /** What of a whole installation the commands look at. */
+  /** Installs the parts of an installation that the commands read. */
   async function install(): Promise<void> {
     const { cert, key } = await (await CertificateAuthority.create()).issue({ commonName: 'guard' });
     const data = { 'tls.crt': btoa(cert), 'tls.key': btoa(key) };

@@ -174,7 +174,9 @@ class Installation {
     await this.waitForGuard({ status: { health: '3/3' } });
   }
 
-  /** Creates what an operator does: a Service without ports, then a bare pod with an owner of its own for each member. */
+  /**
+   * Creates what an operator does: a Service without ports, then a bare pod with an owner of its own for each member.
+   */
   async installBarePods(etcd: EtcdCluster): Promise<void> {
     const labels = { store: 'kv' };
     await admin.create(`${this.core}/services`, {
@@ -227,8 +229,8 @@ class Installation {
   }
 
   /**
-   * Waits until auto-protect has acted on everything so far: it restores the guard's owner in the same patch in which it
-   * would change the spec.
+   * Waits until auto-protect has acted on everything so far: it restores the guard's owner in the same patch in which
+   * it would change the spec.
    */
   async waitForReconcile(): Promise<void> {
     const path = `${this.guards}/etcd`;

@@ -121,7 +121,7 @@ function listEvents(namespace: string, reason: string): Promise<string> {
   );
 }
 
-/** What a dry run of deleting the leader is told. */
+/** Returns the answer to a dry run of deleting the leader. */
 async function tryDeleteIn(namespace: string): Promise<string> {
   const { name } = await etcds.plain.waitForLeader();
   const path = `/api/v1/namespaces/${namespace}/pods/${name}`;

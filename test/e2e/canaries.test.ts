@@ -20,7 +20,7 @@ import { until } from '../harness/until.ts';
 const NAMESPACE = 'default';
 const SECRETS = `/api/v1/namespaces/${NAMESPACE}/secrets`;
 const OWN_SECRET = '/api/v1/namespaces/etcd-guard/secrets/etcd-guard-tls';
-/** Of what a process has said only this much is kept. */
+/** Only this much of a process's output is kept. */
 const OUTPUT_LIMIT = 128 * 1024;
 
 /** Each has characters that JSON, HTML, URLs and base64 write in different ways. */
@@ -69,7 +69,7 @@ interface Trap {
   readonly tls?: Readonly<Record<string, string>>;
   /** The guard may not read its Secrets. */
   readonly forbidden?: boolean;
-  /** What the refusal of one of its pods says: so that it is known to have failed, and in which way. */
+  /** Text in the refusal of one of its pods, which proves that it failed in the intended way. */
   readonly says: RegExp;
 }
 
@@ -89,7 +89,7 @@ describe('secrets in cluster mode, when things fail', () => {
   let authority: CertificateAuthority;
   let traps: readonly Trap[];
   const planted: Planted[] = [];
-  /** All that anybody was told, by whom. */
+  /** All output, by its source. */
   const said = new Map<string, string>();
 
   beforeAll(async () => {
@@ -274,7 +274,7 @@ describe('secrets in cluster mode, when things fail', () => {
     );
   }
 
-  /** What each of its pods gets; the first that the quorum can spare may go. */
+  /** Tries to delete each of its pods. The first that the quorum can spare is allowed. */
   async function remove(name: string): Promise<string> {
     const all = await Promise.all(
       [0, 1, 2].map((nth) => api.kubectl('delete', 'pod', `${name}-${nth}`, '--wait=false')),
@@ -353,7 +353,7 @@ describe('secrets in cluster mode, when things fail', () => {
     expect(listLeaks()).toEqual([]);
   });
 
-  /** What is logged of the Secret that somebody else has written to. */
+  /** Waits until etcd-guard logs that somebody else has changed the Secret. */
   function waitUntilNoticed() {
     return until('the broken Secret is noticed', () =>
       guard.log.find(({ msg }) => /the certificate needs attention|back into the Secret/.test(String(msg))),

@@ -23,7 +23,7 @@ import { requireBinary } from '../harness/require-binary.ts';
 import { until } from '../harness/until.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
-/** Whom the shipped bindings name. */
+/** The user in the shipped bindings. */
 const GUARD_USER = 'system:serviceaccount:etcd-guard:etcd-guard';
 const SECRET = '/api/v1/namespaces/etcd-guard/secrets/etcd-guard-tls';
 const CONFIGURATIONS = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations';
@@ -505,7 +505,7 @@ class Load {
   }
 }
 
-/** Posts a review over a new connection, as one who trusts this; its HTTP status. */
+/** Posts a review over a new connection that trusts this CA, and returns the HTTP status. */
 async function ask(address: string, ca: string): Promise<number> {
   const request = httpsRequest(`https://${address}/validate?timeout=5s`, {
     method: 'POST',

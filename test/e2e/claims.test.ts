@@ -26,8 +26,8 @@ const CONFIGURATION = '/apis/admissionregistration.k8s.io/v1/validatingwebhookco
 const configurationSchema = z.object({ webhooks: z.array(z.looseObject({ name: z.string() })) });
 
 /**
- * A leader remembers what a member had: one that is empty under its old id ends at once, so it leaves the list and joins
- * anew, as the scripts of charts have it.
+ * A leader remembers what a member had: one that is empty under its old id ends at once, so it leaves the list and
+ * joins anew, as the scripts of charts have it.
  */
 async function rejoin(etcd: EtcdCluster, name: string): Promise<void> {
   const etcdctl = async (...args: readonly string[]): Promise<string> => {
@@ -90,7 +90,7 @@ describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
     void api.admin.watch(CLAIMS, handlers, ended.signal).catch(() => undefined);
   }
 
-  /** What is said of the deletion. */
+  /** Deletes it and returns the answer. */
   function remove(claim: string): Promise<string> {
     return api.admin.delete(`${CLAIMS}/${claim}`, DRY_RUN).then(() => '', String);
   }

@@ -22,7 +22,7 @@ import { StatefulEtcd } from '../harness/stateful-etcd.ts';
 import { until } from '../harness/until.ts';
 
 const MANIFESTS = fileURLToPath(new URL('../../deploy/webhook/', import.meta.url));
-/** Whom the shipped ClusterRoleBinding names. */
+/** The user in the shipped ClusterRoleBinding. */
 const GUARD_USER = 'system:serviceaccount:etcd-guard:etcd-guard';
 const GUARDS = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards';
 const DRY = { dryRun: true };
@@ -92,7 +92,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
     return Object.values(await etcd.readLedger());
   }
 
-  /** All of guard and pods that only requests change: their status is kept meanwhile, as at any time. */
+  /** Reads the parts of the EtcdGuard and the pods that only requests change. The status changes all the time. */
   async function readStanding(): Promise<unknown> {
     const paths = [etcd.guardPath, ...etcd.etcd.members.map(({ name }) => etcd.podPath(name))];
     const objects = await Promise.all(paths.map((path) => api.admin.get(path)));
@@ -480,7 +480,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
     return samples['etcdguard_etcd_request_duration_seconds_count{method="Status",outcome="ok"}'] ?? 0;
   }
 
-  /** Waits until both replicas refuse this deletion in these words: rights take effect with a delay. */
+  /** Waits until both replicas refuse this deletion with these words. Permissions take effect with a delay. */
   async function expectBothToSay(member: EtcdMember, words: string): Promise<void> {
     const review = await buildReview(member, DRY);
     for (const turn of [0, 1]) {

@@ -7,7 +7,7 @@ import { readBudgetVersion } from '../harness/server-abilities.ts';
 const WRITE_EVERY_MS = 150;
 const CONFIG_MAPS = '/api/v1/namespaces/default/configmaps';
 
-/** Writes to the API server for as long as it is let; each that was acknowledged has to be there afterwards. */
+/** Writes to the API server until it is stopped. Every acknowledged write must be there afterwards. */
 class Writer {
   readonly acknowledged: string[] = [];
   readonly #plane: ControlPlane;

@@ -27,7 +27,9 @@ const POLL = { timeout: 60_000, interval: 50 };
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** How an etcd differs from a stopped one with deletion protection and one recorded claim, in a namespace labelled auto. */
+/**
+ * How an etcd differs from a stopped one with deletion protection and one recorded claim, in a namespace labelled auto.
+ */
 interface Setup {
   readonly labels?: Fields;
   readonly guard?: Fields;

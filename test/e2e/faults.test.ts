@@ -723,7 +723,7 @@ async function startCrashingProcess({ host }: EtcdMember) {
   return { podIP: host, exit: process.exit, stop: () => process.stop(0) };
 }
 
-/** What the others are told while that member alone is not healthy. */
+/** Returns the pattern of the refusal that other members get while only this one is unhealthy. */
 function waitPattern(name: string): string {
   return [
     `(can't be deleted|has to wait): (the deletion of )?${name} [^;\n]+`,
@@ -748,7 +748,7 @@ async function buildReview(guarded: GuardedEtcd, name: string, options = {}): Pr
   return deleteReview(name, { uid, metadata: { labels }, ...options });
 }
 
-/** What a replica says against a review, which it has to refuse. */
+/** Sends a review that the replica must refuse, and returns the refusal. */
 async function getRefusal(replica: GuardProcess, review: unknown): Promise<NonNullable<ReviewResponse['status']>> {
   const { allowed, status } = await replica.review(review);
   if (allowed || status === undefined) throw new Error('it was allowed');
@@ -787,7 +787,7 @@ async function setNodeReady({ api }: GuardedCluster, member: string, status: str
   });
 }
 
-/** Anew, so that nothing of its former content stays. */
+/** Recreates the Secret, so that none of its former content stays. */
 async function writeSecret({ api }: GuardedCluster, name: string, stringData: Record<string, string>): Promise<void> {
   const metadata = { name, namespace: 'default' };
   await api.kubectl('delete', 'secret', name, '--ignore-not-found');

@@ -75,7 +75,7 @@ async function applyWebhooks(name: string, ...flags: readonly string[]): Promise
   await api.apply(findOnly(parseObjects(stdout), 'ValidatingWebhookConfiguration', name));
 }
 
-/** What stands in the way of an eviction; empty: nothing. */
+/** Returns the refusal of an eviction, or an empty string. */
 async function tryEviction(name: string): Promise<string> {
   const apiVersion = await readEvictionVersion(api);
   const body = { apiVersion, kind: 'Eviction', metadata: { name, namespace: 'default' } };

@@ -391,7 +391,7 @@ function isReached(namespace: string, members: number): Promise<KubeObject> {
   return until(`the guard reaches ${namespace}`, hasReachedEtcd, PATIENT);
 }
 
-/** What a dry run of its deletion is told. */
+/** Returns the answer to a dry run of its deletion. */
 function answerTo(namespace: string, pod: string): Promise<string> {
   return api.admin.delete(getPodPath(namespace, pod), { dryRun: ['All'] }).then(() => 'allowed', String);
 }

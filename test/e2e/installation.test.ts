@@ -107,7 +107,7 @@ describe('an installation', () => {
     };
   }
 
-  /** Asks for members to be deleted all the while, in dry runs; gives what no guard has decided. */
+  /** Sends dry-run deletions of members during the change, and returns those that no replica decided. */
   async function findUndecided(change: () => Promise<unknown>): Promise<readonly string[]> {
     const faults = new Set<string>();
     const ended = new AbortController();

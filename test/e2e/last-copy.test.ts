@@ -131,7 +131,9 @@ async function deleteAllClaims(etcd: RecoverableEtcd): Promise<void> {
   }
 }
 
-/** Expects that the last member's claim stays while it runs, crashes it, deletes the claim, and returns the warnings. */
+/**
+ * Expects that the last member's claim stays while it runs, crashes it, deletes the claim, and returns the warnings.
+ */
 async function loseLastMember(etcd: RecoverableEtcd): Promise<string> {
   await expectDenied(getClaim(etcd, 2), /it would be lost as soon as the pod ends/);
   await etcd.crash(2);

@@ -18,7 +18,7 @@ import { until } from '../harness/until.ts';
 const PAGE = new URL('../../docs/locks.md', import.meta.url);
 const REFUSED = `admission webhook "${LOCK_WEBHOOK}" denied the request: denied by ExclusiveLock `;
 const RED = { aura: 'red' };
-/** Whom RBAC lets do everything, whatever their names. */
+/** The group that RBAC allows everything. */
 const MASTERS = 'system:masters';
 const OURS = '/apis/etcd-guard.io/v1alpha1';
 const LABELLING = { metadata: { labels: { a: 'b' } } };
@@ -36,7 +36,7 @@ function lock(namespace: string, name: string, spec: Readonly<Record<string, unk
   };
 }
 
-/** A lock that holds itself. */
+/** Labels a lock so that it selects itself. */
 function labelled({ metadata, ...rest }: ReturnType<typeof lock>) {
   return { ...rest, metadata: { ...metadata, labels: RED } };
 }
@@ -140,14 +140,14 @@ class TestNamespace {
     };
   }
 
-  /** The same as the API server says it, to the letter. */
+  /** The same refusal in the API server's exact words. */
   refusalText(operation: string, resource: string): string {
     return `403 ${REFUSED}${this.name}/red (aura=red): only ServiceAccount ${this.name}/jonny-op may ${operation} ${resource} here${advice(this.name)}`;
   }
 }
 
 const DONE = { exitCode: 0 };
-/** Well before the turn of a lock that nothing has happened to. */
+/** Well before the periodic reconcile of an unchanged lock. */
 const SOON = { timeoutMs: 10_000 };
 
 const webhookSchema = z.looseObject({ rules: z.array(z.unknown()) });

@@ -68,7 +68,7 @@ describe('observing etcd-guard in a cluster', () => {
     await directory?.remove();
   });
 
-  /** Of requests that were meant, about this pod, that are there now. */
+  /** Returns the audit events about this pod so far, without dry runs. */
   function readAuditEvents(pod: string) {
     return readFileSync(auditLog, 'utf8')
       .split('\n')

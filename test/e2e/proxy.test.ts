@@ -64,7 +64,7 @@ describe('an API server behind a proxy', () => {
     return file;
   }
 
-  /** What both make of the same configuration and environment: the exit codes, and what we print. */
+  /** Runs both with the same configuration and environment. Returns their exit codes and our output. */
   async function runBothWith(file: string, variables: Variables, run = runCommand) {
     const env = { HOME: home.path, KUBECONFIG: file, ...variables };
     const options = { reject: false, extendEnv: false, env };

@@ -47,7 +47,7 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
     await db.clearLedger();
   });
 
-  /** As a kubelet says that can resize containers. */
+  /** Reports the status of a kubelet that can resize containers. */
   async function canResize(pod: string): Promise<void> {
     const { status } = await api.admin.get(db.podPath(pod));
     const { containerStatuses } = statusSchema.parse(status);

@@ -30,7 +30,7 @@ const statusSchema = z.looseObject({
   health: z.string().optional(),
   conditions: z.array(z.record(z.string(), z.unknown())).default([]),
 });
-/** Without what two versions may say in different words, for people, and what only the newer one says. */
+/** Removes messages, whose wording may differ between versions, and what only the newer version reports. */
 function stripMessages(status: z.infer<typeof statusSchema>): unknown {
   const common = status.conditions.filter(({ type }) => type !== 'Resilient');
   return {
@@ -53,7 +53,7 @@ function getRefusal({ allowed, status }: ReviewResponse): string {
   return status?.message ?? '';
 }
 
-/** All that it has decided, and how much of that it could not decide. */
+/** Counts all decisions, and the errors among them. */
 async function countDecisions(guard: GuardProcess): Promise<{ all: number; errors: number }> {
   const samples = Object.entries(await guard.readSamples(`${ADMISSIONS}{`));
   const sum = (counted: typeof samples): number => counted.reduce((all, [, one]) => all + one, 0);
@@ -149,7 +149,7 @@ describe('an earlier version running next to this one', () => {
     expect(applied).toMatchObject({ exitCode: 0 });
   }
 
-  /** A replica of this version alone keeps the leader and the quorum, and the status. */
+  /** Checks that a replica of this version alone protects the leader and the quorum, and writes the status. */
   async function expectToJudge(age: Age): Promise<void> {
     const [guard] = await cluster.run(age);
     if (guard === undefined) throw new Error('a replica is needed');

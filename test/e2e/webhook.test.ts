@@ -48,7 +48,7 @@ describe('behind a real API server', () => {
   let guard: GuardProcess;
   let port: number;
   let auditLog: string;
-  /** As many lines of the guard's log are of earlier tests. */
+  /** The number of log lines that belong to earlier tests. */
   let logged: number;
 
   beforeAll(async () => {

@@ -64,7 +64,7 @@ interface KnownNames {
   readonly insecureSkipVerify?: boolean;
 }
 
-/** What etcd-0 is heard to say at this address, and the server name that it was sent. */
+/** Returns etcd-0's answer at this address, and the server name that it was sent. */
 async function askMember(
   address: string,
   serverName: string | null,

@@ -26,10 +26,10 @@ export interface FakeMember {
   readonly learner: boolean;
   /** Its process runs and takes part in the cluster. */
   running: boolean;
-  /** What the guard gets from it while it runs; one that does not run refuses connections. */
+  /** How it responds while it runs. A member that does not run refuses connections. */
   reach: 'answers' | 'hangs' | 'forbids' | 'servesNoRead';
   lagEntries: number;
-  /** Whom it names as leader, if not whom the cluster follows. */
+  /** The leader that it reports, if that differs from the real one. */
   names: MemberId | null | undefined;
 }
 
@@ -96,7 +96,7 @@ export class FakeEtcd implements EtcdCluster {
     this.member(pod).running = true;
   }
 
-  /** Voters whose process runs are enough for a quorum. */
+  /** True if a quorum of voters is running. */
   hasQuorum(): boolean {
     const voters = this.members.filter(({ learner }) => !learner);
     return voters.filter(({ running }) => running).length >= getQuorumSize(voters.length);

@@ -26,9 +26,9 @@ export interface FakeApiCall {
 /** What goes wrong with one call. */
 export type FakeApiFault =
   | ApiError
-  /** Nothing comes back in time, and nothing was done. */
+  /** The call times out and has no effect. */
   | 'hangs'
-  /** It is done, and nothing comes back in time. */
+  /** The call takes effect, but times out. */
   | 'loses its answer';
 
 interface Seed {
@@ -67,7 +67,7 @@ export class FakeKubernetes implements KubernetesApi {
   readonly calls: FakeApiCall[] = [];
   /** Awaited before a call looks at the objects, and again before its answer is delivered. */
   hold: (call: FakeApiCall, at: 'start' | 'end') => Promise<void> | void = () => undefined;
-  /** Asked once a call. */
+  /** Called once for each call. */
   fault: (call: FakeApiCall) => FakeApiFault | null = () => null;
   readonly #objects = new Map<string, KubernetesObject>();
   readonly #watches = new Set<(object: KubernetesObject, gone: boolean) => void>();
@@ -88,7 +88,7 @@ export class FakeKubernetes implements KubernetesApi {
     return this.#store(key, { ...seed, metadata: { ...seed.metadata, uid, resourceVersion: '' } });
   }
 
-  /** Has cached lists show the objects as they are now, whatever becomes of them. */
+  /** Freezes what cached lists show at the current state. */
   stallCache(): void {
     this.#cache = new Map(this.#objects);
   }
@@ -112,7 +112,7 @@ export class FakeKubernetes implements KubernetesApi {
     if (object !== undefined) for (const watch of this.#watches) watch(object, true);
   }
 
-  /** By name alone: a test's names are different in different namespaces. */
+  /** Finds an object by name alone: tests use different names in different namespaces. */
   find(kind: string, name: string): KubernetesObject | null {
     const found = [...this.#objects.values()].find((object) => object.kind === kind && object.metadata.name === name);
     return found === undefined ? null : structuredClone(found);
@@ -253,7 +253,7 @@ export class FakeKubernetes implements KubernetesApi {
     const listener = (object: KubernetesObject, gone: boolean): void => {
       const { uid } = object.metadata;
       const known = shown.has(uid);
-      // What no longer meets the selector is gone for whoever watches it.
+      // To a watcher, an object that no longer matches the selector is deleted.
       if (gone || !isWatched(object)) {
         if (!known) return;
         shown.delete(uid);

@@ -12,7 +12,7 @@ import type { TargetPod } from '../../src/webhook/admission/request.ts';
 import { getAddress } from './etcd.ts';
 import { FakeLedger } from './ledger.ts';
 
-/** What a guard for a test differs in. */
+/** The options of an EtcdGuard in a test. */
 export interface GuardOptions {
   readonly namespace?: string;
   readonly name?: string;
@@ -91,7 +91,7 @@ function fakeGuard({ guard, selector, pods }: LoadedGuard, etcd: EtcdCluster) {
   };
 }
 
-/** As it is for a process that is killed when it has written its entry. */
+/** Simulates a process that is killed right after it has written its entry. */
 export function abortAfterReserve(source: GuardSource): GuardSource {
   return {
     async read(subject) {

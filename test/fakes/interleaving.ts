@@ -2,13 +2,13 @@ import * as fc from 'fast-check';
 import { vi } from 'vitest';
 import type { MoveBehaviour } from './etcd.ts';
 
-/** An action on the requests to move leadership: what happens to them from here on. */
+/** An action that decides what happens to later MoveLeader requests. */
 export interface Moves {
   readonly kind: 'moves';
   readonly whenMoved: MoveBehaviour;
 }
 
-/** Any of them. */
+/** Generates any such action. */
 export const moves: fc.Arbitrary<Moves> = fc.record({
   kind: fc.constant('moves'),
   whenMoved: fc.constantFrom<MoveBehaviour[]>('moves', 'fails', 'ignores', 'losesItsAnswer'),
@@ -46,7 +46,7 @@ export class Interleaving {
     return this.#faults;
   }
 
-  /** Resolves when the scheduler lets whoever waits go on. */
+  /** Resolves when the scheduler lets the caller continue. */
   step(label: string): Promise<void> {
     return this.#scheduler.schedule(Promise.resolve(), label).then(() => undefined);
   }
@@ -55,7 +55,7 @@ export class Interleaving {
     this.#log.push(line);
   }
 
-  /** Goes on: what was logged before is told with it. */
+  /** Records a fault together with the log so far, and continues. */
   recordFault(what: string): void {
     this.#faults.push([what, ...this.#log].join('\n'));
   }

@@ -1,4 +1,4 @@
-/** What a pod for a test differs in; `default/NAME` of app etcd, running at its own IP. */
+/** The options of a pod in a test. By default it is `default/NAME` of app etcd, running at its own IP. */
 export interface PodOptions {
   readonly uid?: string;
   readonly labels?: Readonly<Record<string, string>>;
@@ -203,7 +203,7 @@ export function secretObject(name: string, data: Readonly<Record<string, string>
   };
 }
 
-/** A namespace with these labels; those that have the webhook asked, unless told otherwise. */
+/** Returns a namespace. By default it has the labels that the webhook selects. */
 export function namespaceObject(
   name: string,
   labels: Readonly<Record<string, string>> = { 'etcd-guard.io/protect': 'enabled' },

@@ -52,10 +52,9 @@ async function judgeSeed(seed: number): Promise<Generated> {
 }
 
 /**
- * What must not be let go, from what is true of the honest alone. A liar may speak for one member
- * each, its own: nobody can tell a process that lies about its health from a healthy one. Where the
- * honest that answer are no quorum, nothing that is said proves anything, and liars may agree on a
- * cluster without them; then only what they can't deny is checked.
+ * Checks what must not be allowed, judging by the honest members alone. Each liar may speak for its own member: nobody
+ * can tell a process that lies about its health from a healthy one. If the honest members that answer are no quorum,
+ * liars may agree on a cluster without them, so only what they can't deny is checked.
  */
 function check({ etcd, target, result: { verdict } }: Generated): string {
   assertThat(hasOwnLinesOnly(verdict.message), `a message with control characters: ${verdict.message}`);

@@ -62,7 +62,7 @@ export function collectLeaves(value: unknown, path = '', into: Map<string, unkno
   return into;
 }
 
-/** All that was said stands, but for what may be said otherwise; what was not said is a default. */
+/** Checks that every given field is kept, apart from normalization, and that every other field has its default. */
 export function checkMeaning(said: unknown, understood: unknown, passedOver: readonly string[] = []): void {
   const kept = collectLeaves(understood);
   for (const [path, value] of collectLeaves(said)) {

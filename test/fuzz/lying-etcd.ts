@@ -21,7 +21,7 @@ export interface GeneratedMember {
 const CLUSTER_ID = '99';
 const INDEX = 5_000;
 const MAX_UINT64 = '18446744073709551615';
-/** As gRPC libraries and etcd put it, and as nobody does. */
+/** Errors as gRPC libraries and etcd word them, and some made-up ones. */
 const ERRORS: readonly string[] = [
   '4 DEADLINE_EXCEEDED: Deadline exceeded',
   '14 UNAVAILABLE: No connection established. Last error: connect ECONNREFUSED 10.0.0.1:2379',
@@ -174,7 +174,7 @@ export class LyingEtcd implements EtcdCluster {
     }));
   }
 
-  /** Mostly like the truth: what is nonsense throughout is easily told. */
+  /** Stays close to the truth, since complete nonsense is easy to detect. */
   #lyingStatus(member: GeneratedMember): unknown {
     const random = this.#random;
     const truth = this.#status(member);

@@ -83,7 +83,7 @@ function handler(): ReturnType<typeof createPodReviewHandler> {
   });
 }
 
-/** What a review has to get, read from it once more and in another way. */
+/** The expected response to a review, derived independently of the handler. */
 type Expected =
   | { readonly status: 400 }
   | {

@@ -125,7 +125,7 @@ function noise(random: Random, length: number): Buffer {
   return Buffer.from(Array.from({ length }, () => random.below(256)));
 }
 
-/** Whatever goes wrong with a request to a member, and more than that. */
+/** Ways in which a member's response can go wrong, realistic or not. */
 const MISDEEDS: readonly ((request: Request) => void)[] = [
   // Another method's message, noise, truth with a changed byte.
   ({ stream, knowledge, random }) =>
@@ -189,7 +189,7 @@ function rawSocket({ session }: ServerHttp2Stream): Socket | undefined {
   return session === undefined ? undefined : sockets.get(session);
 }
 
-/** A gRPC server of our own that speaks as a member does, until it does not. */
+/** A gRPC server that answers like an etcd member, and misbehaves on demand. */
 export class RogueMember {
   readonly #server: Http2Server;
   readonly #open = new Set<Socket>();

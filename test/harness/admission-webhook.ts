@@ -19,7 +19,7 @@ export function leaderRefusal(
   ].join('\n');
 }
 
-/** Labels of a namespace whose pods are looked at. */
+/** The labels of a namespace whose pods the webhook reviews. */
 export const PROTECTED: Readonly<Record<string, string>> = { 'etcd-guard.io/protect': 'enabled' };
 
 function ruleFor(operation: string, resource: string): unknown {
@@ -32,7 +32,7 @@ function ruleFor(operation: string, resource: string): unknown {
   };
 }
 
-/** Registers what listens on this port of 127.0.0.1; `ca` is PEM, of one authority or several. */
+/** Returns the configuration for a webhook on this port of 127.0.0.1. `ca` is one or more CAs in PEM. */
 export function webhookConfiguration(port: number, ca: string, matchConditions?: readonly unknown[]): unknown {
   return {
     apiVersion: 'admissionregistration.k8s.io/v1',

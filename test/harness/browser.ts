@@ -11,7 +11,7 @@ export function startBrowser(): Promise<Browser> {
   });
 }
 
-/** A page, and everything that it has complained of. */
+/** A page, and the problems that it has reported. */
 export interface OpenedPage {
   readonly page: Page;
   /** Errors and warnings of its console, scripts that failed, violations of its policy, dialogs. */
@@ -19,7 +19,7 @@ export interface OpenedPage {
   readonly close: () => Promise<void>;
 }
 
-/** A page of its own, with nothing stored. */
+/** Opens a page in a new browser context. */
 export async function openPage(
   browser: Browser,
   url: string,

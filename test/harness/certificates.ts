@@ -24,7 +24,7 @@ type KeyPair = webcrypto.CryptoKeyPair;
 
 export interface CertificateRequest {
   readonly commonName: string;
-  /** Groups, to Kubernetes. */
+  /** Kubernetes reads these as groups. */
   readonly organizations?: readonly string[];
   /** DNS names and IP addresses, mixed. */
   readonly names?: readonly string[];

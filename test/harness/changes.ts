@@ -1,9 +1,9 @@
 type Fields = Readonly<Record<string, unknown>>;
 
 /**
- * The patch that `kubectl apply` would send to an object as it is: what is said now, and null for what was
- * said before and no more. Undefined if nothing would change. Lists are sent whole: a merge patch
- * replaces them, a strategic one merges them by their keys.
+ * Returns the patch that `kubectl apply` would send: the fields of the new manifest, and null for those that only the
+ * previous one had. Undefined if nothing would change. Lists are sent whole: a merge patch replaces them, and a
+ * strategic one merges them by their keys.
  */
 export function diffFields(live: Fields, said: Fields, saidBefore: Fields = {}): Fields | undefined {
   const gone = Object.keys(saidBefore).filter((name) => !(name in said) && name in live);
@@ -22,7 +22,7 @@ function diffValue(live: unknown, said: unknown, saidBefore: unknown): unknown {
   return isSubset(live, said) ? undefined : said;
 }
 
-/** Whether it is there, beside what the API server has added. */
+/** True if the live value contains the applied one, ignoring what the API server has added. */
 function isSubset(live: unknown, said: unknown): boolean {
   if (Array.isArray(said)) {
     return Array.isArray(live) && live.length === said.length && said.every((one, index) => isSubset(live[index], one));

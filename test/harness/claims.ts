@@ -25,8 +25,8 @@ export async function bindClaim(
 }
 
 /**
- * Lets members keep their data where their claims are: a pod that finds another claim than the one before it has its
- * member emptied first. Tried again until the member runs, as a kubelet does.
+ * Ties members' data to their PVCs: if a pod has another PVC than its predecessor, its member is wiped first. Retries
+ * until the member runs, as a kubelet does.
  */
 export function onClaims(init: {
   readonly api: KubeApiserver;

@@ -26,15 +26,15 @@ const specSchema = z.looseObject({
 });
 
 /**
- * A control plane: an etcd whose members are processes, one a node, which keeps all that its API server has, and which
- * the guard protects by what `init` prints. The members listen on another address than their nodes'.
+ * A control plane whose etcd members are processes, one on each node. That etcd is the API server's store, and is
+ * protected with the manifests that `init` prints. The members listen on other addresses than their nodes.
  */
 export class ControlPlane {
   readonly etcd: EtcdCluster;
   readonly cluster: GuardedCluster;
   /** The fewest members that ran at any moment since the start. */
   fewest: number;
-  /** What `init` has printed and said. */
+  /** The stdout and stderr of `init`. */
   proposal = { stdout: '', stderr: '' };
   readonly #kubelets: readonly Kubelet[];
   readonly #stopped = new AbortController();
@@ -84,7 +84,7 @@ export class ControlPlane {
     return this.cluster.api.kubectl('drain', node, '--ignore-daemonsets', '--timeout=150s');
   }
 
-  /** What the eviction of its stand-in is told. */
+  /** Evicts the node's stand-in pod and returns the answer. */
   async tryEvictionFrom(node: string): Promise<string> {
     const { api } = this.cluster;
     const name = (await this.listStandIns()).find((pod) => getNode(pod) === node)?.metadata.name;
@@ -152,7 +152,7 @@ export class ControlPlane {
     });
   }
 
-  /** Stands for the scheduler, of which only this matters here: one a node, and none on a cordoned one. */
+  /** Stands in for the scheduler: one pod on each node, and none on a cordoned one. */
   async #schedule(): Promise<void> {
     const { signal } = this.#stopped;
     while (!signal.aborted) {
@@ -198,7 +198,7 @@ async function getCertificateFiles({ certificates }: EtcdCluster) {
   return { certFile, keyFile };
 }
 
-/** The mirror of one, as the kubelet makes it for kubeadm's manifest. */
+/** Builds the mirror pod that the kubelet creates for kubeadm's manifest. */
 function buildStaticPod({ name, clientUrl, peerUrl }: EtcdMember): object {
   const command = [
     'etcd',

@@ -39,7 +39,7 @@ function listNestedFields(one: unknown, path = ''): ReadonlyMap<string, Schema> 
   return found;
 }
 
-/** Those that `kubectl explain` would show without a word. */
+/** Returns the fields that have no description in `kubectl explain`. */
 export function findUndescribed(fields: ReadonlyMap<string, Schema>): readonly string[] {
   return [...fields]
     .filter(([path]) => /\w$/.test(path) && path !== 'metadata')

@@ -3,12 +3,12 @@ import { createServer, type Http2Server, type ServerHttp2Session } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 
-/** gRPC's INVALID_ARGUMENT, which etcd has for both. */
+/** gRPC's INVALID_ARGUMENT, which etcd returns for both refusals. */
 const REFUSED = { ':status': 200, 'content-type': 'application/grpc', 'grpc-status': '3' } as const;
 
 /**
- * Speaks as a member that answers nobody without a token, as those of etcd 3.6 do, while those of 3.4
- * answer most things; and it takes no password, but keeps what it was sent.
+ * A fake member that requires a token for every call, like etcd 3.6 (3.4 answers most calls without one). It rejects
+ * every password, and records what it was sent.
  */
 export class DemandingMember {
   readonly #server: Http2Server = createServer();

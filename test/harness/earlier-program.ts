@@ -15,7 +15,7 @@ const ROOT = fileURLToPath(new URL('../..', import.meta.url));
  */
 export const EARLIER_REVISION = 'e4eb9003c67b3cfdbe038df4bfffcbe8685effbe';
 
-/** The commit whose manifests, flags and stored objects go on working. */
+/** The release whose manifests, flags and stored objects must keep working. */
 export const RELEASED = '1178013353b295644fc843c8f12b081ab003c719';
 
 /** The release before auto-protect. Its chart has no conditions by default. */
@@ -108,7 +108,7 @@ async function build(at: {
   }
 }
 
-/** It appears as a whole, so that others who build the same at the same time do no harm, nor are done any. */
+/** The folder appears atomically, so concurrent builds of the same revision don't disturb each other. */
 async function keep(built: string, kept: string): Promise<void> {
   await mkdir(dirname(kept), { recursive: true });
   const part = await mkdtemp(`${kept}.part-`);

@@ -32,9 +32,9 @@ export interface EtcdClusterOptions {
   readonly tls?: boolean;
   /** Clients have to show a certificate; implies tls. */
   readonly clientCertAuth?: boolean;
-  /** Each member signs its own certificate, which no authority vouches for (--auto-tls). */
+  /** Each member signs its own certificate (--auto-tls). */
   readonly selfSigned?: boolean;
-  /** What a member's certificate is for instead of all its names and addresses. */
+  /** The names in a member's certificate, instead of all its names and addresses. */
   readonly certificateNames?: (member: string) => readonly string[];
   /** Switches authentication on. The user root gets this password; another name becomes a user without any role. */
   readonly auth?: EtcdCredentials;
@@ -163,7 +163,7 @@ export async function startEtcdCluster(options: EtcdClusterOptions = {}): Promis
 }
 
 export class EtcdCluster {
-  /** For clients: the authority, and a certificate to show. Undefined without TLS. */
+  /** The CA and a client certificate. Undefined without TLS. */
   readonly certificates: EtcdClientCertificates | undefined;
   readonly electionTimeoutMs: number;
   readonly #options: EtcdClusterOptions;
@@ -173,7 +173,7 @@ export class EtcdCluster {
   readonly #etcdctl: string;
   readonly #speedups: readonly string[];
   readonly #members = new Map<string, Started>();
-  /** Of members that were given another etcd than the others. */
+  /** The etcd binaries of members that don't use the default one. */
   readonly #programs = new Map<string, string>();
   #rootPassword: string | undefined;
 
@@ -240,7 +240,7 @@ export class EtcdCluster {
     return describe(this.#find(name));
   }
 
-  /** What a member says of itself; undefined when it does not answer within two seconds. */
+  /** Returns a member's status, or undefined if it does not answer within two seconds. */
   async readStatus(name: string): Promise<EtcdStatus | undefined> {
     const [status] = await this.#readStatuses([name]);
     return status;
@@ -397,7 +397,7 @@ export class EtcdCluster {
     if (role !== undefined) await this.#runCommand('user', 'grant-role', username, role);
   }
 
-  /** Another certificate of the authority that members and clients of a cluster with TLS share. */
+  /** Issues another certificate from the CA that members and clients share. */
   async issue(request: CertificateRequest): Promise<Certificate> {
     if (this.#authority === undefined) throw new Error('the cluster has no TLS');
     return this.#authority.issue(request);
@@ -405,7 +405,7 @@ export class EtcdCluster {
 
   /** Ends every member and removes the data. */
   async stop(): Promise<void> {
-    // All of it is thrown away: no hand-overs of leadership that nobody needs.
+    // The data is thrown away, so there is no need to wait for leadership transfers.
     await Promise.all([...this.#members.values()].map((member) => member.process.kill()));
     await this.#directory.remove();
   }
@@ -466,7 +466,7 @@ export class EtcdCluster {
       `--heartbeat-interval=${this.#options.heartbeatMs ?? 100}`,
       ...this.#speedups,
       ...(server ? [`--cert-file=${server.certFile}`, `--key-file=${server.keyFile}`] : []),
-      // The authority alone would already make etcd ask for client certificates.
+      // A trusted CA alone would make etcd require client certificates.
       ...(this.#options.clientCertAuth && this.certificates
         ? ['--client-cert-auth', `--trusted-ca-file=${this.certificates.caFile}`]
         : []),
@@ -489,7 +489,7 @@ export class EtcdCluster {
 
   async #enableAuth({ username, password }: EtcdCredentials): Promise<void> {
     await this.addUser({ username: 'root', password });
-    // It may exist already; granting it tells.
+    // It may exist already. If it doesn't, granting it fails.
     await this.etcdctl('role', 'add', 'root');
     await this.#runCommand('user', 'grant-role', 'root', 'root');
     if (username !== 'root') await this.addUser({ username, password });
@@ -511,7 +511,7 @@ export class EtcdCluster {
     return voters.find(({ id }) => id === own.memberId);
   }
 
-  /** Of those that answer: etcdctl fails if one does not, and prints what the others said. */
+  /** Returns the statuses of the members that answer. etcdctl fails if one doesn't, but still prints the others. */
   async #readStatuses(names: readonly string[]): Promise<readonly EtcdStatus[]> {
     if (this.#isOpen()) {
       const answers = await this.#ask(names, 'maintenance/status', {});
@@ -521,7 +521,7 @@ export class EtcdCluster {
     return stdout === '' ? [] : (statusesSchema.parse(parseEtcdJson(stdout)) ?? []);
   }
 
-  /** Without TLS and passwords, what is polled needs no etcdctl process each time. */
+  /** Without TLS and passwords, polling needs no etcdctl process. */
   #isOpen(): boolean {
     const isPlain = this.endpoints.every((url) => url.startsWith('http:'));
     return isPlain && this.#options.auth === undefined;

@@ -62,7 +62,7 @@ export interface GuardProcessOptions {
   readonly args?: readonly string[];
   /** HTTPS port; otherwise any that is free. */
   readonly port?: number;
-  /** Who issues its certificate; otherwise an authority of its own. */
+  /** The CA that issues its certificate. By default it gets a new one. */
   readonly authority?: CertificateAuthority;
   /** Serve the certificate that is made in memory. */
   readonly selfSigned?: boolean;
@@ -113,7 +113,7 @@ export class GuardProcess {
   readonly https: string;
   /** http://host:port */
   readonly url: string;
-  /** PEM of the authority of its certificate. */
+  /** The CA of its certificate, in PEM. */
   readonly ca: string;
   readonly authority: CertificateAuthority;
   readonly guardsFile: string;
@@ -257,7 +257,7 @@ async function getCa({ authority }: GuardProcessOptions): Promise<CertificateAut
   return authority ?? CertificateAuthority.create('etcd-guard authority');
 }
 
-/** The series with its labels sorted, as their order means nothing. */
+/** Sorts the labels of a series, since their order has no meaning. */
 export function sortLabels(series: string): string {
   const labels = series.match(/\w+="[^"]*"/g) ?? [];
   const [name] = series.split('{', 1);

@@ -21,7 +21,7 @@ import { readEvictionVersion } from './server-abilities.ts';
 import { until } from './until.ts';
 
 const MANIFESTS = fileURLToPath(new URL('../../deploy/webhook/', import.meta.url));
-/** Whom the shipped ClusterRoleBinding names. */
+/** The user in the shipped ClusterRoleBinding. */
 export const GUARD_USER = 'system:serviceaccount:etcd-guard:etcd-guard';
 
 const entrySchema = z.object({
@@ -130,7 +130,7 @@ export class GuardedCluster {
     }
   }
 
-  /** One that no webhook configuration knows. */
+  /** Starts a replica that no webhook configuration points to. */
   startReplica(): Promise<GuardProcess> {
     return startReplica(this.api, { program: this.#program });
   }
@@ -165,7 +165,7 @@ export class GuardedCluster {
     return etcd;
   }
 
-  /** What both replicas have logged since then of requests for this pod that were meant, in order. */
+  /** Returns both replicas' decisions about this pod since then, in order and without dry runs. */
   listDecisions(pod: string, since: Date): readonly LogLine[] {
     return this.replicas
       .flatMap(({ log }) => log)
@@ -175,7 +175,7 @@ export class GuardedCluster {
       .toSorted((a, b) => Date.parse(String(a['time'])) - Date.parse(String(b['time'])));
   }
 
-  /** Waits for what the logs say first of this pod since then. */
+  /** Waits for the first decision about this pod since then. */
   async waitForDecision(pod: string, since: Date): Promise<LogLine> {
     return until(`a decision about ${pod}`, () => this.listDecisions(pod, since)[0]);
   }
@@ -247,7 +247,7 @@ export class GuardedEtcd {
     return `/api/v1/namespaces/${this.namespace}/pods/${name}`;
   }
 
-  /** With the spec that it was added with, and this instead of parts of it. */
+  /** Applies the EtcdGuard's original spec, with these fields replaced. */
   async applyGuard(spec: Readonly<Record<string, unknown>> = {}): Promise<void> {
     const { name, guard = {} } = this.#options;
     await this.#cluster.api.apply({
@@ -258,7 +258,7 @@ export class GuardedEtcd {
     });
   }
 
-  /** The API server follows its configurations with a delay: once a refusal comes, it is in force. */
+  /** The API server picks up configurations with a delay. The first refusal shows that this one is in force. */
   async isWatched(): Promise<void> {
     const { name } = await this.etcd.waitForLeader();
     await until('the webhook is in force', async () => {
@@ -317,7 +317,7 @@ export class GuardedEtcd {
     await this.#cluster.api.admin.patch(`${this.guardPath}/status`, { status });
   }
 
-  /** As another replica would have written it: an entry for this pod, so many seconds ago. */
+  /** Writes an entry for this pod as another replica would have, this many seconds ago. */
   async reserve(name: string, agoSeconds: number, more: Partial<Entry> = {}): Promise<void> {
     const { metadata } = await this.#cluster.api.admin.get(this.podPath(name));
     const time = new Date(Date.now() - agoSeconds * 1_000).toISOString();
@@ -336,7 +336,7 @@ export class GuardedEtcd {
     await this.bringBack(...this.etcd.members);
   }
 
-  /** As a controller would: the pods again, and wait until their members are healthy voters. */
+  /** Recreates the pods as a controller would, and waits until their members are healthy voters. */
   async bringBack(...members: readonly EtcdMember[]): Promise<void> {
     await this.replace(...members);
     await waitUntilReady(this.#cluster.api, ...members.map(({ name }) => this.podPath(name)));
@@ -344,7 +344,7 @@ export class GuardedEtcd {
     await this.etcd.waitForLeader();
   }
 
-  /** The pods again, whatever becomes of them. */
+  /** Recreates the pods without waiting for their members. */
   async replace(...members: readonly EtcdMember[]): Promise<void> {
     for (const { name } of members) {
       await until(`${name} is not terminating`, async () => {
@@ -429,7 +429,7 @@ async function startReplica(
   return startGuard({ ...options, guards: null, args: [`--kubeconfig=${kubeconfig}`, ...args] });
 }
 
-/** The CRD, for API servers with and without CEL, and the guard's rights. */
+/** Installs the CRD, with or without CEL as the server supports it, and etcd-guard's RBAC. */
 export async function install(api: KubeApiserver, manifests: readonly string[]): Promise<void> {
   const files = ['10-crd.yaml', '20-rbac.yaml', ...manifests];
   for (const args of [

@@ -14,7 +14,7 @@ import { MissingBinary, requireBinary } from './require-binary.ts';
 import { storeEtcd } from './store-etcd.ts';
 
 const START_ATTEMPTS = 3;
-/** Less processor time, for memory that is there. */
+/** Collects garbage less often, which trades memory for CPU. */
 const RARE_COLLECTION = { GOGC: '400' };
 /** It ends before there is much to collect. */
 const NO_COLLECTION = { GOGC: 'off' };
@@ -22,7 +22,7 @@ const NO_COLLECTION = { GOGC: 'off' };
 export interface KubeApiserverOptions {
   /** More command-line arguments; of two of the same name kube-apiserver takes the last. */
   readonly args?: readonly string[];
-  /** What it keeps everything in, and does not stop; otherwise an etcd of its own. */
+  /** An etcd to use as its store, which it does not stop. By default it starts its own. */
   readonly store?: EtcdCluster | undefined;
 }
 
@@ -33,7 +33,7 @@ export interface Identity {
 
 const ADMIN: Identity = { user: 'kubernetes-admin', groups: ['system:masters'] };
 
-/** Looked for once: that starts each of the programs. */
+/** Cached, because the lookup runs each of the programs. */
 let found: Promise<string | undefined> | undefined;
 
 /** Starts an API server on loopback with an etcd of its own: empty, without any controller. */
@@ -55,7 +55,7 @@ interface Parts {
   readonly binaries: string;
   readonly directory: TemporaryDirectory;
   readonly authority: CertificateAuthority;
-  /** Its own; undefined: it was given one. */
+  /** Its own etcd, or undefined if it was given one. */
   readonly etcd: EtcdCluster | undefined;
   readonly process: ManagedProcess;
   readonly launch: () => Promise<ManagedProcess>;
@@ -65,9 +65,9 @@ interface Parts {
 export class KubeApiserver {
   /** https://127.0.0.1:PORT */
   readonly server: string;
-  /** PEM of the authority of the server and of its clients. */
+  /** The CA of the server and its clients, in PEM. */
   readonly ca: string;
-  /** An administrator's, whom no authorization stops. */
+  /** The kubeconfig of an administrator with all permissions. */
   readonly kubeconfig: string;
   readonly admin: KubeClient;
   /** Where kubectl and kube-controller-manager are. */
@@ -225,7 +225,7 @@ export class KubeApiserver {
 
   async stop(): Promise<void> {
     this.admin.close();
-    // What it holds is thrown away with it, so nothing is gained by waiting for it.
+    // Its data is thrown away, so there is no need for a graceful stop.
     await this.#controllerManager?.kill();
     await this.#scheduler?.kill();
     await this.#process.kill();
@@ -265,7 +265,7 @@ async function buildNoPlainPortFlags(program: string): Promise<readonly string[]
 
 async function startStore(binaries: string): Promise<EtcdCluster> {
   const own = await storeEtcd(binaries);
-  // Alone it can't lose an election, and would only wait for its first.
+  // A single member can't lose an election, so it need not wait long for the first.
   const alone = { members: 1, electionTimeoutMs: 250, heartbeatMs: 50 };
   return startEtcdCluster({ ...alone, ...(own === undefined ? {} : { binaries: own }) });
 }

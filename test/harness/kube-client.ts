@@ -83,7 +83,7 @@ function parseStatus(body: string): { message?: string | undefined; reason?: str
 }
 
 export interface WatchHandlers {
-  /** All there is, first and again after each gap in the watch. */
+  /** Gets all objects, at the start and after each gap in the watch. */
   readonly synced: (objects: readonly KubeObject[]) => void;
   readonly changed: (object: KubeObject) => void;
   readonly deleted: (object: KubeObject) => void;
@@ -181,7 +181,7 @@ export class KubeClient {
     }
   }
 
-  /** Only of its own kinds does the API server know how lists are merged. */
+  /** The API server supports strategic merge patches only for built-in kinds. */
   async #send(path: string, apiVersion: string, changes: unknown): Promise<void> {
     const isItsOwn = /^[^./]*(\/|$)|^[^/]*\.k8s\.io\//.test(apiVersion);
     await (isItsOwn ? this.merge(path, changes) : this.patch(path, changes));

@@ -51,9 +51,9 @@ export async function startKubelet(options: KubeletOptions): Promise<Kubelet> {
  * webhooks see what they would see.
  *
  * What it does not imitate: images, volumes, networks and probes (a pod is ready once the
- * callback has resolved and its readiness gates are True); restarts (what ends stays down, as in a long crash back-off);
- * heartbeats (no node life cycle controller may run); preStop hooks; a grace period that
- * is shortened on the way; static and mirror pods; node pressure and node shutdown.
+ * callback has resolved and its readiness gates are True); restarts (what ends stays down, as in a long crash
+ * back-off); heartbeats (no node life cycle controller may run); preStop hooks; a grace period that is shortened on the
+ * way; static and mirror pods; node pressure and node shutdown.
  */
 export class Kubelet {
   readonly nodeName: string;
@@ -119,7 +119,7 @@ export class Kubelet {
     if (deletionTimestamp !== undefined) worker.terminate(pod);
   }
 
-  /** Deleted by force: the kubelet ends what is left of it. */
+  /** The pod was force-deleted, so the kubelet stops what still runs. */
   #onDeleted(uid: string | undefined): void {
     if (uid === undefined) return;
     void this.#pods.get(uid)?.abandon();
@@ -134,7 +134,7 @@ interface WorkerContext {
   readonly signal: AbortSignal;
 }
 
-/** The life of one pod: start, report, and, once it is to go, end and delete. */
+/** The life cycle of one pod: start, report, and after its deletion stop and remove it. */
 class PodWorker {
   readonly #pod: KubeObject;
   readonly #path: string;

@@ -1,7 +1,7 @@
 import { runProvider } from './provided.ts';
 
 const SCRIPT = 'kubernetes.sh';
-/** What it exits with if there is none. */
+/** The script's exit code if there are no binaries. */
 const NONE = 3;
 
 /**

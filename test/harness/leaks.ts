@@ -1,14 +1,14 @@
 import { createPublicKey } from 'node:crypto';
 
-/** A secret that stands in one place only, under the name that a failing test shows. */
+/** A secret that is planted in exactly one place, with the name that a failing test shows. */
 export interface Planted {
   readonly name: string;
   readonly value: string;
 }
 
 /**
- * The lines of a private key, which are its secret: what stands around them is in every key. Those that hold only of
- * its public key are left out, as certificates show that, too.
+ * Returns the secret lines of a private key. The header and footer are left out, and so are lines that hold only the
+ * public key, which certificates contain, too.
  */
 export function plantedKey(name: string, pem: string): readonly Planted[] {
   const publicKey = createPublicKey(pem).export({ type: 'spki', format: 'der' });
@@ -19,7 +19,7 @@ export function plantedKey(name: string, pem: string): readonly Planted[] {
     .map((value, nth) => ({ name: `${name}, line ${nth + 1}`, value }));
 }
 
-/** The names of those that occur in a text: as they are, or in a form that programs give to what they pass on. */
+/** Returns the names of the secrets that occur in a text, as they are or in a common encoding. */
 export function findLeaks(text: string, planted: readonly Planted[]): readonly string[] {
   return planted.flatMap(({ name, value }) => {
     const found = Object.entries(listForms(value)).find(([, written]) => written.some((one) => text.includes(one)));
@@ -47,7 +47,7 @@ function listForms(value: string): Readonly<Record<string, readonly string[]>> {
   };
 }
 
-/** What of base64 stands for the value alone, with so many bytes before it (of three) and any after it. */
+/** Returns the base64 characters that depend only on the value, when it begins at this offset (0 to 2). */
 function base64Within(value: string, before: number): string {
   const bytes = Buffer.concat([Buffer.alloc(before), Buffer.from(value)]);
   const first = Math.ceil((before * 8) / 6);

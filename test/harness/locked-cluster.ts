@@ -8,12 +8,15 @@ import { until } from './until.ts';
 export const COMPONENT = 'components/exclusive-locks/';
 const CRD = new URL(`../../deploy/webhook/${COMPONENT}crd.yaml`, import.meta.url);
 
-/** Name of the webhook that stands before its refusals. */
+/** The webhook's name, which the API server puts before its refusals. */
 export const LOCK_WEBHOOK = 'locks.etcd-guard.io';
 export const LOCK_CONFIGURATION =
   '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/etcd-guard-locks';
 
-/** A real API server with the component exclusive-locks, its rights and its webhook configuration, and the built program. */
+/**
+ * A real API server with the component exclusive-locks, its rights and its webhook configuration, and the built
+ * program.
+ */
 export class LockedCluster {
   readonly api: KubeApiserver;
   guard: GuardProcess;
@@ -40,8 +43,8 @@ export class LockedCluster {
   }
 
   /**
-   * Waits until the locks of a labelled namespace hold. The API server follows its configurations, labels and locks with
-   * a delay, but each in their order: once a new lock holds, so do all earlier ones.
+   * Waits until the locks of a labelled namespace are enforced. The API server picks up configurations, labels and
+   * locks with a delay, but in order: once a new lock is enforced, so are all earlier ones.
    */
   async waitUntilLocksEnforced(namespace: string): Promise<void> {
     const { admin } = this.api;

@@ -1,23 +1,23 @@
 import { stat } from 'node:fs/promises';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
-/** How long a file takes for its size: those of e2e also start an API server, and wait for it. */
+/** Run time relative to file size. e2e files also have to start an API server. */
 const WEIGHTS: Readonly<Record<string, number>> = { integration: 1, e2e: 1.5, oldest: 1.5 };
 
-/** Short files that wait for a minute or more, and what their size counts for instead. */
+/** Short files that wait for a minute or more, and the size that they count as. */
 const WAITING = /\/(claims|control-plane|controllers|install|last-copy|operators|role-floor)\.test\.ts$/;
 const WAITING_BYTES = 20_000;
 
-/** A file of tests, as far as its place in a run depends on it. */
+/** What the order of test files depends on. */
 export interface Sized {
   readonly project: string;
   readonly bytes: number;
 }
 
 /**
- * What has the most to do first, whichever project it is of: what begins last is short then,
- * and no process waits long for the last one. Files say it well enough by their size, on every machine.
- * Those of a like size go by project: a process is kept only for another file of the same.
+ * Sorts the longest files of all projects first, so that no worker waits long for the last one. File size is a good
+ * enough estimate on every machine. Files of similar size are grouped by project, because a worker is reused only
+ * within a project.
  */
 export function sortLongestFirst<T extends Sized>(files: readonly T[]): readonly T[] {
   const rank = ({ project, bytes }: Sized): number => Math.floor(Math.log2(bytes * (WEIGHTS[project] ?? 1)));
@@ -26,7 +26,7 @@ export function sortLongestFirst<T extends Sized>(files: readonly T[]): readonly
   );
 }
 
-/** Vitest's own runs one project after the other, so that the longest of the second begin late. */
+/** Vitest's default order runs one project after the other, so the longest files of the second would start late. */
 export class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const sorted = await super.sort(files);

@@ -39,7 +39,7 @@ export async function startResettingListener(host = '127.0.0.1'): Promise<Listen
   return listen(host, (socket) => socket.resetAndDestroy());
 }
 
-/** Passes each connection on to the next of these addresses (host:port), whatever is said on it. */
+/** Forwards each connection to the next of these addresses (host:port). */
 export async function startRoundRobin(targets: readonly string[]): Promise<Listener> {
   let turn = 0;
   return listen('127.0.0.1', (socket) => {
@@ -49,13 +49,13 @@ export async function startRoundRobin(targets: readonly string[]): Promise<Liste
   });
 }
 
-/** The server at this address (host:port) at another host as well, by the same port. */
+/** Makes the server at this address (host:port) reachable on another host, at the same port. */
 export function startAlias(host: string, target: string): Promise<Listener> {
   const [targetHost, port] = target.split(':');
   return listen(host, (socket) => forward(socket, connect(Number(port), targetHost)), Number(port));
 }
 
-/** A door to this address (host:port): once it is shut, only who is inside goes on. */
+/** A proxy that can be shut to new connections. */
 export interface Gate extends Listener {
   shut(): void;
 }

@@ -42,7 +42,7 @@ export interface LostNode {
  */
 export async function loseNode(api: KubeApiserver, name: string): Promise<LostNode> {
   await markUnreachable(api, name);
-  // Its rights are not under test.
+  // Its permissions are not under test.
   const storage = await api.createClient({ user: STORAGE_SYSTEM, groups: ['system:masters'] });
   const stopping = new AbortController();
   const refusals: string[] = [];
@@ -66,7 +66,8 @@ export async function loseNode(api: KubeApiserver, name: string): Promise<LostNo
 
 /**
  * Does what the node life cycle controller does once heartbeats stop, in its order. That controller can't run here,
- * since stand-in kubelets send none. Of a pod it changes only the condition Ready: the containers still show as running.
+ * since stand-in kubelets send none. Of a pod it changes only the condition Ready: the containers still show as
+ * running.
  */
 export async function markUnreachable({ admin }: KubeApiserver, name: string): Promise<void> {
   const now = new Date().toISOString();

@@ -11,7 +11,7 @@ const OUTPUT_LIMIT = 128 * 1024;
 const OUTPUT_IN_ERRORS = 4 * 1024;
 
 export interface ProcessOptions {
-  /** What errors call it; the command's own name otherwise. */
+  /** Its name in errors. The default is the command's name. */
   readonly name?: string;
   /** The whole environment; this process's own otherwise. */
   readonly env?: NodeJS.ProcessEnv;
@@ -60,7 +60,9 @@ export class ManagedProcess {
     });
   }
 
-  /** Resolves when the process is ready; if it ends first or takes too long, it is ended and its output is in the error. */
+  /**
+   * Resolves when the process is ready; if it ends first or takes too long, it is ended and its output is in the error.
+   */
   static async start(command: string, args: readonly string[], options: ProcessOptions = {}): Promise<ManagedProcess> {
     const name = options.name ?? basename(command);
     const child = spawn(command, args, {
@@ -125,7 +127,7 @@ export class ManagedProcess {
     return this.exit;
   }
 
-  /** Stops it where it is: its sockets stay open and nobody answers, from the return on. */
+  /** Sends SIGSTOP, and returns once the process has stopped. Its sockets stay open, but nothing answers. */
   pause(): void {
     this.#paused = true;
     this.sendSignal('SIGSTOP');
@@ -137,7 +139,7 @@ export class ManagedProcess {
     this.sendSignal('SIGCONT');
   }
 
-  /** Leaves stdout unread, until what it gives is called: then all that comes is collected. */
+  /** Stops reading stdout. Returns the function that resumes reading. */
   leaveUnread(): () => { readonly text: string } {
     const { stdout } = this.#child;
     stdout?.pause();
@@ -198,8 +200,8 @@ const STOP_MS = 5_000;
 const STOPPED = /\) [TZX] [^)]*$/;
 
 /**
- * A thread stops when it is next given a processor, which on a busy machine takes a moment. Waits
- * without letting others of this process run, for whoever pauses a process means now.
+ * A thread stops only when it is next scheduled, which takes a moment on a busy machine. This waits synchronously, so
+ * that nothing else in this process runs before the pause has taken effect.
  */
 function waitUntilStopped(pid: number): void {
   const cell = new Int32Array(new SharedArrayBuffer(4));
@@ -210,7 +212,7 @@ function waitUntilStopped(pid: number): void {
   }
 }
 
-/** All its threads; where there is no /proc, nobody can tell. */
+/** True if all its threads have stopped, or if there is no /proc to check. */
 function hasStopped(pid: number): boolean {
   try {
     return readdirSync(`/proc/${pid}/task`).every((thread) =>

@@ -9,7 +9,7 @@ const patchesSchema = z.array(
 
 export type MatchCondition = z.infer<typeof conditionSchema>;
 
-/** What the API server decides itself before it asks the first or second webhook, as `deploy` has it. */
+/** Returns the match conditions of a webhook, as shipped in `deploy`. */
 export function matchConditions(webhook: 0 | 1): readonly MatchCondition[] {
   return ['match-conditions', 'etcd-only'].flatMap((component) => {
     const path = `../../deploy/webhook/components/${component}/${component}.yaml`;

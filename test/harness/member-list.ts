@@ -23,7 +23,7 @@ export async function removeMember(etcdctl: Etcdctl, id: string): Promise<void> 
   }
 }
 
-/** Its id; an earlier try may have been carried out without an answer. */
+/** Returns the member's id. An earlier try may have succeeded without an answer. */
 export async function addMember(
   etcdctl: Etcdctl,
   { name, peerUrl }: Omit<ListedMember, 'id'>,

@@ -69,12 +69,12 @@ export class MixedCluster {
     }
   }
 
-  /** Those that are asked, the one that was added last at the end. */
+  /** The replicas that get requests, in the order in which they were added. */
   get rotation(): readonly Replica[] {
     return this.#rotation;
   }
 
-  /** Ready, but asked by nobody. */
+  /** Starts a replica that is ready but gets no requests. */
   async startReplica(age: Age): Promise<GuardProcess> {
     const kubeconfig = await this.api.writeKubeconfig({ user: GUARD_USER });
     const guard = await startGuard({
@@ -106,7 +106,7 @@ export class MixedCluster {
     await until('the replica is not ready', async () => hasEnded() || !(await isReady(guard)));
     this.#rotation = this.#rotation.filter((one) => one !== replica);
     this.#targets.splice(this.#targets.indexOf(guard.https), 1);
-    // Not asked again: a second signal would end it at once.
+    // Don't signal it again: a second signal would end it at once.
     return until('the replica has ended', () => guard.process.exited, { timeoutMs: 30_000 });
   }
 

@@ -4,7 +4,7 @@ import { parse } from 'yaml';
 
 const CRD = fileURLToPath(new URL('../../deploy/webhook/10-crd.yaml', import.meta.url));
 
-/** The CRD as a version to come may have it: it lets more fields and more values through wherever it can. */
+/** Returns the CRD as a future version may have it, with more fields and more values wherever possible. */
 export async function buildNewerCrd(): Promise<unknown> {
   return parse(await readFile(CRD, 'utf8'), (key, value: unknown) => {
     if (typeof value !== 'object' || value === null || !('type' in value)) return value;

@@ -1,10 +1,13 @@
 import { runProvider } from './provided.ts';
 
-/** The directory with etcd and etcdctl one minor version newer than those installed; throws, with what the script says, if there is none. */
+/**
+ * The directory with etcd and etcdctl one minor version newer than those installed; throws, with what the script says,
+ * if there is none.
+ */
 export async function findNewerEtcd(): Promise<string> {
   const { exitCode, stdout, stderr } = await runProvider('newer-etcd.sh');
   if (exitCode === 0) return stdout;
-  // Before that is what it tried.
+  // The earlier lines say what the script tried.
   const why = stderr.split('\n').at(-1) ?? '';
   throw new Error(`no newer etcd; to get it: scripts/newer-etcd.sh (${why})`);
 }

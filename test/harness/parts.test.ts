@@ -9,7 +9,7 @@ const FILES = readdirSync(join(ROOT, 'test'), { recursive: true, encoding: 'utf8
   .map((file) => join('test', file))
   .sort();
 
-/** What a file says of the parts that it needs, and how it says so. */
+/** Patterns in a test's source, each with the part that it shows the test needs. */
 const SAYS: readonly (readonly [RegExp, string])[] = [
   [/requireBinary\('kube-apiserver'/, 'kubernetes'],
   [/\.startControllerManager\(/, 'kube-controller-manager'],

@@ -114,7 +114,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/integration/traces.test.ts': ETCD,
 };
 
-/** Of the files of e2e those whose outcome depends on the version of the API server. */
+/** The e2e files whose outcome depends on the version of the API server. */
 const OLDEST = ['certificates', 'crd', 'deploy', 'installation', 'locks', 'webhook'].map(
   (name) => `test/e2e/${name}.test.ts`,
 );
@@ -122,7 +122,7 @@ const OLDEST = ['certificates', 'crd', 'deploy', 'installation', 'locks', 'webho
 /** Files of tests, each with the parts that it needs. */
 export type Needs = readonly (readonly [file: string, parts: readonly string[]])[];
 
-/** Those of a folder. */
+/** Returns the needs of the files in a folder. */
 export function listNeeds(folder: string): Needs {
   return Object.entries(NEEDS).filter(([file]) => file.startsWith(folder));
 }
@@ -139,7 +139,7 @@ export const NEEDS_OF_MAIN_JOB: Needs = ['auto-protect', 'claims', 'cluster-mode
 /** Those that run a second time, on the oldest Kubernetes that there is support for. */
 export const NEEDS_ON_OLDEST: Needs = OLDEST.map((file) => [file, [...(NEEDS[file] ?? []), 'oldest kubernetes']]);
 
-/** Kept, as to look for it again may be to try a download again. */
+/** Cached, because another lookup might retry a download. */
 const atHand = new Map<string, Promise<string | undefined>>();
 
 async function findKubernetes(which: '--quick' | '--oldest'): Promise<string> {
@@ -150,7 +150,7 @@ async function findKubernetes(which: '--quick' | '--oldest'): Promise<string> {
   return directory;
 }
 
-/** Of a part that this machine has not: what is missing, and what provides it. Throws a InvalidSetting. */
+/** Returns what is missing and how to get it, or undefined if the part is there. Throws an InvalidSetting. */
 export async function findMissingPart(part: string): Promise<string | undefined> {
   try {
     await (BEYOND_PATH[part] ?? (() => requireBinary(part)))();
@@ -161,7 +161,7 @@ export async function findMissingPart(part: string): Promise<string | undefined>
   }
 }
 
-/** Those that can't run here, each with all that it lacks; each part is looked for once. */
+/** Returns the files that can't run here, each with all that it lacks. Each part is looked up once. */
 export async function findIncomplete(
   needs: Needs,
   lack: (part: string) => Promise<string | undefined>,
@@ -200,7 +200,7 @@ export function onOldestKubernetes(): Plugin {
     name: 'on-oldest-kubernetes',
     // oxlint-disable-next-line typescript/no-misused-promises -- Vitest waits for it, whatever its type says
     async configureVitest({ project }) {
-      // With none of them it is not to be the current one.
+      // If the oldest is missing, don't fall back to the current one.
       const found = await findKubernetesBinaries('--oldest');
       project.config.env = {
         KUBEBUILDER_ASSETS: found ?? 'no oldest Kubernetes',

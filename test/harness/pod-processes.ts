@@ -106,7 +106,7 @@ export function createCommandRunner(
   };
 }
 
-/** In a container loopback is its own, and so is the port for other members that etcd takes there. */
+/** In a container, loopback and etcd's default peer port on it are private. */
 function buildEnvironment(podIP: string, words: readonly string[]): NodeJS.ProcessEnv {
   const isTold = words.some((word) => /listen-peer-urls|config-file/.test(word));
   return {
@@ -124,7 +124,7 @@ interface Place {
   readonly getAddress: (pod: string) => string;
 }
 
-/** Addresses, names in DNS and paths as they are on this machine. */
+/** Rewrites addresses, DNS names and paths to those of this machine. */
 function localize(text: string, { subdomain, containers: [{ volumeMounts }] }: PodSpec, place: Place): string {
   const own = text
     .replaceAll('$(POD_NAME)', place.name)

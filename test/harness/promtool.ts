@@ -3,7 +3,7 @@ import { requireBinary } from './require-binary.ts';
 
 export interface PromtoolVerdict {
   readonly ok: boolean;
-  /** What promtool found wrong, or said otherwise. */
+  /** promtool's output. */
   readonly output: string;
 }
 

@@ -2,22 +2,22 @@ import { execa } from 'execa';
 import { fileURLToPath } from 'node:url';
 
 const SCRIPTS = new URL('../../scripts/', import.meta.url);
-/** What these scripts exit with when a variable names what can't be used. */
+/** The scripts' exit code when an environment variable has an unusable value. */
 const WRONG_SETTING = 2;
 
 export interface Provided {
   readonly exitCode: number | undefined;
-  /** What the script prints: where something is. */
+  /** The path that the script prints. */
   readonly stdout: string;
   readonly stderr: string;
 }
 
-/** A variable of the environment names what can't be used: no reason to go on with something else. */
+/** An environment variable has an unusable value. That is an error, not a reason to fall back. */
 export class InvalidSetting extends Error {
   override readonly name = 'InvalidSetting';
 }
 
-/** Runs one of the scripts that find or fetch a part. Throws a InvalidSetting, and nothing else. */
+/** Runs one of the scripts that find or fetch a part. Throws only an InvalidSetting. */
 export async function runProvider(
   script: string,
   args: readonly string[] = [],

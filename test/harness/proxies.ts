@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import { connect, createServer as createTcpServer, type Server, type Socket } from 'node:net';
 import { getBoundAddress } from '../../src/webhook/server/listen.ts';
 
-/** A proxy on loopback; it alone knows where the names lead to that it is given. */
+/** A proxy on loopback. Only it can resolve the names that it is given. */
 export interface Proxy {
   /** host:port */
   readonly address: string;
@@ -12,15 +12,15 @@ export interface Proxy {
   close(): void;
 }
 
-/** Names, each with the address (host:port) that stands behind it whatever port is asked for. */
+/** Maps names to addresses (host:port). The requested port is ignored. */
 export type Names = Readonly<Record<string, string>>;
 
-/** An HTTP proxy that answers CONNECT; with `login` (name:password) for whoever presents it. */
+/** Starts an HTTP proxy that answers CONNECT. With `login` (name:password), clients must present it. */
 export async function connectProxy(names: Names, login?: string): Promise<Proxy> {
   const asked: string[] = [];
   const expected = login === undefined ? undefined : `Basic ${btoa(login)}`;
   const server = createServer().on('connect', (request, socket) => {
-    // Whoever is refused may reset the connection.
+    // A refused client may reset the connection.
     socket.on('error', () => undefined);
     const target = request.url ?? '';
     const address = names[target.replace(/:\d+$/, '')];

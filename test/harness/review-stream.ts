@@ -13,7 +13,7 @@ export interface StreamCounts {
   /** Pods that really went: by a DELETE, by an eviction. */
   readonly deleted: number;
   readonly evicted: number;
-  /** Those that the guard kept. */
+  /** Requests that etcd-guard refused. */
   readonly refused: number;
   /** Values written to etcd meanwhile. */
   readonly written: number;
@@ -22,7 +22,7 @@ export interface StreamCounts {
 /** What became of a request. `moot`: there was nothing to decide, or it is among the faults. */
 type Outcome = 'allowed' | 'refused' | 'moot';
 
-/** Of the API server itself: the pod is gone, or another of its name is there. */
+/** Errors of the API server itself: the pod is gone, or another has its name. */
 const OF_NOBODY: ReadonlySet<number> = new Set([404, 409]);
 /** While leadership moves a write may fail; without a quorum it does so for as long as that lasts. */
 const WRITE_MS = 8_000;
@@ -65,7 +65,7 @@ export class ReviewStream {
     return { ...this.#counts };
   }
 
-  /** Waits until that much more has happened. */
+  /** Waits until the counts have grown by this much. */
   async waitForProgress(more: Partial<StreamCounts>): Promise<void> {
     const before = this.counts;
     const listLagging = (): readonly string[] =>
@@ -163,7 +163,7 @@ export class ReviewStream {
     this.#counts.written += 1;
   }
 
-  /** Looks at each voter that is going whether another one is away. */
+  /** Checks for each terminating voter that no other voter is away. */
   async #watch(): Promise<void> {
     const handlers = {
       synced: (pods: readonly KubeObject[]) => pods.forEach((pod) => this.#onChanged(pod)),

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { KubeApiserver } from './kube-apiserver.ts';
 
-/** All of it is asked of the server and not concluded from its version, which says nothing of gates and backports. */
+/** Features are probed, not derived from the version, which says nothing about feature gates and backports. */
 type Server = Pick<KubeApiserver, 'admin'>;
 
 const resourcesSchema = z.object({
@@ -9,7 +9,7 @@ const resourcesSchema = z.object({
 });
 const groupSchema = z.object({ preferredVersion: z.object({ groupVersion: z.string() }) });
 
-/** `policy/v1`, or what the Evictions that it takes are called instead. */
+/** Returns the API version of Evictions on this server, such as `policy/v1`. */
 export async function readEvictionVersion({ admin }: Server): Promise<string> {
   const { resources } = resourcesSchema.parse(JSON.parse(await admin.requestText('GET', '/api/v1')));
   const { group, version } = resources.find(({ name }) => name === 'pods/eviction') ?? {};
@@ -17,13 +17,13 @@ export async function readEvictionVersion({ admin }: Server): Promise<string> {
   return `${group}/${version}`;
 }
 
-/** `policy/v1`, or what its PodDisruptionBudgets are called instead. */
+/** Returns the API version of PodDisruptionBudgets on this server, such as `policy/v1`. */
 export async function readBudgetVersion({ admin }: Server): Promise<string> {
   const group = groupSchema.parse(JSON.parse(await admin.requestText('GET', '/apis/policy')));
   return group.preferredVersion.groupVersion;
 }
 
-/** Whether it holds custom resources against the CEL rules of their definition. */
+/** True if the server validates custom resources against the CEL rules of their CRD. */
 export async function hasCel({ admin }: Server): Promise<boolean> {
   const field = 'x-kubernetes-validations';
   const schema = { type: 'object', [field]: [{ rule: 'has(self.metadata)' }] };

@@ -3,9 +3,9 @@ import { runProvider } from './provided.ts';
 import { isExecutable } from './require-binary.ts';
 
 /**
- * Where the etcd for an API server's store is; undefined: where etcd always is. One that lies beside the
- * API server belongs to it. Else a newer one is better than the installed one: a current API server answers
- * lists from its cache, as users see it do, only on etcd 3.4.31, 3.5.13 and newer.
+ * Returns the directory of the etcd for an API server's store, or undefined for the default one. An etcd next to the
+ * API server comes first, then a newer one than the installed: a current API server serves lists from its cache, as it
+ * does for users, only on etcd 3.4.31, 3.5.13 and newer.
  */
 export async function storeEtcd(
   binaries: string,

@@ -40,7 +40,7 @@ export async function until<T>(
       const askedMs = performance.now();
       const result = await attempt();
       if (result !== undefined && result !== false) return result;
-      // A probe that starts a process would else keep a processor from what is waited for.
+      // A probe that starts a process would otherwise take CPU from what is being waited for.
       const restMs = Math.min(4 * (performance.now() - askedMs), (askedMs - begunMs) / 4, timeoutMs / 30, 1_000);
       await delay(intervalMs ?? Math.max(50, restMs), undefined, { signal: giveUp });
     }

@@ -205,7 +205,7 @@ describe('a real Prometheus that scrapes a real etcd-guard', { timeout: 150_000 
     }
   }
 
-  /** A look at the cluster that changes nothing. */
+  /** Sends a review that changes nothing. */
   async function triggerReview(): Promise<void> {
     const { name } = await cluster.waitForLeader();
     await guard.review(deleteReview(name, { dryRun: true }));

@@ -32,7 +32,7 @@ async function stubProgram(names: readonly string[], body = ''): Promise<void> {
   }
 }
 
-/** Runs it with nothing in the PATH but the basics and what was pretended. */
+/** Runs the demo with only the basic programs and the stubs in the PATH. */
 async function runDemo(...args: readonly string[]): Promise<{
   readonly code: number | undefined;
   readonly said: string;

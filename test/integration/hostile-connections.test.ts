@@ -111,7 +111,7 @@ function readMemoryKib(field: 'VmRSS' | 'VmHWM'): number {
   return Number(new RegExp(String.raw`${field}:\s+(\d+) kB`).exec(status)?.[1]);
 }
 
-/** Runs an attack, tells what it gave and what it took, and gives the most KiB that there ever were. */
+/** Runs an attack, logs its result and cost, and returns the peak memory in KiB. */
 async function measurePeakAfter(
   what: string,
   attack: () => Promise<Readonly<Record<string, number>>>,

@@ -10,11 +10,11 @@ import { until } from '../harness/until.ts';
 
 /** Between the first and the last of the three that shows it. */
 const APART_MS = 2_000;
-/** On a busy machine whoever asks may be late, of which what is asked knows nothing. */
+/** On a busy machine the test itself may be late, so it gets several rounds. */
 const ROUNDS = 3;
 const CHANGES = 'etcdguard_cluster_leader_changes_total{namespace="default",guard="etcd"}';
 
-/** What a browser hears of the page from now on. */
+/** The page's updates that a browser receives from now on. */
 class Stream {
   #heard = '';
   readonly #end = new AbortController();

@@ -1,9 +1,9 @@
 import type { Model, Step } from './explore.ts';
 
 /**
- * Deletions of claims and of a pod at the same moment, each reviewed by a replica of its own: three voters, any of
- * which falls silent and recovers as it likes. Reads, writes, answers and deletions are steps of their own, in any
- * order. Etcd is without fault: who answers is plain, and whoever answers has everything.
+ * A model of concurrent deletions of PVCs and a pod, each reviewed by its own replica. There are three voters, and each
+ * may fall silent and recover at any time. Reads, writes, answers and deletions are separate steps, in any order. etcd
+ * itself is ideal: it is clear which members answer, and those have all the data.
  */
 
 /** Parts of the protocol that can be left out, to see what each is there for. */
@@ -42,7 +42,7 @@ interface Member {
   /** `away`: it is gone, and another one is yet to come. */
   readonly pod: 'there' | 'away';
   readonly claim: 'bound' | 'terminating';
-  /** What the ledger has of it. */
+  /** Its entry in the ledger. */
   readonly entry: 'none' | 'claim' | 'pod';
 }
 
@@ -50,7 +50,7 @@ interface Request {
   readonly target: Voter;
   readonly takes: 'claim' | 'pod';
   readonly stage: 'reads' | 'readsMore' | 'judges' | 'allowed';
-  /** Who is not to be relied on, by what was read so far: a bit for each voter. */
+  /** A bit for each voter that can't be relied on, according to the reads so far. */
   readonly doubts: number;
   /** The ledger is as it was read. */
   readonly fresh: boolean;
@@ -81,7 +81,7 @@ export function claimDeletions(protocol: Protocol): Model<State> {
   };
 }
 
-/** A quorum keeps its data, whatever of what is allowed comes true, and whichever pods end. */
+/** A quorum must keep its data, whichever allowed deletions happen and whichever pods end. */
 function findViolation({ members, requests }: State): string | null {
   const losers = VOTERS.filter((voter) => {
     const member = members[voter];
@@ -108,13 +108,13 @@ function listMemberSteps(state: State, voter: Voter): readonly Step<State>[] {
   }
   return [
     toStep(answers ? 'falls silent' : 'recovers', { answers: !answers }),
-    // Entries end once what they stand for is seen.
+    // An entry ends once its deletion is seen.
     ...(entry === 'claim' && claim === 'terminating' ? [forget(state, voter)] : []),
     ...(entry === 'pod' ? [forget(state, voter)] : []),
   ].filter(({ next }) => next !== state);
 }
 
-/** Its time is over: only once nothing that rests on it can come any more. */
+/** An entry expires only when no deletion that relies on it can still happen. */
 function forget(state: State, voter: Voter): Step<State> {
   const member = state.members[voter] ?? WELL;
   const isOpen = state.requests.some((one) => isAllowed(one, voter) && !one.unjudged);
@@ -222,7 +222,7 @@ function execute(state: State, { target, takes }: Request, slot: number): Step<S
   };
 }
 
-/** Whoever has read the ledger before has not read this. */
+/** Earlier reads of the ledger are now stale. */
 function withMember(state: State, voter: Voter, member: Member): State {
   const requests = state.requests.map((one) => (one === null || one === 'over' ? one : { ...one, fresh: false }));
   return { members: state.members.with(voter, member), requests };

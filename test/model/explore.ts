@@ -8,13 +8,13 @@ export interface Step<S> {
 export interface Model<S> {
   readonly start: S;
   readonly listSteps: (state: S) => readonly Step<S>[];
-  /** The same text for states that differ in nothing that matters. */
+  /** Returns the same text for equivalent states. */
   readonly key: (state: S) => string;
-  /** What is wrong with the state; null: nothing. */
+  /** Returns what is wrong with the state, or null. */
   readonly findViolation: (state: S) => string | null;
 }
 
-/** What exploring came to. */
+/** The result of an exploration. */
 export interface Explored {
   readonly states: number;
   readonly steps: number;
@@ -22,7 +22,7 @@ export interface Explored {
   readonly counterexample: readonly string[] | null;
 }
 
-/** How a state was come to; states themselves are let go once all that follows from them is known. */
+/** The steps that led to a state. States themselves are dropped once their successors are known. */
 interface Trail {
   readonly label: string;
   readonly before: Trail | null;

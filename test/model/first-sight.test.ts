@@ -7,7 +7,7 @@ const LIMIT = 100_000;
 test('never allows a deletion unchecked once a quorum of its etcd was seen', () => {
   const { counterexample, states } = explore(firstSight(FULL_DESIGN), LIMIT);
   expect(counterexample).toBeNull();
-  // That it is not so because nothing can happen.
+  // Checks that the model doesn't pass just because nothing can happen.
   expect(states).toBeGreaterThan(500);
 });
 

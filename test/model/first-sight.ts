@@ -1,16 +1,16 @@
 import type { Model, Step } from './explore.ts';
 
 /**
- * How a guard with `unknown: AllowUntilSeen` comes into force, small enough to be explored to its end. Some reviews of one
- * pod, each by a replica of its own, and the keeper of the status: each reads, asks and writes as a step of its own, in any
- * order. Etcd is in reach of some and not of others, from one moment to the next.
+ * A model of how an EtcdGuard with `unknown: AllowUntilSeen` comes into force, small enough to explore exhaustively. It
+ * has several reviews of one pod, each by its own replica, and the status reconciler. Their reads, etcd requests and
+ * writes are separate steps, in any order. Whether etcd is reachable may differ by replica and change at any time.
  */
 
 /** Parts that can be left out, to see what each is there for. */
 export interface Parts {
   /** A review that sees the first quorum writes that down before it answers. */
   readonly recordsFirst: boolean;
-  /** What is let go unjudged is entered only on the version that was read. */
+  /** An unchecked deletion is recorded only by compare-and-swap. */
   readonly swaps: boolean;
   /** ... also where the pod has an entry from before. */
   readonly entersAnew: boolean;
@@ -25,14 +25,14 @@ interface Review {
   readonly hasEntry: boolean;
   /** The status is still the one that was read. */
   readonly fresh: boolean;
-  /** An earlier review had answered by what a quorum said. */
+  /** An earlier review had already answered on the basis of a quorum. */
   readonly isLater: boolean;
 }
 
 export interface State {
   readonly seen: boolean;
   readonly hasEntry: boolean;
-  /** Somebody was answered by what a quorum said. */
+  /** Some review has answered on the basis of a quorum. */
   readonly answered: boolean;
   readonly reviews: readonly (Review | null)[];
   readonly wrong: string | null;
@@ -115,13 +115,13 @@ function deletePod({ state, review, to }: Turn, from: State): State {
   return to(null, { ...from, wrong: findWrong(state, review) });
 }
 
-/** It was let go unjudged at this moment. */
+/** Checks a deletion that is allowed unchecked at this moment. */
 function findWrong({ seen }: State, { isLater }: Review): string | null {
   if (seen) return 'it goes unjudged, though a quorum has been seen';
   return isLater ? 'it goes unjudged, though others were answered by a quorum' : null;
 }
 
-/** Whatever was read of the status is no longer the latest. */
+/** Earlier reads of the status are now stale. */
 function withChange(state: State, change: Partial<State>): State {
   const reviews = state.reviews.map((one) => one && { ...one, fresh: false });
   return { ...state, reviews, ...change };

@@ -1,9 +1,8 @@
 import type { Model, Step } from './explore.ts';
 
 /**
- * Which guard a pod has, while somebody edits two guards that may select it: two reviews, each for another
- * pod of one etcd, while the API server's cache shows the guards as they were at some earlier moment. Small enough to be
- * explored to its end.
+ * A model of which EtcdGuard selects a pod while somebody edits two EtcdGuards. It has two reviews, for different pods
+ * of one etcd, and the API server's cache may show any earlier state. It is small enough to explore exhaustively.
  */
 
 /** How reviews read the guards; parts can be left out, to see what each is there for. */
@@ -18,7 +17,7 @@ export interface GuardReadings {
   readonly listsBeforeSuspended: boolean;
 }
 
-/** As it is built. */
+/** The design as implemented. */
 export const GUARD_READINGS: GuardReadings = {
   guardsReadBy: 'gets',
   listsWhatChanged: true,
@@ -51,7 +50,7 @@ interface Review {
 
 interface State {
   readonly guards: Guards;
-  /** All that they have been, the oldest first: the cache may show any of it. */
+  /** All past states, the oldest first. The cache may show any of them. */
   readonly past: readonly Guards[];
   readonly reviews: readonly Review[];
 }
@@ -69,8 +68,8 @@ const BEGINS: Review = {
 };
 
 /**
- * Whatever is edited, a pod is never let go unguarded that always had a guard, nor two by two ledgers. With
- * `suspends` guards may be suspended as well, which concerns a review alone.
+ * Whatever is edited, a pod that always had an EtcdGuard is never allowed unchecked, and two pods are never allowed
+ * under two different ledgers. With `suspends`, EtcdGuards may also be suspended, which concerns a single review.
  */
 export function guardReadings(readings: GuardReadings, { suspends = false } = {}): Model<State> {
   const kinds = suspends ? EDITED : EDITED.slice(0, 3);
@@ -96,7 +95,9 @@ function findViolation({ reviews }: State): string | null {
   return areTwo ? 'both are let go, each by the ledger of another guard' : null;
 }
 
-/** Nobody edits between the first allow and the second: that one would rest on other guards for good reason. */
+/**
+ * There are no edits between the first allow and the second, since the second could then rightly use other EtcdGuards.
+ */
 function listEdits(state: State, kinds: typeof EDITED): readonly Step<State>[] {
   const isSettled = state.reviews.some(({ stage }) => stage === 'reserved');
   if (isSettled || state.past.length > EDITS) return [];
@@ -184,12 +185,12 @@ function listReads(
   return [{ label: `${slot} relies on what it has read`, next: withChanges(judge(found)) }];
 }
 
-/** ... by what was read, which leaves out guards that were not known. */
+/** Decides by what was read, which leaves out unknown EtcdGuards. */
 function isAllowedUnjudged(found: Guards, { listsBeforeNotGuarded, listsBeforeSuspended }: GuardReadings): boolean {
   return isGuarded(found) ? isSuspended(found) && listsBeforeSuspended : listsBeforeNotGuarded;
 }
 
-/** Two guards of one pod are a refusal, after which it may be asked for again. */
+/** A pod with two EtcdGuards is refused, and may be requested again. */
 function judge(guards: Guards): Partial<Review> {
   const selecting = [0, 1].filter((index) => guards[index]?.selects === true);
   const [ledger] = selecting;
@@ -202,7 +203,7 @@ function isGuarded(guards: Guards): boolean {
   return guards.some((guard) => guard?.selects === true);
 }
 
-/** Of several guards each has to be. */
+/** With several EtcdGuards, all must be suspended. */
 function isSuspended(guards: Guards): boolean {
   const selecting = guards.filter((guard) => guard?.selects === true);
   return selecting.length > 0 && selecting.every((guard) => guard?.suspended === true);

@@ -1,8 +1,9 @@
 import type { Model, Step } from './explore.ts';
 
 /**
- * An etcd of one voter with `quorum: Warn`, which may grow by a second voter at any moment. The status follows at its own
- * pace. The first pod does not answer its review, which reads the status, reads the pods, and decides, as steps of their own.
+ * An etcd of one voter with `quorum: Warn`, which may grow by a second voter at any moment. The status follows at its
+ * own pace. The first pod does not answer its review, which reads the status, reads the pods, and decides, as steps of
+ * their own.
  */
 
 /** Parts that can be left out, to see what each is there for. */

@@ -6,7 +6,7 @@ export interface PodReadings {
   readonly podsReadBy: 'list' | 'gets';
   /** A pod that the ledger names is read, whether or not it is known otherwise. */
   readonly readsPodsOfLedger: boolean;
-  /** What a pod is like comes from the API server; otherwise from a watch that may be behind. */
+  /** A pod's state comes from the API server, rather than from a watch that may lag. */
   readonly readsPodsLive: boolean;
 }
 

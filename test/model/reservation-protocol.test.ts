@@ -21,7 +21,7 @@ function buildModel(protocol: Partial<Protocol>, surroundings: Partial<Surroundi
   return reservationProtocol({ ...PROTOCOL, ...protocol }, { ...SURROUNDINGS, ...surroundings });
 }
 
-/** From what these steps come to, unless there are none. */
+/** Explores from the state after these steps, or from the start if there are none. */
 function run(
   protocol: Partial<Protocol>,
   surroundings: Partial<Surroundings>,
@@ -47,7 +47,7 @@ describe('the reservation protocol, explored exhaustively', { timeout: TIMEOUT_M
   ])("never allows too many deletions, nor the leader's: %s", (_, surroundings, protocol = {}) => {
     const { counterexample, states } = run(protocol, surroundings);
     expect(counterexample).toBeNull();
-    // That it is not so because nothing can happen.
+    // Checks that the model doesn't pass just because nothing can happen.
     expect(states).toBeGreaterThan(10_000);
   });
 });
@@ -91,7 +91,7 @@ const MUTATIONS: readonly [string, Partial<Protocol>, Partial<Surroundings>?, (r
   ],
 ];
 
-/** All the steps by which a follower is let go, the first request being for it. */
+/** Returns the steps that allow a follower's deletion, as the first request. */
 function listAllowSteps(voter: number, readingPods = ['0 reads the pods']): readonly string[] {
   return [
     `request 0 for etcd-${voter}`,
@@ -111,7 +111,7 @@ describe('the reservation protocol with one part removed', { timeout: TIMEOUT_MS
 
   test('is tested for each part', () => {
     const parts = new Set(MUTATIONS.flatMap(([, protocol]) => Object.keys(protocol)));
-    // These two stand for each other, and entries go by uid for the sake of those who wait: see below.
+    // These two are redundant with each other, and entries are keyed by uid only to avoid waits: see below.
     const others = ['byUid', 'leaderStays', 'protectsCandidate'];
     expect([...parts, ...others].sort()).toEqual(Object.keys(PROTOCOL).sort());
   });
@@ -120,7 +120,7 @@ describe('the reservation protocol with one part removed', { timeout: TIMEOUT_MS
 /** Of a hand-off that has begun: a request for its candidate, and the move. */
 const CANDIDATE_GOES = /^1 |^request 1 for etcd-1$|^0 moves leadership to etcd-1$/;
 
-/** How the candidate comes to be let go although it is about to lead, of five voters; null: it does not. */
+/** Returns the steps by which, of five voters, the candidate is deleted although it is about to lead, or null. */
 function findCandidateLoss(protocol: Partial<Protocol>): readonly string[] | null {
   const model = buildModel(protocol, { voters: 5 });
   const start = walk(model, [
@@ -145,7 +145,7 @@ describe('the candidate of a hand-off', () => {
   });
 });
 
-/** It was let go, and is back before anybody has looked. */
+/** The pod was deleted, and is back before any review has noticed. */
 const BACK = [...listAllowSteps(1), '0 deletes etcd-1', 'etcd-1 is gone', 'etcd-1 is made anew', 'etcd-1 is back'];
 
 describe('entries keyed by name instead of uid', { timeout: TIMEOUT_MS }, () => {
@@ -163,7 +163,7 @@ describe('entries keyed by name instead of uid', { timeout: TIMEOUT_MS }, () => 
           .filter(({ label }) => label !== HALF_A_MINUTE)
           .filter(({ label }) => !/ for etcd-/.test(label) || label.endsWith(` for etcd-${voter}`)),
       findViolation: findCandidateGone,
-      // Here it matters who is who.
+      // Voters are not interchangeable here.
       key: JSON.stringify,
     };
     return explore(alone, LIMIT).counterexample !== null;
@@ -186,7 +186,7 @@ describe('entries keyed by name instead of uid', { timeout: TIMEOUT_MS }, () => 
   });
 });
 
-/** What the protocol reckons with. Where the world is otherwise, it is known what can happen. */
+/** The protocol's assumptions, each with what goes wrong without it. */
 const ASSUMPTIONS: readonly [string, Partial<Surroundings>][] = [
   ['an API request lives for less than a minute', { ...CALM, requestLives: 3 }],
   ['a deletion allowed for a pod is not applied to its successor', { ...CALM, evictionsByName: true }],

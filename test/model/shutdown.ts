@@ -1,9 +1,9 @@
 import type { Model, Step } from './explore.ts';
 
 /**
- * `policy.shutdown: Allow` on three voters, while their StatefulSet is scaled to 0 and back at any moment. Each pod has one
- * review, which reads ledger and pods, reads the StatefulSet, and writes, as steps of their own. A review that would deny
- * may turn out to be for etcd's operator.
+ * `policy.shutdown: Allow` on three voters, while their StatefulSet is scaled to 0 and back at any moment. Each pod has
+ * one review, which reads ledger and pods, reads the StatefulSet, and writes, as steps of their own. A review that
+ * would deny may turn out to be for etcd's operator.
  */
 
 /** Parts that can be left out, to see what each is there for. */

@@ -32,10 +32,10 @@ import { randomNumbers } from '../fakes/random-numbers.ts';
 import type { ReconcileHook } from '../../src/status/reconcile-hook.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
-/** What has the API server ask about pods of the namespace default. */
+/** The objects that make the API server send reviews for the namespace `default`. */
 const ASKED = [namespaceObject('default'), webhookObject()];
 const NOW = '2026-03-04T05:06:07.000Z';
-/** What is due every 30 s has come. */
+/** Long enough for the reconcile that is due every 30 s. */
 const A_ROUND = 31_000;
 
 let etcd: FakeEtcd;
@@ -139,7 +139,7 @@ function listWrittenConditions(): readonly string[] {
   return written;
 }
 
-/** Changes of a status, but for those that only say that somebody has looked. */
+/** Counts the status writes, except those that only renew the timestamp. */
 function countWrites(): number {
   return changes.filter((said) => said === 'news').length;
 }
@@ -207,7 +207,7 @@ function countReconciles(): number {
   return etcd.calls.filter((call) => call === 'ask').length;
 }
 
-/** Its watches list, and never tell of a change. */
+/** Its watches list, but never report a change. */
 class WithoutWatchEvents extends FakeKubernetes {
   override watch<T extends KubernetesObject>(resource: Resource<T>, options: ListOptions<T>, events: WatchEvents<T>) {
     const watch = super.watch(resource, options, events);
@@ -517,7 +517,7 @@ function listApiReadsSince(since: number): readonly string[] {
     .map(({ verb, plural }) => `${verb} ${plural}`);
 }
 
-/** Until its status has just been written anew, as it is once a minute, and every look is over. */
+/** Waits until the status has just been renewed, as it is once a minute, and no reconcile is running. */
 async function runIdle(): Promise<void> {
   await advance(120_000);
   const before = countRenewals();

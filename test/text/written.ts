@@ -1,7 +1,7 @@
 import type { NewEvent } from '../../src/webhook/admission/events.ts';
 import { buildEvent } from '../../src/kubernetes/events/event-object.ts';
 
-/** What a user may write into a reason, or call a member, with what a terminal, a line or a page would obey. */
+/** Text that a user may put into a reason or a member's name, with control sequences for terminals, logs and HTML. */
 export const WRITTEN = 'do not\u001B[2J\u009B31m \u202Etouch\u0085 this <b>';
 
 export const SHOWN = 'do not [2J 31m touch this <b>';

@@ -48,8 +48,8 @@ export interface ClaimFacts {
   /** Set if no pod uses the claim or is about to. Then `pods` holds the last pod that `status.volumes` recorded. */
   readonly unused?: true;
   /**
-   * Set if no StatefulSet will create a pod for the claim, and etcd's pods are gone. Under `shutdown: Allow` it is enough
-   * that they are going.
+   * Set if no StatefulSet will create a pod for the claim, and etcd's pods are gone. Under `shutdown: Allow` it is
+   * enough that they are going.
    */
   readonly shutDown?: true;
   /** The EtcdGuard whose deletion protection keeps the claim; absent if none does. */

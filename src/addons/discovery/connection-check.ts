@@ -26,8 +26,8 @@ export type ConnectionTestResult =
       readonly message: string;
     }
   /**
-   * `separate-clusters`: the pods belong to different clusters. `settings-rejected`: the members permanently reject these
-   * connection settings. `inconclusive`: too few members answered to tell.
+   * `separate-clusters`: the pods belong to different clusters. `settings-rejected`: the members permanently reject
+   * these connection settings. `inconclusive`: too few members answered to tell.
    */
   | {
       readonly kind: 'separate-clusters' | 'settings-rejected' | 'inconclusive';

@@ -105,7 +105,9 @@ function listEffectiveGuards(snapshots: readonly GuardSnapshot[], name: string |
   throw new CommandError([message], 4);
 }
 
-/** Asks etcd and plans the move to a member that has just served a read. Rejects with a CommandError if there is none. */
+/**
+ * Asks etcd and plans the move to a member that has just served a read. Rejects with a CommandError if there is none.
+ */
 async function queryAndPlan(request: MoveRequest, selectedCluster: SelectedCluster): Promise<Plan> {
   const { cluster } = selectedCluster;
   if (cluster.failure === undefined) {

@@ -100,7 +100,9 @@ function handOffOrDeny(context: RuleContext): RuleResult | HandOffStep | ProofSt
   };
 }
 
-/** The denial offers to evict the leader or to delete a follower. If a follower is in doubt, a proof tells whether to. */
+/**
+ * The denial offers to evict the leader or to delete a follower. If a follower is in doubt, a proof tells whether to.
+ */
 function denyWithCheckedAdvice(context: RuleContext): RuleResult | ProofStep {
   const { remainingHealthyVoters, situation } = context;
   const hasDoubt = remainingHealthyVoters.some((member) => isInDoubt(member, situation.pods));

@@ -7,7 +7,9 @@ import type { ResourceDiscovery } from '../api/discovery.ts';
 
 /** An API group that does not exist. A caller has rights in it only through an RBAC rule with `apiGroups: ['*']`. */
 const NONEXISTENT_API_GROUP = 'unused.etcd-guard.io';
-/** A resource that does not exist. A caller has rights on it only through `resources: ['*']`, or that of all statuses. */
+/**
+ * A resource that does not exist. A caller has rights on it only through `resources: ['*']`, or that of all statuses.
+ */
 const NONEXISTENT_RESOURCE = 'unused-by-etcd-guard';
 
 /**

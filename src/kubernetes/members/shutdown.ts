@@ -16,9 +16,9 @@ interface ShutdownRequest {
 }
 
 /**
- * Returns `stop` if the pod's StatefulSet is scaled to 0, gone, or being deleted together with its pods, or if the pod is
- * collected after the deletion of the operator's object. Returns `recreate` if the pod is outdated and the StatefulSet
- * replaces all outdated pods at once. Returns null otherwise, or if the StatefulSet can't be read.
+ * Returns `stop` if the pod's StatefulSet is scaled to 0, gone, or being deleted together with its pods, or if the pod
+ * is collected after the deletion of the operator's object. Returns `recreate` if the pod is outdated and the
+ * StatefulSet replaces all outdated pods at once. Returns null otherwise, or if the StatefulSet can't be read.
  */
 export async function readShutdown(
   pod: PodSnapshot,

@@ -3,8 +3,8 @@ import type { Caller } from '../../decision/situation.ts';
 import { parsePod } from '../../objects/pod.ts';
 
 /**
- * Kubernetes' taint controller gives up on a pod after five tries within 50 ms, so a passing cause would leave a member on
- * a lost node for good. Told to wait, its client repeats each try ten times: at this interval, for 17 minutes.
+ * Kubernetes' taint controller gives up on a pod after five tries within 50 ms, so a passing cause would leave a member
+ * on a lost node for good. Told to wait, its client repeats each try ten times: at this interval, for 17 minutes.
  */
 const RETRY_AFTER_SECONDS = 20;
 

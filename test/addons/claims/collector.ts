@@ -4,9 +4,9 @@ import type { Model, Step } from '../../model/explore.ts';
 
 /**
  * The garbage collector asks for any pod or claim of three voters, again and again, and the real tables judge it.
- * Members crash and restart, and their operator deletes and recreates pods, at any moment. A review reads Kubernetes and
- * asks etcd as steps of their own, and an allowed pod is deleted in a third. Running pods may be unready, and any of them
- * silent. Reviews take turns: claim-deletions.ts and reservation-protocol.ts have the races for the ledger.
+ * Members crash and restart, and their operator deletes and recreates pods, at any moment. A review reads Kubernetes
+ * and asks etcd as steps of their own, and an allowed pod is deleted in a third. Running pods may be unready, and any
+ * of them silent. Reviews take turns: claim-deletions.ts and reservation-protocol.ts have the races for the ledger.
  */
 
 export interface Scene extends Setting {

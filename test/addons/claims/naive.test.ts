@@ -4,14 +4,14 @@ import { decideClaim, ROWS, type ClaimSituation } from '../../../src/addons/clai
 import { scenes, type Scene } from '../../decision/random-situation.ts';
 import { decideClaimNaively, type Core } from './naive.ts';
 
-/** NAIVE_RUNS=500000 for a long look; each run compares three situations. */
+/** NAIVE_RUNS=500000 for a long run. Each run compares three situations. */
 const RUNS = Number(process.env['NAIVE_RUNS'] ?? 20_000);
 
 function oneIn(n: number): fc.Arbitrary<boolean> {
   return fc.nat(n - 1).map((at) => at === 0);
 }
 
-/** Whose claim it is: mostly one member's, seldom that of several. */
+/** The pods that use the PVC: usually one, rarely several. */
 const claims = fc.record({
   terminating: oneIn(40),
   hasNoVolume: oneIn(40),

@@ -26,7 +26,7 @@ export type Core =
   | { readonly kind: 'ask' }
   | { readonly kind: 'prove'; readonly pods: readonly string[] };
 
-/** The table of docs/claims.md once more, to be compared with. */
+/** A second implementation of the table in docs/claims.md, for comparison. */
 export function decideClaimNaively(s: ClaimSituation): Core {
   const core = decideForAnybody(s);
   if (core.kind !== 'deny') return core;
@@ -130,7 +130,7 @@ function isServing(s: ClaimSituation): boolean {
   return !s.claim.unused && s.claim.pods.some((name) => s.pods.find((pod) => pod.name === name)?.ready);
 }
 
-/** No claim of its own goes. */
+/** True if none of the member's PVCs is being deleted. */
 function isKeepingData(w: World, id: MemberId): boolean {
   return !w.s.pods.some((pod) => pod.dataAtRisk !== undefined && listClaimedIds(w, pod).includes(id));
 }
@@ -170,7 +170,7 @@ function judgeUnseen(s: ClaimSituation, { neverSawQuorum, policy }: Guard): Core
   return policy.unknown === 'AllowUntilSeen' ? allow('Unverifiable', !s.request.dryRun) : null;
 }
 
-/** As the pods' table would see one of its pods. */
+/** Returns the situation as the decision table for pods would see it for one of the PVC's pods. */
 function toPodSituation(s: ClaimSituation, name: string): Situation {
   const { namespace, breakGlass } = s.claim;
   const none = { terminating: false, mirror: false, unscheduled: false, finished: false };

@@ -8,7 +8,7 @@ import { PLAIN_FLAGS, buildPods } from './pods.ts';
 
 type Objects = Readonly<Record<string, ObjectData>>;
 
-/** Of the first member of the one cluster that there is. */
+/** Returns the connection of the first member of the only cluster. */
 function connection(spec: string, secrets: Objects | null, configMaps: Objects = {}) {
   const maps = new Map(Object.entries(configMaps));
   const [cluster, ...others] = findClusters(buildPods(spec), maps);

@@ -11,7 +11,10 @@ export interface PodsOptions {
   readonly annotations?: Readonly<Record<string, string>>;
 }
 
-/** Pods as a StatefulSet makes them; `spec` is YAML, in which `{pod}` stands for the pod's name, `{peers}` for all members. */
+/**
+ * Pods as a StatefulSet makes them; `spec` is YAML, in which `{pod}` stands for the pod's name, `{peers}` for all
+ * members.
+ */
 export function buildPods(spec: string, options: PodsOptions = {}) {
   const { namespace = 'default', owner = 'StatefulSet/etcd', labels = { app: 'etcd' } } = options;
   const [kind = '', called = ''] = owner.split('/');

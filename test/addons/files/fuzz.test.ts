@@ -35,7 +35,7 @@ const DOCUMENT: Json = {
   },
 };
 
-/** Each document that is accepted, against what the YAML library makes of it. */
+/** Compares each accepted document with what the YAML library parses. */
 function checkFile(text: string): string {
   const begunMs = performance.now();
   const parsed = parseGuards('guards.yaml', text);

@@ -5,7 +5,7 @@ import type { Policy } from '../../../src/decision/situation.ts';
 import type { ConnectionSettings, EtcdCluster } from '../../../src/etcd/types.ts';
 import { getAddress } from '../../fakes/etcd.ts';
 
-/** What a guard for a test differs in. */
+/** The options of an EtcdGuard in a test. */
 export interface GuardOptions {
   readonly namespace?: string;
   readonly name?: string;

@@ -17,8 +17,8 @@ afterEach(() => {
 });
 
 /**
- * Looks at so many guards from files for some seconds; the first of them have reservations, or were seen by a
- * review that did not wait for all members.
+ * Polls this many EtcdGuards from files for some seconds. The first of them have reservations, or were seen by a review
+ * that did not wait for all members.
  */
 async function recordPolls({ guards, reserved = 0, seconds }: Readonly<Record<string, number>>) {
   const loaded = Array.from({ length: guards ?? 0 }, (_, at) => loadedGuard({ name: `etcd-${at}`, pods: PODS }));

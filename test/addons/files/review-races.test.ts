@@ -22,7 +22,7 @@ type Action =
   /** An eviction by a process that ends as soon as it has written an entry. */
   | { readonly kind: 'killed'; readonly member: number }
   | Moves
-  /** Looks at the cluster without a review, as the process does by itself. */
+  /** Polls the cluster without a review, as the process does by itself. */
   | { readonly kind: 'look' }
   | { readonly kind: 'elect'; readonly member: number }
   | { readonly kind: 'pass'; readonly ms: number };

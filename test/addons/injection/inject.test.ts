@@ -21,7 +21,7 @@ function injection(parts: Partial<Injection>): Injection {
   return { ...NOTHING, ...parts };
 }
 
-/** The pod after the patch, and what was said. */
+/** Returns the patched pod and the warnings. */
 function injectInto(pod: Readonly<Record<string, unknown>>, parts: Partial<Injection>) {
   const { operations, warnings } = inject(parsePod(pod), injection(parts));
   return { pod: applyPatch(pod, operations), warnings };

@@ -2,7 +2,7 @@ import type { Change, ObjectFacts } from '../../../src/addons/locks/change.ts';
 import type { ChangeWithOldObject } from '../../../src/addons/locks/essential.ts';
 import type { Lock } from '../../../src/addons/locks/evaluate.ts';
 
-/** The lock of the documentation: what is red, for jonny-op alone. */
+/** The lock from the docs: only jonny-op may change red objects. */
 export function lock(changes: Partial<Lock> = {}): Lock {
   return {
     namespace: 'default',
@@ -46,7 +46,7 @@ export function request(changes: Readonly<Record<string, unknown>> = {}) {
   };
 }
 
-/** The same as it is judged. */
+/** The same request, decoded. */
 export function change(
   changes: Partial<Omit<ChangeWithOldObject, 'user'>> & {
     readonly by?: string;

@@ -5,7 +5,7 @@ import { buildClusterStatus } from '../../../src/status/cluster-status.ts';
 import { buildGuardingCondition } from '../../../src/status/accepted-condition.ts';
 import type { BriefVerdict, Observation, PodVerdict } from '../../../src/status/observation.ts';
 
-/** What tests vary in a look; members are named by their number, and the first leads. */
+/** What tests vary in an observation. Members are named by their number, and the first leads. */
 export interface ObservationOptions {
   readonly namespace?: string;
   readonly name?: string;
@@ -53,7 +53,7 @@ const DEFAULTS = {
 
 type Given = ObservationOptions & Required<Pick<ObservationOptions, keyof typeof DEFAULTS>>;
 
-/** A look at a cluster of members that answer, but for those that are named as silent. */
+/** Builds an observation of a cluster in which all members answer, except those named as silent. */
 export function buildObservation(options: ObservationOptions = {}): Observation {
   const given: Given = { ...DEFAULTS, ...options };
   const { namespace, name, terminating, fault = null, unasked } = given;

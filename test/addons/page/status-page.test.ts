@@ -236,7 +236,7 @@ describe('/api/status', () => {
 const updateSchema = z.record(z.string(), z.string());
 type Update = z.infer<typeof updateSchema>;
 
-/** A browser that follows. */
+/** A browser that receives the page's updates. */
 class Subscriber {
   readonly updates: Update[] = [];
   readonly #response: IncomingMessage;

@@ -10,7 +10,7 @@ import { buildCluster } from '../../decision/described-cluster.ts';
 import { parse } from '../../decision/dsl.ts';
 import { play } from '../../decision/play.ts';
 
-/** Of pods that were numbered from 0 on, those that are not among as many from another number on. */
+/** Returns the pods, numbered from 0, that are outside the new range of ordinals. */
 function listRemovedPods(pods: readonly string[], first: number, replicas: number): readonly string[] {
   return pods.filter((_, ordinal) => ordinal < first || ordinal >= first + replicas);
 }
@@ -156,7 +156,7 @@ function describeVoters({ all, silent, losing, leader }: Voters): string {
   return `voters=(${voters})${quiet}${lost}`;
 }
 
-/** Whether the controller gets through: from the last pod on, one by one, each reviewed. */
+/** True if the controller can delete all of these pods, one by one from the last, with a review for each. */
 function canRemove(voters: Voters, taken: readonly string[]): boolean {
   let { silent, leader } = voters;
   for (const pod of taken.toReversed()) {
@@ -196,7 +196,7 @@ function listClusters(): readonly Voters[] {
   });
 }
 
-/** As many pods at most as there are, from each of their ordinals on. */
+/** Returns each range of ordinals that starts at an existing pod and has at most as many pods as now. */
 function listRanges(pods: number): readonly { readonly first: number; readonly to: number }[] {
   const counts = [...Array(pods).keys()];
   return counts.flatMap((first) => counts.map((to) => ({ first, to })));

@@ -46,7 +46,9 @@ const entrySchema = z.object({
   annotations: z.record(z.string(), z.string()).default({}),
 });
 
-/** Parses a line of the audit log. The deletion of a collection gives a request for each claim that its answer lists. */
+/**
+ * Parses a line of the audit log. The deletion of a collection gives a request for each claim that its answer lists.
+ */
 export function parseAuditLine(line: string): EventOf<'request'>[] {
   const entry = entrySchema.parse(JSON.parse(line));
   const resource = RESOURCES[entry.objectRef.resource];

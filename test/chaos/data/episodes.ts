@@ -23,7 +23,7 @@ export interface Outcome {
   readonly repair?: (world: World) => Promise<string | null>;
 }
 
-/** Causes a fault in a whole cluster and lets the actor loose. Throws if the fault did not take effect. */
+/** Causes a fault in a healthy cluster and runs the actor. Throws if the fault did not take effect. */
 type Episode = (world: World, dice: Dice) => Promise<Outcome>;
 
 export const EPISODES: Readonly<Record<DataFault, Episode>> = {

@@ -154,7 +154,9 @@ function deleteClaims({ admin, retry }: Context, pods: readonly string[]): Promi
   return retry(...pods.map((pod) => () => admin.delete(`${CLAIMS_PATH}/${getClaimName(pod)}`)));
 }
 
-/** An operator's object comes to control the StatefulSet and the claims, and is deleted. The operator then cleans up. */
+/**
+ * An operator's object comes to control the StatefulSet and the claims, and is deleted. The operator then cleans up.
+ */
 async function deleteOperatorObject(context: Context): Promise<SlipOutcome> {
   const { world, admin, dice, retry } = context;
   const type = { apiVersion: API_VERSION, kind: 'EtcdCluster' };

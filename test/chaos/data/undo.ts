@@ -45,7 +45,10 @@ export async function undoSlips(world: World): Promise<string | null> {
   }
 }
 
-/** Waits until the EtcdGuard sees a leader, and the namespace has its label and, with deletion protection, can't be deleted. */
+/**
+ * Waits until the EtcdGuard sees a leader, and the namespace has its label and, with deletion protection, can't be
+ * deleted.
+ */
 export async function waitForProtection({ admin, installation }: World): Promise<void> {
   const seesLeader = async (): Promise<boolean> => (await admin.get(GUARD_PATH)).status?.['leader'] !== undefined;
   await until('the EtcdGuard sees a leader', seesLeader, WAIT);

@@ -16,7 +16,7 @@ function read(page: string): Promise<string> {
   return readFile(new URL(page, DOCS), 'utf8');
 }
 
-/** That part of the page; with UPDATE_DOCS, after `made` has taken its place. */
+/** Returns that part of the page. With UPDATE_DOCS, replaces it with `made` first. */
 async function readPart(page: string, part: RegExp, made: string): Promise<string | undefined> {
   if (process.env['UPDATE_DOCS']) {
     await writeFile(

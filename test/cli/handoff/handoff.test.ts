@@ -18,13 +18,13 @@ interface Setting {
   readonly etcd?: FakeEtcd;
   /** Each with all the pods. */
   readonly guards?: readonly string[];
-  /** What is found differs in. */
+  /** Changes the snapshot that is found. */
   readonly found?: (found: GuardSnapshot) => GuardSnapshot;
-  /** What somebody answers; absent: nobody sits there. */
+  /** The user's answer to the prompt. Absent if there is no terminal. */
   readonly answer?: () => string | null;
   /** Why Events can't be written. */
   readonly unwritten?: string;
-  /** Pods on cordoned nodes; absent: nobody knows nodes. */
+  /** Pods on cordoned nodes. Absent if nodes are unknown. */
   readonly cordoned?: readonly string[];
 }
 

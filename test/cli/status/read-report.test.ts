@@ -15,7 +15,7 @@ import { answer, FakeApiServer, buildList, status, type Received } from '../../k
 let directory: string;
 let server: FakeApiServer;
 let opened: GuardAccess;
-/** What waits for its answer, of the requests that a test is about. */
+/** The requests under test that are waiting for their answer. */
 let held: (() => void)[];
 
 beforeEach(async () => {
@@ -65,7 +65,7 @@ function serve(lists: Readonly<Record<string, readonly object[]>>, holds: (reque
   };
 }
 
-/** Lets those that wait be answered, a few at a time, until there are so many; gives how many waited each time. */
+/** Answers the waiting requests in batches until this many are answered. Returns the size of each batch. */
 async function countAnswered(count: number): Promise<readonly number[]> {
   const rounds: number[] = [];
   for (let left = count; left > 0;) {

@@ -9,7 +9,7 @@ import { shownLock } from './shown-lock.ts';
 
 const ALL = { name: null, namespace: null, via: 'direct' } as const;
 
-/** One guard; what lists of locks give, absent: there is no API server. */
+/** Creates one EtcdGuard. `locks` is what listing locks returns; absent if there is no API server. */
 function createGuardsWith(locks?: GuardAccess['listAddOnObjects']) {
   const etcd = new FakeEtcd(['etcd-0']);
   const askedMs = new Set<number>();

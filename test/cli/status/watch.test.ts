@@ -9,7 +9,7 @@ function withLocks(...locks: readonly ObjectReport[]): StatusReport {
   return { guards: [], addOnObjects: locks };
 }
 
-/** Looks that find each of these in turn, and the last of them ever after. */
+/** Returns a reader that gives these reports in turn, and then repeats the last. */
 function createReader(first: StatusReport, ...later: readonly StatusReport[]) {
   const left = [...later];
   let last = first;
@@ -48,7 +48,7 @@ test('reports a slow poll while it is still running', async () => {
   await watching;
 });
 
-/** Looks that each find another lock; every other one takes as long as a second allows. */
+/** Returns a reader that finds another lock each time. Every other read takes almost a second. */
 function createChangingReader() {
   let looks = 0;
   const twice = Promise.withResolvers<void>();

@@ -50,7 +50,8 @@ const getOrdinal = (member: KubeObject): number => Number(getName(member).split(
 
 /**
  * A stand-in for the etcd operators that use bare pods: an EtcdCluster owns a headless Service and EtcdMembers, and
- * each of those a pod and a claim. Like them it knows nothing of the guard, ends a pass at the first error, and tries again.
+ * each of those a pod and a claim. Like them it knows nothing of the guard, ends a pass at the first error, and tries
+ * again.
  */
 export class StandInOperator {
   /** The message of each 403 that it got. */

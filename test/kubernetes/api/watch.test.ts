@@ -26,7 +26,7 @@ const QUICK: WatchTiming = { ...WATCH_TIMING, backoffMs: [1, 20] };
 let directory: string;
 let server: FakeApiServer;
 let api: KubernetesConnection;
-/** What was told, in order: `listed a@5`, `changed a@6`, `gone a@7`, `failed CODE`. */
+/** The events received, in order: `listed a@5`, `changed a@6`, `gone a@7`, `failed CODE`. */
 let told: string[];
 /** The watch that the server has open. */
 let stream: ServerResponse | null;
@@ -89,7 +89,7 @@ function line(type: string, content: unknown): string {
   return `${JSON.stringify({ type, object: content })}\n`;
 }
 
-/** All that was told, once it is that much. */
+/** Waits until this many events were received, and returns them. */
 async function waitForEvents(count: number): Promise<readonly string[]> {
   await until('it is told', () => told.length >= count).catch(() => undefined);
   return told;

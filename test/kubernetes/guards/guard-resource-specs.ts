@@ -95,7 +95,7 @@ export const DEFAULT_SPEC = {
   },
 };
 
-/** A spec that nobody may get past, neither the API server nor, where that let it through, us. */
+/** A spec that both the API server and etcd-guard must reject. */
 export interface InvalidSpec {
   readonly name: string;
   readonly spec: object;

@@ -483,7 +483,7 @@ function configure(data: Readonly<Record<string, string>>): void {
   api.put({ apiVersion: 'v1', kind: 'ConfigMap', metadata, data });
 }
 
-/** Why it can't be told, where the file is on that ConfigMap. */
+/** Returns why the data's location is unknown when the file is in that ConfigMap. */
 async function readUnknownData(file = '/etc/etcd/e.yaml'): Promise<unknown> {
   const data = await place(file, 'whole:/etc/etcd', 'claim:/var/etcd/data');
   return data.kind === 'unknown' ? data.why : data;

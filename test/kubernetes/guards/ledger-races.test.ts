@@ -81,7 +81,7 @@ class Replica {
 
   readonly nowMs = (): number => Date.now() + this.skewMs;
 
-  /** What was sent arrives, but nobody is there to hear of it or to send anything more. */
+  /** After a crash, requests that were sent still arrive, but no response is handled and nothing more is sent. */
   #makeCrashable<T extends object>(port: T): T {
     return new Proxy(port, {
       get: (target, name) => {

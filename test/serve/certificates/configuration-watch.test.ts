@@ -5,7 +5,7 @@ import { OURS, World } from './world.ts';
 
 const MINUTE_MS = 60_000;
 
-/** The API server's side of one watch, and how often was told of a change. */
+/** Starts a watch. Returns the API server's side of it, and the number of changes reported. */
 function startWatch() {
   const followed: { events?: WatchEvents; fieldSelector?: string | undefined } = {};
   const api: Pick<KubernetesApi, 'watch'> = {

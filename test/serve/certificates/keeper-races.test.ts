@@ -23,9 +23,9 @@ const REPLICAS = 3;
 
 type Fault = 'none' | 'unreachable' | 'loses its answer';
 
-/** Lets a replica come to its next call of the API server and no further, until it is told to. */
+/** Holds a replica before each call to the API server until the test lets it proceed. */
 class SteppedApi implements KubernetesApi {
-  /** Resolves once the replica stands before a call or has ended its look. */
+  /** Resolves once the replica is about to make a call, or has finished reconciling. */
   arrived: Promise<void> = Promise.resolve();
   readonly #api: KubernetesApi;
   #arrive: () => void = () => undefined;
@@ -93,7 +93,7 @@ class SteppedReplica {
     this.replica = world.addReplica({ api: this.#api });
   }
 
-  /** To the next call, or from there over it. */
+  /** Runs up to the next call, or makes the call that is waiting. */
   async step(fault: Fault): Promise<void> {
     if (this.#looking) this.#api.proceed(fault);
     else this.#begin();
@@ -147,7 +147,7 @@ class Callers {
     if (last?.bundle !== bundle) this.#history.push({ bundle, untilMs: this.#world.nowMs });
   }
 
-  /** A caBundle that trusts no guard at all, empty or with nothing but expired authorities, binds nobody. */
+  /** A caBundle that is empty or has only expired CAs puts no demand on the replicas. */
   expectToTrust(replicas: readonly Replica[]): void {
     const { nowMs } = this.#world;
     const lately = this.#history.filter(
@@ -218,7 +218,7 @@ class Play {
     this.callers.expectToTrust(this.replicas.map(({ replica }) => replica));
   }
 
-  /** Undisturbed, all ends well. */
+  /** Checks that without further interference everything converges. */
   async settle(): Promise<void> {
     if (this.world.api.find(CONFIGURATION, PLACE.configuration) === null) this.world.api.put(OURS);
     for (const stepped of this.replicas) await stepped.finish();
@@ -311,7 +311,7 @@ function fail(): never {
   throw new Error('there is none');
 }
 
-/** Found at random: nobody ran for fourteen years, and whom callers trust has expired. */
+/** Found by the fuzzer: no replica ran for fourteen years, and the CA that callers trust has expired. */
 const AFTER_YEARS: readonly Event[] = [
   { kind: 'look', which: 1 },
   { kind: 'time', ms: 14 * 365 * DAY_MS },

@@ -53,7 +53,7 @@ function refuseCalls(verb: FakeApiCall['verb'], plural: string, code: ApiError['
     call.verb === verb && call.plural === plural ? new ApiError(code, `${verb} ${plural}: no`) : null;
 }
 
-/** Content of a Secret that some authority has made for our Service. */
+/** Returns the content of a Secret that another CA issued for our Service. */
 async function createManualSecret(validMs: number, nowMs: number) {
   const authority = await CertificateAuthority.create('handmade');
   const issued = await authority.issue({

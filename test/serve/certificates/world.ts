@@ -148,7 +148,7 @@ export class Replica {
     return this.#rotator.reconcile();
   }
 
-  /** Looks as often as it does by itself, over this time. */
+  /** Reconciles at the usual interval for this long. */
   async runFor(ms: number): Promise<void> {
     for (const end = this.#world.nowMs + ms; this.#world.nowMs < end;) {
       await this.reconcile();

@@ -37,7 +37,9 @@ export function isOptedOut({ metadata }: AnyObject): boolean {
   return metadata?.labels?.[PROTECT_LABEL] === 'disabled';
 }
 
-/** Auto-protect labels a namespace before it creates a guard. So if a guard exists without the label, it was removed. */
+/**
+ * Auto-protect labels a namespace before it creates a guard. So if a guard exists without the label, it was removed.
+ */
 export function isLabelRemoved({ name, namespace, autoGuards }: NamespaceState): boolean {
   const hasLabel = namespace.metadata.labels?.[PROTECT_LABEL] !== undefined;
   return !hasLabel && autoGuards.length > 0 && !SYSTEM_NAMESPACES.has(name);

@@ -28,8 +28,9 @@ export function listWantedOwners(guard: KubernetesObject, workload: OwnerReferen
 }
 
 /**
- * Returns the guard without the records of deleted claims that don't own it. The garbage collector is ahead of the status.
- * If such a claim were made an owner again, the two would take turns, and each write of the status could conflict.
+ * Returns the guard without the records of deleted claims that don't own it. The garbage collector is ahead of the
+ * status. If such a claim were made an owner again, the two would take turns, and each write of the status could
+ * conflict.
  */
 export async function dropDeletedClaims(
   guard: KubernetesObject,

@@ -52,7 +52,9 @@ export async function reconcileLeftoverGuard(
     : [{ reason: 'EtcdDeleted', involvedObject, podCount: 0 }];
 }
 
-/** True if the guard selects pods that belong to no other etcd, as after `--cascade=orphan`, or if that is not known. */
+/**
+ * True if the guard selects pods that belong to no other etcd, as after `--cascade=orphan`, or if that is not known.
+ */
 function mayHavePods(guard: StoredGuard, state: NamespaceState): boolean {
   const podsOfOthers = new Set<Pod>(listLiveEtcds(state).flatMap(({ pods }) => pods));
   return (

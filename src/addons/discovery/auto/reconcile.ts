@@ -201,7 +201,9 @@ class Reconciliation {
     return guardCount >= this.#context.limit ? 'TooManyGuards' : null;
   }
 
-  /** An etcd gets its guard once a quorum answers, or once all pods are Ready. Until then its problems may be passing. */
+  /**
+   * An etcd gets its guard once a quorum answers, or once all pods are Ready. Until then its problems may be passing.
+   */
   async #discoverNewEtcd(etcd: FoundEtcd): Promise<ChosenConnection | ReconcileResult> {
     if (areAllPodsReady(etcd)) return this.#discover(etcd);
     const result = mayHaveQuorum(etcd) ? await this.#discover(etcd) : null;

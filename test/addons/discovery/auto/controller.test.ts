@@ -108,7 +108,7 @@ async function edit(patch: Json): Promise<void> {
   await advanceSeconds();
 }
 
-/** The guard has looked at its etcd. */
+/** Writes the status as if etcd-guard had checked the etcd. */
 const setStatus = (status: Json) => edit({ status: { observedGeneration: 0, ...status } });
 
 function putUserGuard(status: Json, spec: Json = {}): void {

@@ -53,7 +53,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-/** One look as the keeper of the status takes it; whether some pod waits. */
+/** Reconciles once, as the status reconciler does. Returns true if some pod is waiting. */
 async function reconcile(): Promise<boolean> {
   const reader = new ClusterReader({
     api,
