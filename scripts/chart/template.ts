@@ -42,7 +42,7 @@ export function hasSwitch(component: string): boolean {
 }
 
 /** Values whose entries are merged into a place, by the object's kind or by its kind and name. */
-const AMONG: Readonly<Record<string, string>> = {
+const MERGED_VALUES: Readonly<Record<string, string>> = {
   'Deployment spec.template.metadata.labels': '.Values.podLabels',
   'Deployment spec.template.metadata.annotations': '.Values.podAnnotations',
   'Deployment spec.template.spec.containers.etcd-guard.args': '.Values.extraArgs',
@@ -209,7 +209,7 @@ export class TemplateWriter {
     ]);
     const [kind = '', name = '', ...path] = place;
     const at = path.join('.');
-    const among = AMONG[`${kind} ${at}`] ?? AMONG[`${kind}/${name} ${at}`];
+    const among = MERGED_VALUES[`${kind} ${at}`] ?? MERGED_VALUES[`${kind}/${name} ${at}`];
     if (among !== undefined) {
       fields.push(`${pad}{{- with ${among} }}`, `${pad}{{- toYaml . | nindent ${indent} }}`);
       fields.push(`${pad}{{- end }}`);

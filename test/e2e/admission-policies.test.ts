@@ -6,7 +6,7 @@ import { findOnly, renderTogether, type Manifest } from '../deploy/manifests.ts'
 import { PROTECTED } from '../harness/admission-webhook.ts';
 import { findCurrentKubectl } from '../harness/current-kubectl.ts';
 import type { CommandResult } from '../harness/etcd-cluster.ts';
-import { isGone } from '../harness/gone.ts';
+import { waitUntilGone } from '../harness/gone.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import type { KubeClient } from '../harness/kube-client.ts';
 import { requireBinary } from '../harness/require-binary.ts';
@@ -229,7 +229,7 @@ describe('while etcd-guard is not running', () => {
     if (isCleared) {
       // Neither pod's node is there: the real one marks the other pod as Failed, and deletes it.
       const manager = await api.startControllerManager(['pod-garbage-collector-controller']);
-      await isGone(api, `${PODS}/etcd-0`, 120_000);
+      await waitUntilGone(api, `${PODS}/etcd-0`, 120_000);
       await manager.kill();
     }
     await api.kubectl('delete', 'validatingwebhookconfiguration', 'etcd-guard');

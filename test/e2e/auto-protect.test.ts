@@ -104,7 +104,7 @@ function waitUntilInForce(namespace: string, name = 'etcd') {
   );
 }
 
-async function hasGuards(namespace: string, names: readonly string[]): Promise<void> {
+async function waitForGuards(namespace: string, names: readonly string[]): Promise<void> {
   const listGuardsFound = async () => (await admin.list(getGuardsPath(namespace))).map(({ metadata }) => metadata.name);
   await expect.poll(listGuardsFound, { timeout: PATIENT.timeoutMs }).toEqual(names);
 }
@@ -211,9 +211,9 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
       metadata: { name: 'etcd', namespace: 'password' },
     });
     await cluster.api.kubectlWith(sameName, 'apply', '--server-side', '--force-conflicts', '-f', '-');
-    await hasGuards('script', []);
-    await hasGuards('config-file', []);
-    await hasGuards('auto-tls', ['mine']);
+    await waitForGuards('script', []);
+    await waitForGuards('config-file', []);
+    await waitForGuards('auto-tls', ['mine']);
     const readGuardText = () => admin.requestText('GET', `${getGuardsPath('password')}/etcd`);
     await expect.poll(readGuardText, { timeout: PATIENT.timeoutMs }).not.toMatch(/made-by|ownerReferences|shutdown/);
   });
@@ -253,7 +253,7 @@ describe('helm install --set autoProtect.enabled=true', { timeout: 180_000 }, ()
     await scale(3);
     expect(await tryDeleteIn('variables')).toMatch(LEADS);
     await admin.delete(getStatefulSetPath('variables'));
-    await hasGuards('variables', []);
+    await waitForGuards('variables', []);
     await until(
       'all pods go',
       async () => {

@@ -121,7 +121,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
   }
 
   /** The API server follows its configurations with a delay: a request may also pass unseen. */
-  async function isTrusted(): Promise<void> {
+  async function waitUntilTrusted(): Promise<void> {
     await until(
       'the API server reaches the guard',
       async () => {
@@ -134,7 +134,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
   }
 
   /** Both replicas serve what the Secret holds, and nothing is under way any more. */
-  async function isSettled(condition: (leaf: X509Certificate) => boolean): Promise<void> {
+  async function waitUntilSettled(condition: (leaf: X509Certificate) => boolean): Promise<void> {
     await until(
       'both replicas serve the certificate of the Secret',
       async () => {
@@ -178,7 +178,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
     ]);
     expect(leaf.checkIP('127.0.0.1')).toBe('127.0.0.1');
     expect(leaf.checkHost('etcd-guard.etcd-guard.svc')).toBe('etcd-guard.etcd-guard.svc');
-    await isTrusted();
+    await waitUntilTrusted();
     expect(await readCaBundle()).toBe(ca);
     for (const replica of replicas) {
       expect(await (await fetch(`${replica.url}/readyz`)).text()).toBe('ok\n');
@@ -201,7 +201,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
     );
     await until('the caBundle is back', async () => (await readCaBundle()) !== '');
     expect(await readCaBundle()).toBe(before);
-    await isTrusted();
+    await waitUntilTrusted();
   });
 
   function countWrites(): number {
@@ -218,7 +218,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
       const isWritten = async (): Promise<boolean> => (await readCaBundle()).includes('BEGIN');
       await until('the caBundle is written', isWritten, { timeoutMs: 1_000, intervalMs: 20 });
     }
-    await isTrusted();
+    await waitUntilTrusted();
     // Replicas see each other's writes, and leave them as they are.
     expect(countWrites()).toBe(before + 7);
   });
@@ -234,7 +234,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
     // For a moment the API server goes on with the configuration that is gone.
     const isWritten = async (): Promise<boolean> => (await readCaBundle()).includes('BEGIN');
     await until('the caBundle is written', isWritten, PATIENT);
-    await isTrusted();
+    await waitUntilTrusted();
     expect(await readCaBundle()).toBe((await readStored())['ca.crt']);
   });
 
@@ -243,7 +243,7 @@ describe('the self-managed certificate, with two replicas and the shipped permis
     await api.admin.delete(SECRET);
     await until('the Secret is back', readStored);
     expect(await readStored()).toStrictEqual(before);
-    await isTrusted();
+    await waitUntilTrusted();
   });
 
   testOnce('is replaced when the Secret and all replicas are gone, and the old CA is no longer trusted', async () => {
@@ -254,8 +254,8 @@ describe('the self-managed certificate, with two replicas and the shipped permis
     await api.admin.delete(SECRET);
     await api.admin.create(CONFIGURATIONS, webhookConfiguration(balancer.port, ''));
     replicas = await Promise.all([startReplica(ports[0]), startReplica(ports[1])]);
-    await isSettled((leaf) => leaf.fingerprint256 !== fingerprint(before['tls.crt']));
-    await isTrusted();
+    await waitUntilSettled((leaf) => leaf.fingerprint256 !== fingerprint(before['tls.crt']));
+    await waitUntilTrusted();
     const after = await readStored();
     const old = new X509Certificate(before['ca.crt'] ?? '');
     expect(new X509Certificate(after['tls.crt'] ?? '').verify(old.publicKey)).toBe(false);
@@ -265,14 +265,14 @@ describe('the self-managed certificate, with two replicas and the shipped permis
   });
 
   test('is renewed with its CA under continuous requests, and no review fails', async () => {
-    await isTrusted();
+    await waitUntilTrusted();
     const load = new Load(ports, readCaBundle, review);
     const before = await countAnswered();
     const running = load.run();
     const first = await readStored();
     // No key for the authority: a new one, and the old one stays trusted.
     await store({ 'ca.key': null });
-    await isSettled((leaf) => leaf.fingerprint256 !== fingerprint(first['tls.crt']));
+    await waitUntilSettled((leaf) => leaf.fingerprint256 !== fingerprint(first['tls.crt']));
     await load.stop(running);
     const { 'ca.crt': authorities = '' } = await readStored();
     expect(authorities).toContain(first['ca.crt']?.trim());

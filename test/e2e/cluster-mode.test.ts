@@ -27,7 +27,7 @@ const GUARD_USER = 'system:serviceaccount:etcd-guard:etcd-guard';
 const GUARDS = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards';
 const DRY = { dryRun: true };
 /** Metadata that every write of a status changes, too. */
-const OF_STATUS_TOO: ReadonlySet<string> = new Set(['resourceVersion', 'managedFields']);
+const CHANGED_BY_STATUS_WRITES: ReadonlySet<string> = new Set(['resourceVersion', 'managedFields']);
 
 const EVENTS = '/api/v1/namespaces/default/events';
 const ROLE = '/apis/rbac.authorization.k8s.io/v1/clusterroles/etcd-guard';
@@ -98,7 +98,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
     const objects = await Promise.all(paths.map((path) => api.admin.get(path)));
     const kept = objects.map(({ metadata, spec }) => ({
       spec,
-      metadata: Object.entries(metadata).filter(([key]) => !OF_STATUS_TOO.has(key)),
+      metadata: Object.entries(metadata).filter(([key]) => !CHANGED_BY_STATUS_WRITES.has(key)),
     }));
     return { kept, ledger: await etcd.readLedger() };
   }
@@ -339,7 +339,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
       const { metadata } = await api.admin.get(etcd.podPath(leader.name));
       const since = new Date();
       await etcd.evict(leader.name);
-      await etcd.isGone(leader.name);
+      await etcd.waitUntilGone(leader.name);
       const next = await etcd.etcd.waitForLeader();
       expect(next.id).not.toBe(leader.id);
       const entry = await until('its reservation', () => written.get(metadata.uid ?? ''));
@@ -372,7 +372,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
       const { exitCode, stderr } = await patient;
       expect(stderr).toContain('will retry after 5s');
       expect(exitCode).toBe(0);
-      await etcd.isGone(leader.name);
+      await etcd.waitUntilGone(leader.name);
     });
   });
 
@@ -390,7 +390,7 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
         const gone = [...new Set(granted.flat())];
         expect(gone, `round ${round}`).toHaveLength(1);
         expect(gone).not.toContain(leader.name);
-        await etcd.isGone(gone[0] ?? '');
+        await etcd.waitUntilGone(gone[0] ?? '');
         const kept = etcd.etcd.members.filter(({ name }) => name !== gone[0]);
         await Promise.all(kept.map((member) => expectToStay(member)));
         await etcd.makeWhole();

@@ -727,8 +727,8 @@ describe('the command line against a cluster', () => {
       });
       expect((await etcd.waitForLeader()).id).toBe(follower.id);
       expect(await readLedger()).toStrictEqual({});
-      const told = ['get', 'events', '-n', NAMESPACE, '-o', 'json'];
-      const { items } = eventsSchema.parse(JSON.parse((await api.kubectl(...told)).stdout));
+      const getEvents = ['get', 'events', '-n', NAMESPACE, '-o', 'json'];
+      const { items } = eventsSchema.parse(JSON.parse((await api.kubectl(...getEvents)).stdout));
       const words = `was moved from ${leader.name} to ${follower.name} by hand (etcd-guard handoff).`;
       const moved = items.filter(({ message }) => message.endsWith(words));
       expect(moved.map(({ reason, involvedObject }) => [reason, involvedObject])).toEqual(

@@ -69,7 +69,7 @@ describe(
       expect(plane.fewest).toBe(2);
       expect(await writer.findLostWrites()).toEqual([]);
       expect(writer.acknowledged.length).toBeGreaterThan(20);
-      await plane.isWhole();
+      await plane.waitUntilWhole();
     });
 
     test('gets a drain order from check, with the leader last', async () => {

@@ -1,7 +1,7 @@
 import { execa } from 'execa';
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
 import { REFUSED, PROTECTED } from '../harness/admission-webhook.ts';
-import { isGone } from '../harness/gone.ts';
+import { waitUntilGone } from '../harness/gone.ts';
 import { GuardedCluster, getNode, type GuardedEtcd } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
 import type { ManagedProcess } from '../harness/managed-process.ts';
@@ -47,13 +47,13 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
       // No namespace controller runs yet: the guard stays as long as the test wants.
       await api.kubectl('delete', 'namespace', namespace, '--wait=false');
       await controller.delete(pods);
-      for (const { name } of guarded.etcd.members) await guarded.isGone(name);
+      for (const { name } of guarded.etcd.members) await guarded.waitUntilGone(name);
       expect(guarded.refusals).toStrictEqual([]);
       const { metadata } = await api.admin.get(guarded.guardPath);
       expect(metadata.deletionTimestamp).toBeUndefined();
 
       const manager = await api.startControllerManager(['namespace']);
-      await isGone(api, `/api/v1/namespaces/${namespace}`, 60_000);
+      await waitUntilGone(api, `/api/v1/namespaces/${namespace}`, 60_000);
       await manager.kill();
     });
   });
@@ -99,7 +99,7 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
       const { leader } = await guarded.readRoles();
       const since = new Date();
       await taint(leader.name, 'retired=yes:NoExecute');
-      await guarded.isGone(leader.name);
+      await guarded.waitUntilGone(leader.name);
       expect((await guarded.etcd.waitForLeader()).id).not.toBe(leader.id);
       // It was the first try: there are no more than five, within 50 ms.
       expect(cluster.listDecisions(leader.name, since)[0]).toMatchObject({
@@ -131,7 +131,7 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
       expect(metadata).toMatchObject({ name: first.name });
       expect(metadata?.deletionTimestamp).toBeUndefined();
       await taint(first.name, 'retired=again:NoExecute');
-      await guarded.isGone(first.name);
+      await guarded.waitUntilGone(first.name);
       await taint(first.name, 'retired-');
     });
   });
@@ -219,7 +219,7 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
       expect(metadata.deletionTimestamp).toBeDefined();
 
       await api.kubectl('delete', 'etcdguard', 'db');
-      await isGone(api, path, 90_000);
+      await waitUntilGone(api, path, 90_000);
       expect(await db.listPods()).toStrictEqual([]);
       expect(db.refusals).toStrictEqual([]);
     });

@@ -44,7 +44,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       etcd.insteadOf.set(first.name, async () => startCrashingProcess(first));
       expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0 });
       await etcd.replace(first);
-      await etcd.isDown(first.name);
+      await etcd.waitUntilDown(first.name);
 
       const refused = await etcd.remove(second.name);
       expect(refused.exitCode).toBe(1);
@@ -63,7 +63,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
         expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0, stderr: '' });
         expect(await cluster.waitForDecision(first.name, since)).toMatchObject({ reason: 'KnownDown' });
         await etcd.replace(first);
-        if (!fixed) await etcd.isDown(first.name);
+        if (!fixed) await etcd.waitUntilDown(first.name);
       }
       await etcd.bringBack(first);
       expect(await etcd.remove(second.name)).toMatchObject({ exitCode: 0 });
@@ -77,7 +77,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       }
       await Promise.all(names.map((name) => etcd.etcd.killMember(name)));
       for (const fixed of [false, true]) {
-        await Promise.all(names.map((name) => etcd.isDown(name)));
+        await Promise.all(names.map((name) => etcd.waitUntilDown(name)));
         if (fixed) etcd.insteadOf.clear();
         const since = new Date();
         expect(await etcd.remove(...names)).toMatchObject({ exitCode: 0, stderr: '' });
@@ -94,7 +94,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
     test('a member on a NotReady node may be partitioned, so the remaining members decide', async () => {
       const { leader, first, second } = await etcd.readRoles();
       await etcd.etcd.killMember(first.name);
-      await etcd.isDown(first.name);
+      await etcd.waitUntilDown(first.name);
       await setNodeReady(cluster, first.name, 'Unknown');
       const since = new Date();
       expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0 });
@@ -102,7 +102,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       await etcd.makeWhole();
 
       await Promise.all([first, second].map(({ name }) => etcd.etcd.killMember(name)));
-      await Promise.all([first, second].map(({ name }) => etcd.isDown(name)));
+      await Promise.all([first, second].map(({ name }) => etcd.waitUntilDown(name)));
       const refused = await etcd.remove(first.name);
       expect(refused.exitCode).toBe(1);
       expect(refused.stderr).toMatch(/(Can't tell whether etcd cluster default\/etcd can spare|has no leader: )/);
@@ -162,7 +162,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       expect(await etcd.remove(first.name, '--wait=false')).toMatchObject({ exitCode: 0 });
       expect(await cluster.waitForDecision(first.name, since)).toMatchObject({ reason: 'NothingToLose' });
       starting.reject(new Error('given up'));
-      await etcd.isGone(first.name);
+      await etcd.waitUntilGone(first.name);
     });
   });
 
@@ -185,7 +185,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
         await cluster.api.kubectl('cordon', getNode(leader.name), getNode(cordoned.name));
         await etcd.evict(leader.name);
         expect((await etcd.etcd.waitForLeader()).name).toBe(to.name);
-        await etcd.isGone(leader.name);
+        await etcd.waitUntilGone(leader.name);
       }
     });
 
@@ -194,7 +194,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       await cluster.api.kubectl('cordon', ...etcd.etcd.members.map(({ name }) => getNode(name)));
       await etcd.evict(leader.name);
       expect((await etcd.etcd.waitForLeader()).name).not.toBe(leader.name);
-      await etcd.isGone(leader.name);
+      await etcd.waitUntilGone(leader.name);
     });
 
     test.each([1, 2, 3])('racing with deletions of followers let at most one pod be removed (round %i)', async () => {
@@ -254,7 +254,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       const needed = await getRefusal(other, await buildReview(etcd, third?.name ?? ''));
       expect(needed.message).toContain(`Without ${third?.name}, etcd cluster default/moving`);
       await etcd.evict(leader.name);
-      await etcd.isGone(leader.name);
+      await etcd.waitUntilGone(leader.name);
     });
 
     test('whose replica was killed half a minute ago are started again by another replica', async () => {
@@ -295,7 +295,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       });
       await etcd.evict(leader.name);
       expect([first.id, second.id]).toContain((await etcd.etcd.waitForLeader()).id);
-      await etcd.isGone(leader.name);
+      await etcd.waitUntilGone(leader.name);
     });
   });
 
@@ -466,7 +466,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       expect(await etcd.readLedger()).toStrictEqual({});
       const since = new Date();
       await etcd.evict(first.name, { preconditions: { uid: pod?.metadata.uid } });
-      await etcd.isGone(first.name);
+      await etcd.waitUntilGone(first.name);
       expect(await cluster.waitForDecision(first.name, since)).toMatchObject({ reason: 'Spared' });
     });
   });
@@ -499,7 +499,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       // It comes back without the data that made it this member, and etcd refuses to start so.
       await rm(first.dataDir, { recursive: true });
       await etcd.replace(first);
-      await etcd.isDown(first.name);
+      await etcd.waitUntilDown(first.name);
       const held = await etcd.remove(second.name);
       expect(held.stderr).toMatch(new RegExp(`^${escapeRegExp(FORBIDDEN)}${second.name} ${waitPattern(first.name)}$`));
       expect((await etcd.remove(leader.name)).stderr).toContain(`${leader.name} leads`);
@@ -525,7 +525,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       await etcd.makeWhole();
       const names = etcd.etcd.members.map(({ name }) => name);
       await Promise.all(names.map((name) => etcd.etcd.killMember(name)));
-      await Promise.all(names.map((name) => etcd.isDown(name)));
+      await Promise.all(names.map((name) => etcd.waitUntilDown(name)));
       const refused = await etcd.remove(names[0] ?? '');
       expect(refused.exitCode).toBe(1);
       expect(refused.stderr).toMatch(
@@ -567,7 +567,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
     const { leader, first, second } = await etcd.readRoles();
     const dead = [leader.name, first.name];
     await Promise.all(dead.map((name) => etcd.etcd.killMember(name)));
-    await Promise.all(dead.map((name) => etcd.isDown(name)));
+    await Promise.all(dead.map((name) => etcd.waitUntilDown(name)));
     expect(await etcd.remove(second.name)).toMatchObject({ exitCode: 1 });
     for (const name of dead) {
       expect(await etcd.remove(name, '--dry-run=server')).toMatchObject({ exitCode: 0 });
@@ -692,7 +692,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
         new RegExp(`^${leader.name} leads etcd cluster default/locked\\b`),
       );
       await locked.evict(leader.name);
-      await locked.isGone(leader.name);
+      await locked.waitUntilGone(leader.name);
       expect((await locked.etcd.waitForLeader()).name).not.toBe(leader.name);
     });
   });

@@ -92,7 +92,7 @@ describe('an API server that is saturated by evictions waiting for etcd-guard', 
   }
 
   /** Whether a request of the guard's comes through at once. */
-  async function isHeard(): Promise<boolean> {
+  async function isAnswered(): Promise<boolean> {
     const request = guard.requestText('GET', '/version').then(() => true);
     return Promise.race([request, pause(1_500, false)]);
   }
@@ -100,9 +100,9 @@ describe('an API server that is saturated by evictions waiting for etcd-guard', 
   test('still serves etcd-guard if the component gives it its own priority level', async () => {
     const offered = await hasFlowControl(api);
     await evict();
-    await until('evictions take all places', async () => asked > 3 && !(await isHeard()));
+    await until('evictions take all places', async () => asked > 3 && !(await isAnswered()));
     if (offered) await api.apply(...parseObjects(readFileSync(COMPONENT, 'utf8')));
-    const heard = await until('the guard is heard', isHeard, { timeoutMs: 6_000 }).catch(() => false);
-    expect(heard).toBe(offered);
+    const answered = await until('the guard is heard', isAnswered, { timeoutMs: 6_000 }).catch(() => false);
+    expect(answered).toBe(offered);
   });
 });

@@ -26,12 +26,12 @@ const SETTLED_MS = 1_000;
 
 let api: KubeApiserver;
 /** Whether the server can look for signs of etcd. */
-let looks: boolean;
+let hasEtcdFilter: boolean;
 let pods = 0;
 
 beforeAll(async () => {
   api = await startKubeApiserver();
-  looks = await hasMatchConditions(api);
+  hasEtcdFilter = await hasMatchConditions(api);
   await api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: PROTECTED } });
 });
 
@@ -69,7 +69,7 @@ async function canGo(name: string, options: object = { gracePeriodSeconds: 0 }):
 
 /** As the chart has them for this server; of one name. */
 async function applyWebhooks(name: string, ...flags: readonly string[]): Promise<void> {
-  const version = `--kube-version=${looks ? '1.34.3' : '1.20.2'}`;
+  const version = `--kube-version=${hasEtcdFilter ? '1.34.3' : '1.20.2'}`;
   const all = ['template', join(ROOT, CHART), version, ...flags];
   const { stdout } = await execa(await findHelmBinary(), all);
   await api.apply(findOnly(parseObjects(stdout), 'ValidatingWebhookConfiguration', name));
@@ -98,14 +98,14 @@ describe("with the chart's defaults, while etcd-guard is down", () => {
   });
 
   test.each(OTHERS)('another pod can be deleted: %s', async (_name, shape) => {
-    expect(await canDelete(shape)).toBe(looks);
+    expect(await canDelete(shape)).toBe(hasEtcdFilter);
   });
 
   test.each([
     ['one of 200 kB', ['x'.repeat(200_000)]],
     ['as many as a pod can have', Array.from({ length: 7 }, () => 'x'.repeat(200_000))],
   ])('a pod with long arguments can be deleted: %s', async (_name, args) => {
-    expect(await canDelete({ containers: [{ name: 'web', image: 'web', args }] })).toBe(looks);
+    expect(await canDelete({ containers: [{ name: 'web', image: 'web', args }] })).toBe(hasEtcdFilter);
   });
 });
 
@@ -167,7 +167,7 @@ describe('in a namespace with exclusive locks, while etcd-guard is down', () => 
     const kubelet = await api.createClient({ user: 'system:node:a', groups: ['system:nodes'] });
     clients.push(kubelet);
     const ended = await kubelet.delete(pod, { gracePeriodSeconds: 0 }).then(() => '', String);
-    expect(ended === '').toBe(looks);
+    expect(ended === '').toBe(hasEtcdFilter);
   });
 });
 
@@ -182,7 +182,7 @@ describe('the off switch, while etcd-guard is down', () => {
   });
 
   afterAll(async () => {
-    if (looks) {
+    if (hasEtcdFilter) {
       await api.kubectl('delete', 'validatingadmissionpolicies,validatingadmissionpolicybindings', '--all');
     }
     await directory?.remove();
@@ -193,11 +193,11 @@ describe('the off switch, while etcd-guard is down', () => {
     ['the last release', () => directory.path],
   ])('lets pods be created and deleted again with all components of %s', async (_name, root) => {
     const pod = await create(leader);
-    const parts = ['exclusiveLocks', 'injection', ...(looks ? ['roleFloor', 'autoProtect'] : [])];
+    const parts = ['exclusiveLocks', 'injection', ...(hasEtcdFilter ? ['roleFloor', 'autoProtect'] : [])];
     const { stdout } = await execa(await findHelmBinary(), [
       'template',
       join(root(), CHART),
-      `--kube-version=${looks ? '1.34.3' : '1.20.2'}`,
+      `--kube-version=${hasEtcdFilter ? '1.34.3' : '1.20.2'}`,
       ...parts.map((part) => `--set=${part}.enabled=true`),
     ]);
     await api.apply(...parseObjects(stdout).filter(({ apiVersion }) => apiVersion.startsWith('admission')));
@@ -206,17 +206,19 @@ describe('the off switch, while etcd-guard is down', () => {
     await until('no pod can be made', async () => (await attempt()).includes('locks.etcd-guard.io'));
     await expect(api.admin.delete(`${PODS}/${pod}`, { dryRun: ['All'] })).rejects.toThrow('etcd-guard');
 
-    expect(await api.kubectl(...readOffSwitchArguments(looks))).toMatchObject({
+    expect(await api.kubectl(...readOffSwitchArguments(hasEtcdFilter))).toMatchObject({
       exitCode: 0,
       stderr: '',
     });
 
     await until('pods can be made', async () => (await attempt()) === '');
     await until('the leader can be deleted', () => canGo(pod));
-    const kinds = looks ? [...KINDS, 'ValidatingAdmissionPolicyBinding'] : KINDS;
+    const kinds = hasEtcdFilter ? [...KINDS, 'ValidatingAdmissionPolicyBinding'] : KINDS;
     await api.kubectl('label', 'namespace', 'default', 'etcd-guard.io/lock-');
     const left = await api.kubectl('get', kinds.join(), '-o=jsonpath={.items[*].metadata.name}');
-    expect(left.stdout).toBe(looks ? 'auto-protect-guards.etcd-guard.io auto-protect-namespaces.etcd-guard.io' : '');
+    expect(left.stdout).toBe(
+      hasEtcdFilter ? 'auto-protect-guards.etcd-guard.io auto-protect-namespaces.etcd-guard.io' : '',
+    );
   });
 });
 
@@ -268,19 +270,19 @@ describe('an upgrade keeps protecting a selected pod that does not look like etc
     await until('it is protected', async () => !(await canGo(hidden, dryRun)));
 
     const notes = await helm('upgrade', 'etcd-guard', join(ROOT, CHART));
-    expect(notes.includes(`don't look like etcd: default/${hidden}\n`)).toBe(looks);
+    expect(notes.includes(`don't look like etcd: default/${hidden}\n`)).toBe(hasEtcdFilter);
     await delay(SETTLED_MS);
     expect(await canGo(hidden, dryRun)).toBe(false);
 
     // Whoever insists is told what is not protected then, and how to put it right.
-    await helm('upgrade', 'etcd-guard', join(ROOT, CHART), `--set=webhook.etcdOnly=${looks}`);
+    await helm('upgrade', 'etcd-guard', join(ROOT, CHART), `--set=webhook.etcdOnly=${hasEtcdFilter}`);
     const [command = ''] = /kubectl label pod [^,]*=etcd/.exec(await readStatus()) ?? [];
-    expect(command !== '').toBe(looks);
-    if (looks) await api.kubectl(...command.split(' ').slice(1));
+    expect(command !== '').toBe(hasEtcdFilter);
+    if (hasEtcdFilter) await api.kubectl(...command.split(' ').slice(1));
     expect(await readStatus()).not.toContain('kubectl label pod');
     expect(await helm('upgrade', 'etcd-guard', join(ROOT, CHART))).not.toContain("don't look");
     await delay(SETTLED_MS);
-    expect(await canDelete({ containers: [{ name: 'web', image: 'web' }] })).toBe(looks);
+    expect(await canDelete({ containers: [{ name: 'web', image: 'web' }] })).toBe(hasEtcdFilter);
     expect(await canGo(hidden, dryRun)).toBe(false);
     await api.kubectl('label', 'pod', hidden, 'etcd-guard.io/runs-');
     await helm('uninstall', 'etcd-guard');

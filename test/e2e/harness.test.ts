@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { z } from 'zod';
-import { isGone } from '../harness/gone.ts';
+import { waitUntilGone } from '../harness/gone.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';
 import { etcdPod, createMemberRunner } from '../harness/etcd-pods.ts';
@@ -123,7 +123,7 @@ describe('a real API server with a stand-in kubelet', () => {
     const refusal = await until('a refusal', () => kubelet.refusals.at(0));
     expect(refusal).toMatchObject({ namespace: 'default', pod: 'kept', code: 500 });
     await api.kubectl('delete', 'validatingwebhookconfiguration', 'closed');
-    await isGone(api, '/api/v1/namespaces/default/pods/kept');
+    await waitUntilGone(api, '/api/v1/namespaces/default/pods/kept');
   });
 
   test('runs etcd members as pods', async () => {

@@ -11,7 +11,7 @@ import {
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
 import { waitUntilReady, createMemberRunner } from '../harness/etcd-pods.ts';
 import { GuardedCluster } from '../harness/guarded-cluster.ts';
-import { isGone } from '../harness/gone.ts';
+import { waitUntilGone } from '../harness/gone.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
 import type { KubeObject } from '../harness/kube-client.ts';
 import { startKubelet, type Kubelet } from '../harness/kubelet.ts';
@@ -250,7 +250,7 @@ afterAll(async () => {
 describe('etcd-guard init | kubectl apply -f -', () => {
   test.each(Object.entries(REACHED))('reaches the etcd of the installation %s', async (namespace, { members }) => {
     expect(findMessage(namespace)).toContain('tried from here: 1/1 healthy');
-    const { spec } = await isReached(namespace, 1);
+    const { spec } = await waitUntilReached(namespace, 1);
     expect(spec?.['members'] ?? {}).toEqual(members ?? {});
     expect(spec?.['policy']).toMatchObject({ quorum: 'Warn' });
   });
@@ -264,13 +264,13 @@ describe('etcd-guard init | kubectl apply -f -', () => {
     expect(findMessage('operated')).toContain('tried from here: 3/3 healthy');
     expect(findMessage('operated')).toContain('that operator is warned, not refused (shutdown: Allow)');
     const path = await until('the leader is kept from others', async () => {
-      const leader = String((await isReached('operated', 3)).status?.['leader']);
+      const leader = String((await waitUntilReached('operated', 3)).status?.['leader']);
       return (await answerTo('operated', leader)).includes(`${leader} leads`) && getPodPath('operated', leader);
     });
     const operator = await api.createClient({ user: ACCOUNT });
     await operator.delete(path);
     operator.close();
-    await isGone(api, path);
+    await waitUntilGone(api, path);
   });
 
   test('warns, as the status does, that the data is lost with the pods and that one node runs a quorum', async () => {
@@ -278,7 +278,7 @@ describe('etcd-guard init | kubectl apply -f -', () => {
       'the data of kv-0, kv-1, kv-2 is on no volume that outlives its pod',
       'etcd loses its quorum with node node-a, which runs 3 of its 3 voters',
     ];
-    const { status } = await isReached('secure', 3);
+    const { status } = await waitUntilReached('secure', 3);
     // This installation has no Service, which is worse.
     expect(status).toMatchObject({ reason: 'ServiceMissing', disruptionsAllowed: 1 });
     // It rejects unless the exit code is 0.
@@ -292,7 +292,7 @@ describe('etcd-guard init | kubectl apply -f -', () => {
 
   test('allows evicting either member of a two-member etcd', async () => {
     expect(findMessage('two')).toContain('has two members, and stops without either');
-    await isReached('two', 2);
+    await waitUntilReached('two', 2);
     const eviction = { apiVersion: await readEvictionVersion(api), kind: 'Eviction' };
     for (const name of ['kv-0', 'kv-1']) {
       await api.admin.requestText('POST', `${getPodPath('two', name)}/eviction?dryRun=All`, {
@@ -303,7 +303,7 @@ describe('etcd-guard init | kubectl apply -f -', () => {
   });
 
   test('protects the leader of an etcd that requires a certificate and a password, and follows its Secret', async () => {
-    const { spec } = await isReached('secure', 3);
+    const { spec } = await waitUntilReached('secure', 3);
     expect(spec?.['members']).toMatchObject({
       tls: {
         ca: { configMap: { name: 'kv', key: 'bundle.crt' } },
@@ -329,9 +329,9 @@ describe('etcd-guard init | kubectl apply -f -', () => {
   test('lets drains and rollouts finish, with one member and with three', async () => {
     for (const namespace of Object.keys(ONE_MEMBER)) {
       expect(findMessage(namespace)).toContain('has one member, and stops without it');
-      await isReached(namespace, 1);
+      await waitUntilReached(namespace, 1);
     }
-    await isReached('secure', 3);
+    await waitUntilReached('secure', 3);
     const going = { ...ONE_MEMBER, secure: { kind: 'StatefulSet' } };
     const only = `--pod-selector=namespace in (${Object.keys(going).join()})`;
     expect(await api.kubectl('drain', 'node-a', only, '--timeout=120s')).toMatchObject({
@@ -348,7 +348,7 @@ describe('etcd-guard init | kubectl apply -f -', () => {
   });
 
   test('prints the same after its output is applied, and exits with 4 if it prints nothing', async () => {
-    await isReached('secure', 3);
+    await waitUntilReached('secure', 3);
     const again = parseDocuments((await init('--namespace=secure')).stdout);
     expect(again.map(({ kind }) => kind)).toEqual([
       'Namespace',
@@ -382,7 +382,7 @@ function findMessage(namespace: string): string | undefined {
 }
 
 /** Its guard, once that reaches so many members. */
-function isReached(namespace: string, members: number): Promise<KubeObject> {
+function waitUntilReached(namespace: string, members: number): Promise<KubeObject> {
   const path = `/apis/etcd-guard.io/v1alpha1/namespaces/${namespace}/etcdguards/kv`;
   const hasReachedEtcd = async () => {
     const guard = await api.admin.get(path);

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, inject, test, type TestContext } from 'vitest';
 import { z } from 'zod';
 import { CLAIM_PROTECTION, getClaimName, CLAIMS } from '../harness/claims.ts';
-import { isGone } from '../harness/gone.ts';
+import { waitUntilGone } from '../harness/gone.ts';
 import { GuardedCluster } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
 import { RecoverableEtcd, type RecoverableEtcdOptions } from '../harness/recoverable-etcd.ts';
@@ -118,7 +118,7 @@ async function scale(etcd: RecoverableEtcd, replicas: number): Promise<void> {
 }
 
 async function waitForPodsGone(etcd: RecoverableEtcd, ordinals: readonly number[]): Promise<void> {
-  for (const ordinal of ordinals) await isGone(api, getPod(etcd, ordinal), WAIT.timeoutMs);
+  for (const ordinal of ordinals) await waitUntilGone(api, getPod(etcd, ordinal), WAIT.timeoutMs);
 }
 
 /** Deletes the claims of an etcd without pods, expects a warning for each, and waits until they are gone. */
@@ -127,7 +127,7 @@ async function deleteAllClaims(etcd: RecoverableEtcd): Promise<void> {
     expect(await deleteClaim(etcd, ordinal)).toContain(
       `its etcd is scaled to 0 or deleted. The data of ${etcd.getPodName(ordinal)} is lost with it`,
     );
-    await isGone(api, getClaim(etcd, ordinal), WAIT.timeoutMs);
+    await waitUntilGone(api, getClaim(etcd, ordinal), WAIT.timeoutMs);
   }
 }
 
@@ -277,7 +277,7 @@ describe.concurrent('a repair is possible', () => {
     await api.admin.patch(`${STATEFUL_SETS}/${etcd.name}`, { spec });
     await etcd.removeMember(2);
     await scale(etcd, 2);
-    await isGone(api, getClaim(etcd, 2), WAIT.timeoutMs);
+    await waitUntilGone(api, getClaim(etcd, 2), WAIT.timeoutMs);
     expect(await expectDenied(getClaim(etcd, 1), /which needs it/)).toContain('quorum 2');
   });
 });

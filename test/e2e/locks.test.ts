@@ -7,7 +7,7 @@ import { DEFAULT_RESOURCES } from '../../src/addons/locks/cluster/schema.ts';
 import { PROTECTED } from '../harness/admission-webhook.ts';
 import { parseConsoleSteps, listBlocks } from '../harness/console.ts';
 import type { CommandResult } from '../harness/etcd-cluster.ts';
-import { isGone } from '../harness/gone.ts';
+import { waitUntilGone } from '../harness/gone.ts';
 import { KubeError, type KubeClient, type KubeObject } from '../harness/kube-client.ts';
 import { LockedCluster, LOCK_CONFIGURATION, LOCK_WEBHOOK } from '../harness/locked-cluster.ts';
 import { ManagedProcess } from '../harness/managed-process.ts';
@@ -383,11 +383,11 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     expect([1, 2]).toContain(counted[denialSeries('DELETE', 'configmaps')]);
     await until('Events on the object and on the lock', async () => {
       const { items } = eventsSchema.parse(JSON.parse(await admin.requestText('GET', room.path('events'))));
-      const told = items.map(
+      const reported = items.map(
         ({ involvedObject: { kind, apiVersion, name }, reason }) => `${kind} ${apiVersion} ${name} ${reason}`,
       );
-      expect(told).toContain('ConfigMap v1 held Locked');
-      expect(told).toContain('ExclusiveLock etcd-guard.io/v1alpha1 red Locked');
+      expect(reported).toContain('ConfigMap v1 held Locked');
+      expect(reported).toContain('ExclusiveLock etcd-guard.io/v1alpha1 red Locked');
       return true;
     });
   });
@@ -416,12 +416,12 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       );
       const kubeconfig = `--kubeconfig=${cluster.api.kubeconfig}`;
       const args = [inject('program'), 'status', kubeconfig, '--namespace=shown'];
-      const told = await execa(process.execPath, args, { reject: false });
-      expect(told).toMatchObject({
+      const reported = await execa(process.execPath, args, { reject: false });
+      expect(reported).toMatchObject({
         exitCode: 0,
         stderr: 'etcd-guard: no EtcdGuard in namespace shown (-A for all)',
       });
-      expect(told.stdout).toMatch(
+      expect(reported.stdout).toMatch(
         /^LOCK .*\nshown\/red +aura=red +ServiceAccount shown\/jonny-op +3 +2099-01-01T00:00:00Z +yes \(Enforced\)$/,
       );
       const alice = await cluster.api.createClient({ user: 'oidc:alice', groups: [MASTERS] });
@@ -640,7 +640,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       );
       expect(await catchRejection(room.admin.delete(room.path('exclusivelocks/red')))).toContain(REFUSED);
       await room.admin.delete('/api/v1/namespaces/ending');
-      await isGone(cluster.api, '/api/v1/namespaces/ending', 180_000);
+      await waitUntilGone(cluster.api, '/api/v1/namespaces/ending', 180_000);
     });
   });
 
@@ -677,7 +677,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
   });
 
   /** Waits until REASON of that object in the default namespace is this. */
-  async function hasReason(object: string, reason: string): Promise<void> {
+  async function waitForReason(object: string, reason: string): Promise<void> {
     await until(`${object} is ${reason}`, async () => {
       const { status } = await cluster.api.admin.get(`${OURS}/namespaces/default/${object}`);
       return status?.['reason'] === reason;
@@ -698,7 +698,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
           'Warning: the lock has no effect: install the component exclusive-locks (exclusiveLocks.enabled=true with the chart)',
         );
       });
-      await hasReason('exclusivelocks/red', 'WebhookNotRegistered');
+      await waitForReason('exclusivelocks/red', 'WebhookNotRegistered');
     });
 
     test('spec.inject of an EtcdGuard also warns and reports that it has no effect', async () => {
@@ -716,7 +716,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
       expect(applied.stderr).toContain(
         'Warning: spec.inject has no effect: install the component injection (injection.enabled=true with the chart)',
       );
-      await hasReason('etcdguards/web', 'InjectionNotInstalled');
+      await waitForReason('etcdguards/web', 'InjectionNotInstalled');
     });
 
     test('can be read, like EtcdGuards, by all who may view the namespace, but changed only with etcd-guard-edit', async () => {

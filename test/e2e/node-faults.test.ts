@@ -56,7 +56,7 @@ describe.concurrent('two of three members are on lost nodes', () => {
     for (const pod of lost) {
       // Pods tolerate a lost node for five minutes, and this taint not at all.
       await api.kubectl('taint', 'node', getNode(pod), 'lost=yes:NoExecute');
-      await guarded.isGone(pod);
+      await guarded.waitUntilGone(pod);
       expect(cluster.listDecisions(pod, since)).toContainEqual(
         expect.objectContaining({ user: NODE_CONTROLLER, decision: 'allow', reason: 'KnownDown' }),
       );
@@ -70,7 +70,7 @@ describe.concurrent('two of three members are on lost nodes', () => {
     expect(denial).toContain(`Its node ${getNode(lost[0])} is not Ready, but the data is on a hostPath`);
     const [, command = ''] = /kubectl (taint node .+)/.exec(denial) ?? [];
     expect(await api.kubectl(...command.split(' '))).toMatchObject({ exitCode: 0 });
-    await guarded.isGone(lost[0]);
+    await guarded.waitUntilGone(lost[0]);
     await expectDenied(guarded, lost[1]);
   });
 });

@@ -78,7 +78,7 @@ describe('a cluster with one replica on Node 22, one on Node 26, and members tha
   test('hands leadership over when the leader is evicted', async () => {
     const { leader } = await etcd.readRoles();
     await etcd.evict(leader.name);
-    await etcd.isGone(leader.name);
+    await etcd.waitUntilGone(leader.name);
     expect((await etcd.etcd.waitForLeader()).name).not.toBe(leader.name);
     await etcd.makeWhole();
   });

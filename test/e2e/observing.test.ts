@@ -109,7 +109,7 @@ describe('observing etcd-guard in a cluster', () => {
         responseStatus: { code: 201 },
         annotations: auditAnnotations('allow', 'Spared', first.id),
       });
-      await etcd.isGone(first.name);
+      await etcd.waitUntilGone(first.name);
 
       const { admin } = cluster.api;
       const annotations = { 'etcd-guard.io/break-glass': 'fire drill' };
@@ -124,7 +124,7 @@ describe('observing etcd-guard in a cluster', () => {
           [`${WEBHOOK}/guard`]: 'default/etcd',
         },
       });
-      await etcd.isGone(second.name);
+      await etcd.waitUntilGone(second.name);
 
       const answers = await Promise.all(
         QUERIES.map(async (query) => {

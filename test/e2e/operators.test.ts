@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, inject, test, type ExpectStatic } from '
 import { z } from 'zod';
 import { AutoProtected } from '../harness/auto-protected.ts';
 import { getClaimName, CLAIMS } from '../harness/claims.ts';
-import { isGone } from '../harness/gone.ts';
+import { waitUntilGone } from '../harness/gone.ts';
 import type { KubeClient } from '../harness/kube-client.ts';
 import { CLUSTERS, GROUP, INSTALLATION, MEMBERS } from '../harness/operator/manifests.ts';
 import { OperatedEtcd } from '../harness/operator/operated-etcd.ts';
@@ -195,7 +195,7 @@ describe.concurrent.each([
       const [first = '', second = ''] = pods.filter((pod) => pod !== leader);
       await etcd.operator.stop();
       await until('a follower goes', () => admin.delete(`${PODS}/${first}`).then(() => true), WAIT);
-      await isGone(cluster.api, `${PODS}/${first}`, WAIT.timeoutMs);
+      await waitUntilGone(cluster.api, `${PODS}/${first}`, WAIT.timeoutMs);
       for (const client of [admin, deployer, pipeline]) {
         expect(await tryToDelete(`${PODS}/${second}`, client)).toMatch(DENIED);
       }
@@ -203,7 +203,7 @@ describe.concurrent.each([
       const annotations = { 'etcd-guard.io/break-glass': 'a node has failed' };
       await admin.patch(`${PODS}/${second}`, { metadata: { annotations } });
       await admin.delete(`${PODS}/${second}`);
-      await isGone(cluster.api, `${PODS}/${second}`, WAIT.timeoutMs);
+      await waitUntilGone(cluster.api, `${PODS}/${second}`, WAIT.timeoutMs);
       for (const pod of pods) expect(await tryToDelete(`${CLAIMS}/${getClaimName(pod)}`)).toMatch(DENIED);
 
       etcd.operator.start();
@@ -216,7 +216,7 @@ describe.concurrent.each([
     // The operator does not wait for the garbage collector, which may so find etcd stopped.
     await cluster.withControllersPaused(async () => {
       await etcd.change({ paused: true });
-      await isGone(cluster.api, `${PODS}/${last}`, WAIT.timeoutMs);
+      await waitUntilGone(cluster.api, `${PODS}/${last}`, WAIT.timeoutMs);
     });
     await expect.poll(() => etcd.listPods(), POLL).toEqual([]);
     await expect.poll(() => listNames(CLAIMS, name), POLL).toHaveLength(teardown === 'Finalizer' ? 3 : 1);

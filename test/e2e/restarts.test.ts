@@ -48,7 +48,7 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
   });
 
   /** Reports the status of a kubelet that can resize containers. */
-  async function canResize(pod: string): Promise<void> {
+  async function reportResizeSupport(pod: string): Promise<void> {
     const { status } = await api.admin.get(db.podPath(pod));
     const { containerStatuses } = statusSchema.parse(status);
     const resources = { requests: REQUESTS };
@@ -111,8 +111,8 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
       const spec = { containers: [{ name: 'etcd', resources: { requests } }] };
       return api.kubectl('patch', 'pod', pod, '--subresource=resize', '-p', JSON.stringify({ spec }));
     };
-    await canResize(leader.name);
-    await canResize(first.name);
+    await reportResizeSupport(leader.name);
+    await reportResizeSupport(first.name);
     const since = new Date();
     const resized = await resize(leader.name, { cpu: '200m' });
     expect(resized).toMatchObject({ exitCode: (await hasResize(api)) ? 0 : 1 });
@@ -143,7 +143,7 @@ describe('an update of a pod that restarts its etcd', { timeout: 120_000 }, () =
       });
     }
     const resize = async (pod: string): Promise<string> => {
-      await canResize(pod);
+      await reportResizeSupport(pod);
       const spec = { resources: { limits: { memory: '2Gi' } } };
       return api.admin.patch(`${whole.podPath(pod)}/resize`, { spec }).then(() => 'resized', String);
     };

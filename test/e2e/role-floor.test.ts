@@ -42,7 +42,7 @@ describe('role labels, with the permissions of the component role-floor', { time
     await etcd.etcd.moveLeader(first.name);
     await waitForRoleLabels();
     await etcd.evict(first.name);
-    await etcd.isGone(first.name);
+    await etcd.waitUntilGone(first.name);
     await etcd.bringBack(first);
     await waitForRoleLabels();
     expect((await etcd.etcd.waitForLeader()).name).not.toBe(first.name);

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { PROTECTED } from '../harness/admission-webhook.ts';
 import { DELETION_PROTECTION, type AutoProtected } from '../harness/auto-protected.ts';
 import { BEFORE_FAIL_FOR_ETCD, buildEarlierProgram, FIRST_CHART } from '../harness/earlier-program.ts';
-import { isGone } from '../harness/gone.ts';
+import { waitUntilGone } from '../harness/gone.ts';
 import { readUpgradeBlocks } from '../harness/installation-pages.ts';
 import { UpgradedCluster } from '../harness/upgraded-cluster.ts';
 
@@ -143,7 +143,7 @@ test('the upgrade from the release before deletion protection, and its rollback,
   for (const namespace of ['before', 'after']) {
     await expect.poll(() => readStored(namespace), POLL).toMatchObject({ claims: 3, owners: claimOwners });
     await expect.poll(() => tryRemove(getClaimsPath(namespace)), POLL).toBe('allowed');
-    await isGone(api, getGuardPath(namespace), POLL.timeout);
+    await waitUntilGone(api, getGuardPath(namespace), POLL.timeout);
   }
 
   await upgraded.changeVersion(upgrade, inject('program'));

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import type { CommandResult } from '../harness/etcd-cluster.ts';
-import { isGone } from '../harness/gone.ts';
+import { waitUntilGone } from '../harness/gone.ts';
 import { GuardedCluster } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
 import { hasOrdinals } from '../harness/server-abilities.ts';
@@ -151,7 +151,7 @@ describe('a StatefulSet that would lose pods', { timeout: 180_000 }, () => {
     expect(await db.listPods()).toHaveLength(3);
 
     await suspend(true);
-    await isGone(api, STATEFUL_SET, 90_000);
+    await waitUntilGone(api, STATEFUL_SET, 90_000);
     await until('its pods are gone', async () => (await db.listPods()).length === 0, {
       timeoutMs: 90_000,
     });

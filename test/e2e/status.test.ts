@@ -288,7 +288,7 @@ describe('problems that the count of healthy voters does not show, or that waiti
   test('the refusal says that a member has exited and, after many restarts, how to replace it', async () => {
     const { first, second } = await etcd.readRoles();
     await etcd.etcd.killMember(first.name);
-    await etcd.isDown(first.name);
+    await etcd.waitUntilDown(first.name);
     const ended = `${first.name} is down (its container has ended with exit code 137).`;
     const early = await etcd.remove(second.name);
     expect(early.stderr).toContain(ended);
@@ -316,7 +316,7 @@ describe('problems that the count of healthy voters does not show, or that waiti
     }
     // The pod may go, as that page says, and its successor joins.
     expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0 });
-    await etcd.isGone(first.name);
+    await etcd.waitUntilGone(first.name);
     await etcd.bringBack(first);
     await waitForStatus({ health: '3/3' });
     expect(await etcd.remove(second.name, '--dry-run=server')).toMatchObject({ exitCode: 0 });
@@ -345,7 +345,7 @@ describe('problems that the count of healthy voters does not show, or that waiti
   test('the refusal says to uncordon the only node that a drained member can run on', async () => {
     const { first, second } = await etcd.readRoles();
     expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0 });
-    await etcd.isGone(first.name);
+    await etcd.waitUntilGone(first.name);
     await api.apply(etcdPod(first, { nodeName: '' }));
     const message = '0/1 nodes are available: 1 node(s) were unschedulable. no new claims';
     const waits = { type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message };
@@ -359,7 +359,7 @@ describe('problems that the count of healthy voters does not show, or that waiti
       ),
     });
     await api.admin.delete(etcd.podPath(first.name));
-    await etcd.isGone(first.name);
+    await etcd.waitUntilGone(first.name);
   });
 });
 
@@ -387,7 +387,7 @@ describe('an EtcdGuard with unknown: AllowUntilSeen', () => {
       `EtcdGuard default/etcd is not in force yet: it has never reached a quorum of its etcd, so ${leader.name} goes unjudged.`,
     );
     await etcd.evict(first.name);
-    await etcd.isGone(first.name);
+    await etcd.waitUntilGone(first.name);
     await etcd.bringBack(first);
   });
 

@@ -133,7 +133,7 @@ describe('an earlier version running next to this one', () => {
   }
 
   /** A change that the keeper writes, and that ends as it began. */
-  async function isKept(): Promise<void> {
+  async function expectStatusKept(): Promise<void> {
     const [follower] = await etcd.etcd.listFollowers();
     const name = follower?.name ?? '';
     await etcd.etcd.killMember(name);
@@ -238,7 +238,7 @@ describe('an earlier version running next to this one', () => {
       const { first, second } = await etcd.readRoles();
       await guards[writer].review(await buildReview(first));
       await cluster.api.admin.delete(etcd.podPath(first.name));
-      await etcd.isGone(first.name);
+      await etcd.waitUntilGone(first.name);
       await etcd.bringBack(first);
       expect(await guards[reader].review(await buildReview(second))).toMatchObject({ allowed: true });
       expect(Object.values(await etcd.readLedger()).map(({ pod }) => pod)).toStrictEqual([second.name]);
@@ -423,7 +423,7 @@ describe('an earlier version running next to this one', () => {
         await waitForKeeper(leaving);
         await cluster.add(to);
         await cluster.api.admin.patch(`${etcd.guardPath}/status`, { status: MARK });
-        await isKept();
+        await expectStatusKept();
         // What a version to come adds to an entry, of a pod that is there and so keeps it.
         const { first } = await etcd.readRoles();
         await etcd.reserve(first.name, 1);
@@ -454,7 +454,7 @@ describe('an earlier version running next to this one', () => {
         });
         expect(stripMessages(await readStatus())).toStrictEqual(stripMessages(before));
         await etcd.clearLedger();
-        await isKept();
+        await expectStatusKept();
         expect(await readStatus()).toMatchObject(MARK);
       },
       240_000,

@@ -7,7 +7,7 @@ import { leaderRefusal, PROTECTED, REFUSED, WEBHOOK, webhookConfiguration } from
 import { startEtcdCluster, type CommandResult, type EtcdCluster, type EtcdMember } from '../harness/etcd-cluster.ts';
 import { waitUntilReady, etcdPod, createMemberRunner } from '../harness/etcd-pods.ts';
 import { guardFile, guardFor, startGuard, type GuardOptions, type GuardProcess } from '../harness/guard-process.ts';
-import { isGone } from '../harness/gone.ts';
+import { waitUntilGone } from '../harness/gone.ts';
 import { uncordon } from '../harness/guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import { KubeError, type KubeObject } from '../harness/kube-client.ts';
@@ -109,7 +109,7 @@ describe('behind a real API server', () => {
       metadata: { annotations: { 'etcd-guard.io/break-glass': 'the test clears up' } },
     });
     await api.admin.delete(path, { gracePeriodSeconds: 0 });
-    await isGone(api, `${PODS}/${name}`);
+    await waitUntilGone(api, `${PODS}/${name}`);
   }
 
   /** As a controller would: the pod again, and wait until its member is a healthy voter. */
@@ -252,7 +252,7 @@ describe('behind a real API server', () => {
         env: { KUBECONFIG, PATH, HOME: directory.path },
       });
       expect(evicted).toMatchObject({ exitCode: 0 });
-      await isGone(api, `${PODS}/${leader.name}`);
+      await waitUntilGone(api, `${PODS}/${leader.name}`);
       expect((await etcd.waitForLeader()).id).not.toBe(leader.id);
       expect(await readDecisions()).toContainEqual({
         user,
@@ -394,7 +394,7 @@ describe('behind a real API server', () => {
 
     await etcd.moveLeader(one.name);
     await expect(deleteCollection()).rejects.toMatchObject({ code: 403, reason: 'Forbidden' });
-    await isGone(api, `${PODS}/${zero.name}`);
+    await waitUntilGone(api, `${PODS}/${zero.name}`);
     await Promise.all([one, two].map((member) => expectToStay(member)));
   });
 
@@ -404,7 +404,7 @@ describe('behind a real API server', () => {
       const handOffs = await countDuring('etcdguard_handoffs_total{', async () => {
         expect(await drain(leader, '--timeout=60s')).toMatchObject({ exitCode: 0 });
       });
-      await isGone(api, `${PODS}/${leader.name}`);
+      await waitUntilGone(api, `${PODS}/${leader.name}`);
       const next = await etcd.waitForLeader();
       expect(next.id).not.toBe(leader.id);
       expect(handOffs).toStrictEqual({
@@ -457,7 +457,7 @@ describe('behind a real API server', () => {
       const { exitCode, stderr } = await patient;
       expect(stderr).toContain('will retry after 5s');
       expect(exitCode).toBe(0);
-      await isGone(api, `${PODS}/${leader.name}`);
+      await waitUntilGone(api, `${PODS}/${leader.name}`);
       await restartGuard();
     });
   });
@@ -502,7 +502,7 @@ describe('behind a real API server', () => {
         spec: { ...unscheduled, nodeName: undefined },
       });
       expect(await remove('etcd-9')).toMatchObject({ exitCode: 0 });
-      await isGone(api, `${PODS}/etcd-9`);
+      await waitUntilGone(api, `${PODS}/etcd-9`);
       expect(await readDecisions()).toContainEqual({
         user: 'kubernetes-admin',
         pod: 'etcd-9',

@@ -75,10 +75,10 @@ describe('Authentication', () => {
     async (message) => {
       const authentication = new Authentication(CREDENTIALS, systemClock);
       const member = new FakeMember(message);
-      const heard: Failure[] = [];
-      const first = await ask(authentication, member, (failure) => heard.push(failure));
+      const reported: Failure[] = [];
+      const first = await ask(authentication, member, (failure) => reported.push(failure));
       expect(first).toMatchObject({ ok: true });
-      expect(heard).toEqual([refusal(message)]);
+      expect(reported).toEqual([refusal(message)]);
       await ask(authentication, member);
       await ask(authentication, new FakeMember());
       expect(member.log).toEqual(['without token', 'authenticate', 'with token', 'with token']);

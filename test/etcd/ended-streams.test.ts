@@ -27,23 +27,23 @@ afterAll(async () => {
 });
 
 test('removes the listeners of a request that has ended', async () => {
-  const heard: string[] = [];
+  const received: string[] = [];
   const stream = session.request({ ':path': '/' });
   for (const event of ['response', 'data', 'end', 'close']) {
-    stream.on(event, () => void heard.push(event));
+    stream.on(event, () => void received.push(event));
   }
   await once(stream, 'close');
-  expect(heard).toEqual(['response', 'data', 'end', 'close']);
+  expect(received).toEqual(['response', 'data', 'end', 'close']);
   expect(stream.eventNames()).toEqual(['error']);
 });
 
 test('reports the error of a failed request first, and ignores later errors', async () => {
-  const heard: string[] = [];
+  const received: string[] = [];
   const stream = session.request({ ':path': '/reset' });
-  stream.on('error', () => void heard.push('error'));
-  stream.on('close', () => void heard.push('close'));
+  stream.on('error', () => void received.push('error'));
+  stream.on('close', () => void received.push('close'));
   await new Promise((resolve) => void stream.on('close', resolve));
-  expect(heard).toEqual(['error', 'close']);
+  expect(received).toEqual(['error', 'close']);
   expect(stream.eventNames()).toEqual(['error']);
   expect(() => stream.emit('error', new Error('late'))).not.toThrow();
 });

@@ -11,13 +11,13 @@ async function createManualConnector() {
   const listener = await startSilentListener();
   const clock = new FakeClock();
   const session = new Session({ hosts: listener.address }, clock);
-  const told = Promise.withResolvers<void>();
+  const released = Promise.withResolvers<void>();
   const socket = Promise.withResolvers<Socket>();
   await session.run(async () => {
-    void told.promise.then(() => socket.resolve(connect(listener.port, listener.host)));
+    void released.promise.then(() => socket.resolve(connect(listener.port, listener.host)));
   });
   const waitForConnection = async (): Promise<Socket> => {
-    told.resolve();
+    released.resolve();
     return socket.promise;
   };
   return { listener, clock, session, waitForConnection };

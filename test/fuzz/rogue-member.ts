@@ -126,7 +126,7 @@ function noise(random: Random, length: number): Buffer {
 }
 
 /** Ways in which a member's response can go wrong, realistic or not. */
-const MISDEEDS: readonly ((request: Request) => void)[] = [
+const MISBEHAVIOURS: readonly ((request: Request) => void)[] = [
   // Another method's message, noise, truth with a changed byte.
   ({ stream, knowledge, random }) =>
     answer(stream, encodeFrame(random.pick([encodeStatus, encodeMemberList, encodeRange])(knowledge))),
@@ -238,7 +238,7 @@ export class RogueMember {
       const isTrue = random.oneIn(truthIn);
       this.#lastTrue.set(path.split('/').at(-1) ?? '', isTrue);
       if (isTrue) answer(stream, encodeFrame(encodeHonestAnswer(path, knowledge)));
-      else random.pick(MISDEEDS)({ stream, path, knowledge, random });
+      else random.pick(MISBEHAVIOURS)({ stream, path, knowledge, random });
     };
   }
 

@@ -106,7 +106,7 @@ export class ControlPlane {
   }
 
   /** Each member has a stand-in that runs. */
-  async isWhole(): Promise<void> {
+  async waitUntilWhole(): Promise<void> {
     await until('a stand-in on each node', async () => {
       const pods = await this.listStandIns();
       return pods.filter((pod) => getNode(pod) !== undefined).length === this.etcd.members.length;
@@ -145,7 +145,7 @@ export class ControlPlane {
     const objects = this.proposal.stdout.split(/^---$/m).filter((text) => text.includes(NAMESPACE));
     const applied = await api.kubectlWith(objects.join('---\n'), 'apply', '-f', '-');
     if (applied.exitCode !== 0) throw new Error(applied.stderr);
-    await this.isWhole();
+    await this.waitUntilWhole();
     await until('the guard knows all members', async () => {
       const { status } = await api.admin.get(GUARD);
       return status?.['health'] === '3/3';

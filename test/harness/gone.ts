@@ -6,7 +6,11 @@ import { until } from './until.ts';
  * Waits until there is no object at this path of the API. Not by `kubectl wait`: old ones fail where
  * nothing is left to wait for.
  */
-export async function isGone({ admin }: Pick<KubeApiserver, 'admin'>, path: string, timeoutMs = 15_000): Promise<void> {
+export async function waitUntilGone(
+  { admin }: Pick<KubeApiserver, 'admin'>,
+  path: string,
+  timeoutMs = 15_000,
+): Promise<void> {
   const isMissing = (): Promise<boolean> =>
     admin.get(path).then(
       () => false,

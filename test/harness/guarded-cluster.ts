@@ -11,7 +11,7 @@ import {
   type EtcdMember,
 } from './etcd-cluster.ts';
 import { waitUntilReady, etcdPod, createMemberRunner } from './etcd-pods.ts';
-import { isGone } from './gone.ts';
+import { waitUntilGone } from './gone.ts';
 import { startGuard, type GuardProcess, type GuardProcessOptions, type LogLine } from './guard-process.ts';
 import { startKubeApiserver, type KubeApiserver } from './kube-apiserver.ts';
 import { KubeError, type KubeObject } from './kube-client.ts';
@@ -303,8 +303,8 @@ export class GuardedEtcd {
     }
   }
 
-  async isGone(name: string): Promise<void> {
-    await isGone(this.#cluster.api, this.podPath(name));
+  async waitUntilGone(name: string): Promise<void> {
+    await waitUntilGone(this.#cluster.api, this.podPath(name));
   }
 
   /** The ledger, by pod uid. */
@@ -356,7 +356,7 @@ export class GuardedEtcd {
   }
 
   /** The reason that the API server has for a container that does not run, once it has one. */
-  async isDown(name: string): Promise<void> {
+  async waitUntilDown(name: string): Promise<void> {
     await until(`the container of ${name} is down`, async () => {
       const pod = await this.readPod(name);
       return /"(?:waiting|terminated)":/.test(JSON.stringify(pod?.status ?? {}));

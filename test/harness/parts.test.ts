@@ -10,7 +10,7 @@ const FILES = readdirSync(join(ROOT, 'test'), { recursive: true, encoding: 'utf8
   .sort();
 
 /** Patterns in a test's source, each with the part that it shows the test needs. */
-const SAYS: readonly (readonly [RegExp, string])[] = [
+const PART_PATTERNS: readonly (readonly [RegExp, string])[] = [
   [/requireBinary\('kube-apiserver'/, 'kubernetes'],
   [/\.startControllerManager\(/, 'kube-controller-manager'],
   [/\.startScheduler\(/, 'kube-scheduler'],
@@ -46,7 +46,7 @@ function listNeededParts(file: string): readonly string[] {
   const programs = texts.flatMap((text) =>
     [...text.matchAll(/requireBinary\('([^']+)'/g)].map(([, name = '']) => name),
   );
-  const parts = SAYS.filter(([pattern]) => texts.some((text) => pattern.test(text)));
+  const parts = PART_PATTERNS.filter(([pattern]) => texts.some((text) => pattern.test(text)));
   const all = [...programs.filter((name) => !NO_PARTS.has(name)), ...parts.map(([, p]) => p)];
   return [...new Set(all)].sort();
 }

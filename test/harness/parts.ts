@@ -140,11 +140,11 @@ export const NEEDS_OF_MAIN_JOB: Needs = ['auto-protect', 'claims', 'cluster-mode
 export const NEEDS_ON_OLDEST: Needs = OLDEST.map((file) => [file, [...(NEEDS[file] ?? []), 'oldest kubernetes']]);
 
 /** Cached, because another lookup might retry a download. */
-const atHand = new Map<string, Promise<string | undefined>>();
+const lookups = new Map<string, Promise<string | undefined>>();
 
 async function findKubernetes(which: '--quick' | '--oldest'): Promise<string> {
-  const found = atHand.get(which) ?? findKubernetesBinaries(which);
-  atHand.set(which, found);
+  const found = lookups.get(which) ?? findKubernetesBinaries(which);
+  lookups.set(which, found);
   const directory = await found;
   if (directory === undefined) throw new MissingBinary('kube-apiserver');
   return directory;

@@ -23,7 +23,7 @@ export interface StreamCounts {
 type Outcome = 'allowed' | 'refused' | 'moot';
 
 /** Errors of the API server itself: the pod is gone, or another has its name. */
-const OF_NOBODY: ReadonlySet<number> = new Set([404, 409]);
+const POD_GONE_CODES: ReadonlySet<number> = new Set([404, 409]);
 /** While leadership moves a write may fail; without a quorum it does so for as long as that lasts. */
 const WRITE_MS = 8_000;
 /** More at once than the API server has idle connections to one address (25). */
@@ -148,7 +148,7 @@ export class ReviewStream {
       return 'allowed';
     } catch (error) {
       if (isRefusal(error)) return 'refused';
-      if (!isOfNobody(error)) this.faults.push(`not decided: ${String(error)}`);
+      if (!isPodGone(error)) this.faults.push(`not decided: ${String(error)}`);
       return 'moot';
     }
   }
@@ -203,8 +203,8 @@ function isGoing(pod: KubeObject | undefined): boolean {
   return pod?.metadata.deletionTimestamp !== undefined;
 }
 
-function isOfNobody(error: unknown): boolean {
-  return error instanceof KubeError && OF_NOBODY.has(error.code);
+function isPodGone(error: unknown): boolean {
+  return error instanceof KubeError && POD_GONE_CODES.has(error.code);
 }
 
 function isRefusal(error: unknown): boolean {

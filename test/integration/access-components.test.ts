@@ -99,9 +99,9 @@ describe('docs/security.md and its components', () => {
     const url = `https://${guard.https}/validate?timeout=5s`;
     const certificate = { cert: readGenerated('webhooks.crt'), key: readGenerated('webhooks.key') };
     const review = deleteReview('etcd-0');
-    const heard = await ask(url, { ca: guard.ca, ...certificate }, review);
-    expect(heard.status).toBe(200);
-    expect(JSON.parse(heard.body)).toMatchObject({ response: { allowed: false } });
+    const response = await ask(url, { ca: guard.ca, ...certificate }, review);
+    expect(response.status).toBe(200);
+    expect(JSON.parse(response.body)).toMatchObject({ response: { allowed: false } });
     expect((await ask(url, { ca: guard.ca }, review)).status).toBe(401);
     // The authority's own certificate is trusted, but has another name.
     const authority = { cert: readGenerated('ca.crt'), key: readGenerated('ca.key') };

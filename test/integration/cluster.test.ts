@@ -287,12 +287,12 @@ test('works with mutual TLS and an etcd user without permissions, and leaks no s
   await guard.waitForLog('guards reloaded');
   const answer = await guard.review(deleteReview(second.name));
   expect(answer.allowed).toBe(false);
-  const told = guard.process.output + JSON.stringify(answer) + (await guard.readMetrics());
-  expect(told).not.toContain(PASSWORD);
+  const allOutput = guard.process.output + JSON.stringify(answer) + (await guard.readMetrics());
+  expect(allOutput).not.toContain(PASSWORD);
   const key = await readFile(certificates.keyFile, 'utf8');
   const serving = await readFile(guard.certificate.keyFile, 'utf8');
   const lines = [...key.split('\n'), ...serving.split('\n')].filter((line) => line !== '');
-  expect(lines.filter((line) => told.includes(line))).toStrictEqual([]);
+  expect(lines.filter((line) => allOutput.includes(line))).toStrictEqual([]);
 });
 
 function evictionBody({ body }: { readonly body: unknown }): { readonly response: unknown } {

@@ -36,7 +36,7 @@ const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const ASKED = [namespaceObject('default'), webhookObject()];
 const NOW = '2026-03-04T05:06:07.000Z';
 /** Long enough for the reconcile that is due every 30 s. */
-const A_ROUND = 31_000;
+const INTERVAL_MS = 31_000;
 
 let etcd: FakeEtcd;
 let api: FakeKubernetes;
@@ -315,7 +315,7 @@ describe('the status of an EtcdGuard', () => {
     await start();
     expect(readStatus()).not.toHaveProperty('reason');
     api.put(nodeObject('b'));
-    await advance(3 * A_ROUND);
+    await advance(3 * INTERVAL_MS);
     expect(readStatus()).toMatchObject({ reason: 'QuorumOnOneNode', disruptionsAllowed: 1 });
   });
 
@@ -324,18 +324,18 @@ describe('the status of an EtcdGuard', () => {
     expect(countWrites()).toBe(1);
     await advance(300_000);
     etcd.member('etcd-1').lagEntries = 900;
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(countWrites()).toBe(1);
     // Too far behind to count: that is a change, how far behind then is none.
     etcd.member('etcd-1').lagEntries = 1_500;
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(readStatus()).toMatchObject({ health: '2/3' });
     expect(countWrites()).toBe(2);
     etcd.member('etcd-1').lagEntries = 9_000;
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(countWrites()).toBe(2);
     etcd.member('etcd-1').lagEntries = 16_000;
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(countWrites()).toBe(3);
   });
 
@@ -373,7 +373,7 @@ describe('the status of an EtcdGuard', () => {
     await start();
     await advance(60_000);
     etcd.stop('etcd-2');
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(countWrites()).toBe(2);
     expect(readMessages()).toContain('connection refused');
     // Its words are others at each of many looks, which something else gives reason for.
@@ -391,11 +391,11 @@ describe('the status of an EtcdGuard', () => {
     expect(countWrites() - 2).toBeLessThanOrEqual(5);
     // The last words are written at last.
     etcd.start('etcd-2');
-    await advance(2 * A_ROUND);
+    await advance(2 * INTERVAL_MS);
     expect(readMessages()).toContain('no answer within');
     // A look that waits for a member that hangs may have to end first.
     etcd.member('etcd-2').reach = 'answers';
-    await advance(2 * A_ROUND);
+    await advance(2 * INTERVAL_MS);
     const before = countWrites();
     // Anything else is written at once.
     api.put(podObject('etcd-1', { terminating: true }));
@@ -407,12 +407,12 @@ describe('the status of an EtcdGuard', () => {
     await start();
     await advance(60_000);
     etcd.setLeader('etcd-2');
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(readStatus()).toMatchObject({ leader: 'etcd-2' });
     expect(countWrites()).toBe(2);
     const { conditions: before } = readStatus();
     etcd.stop('etcd-1');
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(countWrites()).toBe(3);
     expect(listConditions()).toContain('Healthy=False/NotAllVotersHealthy');
     const { conditions: after } = readStatus();
@@ -463,10 +463,10 @@ describe('the status of an EtcdGuard', () => {
     await start();
     holding = false;
     etcd.setLeader('etcd-1');
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(countWrites()).toBe(1);
     holding = true;
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(countWrites()).toBe(2);
     reconciler.stop();
     etcd.setLeader('etcd-2');
@@ -486,7 +486,7 @@ describe('the status of an EtcdGuard', () => {
     const before = looked.length;
     api.remove('EtcdGuard', 'etcd');
     release();
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(looked).toHaveLength(before);
     expect(failures).toEqual([]);
   });
@@ -495,7 +495,7 @@ describe('the status of an EtcdGuard', () => {
     api = new WithoutWatchEvents(...ASKED, guardObject(), ...PODS.map((pod) => podObject(pod)));
     await start();
     api.put(podObject('etcd-1', { terminating: true }));
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(readStatus()).toMatchObject({ health: '2/3' });
   });
 
@@ -504,7 +504,7 @@ describe('the status of an EtcdGuard', () => {
     await start();
     expect(failures).toEqual(['default/etcd forbidden']);
     api.fault = () => null;
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(readStatus()).toMatchObject({ health: '3/3' });
   });
 });
@@ -551,7 +551,7 @@ describe('an EtcdGuard without watch events', () => {
     const each = Array.from({ length: countReconciles() - asked }, () => one).flat();
     expect(listApiReadsSince(calls)).toEqual(each);
     api.put(claimObject('data-etcd-1', { terminating: true }));
-    await advance(A_ROUND + 2_000);
+    await advance(INTERVAL_MS + 2_000);
     expect(readStatus()).toMatchObject({ reason: 'ClaimTerminating', health: '3/3' });
     expect(listConditions()).toContain('DataKept=False/ClaimTerminating');
   });
@@ -563,7 +563,7 @@ describe('an EtcdGuard without watch events', () => {
     await start();
     await runIdle();
     happens();
-    await advance(A_ROUND + 2_000);
+    await advance(INTERVAL_MS + 2_000);
     expect(readStatus()).toMatchObject(shown);
   });
 
@@ -576,12 +576,12 @@ describe('an EtcdGuard without watch events', () => {
     await runIdle();
     expect(readStatus()).toMatchObject({ health: '3/3' });
     api.remove('Secret', 'login');
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(listConditions()).toContain('Reachable=False/NotAsked');
     api.put({ ...secret, data });
     await runIdle();
     api.put(guardObject({ name: 'second' }));
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(listConditions()).toContain('Accepted=False/OverlapsAnotherGuard');
   });
 
@@ -590,7 +590,7 @@ describe('an EtcdGuard without watch events', () => {
     await runIdle();
     api.close();
     api.put(podObject('etcd-1', { terminating: true }));
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(readStatus()).toMatchObject({ health: '2/3' });
   });
 });
@@ -602,7 +602,7 @@ describe('the conditions', () => {
     expect(listConditions()).toContain('Accepted=False/Suspended');
     expect(looked.at(-1)).toMatchObject({ suspended: true });
     for (const pod of PODS) api.remove('Pod', pod);
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(readStatus()).toMatchObject({ reason: 'Suspended' });
   });
 
@@ -632,13 +632,13 @@ describe('the conditions', () => {
     expect(looked.at(-1)).toMatchObject({ inForce: false });
 
     for (const pod of PODS) etcd.start(pod);
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(listConditions()).toContain('InForce=True/QuorumSeen');
     expect(looked.at(-1)).toMatchObject({ inForce: true });
     const { quorumSeenTime } = readStatus();
 
     for (const pod of PODS) etcd.stop(pod);
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(listConditions()).toContain('InForce=True/QuorumSeen');
     expect(readStatus()).toMatchObject({ reason: 'NoAgreedMemberList', quorumSeenTime });
   });
@@ -697,7 +697,7 @@ describe('the conditions', () => {
       ...guard,
       metadata: { ...metadata, deletionTimestamp },
     }));
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(readStatus()).toMatchObject({ disruptionsAllowed: 1 });
   });
 
@@ -756,7 +756,7 @@ describe('the conditions', () => {
 
 async function stopAllMembers(): Promise<void> {
   for (const pod of PODS) etcd.stop(pod);
-  await advance(A_ROUND);
+  await advance(INTERVAL_MS);
 }
 
 /** Two of five were removed from etcd; its StatefulSet has that many replicas. */
@@ -774,7 +774,7 @@ describe('an etcd that loses voters', () => {
     expect(readStatus()).toMatchObject(lost);
     api.put(statefulSetObject('etcd', 3));
     // Nothing tells of it.
-    await advance(2 * A_ROUND);
+    await advance(2 * INTERVAL_MS);
     expect(readStatus()).toMatchObject({ voters: 3, disruptionsAllowed: 1 });
     expect(readStatus()).not.toHaveProperty('expectedVoters');
     expect(readStatus()).not.toHaveProperty('reason');
@@ -790,9 +790,9 @@ describe('an etcd that loses voters', () => {
     async (code) => {
       await shrinkTo(5);
       api.fault = ({ plural }) => (plural === 'statefulsets' ? new ApiError(code, 'busy') : null);
-      await advance(2 * A_ROUND);
+      await advance(2 * INTERVAL_MS);
       api.fault = () => null;
-      await advance(2 * A_ROUND);
+      await advance(2 * INTERVAL_MS);
       expect(readStatus()).toMatchObject({ voters: 3, expectedVoters: 5, reason: 'VotersLost' });
     },
   );
@@ -837,10 +837,10 @@ describe('a total outage', () => {
       view: { memberListState: 'no-quorum', voters: 0 },
     });
     const before = countWrites();
-    await advance(2 * A_ROUND);
+    await advance(2 * INTERVAL_MS);
     expect(countWrites()).toBe(before);
     for (const pod of PODS) etcd.start(pod);
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(readStatus()).toMatchObject({ health: '3/3', disruptionsAllowed: 1 });
     expect(readStatus()).not.toHaveProperty('reason');
   });
@@ -849,12 +849,12 @@ describe('a total outage', () => {
     await start();
     await stopAllMembers();
     for (const pod of PODS) api.remove('Pod', pod);
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(readStatus()).toMatchObject({ voters: 3, quorum: 2, reason: 'NoPodSelected' });
     expect(readStatus()).not.toHaveProperty('health');
     expect(readStatus()).not.toHaveProperty('healthyVoters');
     for (const pod of PODS) api.put(podObject(pod, { uid: `second-${pod}` }));
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(readStatus()).toMatchObject({ health: '0/3', reason: 'NoAgreedMemberList' });
   });
 
@@ -869,7 +869,7 @@ describe('a total outage', () => {
       status: guard['status'],
       metadata: { ...guard.metadata, ...metadata, generation: 2 },
     }));
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(readStatus()).toMatchObject({ voters: 3, quorum: 2, disruptionsAllowed: 0, reason });
     expect(readStatus()).not.toHaveProperty('health');
     expect(readStatus()).not.toHaveProperty('healthyVoters');
@@ -886,7 +886,7 @@ describe('a total outage', () => {
       metadata: { ...guard.metadata, ...metadata, generation: 2 },
       spec,
     }));
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(readStatus()).toMatchObject({ reason: 'NoAgreedMemberList' });
     expect(readStatus()).not.toHaveProperty('voters');
   });
@@ -920,14 +920,14 @@ describe('pods that do not look like etcd', () => {
     expect([...reconciler.unguardedPods]).toEqual([['default', 3]]);
 
     api.put(podObject('etcd-0', { labels: { ...KV, [SIGN]: 'etcd' }, owner: 'kv', spec }));
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(readMessages()).toContain('kubectl label pod -n default etcd-1 etcd-2 ');
     expect([...reconciler.unguardedPods]).toEqual([['default', 2]]);
 
     for (const pod of PODS) {
       api.put(podObject(pod, { labels: { ...KV, [SIGN]: 'etcd' }, owner: 'kv', spec }));
     }
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(listConditions()).toContain('Accepted=True/Accepted');
     expect([...reconciler.unguardedPods]).toEqual([]);
   });
@@ -1013,13 +1013,13 @@ describe('a namespace that the webhook does not cover', () => {
     await start();
     expect(readMessages()).toContain('kubectl label namespace default team=db');
     api.put(webhookObject());
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(listConditions()).toContain('Accepted=True/Accepted');
     api.put(webhookObject({ matchExpressions: [{ key: 'x', operator: 'Exists' }] }));
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(readMessages()).toContain('kubectl label namespace default x=enabled');
     api.put(webhookObject({}));
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(listConditions()).toContain('Accepted=True/Accepted');
   });
 
@@ -1032,7 +1032,7 @@ describe('a namespace that the webhook does not cover', () => {
     await advance(3_200);
     expect(listConditions()).toContain('Accepted=True/Accepted');
     api.remove('ValidatingWebhookConfiguration', 'etcd-guard');
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(listConditions()).toContain('Accepted=False/WebhookNotRegistered');
   });
 
@@ -1044,7 +1044,7 @@ describe('a namespace that the webhook does not cover', () => {
     const written = listWrittenConditions();
     api.put(webhookObject());
     api.put(guardObject());
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(written.length).toBeGreaterThan(0);
     expect(written.filter((text) => !text.includes('Accepted=True/Accepted'))).toEqual([]);
   });
@@ -1082,7 +1082,7 @@ describe('a namespace that the webhook does not cover', () => {
     expect(listConditions()).toContain('Accepted=True/Accepted');
     expect(failures).toEqual(['namespaces timeout']);
     api.fault = () => null;
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(listConditions()).toContain('Accepted=False/NamespaceNotLabelled');
   });
 
@@ -1120,7 +1120,7 @@ describe('the ledger', () => {
     await start();
     expect(readStatus()).toMatchObject({ health: '2/3', disruptionsAllowed: 0 });
     expect(readStatus()['disruptedPods']).toEqual({ 'uid-of-etcd-1': entry('etcd-1') });
-    await advance(121_000 + A_ROUND);
+    await advance(121_000 + INTERVAL_MS);
     expect(readStatus()).toMatchObject({ health: '3/3' });
     expect(readStatus()).not.toHaveProperty('disruptedPods');
   });
@@ -1133,7 +1133,7 @@ describe('the ledger', () => {
     expect(listConditions()).toContain('Accepted=Unknown/PodsNotRead');
     expect(readStatus()['disruptedPods']).toEqual(disruptedPods);
     api.put(guardObject({ spec: { policy: { quorum: 'Perhaps' } }, status: { disruptedPods } }));
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(listConditions()).toContain('Accepted=False/Invalid');
     expect(readStatus()['disruptedPods']).toEqual(disruptedPods);
   });
@@ -1266,10 +1266,10 @@ describe('role labels', () => {
       'etcd-1': 'follower',
       'etcd-2': 'follower',
     });
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     const before = listPatched().length;
     etcd.setLeader('etcd-2');
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(readRoleLabelsNow()).toEqual({
       'etcd-0': 'follower',
       'etcd-1': 'follower',
@@ -1282,7 +1282,7 @@ describe('role labels', () => {
     await start({ roleLabels: true });
     etcd.stop('etcd-0');
     etcd.stop('etcd-1');
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(readRoleLabelsNow()).toMatchObject({ 'etcd-0': 'leader', 'etcd-1': 'follower' });
   });
 
@@ -1313,7 +1313,7 @@ describe('role labels', () => {
 
   test('are not written unless they are enabled', async () => {
     await start();
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(listPatched()).toEqual([]);
   });
 });
@@ -1329,7 +1329,7 @@ describe('spec.inject without its component', () => {
     await start({ injects });
     expect(readStatus()['reason']).toBe(reason);
     etcd.member('etcd-2').lagEntries = 5_000;
-    await advance(2 * A_ROUND);
+    await advance(2 * INTERVAL_MS);
     expect(readStatus()['reason']).toBe('NotAllVotersHealthy');
   });
 
@@ -1357,15 +1357,15 @@ describe('a reconcile hook that is waiting', () => {
   });
 
   test('gets a reconcile every three seconds, however long it waits', async () => {
-    await advance(10 * A_ROUND);
+    await advance(10 * INTERVAL_MS);
     const before = countReconciles();
     await advance(30_000);
     expect(countReconciles() - before).toBeGreaterThanOrEqual(9);
     expect(countReconciles() - before).toBeLessThanOrEqual(11);
     waits = false;
-    await advance(10 * A_ROUND);
+    await advance(10 * INTERVAL_MS);
     const quiet = countReconciles();
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(countReconciles() - quiet).toBeLessThanOrEqual(2);
   });
 
@@ -1373,7 +1373,7 @@ describe('a reconcile hook that is waiting', () => {
     api.remove('EtcdGuard', 'etcd');
     await advance(1_000);
     const before = countReconciles();
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(countReconciles()).toBe(before);
     reconciler.stop();
     expect(forgotten).toEqual(['default/etcd', 'all']);
@@ -1394,7 +1394,7 @@ describe('a member that answers Status, but serves no read', () => {
     expect(readStatus()).toMatchObject({ health: '2/3', disruptionsAllowed: 0 });
     expect(readMessages()).toContain('etcd-2: serves no reads');
     etcd.member('etcd-2').reach = 'answers';
-    await advance(A_ROUND);
+    await advance(INTERVAL_MS);
     expect(readStatus()).toMatchObject({ health: '3/3', disruptionsAllowed: 1 });
   });
 

@@ -7,7 +7,7 @@ import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
 import { guardObject, podObject, webhookObject } from '../fakes/kubernetes-objects.ts';
 
 /** The webhook's configuration is read anew by then. */
-const A_WHILE = 30_000;
+const REREAD_MS = 30_000;
 const PROTECTED = { 'etcd-guard.io/protect': 'enabled' };
 
 let api: FakeKubernetes;
@@ -38,7 +38,7 @@ function namespaceObject(name: string, labels: Readonly<Record<string, string>>)
 }
 
 async function readCounts(): Promise<Readonly<Record<string, number>>> {
-  await vi.advanceTimersByTimeAsync(A_WHILE);
+  await vi.advanceTimersByTimeAsync(REREAD_MS);
   return Object.fromEntries(countUnguardedPods(guards, pods, namespaces));
 }
 

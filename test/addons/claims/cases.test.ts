@@ -55,8 +55,8 @@ function getOutcome(description: string): string {
       const { message, warnings } = formatVerdict(decision);
       const verdict = `${kind} ${reason}${reserve ? ' reserve' : ''}`;
       const warned = warnings.map((warning) => `warning: ${warning}`);
-      const told = kind === 'deny' ? [`message: ${message}`] : warned;
-      return [verdict, steps.join(', ') || 'asked nothing', ...told].join('\n');
+      const details = kind === 'deny' ? [`message: ${message}`] : warned;
+      return [verdict, steps.join(', ') || 'asked nothing', ...details].join('\n');
     }
   }
 }

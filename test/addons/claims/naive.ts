@@ -84,8 +84,8 @@ function judgeLost(s: ClaimSituation): Core | null {
     const isAskable = s.guards.length === 1 && isWatched(s);
     return isAskable && s.obstacle === null ? { kind: 'ask' } : null;
   }
-  const heard = [...s.answers].filter(([, { kind }]) => kind !== 'silent');
-  return heard.some(([pod]) => s.claim.pods.includes(pod)) ? null : allow('NotRunningHere');
+  const responding = [...s.answers].filter(([, { kind }]) => kind !== 'silent');
+  return responding.some(([pod]) => s.claim.pods.includes(pod)) ? null : allow('NotRunningHere');
 }
 
 function judge(s: ClaimSituation, w: World): Core {

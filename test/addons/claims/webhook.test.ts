@@ -25,7 +25,7 @@ let etcd: FakeEtcd;
 let api: FakeKubernetes;
 let reader: ClusterReader;
 let anotherReplica: ClusterReader;
-let told: NewEvent[];
+let recordedEvents: NewEvent[];
 /** The volumes that the watch of EtcdGuards shows. */
 let watchedVolumes: readonly string[];
 
@@ -41,7 +41,7 @@ beforeEach(() => {
   const context = { api, connect, nowMs: () => Date.now(), onView: () => undefined };
   reader = new ClusterReader(context);
   anotherReplica = new ClusterReader(context);
-  told = [];
+  recordedEvents = [];
   watchedVolumes = [];
 });
 afterEach(() => {
@@ -76,7 +76,7 @@ async function answerTo(claim: string | KubernetesObject, by = reader, timeoutMs
     checkOperator: () => Promise.reject(new Error('no custom resource owns these claims')),
     isRecordedVolume: (_namespace, uid) => watchedVolumes.includes(uid),
     metrics: new Metrics('test'),
-    recordEvent: (one) => void told.push(one),
+    recordEvent: (one) => void recordedEvents.push(one),
     log: createLogger('error', { write: () => undefined }),
   });
   const review = {
@@ -99,7 +99,7 @@ async function answerTo(claim: string | KubernetesObject, by = reader, timeoutMs
   return { is: response.allowed ? 'allowed' : details?.causes[0].reason, message, warnings };
 }
 
-async function isFor(claim: string, by = reader): Promise<string> {
+async function getOutcomeFor(claim: string, by = reader): Promise<string> {
   return (await answerTo(claim, by)).is;
 }
 
@@ -119,7 +119,7 @@ describe('deleting the PVC of a healthy voter', () => {
     expect(message).toMatch(
       /kubectl -n default exec etcd-0 -c etcd -- etcdctl member remove [0-9a-f]+ && kubectl -n default delete pvc data-etcd-2 .* member add etcd-2 --peer-urls=/,
     );
-    expect(told).toMatchObject([{ reason: 'DataInUse', action: 'Refused' }]);
+    expect(recordedEvents).toMatchObject([{ reason: 'DataInUse', action: 'Refused' }]);
   });
 
   test.each([
@@ -141,21 +141,21 @@ describe('deleting the PVC of a healthy voter', () => {
 
   test('is refused even with quorum: Warn and unknown: Allow', async () => {
     api.put(guardObject({ spec: { policy: { quorum: 'Warn', unknown: 'Allow' } } }));
-    expect(await isFor('data-etcd-2')).toBe('DataInUse');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('DataInUse');
     etcd.stop('etcd-1');
-    expect(await isFor('data-etcd-2')).toBe('QuorumAtRisk');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('QuorumAtRisk');
     etcd.stop('etcd-2');
-    expect(await isFor('data-etcd-2')).toBe('QuorumLost');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('QuorumLost');
     etcd.stop('etcd-0');
-    expect(await isFor('data-etcd-2')).toBe('Unverifiable');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('Unverifiable');
   });
 
   test('is refused under AllowUntilSeen when the read of the TLS Secret times out', async () => {
     const members = { tls: { secretName: 'etcd-tls' } };
     api.put(guardObject({ spec: { members, policy: { unknown: 'AllowUntilSeen' } } }));
-    expect(await isFor('data-etcd-2')).toBe('allowed');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('allowed');
     api.fault = ({ plural }) => (plural === 'secrets' ? new ApiError('timeout', 'no answer') : null);
-    expect(await isFor('data-etcd-1')).toBe('Unverifiable');
+    expect(await getOutcomeFor('data-etcd-1')).toBe('Unverifiable');
   });
 
   test.each(['refused', 'unauthorized'] as const)(
@@ -164,20 +164,20 @@ describe('deleting the PVC of a healthy voter', () => {
       const members = { tls: { secretName: 'etcd-tls' } };
       api.put(guardObject({ spec: { members, policy: { unknown: 'AllowUntilSeen' } } }));
       api.fault = ({ plural }) => (plural === 'secrets' ? new ApiError(code, 'not now') : null);
-      expect(await isFor('data-etcd-0')).toBe('Unverifiable');
+      expect(await getOutcomeFor('data-etcd-0')).toBe('Unverifiable');
     },
   );
 
   test('is allowed once its member has been removed from etcd', async () => {
     etcd = new FakeEtcd(['etcd-0', 'etcd-1']);
-    expect(await isFor('data-etcd-2')).toBe('allowed');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('allowed');
   });
 
   test('is refused while its pod is terminating, as long as its member answers', async () => {
     api.put(podObject('etcd-2', { spec: claimingSpec('etcd-2'), terminating: true }));
-    expect(await isFor('data-etcd-2')).toBe('DataInUse');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('DataInUse');
     etcd.stop('etcd-2');
-    expect(await isFor('data-etcd-2')).toBe('allowed');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('allowed');
   });
 });
 
@@ -194,18 +194,18 @@ describe('deleting the PVC of a member that is down', () => {
     // It recovers before anything is deleted, and another one falls silent.
     etcd.start('etcd-2');
     etcd.stop('etcd-1');
-    expect(await isFor('data-etcd-1')).toBe('QuorumAtRisk');
+    expect(await getOutcomeFor('data-etcd-1')).toBe('QuorumAtRisk');
   });
 
   test('is allowed when its pod is gone', async () => {
     api.remove('Pod', 'etcd-2');
-    expect(await isFor('data-etcd-2')).toBe('allowed');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('allowed');
     expect(Object.keys(readEntries())).toEqual(['uid-of-data-etcd-2']);
   });
 
   test('is refused when the ledger can’t be written', async () => {
     api.fault = ({ verb }) => (verb === 'replace' ? new ApiError('refused', 'no') : null);
-    expect(await isFor('data-etcd-2')).toBe('Unverifiable');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('Unverifiable');
   });
 
   test('is refused when another replica reserves a different member at the same moment', async () => {
@@ -216,11 +216,11 @@ describe('deleting the PVC of a member that is down', () => {
       isFirst = false;
       etcd.start('etcd-2');
       etcd.stop('etcd-1');
-      expect(await isFor('data-etcd-1', anotherReplica)).toBe('allowed');
+      expect(await getOutcomeFor('data-etcd-1', anotherReplica)).toBe('allowed');
       etcd.start('etcd-1');
       etcd.stop('etcd-2');
     };
-    expect(await isFor('data-etcd-2')).toBe('QuorumAtRisk');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('QuorumAtRisk');
   });
 });
 
@@ -228,9 +228,9 @@ test('protects a PVC whose pod is gone as long as its StatefulSet will recreate 
   api.remove('Pod', 'etcd-2');
   etcd.stop('etcd-2');
   etcd.stop('etcd-1');
-  expect(await isFor('data-etcd-2')).toBe('QuorumLost');
+  expect(await getOutcomeFor('data-etcd-2')).toBe('QuorumLost');
   api.put(buildSet(2));
-  expect(await isFor('data-etcd-2')).toBe('allowed');
+  expect(await getOutcomeFor('data-etcd-2')).toBe('allowed');
 });
 
 describe('PVCs in phase Lost', () => {
@@ -239,7 +239,7 @@ describe('PVCs in phase Lost', () => {
   });
 
   test('are kept while their members serve', async () => {
-    for (const pod of PODS) expect(await isFor(`data-${pod}`)).toBe('QuorumAtRisk');
+    for (const pod of PODS) expect(await getOutcomeFor(`data-${pod}`)).toBe('QuorumAtRisk');
   });
 
   test('may be deleted with a warning once their members are down, even without a quorum', async () => {
@@ -248,7 +248,7 @@ describe('PVCs in phase Lost', () => {
       is: 'allowed',
       warnings: [expect.stringContaining('its volume is lost')],
     });
-    expect(await isFor('data-etcd-0')).toBe('QuorumLost');
+    expect(await getOutcomeFor('data-etcd-0')).toBe('QuorumLost');
   });
 
   test('may be deleted when they do not belong to etcd', async () => {
@@ -281,7 +281,7 @@ describe('deleting a PVC without asking etcd', () => {
     const namespace = namespaceObject('default');
     const metadata = { ...namespace.metadata, deletionTimestamp: '2026-03-04T05:06:07Z' };
     api.put({ ...namespace, metadata });
-    expect(await isFor('data-etcd-2')).toBe('allowed');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('allowed');
   });
 
   test('is allowed when the user’s EtcdGuard is suspended, even beside an auto-made one', async () => {
@@ -310,7 +310,7 @@ describe('deleting a PVC without asking etcd', () => {
 
   test('is allowed for an exempt caller', async () => {
     api.put(guardObject({ spec: { policy: { exempt: ['jane'] } } }));
-    expect(await isFor('data-etcd-2')).toBe('allowed');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('allowed');
   });
 });
 
@@ -332,17 +332,17 @@ function withSecondClaim(args: readonly string[]): void {
 describe('the PVC of a member that may lose its data anyway', () => {
   test('may be deleted when the loss is certain', async () => {
     withSecondClaim(['--data-dir=/data/etcd', '--wal-dir=/second/wal']);
-    expect(await isFor('data-etcd-2')).toBe('allowed');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('allowed');
   });
 
   test('is kept when the other PVC that is being deleted may hold something else', async () => {
     withSecondClaim([]);
-    expect(await isFor('data-etcd-2')).toBe('DataInUse');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('DataInUse');
   });
 
   test('is kept when its pod merely owns it, as during a scale-down', async () => {
     api.put(claimObject('data-etcd-2', { owner: { kind: 'Pod', name: 'etcd-2', uid: 'uid-of-etcd-2' } }));
-    expect(await isFor('data-etcd-2')).toBe('DataInUse');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('DataInUse');
   });
 
   test('is kept when its owner is a StatefulSet that was deleted without a review', async () => {
@@ -351,20 +351,20 @@ describe('the PVC of a member that may lose its data anyway', () => {
         owner: { kind: 'StatefulSet', name: 'etcd', uid: 'uid-of-deleted-set' },
       }),
     );
-    expect(await isFor('data-etcd-2')).toBe('DataInUse');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('DataInUse');
   });
 
   test('is kept while PVCs can’t be read', async () => {
     api.fault = ({ plural }) => (plural === 'persistentvolumeclaims' ? new ApiError('timeout', 'no answer') : null);
-    expect(await isFor('data-etcd-2')).toBe('QuorumAtRisk');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('QuorumAtRisk');
   });
 
   test('is kept once the member has recovered, although its deletion was allowed before', async () => {
     etcd.stop('etcd-2');
-    expect(await isFor('data-etcd-2')).toBe('allowed');
-    expect(await isFor('data-etcd-2')).toBe('allowed');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('allowed');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('allowed');
     etcd.start('etcd-2');
-    expect(await isFor('data-etcd-2')).toBe('DataInUse');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('DataInUse');
   });
 });
 
@@ -378,13 +378,13 @@ test('allows deleting the PVC of a selected pod that shows no sign of etcd, unle
   api.put(guardObject({ spec }));
   expect(await answerTo('data-web-0')).toMatchObject({ is: 'allowed', warnings: [] });
   api.put(guardObject({ spec, status: { voters: 3 } }));
-  expect(await isFor('data-web-0')).toBe('Unverifiable');
+  expect(await getOutcomeFor('data-web-0')).toBe('Unverifiable');
 });
 
 test('judges a PVC that all members share as the loss of all of them', async () => {
   for (const pod of PODS) api.put(podObject(pod, { spec: claimingSpec(pod, 'shared') }));
   api.put(claimObject('shared'));
-  expect(await isFor('shared')).toBe('QuorumAtRisk');
+  expect(await getOutcomeFor('shared')).toBe('QuorumAtRisk');
 });
 
 test('refuses to delete a PVC whose pod an invalid EtcdGuard selects', async () => {
@@ -416,9 +416,9 @@ test('ignores an invalid EtcdGuard that selects other pods', async () => {
   const selector = { matchLabels: { app: 'other' } };
   const members = { addresses: { 'other-0': 'host:99999' } };
   api.put(guardObject({ name: 'other', spec: { selector, members } }));
-  expect(await isFor('data-etcd-2')).toBe('DataInUse');
+  expect(await getOutcomeFor('data-etcd-2')).toBe('DataInUse');
   api.put(guardObject({ spec: { suspend: true } }));
-  expect(await isFor('data-etcd-2')).toBe('allowed');
+  expect(await getOutcomeFor('data-etcd-2')).toBe('allowed');
 });
 
 describe('a PVC whose pod does not show where etcd keeps its data', () => {
@@ -449,15 +449,15 @@ describe('a PVC whose pod does not show where etcd keeps its data', () => {
     ],
   ])('is protected when the pod has %s', async (_, containers) => {
     put(...containers);
-    expect(await isFor('data-etcd-2')).toBe('DataInUse');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('DataInUse');
     // Nor is its member relied on once the claim is being deleted.
     api.put(claimObject('data-etcd-2', { terminating: true }));
-    expect(await isFor('data-etcd-1')).toBe('QuorumAtRisk');
+    expect(await getOutcomeFor('data-etcd-1')).toBe('QuorumAtRisk');
   });
 
   test('is not protected once the pod names a data directory on another volume', async () => {
     put({ ...container, volumeMounts, args: ['--data-dir=/scratch/etcd'] });
-    expect(await isFor('data-etcd-2')).toBe('allowed');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('allowed');
   });
 });
 
@@ -473,9 +473,9 @@ test('refuses to delete the PVC of a Ready pod although its member is silent', a
 
 test('records the first quorum seen during the review of a PVC, too', async () => {
   api.put(guardObject({ spec: { policy: { unknown: 'AllowUntilSeen' } } }));
-  expect(await isFor('data-etcd-2')).toBe('DataInUse');
+  expect(await getOutcomeFor('data-etcd-2')).toBe('DataInUse');
   for (const pod of PODS) etcd.stop(pod);
-  expect(await isFor('data-etcd-2')).toBe('Unverifiable');
+  expect(await getOutcomeFor('data-etcd-2')).toBe('Unverifiable');
 });
 
 /** The fake members are at raft index 1,000,000. */
@@ -494,7 +494,7 @@ describe('a PVC that is recorded in the status', () => {
     expect(is).toBe('Unverifiable');
     expect(message).toMatch(/last good copy.*"suspend":true/s);
     record(1_000_000);
-    expect(await isFor('data-etcd-2')).toBe('allowed');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('allowed');
   });
 
   test('is judged without its pod until etcd no longer lists its member', async () => {
@@ -502,16 +502,16 @@ describe('a PVC that is recorded in the status', () => {
     api.remove('Pod', 'etcd-2');
     api.put(buildSet(2));
     etcd.stop('etcd-1');
-    expect(await isFor('data-etcd-2')).toBe('QuorumLost');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('QuorumLost');
     etcd = new FakeEtcd(['etcd-0', 'etcd-1']);
-    expect(await isFor('data-etcd-2', anotherReplica)).toBe('allowed');
+    expect(await getOutcomeFor('data-etcd-2', anotherReplica)).toBe('allowed');
   });
 
   test('may be deleted with a warning at 0 replicas, but not while the other pods are only restarting', async () => {
     record(5);
     for (const pod of PODS) api.remove('Pod', pod);
     api.put(buildSet(1));
-    expect(await isFor('data-etcd-2')).toBe('Unverifiable');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('Unverifiable');
     api.put(buildSet(0));
     expect(await answerTo('data-etcd-2')).toMatchObject({
       is: 'allowed',
@@ -523,7 +523,7 @@ describe('a PVC that is recorded in the status', () => {
     record(1_000_001);
     api.remove('Pod', 'etcd-2');
     api.put(podObject('backup-1', { spec: claimingSpec('etcd-2'), owner: 'backup', ownerKind: 'Job' }));
-    expect(await isFor('data-etcd-2')).toBe('Unverifiable');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('Unverifiable');
   });
 
   test('is no longer protected once its pod is not selected', async () => {
@@ -556,16 +556,16 @@ describe('right after its StatefulSet is deleted', () => {
   });
 
   test('refuses to delete a PVC under shutdown: Deny', async () => {
-    expect(await isFor('data-etcd-0')).toBe('DataInUse');
+    expect(await getOutcomeFor('data-etcd-0')).toBe('DataInUse');
   });
 
   test('refuses to delete a PVC when the pods were orphaned or the StatefulSet is back', async () => {
     api.put(guardObject({ spec: { policy: { shutdown: 'Allow' } } }));
     api.put(podObject('etcd-1', { spec: claimingSpec('etcd-1') }));
-    expect(await isFor('data-etcd-0')).toBe('DataInUse');
+    expect(await getOutcomeFor('data-etcd-0')).toBe('DataInUse');
     api.put(podObject('etcd-1', { spec: claimingSpec('etcd-1'), owner: 'etcd' }));
     api.put(buildSet(3));
-    expect(await isFor('data-etcd-0')).toBe('DataInUse');
+    expect(await getOutcomeFor('data-etcd-0')).toBe('DataInUse');
   });
 });
 
@@ -588,7 +588,7 @@ describe('with deletion protection', () => {
 
   test('keeps a PVC while the pods of a deleted StatefulSet terminate, and afterwards', async () => {
     api.remove('StatefulSet', 'etcd');
-    expect(await isFor('data-etcd-2')).toBe('DeletionProtected');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('DeletionProtected');
     for (const pod of PODS) api.remove('Pod', pod);
     const { is, message } = await answerTo('data-etcd-2');
     expect(is).toBe('DeletionProtected');
@@ -597,28 +597,28 @@ describe('with deletion protection', () => {
     );
     expect(message).not.toContain('earlier commit');
     protect({ policy: { shutdown: 'Allow', deletionProtection: false } });
-    expect(await isFor('data-etcd-2')).toBe('allowed');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('allowed');
   });
 
   test('keeps a PVC under suspend, whether or not etcd runs', async () => {
     protect({ suspend: true });
-    expect(await isFor('data-etcd-2')).toBe('DeletionProtected');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('DeletionProtected');
     uninstall();
-    expect(await isFor('data-etcd-2')).toBe('DeletionProtected');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('DeletionProtected');
   });
 
   test('keeps a PVC when its pod is no longer selected or the EtcdGuard is invalid', async () => {
     for (const pod of PODS) api.put(podObject(pod, { labels: { app: 'other' }, spec: claimingSpec(pod) }));
     api.remove('StatefulSet', 'etcd');
-    expect(await isFor('data-etcd-2')).toBe('DeletionProtected');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('DeletionProtected');
     protect({ members: { port: 0 } });
-    expect(await isFor('data-etcd-2')).not.toBe('allowed');
+    expect(await getOutcomeFor('data-etcd-2')).not.toBe('allowed');
   });
 
   test('keeps a PVC when a user’s suspended EtcdGuard does not set the field', async () => {
     protect({}, { labels: { 'etcd-guard.io/made-by': 'auto-protect' } });
     api.put(guardObject({ name: 'mine', spec: { suspend: true } }));
-    expect(await isFor('data-etcd-2')).toBe('DataInUse');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('DataInUse');
   });
 
   test.each([
@@ -639,16 +639,16 @@ describe('with deletion protection', () => {
     const annotations = { 'etcd-guard.io/break-glass': 'a repair' };
     api.put({ ...claim, metadata: { ...claim.metadata, annotations } });
     api.put(claimObject('data-etcd-3'));
-    expect([await isFor('data-etcd-0'), await isFor('data-etcd-3')]).toEqual(['allowed', 'allowed']);
+    expect([await getOutcomeFor('data-etcd-0'), await getOutcomeFor('data-etcd-3')]).toEqual(['allowed', 'allowed']);
     protect({ policy: { deletionProtection: true, exempt: ['jane'] } });
-    expect(await isFor('data-etcd-1')).toBe('allowed');
+    expect(await getOutcomeFor('data-etcd-1')).toBe('allowed');
   });
 
   test('allows replacing a member that is down or was removed from etcd', async () => {
     etcd.stop('etcd-2');
-    expect(await isFor('data-etcd-2')).toBe('allowed');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('allowed');
     etcd = new FakeEtcd(['etcd-0', 'etcd-2']);
-    expect(await isFor('data-etcd-1', anotherReplica)).toBe('allowed');
+    expect(await getOutcomeFor('data-etcd-1', anotherReplica)).toBe('allowed');
   });
 });
 
@@ -660,7 +660,7 @@ describe.each([10, 100])('beside %i other EtcdGuards', (count) => {
   test('reviews a PVC of Postgres with six API calls', async () => {
     api.put(podObject('db-0', { labels: { app: 'db' }, spec: claimingSpec('db-0') }));
     api.put(claimObject('data-db-0'));
-    expect(await recordCalls(api, () => isFor('data-db-0'))).toEqual({
+    expect(await recordCalls(api, () => getOutcomeFor('data-db-0'))).toEqual({
       result: 'allowed',
       calls: [...FIND_PODS, 'get statefulsets'].toSorted(),
     });
@@ -670,7 +670,7 @@ describe.each([10, 100])('beside %i other EtcdGuards', (count) => {
     api.put(guardObject({ status: { voters: 3 } }));
     for (const pod of PODS) api.put(claimObject(`data-${pod}`, { labels: { app: 'etcd' } }));
     const claimCalls = ['get persistentvolumeclaims', 'list persistentvolumeclaims'];
-    expect(await recordCalls(api, () => isFor('data-etcd-2'))).toEqual({
+    expect(await recordCalls(api, () => getOutcomeFor('data-etcd-2'))).toEqual({
       result: 'DataInUse',
       calls: [...FIND_PODS, 'list pods', 'get statefulsets', ...claimCalls].toSorted(),
     });
@@ -684,14 +684,14 @@ describe.each([10, 100])('beside %i other EtcdGuards', (count) => {
   test('still refuses a PVC as ambiguous when a pod of another EtcdGuard mounts it too', async () => {
     const spec = claimingSpec('store2-0', 'data-etcd-2');
     api.put(podObject('store2-0', { labels: { etcd_cluster: 'store2' }, spec }));
-    expect(await isFor('data-etcd-2')).toBe('AmbiguousGuard');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('AmbiguousGuard');
   });
 
   test('is not held up by a slow pod list for an EtcdGuard with an invalid selector', async () => {
     api.put(guardObject({ name: 'invalid', spec: { selector: { matchLabels: { app: ',' } } } }));
     api.fault = ({ verb, plural, name }) =>
       verb === 'list' && plural === 'pods' && name === '' ? new ApiError('timeout', 'late') : null;
-    expect(await isFor('data-etcd-2')).toBe('DataInUse');
+    expect(await getOutcomeFor('data-etcd-2')).toBe('DataInUse');
   });
 });
 

@@ -29,8 +29,8 @@ function extractText(markup: string): string {
 }
 
 function getHeadline(options: ObservationOptions): string {
-  const look = buildObservation(options);
-  return buildHeadline(look, buildRows(look)).join(' ');
+  const observed = buildObservation(options);
+  return buildHeadline(observed, buildRows(observed)).join(' ');
 }
 
 test('has the columns of kubectl get etcdguards', () => {
@@ -42,17 +42,17 @@ test('has the columns of kubectl get etcdguards', () => {
 test.each(['Writable', 'Progressing', 'ServiceFound', 'Resilient'] as const)(
   'asks for attention while %s is False, and says why',
   (type) => {
-    const look = buildObservation();
+    const observed = buildObservation();
     const problem = { type, status: 'False', reason: 'Any', message: 'it is amiss' } as const;
-    const conditions = [...look.status.conditions, { ...problem, lastTransitionTime: '' }];
-    const observation = { ...look, status: { ...look.status, conditions } };
+    const conditions = [...observed.status.conditions, { ...problem, lastTransitionTime: '' }];
+    const observation = { ...observed, status: { ...observed.status, conditions } };
     const card = renderGuardCard(GUARD, { observation, failure: null, atMs: 0 });
     expect(extractText(card.toString())).toMatch(/Needs attention.*It is amiss\./);
   },
 );
 
 test('shows deletion protection without asking for attention', () => {
-  const look = buildObservation();
+  const observed = buildObservation();
   const protection = {
     type: 'DeletionProtected',
     status: 'True',
@@ -60,8 +60,8 @@ test('shows deletion protection without asking for attention', () => {
     message: 'it keeps data-etcd-0',
     lastTransitionTime: '',
   } as const;
-  const status = { ...look.status, conditions: [...look.status.conditions, protection] };
-  const card = renderGuardCard(GUARD, { observation: { ...look, status }, failure: null, atMs: 0 });
+  const status = { ...observed.status, conditions: [...observed.status.conditions, protection] };
+  const card = renderGuardCard(GUARD, { observation: { ...observed, status }, failure: null, atMs: 0 });
   expect(extractText(card.toString())).toContain('It keeps data-etcd-0.');
   expect(extractText(card.toString())).not.toContain('Needs attention');
 });

@@ -16,11 +16,11 @@ const ROW: PodRow = {
 };
 
 test('says that any pod of a suspended EtcdGuard may be deleted', () => {
-  const look = buildObservation({ verdicts: [['allow', 'Suspended']] });
-  const { guard } = look;
-  const rows = buildRows(look);
-  expect(buildHeadline(look, rows)[1]).not.toContain('any of its pods');
-  const [, mayGo] = buildHeadline({ ...look, guard: { ...guard, suspended: true } }, rows);
+  const observed = buildObservation({ verdicts: [['allow', 'Suspended']] });
+  const { guard } = observed;
+  const rows = buildRows(observed);
+  expect(buildHeadline(observed, rows)[1]).not.toContain('any of its pods');
+  const [, mayGo] = buildHeadline({ ...observed, guard: { ...guard, suspended: true } }, rows);
   expect(mayGo).toBe('It is being shut down (spec.suspend): any of its pods may be deleted.');
 });
 

@@ -49,12 +49,12 @@ describe('cached observations', () => {
 
   test('are shared by all viewers, and not repeated while they are fresh', async () => {
     const source = new Source();
-    const looks = createCache(source);
-    await Promise.all([looks.refresh([named('a')], 1_000), looks.refresh([named('a')], 1_000)]);
-    await looks.refresh([named('a')], 1_000);
+    const cache = createCache(source);
+    await Promise.all([cache.refresh([named('a')], 1_000), cache.refresh([named('a')], 1_000)]);
+    await cache.refresh([named('a')], 1_000);
     expect(source.asked).toEqual(['a']);
     await vi.advanceTimersByTimeAsync(1_000);
-    await looks.refresh([named('a')], 1_000);
+    await cache.refresh([named('a')], 1_000);
     expect(source.asked).toEqual(['a', 'a']);
   });
 
@@ -62,17 +62,17 @@ describe('cached observations', () => {
     const source = new Source();
     const times = ['2026-01-15T12:00:00.000Z', '2026-01-15T12:00:05.000Z'];
     source.observe = async (guard) => {
-      const look = buildObservation(guard);
+      const observed = buildObservation(guard);
       const [lastTransitionTime = ''] = times.splice(0, 1);
-      const conditions = look.status.conditions.map((one) => ({ ...one, lastTransitionTime }));
-      return { ...look, status: { ...look.status, conditions } };
+      const conditions = observed.status.conditions.map((one) => ({ ...one, lastTransitionTime }));
+      return { ...observed, status: { ...observed.status, conditions } };
     };
-    const looks = createCache(source);
-    await looks.refresh([named('a')], 1_000);
+    const cache = createCache(source);
+    await cache.refresh([named('a')], 1_000);
     await vi.advanceTimersByTimeAsync(1_000);
-    await looks.refresh([named('a')], 1_000);
+    await cache.refresh([named('a')], 1_000);
     expect(times).toEqual([]);
-    const conditions = looks.get(named('a'))?.observation?.status.conditions ?? [];
+    const conditions = cache.get(named('a'))?.observation?.status.conditions ?? [];
     expect(conditions.map(({ type, lastTransitionTime }) => [type, lastTransitionTime])).toEqual([
       ['Reachable', '2026-01-15T12:00:00.000Z'],
       ['Healthy', '2026-01-15T12:00:00.000Z'],
@@ -83,8 +83,8 @@ describe('cached observations', () => {
 
   test('start at most 20 a second, however many are requested', async () => {
     const source = new Source();
-    const looks = createCache(source);
-    const all = looks.refresh(names(50), 1_000);
+    const cache = createCache(source);
+    const all = cache.refresh(names(50), 1_000);
     await vi.advanceTimersByTimeAsync(0);
     expect(source.asked).toHaveLength(20);
     await vi.advanceTimersByTimeAsync(999);
@@ -98,10 +98,10 @@ describe('cached observations', () => {
 
   test('run at most eight at once, and never two for one EtcdGuard', async () => {
     const source = new Source({ slow: true });
-    const looks = createCache(source);
-    const all = looks.refresh(names(10), 1_000);
+    const cache = createCache(source);
+    const all = cache.refresh(names(10), 1_000);
     await vi.advanceTimersByTimeAsync(5_000);
-    void looks.refresh(names(10), 1_000);
+    void cache.refresh(names(10), 1_000);
     expect(source.asked).toHaveLength(8);
     source.answer();
     await vi.advanceTimersByTimeAsync(0);
@@ -112,22 +112,22 @@ describe('cached observations', () => {
   });
 
   test('remember their result or failure', async () => {
-    const looks = createCache(new Source());
-    await looks.refresh([named('a'), named('gone'), named('broken')], 1_000);
-    expect(looks.get(named('a'))?.observation?.guard.name).toBe('a');
-    expect(looks.get(named('gone'))).toMatchObject({ observation: null, failure: null });
-    expect(looks.get(named('broken'))).toMatchObject({
+    const cache = createCache(new Source());
+    await cache.refresh([named('a'), named('gone'), named('broken')], 1_000);
+    expect(cache.get(named('a'))?.observation?.guard.name).toBe('a');
+    expect(cache.get(named('gone'))).toMatchObject({ observation: null, failure: null });
+    expect(cache.get(named('broken'))).toMatchObject({
       observation: null,
       failure: 'the API server does not answer',
     });
-    expect(looks.get(named('never'))).toBeNull();
+    expect(cache.get(named('never'))).toBeNull();
   });
 
   test('are queued only once, even when more EtcdGuards are watched than cached', async () => {
     const source = new Source();
-    const looks = createCache(source);
+    const cache = createCache(source);
     for (let second = 0; second < 30; second += 1) {
-      void looks.refresh(names(300), 900);
+      void cache.refresh(names(300), 900);
       await vi.advanceTimersByTimeAsync(1_000);
     }
     // 20 a second: whoever still waits has had its turn after a quarter of a minute.
@@ -138,12 +138,12 @@ describe('cached observations', () => {
   });
 
   test('are evicted when nobody has requested them lately', async () => {
-    const looks = createCache(new Source({ perSecond: 1_000 }));
-    await looks.refresh(names(200), 1_000);
-    await looks.refresh([named('etcd-0')], 1_000);
-    await looks.refresh([named('another')], 1_000);
-    expect(looks.get(named('etcd-0'))).not.toBeNull();
-    expect(looks.get(named('etcd-1'))).toBeNull();
-    expect(looks.get(named('another'))).not.toBeNull();
+    const cache = createCache(new Source({ perSecond: 1_000 }));
+    await cache.refresh(names(200), 1_000);
+    await cache.refresh([named('etcd-0')], 1_000);
+    await cache.refresh([named('another')], 1_000);
+    expect(cache.get(named('etcd-0'))).not.toBeNull();
+    expect(cache.get(named('etcd-1'))).toBeNull();
+    expect(cache.get(named('another'))).not.toBeNull();
   });
 });

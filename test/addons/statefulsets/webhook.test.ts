@@ -26,7 +26,7 @@ const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 let etcd: FakeEtcd;
 let api: FakeKubernetes;
 let metrics: Metrics;
-let told: NewEvent[];
+let recordedEvents: NewEvent[];
 let log: string;
 /** The message of the last denial. */
 let denial: string | undefined;
@@ -35,7 +35,7 @@ beforeEach(() => {
   etcd = new FakeEtcd(PODS);
   api = new FakeKubernetes(guardObject(), buildSet({}));
   for (const pod of PODS) putPod(pod);
-  told = [];
+  recordedEvents = [];
   log = '';
 });
 
@@ -74,7 +74,7 @@ async function answerTo(request: object): Promise<readonly string[]> {
   const { handle } = serveKubernetes({
     reader,
     metrics,
-    recordEvent: (one) => void told.push(one),
+    recordEvent: (one) => void recordedEvents.push(one),
     log: createLogger('info', { write: (line) => void (log += line) }),
   });
   const review = {
@@ -135,7 +135,7 @@ test.each([
   ['a deletion', deleteRequest()],
 ])('refuses %s that takes more pods than etcd can spare', async (_, request) => {
   expect(await answerTo(request)).toEqual(['QuorumAtRisk']);
-  expect(told).toMatchObject([
+  expect(recordedEvents).toMatchObject([
     {
       involvedObjects: [
         { kind: 'StatefulSet', name: 'etcd' },
@@ -152,7 +152,7 @@ test.each([
 
 test('gives a dry run the same answer, and neither records an Event nor counts it', async () => {
   expect(await answerTo(scaleRequest(0, { dryRun: true }))).toEqual(['QuorumAtRisk']);
-  expect(told).toEqual([]);
+  expect(recordedEvents).toEqual([]);
   expect(await listCounted()).toEqual([]);
   expect(JSON.parse(log)).toMatchObject({ dryRun: true });
 });
@@ -220,7 +220,7 @@ test('allows widening the ordinals on both sides without any API call', async ()
 
 test('records an Event for a refused change of ordinals', async () => {
   await answerTo({ operation: 'UPDATE', oldObject: buildSet({}), object: setFromOrdinal(3) });
-  expect(told).toMatchObject([
+  expect(recordedEvents).toMatchObject([
     { message: expect.stringMatching(/^Change of ordinals of StatefulSet etcd by jane refused: /) },
   ]);
 });

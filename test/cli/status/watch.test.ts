@@ -23,14 +23,14 @@ function createReader(first: StatusReport, ...later: readonly StatusReport[]) {
 }
 
 test('prints a repeated error only once', async () => {
-  let looks = 0;
+  let reads = 0;
   const readReport = async (): Promise<StatusReport> => {
-    looks += 1;
+    reads += 1;
     throw new Error('the API server does not answer');
   };
   const { streams, stop, err } = captureOutput();
   const watching = watch({ poll: readReport, first: withLocks() }, 'json', streams);
-  await until('it has looked twice', async () => looks >= 2);
+  await until('it has looked twice', async () => reads >= 2);
   stop.abort();
   await watching;
   expect(err()).toBe('etcd-guard: the API server does not answer\n');
@@ -50,16 +50,16 @@ test('reports a slow poll while it is still running', async () => {
 
 /** Returns a reader that finds another lock each time. Every other read takes almost a second. */
 function createChangingReader() {
-  let looks = 0;
+  let reads = 0;
   const twice = Promise.withResolvers<void>();
   return {
     first: withLocks(),
     lookedTwice: twice.promise,
     async poll() {
-      if (looks % 2 === 0) await new Promise((resolve) => setTimeout(resolve, 900));
-      looks += 1;
-      if (looks === 2) setImmediate(twice.resolve);
-      return withLocks(shownLock({ item: { ...shownLock().item, spec: { looks } } }));
+      if (reads % 2 === 0) await new Promise((resolve) => setTimeout(resolve, 900));
+      reads += 1;
+      if (reads === 2) setImmediate(twice.resolve);
+      return withLocks(shownLock({ item: { ...shownLock().item, spec: { looks: reads } } }));
     },
   };
 }
@@ -109,15 +109,15 @@ describe('JSON documents of a status that changes with every poll', () => {
 describe('a pipe that is not read', () => {
   test.each(['json', 'table'] as const)('gets no more %s output until it is read again', async (output) => {
     const { streams, stop, pipe, out } = captureOutput();
-    let looks = 0;
+    let reads = 0;
     const readReport = async (): Promise<StatusReport> => {
-      looks += 1;
-      return withLocks(...(looks % 2 === 1 ? [shownLock()] : []));
+      reads += 1;
+      return withLocks(...(reads % 2 === 1 ? [shownLock()] : []));
     };
     pipe.unread = true;
     const watching = watch({ poll: readReport, first: withLocks() }, output, streams);
     const first = out();
-    await until('it has looked three times', async () => looks >= 3);
+    await until('it has looked three times', async () => reads >= 3);
     expect(out()).toBe(first);
     pipe.unread = false;
     await until('it goes on', async () => out() !== first);

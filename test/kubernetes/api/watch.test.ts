@@ -27,7 +27,7 @@ let directory: string;
 let server: FakeApiServer;
 let api: KubernetesConnection;
 /** The events received, in order: `listed a@5`, `changed a@6`, `gone a@7`, `failed CODE`. */
-let told: string[];
+let delivered: string[];
 /** The watch that the server has open. */
 let stream: ServerResponse | null;
 /** What a list gives. */
@@ -35,10 +35,10 @@ let listed: unknown;
 let stopWatch: () => void;
 
 const events: WatchEvents = {
-  onListed: (objects) => told.push(['listed', ...objects.map(formatObject)].join(' ')),
-  onChanged: (changed) => told.push(`changed ${formatObject(changed)}`),
-  onDeleted: (gone) => told.push(`gone ${formatObject(gone)}`),
-  onFailed: ({ code, message }) => told.push(`failed ${code}: ${message}`),
+  onListed: (objects) => delivered.push(['listed', ...objects.map(formatObject)].join(' ')),
+  onChanged: (changed) => delivered.push(`changed ${formatObject(changed)}`),
+  onDeleted: (gone) => delivered.push(`gone ${formatObject(gone)}`),
+  onFailed: ({ code, message }) => delivered.push(`failed ${code}: ${message}`),
 };
 
 function formatObject({ metadata }: { metadata: { name: string; resourceVersion: string } }): string {
@@ -53,7 +53,7 @@ const openStream: Handler = (_request, response) => {
 beforeEach(async () => {
   directory = await mkdtemp(join(tmpdir(), 'etcd-guard-'));
   server = await FakeApiServer.start();
-  told = [];
+  delivered = [];
   stream = null;
   listed = buildList(10, object('a', 5));
   server.handle = (request, response) => {
@@ -91,8 +91,8 @@ function line(type: string, content: unknown): string {
 
 /** Waits until this many events were received, and returns them. */
 async function waitForEvents(count: number): Promise<readonly string[]> {
-  await until('it is told', () => told.length >= count).catch(() => undefined);
-  return told;
+  await until('it is told', () => delivered.length >= count).catch(() => undefined);
+  return delivered;
 }
 
 const fail = (): never => {
@@ -254,7 +254,7 @@ describe('a watch', () => {
       // A timer may fire a little early.
       expect(waits[index]).toBeGreaterThan(least - 2);
     }
-    expect(new Set(told)).toEqual(
+    expect(new Set(delivered)).toEqual(
       new Set([
         'failed forbidden: missing permission "list" on "configmaps" in all namespaces: x cannot list resource',
       ]),
@@ -265,11 +265,11 @@ describe('a watch', () => {
     await start();
     await waitUntilOpened(1);
     await server.stop();
-    await until('it fails', () => told.length > 3);
+    await until('it fails', () => delivered.length > 3);
     stream = null;
     await server.listen();
     await until('it follows again', () => stream !== null);
-    told = [];
+    delivered = [];
     (await until('a watch', () => stream ?? undefined)).write(line('MODIFIED', object('a', 12)));
     expect(await waitForEvents(1)).toEqual(['changed a@12']);
     expect(countLists()).toBe(1);
@@ -296,7 +296,7 @@ describe('a watch that is stopped', () => {
     stopWatch();
     first.write(line('MODIFIED', object('a', 12)));
     await until('the connection is closed', () => server.openConnections === 0);
-    expect(told).toEqual(['listed a@5']);
+    expect(delivered).toEqual(['listed a@5']);
   });
 
   test('by a listener ends at once', async () => {
@@ -309,7 +309,7 @@ describe('a watch that is stopped', () => {
     const first = await waitUntilOpened(1);
     first.write(line('MODIFIED', object('a', 12)) + line('MODIFIED', object('a', 13)));
     await until('the connection is closed', () => server.openConnections === 0);
-    expect(told).toEqual(['listed a@5', 'changed a@12']);
+    expect(delivered).toEqual(['listed a@5', 'changed a@12']);
   });
 
   test('during its list aborts the list', async () => {
@@ -318,19 +318,19 @@ describe('a watch that is stopped', () => {
     await until('it lists', () => server.requests.length === 1);
     stopWatch();
     await until('the connection is closed', () => server.openConnections === 0);
-    expect(told).toEqual([]);
+    expect(delivered).toEqual([]);
   });
 
   test('by closing the client can’t be started again', async () => {
     server.handle = answerWith(500, 'no');
     await start({ ...QUICK, backoffMs: [10_000, 10_000] });
-    await until('it waits', () => told.length === 1);
+    await until('it waits', () => delivered.length === 1);
     api.close();
     stopWatch();
     const { length } = server.requests;
     api.watch(MAPS, {}, events).stop();
     await until('the connections are closed', () => server.openConnections === 0);
     expect(server.requests).toHaveLength(length);
-    expect(told).toHaveLength(1);
+    expect(delivered).toHaveLength(1);
   });
 });

@@ -14,14 +14,14 @@ const EPOCH_MS = Date.parse('2026-03-04T05:06:01Z');
 
 let api: FakeKubernetes;
 let clock: ReturnType<typeof useFakeTimers>;
-let told: string[];
+let reported: string[];
 let dropped: number;
 let events: EventRecorder;
 
 beforeEach(() => {
   api = new FakeKubernetes();
   clock = useFakeTimers(EPOCH_MS);
-  told = [];
+  reported = [];
   dropped = 0;
   events = replica('replica-1');
 });
@@ -32,8 +32,8 @@ afterEach(() => {
 
 function replica(instance: string): EventRecorder {
   const observer = {
-    onFailing: (error: unknown) => told.push(`failing: ${String(error)}`),
-    onWrittenAgain: () => told.push('written again'),
+    onFailing: (error: unknown) => reported.push(`failing: ${String(error)}`),
+    onWrittenAgain: () => reported.push('written again'),
     onDropped: (_: NewEvent, count: number) => void (dropped = count),
   };
   return new EventRecorder(api, observer, instance);
@@ -151,7 +151,7 @@ describe('Events', () => {
     await clock.advance(0);
     expect(listWrites()).toStrictEqual(['create', 'patch', 'create']);
     expect((await listStored()).slice(1)).toMatchObject([{ count: 2, firstTimestamp: '2026-03-04T05:06:11Z' }]);
-    expect(told).toStrictEqual([]);
+    expect(reported).toStrictEqual([]);
   });
 
   test('of 1,000 pods at once are written two at a time, and dropped beyond the queue limit', async () => {
@@ -185,14 +185,14 @@ describe('writing Events to a failing API server', () => {
       events.recordEvent(newEvent([POD]));
       await clock.advance(100);
     }
-    expect(told).toStrictEqual(['failing: ApiError: missing permission "create" on "events"']);
+    expect(reported).toStrictEqual(['failing: ApiError: missing permission "create" on "events"']);
     expect(listWrites().length).toBeLessThan(10);
     expect(dropped).toBe(listWrites().length);
     failWith(null);
     events.recordEvent(newEvent([POD]));
     await clock.advance(60_000);
     expect(await listStored()).toMatchObject([{ count: 1_001 }]);
-    expect(told.slice(1)).toStrictEqual(['written again']);
+    expect(reported.slice(1)).toStrictEqual(['written again']);
   });
 
   test('logs once a minute when writes fail and succeed in turn', async () => {
@@ -202,7 +202,12 @@ describe('writing Events to a failing API server', () => {
       events.recordEvent(newEvent([{ ...POD, name: `pod-${at}`, uid: `${at}` }]));
       await clock.advance(1_000);
     }
-    expect(told).toStrictEqual(['failing: ApiError: no', 'written again', 'failing: ApiError: no', 'written again']);
+    expect(reported).toStrictEqual([
+      'failing: ApiError: no',
+      'written again',
+      'failing: ApiError: no',
+      'written again',
+    ]);
   });
 
   test('writes the Events once the API server is back', async () => {
@@ -212,7 +217,7 @@ describe('writing Events to a failing API server', () => {
     failWith(null);
     await clock.advance(60_000);
     expect(await listStored()).toMatchObject([{ count: 1 }, { count: 1 }]);
-    expect(told).toHaveLength(2);
+    expect(reported).toHaveLength(2);
     expect(dropped).toBe(0);
   });
 

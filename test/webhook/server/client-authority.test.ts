@@ -248,11 +248,11 @@ describe('ClientAuthenticator', () => {
     ['rejects', ['nobody'], 'Forbidden'],
   ])('%s every request of a connection after reading its certificate once', async (_what, names, kind) => {
     const [socket, close] = await connectWith(apiserver);
-    const looks = vi.spyOn(socket, 'getPeerX509Certificate');
+    const certificateReads = vi.spyOn(socket, 'getPeerX509Certificate');
     const gate = new ClientAuthenticator(names);
     const found = [1, 2, 3].map(() => gate.checkClient(socket)?.kind ?? null);
     expect(found).toEqual([kind, kind, kind]);
-    expect(looks).toHaveBeenCalledTimes(1);
+    expect(certificateReads).toHaveBeenCalledTimes(1);
     close();
   });
 

@@ -126,7 +126,7 @@ async function relabel(value: string | null): Promise<void> {
 }
 
 /** Removes the label every five seconds, as a tool might. */
-async function keepDeletingGuard(minutes: number): Promise<void> {
+async function keepRemovingLabel(minutes: number): Promise<void> {
   for (let second = 0; second < 60 * minutes; second += 5) await relabel(null);
 }
 
@@ -449,9 +449,9 @@ describe('an auto-made EtcdGuard', () => {
 
   test('restores the namespace label once a minute when a tool keeps removing it', async () => {
     const countRestored = () => listEventReasons().filter((reason) => reason === 'LabelRestored').length;
-    await keepDeletingGuard(3);
+    await keepRemovingLabel(3);
     const before = countRestored();
-    await keepDeletingGuard(10);
+    await keepRemovingLabel(10);
     expect(countRestored() - before).toBeLessThanOrEqual(11);
     expect(listEventReasons()).toContain('LabelRemoved');
     await advanceSeconds(61);

@@ -132,10 +132,10 @@ describe('etcd-guard init', () => {
     const pods = buildPods(`${PLAIN_FLAGS}nodeName: a`);
     const kubernetes = new FakeKubernetes(...pods, nodeObject('a'), nodeObject('b'));
     const line = '\n  etcd loses its quorum with node a, which runs 3 of its 3 voters: spread';
-    const told = { exitCode: 0, err: expect.stringContaining(line) };
-    expect(await run(kubernetes)).toMatchObject({ ...told, out: PROTECTION });
+    const expected = { exitCode: 0, err: expect.stringContaining(line) };
+    expect(await run(kubernetes)).toMatchObject({ ...expected, out: PROTECTION });
     kubernetes.put(guardObject({ name: 'other' }));
-    expect(await run(kubernetes)).toMatchObject(told);
+    expect(await run(kubernetes)).toMatchObject(expected);
     kubernetes.fault = ({ plural }) => (plural === 'nodes' ? new ApiError('forbidden', 'no') : null);
     expect((await run(kubernetes)).err).not.toContain('node');
   });
