@@ -17,7 +17,9 @@ import type { Placement } from './placement.ts';
 import type { CachedGuard } from './watched-guards.ts';
 
 /** A resolved EtcdGuard, with the context needed to compute its conditions. */
-export interface GuardWithContext extends ResolvedGuard, Protection {
+export type GuardWithContext = ResolvedGuard & GuardContext;
+
+interface GuardContext extends Protection {
   /** All guards of its namespace. Any guards of other namespaces in the list are ignored. */
   readonly namespaceGuards: readonly CachedGuard[];
   /** True if the injection webhook is installed. If this field is absent, the stored Injects condition is used. */

@@ -4,6 +4,7 @@ import { podsIn, statefulSetsIn } from '../../kubernetes/api/resources.ts';
 import { keepGuardsWithPrecedence } from '../../kubernetes/guards/auto-made.ts';
 import {
   buildEmptyCluster,
+  toParsedGuardObject,
   type ClusterReader,
   type ClusterSnapshot,
   type ParsedGuardObject,
@@ -199,9 +200,7 @@ async function readUnusedClaim(context: ReadContext): Promise<ClaimSnapshot> {
   const { request, reader, guardObjects } = context;
   const guardsWithRecord = guardObjects.flatMap((object) => {
     const record = findVolumeRecord(object, request);
-    if (record === undefined) return [];
-    const { guard = null, problem = '' } = parseGuard(object);
-    return [{ object, guard, problem, record }];
+    return record === undefined ? [] : [{ ...toParsedGuardObject(object, parseGuard(object)), record }];
   });
   const guards = keepGuardsWithPrecedence(guardsWithRecord);
   const [guard] = guards;

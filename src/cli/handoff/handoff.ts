@@ -117,7 +117,7 @@ async function queryAndPlan(request: MoveRequest, selectedCluster: SelectedClust
     return planMove(request, selectedCluster, { answers, view });
   }
   const advice = describeEtcdctlFallback(selectedCluster);
-  const suffix = advice === '' ? '' : ` Meanwhile you can run this ${advice}`;
+  const suffix = advice === null ? '' : ` Meanwhile you can run this ${advice}`;
   const message = `${toObjectKey(cluster.guard)} can't be asked: ${cluster.failure}.${suffix}`;
   throw new CommandError([message], 3);
 }

@@ -170,7 +170,7 @@ export function describeManualSteps(selectedCluster: SelectedCluster): string {
   const { cluster, object } = selectedCluster;
   const { members: recordedMembers = [] } = parseGuardStatus(object);
   const fallback = describeEtcdctlFallback(selectedCluster);
-  if (fallback !== '') return `Run this where its members can be reached, or ${fallback}`;
+  if (fallback !== null) return `Run this where its members can be reached, or ${fallback}`;
   const listCommand = `kubectl get pods -n ${cluster.guard.namespace}`;
   if (recordedMembers.length > 0 && !recordedMembers.some(({ health }) => health === 'Healthy')) {
     return `The EtcdGuard's status lists no healthy member either: bring the members back first (${listCommand}, and their logs).`;
@@ -179,17 +179,17 @@ export function describeManualSteps(selectedCluster: SelectedCluster): string {
 }
 
 /**
- * Returns advice with an etcdctl command to run in the leader's pod. Empty if the recorded status
+ * Returns advice with an etcdctl command to run in the leader's pod. Null if the recorded status
  * lacks a leader, or a healthy follower whose data is not at risk.
  */
-export function describeEtcdctlFallback({ cluster, object }: SelectedCluster): string {
+export function describeEtcdctlFallback({ cluster, object }: SelectedCluster): string | null {
   const { members: recordedMembers = [] } = parseGuardStatus(object);
   const leader = recordedMembers.find(({ role }) => role === 'Leader')?.pod;
   const { guard, pods } = cluster;
   const successor = recordedMembers
     .filter(({ pod }) => pods.find(({ name }) => name === pod)?.dataAtRisk === undefined)
     .find(({ role, health, pod, id }) => role === 'Follower' && health === 'Healthy' && pod && id);
-  if (!leader || !successor?.id) return '';
+  if (!leader || !successor?.id) return null;
   const command = formatEtcdctl({ guards: [guard], pods }, leader, `move-leader ${quoteForShell(successor.id)}`);
   return `in the pod of the last recorded leader: ${command}, which moves leadership to ${successor.pod ?? successor.id}.`;
 }

@@ -31,7 +31,7 @@ import {
 import { findPodRecord, parseVolumeRecords } from './volume-records.ts';
 import { readStatefulSetStates } from '../members/stateful-set.ts';
 import { getFormerVoters } from '../members/former-voters.ts';
-import { parseGuard, type EtcdGuard, type GuardSpec, parseGuardStatus } from './guard-resource.ts';
+import { parseGuard, type EtcdGuard, type ParsedGuard, type GuardSpec, parseGuardStatus } from './guard-resource.ts';
 import {
   explainStoppedMembers,
   toLivePod,
@@ -80,14 +80,14 @@ export interface ClusterSnapshot extends LedgerSnapshot {
 const NO_TARGET: ReservationTarget = { uid: '', name: '' };
 
 /** An EtcdGuard and its etcd cluster, read while no particular pod is under review. */
-export interface ResolvedGuard extends ParsedGuardObject {
+export type ResolvedGuard = ParsedGuardObject & {
   /** The EtcdGuard's `status` as stored in the API server. It is set even if the EtcdGuard is invalid. */
   readonly storedStatus: EtcdGuard['status'];
   /** The etcd cluster. If etcd-guard can't query its members, its `failure` says why. */
   readonly cluster: GuardedCluster;
   /** The guard's pods and connection. Null if the guard is invalid or its pods can't be read. */
   readonly snapshot: ClusterSnapshot | null;
-}
+};
 
 /** Reads a guard's pods, claims and Secrets from the API server, and writes its ledger. */
 export class ClusterReader {
@@ -119,13 +119,9 @@ export class ClusterReader {
    */
   async resolve(object: KubernetesObject, remainingMs: TimeBudget): Promise<ResolvedGuard> {
     const readAtMs = this.#context.nowMs();
-    const { guard = null, problem = '' } = parseGuard(object);
-    const parsed = {
-      object,
-      guard,
-      problem,
-      storedStatus: guard?.status ?? parseGuardStatus(object),
-    };
+    const guardObject = toParsedGuardObject(object, parseGuard(object));
+    const { guard } = guardObject;
+    const parsed = { ...guardObject, storedStatus: guard?.status ?? parseGuardStatus(object) };
     if (guard === null) return { ...parsed, cluster: buildEmptyCluster(parsed), snapshot: null };
     const loadedGuard = { object, guard, readAtMs };
     const snapshot = await this.read(loadedGuard, remainingMs);
@@ -259,12 +255,13 @@ const NO_CONNECTION: EtcdCluster = {
   close: () => undefined,
 };
 
-/** An EtcdGuard object that may be invalid. */
-export interface ParsedGuardObject {
-  readonly object: KubernetesObject;
-  readonly guard: EtcdGuard | null;
-  /** Why the guard can't be used. Empty if it can. */
-  readonly problem: string;
+/** An EtcdGuard object with its parsed content, or with the problem that makes it invalid. */
+export type ParsedGuardObject = { readonly object: KubernetesObject } & (
+  { readonly guard: EtcdGuard; readonly problem?: never } | { readonly guard: null; readonly problem: string }
+);
+
+export function toParsedGuardObject(object: KubernetesObject, { guard, problem }: ParsedGuard): ParsedGuardObject {
+  return guard === undefined ? { object, guard: null, problem } : { object, guard };
 }
 
 /**
@@ -275,7 +272,7 @@ export function buildEmptyCluster({ object, guard, problem }: ParsedGuardObject)
   return {
     uid,
     guard: guard === null ? { namespace, name, policy: DEFAULT_POLICY } : toDecisionGuard(guard),
-    ...(problem !== '' && { failure: problem }),
+    ...(guard === null && { failure: problem }),
     pods: [],
     endpoints: [],
     etcd: NO_CONNECTION,
@@ -288,9 +285,9 @@ export function buildEmptyCluster({ object, guard, problem }: ParsedGuardObject)
 
 /** Builds the cluster of a guard whose pods could not be read. */
 export function buildClusterWithoutPods({ object, guard }: LoadedGuard, error: ApiError): GuardedCluster {
-  const failure = `its pods can't be read: ${error.message}`;
   return {
-    ...buildEmptyCluster({ object, guard, problem: failure }),
+    ...buildEmptyCluster({ object, guard }),
+    failure: `its pods can't be read: ${error.message}`,
     isTransient: isTransient(error),
   };
 }

@@ -4,7 +4,7 @@ import { isLabelledAsEtcd } from '../../pods/signs.ts';
 import { compareNames } from '../../text/compare-names.ts';
 import type { KubernetesObject } from '../api/api.ts';
 import { keepGuardsWithPrecedence } from './auto-made.ts';
-import type { ParsedGuardObject } from './cluster-reader.ts';
+import { toParsedGuardObject, type ParsedGuardObject } from './cluster-reader.ts';
 import { parseGuard, parseSelector } from './guard-resource.ts';
 
 /**
@@ -20,10 +20,10 @@ export function findSelectingGuards(
   const matching: ParsedGuardObject[] = [];
   const withInvalidSelector: ParsedGuardObject[] = [];
   for (const object of objects.filter((candidate) => maySelect(candidate, labels))) {
-    const { guard = null, problem = '', selector } = parseGuard(object);
-    const candidate = { object, guard, problem };
-    if (selector === null) withInvalidSelector.push(candidate);
-    else if (matchesLabels(selector, labels)) matching.push(candidate);
+    const parsed = parseGuard(object);
+    const candidate = toParsedGuardObject(object, parsed);
+    if (parsed.selector === null) withInvalidSelector.push(candidate);
+    else if (matchesLabels(parsed.selector, labels)) matching.push(candidate);
   }
   const chosen = choose(matching);
   const selected = chosen.length > 0 || !isLabelledAsEtcd(labels) ? chosen : withInvalidSelector;

@@ -39,7 +39,7 @@ test('advises bringing the members back when the status lists no healthy member 
   expect(describeManualSteps(buildSnapshot([SILENT]))).toBe(
     "The EtcdGuard's status lists no healthy member either: bring the members back first (kubectl get pods -n default, and their logs).",
   );
-  expect(describeEtcdctlFallback(buildSnapshot([SILENT]))).toBe('');
+  expect(describeEtcdctlFallback(buildSnapshot([SILENT]))).toBeNull();
 });
 
 test('asks whether the members run when the status lists none', () => {
