@@ -35,7 +35,7 @@ const statefulSet = {
     template,
     podManagementPolicy: 'string',
     minReadySeconds: 'number',
-    updateStrategy: { type: 'string', rollingUpdate: { partition: 'number' } },
+    updateStrategy: { type: 'string', rollingUpdate: { partition: 'number', maxUnavailable: 'unknown' } },
     volumeClaimTemplates: [{ metadata }],
     persistentVolumeClaimRetentionPolicy: { whenDeleted: 'string', whenScaled: 'string' },
   },

@@ -34,7 +34,12 @@ type WireShape<T> = unknown extends T
 
 type ScalarShape<T> = T extends string ? 'string' : T extends number ? 'number' : 'boolean';
 
-type FieldShape<T> = unknown extends T ? 'unknown' : [T] extends [string] ? 'string!' : WireShape<NonNullable<T>>;
+/** A field that may be a number or a string, like Kubernetes' IntOrString, is left to its reader. */
+type FieldShape<T> = number | string extends T
+  ? 'unknown'
+  : [T] extends [string]
+    ? 'string!'
+    : WireShape<NonNullable<T>>;
 
 /**
  * A client-node type, reduced to the fields that a shape lists, so that code can't read a field that was not checked.

@@ -18,6 +18,7 @@ interface ControllersContext
   readonly namespace: string | null;
   /** The add-ons that have been started. */
   readonly running: readonly RunningAddOn[];
+  readonly readMinorVersion: () => Promise<number>;
 }
 
 const LEASE_NAME = 'etcd-guard-status';
@@ -54,6 +55,7 @@ export function createControllers(context: ControllersContext) {
     api,
     reader,
     guards,
+    readMinorVersion: context.readMinorVersion,
     webhookConfiguration,
     mayWrite,
     roleLabels,

@@ -77,7 +77,8 @@ export async function openKubernetesBackend(
   const runningAddOns = (await loadHooks(context.addOns, 'serveKubernetes')).map((serve) => serve(addOnContext));
   const podNamespace = access?.kind === 'service-account' ? api.namespace : null;
   const namespace = environment['POD_NAMESPACE'] || podNamespace;
-  const controllers = createControllers({ ...addOnContext, running: runningAddOns, namespace });
+  const readMinorVersion = (): Promise<number> => api.readMinorVersion(API_TIMEOUT_MS);
+  const controllers = createControllers({ ...addOnContext, running: runningAddOns, namespace, readMinorVersion });
   const status = createStatusSource(api, createReader, controllers.listGuards, webhookConfiguration);
   const validationWebhook = createValidationWebhook(
     runningAddOns.flatMap(({ advise }) => advise ?? []),

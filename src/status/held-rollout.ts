@@ -10,7 +10,7 @@ import { shortenDenial } from '../text/denial.ts';
 import type { RecordEvent } from '../webhook/admission/events.ts';
 import type { GuardSource, ObjectReference } from '../webhook/admission/guard-source.ts';
 import { isUnprotected, reviewLocally, type DryRunResult } from './dry-run.ts';
-import { findNextDeletion } from './next-deletion.ts';
+import { findNextDeletion, withDefaultMaxUnavailable } from './next-deletion.ts';
 
 /** How long the StatefulSet controller must be waiting to delete the same pod before the rollout counts as held up. */
 const HELD_AFTER_MS = 30_000;
@@ -24,6 +24,7 @@ const STATEFUL_SET_CONTROLLER: Caller = {
 
 interface RolloutContext {
   readonly api: ApiGetter;
+  readonly readMinorVersion: () => Promise<number>;
   readonly source: GuardSource;
   readonly recordEvent: RecordEvent;
 }
@@ -85,11 +86,13 @@ export class RolloutMonitor {
     { guard: { namespace }, livePods }: ClusterSnapshot,
     wasHeld: boolean,
   ): Promise<readonly PendingDeletion[]> {
+    const { api, readMinorVersion } = this.#context;
     const names = new Set(livePods.flatMap(({ owner }) => (owner && isStatefulSet(owner) ? owner.name : [])));
     const sets = await Promise.all(
-      Array.from(names, (name) =>
-        nullIfUnreadable(this.#context.api.get(statefulSetsIn(namespace), name, API_TIMEOUT_MS)),
-      ),
+      Array.from(names, async (name) => {
+        const set = await nullIfUnreadable(api.get(statefulSetsIn(namespace), name, API_TIMEOUT_MS));
+        return set && withDefaultMaxUnavailable(set, livePods, readMinorVersion);
+      }),
     );
     // If the status already has Progressing=False at the first check, the previous Lease holder waited HELD_AFTER_MS.
     const isAlreadyOverdue = this.#pending === null && wasHeld;

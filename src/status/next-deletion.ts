@@ -7,6 +7,24 @@ import {
 } from '../kubernetes/members/stateful-set.ts';
 import type { StatefulSet } from '../objects/kinds.ts';
 
+/** The first minor version of Kubernetes that has the feature MaxUnavailableStatefulSet on by default. */
+const FIRST_WITH_MAX_UNAVAILABLE = 37;
+
+/**
+ * Sets `maxUnavailable` where the controller applies it, but the object does not show it: the API server sets no
+ * default if `rollingUpdate` is absent, as in Bitnami's chart. Reads the version only during a rollout.
+ */
+export async function withDefaultMaxUnavailable<T extends StatefulSet>(
+  set: T,
+  pods: readonly LivePod[],
+  readMinorVersion: () => Promise<number>,
+): Promise<T> {
+  const { updateStrategy: { type, rollingUpdate } = {} } = set.spec ?? {};
+  if (type !== 'RollingUpdate' || rollingUpdate !== undefined || !pods.some((pod) => isOutdated(pod, set))) return set;
+  if ((await readMinorVersion()) < FIRST_WITH_MAX_UNAVAILABLE) return set;
+  return { ...set, spec: { ...set.spec, updateStrategy: { type, rollingUpdate: { maxUnavailable: 1 } } } };
+}
+
 /**
  * Returns the pod that the StatefulSet controller is trying to delete for an update or a scale-down. Returns null if
  * the controller has nothing to delete, or is waiting for a pod to start or to end. This mirrors `updateStatefulSet` in
@@ -50,13 +68,30 @@ function splitByOrdinal(pods: readonly LivePod[], set: StatefulSet) {
 function findNextUpdate(set: StatefulSet, replicas: readonly (LivePod | undefined)[]): LivePod | null {
   const { updateStrategy: { type, rollingUpdate } = {}, replicas: count = 1 } = set.spec ?? {};
   if (type === 'OnDelete') return null;
-  const updatable = replicas.slice(0, Math.max(0, count - (rollingUpdate?.partition ?? 0)));
+  const { partition = 0, maxUnavailable } = { ...rollingUpdate };
+  const updatable = replicas.slice(0, Math.max(0, count - partition));
   const needsUpdate = (pod: LivePod | undefined): pod is LivePod => pod?.terminating === false && isOutdated(pod, set);
-  // From Kubernetes 1.37 on, the controller replaces unready pods first, and then waits for them. An earlier one may go
-  // on with a higher ordinal, but it retries at once when the replaced pod gets Ready.
-  if (updatable.some((pod) => pod !== undefined && !isReady(pod) && !isOutdated(pod, set))) return null;
+  if (maxUnavailable !== undefined) {
+    const unreadyCount = count - replicas.filter(isReady).length;
+    return findNextWithinLimit(updatable.filter(needsUpdate), toPodCount(maxUnavailable, count) - unreadyCount);
+  }
   const next = updatable.find((pod) => needsUpdate(pod) || !isReady(pod));
   return needsUpdate(next) ? next : null;
+}
+
+/**
+ * With the feature MaxUnavailableStatefulSet, the controller replaces unready pods first, and Ready ones only within
+ * `maxUnavailable`. The API server sets that field if the feature is on, and drops it otherwise.
+ */
+function findNextWithinLimit(outdated: readonly LivePod[], spareCount: number): LivePod | null {
+  const next = outdated.find((pod) => !isReady(pod)) ?? (spareCount > 0 ? outdated[0] : undefined);
+  return next ?? null;
+}
+
+/** Converts `maxUnavailable`, a number or a percentage, as the controller does. */
+function toPodCount(limit: unknown, replicas: number): number {
+  const count = typeof limit === 'string' ? Math.floor((Number.parseInt(limit, 10) * replicas) / 100) : Number(limit);
+  return Math.max(1, count);
 }
 
 function isOutdated(pod: LivePod, set: StatefulSet): boolean {

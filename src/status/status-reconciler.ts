@@ -46,6 +46,8 @@ export interface ClusterMetrics extends Omit<GuardGauges, keyof NamespacedName> 
 interface ReconcilerContext extends WriteContext {
   readonly reader: ClusterReader;
   readonly guards: WatchedGuards;
+  /** Reads the minor version of Kubernetes. */
+  readonly readMinorVersion: () => Promise<number>;
   /** The name of etcd-guard's ValidatingWebhookConfiguration. */
   readonly webhookConfiguration: string;
   /** True if pods are labelled with their member's role. */
@@ -196,7 +198,7 @@ export class StatusReconciler {
   }
 
   #getOrCreateState(key: string): GuardState {
-    const { reader, recordEvent } = this.#context;
+    const { reader, readMinorVersion, recordEvent } = this.#context;
     const state = this.#states.get(key) ?? {
       changedAt: -Infinity,
       jitter: Math.random(),
@@ -205,6 +207,7 @@ export class StatusReconciler {
       writtenAt: -Infinity,
       rollouts: new RolloutMonitor({
         api: reader.api,
+        readMinorVersion,
         source: new KubernetesSource(reader),
         recordEvent,
       }),

@@ -95,6 +95,11 @@ describe('the Kubernetes client on a real API server', () => {
     await server.admin.delete(`${path}?labelSelector=test%3De2e`);
   });
 
+  test('tells its minor version', async () => {
+    const minor = await api.readMinorVersion(MS);
+    expect(await server.admin.requestText('GET', '/version')).toContain(`"v1.${minor}.`);
+  });
+
   test('reports a conflict when two writers change the same object', async () => {
     const created = await api.create(MAPS, configMap('a', { by: 'nobody' }), MS);
     expect(await api.get(MAPS, 'a', MS)).toEqual(created);

@@ -20,6 +20,7 @@ async function buildControllers(api: FakeKubernetes, log: Logger) {
   return createControllers({
     config,
     api: Object.assign(api, { listResources: async () => null }),
+    readMinorVersion: async () => 34,
     reader: new ClusterReader({
       api,
       connect: () => new FakeEtcd([]),

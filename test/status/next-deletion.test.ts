@@ -29,6 +29,11 @@ function findNext(pods: string, spec: object = {}, rest: object = {}): string | 
 const PARALLEL = { podManagementPolicy: 'Parallel' };
 const PARTITION = { updateStrategy: { rollingUpdate: { partition: 2 } } };
 
+/** Returns a spec as it is stored if the feature MaxUnavailableStatefulSet is on. */
+function limitTo(maxUnavailable: number | string, partition = 0): object {
+  return { ...PARALLEL, updateStrategy: { rollingUpdate: { maxUnavailable, partition } } };
+}
+
 test.each<[string, object, string | undefined]>([
   ['new new new', {}, undefined],
   ['old old old', {}, 'etcd-2'],
@@ -38,7 +43,17 @@ test.each<[string, object, string | undefined]>([
   ['old old new?', {}, undefined],
   ['old? old old', {}, undefined],
   ['old? old old', PARALLEL, 'etcd-2'],
-  ['new? old old', PARALLEL, undefined],
+  ['new? old old', PARALLEL, 'etcd-2'],
+  ['new? old old', limitTo(1), undefined],
+  ['old? old old', limitTo(1), 'etcd-0'],
+  ['old! old old', limitTo(1), undefined],
+  ['- old old', limitTo(1), undefined],
+  ['old old new', limitTo(1), 'etcd-1'],
+  ['old? old old', limitTo(1, 1), undefined],
+  ['new? old old', limitTo(2), 'etcd-2'],
+  ['new? old old', limitTo('67%'), 'etcd-2'],
+  ['new? old old', limitTo('66%'), undefined],
+  ['old old old', limitTo('1%'), 'etcd-2'],
   ['new old old', PARALLEL, 'etcd-2'],
   ['- old old?', PARALLEL, 'etcd-2'],
   ['old old new?', PARALLEL, undefined],

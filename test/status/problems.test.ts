@@ -37,6 +37,7 @@ let reader: ClusterReader;
 let reconciler: StatusReconciler;
 let events: NewEvent[];
 let metrics: Metrics;
+let minorVersion: number;
 
 beforeEach(async () => {
   vi.useFakeTimers({ now: Date.parse('2026-03-04T05:06:07Z') });
@@ -45,6 +46,7 @@ beforeEach(async () => {
   for (const pod of PODS) putPod(pod, 'old');
   putStatefulSet('old');
   events = [];
+  minorVersion = 34;
   metrics = new Metrics('1.2.3');
   reader = new ClusterReader({
     api,
@@ -61,6 +63,7 @@ beforeEach(async () => {
     api,
     reader,
     guards,
+    readMinorVersion: () => Promise.resolve(minorVersion),
     webhookConfiguration: 'etcd-guard',
     mayWrite: () => true,
     roleLabels: false,
@@ -187,6 +190,18 @@ describe('a rollout', () => {
     expect(getStatus().reason).toBe(reason);
     expect(findCondition('Progressing')?.message.endsWith(RETRY)).toBe(true);
     expect(etcd.moves).toEqual([]);
+  });
+
+  test.each([
+    [36, 'RolloutHeldQuorumAtRisk'],
+    [37, undefined],
+  ])('without rollingUpdate and with an unready pod shows on Kubernetes 1.%i as %s', async (minor, reason) => {
+    minorVersion = minor;
+    etcd.stop('etcd-1');
+    putPod('etcd-1', 'new', 'False');
+    putStatefulSet('new', { podManagementPolicy: 'Parallel', updateStrategy: { type: 'RollingUpdate' } });
+    await advance(2 * INTERVAL_MS);
+    expect(findCondition('Progressing')?.reason).toBe(reason);
   });
 
   test('is judged with the controller as the caller', async () => {

@@ -93,6 +93,7 @@ async function start({
     api,
     reader,
     guards,
+    readMinorVersion: () => Promise.resolve(34),
     webhookConfiguration: 'etcd-guard',
     mayWrite: canWrite,
     roleLabels,

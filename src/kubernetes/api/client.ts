@@ -1,4 +1,4 @@
-import { parseJson } from '../../text/json.ts';
+import { parseJson, toRecord, toText } from '../../text/json.ts';
 import { reviewAccess, type AccessReviews } from './access-review.ts';
 import { buildResponseError, isObjectNotFound, type ApiReply } from './api-failure.ts';
 import type { KubernetesApi, KubernetesObject, WriteParameters } from './api.ts';
@@ -25,6 +25,8 @@ export interface KubernetesConnection extends KubernetesApi, ResourceDiscovery, 
    * Use this in callers that have their own retry loop and report progress between attempts.
    */
   failFast(): void;
+  /** Returns 34 for Kubernetes 1.34.3, and 0 if the API server does not say. Any client may read it. */
+  readMinorVersion(timeoutMs: number): Promise<number>;
 }
 
 /**
@@ -93,6 +95,13 @@ export async function connectKubernetes(access: ClusterAccess, timing = WATCH_TI
           return parseJson(response.text);
         }),
       );
+    },
+    async readMinorVersion(timeoutMs) {
+      const call: Call = { verb: 'get', resource: untypedResource('', 'version', null), path: '/version' };
+      const response = await sendRequest(call, timeoutMs);
+      if (response.status >= 300) throw buildResponseError(call, response);
+      // Some providers append a sign, as in "34+".
+      return Number.parseInt(toText(toRecord(parseJson(response.text))['minor']), 10) || 0;
     },
     isAuthorized: (query, timeoutMs) => reviewAccess(query, (call) => sendRequest(call, timeoutMs)),
     failFast: () => transport.failFast(),
