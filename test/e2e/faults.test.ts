@@ -1,5 +1,4 @@
 import { readFile, rm } from 'node:fs/promises';
-import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
 import { REFUSED } from '../harness/admission-webhook.ts';
@@ -418,12 +417,16 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       expect(Object.values(await etcd.readLedger())).toMatchObject([{ pod: first.name }]);
     });
 
-    test('are refused in time, with the cause, while the API server hangs for half a minute', async () => {
+    test('are refused in time, with the cause, while the API server hangs until the Lease is lost', async () => {
       const { first } = await etcd.readRoles();
       const review = await buildReview(etcd, first.name);
       const eviction = evictionReview(first.name);
       const { process } = cluster.api;
-      const standsStill = delay(30_000);
+      const countLeaseHolders = async () => {
+        const samples = await Promise.all(cluster.replicas.map((one) => one.readSamples('etcdguard_keeps_status')));
+        return samples.flatMap((series) => Object.values(series)).filter((value) => value === 1).length;
+      };
+      await until('a replica holds the Lease', async () => (await countLeaseHolders()) === 1, { timeoutMs: 60_000 });
       process.pause();
       try {
         for (const asked of [review, eviction, review]) {
@@ -437,7 +440,7 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
             /^Refused, since etcd-guard can't find out what is guarded: .*the API server.*\. Next: retry once the API server answers\.$/,
           );
         }
-        await standsStill;
+        await until('the Lease is given up', async () => (await countLeaseHolders()) === 0, { timeoutMs: 60_000 });
       } finally {
         process.resume();
       }

@@ -1,7 +1,7 @@
 import { execa } from 'execa';
+import { randomUUID } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { CHART } from '../../scripts/chart/files.ts';
 import { parseObjects, findOnly, render, renderTogether, ROOT } from '../deploy/manifests.ts';
@@ -20,9 +20,6 @@ import { MEMBERS, OTHERS, buildPod, type Shape } from '../pods/shapes.ts';
 const PODS = '/api/v1/namespaces/default/pods';
 const DOWN = 'failed calling webhook "pods.etcd-guard.io"';
 const MEMBER: Shape = { containers: [{ name: 'etcd', image: 'etcd' }] };
-
-/** Until the API server follows its configuration. */
-const SETTLED_MS = 1_000;
 
 let api: KubeApiserver;
 /** Whether the server can look for signs of etcd. */
@@ -108,6 +105,33 @@ describe("with the chart's defaults, while etcd-guard is down", () => {
     expect(await canDelete({ containers: [{ name: 'web', image: 'web', args }] })).toBe(hasEtcdFilter);
   });
 });
+
+/** The API server sees webhook configurations change in order, so all earlier changes apply once a new one does. */
+async function waitForWebhookChanges(): Promise<void> {
+  const name = `marker-${randomUUID()}`;
+  const labels = { marker: name };
+  await api.apply({
+    apiVersion: 'admissionregistration.k8s.io/v1',
+    kind: 'ValidatingWebhookConfiguration',
+    metadata: { name },
+    webhooks: [
+      {
+        name: 'marker.example.com',
+        clientConfig: { service: { namespace: 'default', name: 'none' } },
+        rules: [{ apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['configmaps'] }],
+        objectSelector: { matchLabels: labels },
+        admissionReviewVersions: ['v1'],
+        sideEffects: 'None',
+      },
+    ],
+  });
+  const createMarked = () =>
+    api.admin.create('/api/v1/namespaces/default/configmaps?dryRun=All', { metadata: { name, labels } });
+  await until('the marker is in force', async () =>
+    (await createMarked().then(() => '', String)).includes('marker.example.com'),
+  );
+  await api.admin.delete(`/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/${name}`);
+}
 
 describe('evictions while etcd-guard is down', () => {
   afterAll(async () => {
@@ -271,7 +295,7 @@ describe('an upgrade keeps protecting a selected pod that does not look like etc
 
     const notes = await helm('upgrade', 'etcd-guard', join(ROOT, CHART));
     expect(notes.includes(`don't look like etcd: default/${hidden}\n`)).toBe(hasEtcdFilter);
-    await delay(SETTLED_MS);
+    await waitForWebhookChanges();
     expect(await canGo(hidden, dryRun)).toBe(false);
 
     // Whoever insists is told what is not protected then, and how to put it right.
@@ -281,7 +305,7 @@ describe('an upgrade keeps protecting a selected pod that does not look like etc
     if (hasEtcdFilter) await api.kubectl(...command.split(' ').slice(1));
     expect(await readStatus()).not.toContain('kubectl label pod');
     expect(await helm('upgrade', 'etcd-guard', join(ROOT, CHART))).not.toContain("don't look");
-    await delay(SETTLED_MS);
+    await waitForWebhookChanges();
     expect(await canDelete({ containers: [{ name: 'web', image: 'web' }] })).toBe(hasEtcdFilter);
     expect(await canGo(hidden, dryRun)).toBe(false);
     await api.kubectl('label', 'pod', hidden, 'etcd-guard.io/runs-');
@@ -298,7 +322,7 @@ describe('an upgrade keeps protecting a selected pod that does not look like etc
     for (const objects of ways) {
       await api.apply(findOnly(objects, 'ValidatingWebhookConfiguration'));
       await until('it is protected', async () => !(await canGo(hidden, dryRun)));
-      await delay(SETTLED_MS);
+      await waitForWebhookChanges();
       expect(await canGo(hidden, dryRun)).toBe(false);
     }
   });
