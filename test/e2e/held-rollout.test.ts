@@ -1,34 +1,50 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, inject, test } from 'vitest';
+import { z } from 'zod';
+import { createMemberRunner } from '../harness/etcd-pods.ts';
 import { deleteReview } from '../harness/guard-process.ts';
 import { GuardedCluster } from '../harness/guarded-cluster.ts';
+import type { KubeObject } from '../harness/kube-client.ts';
+import { ImagePullError } from '../harness/kubelet.ts';
 import { RunbookShell } from '../harness/runbook-shell.ts';
+import { hasMaxUnavailable } from '../harness/server-abilities.ts';
 import { headlessService, StatefulEtcd } from '../harness/stateful-etcd.ts';
 import { until } from '../harness/until.ts';
 
 const GUARD = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards/db';
+const PODS = '/api/v1/namespaces/default/pods';
+const EVENTS = '/api/v1/namespaces/default/events';
 const PATIENT = { timeout: 90_000, interval: 500 };
 /** The pods have no volume, which any other reason outranks. */
 const AT_REST = { reason: 'DataNotPersistent' };
 
 let cluster: GuardedCluster;
 let db: StatefulEtcd;
+/** Has podManagementPolicy Parallel. The node of kv-0 can't pull the images in `missingImages`. */
+let kv: StatefulEtcd;
+const missingImages = new Set<string>();
+/** True from Kubernetes 1.37 on. */
+let replacesUnreadyFirst: boolean;
 let shell: RunbookShell;
 
 beforeAll(async () => {
   cluster = await GuardedCluster.start(inject('program'));
   const { api } = cluster;
-  db = await StatefulEtcd.start(api, { name: 'db', firstHost: 214 });
+  [db, kv] = await Promise.all([StatefulEtcd.start(api, { name: 'db', firstHost: 214 }), startKv()]);
   await api.startControllerManager(['statefulset']);
-  await db.apply();
+  await Promise.all([db.apply(), kv.apply()]);
+  replacesUnreadyFirst = await hasMaxUnavailable(api);
   shell = await RunbookShell.open(api, db.etcd, inject('program'));
   // Reconcile every second instead of every 30.
-  await run('kubectl annotate etcdguard db etcd-guard.io/watch-until=2100-01-01T00:00:00Z');
+  await run('kubectl annotate etcdguard db kv etcd-guard.io/watch-until=2100-01-01T00:00:00Z');
+  // Begun here, so that its 30 s pass together with those of db's rollout.
+  await startStuckRollout();
 }, 300_000);
 
 afterAll(async () => {
   await shell?.close();
   await db?.stop();
+  await kv?.stop();
   await cluster?.stop();
 });
 
@@ -36,6 +52,40 @@ async function run(command: string): Promise<string> {
   const { exitCode, stdout, stderr } = await shell.run(command, '');
   if (exitCode !== 0) throw new Error(`${command}: ${stderr}`);
   return stdout;
+}
+
+function startKv(): Promise<StatefulEtcd> {
+  return StatefulEtcd.start(cluster.api, {
+    name: 'kv',
+    firstHost: 241,
+    podManagementPolicy: 'Parallel',
+    claims: true,
+    run: (etcd) => async (pod) => {
+      if (pod.metadata.name === 'kv-0' && missingImages.has(getImage(pod))) throw new ImagePullError();
+      return createMemberRunner(etcd)(pod);
+    },
+  });
+}
+
+function getImage({ spec }: KubeObject): string {
+  return z.object({ containers: z.tuple([z.object({ image: z.string() })]) }).parse(spec).containers[0].image;
+}
+
+/** Leaves kv-0 down with the new template, and the others running with the old one. */
+async function startStuckRollout(): Promise<void> {
+  const { admin } = cluster.api;
+  missingImages.add('etcd:test').add('etcd:missing');
+  await kv.etcd.moveLeader('kv-1');
+  await until('kv-0 is deleted', () => admin.delete(`${PODS}/kv-0`).then(() => true));
+  await until('kv-0 is down', async () =>
+    (await admin.requestText('GET', `${PODS}/kv-0`)).includes('ImagePullBackOff'),
+  );
+  await run('kubectl set image statefulset/kv etcd=etcd:missing');
+  await until('kv-0 has the new template', async () => {
+    if (getImage(await admin.get(`${PODS}/kv-0`)) === 'etcd:missing') return true;
+    if (!replacesUnreadyFirst) await admin.delete(`${PODS}/kv-0`);
+    return false;
+  });
 }
 
 const readStatus = async () => (await cluster.api.admin.get(GUARD)).status;
@@ -83,6 +133,34 @@ test("reports a rollout that is held up while etcd can't be reached, and its com
   await expect.poll(readStatus, PATIENT).toMatchObject(AT_REST);
 }, 400_000);
 
+// The test before has seen the report on a rollout that began later than this one.
+test('reports a rollout beside a replaced pod that is down only if the controller asks for the next pod', async () => {
+  const { admin } = cluster.api;
+  const refusals = await admin.list(`${EVENTS}?fieldSelector=involvedObject.name=kv,reason=FailedDelete`);
+  expect(JSON.stringify(refusals).includes('kv-2')).toBe(!replacesUnreadyFirst);
+  const { status } = await admin.get(GUARD.replace(/db$/, 'kv'));
+  expect(status).toMatchObject({
+    health: '2/3',
+    reason: replacesUnreadyFirst ? 'NotAllVotersHealthy' : 'RolloutHeldQuorumAtRisk',
+  });
+});
+
+test('advises deleting a pod that lacks its image if the rollout of a working one does not get to it', async () => {
+  const { admin } = cluster.api;
+  await run('kubectl set image statefulset/kv etcd=etcd:fixed');
+  if (!replacesUnreadyFirst) {
+    const command = await until('the advice', async () => {
+      const denial = await admin.delete(`${PODS}/kv-2`, { dryRun: ['All'] }).catch(String);
+      return /ImagePullBackOff.*Next: if the new template fixes kv-0, delete that pod.*?\n {2}([^\n]+)/s.exec(
+        denial ?? '',
+      )?.[1];
+    });
+    await run(command);
+  }
+  await kv.waitForRollout();
+  expect((await kv.listPods()).map(getImage)).toEqual(['etcd:fixed', 'etcd:fixed', 'etcd:fixed']);
+});
+
 test('shows the denials of all replicas with the command from docs/metrics.md', async () => {
   const page = readFileSync(new URL('../../docs/metrics.md', import.meta.url), 'utf8');
   const [, command = ''] = /## Denials without Prometheus.*?```sh\n(.*?)```/s.exec(page) ?? [];
@@ -98,6 +176,8 @@ test('shows the denials of all replicas with the command from docs/metrics.md', 
   const samples = await Promise.all(cluster.replicas.map((replica) => replica.readSamples('etcdguard_denials_total')));
   const counts = samples.flatMap((series) => Object.values(series)).filter((count) => count > 0);
   expect(lines.map((line) => Number(line.split(' ').at(-1)))).toEqual(counts);
-  const ofLeader = lines.filter((line) => /denials_total\{.*reason="LeaderProtected"/.test(line));
+  const ofLeader = lines.filter(
+    (line) => /denials_total\{.*reason="LeaderProtected"/.test(line) && line.includes('"db"'),
+  );
   expect(ofLeader.map((line) => line.split(' ')[0])).toEqual(addresses);
 });

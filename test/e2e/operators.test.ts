@@ -119,6 +119,9 @@ describe.concurrent.each([
     const pods = await settle(3);
     const leader = await etcd.findLeader();
     expect(await tryToDelete(`${PODS}/${leader}`)).toContain(`${leader} leads etcd cluster`);
+    expect(await tryToDelete(`${CLAIMS}/${getClaimName(leader)}`)).toContain(
+      `leave that to the operator of EtcdMember ${leader}`,
+    );
     for (const pod of pods) expect(await tryToDelete(`${CLAIMS}/${getClaimName(pod)}`)).toMatch(DENIED);
   });
 

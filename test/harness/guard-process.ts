@@ -8,6 +8,7 @@ import { stringify } from 'yaml';
 import { z } from 'zod';
 import { CertificateAuthority, type CertificateFiles } from './certificates.ts';
 import type { EtcdCluster } from './etcd-cluster.ts';
+import type { KubeObject } from './kube-client.ts';
 import { ManagedProcess } from './managed-process.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from './reaper.ts';
 
@@ -384,6 +385,23 @@ export function creationReview(namespace: string, labels: Readonly<Record<string
     oldObject: null,
     dryRun: true,
     options: { kind: 'CreateOptions', apiVersion: 'meta.k8s.io/v1' },
+  });
+}
+
+/** The review of a dry run that deletes this StatefulSet or PVC. */
+export function objectDeleteReview(oldObject: KubeObject): unknown {
+  const { kind = '', metadata } = oldObject;
+  const group = kind === 'StatefulSet' ? 'apps' : '';
+  return buildReview({
+    kind: { group, version: 'v1', kind },
+    resource: { group, version: 'v1', resource: `${kind.toLowerCase()}s` },
+    operation: 'DELETE',
+    name: metadata.name,
+    namespace: metadata.namespace,
+    userInfo: { username: 'alice', groups: ['system:authenticated'] },
+    object: null,
+    oldObject,
+    dryRun: true,
   });
 }
 

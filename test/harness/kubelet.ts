@@ -29,6 +29,9 @@ export interface Refusal {
   readonly message: string;
 }
 
+/** Thrown by `run` for a pod whose image can't be pulled. */
+export class ImagePullError extends Error {}
+
 const FIRST_RETRY_MS = 100;
 const LAST_RETRY_MS = 2_000;
 
@@ -189,9 +192,8 @@ class PodWorker {
       void running.exit?.then((exit) => this.#onExit(running, exit));
       return running;
     } catch (error) {
-      await this.#report(undefined, {
-        waiting: { reason: 'RunContainerError', message: String(error).slice(0, 1_000) },
-      });
+      const reason = error instanceof ImagePullError ? 'ImagePullBackOff' : 'RunContainerError';
+      await this.#report(undefined, { waiting: { reason, message: String(error).slice(0, 1_000) } });
       return undefined;
     }
   }

@@ -41,6 +41,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/auto-protect-changes.test.ts': [...CONTROLLERS, 'helm'],
   'test/e2e/auto-protect.test.ts': [...CONTROLLERS, 'helm'],
   'test/e2e/canaries.test.ts': KUBERNETES,
+  'test/e2e/causes.test.ts': [...CONTROLLERS, 'linux'],
   'test/e2e/certificates.test.ts': [...KUBERNETES, 'openssl'],
   'test/e2e/chart.test.ts': ['current kubectl', 'helm'],
   'test/e2e/claims.test.ts': CONTROLLERS,

@@ -114,3 +114,9 @@ export async function hasFlowControl({ admin }: Server): Promise<boolean> {
     () => false,
   );
 }
+
+/** Whether the StatefulSet controller applies `maxUnavailable`, and so replaces unready pods first. */
+export async function hasMaxUnavailable({ admin }: Server): Promise<boolean> {
+  const enabled = /^kubernetes_feature_enabled\{name="MaxUnavailableStatefulSet".* 1$/m;
+  return enabled.test(await admin.requestText('GET', '/metrics'));
+}

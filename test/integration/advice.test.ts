@@ -6,6 +6,8 @@ import { getEtcdOptions } from '../../src/pods/etcd-options.ts';
 import { getEtcdctlOptions } from '../../src/pods/etcdctl-options.ts';
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
 import { guardFile, guardFor } from '../harness/guard-process.ts';
+import { findFreePort } from '../harness/loopback.ts';
+import { changeListedId } from '../harness/member-data.ts';
 import { findNewerEtcd } from '../harness/newer-etcd.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { requireBinary } from '../harness/require-binary.ts';
@@ -76,4 +78,31 @@ test('gets an answer without a quorum using the command from the NoLeader runboo
   const args = [`--endpoints=${two.member('a').clientUrl}`, ...command.split(' ')];
   const ask = async () => (await etcdctl(args, binaries)).stdout;
   await expect.poll(ask, { timeout: 30_000, interval: 500 }).toContain('no leader');
+});
+
+// After an upgrade to 3.6, a member that was once restored by 3.4 lists members that were removed long ago. That needs
+// three versions of etcd, so here the member keeps a removed one because its data has another id for it.
+test('names the removed member that only one member still lists, and advises replacing that one', async () => {
+  const args = ['--snapshot-count=1', '--strict-reconfig-check=false'];
+  const cluster = await startEtcdCluster({ names: ['a', 'b', 'c'], args });
+  onTestFinished(() => cluster.stop());
+  const peerUrl = `http://127.0.0.1:${await findFreePort()}`;
+  const added = await cluster.etcdctl('member', 'add', 'old', '--learner', `--peer-urls=${peerUrl}`);
+  const [, id = ''] = /^Member +(\w+) added/.exec(added.stdout) ?? [];
+  await cluster.moveLeader('a');
+  // These entries cause a snapshot, and the read waits until c has applied them.
+  for (const key of ['one', 'two', 'three']) await cluster.put(key, 'value');
+  await cluster.waitHealthy();
+  await cluster.stopMember('c');
+  const staleId = await changeListedId(cluster.member('c').dataDir, id);
+  expect(await cluster.etcdctl('member', 'remove', id)).toMatchObject({ exitCode: 0 });
+  await cluster.restartMember('c');
+  await cluster.waitHealthy();
+
+  const file = join(directory.path, 'stale-list.yaml');
+  await writeFile(file, guardFile(guardFor(cluster)));
+  const [follower] = await cluster.listFollowers();
+  const { stdout } = await runEtcdGuard('check', follower?.name ?? '', '--guards', file);
+  expect(stdout).toContain(`c is not healthy (gives another member list, which also has ${staleId})`);
+  expect(stdout).toContain('waiting does not help. Replace c');
 });

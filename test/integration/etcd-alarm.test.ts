@@ -120,6 +120,7 @@ async function expectProtectionUnderUnnamedAlarm(cluster: EtcdCluster): Promise<
     const restart = await guard.review(buildDeleteReview(name, HOST_PATH));
     expect(restart.status?.message).toBeUndefined();
     expect(restart.allowed).toBe(true);
+    expect(restart.warnings).toContainEqual(expect.stringContaining('has a CORRUPT alarm that names no member'));
   } finally {
     etcd.close();
     await guard.stop();
