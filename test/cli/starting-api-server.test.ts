@@ -13,7 +13,7 @@ import {
   object,
   status as refusal,
 } from '../kubernetes/api/fake-api-server.ts';
-import { captureOutput } from './said.ts';
+import { captureOutput } from './capture-output.ts';
 
 const GUARD = { ...object('etcd', 1), spec: { selector: { matchLabels: { app: 'etcd' } } } };
 /** As a real one answers while it starts. */

@@ -7,7 +7,7 @@ import { parseConfig, type Config } from '../../src/cli/options.ts';
 import { status } from '../../src/cli/status/status.ts';
 import type { CommandContext } from '../../src/cli/context.ts';
 import { wait } from '../../src/cli/wait/wait.ts';
-import { captureOutput } from '../cli/said.ts';
+import { captureOutput } from '../cli/capture-output.ts';
 import type { CommandResult } from './etcd-cluster.ts';
 
 type Variables = Readonly<Record<string, string>>;

@@ -5,7 +5,7 @@ import { renderGuardCard } from '../../../src/addons/page/guard-card.ts';
 import { buildRows } from '../../../src/addons/page/rows.ts';
 import { buildHeadline, SHORT_REASONS } from '../../../src/addons/page/messages.ts';
 import type { ListedGuard } from '../../../src/status/observation.ts';
-import { buildObservation, type ObservationOptions } from './guard-look.ts';
+import { buildObservation, type ObservationOptions } from './observations.ts';
 
 const UNVERIFIABLE: ObservationOptions['verdicts'] = [0, 1, 2].map(() => ['deny', 'Unverifiable']);
 

@@ -2,7 +2,7 @@ import { assert, bigInt, property } from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { buildRows, type PodRow } from '../../../src/addons/page/rows.ts';
 import { buildHeadline, formatLag } from '../../../src/addons/page/messages.ts';
-import { buildObservation } from './guard-look.ts';
+import { buildObservation } from './observations.ts';
 
 const ROW: PodRow = {
   name: 'etcd-1',

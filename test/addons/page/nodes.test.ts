@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { groupByNode, renderNodeTable } from '../../../src/addons/page/nodes.ts';
-import { buildObservation } from './guard-look.ts';
+import { buildObservation } from './observations.ts';
 
 describe('nodes on the status page', () => {
   test('group the pods of several EtcdGuards, and take the most severe decision', () => {

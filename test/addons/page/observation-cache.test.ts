@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { type NamespacedName } from '../../../src/kubernetes/guards/names.ts';
 import type { Observation } from '../../../src/status/observation.ts';
 import { ObservationCache } from '../../../src/addons/page/observation-cache.ts';
-import { buildObservation } from './guard-look.ts';
+import { buildObservation } from './observations.ts';
 
 const named = (name: string): NamespacedName => ({ namespace: 'default', name });
 const names = (count: number): readonly NamespacedName[] => Array.from({ length: count }, (_, n) => named(`etcd-${n}`));

@@ -8,7 +8,7 @@ import { servePage } from '../../../src/addons/page/status-page.ts';
 import { createObservabilityServer } from '../../../src/webhook/server/observability-server.ts';
 import { until } from '../../harness/until.ts';
 import { listen, send, type Answer } from '../../webhook/server/client.ts';
-import { buildObservation } from './guard-look.ts';
+import { buildObservation } from './observations.ts';
 import type { RunningPage } from '../../../src/serve/add-on.ts';
 
 let guards: Map<string, Observation>;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { complete } from '../../../src/cli/completion/complete.ts';
-import { captureOutput } from '../said.ts';
+import { captureOutput } from '../capture-output.ts';
 
 async function listCandidates(line: string): Promise<readonly string[]> {
   const { streams, out } = captureOutput();

@@ -6,7 +6,7 @@ import { EXPLAINED_REASONS, EXPLANATIONS } from '../../../src/cli/explain/reason
 import { DENIALS } from '../../../src/cli/explain/denials.ts';
 import { GUARD_CONDITION_REASONS } from '../../../src/cli/explain/condition-reasons.ts';
 import { REASONS } from '../../../src/decision/situation.ts';
-import { captureOutput } from '../said.ts';
+import { captureOutput } from '../capture-output.ts';
 
 test("has a heading for each refusal of the decision's cases", async () => {
   const folder = new URL('../../decision/cases/', import.meta.url);

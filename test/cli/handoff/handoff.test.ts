@@ -10,7 +10,7 @@ import { AUTO_MADE_LABELS } from '../../../src/kubernetes/guards/auto-made.ts';
 import { guardObject } from '../../fakes/kubernetes-objects.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { loadedGuard, createSource } from '../../fakes/guards.ts';
-import { captureOutput } from '../said.ts';
+import { captureOutput } from '../capture-output.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { openScreen, type Line } from '../../../src/cli/status/screen.ts';
 import type { Terminal } from '../../../src/cli/streams.ts';
-import { captureOutput } from '../said.ts';
+import { captureOutput } from '../capture-output.ts';
 
 const LEAVE = '\u001B[?25h\u001B[?1049l';
 

@@ -5,7 +5,7 @@ import { NOT_TESTED } from '../../../../src/addons/discovery/connection-check.ts
 import { buildPods } from '../pods.ts';
 import { FakeKubernetes } from '../../../fakes/fake-kubernetes.ts';
 import { namespaceObject } from '../../../fakes/kubernetes-objects.ts';
-import { captureOutput } from '../../../cli/said.ts';
+import { captureOutput } from '../../../cli/capture-output.ts';
 
 const NODES = ['cp-1', 'cp-2', 'cp-3'];
 const MIRROR = { 'kubernetes.io/config.mirror': 'x' };

@@ -15,7 +15,7 @@ import {
   statefulSetObject,
 } from '../../../fakes/kubernetes-objects.ts';
 import { CertificateAuthority } from '../../../harness/certificates.ts';
-import { captureOutput } from '../../../cli/said.ts';
+import { captureOutput } from '../../../cli/capture-output.ts';
 
 const ASKED = {
   command: 'init',
