@@ -17,13 +17,17 @@ const NOW = '2030-01-31T12:00:00Z';
 const SEEN = { quorumSeenTime: NOW };
 const LUA_KEY = 'resource.customizations.health.etcd-guard.io_EtcdGuard';
 
+const section =
+  readPage('docs/gitops.md')
+    .split(/^## /m)
+    .find((text) => text.startsWith('Health checks')) ?? '';
 const fluxCheck = z.object({ apiVersion: z.literal(API_VERSION), kind: z.literal('EtcdGuard'), current: z.string() });
 const [flux, argo] = z
   .tuple([
     z.object({ spec: z.object({ healthCheckExprs: z.tuple([fluxCheck]) }) }),
     z.object({ data: z.object({ [LUA_KEY]: z.string() }) }),
   ])
-  .parse([...readPage('docs/gitops.md').matchAll(/^```yaml\n(.*?)^```/gms)].map(([, block = '']) => parse(block)));
+  .parse([...section.matchAll(/^```yaml\n(.*?)^```/gms)].map(([, block = '']) => parse(block)));
 const [{ current }] = flux.spec.healthCheckExprs;
 
 interface Scene {
