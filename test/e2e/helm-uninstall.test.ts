@@ -18,9 +18,9 @@ const NAMES: Readonly<Record<string, string>> = {
   RELEASE: 'db',
   REVISION: '1',
 };
-const [UNINSTALL = '', UNDO = ''] = readBlocks('docs/operating.md', 'Remove an etcd that Helm installed').map((block) =>
-  block.replaceAll(/\b[A-Z]+\b/g, (name) => NAMES[name] ?? name),
-);
+const fillIn = (block: string) => block.replaceAll(/\b[A-Z]+\b/g, (name) => NAMES[name] ?? name);
+const [UNINSTALL = '', UNDO = ''] = readBlocks('docs/operating.md', 'Remove an etcd that Helm installed').map(fillIn);
+const [UNDO_FOR_FLUX = ''] = readBlocks('docs/gitops.md', 'A HelmRelease').map(fillIn);
 
 let cluster: GuardedCluster;
 let db: StatefulEtcd;
@@ -60,11 +60,12 @@ afterAll(async () => {
 
 async function writeChart(path: string): Promise<void> {
   const pods = { replicas: 3, port: db.etcd.member('db-0').port };
+  const metadata = { name: 'db', namespace: 'default', labels: { version: 'good' } };
   await mkdir(join(path, 'templates'));
   for (const [file, content] of Object.entries({
     'Chart.yaml': { apiVersion: 'v2', name: 'db', version: '1.0.0' },
     'templates/service.yaml': headlessService('db'),
-    'templates/statefulset.yaml': statefulSet({ name: 'db' }, pods),
+    'templates/statefulset.yaml': { ...statefulSet({ name: 'db' }, pods), metadata },
   })) {
     await writeFile(join(path, file), stringify(content));
   }
@@ -99,6 +100,17 @@ test('an uninstall that etcd-guard stopped halfway shows in REASON, and the docu
   expect(await run('helm status db')).toContain('STATUS: deployed');
   await expect.poll(readStatus, POLL).not.toMatchObject({ reason: 'ServiceMissing' });
   expect(await listPodUids()).toEqual(pods);
+});
+
+test('the rollback for Flux undoes a stopped uninstall although helm-controller owns a changed field', async () => {
+  await run('kubectl label statefulset db version=bad --overwrite --field-manager=helm-controller');
+  expect((await paste('helm uninstall db')).stderr).toContain('failed to delete release');
+
+  const isHelm3 = (await run('helm version --short')).startsWith('v3.');
+  const commands = isHelm3 ? UNDO_FOR_FLUX.replace(' --force-conflicts', '') : UNDO_FOR_FLUX;
+  await run(commands.replace(/^flux .*$/m, ''));
+  expect(await listReleased()).toBe('service/db\nstatefulset.apps/db');
+  expect(await run('helm status db')).toContain('STATUS: deployed');
 });
 
 test('the documented uninstall leaves nothing', async () => {
