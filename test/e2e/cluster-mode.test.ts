@@ -47,6 +47,17 @@ const roleSchema = z.looseObject({
   rules: z.array(z.looseObject({ resources: z.array(z.string()) })),
 });
 
+async function holdsLease(replica: GuardProcess): Promise<boolean> {
+  const samples = await replica.readSamples('etcdguard_keeps_status');
+  return samples['etcdguard_keeps_status'] === 1;
+}
+
+/** Counts the replica's Status requests that etcd has answered. */
+async function countStatusRequests(replica: GuardProcess): Promise<number> {
+  const samples = await replica.readSamples('etcdguard_etcd_request_duration_seconds_count');
+  return samples['etcdguard_etcd_request_duration_seconds_count{method="Status",outcome="ok"}'] ?? 0;
+}
+
 describe('cluster mode, with two replicas and the shipped permissions', () => {
   let cluster: GuardedCluster;
   let api: KubeApiserver;
@@ -450,15 +461,16 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
     test('between the read and the reservation, the deletion is refused in time with the cause', async () => {
       const { first, second } = await etcd.readRoles();
       const review = await buildReview(first);
-      // Both have a connection to every member: a paused one is waited for.
-      await ask(0, evictionReview(first.name, DRY));
-      const asked = await countStatusRequests();
+      const replica = await findReplicaWithoutLease();
+      // Opens a connection to every member, so that a paused one is waited for.
+      await replica.review(evictionReview(first.name, DRY));
+      const asked = await countStatusRequests(replica);
       const startedMs = performance.now();
       etcd.etcd.pauseMember(second.name);
-      const answering = replicas[0].review(review);
+      const answering = replica.review(review);
       try {
         // The others have answered, so guards and pods have been read.
-        await until('etcd is asked', async () => (await countStatusRequests()) >= asked + 2);
+        await until('etcd is asked', async () => (await countStatusRequests(replica)) >= asked + 2);
         api.process.pause();
         etcd.etcd.resumeMember(second.name);
         const { allowed, status } = await answering;
@@ -474,10 +486,12 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
     });
   });
 
-  /** How many Status requests the first replica has had answered. */
-  async function countStatusRequests(): Promise<number> {
-    const samples = await replicas[0].readSamples('etcdguard_etcd_request_duration_seconds_count');
-    return samples['etcdguard_etcd_request_duration_seconds_count{method="Status",outcome="ok"}'] ?? 0;
+  /** Returns the replica that asks etcd only for reviews. The Lease holder also does so to keep the status. */
+  function findReplicaWithoutLease(): Promise<GuardProcess> {
+    return until('exactly one replica holds the Lease', async () => {
+      const [first, second] = await Promise.all(replicas.map(holdsLease));
+      return first !== second && replicas[first ? 1 : 0];
+    });
   }
 
   /** Waits until both replicas refuse this deletion with these words. Permissions take effect with a delay. */
