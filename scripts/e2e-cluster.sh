@@ -28,9 +28,9 @@
 #
 # Without --context it needs root and a local Kubernetes, which is for machines without a container engine and is not
 # part of this repository: a folder with the programs `cluster` and `image-from-host`, named by LOCAL_KUBERNETES
-# (default ../shared/kubernetes). That cluster is started and stopped as needed. The images of etcd, Prometheus and
-# busybox are then made from this machine's programs. That of etcd-guard is built from the Dockerfile by buildah or,
-# failing that, from the same commands and files.
+# (default ../shared/kubernetes). Unless that cluster is running, it is created anew, and deleted at the end. The images
+# of etcd, Prometheus and busybox are made from this machine's programs. That of etcd-guard is built from the Dockerfile
+# by buildah or, failing that, from the same commands and files.
 #
 # It needs kubectl, curl, openssl and Helm (scripts/helm.sh).
 # Exit code: 0 if all steps passed, 1 if one failed, 2 for wrong usage, 3 if there is no cluster to run on.
@@ -151,7 +151,11 @@ prometheus_image="$(sed -n 's/^ *image: //p' "$root/deploy/example-prometheus.ya
 # The cluster mostly waits while it starts, so the images are made meanwhile.
 start_local_cluster() {
   local code=0
-  if ! "$local/cluster" status >/dev/null 2>&1; then started=1; fi
+  if ! "$local/cluster" status >/dev/null 2>&1; then
+    started=1
+    # A cluster that was killed would start again with its old objects. If this fails, so does `up`, which says why.
+    "$local/cluster" down >/dev/null 2>&1 || true
+  fi
   "$local/cluster" up >"$scratch/kubeconfig-path" 2>"$scratch/up.log" &
   starting=$!
   make_local_images
