@@ -86,7 +86,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/webhook-timeout.test.ts': KUBERNETES,
   'test/e2e/webhook.test.ts': [...KUBERNETES, 'prometheus'],
   'test/integration/access-components.test.ts': ['prometheus', 'openssl'],
-  'test/integration/advice.test.ts': [...ETCD, 'newer etcd'],
+  'test/integration/advice.test.ts': [...ETCD, 'login etcd'],
   'test/integration/alerts.test.ts': [...ETCD, 'prometheus', 'promtool'],
   'test/integration/cluster.test.ts': ETCD,
   'test/integration/command-line.test.ts': ETCD,

@@ -6,9 +6,9 @@ import { getEtcdOptions } from '../../src/pods/etcd-options.ts';
 import { getEtcdctlOptions } from '../../src/pods/etcdctl-options.ts';
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
 import { guardFile, guardFor } from '../harness/guard-process.ts';
+import { findLoginEtcd } from '../harness/login-etcd.ts';
 import { findFreePort } from '../harness/loopback.ts';
 import { changeListedId } from '../harness/member-data.ts';
-import { findNewerEtcd } from '../harness/newer-etcd.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { requireBinary } from '../harness/require-binary.ts';
 
@@ -67,9 +67,9 @@ test('gives etcdctl the options that reach a member with --auto-tls', async () =
   }
 });
 
-// From 3.5 on, the member list that `--cluster` asks for needs a quorum.
+// From 3.5 on, the member list that `--cluster` asks for needs a quorum. The installed etcd may be older.
 test('gets an answer without a quorum using the command from the NoLeader runbook', { timeout: 240_000 }, async () => {
-  const binaries = await findNewerEtcd();
+  const binaries = await findLoginEtcd();
   const two = await startEtcdCluster({ names: ['a', 'b'], binaries });
   onTestFinished(() => two.stop());
   await two.member('b').process.stop(0);
