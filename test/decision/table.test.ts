@@ -4,6 +4,7 @@ import { RULES } from '../../src/decision/table.ts';
 import { REASONS } from '../../src/decision/situation.ts';
 
 const DOCS = readFileSync(new URL('../../docs/decision.md', import.meta.url), 'utf8');
+const POD_TABLE = DOCS.slice(DOCS.indexOf('## The table'), DOCS.indexOf('## StatefulSets'));
 
 /** The rows of a Markdown table whose first column counts up: number and reason. */
 function parseRows(markdown: string): readonly (readonly [number, string])[] {
@@ -12,11 +13,11 @@ function parseRows(markdown: string): readonly (readonly [number, string])[] {
 
 test('docs/decision.md lists the rules in the order in which they are evaluated', () => {
   const rows = new Map(RULES.map(({ row, reason }) => [`${row} ${reason}`, [row, reason]]));
-  expect(parseRows(DOCS)).toEqual([...rows.values()]);
+  expect(parseRows(POD_TABLE)).toEqual([...rows.values()]);
 });
 
 test('rows count up by one, each with one reason', () => {
-  const rows = parseRows(DOCS).map(([row]) => row);
+  const rows = parseRows(POD_TABLE).map(([row]) => row);
   expect(rows).toEqual(rows.map((_, i) => i + 1));
 });
 

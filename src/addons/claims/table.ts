@@ -93,7 +93,7 @@ export interface ClaimDecision {
 
 interface Row {
   readonly reason: ClaimReason;
-  /** The condition in words, as docs/claims.md prints it. "It" is the claim. */
+  /** The condition in words, as docs/decision.md prints it. "It" is the claim. */
   readonly when: string;
   readonly kind: ClaimDecision['kind'];
   /** Set if a deletion that this row allows needs a reservation. */
@@ -107,7 +107,7 @@ const QUERY_STEP: QueryStep = { kind: 'ask' };
 
 /**
  * The decision table for claims; the first matching row wins. `quorum: Warn` and `unknown: Allow` have no effect here,
- * because they accept downtime but not data loss. docs/claims.md lists the same rows.
+ * because they accept downtime but not data loss. docs/decision.md lists the same rows.
  *
  * The rows reuse the reason codes of pod deletions, so two codes don't read literally. `NotRunningHere` means that no
  * running etcd uses the claim. `NothingToLose` means that the other voters have all of the claim's data.
@@ -127,7 +127,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     reason: 'NotRunningHere',
-    when: 'it has never had a volume; or it [has lost its volume](#pvcs-in-phase-lost), and no pod of it is Ready or answers; or its etcd is [shut down](#an-etcd-that-is-shut-down), no operator might still need it, and it is not protected (with a warning)',
+    when: 'it has never had a volume; or it [has lost its volume](claims.md#pvcs-in-phase-lost), and no pod of it is Ready or answers; or its etcd is [shut down](claims.md#an-etcd-that-is-shut-down), no operator might still need it, and it is not protected (with a warning)',
     kind: 'allow',
     applies: (evaluation) =>
       evaluation.situation.claim.hasNoVolume || isFreedByShutdown(evaluation.situation) || isLostAndIdle(evaluation),

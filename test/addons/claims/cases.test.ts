@@ -6,8 +6,8 @@ import { buildCluster, type Cluster } from '../../decision/described-cluster.ts'
 import { parse, type Description } from '../../decision/dsl.ts';
 
 const CASES = new URL('cases.txt', import.meta.url);
-const PAGE = new URL('../../../docs/claims.md', import.meta.url);
-const TABLE = /(^\| # \| reason \| .*\n\|[-|]+\|\n)(?:\|.*\n)*/m;
+const PAGE = new URL('../../../docs/decision.md', import.meta.url);
+const TABLE = /(^## PVCs\n[^|]*\| # \| reason \| .*\n\|[-|]+\|\n)(?:\|.*\n)*/m;
 
 function buildSituation(cluster: Cluster, parsed: Description): ClaimSituation {
   const { target, ...rest } = cluster.situation;
@@ -71,7 +71,7 @@ test('decides each PVC deletion in cases.txt as the case expects', () => {
   expect(decided).toBe(readFileSync(CASES, 'utf8'));
 });
 
-test('docs/claims.md lists the rows of the PVC decision table', () => {
+test('docs/decision.md lists the rows of the PVC decision table', () => {
   const rows = ROWS.map(({ reason, when, kind }, at) => `| ${at + 1} | ${reason} | ${when} | ${kind} |\n`);
   const page = readFileSync(PAGE, 'utf8');
   const text = page.replace(TABLE, (_, head: string) => head + rows.join(''));

@@ -26,7 +26,7 @@ export type Core =
   | { readonly kind: 'ask' }
   | { readonly kind: 'prove'; readonly pods: readonly string[] };
 
-/** A second implementation of the table in docs/claims.md, for comparison. */
+/** A second implementation of the PVC table in docs/decision.md, for comparison. */
 export function decideClaimNaively(s: ClaimSituation): Core {
   const core = decideForAnybody(s);
   if (core.kind !== 'deny') return core;
