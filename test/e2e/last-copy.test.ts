@@ -172,9 +172,9 @@ describe.concurrent('after a full outage', () => {
     expect(await expectDenied(getClaim(etcd, 2), LAST_COPY)).toMatch(OTHERS_BEHIND);
   });
 
-  test('a pod on an emptyDir is kept when it was frozen and now follows two empty members', async (context) => {
+  test('a pod on an emptyDir is kept when it was frozen while two members came back empty', async (context) => {
     const etcd = await startEtcd(context, 'frozen', 'emptyDirs');
-    const { term } = await etcd.readStatus(2);
+    const { term, minorVersion } = await etcd.readStatus(2);
     const thaw = etcd.freeze(2);
     await etcd.crash(0, 1);
     await etcd.wipe(0, 1);
@@ -185,6 +185,12 @@ describe.concurrent('after a full outage', () => {
       await etcd.restart([0, 1]);
     }
     thaw();
+    if (minorVersion >= 6) {
+      // From etcd 3.6 on, a leader panics if a follower is ahead of its log, so the empty members crash in turn.
+      const denial = await expectDenied(getPod(etcd, 2), /has no leader: only frozen-2 answers/);
+      expect(denial).toContain('The last copy of the data may be in frozen-2');
+      return;
+    }
     await etcd.waitServing(2);
     expect(await expectDenied(getPod(etcd, 2), LAST_COPY)).toMatch(OTHERS_BEHIND);
     const isShown = async (): Promise<boolean> =>

@@ -1,6 +1,6 @@
 import { execa } from 'execa';
-import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { realpath, rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import { bindClaim, getClaimName, CLAIMS } from './claims.ts';
 import { etcdEnvironment } from './etcd-cluster.ts';
@@ -12,7 +12,7 @@ import { findFreePort } from './loopback.ts';
 import { ManagedProcess } from './managed-process.ts';
 import { addMember, readMemberList, removeMember } from './member-list.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from './reaper.ts';
-import { requireBinary } from './require-binary.ts';
+import { isExecutable, requireBinary } from './require-binary.ts';
 import { statefulSet } from './stateful-etcd.ts';
 import { until } from './until.ts';
 
@@ -23,6 +23,7 @@ const statusSchema = z.object({
   header: z.object({ cluster_id: z.string() }),
   raftTerm: z.string(),
   raftIndex: z.string(),
+  version: z.string(),
 });
 
 export interface RecoverableEtcdOptions {
@@ -114,7 +115,8 @@ export class RecoverableEtcd {
   async readStatus(ordinal: number) {
     const status = statusSchema.parse(await this.#call(ordinal, 'maintenance/status', {}));
     const clusterId = BigInt(status.header.cluster_id).toString(16);
-    return { clusterId, raftIndex: Number(status.raftIndex), term: Number(status.raftTerm) };
+    const minorVersion = Number(status.version.split('.')[1]);
+    return { clusterId, raftIndex: Number(status.raftIndex), term: Number(status.raftTerm), minorVersion };
   }
 
   /** Kills these members at once. Their pods stay, with terminated containers. */
@@ -153,8 +155,9 @@ export class RecoverableEtcd {
   async restore(file: string, ordinals: readonly number[]): Promise<void> {
     this.bootstrap = { ordinals, state: 'new' };
     await this.wipe(...ordinals);
+    const program = await findRestoreProgram();
     for (const ordinal of ordinals) {
-      await this.#etcdctl('snapshot', 'restore', file, ...this.#buildMemberFlags(ordinal));
+      await runEtcdTool(program, ['snapshot', 'restore', file, ...this.#buildMemberFlags(ordinal)]);
     }
     await this.restart(ordinals);
   }
@@ -249,11 +252,8 @@ export class RecoverableEtcd {
     return until(`${this.getPodName(ordinal)} answers ${method}`, call, WAIT);
   }
 
-  readonly #etcdctl = async (...args: readonly string[]): Promise<string> => {
-    const command = [`--endpoints=${this.#getClientUrl(0)}`, ...args];
-    const options = { extendEnv: false, env: etcdEnvironment() };
-    return (await execa(requireBinary('etcdctl'), command, options)).stdout;
-  };
+  readonly #etcdctl = (...args: readonly string[]): Promise<string> =>
+    runEtcdTool(requireBinary('etcdctl'), [`--endpoints=${this.#getClientUrl(0)}`, ...args]);
 
   #getDataDir(ordinal: number): string {
     const dataDir = this.#dataDirs.get(ordinal);
@@ -272,4 +272,15 @@ export class RecoverableEtcd {
   #getPeerUrl(ordinal: number): string {
     return `http://${this.#getHost(ordinal)}:${this.#resources.peerPort}`;
   }
+}
+
+async function runEtcdTool(program: string, args: readonly string[]): Promise<string> {
+  return (await execa(program, args, { extendEnv: false, env: etcdEnvironment() })).stdout;
+}
+
+/** Returns the program that has `snapshot restore`. etcdutl came with etcd 3.5, and etcdctl lost the command in 3.6. */
+async function findRestoreProgram(): Promise<string> {
+  const etcdctl = await realpath(requireBinary('etcdctl'));
+  const etcdutl = join(dirname(etcdctl), 'etcdutl');
+  return isExecutable(etcdutl) ? etcdutl : etcdctl;
 }
