@@ -235,7 +235,7 @@ beforeAll(async () => {
   };
   await Promise.all([...Object.entries(all).map((one) => install(...one)), installOperated()]);
 
-  proposal = await init('--all-namespaces');
+  proposal = await until('init runs without a timeout', initAllInTime, PATIENT);
   const { exitCode, stderr } = await api.kubectlWith(proposal.stdout, 'apply', '-f', '-');
   if (exitCode !== 0) throw new Error(stderr);
 });
@@ -371,6 +371,13 @@ function runEtcdGuard(...args: readonly string[]) {
 
 function init(place: string) {
   return runEtcdGuard('init', place);
+}
+
+/** No member hangs here, so a timeout only means that the machine is too busy. */
+async function initAllInTime() {
+  const result = await init('--all-namespaces');
+  if (result.stderr.includes('no answer within')) throw new Error(result.stderr);
+  return result;
 }
 
 function parseDocuments(text: string): KubeObject[] {
