@@ -187,8 +187,7 @@ describe.concurrent('after a full outage', () => {
     thaw();
     if (minorVersion >= 6) {
       // From etcd 3.6 on, a leader panics if a follower is ahead of its log, so the empty members crash in turn.
-      const denial = await expectDenied(getPod(etcd, 2), /has no leader: only frozen-2 answers/);
-      expect(denial).toContain('The last copy of the data may be in frozen-2');
+      await expectDenied(getPod(etcd, 2), /only frozen-2 answers\.\nThe last copy of the data may be in frozen-2/);
       return;
     }
     await etcd.waitServing(2);
