@@ -36,7 +36,8 @@ for namespace in "$@"; do
 done
 
 read -ra program <<<"${KUBECTL:-kubectl}"
-kubectl() { command "${program[@]}" "$@"; }
+# The repairs start kubectl so often that its garbage collection slows down a small machine.
+kubectl() { GOGC=off command "${program[@]}" "$@"; }
 
 # --- the page ---
 
