@@ -14,6 +14,8 @@ const EVENTS = '/api/v1/namespaces/default/events';
 const WAIT = { timeoutMs: 90_000, intervalMs: 250 };
 const POLL = { timeout: WAIT.timeoutMs, interval: WAIT.intervalMs };
 const DENIED = /admission webhook "[\w.-]+\.etcd-guard\.io" denied the request/;
+/** A PVC's denial during an election, by the admission policy or by the webhook. */
+const DENIED_DURING_ELECTION = /(This PVC|PersistentVolumeClaim) .*(has no leader|the others may not have all of it)/;
 
 const CLAIM = { kind: 'PersistentVolumeClaim' };
 
@@ -105,6 +107,14 @@ describe.concurrent.each([
     return pods;
   }
 
+  /**
+   * Clears the operator's denials, and returns those that no election explains. Removing the leader starts an election,
+   * and deletion protection keeps its PVC until that is over.
+   */
+  function takeUnexpectedDenials(): readonly string[] {
+    return etcd.operator.denials.splice(0).filter((denial) => !DENIED_DURING_ELECTION.test(denial));
+  }
+
   test('is protected automatically', inOrder, async ({ expect }) => {
     await settle(3);
     await expect
@@ -168,7 +178,7 @@ describe.concurrent.each([
       await etcd.moveLeadership(added);
       await etcd.change({ size: 3 });
       expect(await settle(3)).toEqual(before);
-      expect(etcd.operator.denials).toEqual([]);
+      expect(takeUnexpectedDenials()).toEqual([]);
     },
   );
 
@@ -185,7 +195,7 @@ describe.concurrent.each([
       metadata: { uid: metadata.uid, generation },
     });
     expect(await etcd.hasKey()).toBe(true);
-    expect(etcd.operator.denials).toEqual([]);
+    expect(takeUnexpectedDenials()).toEqual([]);
     await setPolicy({ deletionProtection: false });
   });
 
