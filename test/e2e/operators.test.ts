@@ -94,10 +94,12 @@ describe.concurrent.each([
 
   const setPolicy = (policy: object) => admin.patch(guard, { spec: { policy } });
 
-  /** Waits until etcd has this many voters, there is a claim for each and no other, and the guard sees them. */
+  /** Waits until etcd has this many voters, only they have a claim and an EtcdMember, and the guard sees them. */
   async function settle(voters: number): Promise<readonly string[]> {
     const pods = await etcd.waitForVoters(voters);
     const isSettled = async (): Promise<boolean> => {
+      const members = await listNames(MEMBERS, name);
+      if (members.join() !== pods.join()) throw new Error(`EtcdMembers: ${members.join()}`);
       const claims = await listNames(CLAIMS, name);
       if (claims.join() !== pods.map(getClaimName).join()) throw new Error(`claims: ${claims.join()}`);
       const status = statusSchema.parse((await admin.get(guard)).status);
