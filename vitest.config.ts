@@ -35,7 +35,7 @@ const PROCESSES = {
   globalSetup: ['test/harness/built-program.ts'],
   // Loading the harness anew takes seconds of processor time for each file.
   isolate: false,
-  setupFiles: ['test/harness/between-files.ts'],
+  setupFiles: ['test/harness/between-files.ts', 'test/harness/explain-failures.ts'],
   // More workers would overload the processors and cause etcd elections that no test expects.
   maxWorkers: 4,
   sequence: { groupOrder: 1 },

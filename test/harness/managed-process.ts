@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { keepNotableLines } from './notable-lines.ts';
 import { forgetProcess, reapProcess } from './reaper.ts';
 import { until } from './until.ts';
 
@@ -48,6 +49,7 @@ export class ManagedProcess {
     for (const stream of [child.stdout, child.stderr]) {
       stream?.setEncoding('utf8').on('data', (text: string) => {
         this.#output = (this.#output + text).slice(-OUTPUT_LIMIT);
+        keepNotableLines(name, text);
       });
     }
     this.exit = new Promise((resolve) => {
