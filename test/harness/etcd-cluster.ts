@@ -13,6 +13,7 @@ import { findFreePort } from './loopback.ts';
 import { ManagedProcess } from './managed-process.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from './reaper.ts';
 import { requireBinary } from './require-binary.ts';
+import { findSteadyFlags } from './steady-etcd.ts';
 import { until } from './until.ts';
 
 export interface EtcdCredentials {
@@ -171,7 +172,7 @@ export class EtcdCluster {
   readonly #authority: CertificateAuthority | undefined;
   readonly #etcd: string;
   readonly #etcdctl: string;
-  readonly #speedups: readonly string[];
+  readonly #steadyFlags: readonly string[];
   readonly #members = new Map<string, Started>();
   /** The etcd binaries of members that don't use the default one. */
   readonly #programs = new Map<string, string>();
@@ -184,7 +185,7 @@ export class EtcdCluster {
     certificates: EtcdClientCertificates | undefined;
     etcd: string;
     etcdctl: string;
-    speedups: readonly string[];
+    steadyFlags: readonly string[];
   }) {
     this.#options = init.options;
     this.#directory = init.directory;
@@ -193,14 +194,13 @@ export class EtcdCluster {
     this.electionTimeoutMs = init.options.electionTimeoutMs ?? 1_000;
     this.#etcd = init.etcd;
     this.#etcdctl = init.etcdctl;
-    this.#speedups = init.speedups;
+    this.#steadyFlags = init.steadyFlags;
   }
 
   static async start(options: EtcdClusterOptions): Promise<EtcdCluster> {
     const places = options.binaries === undefined ? [] : [options.binaries];
     const etcd = requireBinary('etcd', ...places);
     const etcdctl = requireBinary('etcdctl', ...places);
-    const help = await execa(etcd, ['--help'], { reject: false, all: true });
     const directory = await createTemporaryDirectory('etcd-cluster');
     const tls = options.tls === true || options.clientCertAuth === true;
     const authority = tls ? await CertificateAuthority.create('etcd authority') : undefined;
@@ -215,8 +215,7 @@ export class EtcdCluster {
       certificates,
       etcd,
       etcdctl,
-      // The data is thrown away, and a disk under load must not cause elections.
-      speedups: help.all.includes('--unsafe-no-fsync') ? ['--unsafe-no-fsync'] : [],
+      steadyFlags: await findSteadyFlags(etcd),
     });
     try {
       await cluster.#startAll();
@@ -464,7 +463,7 @@ export class EtcdCluster {
       `--initial-cluster-state=${state}`,
       `--election-timeout=${this.electionTimeoutMs}`,
       `--heartbeat-interval=${this.#options.heartbeatMs ?? 100}`,
-      ...this.#speedups,
+      ...this.#steadyFlags,
       ...(server ? [`--cert-file=${server.certFile}`, `--key-file=${server.keyFile}`] : []),
       // A trusted CA alone would make etcd require client certificates.
       ...(this.#options.clientCertAuth && this.certificates

@@ -8,6 +8,7 @@ import type { KubeletOptions } from './kubelet.ts';
 import { ManagedProcess } from './managed-process.ts';
 import { requirePlatform } from './platform.ts';
 import { createTemporaryDirectory } from './reaper.ts';
+import { STEADY_VARIABLES } from './steady-etcd.ts';
 import { until } from './until.ts';
 
 const named = z.looseObject({ name: z.string() });
@@ -111,6 +112,7 @@ function buildEnvironment(podIP: string, words: readonly string[]): NodeJS.Proce
   const isTold = words.some((word) => /listen-peer-urls|config-file/.test(word));
   return {
     PATH: process.env['PATH'],
+    ...STEADY_VARIABLES,
     ...(process.arch === 'x64' ? {} : { ETCD_UNSUPPORTED_ARCH: process.arch }),
     ...(isTold ? {} : { ETCD_LISTEN_PEER_URLS: `http://${podIP}:2380` }),
   };

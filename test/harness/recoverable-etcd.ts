@@ -14,6 +14,7 @@ import { addMember, readMemberList, removeMember } from './member-list.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from './reaper.ts';
 import { isExecutable, requireBinary } from './require-binary.ts';
 import { statefulSet } from './stateful-etcd.ts';
+import { STEADY_VARIABLES } from './steady-etcd.ts';
 import { until } from './until.ts';
 
 const PODS = '/api/v1/namespaces/default/pods';
@@ -217,7 +218,7 @@ export class RecoverableEtcd {
       `--listen-peer-urls=${this.#getPeerUrl(ordinal)}`,
       ...flags,
     ];
-    const options = { name: `etcd ${this.getPodName(ordinal)}`, env: etcdEnvironment() };
+    const options = { name: `etcd ${this.getPodName(ordinal)}`, env: { ...etcdEnvironment(), ...STEADY_VARIABLES } };
     this.#processes.set(ordinal, await ManagedProcess.start(requireBinary('etcd'), args, options));
   }
 

@@ -152,8 +152,19 @@ describe('EtcdCluster', () => {
     expect(isRunning(process.pid)).toBe(false);
   });
 
-  test('refuses to stall a member that never syncs', async () => {
-    cluster = await startEtcdCluster({ members: 1, args: ['--unsafe-no-fsync'] });
+  test('starts no new term when a follower misses heartbeats', async () => {
+    cluster = await startEtcdCluster();
+    const leader = await cluster.waitForLeader();
+    const [alone, other] = await cluster.listFollowers();
+    if (alone === undefined || other === undefined) throw new Error('three members are needed');
+    cluster.pauseMember(other.name);
+    cluster.pauseMember(leader.name);
+    const [, role] = await alone.process.waitForOutput(/elected leader.*?became ((?:pre-)?candidate)/s);
+    expect(role).toBe('pre-candidate');
+  });
+
+  test('starts members without fsync, and refuses to stall their disks', async () => {
+    cluster = await startEtcdCluster({ members: 1 });
     await expect(stallDisk(cluster.member('etcd-0').process.pid)).rejects.toThrow(WITH_FSYNC);
   });
 
