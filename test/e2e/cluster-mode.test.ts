@@ -311,8 +311,11 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
       for (const { name } of [first, second]) {
         expect(await etcd.remove(name, '--dry-run=server')).toMatchObject({ exitCode: 0 });
       }
-      await etcd.evict(leader.name, { dryRun: ['All'] });
-      await etcd.evict(first.name, { dryRun: ['All'] });
+      for (const { name } of [leader, first]) {
+        await etcd.evict(name, {}, '?dryRun=All');
+        await etcd.evict(name, { dryRun: ['All'] });
+        await etcd.evict(name, { dryRun: ['All'] }, '?dryRun=All');
+      }
       expect((await etcd.etcd.waitForLeader()).id).toBe(leader.id);
       expect(await readStanding()).toStrictEqual(before);
       await Promise.all([leader, first, second].map((member) => expectToStay(member)));
@@ -518,6 +521,11 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
       const right = { 'ca.crt': ca ?? '', 'tls.crt': crt ?? '', 'tls.key': key ?? '' };
       const stranger = await CertificateAuthority.create('stranger');
       const strange = await stranger.issue({ commonName: 'client' });
+      const expired = await secure.etcd.issue({
+        commonName: 'client',
+        notBefore: new Date(Date.now() - 7_200_000),
+        notAfter: new Date(Date.now() - 3_600_000),
+      });
 
       await writeSecret({ ...right, 'tls.crt': 'no certificate' });
       await expectBothToSay(follower, 'tls.crt');
@@ -526,6 +534,8 @@ describe('cluster mode, with two replicas and the shipped permissions', () => {
       await writeSecret(right);
       await expectBothToSay(leader, `${leader.name} leads etcd cluster default/secure`);
       expect(await ask(0, await buildReview(follower, DRY))).toMatchObject({ allowed: true });
+      await writeSecret({ ...right, 'tls.crt': expired.cert, 'tls.key': expired.key });
+      await expectBothToSay(follower, `can't reach etcd cluster default/secure (TLS: it rejected the handshake (`);
       await writeSecret({ ...right, 'tls.crt': strange.cert, 'tls.key': strange.key });
       await expectBothToSay(follower, `etcd-guard can't reach etcd cluster default/secure`);
       await writeSecret(right);

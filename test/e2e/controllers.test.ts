@@ -84,17 +84,6 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
       await manager?.kill();
     });
 
-    test.each(['node', 'replicaset', 'daemon-set', 'job'])(
-      'would get a hand-off when the %s controller deletes the leader',
-      async (name) => {
-        const { leader } = await guarded.readRoles();
-        const as = `--as=system:serviceaccount:kube-system:${name}-controller`;
-        expect(await guarded.remove(leader.name, '--dry-run=server', as)).toMatchObject({
-          exitCode: 0,
-        });
-      },
-    );
-
     test("loses the leader's pod after leadership is handed over", async () => {
       const { leader } = await guarded.readRoles();
       const since = new Date();

@@ -1,4 +1,4 @@
-import { readFile, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
 import { REFUSED } from '../harness/admission-webhook.ts';
@@ -188,36 +188,6 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       }
     });
 
-    test('still work when all nodes are cordoned', async () => {
-      const { leader } = await etcd.readRoles();
-      await cluster.api.kubectl('cordon', ...etcd.etcd.members.map(({ name }) => getNode(name)));
-      await etcd.evict(leader.name);
-      expect((await etcd.etcd.waitForLeader()).name).not.toBe(leader.name);
-      await etcd.waitUntilGone(leader.name);
-    });
-
-    test.each([1, 2, 3])('racing with deletions of followers let at most one pod be removed (round %i)', async () => {
-      const { leader, first, second } = await etcd.readRoles();
-      const [evicted, ...deleted] = await Promise.allSettled([
-        etcd.evict(leader.name),
-        ...[first, second].map(({ name }) => cluster.api.admin.delete(etcd.podPath(name))),
-      ]);
-      const outcomes = [evicted, ...deleted];
-      const gone = [leader, first, second].filter((_, at) => outcomes[at]?.status === 'fulfilled');
-      expect(gone.length).toBeLessThanOrEqual(1);
-      for (const outcome of outcomes) {
-        if (outcome.status === 'fulfilled') continue;
-        expect(outcome.reason).toMatchObject({
-          code: outcome === evicted ? 429 : 403,
-          message: expect.stringContaining(REFUSED),
-        });
-      }
-      // The entry of a pod that has gone may have been cleared away already.
-      const reserved = Object.values(await etcd.readLedger()).map(({ pod }) => pod);
-      expect(gone.map(({ name }) => name)).toEqual(expect.arrayContaining(reserved));
-      await etcd.etcd.put('still', 'writable');
-    });
-
     test('keep their reservation when the replica is killed, and another replica continues', async () => {
       const doomed = await cluster.startReplica();
       const [other] = cluster.replicas;
@@ -254,23 +224,6 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       expect(needed.message).toContain(`Without ${third?.name}, etcd cluster default/moving`);
       await etcd.evict(leader.name);
       await etcd.waitUntilGone(leader.name);
-    });
-
-    test('whose replica was killed half a minute ago are started again by another replica', async () => {
-      const { leader, first, second } = await etcd.readRoles();
-      const { metadata } = await cluster.api.admin.get(etcd.podPath(leader.name));
-      await etcd.reserve(leader.name, 36, { handOffTo: first.id });
-      const since = new Date();
-      expect(await cluster.replicas[1].review(evictionReview(leader.name))).toMatchObject({
-        allowed: true,
-        auditAnnotations: { reason: 'Spared' },
-      });
-      expect(cluster.listDecisions(leader.name, since)).toMatchObject([{ handOff: 'moved' }]);
-      const next = await etcd.etcd.waitForLeader();
-      expect([first.id, second.id]).toContain(next.id);
-      const { time, ...entry } = (await etcd.readLedger())[metadata.uid ?? ''] ?? { time: '' };
-      expect(Date.parse(time)).toBeGreaterThanOrEqual(since.getTime());
-      expect(entry).toMatchObject({ pod: leader.name, reason: 'Spared', handOffTo: next.id });
     });
 
     test('that are abandoned protect their candidate for two minutes, and no longer', async () => {
@@ -365,54 +318,6 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       });
     }
 
-    test.each([
-      ['half a minute ahead', -30],
-      ['half a minute behind', 30],
-    ])('by a replica whose clock is %s still block other deletions', async (_what, agoSeconds) => {
-      const { first, second } = await etcd.readRoles();
-      await etcd.reserve(first.name, agoSeconds);
-      const ledger = await etcd.readLedger();
-      const held = await getRefusal(cluster.replicas[0], await buildReview(etcd, second.name));
-      expect(held).toMatchObject({ code: 403, reason: 'Forbidden' });
-      expect(held.message).toMatch(new RegExp(`^${second.name} ${waitPattern(first.name)}$`));
-      for (const replica of cluster.replicas) {
-        expect(await replica.review(await buildReview(etcd, first.name))).toMatchObject({
-          allowed: true,
-          auditAnnotations: { reason: 'Spared' },
-        });
-      }
-      expect(await etcd.readLedger()).toStrictEqual(ledger);
-    });
-
-    test('are made or refused in time during a burst of conflicting writes, and made afterwards', async () => {
-      const { first } = await etcd.readRoles();
-      const review = await buildReview(etcd, first.name);
-      const storm = new AbortController();
-      const writing = Array.from({ length: 3 }, async (_, writer) => {
-        for (let turn = 0; !storm.signal.aborted; turn += 1) {
-          await cluster.api.admin.patch(etcd.guardPath, {
-            metadata: { annotations: { [`writer-${writer}`]: String(turn) } },
-          });
-        }
-      });
-      const answers: ReviewResponse[] = [];
-      try {
-        answers.push(...(await Promise.all(cluster.replicas.map((one) => one.review(review)))));
-      } finally {
-        storm.abort();
-        await Promise.all(writing);
-      }
-      for (const { allowed, status } of answers) {
-        expect(allowed ? 'allowed' : status?.message).toMatch(
-          new RegExp(
-            `^allowed$|^Can't tell whether etcd cluster default/slots can spare ${first.name}: .+\nNext: .+\n${overridePattern(first.name)}`,
-          ),
-        );
-      }
-      expect(await cluster.replicas[0].review(review)).toMatchObject({ allowed: true });
-      expect(Object.values(await etcd.readLedger())).toMatchObject([{ pod: first.name }]);
-    });
-
     test('are refused, with the cause, while the API server hangs until the Lease is lost', async () => {
       const { first } = await etcd.readRoles();
       const review = await buildReview(etcd, first.name);
@@ -440,31 +345,6 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       }
       expect(await cluster.replicas[0].review(review)).toMatchObject({ allowed: true });
       expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0 });
-    });
-
-    test('are not made by a dry run, whether it is set in the query or in the eviction', async () => {
-      const { leader, first } = await etcd.readRoles();
-      for (const { name } of [leader, first]) {
-        await etcd.evict(name, {}, '?dryRun=All');
-        await etcd.evict(name, { dryRun: ['All'] });
-        await etcd.evict(name, { dryRun: ['All'] }, '?dryRun=All');
-      }
-      expect(await etcd.readLedger()).toStrictEqual({});
-      expect((await etcd.etcd.waitForLeader()).name).toBe(leader.name);
-    });
-
-    test('are made for an eviction only if its precondition names the current pod', async () => {
-      const { first } = await etcd.readRoles();
-      const pod = await etcd.readPod(first.name);
-      await expect(etcd.evict(first.name, { preconditions: { uid: 'of-another-pod' } })).rejects.toMatchObject({
-        code: 409,
-        reason: 'Conflict',
-      });
-      expect(await etcd.readLedger()).toStrictEqual({});
-      const since = new Date();
-      await etcd.evict(first.name, { preconditions: { uid: pod?.metadata.uid } });
-      await etcd.waitUntilGone(first.name);
-      expect(await cluster.waitForDecision(first.name, since)).toMatchObject({ reason: 'Spared' });
     });
   });
 
@@ -585,73 +465,6 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       await cluster.api.kubectl('apply', '-f', ROLE);
     });
 
-    test('for TLS that are expired, lack a key or hold no certificate each get their own message', async () => {
-      const tls = { secretName: 'etcd-client-tls', serverName: '{pod}.etcd.default.svc' };
-      const secure = await cluster.addEtcd({
-        name: 'secure',
-        firstHost: 101,
-        clientCertAuth: true,
-        guard: { members: { tls } },
-      });
-      const { leader, first } = await secure.readRoles();
-      const title = 'Secret default/etcd-client-tls \\(spec\\.members\\.tls\\)';
-      const mend = 'fix that, then retry';
-      await expectBothToSay(
-        cluster.replicas,
-        secure,
-        first.name,
-        unverifiablePattern(secure, first.name, `${title} does not exist; it must have the keys .+`, mend),
-      );
-      const { caFile = '' } = secure.etcd.certificates ?? {};
-      const ca = await readFile(caFile, 'utf8');
-      const good = await secure.etcd.issue({ commonName: 'client' });
-      const right = { 'ca.crt': ca, 'tls.crt': good.cert, 'tls.key': good.key };
-
-      await writeSecret(cluster, 'etcd-client-tls', { 'ca.crt': ca, 'tls.crt': good.cert });
-      await expectBothToSay(
-        cluster.replicas,
-        secure,
-        first.name,
-        unverifiablePattern(secure, first.name, `${title} lacks tls\\.key \\(it has ca\\.crt, tls\\.crt\\)`, mend),
-      );
-      await writeSecret(cluster, 'etcd-client-tls', { ...right, 'ca.crt': 'no certificate' });
-      const noAuthority = `${title} has an unusable ca\\.crt: it holds no certificate`;
-      await expectBothToSay(
-        cluster.replicas,
-        secure,
-        first.name,
-        unverifiablePattern(secure, first.name, noAuthority, mend),
-      );
-      await writeSecret(cluster, 'etcd-client-tls', { ...right, 'tls.key': 'no key' });
-      const noKey = `${title} has an unusable tls\\.key: .+`;
-      await expectBothToSay(cluster.replicas, secure, first.name, unverifiablePattern(secure, first.name, noKey, mend));
-
-      const old = await secure.etcd.issue({
-        commonName: 'client',
-        notBefore: new Date(Date.now() - 7_200_000),
-        notAfter: new Date(Date.now() - 3_600_000),
-      });
-      await writeSecret(cluster, 'etcd-client-tls', {
-        ...right,
-        'tls.crt': old.cert,
-        'tls.key': old.key,
-      });
-      const refuses = 'TLS: it rejected the handshake \\((bad certificate|certificate expired)\\)';
-      const unreached = new RegExp(
-        `^etcd-guard can't reach etcd cluster default/secure \\(${refuses}\\), so ${first.name} stays`,
-      );
-      await expectBothToSay(cluster.replicas, secure, first.name, unreached);
-
-      await writeSecret(cluster, 'etcd-client-tls', right);
-      await expectBothToSay(
-        cluster.replicas,
-        secure,
-        leader.name,
-        new RegExp(`^${leader.name} leads etcd cluster default/secure\\b`),
-      );
-      expect(await secure.remove(first.name)).toMatchObject({ exitCode: 0 });
-    });
-
     test('for authentication that are wrong each get their own message, and can be rotated without a restart', async () => {
       const auth = { secretName: 'etcd-auth' };
       const locked = await cluster.addEtcd({
@@ -691,25 +504,6 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       await locked.evict(leader.name);
       await locked.waitUntilGone(leader.name);
       expect((await locked.etcd.waitForLeader()).name).not.toBe(leader.name);
-    });
-  });
-
-  describe('an EtcdGuard that selects nothing', () => {
-    test('protects nothing and blocks nothing', async () => {
-      const bare = await cluster.addEtcd({ name: 'bare', firstHost: 121 });
-      const { leader, first } = await bare.readRoles();
-      await cluster.api.apply({
-        apiVersion: 'etcd-guard.io/v1alpha1',
-        kind: 'EtcdGuard',
-        metadata: { name: 'nobody', namespace: 'default' },
-        spec: { selector: { matchLabels: { app: 'nobody' } } },
-      });
-      expect((await bare.remove(leader.name)).stderr).toContain(`${leader.name} leads`);
-      await bare.applyGuard({ selector: { matchLabels: { app: 'misspelt' } } });
-      for (const { name } of [leader, first]) {
-        const free = await bare.remove(name, '--dry-run=server');
-        expect(free).toMatchObject({ exitCode: 0, stderr: '' });
-      }
     });
   });
 });

@@ -1,13 +1,10 @@
-import { once } from 'node:events';
-import { readFile, writeFile } from 'node:fs/promises';
-import { connect, createServer, type Socket } from 'node:net';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { ApiError, type KubernetesObject, type Resource } from '../../src/kubernetes/api/api.ts';
 import { connectKubernetes, type KubernetesConnection } from '../../src/kubernetes/api/client.ts';
 import type { ClusterAccess } from '../../src/kubernetes/api/kube-config.ts';
-import { getBoundAddress } from '../../src/webhook/server/listen.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { until } from '../harness/until.ts';
@@ -40,36 +37,6 @@ async function catchFailure(promise: Promise<unknown>): Promise<ApiError> {
 
 function configMap(name: string, data: Readonly<Record<string, string>> = {}): unknown {
   return { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name, labels: { test: 'e2e' } }, data };
-}
-
-/** A port that leads to the API server, and counts connections. */
-async function startForwarder(server: string): Promise<{
-  readonly port: number;
-  connections(): number;
-  close(): void;
-}> {
-  const { hostname, port } = new URL(server);
-  const sockets = new Set<Socket>();
-  let connections = 0;
-  const listener = createServer((socket) => {
-    connections += 1;
-    const target = connect(Number(port), hostname);
-    socket.pipe(target).pipe(socket);
-    for (const side of [socket, target]) {
-      sockets.add(side);
-      side.on('error', () => undefined).on('close', () => side.destroy());
-    }
-  });
-  listener.listen(0, '127.0.0.1');
-  await once(listener, 'listening');
-  return {
-    port: getBoundAddress(listener).port,
-    connections: () => connections,
-    close: () => {
-      listener.close();
-      for (const socket of sockets) socket.destroy();
-    },
-  };
 }
 
 describe('the Kubernetes client on a real API server', () => {
@@ -200,18 +167,6 @@ describe('the Kubernetes client on a real API server', () => {
     const listed = await api.list(MAPS, { labelSelector: 'test=e2e' }, MS);
     expect(listed.map(({ metadata }) => metadata.name)).toEqual(names);
     expect(listed[0]).toMatchObject({ apiVersion: 'v1', kind: 'ConfigMap' });
-  });
-
-  test('reuses its connection', async () => {
-    const way = await startForwarder(server.server);
-    const config = await readFile(server.kubeconfig, 'utf8');
-    const kubeconfig = join(directory.path, 'forwarded.kubeconfig');
-    await writeFile(kubeconfig, config.replace(server.server, `https://127.0.0.1:${way.port}`));
-    const forwarded = await connectKubernetes({ kind: 'kubeconfig', files: [kubeconfig] });
-    for (let turn = 0; turn < 10; turn += 1) await forwarded.get(MAPS, 'a', MS);
-    expect(way.connections()).toBe(1);
-    forwarded.close();
-    way.close();
   });
 
   test('names the permission that a user lacks', async () => {

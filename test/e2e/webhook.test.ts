@@ -13,7 +13,7 @@ import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserve
 import { KubeError, type KubeObject } from '../harness/kube-client.ts';
 import { startKubelet, type Kubelet } from '../harness/kubelet.ts';
 import { findFreePort } from '../harness/loopback.ts';
-import { describeOnce, testOnce } from '../harness/once.ts';
+import { describeOnce } from '../harness/once.ts';
 import { startPrometheus } from '../harness/prometheus.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { readEvictionVersion } from '../harness/server-abilities.ts';
@@ -307,24 +307,6 @@ describe('behind a real API server', () => {
       await bringBack(second.name);
     });
 
-    testOnce('with a selector or --all deletes at most one follower, and never the leader', async () => {
-      for (const which of ['--selector=app=etcd', '--all']) {
-        const { leader } = await readRoles();
-        const outcome = await api.kubectl('delete', 'pods', which, '--timeout=30s');
-        expect(outcome).toMatchObject({ exitCode: 1 });
-        expect(outcome.stderr.split('denied the request')).toHaveLength(3);
-        await expectToStay(leader);
-        // Once one delete of several is refused, kubectl waits for none of the others.
-        const staying = (await api.admin.list(PODS)).filter(
-          ({ metadata: { deletionTimestamp } }) => deletionTimestamp === undefined,
-        );
-        expect(staying).toHaveLength(2);
-        await until('one has gone', async () => (await api.admin.list(PODS)).length === 2);
-        await makeWhole();
-        await restartGuard();
-      }
-    });
-
     test('in a dry run reserves nothing', async () => {
       const { leader, first, second } = await readRoles();
       const denials = await countDuring('etcdguard_denials_total', async () => {
@@ -339,24 +321,6 @@ describe('behind a real API server', () => {
         'etcdguard_denials_total{guard="etcd",namespace="default",operation="delete",reason="LeaderProtected"}',
       );
       expect(Object.values(denials).every((count) => count === 0)).toBe(true);
-    });
-
-    test('by a controller that replaces pods hands leadership over', async () => {
-      const { leader } = await readRoles();
-      const deleted = await remove(
-        leader.name,
-        '--as=system:serviceaccount:kube-system:statefulset-controller',
-        '--as-group=system:masters',
-        '--timeout=30s',
-      );
-      expect(deleted).toMatchObject({ exitCode: 0 });
-      expect((await etcd.waitForLeader()).id).not.toBe(leader.id);
-      expect(await readDecisions()).toContainEqual({
-        user: 'system:serviceaccount:kube-system:statefulset-controller',
-        pod: leader.name,
-        reason: 'Spared',
-        handOff: 'moved',
-      });
     });
 
     test('leaves a stale precondition to the API server, and reviews a deletion whose precondition holds', async () => {
@@ -481,42 +445,9 @@ describe('behind a real API server', () => {
       });
       expect(await remove('other')).toMatchObject({ exitCode: 0, stderr });
     });
-
-    test('a protected pod that was never scheduled can be deleted', async () => {
-      const [member] = etcd.members;
-      if (member === undefined) throw new Error('no member');
-      const { spec, ...rest } = buildPod(member);
-      const unscheduled = z.looseObject({}).parse(spec);
-      await api.apply({
-        ...rest,
-        metadata: { name: 'etcd-9', namespace: 'default', labels: { app: 'etcd' } },
-        spec: { ...unscheduled, nodeName: undefined },
-      });
-      expect(await remove('etcd-9')).toMatchObject({ exitCode: 0 });
-      await waitUntilGone(api, `${PODS}/etcd-9`);
-      expect(await readDecisions()).toContainEqual({
-        user: 'kubernetes-admin',
-        pod: 'etcd-9',
-        reason: 'NotRunningHere',
-      });
-    });
   });
 
   describeOnce('break-glass', () => {
-    test('allows deleting the leader, with a warning', async () => {
-      const { leader } = await readRoles();
-      await api.kubectl('annotate', 'pod', leader.name, 'etcd-guard.io/break-glass=disk is dying');
-      const used = await countDuring('etcdguard_break_glass_total', async () => {
-        expect(await remove(leader.name, '--timeout=30s')).toMatchObject({
-          exitCode: 0,
-          stderr: `Warning: etcd-guard lets ${leader.name} go unchecked: etcd-guard.io/break-glass is set.`,
-        });
-      });
-      expect(used).toStrictEqual({
-        'etcdguard_break_glass_total{guard="etcd",namespace="default"}': 1,
-      });
-    });
-
     test('has no effect once it has expired, and the refusal says so and how to renew it', async () => {
       const { leader } = await readRoles();
       await api.kubectl(

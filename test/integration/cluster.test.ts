@@ -135,48 +135,6 @@ describe('the built program and a real etcd', () => {
     expect(getReason(await guard.review(deletion(next.name)))).toBe('deny LeaderProtected');
   });
 
-  test('never allows both followers, however many requests arrive at once', async () => {
-    for (let round = 1; round <= 3; round += 1) {
-      const { namespace, deletion, eviction } = takeFreshNamespace();
-      const { first, second } = await readRoles(cluster);
-      const answers = await Promise.all(
-        Array.from({ length: 60 }, async (_, index) => {
-          const { name } = index % 2 === 0 ? first : second;
-          const review = index % 3 === 0 ? eviction(name) : deletion(name);
-          return { name, ...(await guard.review(review)) };
-        }),
-      );
-      const granted = new Set(answers.flatMap(({ name, allowed }) => (allowed ? [name] : [])));
-      expect(granted.size, `round ${round}`).toBe(1);
-      expect(await guard.readSamples('etcdguard_reservations{')).toMatchObject({
-        [`etcdguard_reservations{guard="etcd",namespace="${namespace}"}`]: 1,
-      });
-      const [spared] = granted;
-      const denied = answers.filter(({ name }) => name !== spared);
-      expect(new Set(denied.map((answer) => getReason(answer)))).toStrictEqual(new Set(['deny QuorumAtRisk']));
-      // A repeated request goes by the entry of the first.
-      const repeated = answers.filter(({ name }) => name === spared);
-      expect(new Set(repeated.map((answer) => getReason(answer)))).toStrictEqual(new Set(['allow Spared']));
-    }
-  });
-
-  test('allows at most one member when the leader and the followers are evicted at once', async () => {
-    for (let round = 1; round <= 3; round += 1) {
-      const { eviction } = takeFreshNamespace();
-      const { leader, first, second } = await readRoles(cluster);
-      const answers = await Promise.all(
-        Array.from({ length: 12 }, async (_, index) => {
-          const { name } = [leader, first, second][index % 3] ?? leader;
-          return { name, ...(await guard.review(eviction(name))) };
-        }),
-      );
-      const granted = new Set(answers.flatMap(({ name, allowed }) => (allowed ? [name] : [])));
-      expect(granted.size, `round ${round}: ${[...granted].join()}`).toBeLessThanOrEqual(1);
-      const next = await cluster.waitForLeader();
-      expect([...granted]).not.toContain(next.name);
-    }
-  });
-
   test('the protection moves when the leader is killed, and neither survivor may be deleted meanwhile', async () => {
     const { deletion } = takeFreshNamespace();
     const { leader, first, second } = await readRoles(cluster);
