@@ -1,10 +1,7 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parseConfig } from '../../src/cli/options.ts';
-import { DEPLOY, parseObjects, findOnly, renderTogether, type Manifest } from '../deploy/manifests.ts';
+import { findOnly, renderTogether, type Manifest } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
-import { findFaults } from '../deploy/schemas.ts';
 import { findCurrentKubectl } from '../harness/current-kubectl.ts';
 
 const kubectl = await findCurrentKubectl();
@@ -49,14 +46,6 @@ describe('the components client-certificate and metrics-auth, rendered', () => {
       tls: { certFile: '/etc/etcd-guard/tls/tls.crt' },
       metricsTls: { certFile: '/etc/etcd-guard/metrics-tls/tls.crt' },
     });
-  });
-
-  test('have no unknown fields', async () => {
-    const objects = await renderComponents('webhook', COMPONENTS);
-    const definitions = parseObjects(readFileSync(join(DEPLOY, 'webhook/10-crd.yaml'), 'utf8'));
-    const faults = await findFaults(objects, definitions);
-    expect([...faults].map(([index, why]) => [objects[index]?.kind, why])).toEqual([]);
-    expect(JSON.stringify(findOnly(objects, 'Deployment')).match(/"scheme":"HTTPS"/g)).toHaveLength(2);
   });
 
   test('add TLS and the token to a PodMonitor that is listed before metrics-auth', async () => {

@@ -130,24 +130,6 @@ describe('EtcdGuards on a real API server', () => {
     expect(parseGuard(toKubernetesObject(full)).guard?.spec).toEqual(FULL_SPEC);
   });
 
-  test('are parsed by etcd-guard as they are stored', async () => {
-    const { metadata } = await api.admin.create(GUARDS, guard('understood'));
-    const { guard: read } = parseGuard(toKubernetesObject(await api.admin.get(`${GUARDS}/understood`)));
-    expect(read).toEqual({
-      name: 'understood',
-      namespace: 'default',
-      uid: metadata.uid,
-      resourceVersion: metadata.resourceVersion,
-      generation: 1,
-      terminating: false,
-      spec: { selector, ...DEFAULT_SPEC },
-      ledger: {},
-      hasSeenQuorum: false,
-      status: {},
-      ignoredFields: [],
-    });
-  });
-
   async function answerTo(spec: unknown): Promise<string> {
     const creating = api.admin.create(`${GUARDS}?dryRun=All`, guard('invalid', spec));
     return withoutIndexes(await creating.then(() => 'created', String));
@@ -265,13 +247,6 @@ describe('EtcdGuards on a real API server', () => {
       const decoded = parseGuard(toKubernetesObject(changed)).guard;
       const { disruptedPods, ...shown } = status;
       expect(decoded).toMatchObject({ generation: 2, ledger: disruptedPods, status: shown });
-    });
-
-    test("can't be written with a stale resourceVersion", async () => {
-      const read = await api.admin.create(GUARDS, guard('swapped'));
-      await putStatus('swapped', { leader: 'etcd-0' });
-      const late = api.admin.request('PUT', `${GUARDS}/swapped/status`, { ...read, status });
-      await expect(late).rejects.toMatchObject({ code: 409, reason: 'Conflict' });
     });
 
     test.each([

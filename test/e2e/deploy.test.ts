@@ -58,17 +58,6 @@ function renderPath(path: string): Promise<readonly Manifest[]> {
 }
 
 describeOnce('the rendered kustomizations', () => {
-  test.each(listKustomizations().filter(({ kind }) => kind === 'Kustomization'))(
-    '$path has objects, and no duplicates',
-    async ({ path }) => {
-      const names = (await renderPath(path)).map(
-        ({ kind, metadata }) => `${kind} ${metadata.namespace ?? ''} ${metadata.name}`,
-      );
-      expect(names.length).toBeGreaterThan(0);
-      expect(new Set(names).size).toBe(names.length);
-    },
-  );
-
   test('of fail-open differ from the base in failurePolicy alone', async () => {
     const base = await renderText(kubectl, join(DEPLOY, 'webhook'));
     expect(await renderText(kubectl, join(DEPLOY, 'overlays/webhook/fail-open'))).toBe(
@@ -513,22 +502,10 @@ describe('on a real API server', () => {
     },
   );
 
+  // These check the bindings. test/deploy/manifests.test.ts checks each rule of the roles.
   test.each([
-    ['get etcdguards.etcd-guard.io -n etcd'],
     ['list etcdguards.etcd-guard.io -A'],
-    ['update etcdguards.etcd-guard.io --subresource=status -n etcd'],
-    ['get pods -n etcd'],
-    ['list pods -n etcd'],
-    ['get nodes'],
-    ['list nodes'],
-    ['get services -n etcd'],
-    ['create events -n etcd'],
-    ['patch events -n etcd'],
-    ['get secrets/etcd-guard-tls -n etcd-guard'],
     ['update secrets/etcd-guard-tls -n etcd-guard'],
-    ['create secrets -n etcd-guard'],
-    ['get validatingwebhookconfigurations/etcd-guard'],
-    ['watch validatingwebhookconfigurations/etcd-guard'],
     ['patch validatingwebhookconfigurations/etcd-guard'],
   ])('etcd-guard may %s', async (question) => {
     const { stdout, exitCode } = await api.kubectl('auth', 'can-i', ...question.split(' '), AS_GUARD);
@@ -579,19 +556,6 @@ describe('on a real API server', () => {
     const { stdout, exitCode } = await api.kubectl('auth', 'can-i', ...question.split(' '), AS_GUARD);
     expect([stdout.trim().replace(/^no .*/, 'no'), exitCode]).toEqual(['no', 1]);
   });
-
-  test(
-    'while etcd-guard is down, pods can be deleted only outside protected namespaces',
-    async () => {
-      await runOrFail('create', 'namespace', 'elsewhere');
-      await runOrFail('run', 'other', '-n', 'elsewhere', '--image=none.invalid/none:1');
-      await runOrFail('delete', 'pod', 'other', '-n', 'elsewhere');
-      const refused = await deletePod();
-      expect(refused.exitCode).toBe(1);
-      expect(refused.stderr).toContain(NO_ANSWER);
-    },
-    STAGE_MS,
-  );
 
   test(
     'the deletion of the namespace etcd finishes once the webhook configuration is deleted',

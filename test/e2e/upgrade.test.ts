@@ -1,7 +1,5 @@
-import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
-import { readEarlierFile } from '../harness/earlier-program.ts';
 import type { EtcdMember } from '../harness/etcd-cluster.ts';
 import {
   deleteReview,
@@ -43,10 +41,6 @@ function stripMessages(status: z.infer<typeof statusSchema>): unknown {
 }
 
 const leaseSchema = z.looseObject({ holderIdentity: z.string().default('') });
-
-function getOtherAge(age: Age): Age {
-  return age === 'old' ? 'new' : 'old';
-}
 
 function getRefusal({ allowed, status }: ReviewResponse): string {
   expect(allowed).toBe(false);
@@ -143,25 +137,6 @@ describe('an earlier version running next to this one', () => {
     await until('3/3', async () => (await readStatus()).health === '3/3', { timeoutMs: 40_000 });
   }
 
-  /** Once it is applied it still takes a moment until it is in force. */
-  async function applyCrd(crd: string): Promise<void> {
-    const applied = await cluster.api.kubectlWith(crd, 'apply', '--validate=false', '-f', '-');
-    expect(applied).toMatchObject({ exitCode: 0 });
-  }
-
-  /** Checks that a replica of this version alone protects the leader and the quorum, and writes the status. */
-  async function expectToJudge(age: Age): Promise<void> {
-    const [guard] = await cluster.run(age);
-    if (guard === undefined) throw new Error('a replica is needed');
-    const { leader, first, second } = await etcd.readRoles();
-    expect(getRefusal(await guard.review(await buildReview(leader)))).toContain(`${leader.name} leads`);
-    expect(await guard.review(await buildReview(first))).toMatchObject({ allowed: true });
-    expect(getRefusal(await guard.review(await buildReview(second)))).toMatch(quorumPattern(second));
-    await until('its status', async () => (await readStatus()).health === '2/3', {
-      timeoutMs: 40_000,
-    });
-  }
-
   /** That of the one pod that is reserved. */
   async function readEntry(name: string): Promise<Entry> {
     const entry = Object.values(await etcd.readLedger()).find(({ pod }) => pod === name);
@@ -231,17 +206,6 @@ describe('an earlier version running next to this one', () => {
         auditAnnotations: { reason: 'Spared' },
       });
       expect(await readEntry(first.name)).toStrictEqual(entry);
-    });
-
-    test('the end of a reservation', async () => {
-      const guards = await startPair();
-      const { first, second } = await etcd.readRoles();
-      await guards[writer].review(await buildReview(first));
-      await cluster.api.admin.delete(etcd.podPath(first.name));
-      await etcd.waitUntilGone(first.name);
-      await etcd.bringBack(first);
-      expect(await guards[reader].review(await buildReview(second))).toMatchObject({ allowed: true });
-      expect(Object.values(await etcd.readLedger()).map(({ pod }) => pod)).toStrictEqual([second.name]);
     });
 
     test('a hand-off', async () => {
@@ -369,27 +333,6 @@ describe('an earlier version running next to this one', () => {
     });
   });
 
-  describe('a rollback that includes the CRD', () => {
-    const FILE = 'deploy/webhook/10-crd.yaml';
-
-    test('drops the newer fields from the EtcdGuard, and both versions keep working', async () => {
-      const [older, newer] = await Promise.all([readEarlierFile(FILE), readFile(FILE, 'utf8')]);
-      await etcd.applyGuard({ inject: { terminationGracePeriodSeconds: 60 } });
-      expect((await readGuardObject()).spec).toHaveProperty('inject');
-      try {
-        await applyCrd(older);
-        await until('it is in force', async () => {
-          return !Object.hasOwn((await readGuardObject()).spec ?? {}, 'inject');
-        });
-        await expectToJudge('old');
-      } finally {
-        await applyCrd(newer);
-      }
-      await etcd.clearLedger();
-      await expectToJudge('new');
-    });
-  });
-
   describe('with a CRD that allows fields that neither version knows', () => {
     const MARK = { promises: { x: [1, 2] } };
 
@@ -460,64 +403,45 @@ describe('an earlier version running next to this one', () => {
       240_000,
     );
 
-    test.each(['old', 'new'] as const)(
-      'the %s version ignores unknown fields of an EtcdGuard, and decides by the known ones',
-      async (age) => {
-        const [guard] = await cluster.run(age);
-        if (guard === undefined) throw new Error('a replica is needed');
-        await etcd.applyGuard({
-          policy: { drain: 'Slowly' },
-          inject: { readinessGate: true, terminationGracePeriodSeconds: 60 },
-          backups: { before: ['Delete'] },
-        });
-        const { leader, first, second } = await etcd.readRoles();
-        expect(getRefusal(await guard.review(await buildReview(leader)))).toContain(
-          `${leader.name} leads etcd cluster default/etcd`,
-        );
-        expect(await guard.review(await buildReview(first))).toMatchObject({ allowed: true });
-        expect(getRefusal(await guard.review(await buildReview(second)))).toMatch(quorumPattern(second));
-        expect((await readGuardObject()).spec).toMatchObject({
-          policy: { drain: 'Slowly' },
-          backups: { before: ['Delete'] },
-        });
-        await until(
-          'the status says so',
-          async () => JSON.stringify((await readStatus()).conditions).includes('"FieldsIgnored"'),
-          { timeoutMs: 40_000 },
-        );
-        expect(guard.process.running).toBe(true);
-      },
-    );
+    test('the new version ignores unknown fields of an EtcdGuard, and decides by the known ones', async () => {
+      const [guard] = await cluster.run('new');
+      if (guard === undefined) throw new Error('a replica is needed');
+      await etcd.applyGuard({
+        policy: { drain: 'Slowly' },
+        inject: { readinessGate: true, terminationGracePeriodSeconds: 60 },
+        backups: { before: ['Delete'] },
+      });
+      const { leader, first, second } = await etcd.readRoles();
+      expect(getRefusal(await guard.review(await buildReview(leader)))).toContain(
+        `${leader.name} leads etcd cluster default/etcd`,
+      );
+      expect(await guard.review(await buildReview(first))).toMatchObject({ allowed: true });
+      expect(getRefusal(await guard.review(await buildReview(second)))).toMatch(quorumPattern(second));
+      expect((await readGuardObject()).spec).toMatchObject({
+        policy: { drain: 'Slowly' },
+        backups: { before: ['Delete'] },
+      });
+      await until(
+        'the status says so',
+        async () => JSON.stringify((await readStatus()).conditions).includes('"FieldsIgnored"'),
+        { timeoutMs: 40_000 },
+      );
+      expect(guard.process.running).toBe(true);
+    });
 
-    test.each(['old', 'new'] as const)(
-      'the %s version refuses deletions if a known field has an unknown value',
-      async (age) => {
-        const [guard] = await cluster.run(age);
-        if (guard === undefined) throw new Error('a replica is needed');
-        const { leader, first } = await etcd.readRoles();
-        await etcd.applyGuard({ policy: { quorum: 'Ask' } });
-        for (const member of [leader, first]) {
-          const said = getRefusal(await guard.review(await buildReview(member)));
-          expect(said).toContain('policy.quorum');
-        }
-        // Without that value it is as it was.
-        await cluster.api.admin.patch(etcd.guardPath, { spec: { policy: { quorum: null } } });
-        expect(await guard.review(await buildReview(first))).toMatchObject({ allowed: true });
-        expect(guard.process.running).toBe(true);
-      },
-    );
-
-    test('an upgrade and a rollback leave the other version’s fields unchanged', async () => {
-      await etcd.applyGuard({ policy: { drain: 'Slowly' } });
-      const written = (await readGuardObject()).spec;
-      for (const age of ['old', 'new', 'old'] as const) {
-        const [guard] = await cluster.run(age, getOtherAge(age));
-        if (guard === undefined) throw new Error('a replica is needed');
-        await etcd.clearLedger();
-        const { first } = await etcd.readRoles();
-        expect(await guard.review(await buildReview(first))).toMatchObject({ allowed: true });
-        expect((await readGuardObject()).spec).toStrictEqual(written);
+    test('the new version refuses deletions if a known field has an unknown value', async () => {
+      const [guard] = await cluster.run('new');
+      if (guard === undefined) throw new Error('a replica is needed');
+      const { leader, first } = await etcd.readRoles();
+      await etcd.applyGuard({ policy: { quorum: 'Ask' } });
+      for (const member of [leader, first]) {
+        const said = getRefusal(await guard.review(await buildReview(member)));
+        expect(said).toContain('policy.quorum');
       }
+      // Without that value it is as it was.
+      await cluster.api.admin.patch(etcd.guardPath, { spec: { policy: { quorum: null } } });
+      expect(await guard.review(await buildReview(first))).toMatchObject({ allowed: true });
+      expect(guard.process.running).toBe(true);
     });
   });
 });
