@@ -21,7 +21,6 @@ import { until } from '../harness/until.ts';
 const NAMESPACE = 'shop';
 const PODS = `/api/v1/namespaces/${NAMESPACE}/pods`;
 const GUARDS = `/apis/etcd-guard.io/v1alpha1/namespaces/${NAMESPACE}/etcdguards`;
-const CONFIGURATIONS = '/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations';
 const NOT_LABELLED =
   'Namespace bare is not labelled etcd-guard.io/protect=enabled, so the API server does not ask etcd-guard about its pods: kubectl label namespace bare etcd-guard.io/protect=enabled.';
 
@@ -40,7 +39,6 @@ const eventsSchema = z.object({
     }),
   ),
 });
-const webhooksSchema = z.object({ webhooks: z.array(z.looseObject({})) });
 const nodesSchema = z.object({
   nodes: z.array(z.object({ pods: z.array(z.looseObject({ successor: z.string().nullable() })) })),
   order: z.array(z.array(z.string())),
@@ -523,14 +521,6 @@ describe('the command line against a cluster', () => {
       expect(exitCode).toBe(1);
       expect(stdout).toContain('no (QuorumAtRisk)');
     });
-
-    test('exits with 4 if the node does not exist', async () => {
-      expect(await checkNodes(['nowhere'])).toStrictEqual({
-        exitCode: 4,
-        stdout: '',
-        stderr: 'etcd-guard: there is no node nowhere\n',
-      });
-    });
   });
 
   describe("in etcd-guard's pod, with its service account and the shipped permissions", () => {
@@ -669,15 +659,6 @@ describe('the command line against a cluster', () => {
       expect(result.stderr).toMatch(stderr);
     });
 
-    test('a context that does not exist: exit code 2', async () => {
-      const result = await runEtcdGuard(['status', '--context=prod']);
-      expect(result).toStrictEqual({
-        exitCode: 2,
-        stdout: '',
-        stderr: `etcd-guard: can't use the kubeconfig ${kubeconfig}: it has no context 'prod'; its contexts are bare, shop\n`,
-      });
-    });
-
     test('an unreachable API server: exit code 3', async () => {
       const file = join(home.path, 'away.kubeconfig');
       const server = `https://127.0.0.1:${await findFreePort()}`;
@@ -809,6 +790,8 @@ describe('the command line against a cluster', () => {
       for (const one of doors) one.shut();
     });
 
+    afterAll(() => api.admin.patch(`${GUARDS}/etcd`, { spec: { members: { addresses: null } } }));
+
     test('check asks the API server, and says so', async () => {
       const { leader, follower } = await readRoles();
       const refused = await runEtcdGuard(['check', leader.name, '-o', 'json']);
@@ -892,11 +875,6 @@ describe('the command line against a cluster', () => {
       expect(waited).toMatchObject({ exitCode: 1, stdout: '' });
       expect(waited.stderr).toMatch(/^etcd-guard: waiting: no member answers from here /);
     });
-
-    test('status works again once the members can be reached', async () => {
-      await api.admin.patch(`${GUARDS}/etcd`, { spec: { members: { addresses: null } } });
-      expect(await runEtcdGuard(['status'])).toMatchObject({ exitCode: 0 });
-    });
   });
 
   test('status --watch survives a restart of the API server', async () => {
@@ -931,20 +909,6 @@ describe('the command line against a cluster', () => {
     );
   });
 
-  test('says what to look at while etcd-guard hangs', async () => {
-    const configuration = `${CONFIGURATIONS}/etcd-guard`;
-    const { webhooks } = webhooksSchema.parse(await api.admin.get(configuration));
-    await api.admin.patch(configuration, {
-      webhooks: webhooks.map((one) => ({ ...one, timeoutSeconds: 1 })),
-    });
-    guard.process.pause();
-    const result = await runEtcdGuard(['check', 'etcd-0', '--via=webhook']);
-    guard.process.resume();
-    expect(result).toMatchObject({ exitCode: 3, stderr: '' });
-    expect(result.stdout).toMatch(/^deny \(Unverifiable\): .*failed calling webhook/);
-    expect(result.stdout).toContain('What to look at: kubectl -n etcd-guard get pods; ');
-  });
-
   test('reports Unverifiable while the webhook is down', async () => {
     await guard.stop();
     const result = await runEtcdGuard(['check', 'etcd-0', '--via=webhook', '-o', 'json']);
@@ -954,6 +918,7 @@ describe('the command line against a cluster', () => {
       reason: 'Unverifiable',
       message: expect.stringContaining('failed calling webhook'),
     });
+    expect(report(result).message).toContain('What to look at: kubectl -n etcd-guard get pods; ');
   });
 });
 

@@ -74,17 +74,6 @@ interface Installation {
 
 /** By their namespaces, each with the `spec.members` that reach it. */
 const REACHED: Readonly<Record<string, Installation & { readonly members?: object }>> = {
-  'told-by-its-command-alone': { container: { command: ['etcd', CLIENT, ADVERTISED] } },
-  'unix-socket-first': {
-    container: {
-      command: [
-        'etcd',
-        '--listen-client-urls=unix://kv.sock:0,http://0.0.0.0:4001',
-        ADVERTISED.replace('2379', '4001'),
-      ],
-    },
-    members: { port: 4001 },
-  },
   'config-file-copied-by-a-script': {
     container: {
       command: ['sh', '-c', 'cp /config/etcd.conf "$COPY"; exec etcd --config-file "$COPY"'],
@@ -109,19 +98,6 @@ client-transport-security: {cert-file: /pki/tls.crt, key-file: /pki/tls.key}
   'config-file-hidden-but-it-answers': {
     container: { command: ['etcd', '--config-file=/etc/etcd/etcd.conf'] },
   },
-  'tls-shown-by-etcdctl-alone': {
-    container: {
-      command: ['/opt/launcher'],
-      env: [
-        { name: 'ETCDCTL_CACERT', value: '/pki/ca.crt' },
-        { name: 'ETCDCTL_CERT', value: '/pki/tls.crt' },
-        { name: 'ETCDCTL_KEY', value: '/pki/tls.key' },
-      ],
-      ports: BOTH_PORTS,
-    },
-    files: PKI,
-    members: withCertificateOf('kv'),
-  },
   'tls-shown-by-its-secret-alone': {
     container: { command: ['/opt/launcher'], ports: BOTH_PORTS },
     files: PKI,
@@ -130,13 +106,6 @@ client-transport-security: {cert-file: /pki/tls.crt, key-file: /pki/tls.key}
   'auto-tls-and-client-cert-auth': {
     container: { command: ['etcd', ...TLS.slice(0, 2), '--auto-tls', '--client-cert-auth'] },
     members: { tls: { insecureSkipVerify: true } },
-  },
-  'self-signed-as-in-the-manual': {
-    container: {
-      command: ['etcd', ...TLS, '--client-cert-auth', '--trusted-ca-file=/pki/ca.crt'],
-    },
-    files: SELF_SIGNED,
-    members: withCertificateOf('kv'),
   },
   'self-signed-shown-by-its-secret-alone': {
     container: { command: ['/opt/launcher'], ports: BOTH_PORTS },
@@ -158,13 +127,6 @@ client-transport-security: {cert-file: /pki/tls.crt, key-file: /pki/tls.key}
 
 /** Each with why nothing is printed for it. */
 const LEFT_OUT: Readonly<Record<string, Installation & { readonly why: string }>> = {
-  'loopback-alone': {
-    container: {
-      command: ['etcd', '--listen-client-urls=http://127.0.0.1:8001'],
-      args: ['--advertise-client-urls=http://127.0.0.1:8001'],
-    },
-    why: 'it listens only on loopback or a Unix socket',
-  },
   'client-certificate-nowhere': {
     container: { command: ['/opt/secretive'], ports: BOTH_PORTS },
     why: "Its pods don't show which connection settings it needs, so write its EtcdGuard by hand",

@@ -163,7 +163,10 @@ describe('observing etcd-guard in a cluster', () => {
         expect(Object.keys(await keeper.readSamples(name)).length).toBeGreaterThan(0);
         expect(await other.readSamples(name)).toStrictEqual({});
       }
+      const guarded = 'etcdguard_guarded_pods{guard="etcd",namespace="default"}';
+      await until('its pods are counted', async () => (await readSample(keeper, guarded)) === 3);
       for (const replica of cluster.replicas) {
+        expect(Object.keys(await replica.readSamples('etcdguard_denials_total{')).join()).toContain('guard="etcd"');
         const own = await replica.readSamples('etcdguard_break_glass_total{');
         expect(Object.keys(own)).toStrictEqual(['etcdguard_break_glass_total{guard="etcd",namespace="default"}']);
         expect(await replica.readSamples('etcdguard_ready')).toStrictEqual({ etcdguard_ready: 1 });

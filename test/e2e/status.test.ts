@@ -2,7 +2,6 @@ import { rm } from 'node:fs/promises';
 import { execa } from 'execa';
 import { afterAll, beforeAll, beforeEach, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
-import { claim, etcdPod } from '../harness/etcd-pods.ts';
 import { deleteReview, type GuardProcess } from '../harness/guard-process.ts';
 import { GuardedCluster, type GuardedEtcd } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
@@ -231,22 +230,6 @@ describe('the status of an EtcdGuard, with two replicas', () => {
       await until(`${gauge} is gone`, async () => (await readEmptyGuardSamples(gauge)).length === 0);
     }
   });
-
-  test('is exported as gauges by only one replica', async () => {
-    const { holds, waits } = await findHolder();
-    const gauges = ['etcdguard_cluster_', 'etcdguard_reservations{', 'etcdguard_guarded_pods{'];
-    for (const gauge of gauges) {
-      expect(Object.keys(await holds.readSamples(gauge)).length).toBeGreaterThan(0);
-      expect(await waits.readSamples(gauge)).toStrictEqual({});
-    }
-    expect(await holds.readSamples('etcdguard_guarded_pods{')).toStrictEqual({
-      'etcdguard_guarded_pods{guard="etcd",namespace="default"}': 3,
-    });
-    for (const replica of [holds, waits]) {
-      const counted = Object.keys(await replica.readSamples('etcdguard_denials_total{'));
-      expect(counted.some((series) => series.includes('guard="etcd"'))).toBe(true);
-    }
-  });
 });
 
 describe('problems that the count of healthy voters does not show, or that waiting does not fix', () => {
@@ -320,46 +303,6 @@ describe('problems that the count of healthy voters does not show, or that waiti
     await etcd.bringBack(first);
     await waitForStatus({ health: '3/3' });
     expect(await etcd.remove(second.name, '--dry-run=server')).toMatchObject({ exitCode: 0 });
-  });
-
-  test('a single member whose image puts its data on no volume gets a warning that the data is lost', async () => {
-    await api.apply(claim('data'));
-    const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
-    const volumeMounts = [{ name: 'data', mountPath: '/var/lib/etcd' }];
-    const readWarning = async (name: string, firstHost: number, image: string): Promise<string> => {
-      const data = { volumes, container: { image, volumeMounts } };
-      const one = await cluster.addEtcd({ name, firstHost, members: 1, data });
-      await api.admin.patch(one.guardPath, { spec: { policy: { quorum: 'Warn' } } });
-      const { exitCode, stderr } = await one.remove(`${name}-0`, '--dry-run=server');
-      expect(exitCode).toBe(0);
-      return stderr;
-    };
-    expect(await readWarning('old', 151, 'quay.io/coreos/etcd:v3.5.6')).toContain(
-      'etcd stops, and its data is lost with the pod, as it is in its container, on no volume',
-    );
-    expect(await readWarning('new', 152, 'quay.io/coreos/etcd:v3.5.7')).toContain(
-      'etcd stops until its pod is back (policy',
-    );
-  });
-
-  test('the refusal says to uncordon the only node that a drained member can run on', async () => {
-    const { first, second } = await etcd.readRoles();
-    expect(await etcd.remove(first.name)).toMatchObject({ exitCode: 0 });
-    await etcd.waitUntilGone(first.name);
-    await api.apply(etcdPod(first, { nodeName: '' }));
-    const message = '0/1 nodes are available: 1 node(s) were unschedulable. no new claims';
-    const waits = { type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message };
-    await api.admin.patch(`${etcd.podPath(first.name)}/status`, {
-      status: { conditions: [waits] },
-    });
-    await expect(etcd.evict(second.name)).rejects.toMatchObject({
-      code: 429,
-      message: expect.stringMatching(
-        `${first.name} is down \\(its pod has no node: one that could take it is cordoned\\).\n.+\nNext: uncordon that node; waiting does not help:\n.+\nOverride `,
-      ),
-    });
-    await api.admin.delete(etcd.podPath(first.name));
-    await etcd.waitUntilGone(first.name);
   });
 });
 

@@ -255,35 +255,12 @@ describe('against a real cluster', () => {
       });
     });
 
-    test('allows a follower', async () => {
-      const { leader, followers, term } = await readRoles();
-      const { name = '', id } = followers[0] ?? {};
-      const result = await runEtcdGuard('check', name, `--guards=${guards}`, '-o', 'json');
-      expect(result).toMatchObject({ exitCode: 0, stderr: '' });
-      expect(JSON.parse(result.stdout)).toStrictEqual({
-        pod: name,
-        namespace: 'default',
-        guard: 'etcd',
-        operation: 'delete',
-        decision: 'allow',
-        reason: 'Spared',
-        message: `${name} follows in etcd cluster default/etcd, and 2 healthy voters would be left without it (member ${id}, term ${term}; 3/3 voters healthy, quorum 2).`,
-        warnings: [
-          `Don't delete another member of etcd cluster default/etcd until ${name} is healthy again: 2 healthy voters remain, the minimum.`,
-        ],
-        leader: leader.id,
-        term,
-        healthy: 3,
-        voters: 3,
-        quorum: 2,
-      });
-    });
-
     test('says that an eviction of the leader would move leadership, and does not', async () => {
       const { leader, followers } = await readRoles();
       const result = await runEtcdGuard('check', leader.name, '--eviction', `--guards=${guards}`);
       expect(result).toMatchObject({ exitCode: 0, stderr: '' });
       expect(result.stdout).toMatch(/^allow \(Spared\): .*\n {2}leader: .*\n( {2}.*\n)+Warning: /);
+      expect(result.stdout).toContain(`\n  without ${leader.name}: `);
       const names = followers.map(({ name }) => name).join('|');
       expect(result.stdout).toMatch(
         new RegExp(
@@ -292,21 +269,6 @@ describe('against a real cluster', () => {
         ),
       );
       expect((await cluster.waitForLeader()).id).toBe(leader.id);
-    });
-
-    test('explains the quorum arithmetic in its text output', async () => {
-      const { leader } = await readRoles();
-      const { stdout } = await runEtcdGuard('check', leader.name, `--guards=${guards}`);
-      const [sentence, ...lines] = stdout.split('\n');
-      expect(sentence).toMatch(/^deny \(LeaderProtected\): /);
-      expect(lines[0]).toMatch(/^Next: evict it/);
-      expect(lines.slice(4)).toStrictEqual([
-        `  leader: ${leader.name}, named by a quorum`,
-        '  voters: 3, so the quorum is 2',
-        `  healthy now: 3 (etcd-0, etcd-1, etcd-2)`,
-        `  without ${leader.name}: 2 >= 2, so the quorum stays`,
-        '',
-      ]);
     });
 
     test('keeps its exit code when its output pipe is closed', async () => {

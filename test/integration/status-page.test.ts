@@ -46,6 +46,11 @@ async function fetchJson(url: string): Promise<unknown> {
   return (await fetch(url)).json();
 }
 
+async function countLeaderChanges(): Promise<number> {
+  const [count = 0] = Object.values(await shared.readSamples('etcdguard_cluster_leader_changes_total{'));
+  return count;
+}
+
 const statusSchema = z.looseObject({
   matching: z.number(),
   pages: z.number(),
@@ -152,7 +157,7 @@ describe('the status page in a browser', () => {
     expect(complaints).toEqual([]);
   });
 
-  test('shows and announces a new leader without a reload, and keeps the focus', async () => {
+  test('shows, announces and counts a new leader without a reload, and keeps the focus', async () => {
     const { page, complaints } = await open(shared.url);
     await waitUntilLive(page);
     const openRows = page.locator('.pods tr', { has: page.locator('details[open]') });
@@ -164,11 +169,13 @@ describe('the status page in a browser', () => {
     for (let round = 0; round < 2; round += 1) {
       const [next] = await etcd.listFollowers();
       if (next === undefined) throw new Error('there is a follower');
+      const changes = await countLeaderChanges();
       await etcd.moveLeader(next.name);
       await page.locator('.headline', { hasText: `${next.name} leads.` }).waitFor();
       await page.locator('#announcer', { hasText: `default/etcd: ${next.name} leads.` }).waitFor({ state: 'attached' });
       const row = page.getByRole('row', { name: new RegExp(`^${next.name} Leader`) });
       await row.getByText('LeaderProtected', { exact: true }).waitFor();
+      await expect.poll(countLeaderChanges, { timeout: 30_000 }).toBeGreaterThan(changes);
     }
     // What somebody has opened stays open, whatever is replaced around it.
     expect(await openRows.locator('th').allTextContents()).toEqual(['etcd-0']);
