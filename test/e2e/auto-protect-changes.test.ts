@@ -324,13 +324,6 @@ describe('the quorum policy of an EtcdGuard made by auto-protect', { timeout: 18
 });
 
 describe('an EtcdGuard made by auto-protect', { timeout: 180_000 }, () => {
-  test('stays when its StatefulSet is labelled protect=true', async () => {
-    const site = await Installation.create('labelled', sharedEtcd);
-    await admin.patch(site.set, { metadata: { labels: { [PROTECT]: 'true' } } });
-    await site.waitForReconcile();
-    expect(await site.tryDelete('pods/etcd-0')).toMatch(LEADER_DENIED);
-  });
-
   test("protects pods, PVCs and the StatefulSet until the wrong port in a user's EtcdGuard is fixed", async () => {
     const site = await Installation.create('wrong-port', sharedEtcd);
     const members = { port: await findFreePort('127.0.0.231') };

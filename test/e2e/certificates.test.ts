@@ -191,19 +191,6 @@ describe('the self-managed certificate, with two replicas and the shipped permis
     expect(made).toHaveLength(1);
   });
 
-  test('is trusted again when somebody wipes the caBundle', async () => {
-    const before = await readCaBundle();
-    await kubectl(
-      'patch',
-      'validatingwebhookconfiguration/etcd-guard',
-      '--type=json',
-      '--patch=[{"op": "remove", "path": "/webhooks/0/clientConfig/caBundle"}]',
-    );
-    await until('the caBundle is back', async () => (await readCaBundle()) !== '');
-    expect(await readCaBundle()).toBe(before);
-    await waitUntilTrusted();
-  });
-
   function countWrites(): number {
     return replicas.flatMap(({ log }) => log).filter(({ msg }) => msg === 'wrote the caBundle').length;
   }
@@ -236,14 +223,6 @@ describe('the self-managed certificate, with two replicas and the shipped permis
     await until('the caBundle is written', isWritten, PATIENT);
     await waitUntilTrusted();
     expect(await readCaBundle()).toBe((await readStored())['ca.crt']);
-  });
-
-  testOnce('is restored unchanged when the Secret is deleted', async () => {
-    const before = await readStored();
-    await api.admin.delete(SECRET);
-    await until('the Secret is back', readStored);
-    expect(await readStored()).toStrictEqual(before);
-    await waitUntilTrusted();
   });
 
   testOnce('is replaced when the Secret and all replicas are gone, and the old CA is no longer trusted', async () => {

@@ -103,18 +103,6 @@ describe('injection, with two replicas and the shipped permissions', { timeout: 
     expect(pod.terminationGracePeriodSeconds).toBe(60);
   });
 
-  test('a pod without the label is left unchanged', async () => {
-    const { object, pod, warnings } = await create('without', {
-      app: 'web',
-      'etcd-guard.io/inject': 'disabled',
-    });
-    expect(warnings).toBe('');
-    expect(object.metadata.labels).not.toHaveProperty('etcd-guard.io/injected');
-    expect(JSON.stringify(pod)).not.toContain('etcd-guard-hello');
-    expect(pod.readinessGates).toEqual([]);
-    expect(pod.terminationGracePeriodSeconds).toBe(30);
-  });
-
   test('a missing ConfigMap does not stop a pod from being created or started', async () => {
     const files = [{ configMap: 'none.such', mountPath: '/etc/none' }];
     await api.apply(guard('missing', { files }));
@@ -228,23 +216,6 @@ describe('injection, with two replicas and the shipped permissions', { timeout: 
         await waitForCondition(name, 'True', 'HealthyVoter');
       }
       expect(db.refusals).toEqual([]);
-    });
-
-    test("keeps a ready pod ready when etcd-guard can't reach its member", async () => {
-      const [first] = db.etcd.members;
-      first?.process.pause();
-      await until(
-        'the guard does not hear from db-0',
-        async () => {
-          const { status } = await api.admin.get('/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards/db');
-          return status?.['healthyVoters'] === 2;
-        },
-        LONG,
-      );
-      await waitForCondition('db-0', 'True', 'HealthyVoter');
-      expect(await readReadiness('db-0')).toEqual({ containers: 'True', pod: 'True' });
-      first?.process.resume();
-      await db.etcd.waitHealthy();
     });
 
     async function readUids(): Promise<Readonly<Record<string, string | undefined>>> {

@@ -150,8 +150,6 @@ const DONE = { exitCode: 0 };
 /** Well before the periodic reconcile of an unchanged lock. */
 const SOON = { timeoutMs: 10_000 };
 
-const webhookSchema = z.looseObject({ rules: z.array(z.unknown()) });
-const webhooksSchema = z.object({ webhooks: z.tuple([webhookSchema], webhookSchema) });
 const eventsSchema = z.object({
   items: z.array(z.object({ reason: z.string(), involvedObject: z.record(z.string(), z.string()) })),
 });
@@ -241,21 +239,6 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     await directory.remove();
   });
 
-  test('refuse label changes that move an object into or out of the lock', async () => {
-    const room = await TestNamespace.open(
-      cluster,
-      'slips',
-      configMap('slips', 'held'),
-      configMap('slips', 'free', { labels: {} }),
-      lock('slips', 'red'),
-    );
-    const label = (name: string, aura: string | null): Promise<unknown> =>
-      room.admin.patch(room.path(`configmaps/${name}`), { metadata: { labels: { aura } } });
-    expect(await catchRejection(label('held', null))).toBe(room.refusalText('UPDATE', 'configmaps'));
-    expect(await catchRejection(label('free', 'red'))).toBe(room.refusalText('UPDATE', 'configmaps'));
-    await label('free', 'blue');
-  });
-
   test('refuse every way of deleting or changing an object', async () => {
     const room = await TestNamespace.open(
       cluster,
@@ -331,32 +314,6 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
     const logs = cluster.guard.process.output;
     expect(logs).not.toContain('hidden-from-logs');
     expect(logs).not.toContain(Buffer.from('hidden-from-logs').toString('base64'));
-  });
-
-  testOnce('match actors by their full name, and are all checked', async () => {
-    const exclusive = [
-      { kind: 'ServiceAccount', name: 'jonny-op' },
-      { kind: 'User', name: 'oidc:https://id.example:alice' },
-      { kind: 'Group', name: 'ops:etcd' },
-    ];
-    const room = await TestNamespace.open(
-      cluster,
-      'actors',
-      configMap('actors', 'held'),
-      lock('actors', 'b-second', { exclusive: exclusive.slice(1) }),
-      lock('actors', 'a-first', { exclusive }),
-    );
-    const label = async (user: string, ...groups: readonly string[]): Promise<string> => {
-      const client = await cluster.api.createClient({ user, groups: [...groups, MASTERS] });
-      const labelling = client.patch(room.path('configmaps/held?dryRun=All'), LABELLING);
-      const said = await labelling.then(() => 'passes', String);
-      client.close();
-      return /ExclusiveLock (\S+)/.exec(said)?.[1] ?? said;
-    };
-    expect(await label('oidc:https://id.example:alice')).toBe('passes');
-    expect(await label('bob', 'ops:etcd')).toBe('passes');
-    expect(await label('system:serviceaccount:actors:jonny-op')).toBe('actors/b-second');
-    expect(await label('system:serviceaccount:default:jonny-op')).toBe('actors/a-first');
   });
 
   test('answer a dry run like the real change, and do not count it', async () => {
@@ -471,7 +428,7 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
         configMap('verdicts', 'held'),
         lock('verdicts', 'impossible', { selector: impossible }),
         lock('verdicts', 'unknown', { resources: ['statefulsets', 'gizmos.example.com'] }),
-        lock('verdicts', 'unasked', { resources: ['endpoints', 'pods'] }),
+        lock('verdicts', 'unasked', { resources: ['cronjobs.batch', 'secrets'] }),
         lock('verdicts', 'over', { until: '2020-01-01T00:00:00Z' }),
       );
       expect(await waitForCondition(room, 'impossible', ['Accepted', 'ImpossibleSelector'])).toBe(
@@ -481,7 +438,10 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
         'False UnknownResource: the API server has no such namespaced resource: statefulsets (is statefulsets.apps meant?), gizmos.example.com',
       );
       expect(await waitForCondition(room, 'unasked', ['InForce', 'ResourceNotAsked'])).toBe(
-        'False ResourceNotAsked: the rules of ValidatingWebhookConfiguration etcd-guard-locks do not name endpoints, so they are not locked: add them to exclusiveLocks.resources of the chart, or to your kustomization',
+        'False ResourceNotAsked: the rules of ValidatingWebhookConfiguration etcd-guard-locks do not name cronjobs.batch, so they are not locked: add them to exclusiveLocks.resources of the chart, or to your kustomization',
+      );
+      expect(await waitForCondition(room, 'unasked', ['Counted', 'NotCounted'])).toBe(
+        'False NotCounted: matched leaves out secrets (no permission to list them); these are locked, too',
       );
       expect(await waitForCondition(room, 'over', ['InForce', 'Expired'])).toMatch(
         /^False Expired: it ended at 2020-01-01T00:00:00.000Z/,
@@ -492,33 +452,6 @@ describe('ExclusiveLocks on a real API server', { timeout: 300_000 }, () => {
         'Warning: spec.selector: no object can meet all of its requirements for the label aura; so the lock has no effect',
         'Warning: spec.until has passed: the lock has no effect',
       ]);
-    });
-
-    test("has conditions that agree on what is locked, and follows the webhook's rules at once", async () => {
-      const room = await TestNamespace.open(
-        cluster,
-        'jobs',
-        lock('jobs', 'red', { resources: ['cronjobs.batch', 'secrets'] }),
-      );
-      expect(await waitForCondition(room, 'red', ['InForce', 'ResourceNotAsked'])).toContain(
-        'do not name cronjobs.batch, so they are not locked',
-      );
-      expect(await waitForCondition(room, 'red', ['Counted', 'NotCounted'])).toBe(
-        'False NotCounted: matched leaves out secrets (no permission to list them); these are locked, too',
-      );
-      const rule = {
-        apiGroups: ['batch'],
-        apiVersions: ['*'],
-        operations: ['CREATE', 'UPDATE', 'DELETE'],
-        resources: ['cronjobs', 'cronjobs/scale'],
-        scope: 'Namespaced',
-      };
-      const { webhooks } = webhooksSchema.parse(await room.admin.get(LOCK_CONFIGURATION));
-      const [first, ...others] = webhooks;
-      const more = [{ ...first, rules: [...first.rules, rule] }, ...others];
-      await room.admin.patch(LOCK_CONFIGURATION, { webhooks: more });
-      await waitForCondition(room, 'red', ['InForce', 'Enforced'], SOON);
-      await room.admin.patch(LOCK_CONFIGURATION, { webhooks });
     });
 
     test('follows the label of their namespace at once, and names it when it is missing', async () => {

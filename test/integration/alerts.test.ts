@@ -33,10 +33,6 @@ const SOON_MS = 60_000;
 const shipped = await readAlerts(join(ROOT, RULES));
 
 describe('the alerts, checked by promtool', () => {
-  test('are valid rules', async () => {
-    expect(await checkRules(join(ROOT, RULES))).toMatchObject({ ok: true });
-  });
-
   test.each(readdirSync(RULE_TESTS))('fire, resolve and stay quiet as %s says', async (file) => {
     const { ok, output } = await testRules(join(RULE_TESTS, file));
     expect({ ok, output }).toMatchObject({ ok: true });

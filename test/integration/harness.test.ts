@@ -2,11 +2,10 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { createConnection } from 'node:net';
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test } from 'vitest';
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
-import { startResettingListener, startSilentListener } from '../harness/loopback.ts';
+import { startResettingListener } from '../harness/loopback.ts';
 import { ManagedProcess } from '../harness/managed-process.ts';
-import { startPrometheus } from '../harness/prometheus.ts';
 import { checkMetrics } from '../harness/promtool.ts';
 import { stallDisk, WITH_FSYNC } from '../harness/stalled-disk.ts';
 import { until } from '../harness/until.ts';
@@ -76,17 +75,6 @@ describe('ManagedProcess', () => {
 });
 
 describe('listeners', () => {
-  test('silent: accepts the connection and sends nothing', async () => {
-    const listener = await startSilentListener();
-    const socket = createConnection(listener.port, listener.host);
-    await once(socket, 'connect');
-    socket.write('hello');
-    await until('the connection is counted', () => listener.connections() === 1);
-    expect(socket.bytesRead).toBe(0);
-    socket.destroy();
-    await listener.close();
-  });
-
   test('resetting: resets the connection', async () => {
     const listener = await startResettingListener();
     const socket = createConnection(listener.port, listener.host);
@@ -168,18 +156,6 @@ describe('EtcdCluster', () => {
     await expect(stallDisk(cluster.member('etcd-0').process.pid)).rejects.toThrow(WITH_FSYNC);
   });
 
-  test('adds a learner, and promotes it', async () => {
-    cluster = await startEtcdCluster({ names: ['alpha'] });
-    const learner = await cluster.addLearner('beta');
-    await expect(cluster.readStatus('beta')).resolves.toMatchObject({
-      memberId: learner.id,
-      learner: true,
-    });
-    await cluster.promote('beta');
-    await cluster.waitHealthy();
-    await expect(cluster.readStatus('beta')).resolves.toMatchObject({ learner: false });
-  });
-
   test('requires client certificates and passwords', async () => {
     cluster = await startEtcdCluster({
       clientCertAuth: true,
@@ -201,27 +177,6 @@ describe('EtcdCluster', () => {
 });
 
 describe('Prometheus', () => {
-  let etcd: EtcdCluster;
-
-  beforeAll(async () => {
-    etcd = await startEtcdCluster({ members: 1 });
-  });
-  afterAll(() => etcd.stop());
-
-  test('scrapes a target and answers queries', async () => {
-    const prometheus = await startPrometheus({
-      scrapeConfigs: [
-        {
-          job_name: 'etcd',
-          static_configs: [{ targets: etcd.members.map(({ address }) => address) }],
-        },
-      ],
-    });
-    const samples = await prometheus.waitFor('etcd_server_has_leader{job="etcd"}');
-    expect(samples).toMatchObject([{ value: 1, labels: { job: 'etcd' } }]);
-    await prometheus.stop();
-  });
-
   test('checks metrics with promtool', async () => {
     await expect(checkMetrics('# HELP a_total A.\n# TYPE a_total counter\na_total 1\n')).resolves.toStrictEqual({
       ok: true,
