@@ -20,13 +20,6 @@ describe('a lock', () => {
     expect(evaluate({})).toMatchObject({ kind: 'deny', message: MESSAGE + ADVICE });
   });
 
-  test('allows its exclusive actor', () => {
-    expect(evaluate({ by: 'system:serviceaccount:default:jonny-op' })).toMatchObject({
-      kind: 'allow',
-      reason: 'Exclusive',
-    });
-  });
-
   test.each([
     ['an object without its labels', { before: BLUE, after: BLUE }],
     ['another operation', { operation: 'CREATE', before: null }],

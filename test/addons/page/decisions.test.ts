@@ -1,5 +1,4 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import type { DecisionRecord } from '../../../src/webhook/admission/events.ts';
 import {
   filterDecisions,
   DecisionLog,
@@ -7,17 +6,7 @@ import {
   type LoggedDecision,
 } from '../../../src/addons/page/decisions.ts';
 import { parseQuery } from '../../../src/addons/page/query.ts';
-
-const decisionRecord = (pod: string): DecisionRecord => ({
-  operation: 'delete',
-  namespace: 'default',
-  pod,
-  guard: { namespace: 'default', name: 'etcd' },
-  decision: 'deny',
-  reason: 'LeaderProtected',
-  message: 'no',
-  dryRun: false,
-});
+import { decisionRecord } from './observations.ts';
 
 afterEach(() => void vi.useRealTimers());
 

@@ -4,6 +4,7 @@ import type { Answer, Policy, Reason } from '../../../src/decision/situation.ts'
 import { buildClusterStatus } from '../../../src/status/cluster-status.ts';
 import { buildGuardingCondition } from '../../../src/status/accepted-condition.ts';
 import type { BriefVerdict, Observation, PodVerdict } from '../../../src/status/observation.ts';
+import type { DecisionRecord } from '../../../src/webhook/admission/events.ts';
 
 /** What tests vary in an observation. Members are named by their number, and the first leads. */
 export interface ObservationOptions {
@@ -157,4 +158,18 @@ function buildPodVerdict(pod: string, number: number, given: Given): PodVerdict 
 
 function getDefaultDecision(number: number): readonly [PodVerdict['decision'], Reason] {
   return number === 0 ? ['deny', 'LeaderProtected'] : ['allow', 'Spared'];
+}
+
+/** A refused DELETE of this pod. */
+export function decisionRecord(pod: string): DecisionRecord {
+  return {
+    operation: 'delete',
+    namespace: 'default',
+    pod,
+    guard: { namespace: 'default', name: 'etcd' },
+    decision: 'deny',
+    reason: 'LeaderProtected',
+    message: 'no',
+    dryRun: false,
+  };
 }

@@ -8,7 +8,7 @@ import { servePage } from '../../../src/addons/page/status-page.ts';
 import { createObservabilityServer } from '../../../src/webhook/server/observability-server.ts';
 import { until } from '../../harness/until.ts';
 import { listen, send, type Answer } from '../../webhook/server/client.ts';
-import { buildObservation } from './observations.ts';
+import { buildObservation, decisionRecord } from './observations.ts';
 import type { RunningPage } from '../../../src/serve/add-on.ts';
 
 let guards: Map<string, Observation>;
@@ -162,16 +162,7 @@ describe('/api/status', () => {
 
   test('returns the same data as the page', async () => {
     put(buildObservation());
-    page.onDecided({
-      operation: 'eviction',
-      namespace: 'default',
-      pod: 'etcd-0',
-      guard: { namespace: 'default', name: 'etcd' },
-      decision: 'deny',
-      reason: 'LeaderProtected',
-      message: 'no',
-      dryRun: false,
-    });
+    page.onDecided({ ...decisionRecord('etcd-0'), operation: 'eviction' });
     const { headers, body } = await ask('/api/status?guard=default%2Fetcd');
     expect(headers).toMatchObject({
       'content-type': 'application/json; charset=utf-8',
@@ -276,19 +267,6 @@ class Subscriber {
   }
 }
 
-function add(pod: string, decision: 'allow' | 'deny'): void {
-  page.onDecided({
-    operation: 'delete',
-    namespace: 'default',
-    pod,
-    guard: { namespace: 'default', name: 'etcd' },
-    decision,
-    reason: 'LeaderProtected',
-    message: 'no',
-    dryRun: false,
-  });
-}
-
 describe('/events', () => {
   test('sends everything at first, then only changes, and a heartbeat every second', async () => {
     put(buildObservation());
@@ -314,8 +292,8 @@ describe('/events', () => {
   test('sends a new decision at once', async () => {
     const follower = await Subscriber.open('/events?decision=deny');
     await follower.waitForUpdate(() => true);
-    add('etcd-8', 'allow');
-    add('etcd-9', 'deny');
+    page.onDecided({ ...decisionRecord('etcd-8'), decision: 'allow' });
+    page.onDecided(decisionRecord('etcd-9'));
     const { decisions: table } = await follower.waitForUpdate(({ decisions: one }) => /etcd-9/.test(one ?? ''));
     expect(table).not.toContain('etcd-8');
     expect(table).toContain('data-announcement="Delete of etcd-9: deny, LeaderProtected."');

@@ -72,13 +72,6 @@ describe('a change under a lock', () => {
     });
   });
 
-  test('is allowed when there is no lock', async () => {
-    const { handle } = handler([]);
-    expect(await handle(review())).toMatchObject({
-      body: { response: { uid: 'u-1', allowed: true } },
-    });
-  });
-
   test.each([
     ['is being deleted', lockObject({}, { deletionTimestamp: '2026-05-01T12:00:00Z' }), true],
     ['has no selector', lockObject({ selector: {} }), true],
@@ -161,7 +154,7 @@ describe('a change of a lock itself', () => {
   ])('gets no warnings for %s', async (_what, changes) => {
     const { handle } = handler([]);
     const answer = await handle(review(changes));
-    expect(answer).toMatchObject({ body: { response: { allowed: true } } });
+    expect(answer).toMatchObject({ body: { response: { uid: 'u-1', allowed: true } } });
     expect(JSON.stringify(answer)).not.toContain(advice);
   });
 });
