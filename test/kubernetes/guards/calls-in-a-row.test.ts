@@ -2,11 +2,9 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { AUTO_MADE_LABELS } from '../../../src/kubernetes/guards/auto-made.ts';
 import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
 import { KubernetesSource } from '../../../src/kubernetes/guards/kubernetes-source.ts';
-import { parsePodSnapshot } from '../../../src/pods/pod.ts';
 import { toCachedGuard, type CachedGuard } from '../../../src/status/watched-guards.ts';
-import { createDeadline, sleep } from '../../../src/webhook/admission/deadline.ts';
+import { sleep } from '../../../src/webhook/admission/deadline.ts';
 import type { GuardedRequest } from '../../../src/webhook/admission/request.ts';
-import { reviewPodRequest } from '../../../src/webhook/admission/review.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import {
@@ -17,7 +15,8 @@ import {
   statefulSetObject,
   statusWith,
 } from '../../fakes/kubernetes-objects.ts';
-import { deletion, eviction } from '../../fakes/requests.ts';
+import { eviction } from '../../fakes/requests.ts';
+import { buildDeletion, reviewPod } from './reviewing.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 /** Each call to the API server takes this long on the fake clock, so a review's time counts its calls in a row. */
@@ -64,20 +63,15 @@ function putUserGuard(name: string, spec = {}, status = {}) {
 }
 
 function deleteRequest(name: string): GuardedRequest {
-  const pod = parsePodSnapshot(api.at('Pod', name));
-  if (pod === null) throw new Error('a pod needs a name');
-  return { ...deletion(name), pod };
+  return buildDeletion(api.at('Pod', name));
 }
-
-const monotonicMs = (): number => performance.now();
 
 /** Returns the verdict, and how many calls to the API server it has waited for, one after the other. */
 async function review(request: GuardedRequest): Promise<string> {
   const guards = new KubernetesSource(reader, 'name', () => watched);
-  const startMs = monotonicMs();
-  const deadline = createDeadline(10_000, startMs, monotonicMs);
-  const outcome = reviewPodRequest(request, { guards, nowMs: () => Date.now() }, deadline).then(
-    ({ verdict }) => `${verdict.kind} ${verdict.reason} after ${(monotonicMs() - startMs) / CALL_MS}`,
+  const startMs = performance.now();
+  const outcome = reviewPod(guards, request).then(
+    ({ verdict }) => `${verdict.kind} ${verdict.reason} after ${(performance.now() - startMs) / CALL_MS}`,
     String,
   );
   await vi.advanceTimersByTimeAsync(10_000);

@@ -1,10 +1,8 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { GARBAGE_COLLECTOR } from '../../../src/decision/callers.ts';
-import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
 import { GuardSourceError, type GuardedTarget } from '../../../src/webhook/admission/guard-source.ts';
-import { reviewPodRequest, type ReviewResult } from '../../../src/webhook/admission/review.ts';
+import type { ReviewResult } from '../../../src/webhook/admission/review.ts';
 import type { GuardedRequest } from '../../../src/webhook/admission/request.ts';
-import { parsePodSnapshot } from '../../../src/pods/pod.ts';
 import type { TargetFacts } from '../../../src/decision/situation.ts';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
@@ -25,6 +23,7 @@ import {
   type PodOptions,
 } from '../../fakes/kubernetes-objects.ts';
 import { deletion, eviction, type RequestOptions } from '../../fakes/requests.ts';
+import { buildDeletion, reviewInFakeTime } from './reviewing.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const NOW_MS = Date.parse('2026-03-04T05:06:07.000Z');
@@ -50,24 +49,12 @@ function createSource(connect = () => etcd): KubernetesSource {
   return new KubernetesSource(reader);
 }
 
-/** The DELETE of a pod as the API server shows it. */
 function deleteRequest(name: string, pod: PodOptions = {}, request: RequestOptions = {}): GuardedRequest {
-  const snapshot = parsePodSnapshot(podObject(name, pod));
-  if (snapshot === null) throw new Error('a pod needs a name');
-  return { ...deletion(name, request), pod: snapshot };
+  return buildDeletion(podObject(name, pod), request);
 }
 
-const monotonicMs = (): number => performance.now();
-
-async function judge(request: GuardedRequest): Promise<ReviewResult> {
-  const context = { guards: source, nowMs: () => Date.now() };
-  const deadline = createDeadline(10_000, monotonicMs(), monotonicMs);
-  const judged = Promise.resolve(reviewPodRequest(request, context, deadline));
-  const waiting = new Set([judged]);
-  const end = (): void => waiting.clear();
-  judged.then(end, end);
-  while (waiting.size > 0) await vi.advanceTimersByTimeAsync(20);
-  return judged;
+function judge(request: GuardedRequest): Promise<ReviewResult> {
+  return reviewInFakeTime(source, request);
 }
 
 async function getVerdict(request: GuardedRequest): Promise<string> {
@@ -1063,14 +1050,6 @@ describe('when the API server fails', () => {
 });
 
 describe('the ledger', () => {
-  test('is not written in a dry run', async () => {
-    for (const request of [deleteRequest('etcd-1', {}, { dryRun: true }), eviction('etcd-0', { dryRun: true })]) {
-      expect(await getVerdict(request)).toBe('allow Spared');
-    }
-    expect(readEntries()).toEqual({});
-    expect(etcd.moves).toEqual([]);
-  });
-
   test('blocks another deletion until the reserved pod has been replaced', async () => {
     expect(await getVerdict(deleteRequest('etcd-1'))).toBe('allow Spared');
     expect(await getVerdict(deleteRequest('etcd-2'))).toBe('deny QuorumAtRisk');

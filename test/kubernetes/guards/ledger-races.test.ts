@@ -2,8 +2,6 @@ import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
 import { reviewPodRequest } from '../../../src/webhook/admission/review.ts';
-import type { GuardedRequest } from '../../../src/webhook/admission/request.ts';
-import { parsePodSnapshot } from '../../../src/pods/pod.ts';
 import { getQuorumSize } from '../../../src/decision/cluster-view.ts';
 import type { EtcdCluster, MemberEndpoint } from '../../../src/etcd/types.ts';
 import type { KubernetesApi } from '../../../src/kubernetes/api/api.ts';
@@ -23,8 +21,9 @@ import {
   statusWith,
 } from '../../fakes/kubernetes-objects.ts';
 import { Interleaving, moves, type Moves } from '../../fakes/interleaving.ts';
-import { deletion, eviction } from '../../fakes/requests.ts';
+import { eviction } from '../../fakes/requests.ts';
 import { reviewClaim } from '../../addons/claims/reviewing.ts';
+import { buildDeletion } from './reviewing.ts';
 
 const TIMEOUT_MS = 1_000;
 const RUNS = 200;
@@ -303,12 +302,6 @@ class World {
 
 function buildPod(name: string, options: PodOptions = {}) {
   return podObject(name, { ...options, spec: claimingSpec(name) });
-}
-
-function buildDeletion(object: unknown): GuardedRequest {
-  const pod = parsePodSnapshot(object);
-  if (pod === null) throw new Error('a pod needs a name');
-  return { ...deletion(pod.name), pod };
 }
 
 function sleep(ms: number): Promise<void> | void {

@@ -1,14 +1,12 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
-import { reviewPodRequest } from '../../../src/webhook/admission/review.ts';
-import { parsePodSnapshot } from '../../../src/pods/pod.ts';
 import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
 import { KubernetesSource } from '../../../src/kubernetes/guards/kubernetes-source.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { guardObject, podObject } from '../../fakes/kubernetes-objects.ts';
-import { deletion, type RequestOptions } from '../../fakes/requests.ts';
+import type { RequestOptions } from '../../fakes/requests.ts';
 import type { KubernetesObject, Resource, WriteOptions } from '../../../src/kubernetes/api/api.ts';
+import { buildDeletion, reviewInFakeTime } from './reviewing.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const POLICY = { unknown: 'AllowUntilSeen' };
@@ -34,8 +32,6 @@ function useApi(next: FakeKubernetes): void {
   for (const pod of PODS) api.put(podObject(pod));
 }
 
-const monotonicMs = (): number => performance.now();
-
 /** By a replica that has just started, and so remembers nothing. */
 async function getVerdict(name: string, request: RequestOptions = {}) {
   const reader = new ClusterReader({
@@ -45,16 +41,7 @@ async function getVerdict(name: string, request: RequestOptions = {}) {
     onView: () => undefined,
   });
   readers.push(reader);
-  const pod = parsePodSnapshot(api.at('Pod', name));
-  const guards = new KubernetesSource(reader);
-  const context = { guards, nowMs: () => Date.now() };
-  const deadline = createDeadline(10_000, monotonicMs(), monotonicMs);
-  const judged = reviewPodRequest({ ...deletion(name, request), pod }, context, deadline);
-  const waiting = new Set([judged]);
-  const end = (): void => waiting.clear();
-  judged.then(end, end);
-  while (waiting.size > 0) await vi.advanceTimersByTimeAsync(20);
-  return (await judged).verdict;
+  return (await reviewInFakeTime(new KubernetesSource(reader), buildDeletion(api.at('Pod', name), request))).verdict;
 }
 
 async function getOutcome(name: string, request: RequestOptions = {}): Promise<string> {

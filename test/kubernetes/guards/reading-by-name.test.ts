@@ -1,7 +1,4 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
-import { reviewPodRequest } from '../../../src/webhook/admission/review.ts';
-import { parsePodSnapshot } from '../../../src/pods/pod.ts';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import { AUTO_MADE_LABELS } from '../../../src/kubernetes/guards/auto-made.ts';
 import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
@@ -9,7 +6,7 @@ import { KubernetesSource } from '../../../src/kubernetes/guards/kubernetes-sour
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { guardObject, podObject, statusWith } from '../../fakes/kubernetes-objects.ts';
-import { deletion } from '../../fakes/requests.ts';
+import { buildDeletion, reviewPod } from './reviewing.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const ENTRY = { by: 'joe', reason: 'Spared' };
@@ -30,18 +27,10 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-const monotonicMs = (): number => performance.now();
-
 /** The verdict on a DELETE, and what took a consistent LIST for it. */
 async function getOutcome(name: string): Promise<string> {
-  const pod = parsePodSnapshot(api.at('Pod', name));
-  if (pod === null) throw new Error('a pod needs a name');
-  const context = { guards: new KubernetesSource(reader, 'name'), nowMs: () => Date.now() };
   const before = api.calls.length;
-  const request = { ...deletion(name), pod };
-  const judged = Promise.resolve(
-    reviewPodRequest(request, context, createDeadline(10_000, monotonicMs(), monotonicMs)),
-  );
+  const judged = reviewPod(new KubernetesSource(reader, 'name'), buildDeletion(api.at('Pod', name)));
   await vi.advanceTimersByTimeAsync(3_000);
   const { verdict } = await judged;
   const lists = api.calls.slice(before).filter(({ verb, cached }) => verb === 'list' && !cached);

@@ -1,7 +1,4 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
-import { reviewPodRequest } from '../../../src/webhook/admission/review.ts';
-import { parsePodSnapshot } from '../../../src/pods/pod.ts';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
 import { KubernetesSource } from '../../../src/kubernetes/guards/kubernetes-source.ts';
@@ -16,7 +13,7 @@ import {
   statefulSetObject,
 } from '../../fakes/kubernetes-objects.ts';
 import { putNeighbours, recordCalls } from '../../fakes/neighbours.ts';
-import { deletion } from '../../fakes/requests.ts';
+import { buildDeletion, reviewPod } from '../guards/reviewing.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 const WAITING = { containerStatuses: [{ name: 'etcd', state: { waiting: { reason: 'x' } } }] };
@@ -56,13 +53,8 @@ function end(pod: string): void {
   etcd.stop(pod);
 }
 
-const monotonicMs = (): number => performance.now();
-
 async function judge(pod: string) {
-  const guards = new KubernetesSource(reader);
-  const request = { ...deletion(pod), pod: parsePodSnapshot(api.at('Pod', pod)) };
-  const deadline = createDeadline(10_000, monotonicMs(), monotonicMs);
-  return (await reviewPodRequest(request, { guards, nowMs: () => Date.now() }, deadline)).verdict;
+  return (await reviewPod(new KubernetesSource(reader), buildDeletion(api.at('Pod', pod)))).verdict;
 }
 
 async function getVerdict(pod: string): Promise<string> {

@@ -2,14 +2,11 @@ import { describe, expect, test } from 'vitest';
 import { ApiError } from '../../../src/kubernetes/api/api.ts';
 import { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
 import { KubernetesSource } from '../../../src/kubernetes/guards/kubernetes-source.ts';
-import { createDeadline } from '../../../src/webhook/admission/deadline.ts';
-import { reviewPodRequest } from '../../../src/webhook/admission/review.ts';
 import { FakeEtcd } from '../../fakes/etcd.ts';
 import { FakeKubernetes } from '../../fakes/fake-kubernetes.ts';
 import { guardObject, nodeObject, podObject, statefulSetObject } from '../../fakes/kubernetes-objects.ts';
 import { eviction } from '../../fakes/requests.ts';
-
-const monotonicMs = (): number => performance.now();
+import { reviewPod } from '../guards/reviewing.ts';
 
 /** A StatefulSet of etcd behind the guard, whose pods were created one after another. */
 function setUp(size: number, leader: number) {
@@ -35,8 +32,7 @@ function setUp(size: number, leader: number) {
     for (const member of etcd.members) member.lagEntries = member.pod === name ? 3 : 0;
   };
   const replacePod = async (name: string): Promise<void> => {
-    const deadline = createDeadline(10_000, monotonicMs(), monotonicMs);
-    const { verdict } = await reviewPodRequest(eviction(name), { guards, nowMs: Date.now }, deadline);
+    const { verdict } = await reviewPod(guards, eviction(name));
     expect(verdict).toMatchObject({ kind: 'allow' });
     createPod(name);
   };

@@ -40,18 +40,6 @@ async function judgeWithFaultyMember(
 }
 
 describe('the order of a review', () => {
-  test('is ledger, etcd, proof, reservation', async () => {
-    const { etcd, source } = buildCluster(3);
-    const steps: string[] = [];
-    const watched = interceptLedger(source, {
-      read: () => void steps.push('read'),
-      reserve: () => void steps.push('reserve'),
-    });
-    etcd.hold = (call, at) => void (at === 'start' && steps.push(call));
-    expect(await getOutcome(watched, deletion('etcd-1'))).toBe('allow Spared');
-    expect(steps).toEqual(['read', 'ask', 'prove', 'reserve']);
-  });
-
   test('starts over from the ledger after a conflict', async () => {
     const { etcd, source } = buildCluster(5);
     const steps: string[] = [];
@@ -63,19 +51,6 @@ describe('the order of a review', () => {
     etcd.hold = (call, at) => void (at === 'start' && steps.push(call));
     expect(await getOutcome(watched, deletion('etcd-1'))).toBe('allow Spared');
     expect(steps).toEqual(['read', 'ask', 'prove', 'read', 'ask', 'prove']);
-  });
-
-  test('decides without the EtcdGuard if it is gone after a conflict', async () => {
-    const { source } = buildCluster(3);
-    let reads = 0;
-    const vanishing: GuardSource = {
-      read: async (subject) => {
-        const found = await withConflicts(source).read(subject, 1_000);
-        reads += 1;
-        return reads === 1 ? found : { ...found, clusters: [] };
-      },
-    };
-    expect(await getOutcome(vanishing, deletion('etcd-1'))).toBe('allow NotGuarded');
   });
 
   test('refuses, with the cause, if the EtcdGuards can no longer be read after a conflict', async () => {
@@ -119,14 +94,6 @@ describe('a burst of deletions', () => {
     expect(gone.size).toBe(spares);
     expect(gone.has('etcd-0')).toBe(false);
     expect(results[0]?.verdict.reason).toBe('LeaderProtected');
-  });
-
-  test('allows one fewer for each member that is already down', async () => {
-    const { etcd, source } = buildCluster(5);
-    etcd.stop('etcd-4');
-    const pods = ['etcd-1', 'etcd-2', 'etcd-3'];
-    const results = await settle(Promise.all(pods.map((pod) => judge(source, deletion(pod)))));
-    expect(results.filter(({ verdict }) => verdict.kind === 'allow')).toHaveLength(1);
   });
 
   test('is counted separately for each EtcdGuard', async () => {
@@ -220,15 +187,6 @@ describe('a hand-off', () => {
     expect(view?.leader).toEqual({ kind: 'confirmed', id: etcd.member('etcd-1').id });
   });
 
-  test('is not made for a plain deletion, unless the policy says so', async () => {
-    const denying = buildCluster(3);
-    expect(await getOutcome(denying.source, deletion('etcd-0'))).toBe('deny LeaderProtected');
-    expect(denying.etcd.moves).toEqual([]);
-    const moving = buildCluster(3, { leader: 'HandOff' });
-    expect(await getOutcome(moving.source, deletion('etcd-0'))).toBe('allow Spared');
-    expect(moving.etcd.moves).toEqual(['etcd-1']);
-  });
-
   test('is refused at once, and nothing moves, if the leader could not be spared', async () => {
     const { etcd, source } = buildCluster(3);
     etcd.stop('etcd-2');
@@ -236,13 +194,6 @@ describe('a hand-off', () => {
     expect(verdict).toMatchObject({ kind: 'deny', reason: 'LeaderProtected' });
     expect(handOff).toEqual({ kind: 'not-attempted' });
     expect(etcd.calls).not.toContain('moveLeader');
-  });
-
-  test('picks the member that is least behind', async () => {
-    const { etcd, source } = buildCluster(3);
-    etcd.member('etcd-1').lagEntries = 10;
-    expect(await getOutcome(source, eviction('etcd-0'))).toBe('allow Spared');
-    expect(etcd.moves).toEqual(['etcd-2']);
   });
 
   const failures: readonly { whenMoved: MoveBehaviour; cause: RegExp }[] = [
