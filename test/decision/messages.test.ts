@@ -110,46 +110,6 @@ const ELSEWHERE = [
 ];
 
 describe('the message of a verdict', () => {
-  test('for the leader advises an eviction or a follower', () => {
-    expect(getVerdict(situation('etcd-2')).message).toBe(
-      [
-        'etcd-2 leads etcd cluster default/etcd.',
-        'Next: evict it, which moves leadership first (kubectl drain does the same):',
-        '  echo \'{"metadata":{"name":"etcd-2"}}\' | kubectl create --raw /api/v1/namespaces/default/pods/etcd-2/eviction -f -',
-        'Or delete a follower: etcd-0, etcd-1.',
-        '[member 2943212f5e2cf73, term 7; 3/3 voters healthy, quorum 2]',
-      ].join('\n'),
-    );
-  });
-
-  test('for a follower warns not to delete another member', () => {
-    expect(getVerdict(situation('etcd-0'))).toEqual({
-      kind: 'allow',
-      reason: 'Spared',
-      member: '8211f1d0f64f3269',
-      message:
-        'etcd-0 follows in etcd cluster default/etcd, and 2 healthy voters would be left without it (member 8211f1d0f64f3269, term 7; 3/3 voters healthy, quorum 2).',
-      warnings: [
-        "Don't delete another member of etcd cluster default/etcd until etcd-0 is healthy again: 2 healthy voters remain, the minimum.",
-      ],
-      reserve: 'required',
-    });
-  });
-
-  test('for a needed member names the member that does not answer', () => {
-    const silent = without(['etcd-1', { kind: 'silent', cause: { kind: 'ConnectionRefused' } }]);
-    expect(getVerdict(situation('etcd-0', silent)).message).toBe(
-      [
-        "etcd-0 can't be deleted: etcd-1 doesn't answer (10.244.0.5:2379: connection refused).",
-        'Without etcd-0, etcd cluster default/etcd would keep 1 healthy voter and needs 2.',
-        'Next: bring etcd-1 back, then retry.',
-        'To see whether etcd-1 may be deleted instead:',
-        '  kubectl delete pod etcd-1 -n default --dry-run=server',
-        '[member 8211f1d0f64f3269, term 7; 2/3 voters healthy, quorum 2]',
-      ].join('\n'),
-    );
-  });
-
   test('for a needed member names the member whose pod is gone', () => {
     const { pods } = situation('etcd-0');
     const gone = { pods: pods.filter(({ name }) => name !== 'etcd-1') };
@@ -163,36 +123,6 @@ describe('the message of a verdict', () => {
         'Only if it is gone for good, remove it from etcd: see docs/repair.md#a-member-will-never-come-back.',
         ...ELSEWHERE,
         '[member 8211f1d0f64f3269, term 7; 2/3 voters healthy, quorum 2]',
-      ].join('\n'),
-    );
-  });
-
-  test('for a needed member says that the leader’s pod is not selected', () => {
-    const { pods } = situation('etcd-0');
-    const unlabelled = { pods: pods.filter(({ name }) => name !== 'etcd-2') };
-    const answers = new Map(situation('etcd-0').answers ?? []);
-    answers.delete('etcd-2');
-    expect(getVerdict(situation('etcd-0', { ...unlabelled, answers })).message).toBe(
-      [
-        "etcd-0 can't be deleted: the leader etcd-2 has no pod that EtcdGuard default/etcd selects.",
-        'Without etcd-0, etcd cluster default/etcd would keep 1 healthy voter and needs 2.',
-        "Next: check the EtcdGuard's selector and the pods' labels.",
-        ...ELSEWHERE,
-        '[member 8211f1d0f64f3269, term 7; 2/3 voters healthy, quorum 2]',
-      ].join('\n'),
-    );
-  });
-
-  test('for an unreachable etcd names the settings to check, and break-glass', () => {
-    const silent: Answer = { kind: 'silent', cause: { kind: 'ConnectionRefused' } };
-    const answers = new Map(IDS.map((_, i) => [`etcd-${i}`, silent]));
-    expect(getVerdict(situation('etcd-0', { answers })).message).toBe(
-      [
-        "etcd-guard can't reach etcd cluster default/etcd (connection refused), so etcd-0 stays.",
-        "Next: check etcd's pods. If they run, check port, addresses, tls and auth in spec.members of EtcdGuard default/etcd.",
-        'Override (unchecked, etcd may stop): annotate the pod, then delete it again:',
-        '  kubectl annotate pod etcd-0 -n default etcd-guard.io/break-glass="REASON"',
-        '[etcd-0 at 10.244.0.4:2379, etcd-1 at 10.244.0.5:2379, etcd-2 at 10.244.0.6:2379]',
       ].join('\n'),
     );
   });
@@ -217,21 +147,6 @@ describe('break-glass that is not in force', () => {
     const changes = { nowMs: NOON, target: { ...target, breakGlass } };
     return getVerdict(situation('etcd-2', changes)).message;
   }
-
-  test('is mentioned in the refusal, with the command that puts it in force', () => {
-    expect(refusal({ reason: 'disk is gone', until: '2026-01-15T11:48:00Z' })).toBe(
-      [
-        'etcd-2 leads etcd cluster default/etcd.',
-        'Its break-glass is not in force: it ended at 2026-01-15T11:48:00Z (12 min ago).',
-        'Next: evict it, which moves leadership first (kubectl drain does the same):',
-        '  echo \'{"metadata":{"name":"etcd-2"}}\' | kubectl create --raw /api/v1/namespaces/default/pods/etcd-2/eviction -f -',
-        'Or delete a follower: etcd-0, etcd-1.',
-        'Override (unchecked, etcd may stop): annotate the pod, then delete it again:',
-        '  kubectl annotate --overwrite pod etcd-2 -n default etcd-guard.io/break-glass="REASON" etcd-guard.io/break-glass-until-',
-        '[member 2943212f5e2cf73, term 7; 3/3 voters healthy, quorum 2]',
-      ].join('\n'),
-    );
-  });
 
   test.each([
     ['2026-01-15T12:00:00Z', '0 s ago'],

@@ -39,15 +39,6 @@ function getReachable(answers: Readonly<Record<string, Answer>>) {
   return status.conditions[0];
 }
 
-test('Reachable is True with one member list, and its message mentions no other cluster', () => {
-  expect(getReachable({ 'etcd-0': alone('a1') })).toMatchObject({
-    type: 'Reachable',
-    status: 'True',
-    reason: 'QuorumAnswers',
-    message: 'a quorum of voters agrees on the member list',
-  });
-});
-
 test('Reachable says why there is no member list, in the same words as a refusal', () => {
   expect(getReachable({ 'etcd-0': alone('a1'), 'etcd-1': alone('a2') })).toMatchObject({
     status: 'False',

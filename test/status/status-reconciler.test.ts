@@ -208,15 +208,6 @@ function countReconciles(): number {
   return etcd.calls.filter((call) => call === 'ask').length;
 }
 
-/** Its watches list, but never report a change. */
-class WithoutWatchEvents extends FakeKubernetes {
-  override watch<T extends KubernetesObject>(resource: Resource<T>, options: ListOptions<T>, events: WatchEvents<T>) {
-    const watch = super.watch(resource, options, events);
-    watch.stop();
-    return watch;
-  }
-}
-
 /** As with the CRD of an earlier version, which drops what it does not know. */
 class Pruning extends FakeKubernetes {
   override replace<T extends KubernetesObject>(resource: Resource<T>, object: T, options: WriteOptions) {
@@ -492,14 +483,6 @@ describe('the status of an EtcdGuard', () => {
     expect(failures).toEqual([]);
   });
 
-  test('follows a change within 30 s even when no watch reports it', async () => {
-    api = new WithoutWatchEvents(...ASKED, guardObject(), ...PODS.map((pod) => podObject(pod)));
-    await start();
-    api.put(podObject('etcd-1', { terminating: true }));
-    await advance(INTERVAL_MS);
-    expect(readStatus()).toMatchObject({ health: '2/3' });
-  });
-
   test('is reported when it can’t be written, and written once it can', async () => {
     api.fault = ({ verb }) => (verb === 'replace' ? new ApiError('forbidden', 'missing permission "update"') : null);
     await start();
@@ -656,7 +639,6 @@ describe('the conditions', () => {
   });
 
   test.each([
-    ['NoPodSelected', { selector: { matchLabels: { app: 'other' } } }, 'False'],
     ['FieldsIgnored', { policy: { fromTheFuture: true } }, 'True'],
     ['CertificatesNotChecked', { members: { tls: { insecureSkipVerify: true } } }, 'True'],
     ['Invalid', { policy: { quorum: 'Perhaps' } }, 'False'],

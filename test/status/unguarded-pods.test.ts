@@ -4,7 +4,7 @@ import { ProtectedNamespaces } from '../../src/status/protected-namespaces.ts';
 import { watchGuards, type WatchedGuards } from '../../src/status/watched-guards.ts';
 import { ApiError } from '../../src/kubernetes/api/api.ts';
 import { FakeKubernetes } from '../fakes/fake-kubernetes.ts';
-import { guardObject, podObject, webhookObject } from '../fakes/kubernetes-objects.ts';
+import { guardObject, namespaceObject, podObject, webhookObject } from '../fakes/kubernetes-objects.ts';
 
 /** The webhook's configuration is read anew by then. */
 const REREAD_MS = 30_000;
@@ -32,10 +32,6 @@ afterEach(() => {
   guards.stop();
   vi.useRealTimers();
 });
-
-function namespaceObject(name: string, labels: Readonly<Record<string, string>>) {
-  return { apiVersion: 'v1', kind: 'Namespace', metadata: { name, labels } };
-}
 
 async function readCounts(): Promise<Readonly<Record<string, number>>> {
   await vi.advanceTimersByTimeAsync(REREAD_MS);
