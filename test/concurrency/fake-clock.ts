@@ -28,15 +28,6 @@ export class FakeClock implements Clock {
     return this.after(ms, run);
   }
 
-  /** Fires the timers that are due after exactly this time, without yielding in between. */
-  fireNow(ms: number): void {
-    for (const timer of this.#timers) {
-      if (timer.atMs !== this.#nowMs + ms) continue;
-      this.#timers.delete(timer);
-      timer.run();
-    }
-  }
-
   async advance(ms: number): Promise<void> {
     const untilMs = this.#nowMs + ms;
     await flushPromises();

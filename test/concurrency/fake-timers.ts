@@ -1,4 +1,6 @@
-import { vi } from 'vitest';
+import { syncBuiltinESMExports } from 'node:module';
+import promisedTimers from 'node:timers/promises';
+import { onTestFinished, vi } from 'vitest';
 
 /** Node's own timers and clocks, standing still until they are advanced; `vi.useRealTimers` ends it. */
 export function useFakeTimers(nowMs = Date.now()) {
@@ -14,4 +16,25 @@ export function useFakeTimers(nowMs = Date.now()) {
       return vi.getTimerCount();
     },
   };
+}
+
+/** The same until the end of the test, and also for code that imports its timers from `node:timers/promises`. */
+export function useFakeTimersInTest() {
+  const clock = useFakeTimers();
+  // Vitest fakes only the global timers.
+  const delay = vi.spyOn(promisedTimers, 'setTimeout').mockImplementation(
+    (ms, value, { signal } = {}) =>
+      new Promise((resolve, reject) => {
+        signal?.throwIfAborted();
+        signal?.addEventListener('abort', () => reject(new Error('aborted')));
+        setTimeout(resolve, ms, value);
+      }),
+  );
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    vi.useRealTimers();
+    delay.mockRestore();
+    syncBuiltinESMExports();
+  });
+  return clock;
 }

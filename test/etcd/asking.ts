@@ -51,13 +51,6 @@ export function describeOutcome(outcome: Outcome<unknown> | undefined): string |
   return `${outcome.failure.kind}: ${describeCause(outcome.failure.cause)}`;
 }
 
-/** How long something took, beside what it gave. */
-export async function measureTime<T>(work: () => Promise<T>): Promise<{ result: T; ms: number }> {
-  const startMs = performance.now();
-  const result = await work();
-  return { result, ms: performance.now() - startMs };
-}
-
 /** Passes connections on to an address, and can count, break and hold them up. */
 export class Forwarder {
   readonly #open = new Set<Socket>();

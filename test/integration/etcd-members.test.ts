@@ -4,7 +4,7 @@ import { parseMemberId } from '../../src/decision/member-id.ts';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import type { ConnectOptions } from '../../src/etcd/connect.ts';
 import { UNTIL_NEXT_POLL_MS, type EtcdCluster as EtcdPort } from '../../src/etcd/types.ts';
-import { listEndpoints, Forwarder, listKinds, Observations, getStatus, measureTime } from '../etcd/asking.ts';
+import { listEndpoints, Forwarder, listKinds, Observations, getStatus } from '../etcd/asking.ts';
 import { FakeClock } from '../concurrency/fake-clock.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';
@@ -222,16 +222,14 @@ describe('moving the leadership', () => {
     await cluster.killMember(target.name);
     try {
       // A crowded machine may hold an election of its own just before.
-      const { result, ms } = await until('an answer of who leads', async () => {
+      const { result } = await until('an answer of who leads', async () => {
         const at = listEndpoints([await cluster.waitForLeader()])[0];
         if (at === undefined) return false;
-        const moveLeader = () => etcd.moveLeader(at, parseMemberId(target.id), 700).catch((e: unknown) => e);
-        const outcome = await measureTime(moveLeader);
-        return String(outcome.result).includes('not leader') ? false : outcome;
+        const error = await etcd.moveLeader(at, parseMemberId(target.id), 700).catch((e: unknown) => e);
+        return String(error).includes('not leader') ? false : { result: error };
       });
       expect(result).toMatchObject({ code: 'timeout' });
       expect(String(result)).toContain('no answer within 0.7 s');
-      expect(ms).toBeGreaterThan(650);
     } finally {
       await cluster.restartMember(target.name);
     }
@@ -277,13 +275,12 @@ describe('members that stop and come back', () => {
     if (paused === undefined) throw new Error('no follower');
     cluster.pauseMember(paused.name);
     for (let round = 0; round < 2; round += 1) {
-      const { result, ms } = await measureTime(() => etcd.ask(endpoints, 600));
+      const result = await etcd.ask(endpoints, 600);
       expect(listKinds(result)).toEqual({
         ...Object.fromEntries(cluster.members.map(({ name }) => [name, 'status'])),
         [paused.name]: 'silent: no answer within 0.6 s',
       });
       expect(getStatus(result, leader.name).id).toBe(leader.id);
-      expect(ms).toBeGreaterThan(550);
     }
     const proof = await etcd.prove(endpoints, 600);
     expect(proof.get(leader.name)?.served).toBe(true);

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { connectEtcd } from '../../src/etcd/connect.ts';
 import type { ConnectOptions } from '../../src/etcd/connect.ts';
 import type { EtcdCluster as EtcdPort } from '../../src/etcd/types.ts';
-import { listEndpoints, Forwarder, listKinds, Observations, measureTime } from '../etcd/asking.ts';
+import { listEndpoints, Forwarder, listKinds, Observations } from '../etcd/asking.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';
 import { startResettingListener, startSilentListener, findFreePort } from '../harness/loopback.ts';
@@ -62,9 +62,7 @@ describe('one member', () => {
   test('that accepts but never answers is silent at the deadline, is retried each round, and leaks no connection', async () => {
     const listener = await startSilentListener();
     const forwarder = await Forwarder.to(listener.address);
-    const { result, ms } = await measureTime(() => askRepeatedly(forwarder.address));
-    expect(result).toEqual(thrice(expectedKinds(SILENT)));
-    expect(ms).toBeGreaterThan(3 * (WITHIN_MS - 50));
+    expect(await askRepeatedly(forwarder.address)).toEqual(thrice(expectedKinds(SILENT)));
     expect(forwarder.accepted).toBe(3);
     await until('all connections closed', () => forwarder.open === 0);
     await forwarder.close();

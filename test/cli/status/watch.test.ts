@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { StatusReport, ObjectReport } from '../../../src/cli/status/report.ts';
 import { watch } from '../../../src/cli/status/watch.ts';
+import { useFakeTimersInTest } from '../../concurrency/fake-timers.ts';
 import { until } from '../../harness/until.ts';
 import { captureOutput } from '../capture-output.ts';
 import { shownLock } from './shown-lock.ts';
@@ -23,6 +24,7 @@ function createReader(first: StatusReport, ...later: readonly StatusReport[]) {
 }
 
 test('prints a repeated error only once', async () => {
+  const clock = useFakeTimersInTest();
   let reads = 0;
   const readReport = async (): Promise<StatusReport> => {
     reads += 1;
@@ -30,7 +32,8 @@ test('prints a repeated error only once', async () => {
   };
   const { streams, stop, err } = captureOutput();
   const watching = watch({ poll: readReport, first: withLocks() }, 'json', streams);
-  await until('it has looked twice', async () => reads >= 2);
+  await clock.advance(2_000);
+  expect(reads).toBe(2);
   stop.abort();
   await watching;
   expect(err()).toBe('etcd-guard: the API server does not answer\n');
@@ -51,14 +54,11 @@ test('reports a slow poll while it is still running', async () => {
 /** Returns a reader that finds another lock each time. Every other read takes almost a second. */
 function createChangingReader() {
   let reads = 0;
-  const twice = Promise.withResolvers<void>();
   return {
     first: withLocks(),
-    lookedTwice: twice.promise,
     async poll() {
       if (reads % 2 === 0) await new Promise((resolve) => setTimeout(resolve, 900));
       reads += 1;
-      if (reads === 2) setImmediate(twice.resolve);
       return withLocks(shownLock({ item: { ...shownLock().item, spec: { looks: reads } } }));
     },
   };
@@ -70,34 +70,32 @@ function listSpecs(text: string): readonly unknown[] {
 }
 
 describe('JSON documents of a status that changes with every poll', () => {
-  const SPACING_MS = 1_000;
-
   test('are a second apart, and leave no change out', async () => {
+    const clock = useFakeTimersInTest();
     const { streams, stop, out } = captureOutput();
     const writtenAtMs: number[] = [];
     const source = createChangingReader();
     const timed = {
       ...streams,
       out: (text: string) => {
-        writtenAtMs.push(performance.now());
+        writtenAtMs.push(clock.now());
         streams.out(text);
       },
     };
     const watching = watch(source, 'json', timed);
-    await until('three changes are told', async () => writtenAtMs.length >= 4);
+    await clock.advance(5_000);
     stop.abort();
     await watching;
-    const gaps = writtenAtMs.slice(1).map((at, index) => at - (writtenAtMs[index] ?? 0));
-    // A timer may run off a millisecond early.
-    expect(gaps.slice(0, 3).filter((gap) => gap < SPACING_MS - 2)).toEqual([]);
-    expect(listSpecs(out()).slice(0, 3)).toEqual([1, 2, 3]);
+    expect(writtenAtMs).toEqual([0, 1_900, 2_900, 4_800]);
+    expect(listSpecs(out())).toEqual([1, 2, 3]);
   });
 
   test('end with the latest status on an interrupt, without waiting a second', async () => {
+    const clock = useFakeTimersInTest();
     const { streams, stop, out } = captureOutput();
     const source = createChangingReader();
     const watching = watch(source, 'json', streams);
-    await source.lookedTwice;
+    await clock.advance(2_900);
     stop.abort();
     // At once: the program may end before anybody gets to wait.
     expect(listSpecs(out())).toEqual([1, 2]);
@@ -106,8 +104,26 @@ describe('JSON documents of a status that changes with every poll', () => {
   });
 });
 
+test('a terminal is redrawn every second while a member hangs', async () => {
+  const clock = useFakeTimersInTest();
+  const { streams, stop } = captureOutput(100);
+  const answeredAtMs: number[] = [];
+  const poll = async (timeoutMs: number): Promise<StatusReport> => {
+    // The share of the timeout that a member gets.
+    await new Promise((resolve) => setTimeout(resolve, 0.3 * timeoutMs));
+    answeredAtMs.push(clock.now());
+    return withLocks();
+  };
+  const watching = watch({ poll, first: withLocks() }, 'table', streams);
+  await clock.advance(3_750);
+  expect(answeredAtMs).toEqual([1_750, 2_750, 3_750]);
+  stop.abort();
+  await watching;
+});
+
 describe('a pipe that is not read', () => {
   test.each(['json', 'table'] as const)('gets no more %s output until it is read again', async (output) => {
+    const clock = useFakeTimersInTest();
     const { streams, stop, pipe, out } = captureOutput();
     let reads = 0;
     const readReport = async (): Promise<StatusReport> => {
@@ -117,10 +133,12 @@ describe('a pipe that is not read', () => {
     pipe.unread = true;
     const watching = watch({ poll: readReport, first: withLocks() }, output, streams);
     const first = out();
-    await until('it has looked three times', async () => reads >= 3);
+    await clock.advance(4_000);
+    expect(reads).toBe(4);
     expect(out()).toBe(first);
     pipe.unread = false;
-    await until('it goes on', async () => out() !== first);
+    await clock.advance(1_000);
+    expect(out()).not.toBe(first);
     stop.abort();
     await watching;
   });
@@ -134,9 +152,10 @@ describe('locks', () => {
   });
 
   test('are printed as a table in a pipe, followed by a line for each change', async () => {
+    const clock = useFakeTimersInTest();
     const { streams, stop, out } = captureOutput();
     const watching = watch(createReader(withLocks(HELD), withLocks(OVER)), 'table', streams);
-    await until('the change is told', async () => out().includes('Expired'));
+    await clock.advance(1_000);
     stop.abort();
     await watching;
     expect(out()).toMatch(
@@ -145,9 +164,10 @@ describe('locks', () => {
   });
 
   test('are included in the JSON documents, with a new document for each change', async () => {
+    const clock = useFakeTimersInTest();
     const { streams, stop, out } = captureOutput();
     const watching = watch(createReader(withLocks(HELD), withLocks(HELD), withLocks(OVER)), 'json', streams);
-    await until('the change is told', async () => out().includes('until'));
+    await clock.advance(2_000);
     stop.abort();
     await watching;
     const documents = out().split(/(?<=^\}\n)/m);
@@ -157,10 +177,12 @@ describe('locks', () => {
   });
 
   test('are drawn on a terminal', async () => {
+    const clock = useFakeTimersInTest();
     const { streams, stop, out } = captureOutput(100);
     const watching = watch(createReader(withLocks(HELD), withLocks(OVER)), 'table', streams);
     expect(out()).toContain('yes (Enforced)');
-    await until('the change is drawn', async () => out().includes('no (Expired)'));
+    await clock.advance(1_000);
+    expect(out()).toContain('no (Expired)');
     stop.abort();
     await watching;
   });

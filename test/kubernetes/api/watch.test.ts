@@ -2,10 +2,12 @@ import type { ServerResponse } from 'node:http';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import type { Resource, WatchEvents } from '../../../src/kubernetes/api/api.ts';
 import { connectKubernetes, type KubernetesConnection } from '../../../src/kubernetes/api/client.ts';
 import { WATCH_TIMING, type WatchTiming } from '../../../src/kubernetes/api/watch.ts';
+import { useFakeTimersInTest } from '../../concurrency/fake-timers.ts';
 import { until } from '../../harness/until.ts';
 import {
   answer,
@@ -238,22 +240,19 @@ describe('a watch', () => {
   });
 
   test('waits longer each time while it fails', async () => {
-    const waits: number[] = [];
-    let last = 0;
+    const clock = useFakeTimersInTest();
     server.handle = (_request, response) => {
-      const now = performance.now();
-      if (last !== 0) waits.push(now - last);
-      last = now;
       answer(response, 403, status(403, 'Forbidden', { message: 'x cannot list resource' }));
     };
     await start({ ...QUICK, backoffMs: [20, 160] });
-    await until('some attempts', () => waits.length >= 6);
-    stopWatch();
-    expect(waits[0]).toBeLessThan(200);
-    for (const [index, least] of [10, 20, 40, 80, 80].entries()) {
-      // A timer may fire a little early.
-      expect(waits[index]).toBeGreaterThan(least - 2);
+    for (const [attempt, mostMs] of [20, 40, 80, 160, 160, 160].entries()) {
+      while (delivered.length <= attempt) await nextTurn();
+      const failedAtMs = clock.now();
+      vi.advanceTimersToNextTimer();
+      expect(clock.now() - failedAtMs).toBeGreaterThanOrEqual(mostMs / 2);
+      expect(clock.now() - failedAtMs).toBeLessThanOrEqual(mostMs);
     }
+    stopWatch();
     expect(new Set(delivered)).toEqual(
       new Set([
         'failed forbidden: missing permission "list" on "configmaps" in all namespaces: x cannot list resource',
