@@ -89,9 +89,9 @@ describe('a pod', () => {
       metadata: {},
       spec: { initContainers: [{ name: 'init' }], containers: [{ name: 'etcd' }] },
     };
-    expect(injectInto(pod, { files: [HELLO] }).pod).toMatchObject({
-      spec: { initContainers: [{ name: 'init' }], containers: [{ volumeMounts: [MOUNT] }] },
-    });
+    const injected = injectInto(pod, { files: [HELLO] }).pod;
+    expect(injected).toHaveProperty('spec.initContainers', [{ name: 'init' }]);
+    expect(injected).toHaveProperty('spec.containers.0.volumeMounts', [MOUNT]);
   });
 
   test('gets one volume for a ConfigMap that is mounted in two places', () => {

@@ -234,7 +234,7 @@ describe('a pod that was ready', () => {
 
 describe('nothing is written', () => {
   test('to pods without the gate', async () => {
-    api = new FakeKubernetes(guardObject(), ...PODS.map((pod) => podObject(pod)));
+    for (const pod of PODS) api.put(podObject(pod));
     expect(await reconcile()).toBe(false);
     expect(countWrites()).toBe(0);
   });
