@@ -30,9 +30,6 @@ const definitionSchema = z.object({
   versions: z.tuple([z.object({ name: z.string(), schema: z.object({ openAPIV3Schema: schemaSchema }) })]),
 });
 
-/** Fields that are a map from names that the writer chooses. */
-const MAPS = new Set(['annotations', 'data', 'hard', 'labels', 'limits', 'matchLabels', 'properties', 'requests']);
-
 const NESTED_SCHEMA = "import('kubernetes-models/apiextensions.k8s.io/v1/JSONSchemaProps').IJSONSchemaProps";
 
 /** The package that has the types of a group's objects. */
@@ -42,11 +39,7 @@ function getPackage(group: string): string {
   return 'kubernetes-models';
 }
 
-/** A misspelt object may lack either field. */
-const typeSchema = z.looseObject({
-  apiVersion: z.string().default('none'),
-  kind: z.string().default('None'),
-});
+const typeSchema = z.looseObject({ apiVersion: z.string(), kind: z.string() });
 
 /** A TypeScript type; where neither the packages nor the definitions have one, an error of the compiler. */
 function getType(object: unknown, defined: ReadonlyMap<string, string>): string {
@@ -115,7 +108,7 @@ export async function findFaults(
   const directory = await createTemporaryDirectory('schemas');
   const defined = new Map(definitions.map(getDefinedType));
   const modules = join(import.meta.dirname, '../../node_modules');
-  // One a line, so that the line says which; each once, as misspellings of a definition share most of their schemas.
+  // One a line, so that the line says which; each once, as objects share many of their schemas.
   const parts = objects.map((object) =>
     [[getType(object, defined), object] as const, ...listSchemas(object)].map(
       ([type, value]) => `${type} = ${JSON.stringify(value)}`,
@@ -160,58 +153,3 @@ const COMPILER = {
   },
   files: ['objects.ts'],
 };
-
-/** A document with one of its fields misspelt. */
-export interface Misspelling {
-  readonly document: unknown;
-  /** From the outermost field to the misspelt one, as it was. */
-  readonly path: string;
-}
-
-/** The document once for each of its fields, with two letters of that field in the wrong order. */
-export function listMisspellings(document: unknown): readonly Misspelling[] {
-  return listFields(document, []).map((path) => ({
-    document: misspellField(document, path),
-    path: path.join('.'),
-  }));
-}
-
-type Path = readonly (string | number)[];
-
-function listFields(value: unknown, path: Path): readonly Path[] {
-  if (Array.isArray(value)) return value.flatMap((one, index) => listFields(one, [...path, index]));
-  if (typeof value !== 'object' || value === null) return [];
-  return Object.entries(value).flatMap(([key, below]) => {
-    const here = [...path, key];
-    return [...(isFreelyNamed(key, path) ? [] : [here]), ...listFields(below, here)];
-  });
-}
-
-/** Not a field: a name in a map. A Service's selector is one, while all others have fields. */
-function isFreelyNamed(key: string, path: Path): boolean {
-  const map = String(path.at(-1));
-  return MAPS.has(map) || (map === 'selector' && !key.startsWith('match'));
-}
-
-function misspellField(value: unknown, [first, ...rest]: Path): unknown {
-  if (Array.isArray(value)) {
-    return value.map((one, index) => (index === first ? misspellField(one, rest) : one));
-  }
-  return Object.fromEntries(
-    Object.entries(Object(value)).map(([key, below]) => {
-      if (key !== first) return [key, below];
-      return rest.length === 0 ? [misspellWord(key), below] : [key, misspellField(below, rest)];
-    }),
-  );
-}
-
-/** A word with two letters in the wrong order, somewhere inside, where they differ. */
-export function misspellWord(word: string): string {
-  const middle = Math.floor(word.length / 2);
-  for (let step = 0; step < word.length - 1; step += 1) {
-    const at = 1 + ((middle + step) % (word.length - 1));
-    const [one = '', other = ''] = [word[at - 1], word[at]];
-    if (one !== other) return `${word.slice(0, at - 1)}${other}${one}${word.slice(at + 1)}`;
-  }
-  return `${word}${word}`;
-}

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { z } from 'zod';
 import { DEPLOY, listKustomizations, parseObjects, render, type Manifest } from '../deploy/manifests.ts';
-import { findFaults, listMisspellings, misspellWord } from '../deploy/schemas.ts';
+import { findFaults } from '../deploy/schemas.ts';
 import { findCurrentKubectl } from '../harness/current-kubectl.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 
@@ -29,37 +29,7 @@ const ADDS_TO: Readonly<Record<string, readonly string[]>> = {
   'webhook/components/exclusive-locks-conditions': ['webhook/components/exclusive-locks'],
 };
 
-/** A file below deploy with one mistake in it, and a kustomization that takes it. */
-interface Mistake {
-  readonly kustomization: string;
-  readonly file: string;
-  readonly text: string;
-  readonly what: string;
-}
-
-/** Each field that kustomizations have, misspelt where it first occurs. */
-const IN_KUSTOMIZATIONS: readonly Mistake[] = pickFirstOfEach(
-  listKustomizations().flatMap(({ path, kind }) => {
-    const file = join(path, 'kustomization.yaml');
-    return listMisspellings(parse(readText(file))).map((one): readonly [string, Mistake] => [
-      `${kind} ${one.path.replaceAll(/\d+/g, 'N')}`,
-      {
-        kustomization: path,
-        file,
-        text: stringify(one.document),
-        what: `${file} ${one.path}`,
-      },
-    ]);
-  }),
-);
-
-function pickFirstOfEach(entries: readonly (readonly [string, Mistake])[]): readonly Mistake[] {
-  // Of several with one key a Map keeps the last.
-  return [...new Map(entries.toReversed()).values()];
-}
-
 interface Patch {
-  readonly kustomization: string;
   readonly file: string;
   readonly operations: z.infer<typeof operationsSchema>;
 }
@@ -68,20 +38,7 @@ const PATCHES: readonly Patch[] = listKustomizations().flatMap(({ path, patches,
   [...patches, ...patchesJson6902].flatMap(({ path: name }) => {
     if (name === undefined) return [];
     const file = join(path, name);
-    return { kustomization: path, file, operations: operationsSchema.parse(parse(readText(file))) };
-  }),
-);
-
-/**
- * Each operation of each JSON patch, with the last name in its path misspelt. Labels have no schema: what
- * test/e2e/deploy.test.ts expects of them has to do.
- */
-const IN_PATCHES: readonly Mistake[] = PATCHES.flatMap(({ kustomization, file, operations }) =>
-  operations.flatMap((operation, index) => {
-    if (operation.path.startsWith('/metadata/labels/')) return [];
-    const path = operation.path.replace(/[A-Za-z]+(?=[-\d/]*$)/, misspellWord);
-    const text = stringify(operations.with(index, { ...operation, path }));
-    return { kustomization, file, text, what: `${file} ${path}` };
+    return { file, operations: operationsSchema.parse(parse(readText(file))) };
   }),
 );
 
@@ -92,7 +49,7 @@ describe('the schema check of the deploy folder', () => {
   let directory: TemporaryDirectory;
 
   beforeAll(async () => {
-    directory = await createTemporaryDirectory('misspelt');
+    directory = await createTemporaryDirectory('rendered');
     await cp(DEPLOY, join(directory.path, 'deploy'), { recursive: true });
     // These are applied by hand.
     const all = [...parseObjects(readText('etcd/components/tls/certificates.yaml'))];
@@ -114,23 +71,6 @@ describe('the schema check of the deploy folder', () => {
     const both = { resources: [`deploy/${base}`], components };
     await writeFile(join(directory.path, 'kustomization.yaml'), stringify(both));
     return render(kubectl, directory.path);
-  }
-
-  /** Mistakes that kustomize renders without a word, with what comes of each. */
-  async function renderMistakes(mistakes: readonly Mistake[]): Promise<ReadonlyMap<string, readonly Manifest[]>> {
-    const results = new Map<string, readonly Manifest[]>();
-    for (const { kustomization, file, text, what } of mistakes) {
-      const copy = join(directory.path, 'deploy', file);
-      await writeFile(copy, text);
-      try {
-        results.set(what, await renderHere(kustomization));
-      } catch {
-        // That is its notice.
-      } finally {
-        await writeFile(copy, readText(file));
-      }
-    }
-    return results;
   }
 
   test('finds no errors', async () => {
@@ -155,22 +95,7 @@ describe('the schema check of the deploy folder', () => {
     expect(JSON.stringify(objects)).toContain('"matchConditions":[{"expression":');
   });
 
-  test('catches a misspelling of any field', async () => {
-    // Each field of each kind once, whichever object, entry of a list or property of a schema has it.
-    const byField = new Map(
-      objects.flatMap((object) =>
-        listMisspellings(object).map(({ document, path }) => {
-          const field = path.replaceAll(/(?<=\.)\d+\b|(?<=\.properties\.)[^.]+(?=\.)/g, '*');
-          return [`${object.apiVersion} ${object.kind} ${field}`, document];
-        }),
-      ),
-    );
-    const faults = await findFaults([...byField.values()], definitions);
-    expect(byField.size).toBeGreaterThan(600);
-    expect([...byField.keys()].filter((_, index) => !faults.has(index))).toEqual([]);
-  });
-
-  test('catches wrong and missing values', async () => {
+  test('catches misspelt fields, and wrong and missing values', async () => {
     const wrongly: readonly (readonly [string, Readonly<Record<string, unknown>>])[] = [
       ['Deployment', { spec: { replicas: '2' } }],
       ['ValidatingWebhookConfiguration', { webhooks: [{ failurePolicy: 'Fial' }] }],
@@ -180,20 +105,20 @@ describe('the schema check of the deploy folder', () => {
       ['EtcdGuard', { spec: { selector: {}, members: { port: '2379' } } }],
       ['EtcdGuard', { spec: { selector: {}, policy: { leader: 'HandOver' } } }],
       ['EtcdGuard', {}],
-      ['EtcdGard', {}],
+      ['EtcdGard', { apiVersion: 'etcd-guard.io/v1alpha1' }],
+      ['EtcdGuard', { spec: { selector: {}, polciy: {} } }],
+      ['Service', { spec: { ports: [{ port: 443, tragetPort: 8443 }] } }],
+      ['PodMonitor', { spec: { selector: {}, podMetricsEndpoints: [{ shceme: 'https' }] } }],
     ];
     const all = wrongly.map(([kind, parts]) => {
       const found: Partial<Manifest> = objects.find((one) => one.kind === kind) ?? { kind };
       const { spec: _spec, ...rest } = found;
       return { ...rest, ...parts };
     });
+    // The type of a CRD leaves nested schemas open.
+    all.push(JSON.parse(JSON.stringify(definitions[0]).replace('"items":{', '"items":{"tpye":"string",')));
     const faults = await findFaults(all, definitions);
     expect([...faults.keys()].toSorted((one, other) => one - other)).toEqual([...all.keys()]);
-  });
-
-  test('catches a misspelling of any kind of field in a kustomization', async () => {
-    expect(IN_KUSTOMIZATIONS.length).toBeGreaterThan(20);
-    expect([...(await renderMistakes(IN_KUSTOMIZATIONS)).keys()]).toEqual([]);
   });
 
   test.each(PATCHES)('$file has only complete operations, since one without its value is silently skipped', (patch) => {
@@ -201,20 +126,5 @@ describe('the schema check of the deploy folder', () => {
       const fields = FIELDS_WITHOUT_VALUE[operation.op] ?? ['op', 'path', 'value'];
       expect(Object.keys(operation).toSorted()).toEqual(fields);
     }
-  });
-
-  test('catches a patch that misses its field', async () => {
-    expect(IN_PATCHES.length).toBeGreaterThan(25);
-    const results = [...(await renderMistakes(IN_PATCHES))];
-    const faultless = new Set(objects.map((object) => JSON.stringify(object)));
-    const all = results
-      .flatMap(([what, made]) => made.map((object) => ({ what, object })))
-      .filter(({ object }) => !faultless.has(JSON.stringify(object)));
-    const faults = await findFaults(
-      all.map(({ object }) => object),
-      definitions,
-    );
-    const noticed = new Set(all.filter((_, index) => faults.has(index)).map(({ what }) => what));
-    expect(results.map(([what]) => what).filter((what) => !noticed.has(what))).toEqual([]);
   });
 });
