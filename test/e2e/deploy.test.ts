@@ -502,10 +502,22 @@ describe('on a real API server', () => {
     },
   );
 
-  // These check the bindings. test/deploy/manifests.test.ts checks each rule of the roles.
   test.each([
+    ['get etcdguards.etcd-guard.io -n etcd'],
     ['list etcdguards.etcd-guard.io -A'],
+    ['update etcdguards.etcd-guard.io --subresource=status -n etcd'],
+    ['get pods -n etcd'],
+    ['list pods -n etcd'],
+    ['get nodes'],
+    ['list nodes'],
+    ['get services -n etcd'],
+    ['create events -n etcd'],
+    ['patch events -n etcd'],
+    ['get secrets/etcd-guard-tls -n etcd-guard'],
     ['update secrets/etcd-guard-tls -n etcd-guard'],
+    ['create secrets -n etcd-guard'],
+    ['get validatingwebhookconfigurations/etcd-guard'],
+    ['watch validatingwebhookconfigurations/etcd-guard'],
     ['patch validatingwebhookconfigurations/etcd-guard'],
   ])('etcd-guard may %s', async (question) => {
     const { stdout, exitCode } = await api.kubectl('auth', 'can-i', ...question.split(' '), AS_GUARD);
