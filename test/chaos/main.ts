@@ -55,7 +55,7 @@ async function run(options: RunOptions): Promise<number> {
   // Printed first, so that it is known even if the run is interrupted.
   print(`history: ${path}`);
   const { revision } = options;
-  const program = revision === null ? options.program : await buildEarlierProgram({ revision });
+  const program = revision === null ? options.program : await buildEarlierProgram(revision);
   if (options.setting === 'quorum') return runQuorumSetting({ ...options, program }, path);
   const chosen = { ...options, program, history: path };
   if (options.setting === 'data') await runSetting(DATA_SETTING, chosen, print);

@@ -7,7 +7,7 @@ import { CHART } from '../../scripts/chart/files.ts';
 import { parseObjects, findOnly, render, renderTogether, ROOT } from '../deploy/manifests.ts';
 import { PROTECTED } from '../harness/admission-webhook.ts';
 import { findCurrentKubectl } from '../harness/current-kubectl.ts';
-import { unpackEarlierTree, FIRST_CHART, LAST_RELEASE, RELEASED } from '../harness/earlier-program.ts';
+import { unpackEarlierTree, FIRST_CHART, LAST_OF_0_1, RELEASED } from '../harness/earlier-program.ts';
 import { findHelmBinary } from '../harness/helm.ts';
 import { readOffSwitchArguments } from '../harness/installation-pages.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
@@ -202,7 +202,7 @@ describe('the off switch, while etcd-guard is down', () => {
 
   beforeAll(async () => {
     directory = await createTemporaryDirectory('off-switch');
-    await unpackEarlierTree(LAST_RELEASE, 'deploy', directory.path);
+    await unpackEarlierTree(LAST_OF_0_1, 'deploy', directory.path);
   });
 
   afterAll(async () => {

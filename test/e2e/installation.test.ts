@@ -11,7 +11,7 @@ import { CHART } from '../../scripts/chart/files.ts';
 import { DEPLOY, renderText, renderTogether, ROOT } from '../deploy/manifests.ts';
 import { PROTECTED, REFUSED } from '../harness/admission-webhook.ts';
 import { findCurrentKubectl } from '../harness/current-kubectl.ts';
-import { buildEarlierProgram, unpackEarlierTree, LAST_RELEASE, RELEASED } from '../harness/earlier-program.ts';
+import { buildEarlierProgram, unpackEarlierTree, LAST_OF_0_1, RELEASED } from '../harness/earlier-program.ts';
 import { GuardedEtcd, getNode } from '../harness/guarded-cluster.ts';
 import { findHelmBinary } from '../harness/helm.ts';
 import { readOffSwitchArguments, readUpgradeBlocks } from '../harness/installation-pages.ts';
@@ -53,7 +53,7 @@ describe('an installation', () => {
   const images: Record<string, string> = {};
 
   beforeAll(async () => {
-    const released = await buildEarlierProgram({ revision: RELEASED });
+    const released = await buildEarlierProgram(RELEASED);
     directory = await createTemporaryDirectory('installation');
     Object.assign(images, { released, [packageJson.version]: inject('program') });
     cluster = await InstalledGuard.start(images);
@@ -236,8 +236,8 @@ describe('an installation', () => {
     async () => {
       const checkout = join(directory.path, 'last-release');
       await mkdir(checkout);
-      await unpackEarlierTree(LAST_RELEASE, CHART, checkout);
-      images['0.1.0'] = await buildEarlierProgram({ revision: LAST_RELEASE });
+      await unpackEarlierTree(LAST_OF_0_1, CHART, checkout);
+      images['0.1.0'] = await buildEarlierProgram(LAST_OF_0_1);
       await runHelm('upgrade', 'etcd-guard', join(checkout, CHART), '--reset-values', '--wait');
       expect(await upgradeAndRollBack('0.1.0')).toEqual([]);
     },

@@ -86,7 +86,7 @@ describe('with autoProtect.failurePolicy=FailForEtcd', { timeout: 180_000 }, () 
     await upgraded.paste('helm rollback etcd-guard -n etcd-guard');
     expect(await admin.requestText('GET', CONFIGURATION)).not.toMatch(/other-|-for-guard/);
     await expect.poll(() => tryDelete(`${SHOP}/pods/etcd-0`), POLL).toBe('allowed');
-    await cluster.startReplica(await buildEarlierProgram({ revision: BEFORE_FAIL_FOR_ETCD }));
+    await cluster.startReplica(await buildEarlierProgram(BEFORE_FAIL_FOR_ETCD));
     await expect.poll(() => tryDelete(`${SHOP}/pods/etcd-0`), POLL).toMatch(LEADER_DENIED);
 
     // The earlier replicas answer until the rollout has replaced them.

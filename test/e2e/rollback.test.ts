@@ -54,7 +54,7 @@ testNightly(
     const { spec } = await readGuard(AUTO);
     expect(spec).toHaveProperty('policy.shutdown', 'Allow');
 
-    await upgraded.rollBack(await buildEarlierProgram({ revision: FIRST_CHART }));
+    await upgraded.rollBack(await buildEarlierProgram(FIRST_CHART));
     await expect.poll(() => tryDelete(AUTO, 'etcd-0'), POLL).toBe('allowed');
     await expect.poll(() => tryDelete(ENABLED, 'etcd-1'), POLL).toContain('policy.unknown');
     await expect.poll(() => readGuard(AUTO), POLL).not.toHaveProperty('spec.policy.shutdown');
@@ -115,7 +115,7 @@ testNightly(
   'the upgrade from the release before deletion protection, and its rollback, lose nothing and orphan no EtcdGuard',
   async () => {
     const { api } = cluster;
-    const earlier = await buildEarlierProgram({ revision: BEFORE_FAIL_FOR_ETCD });
+    const earlier = await buildEarlierProgram(BEFORE_FAIL_FOR_ETCD);
     const chart = await upgraded.unpackChart(BEFORE_FAIL_FOR_ETCD);
     const install = `helm upgrade etcd-guard ${chart} -n etcd-guard --reset-values --set autoProtect.enabled=true`;
     const upgrade = `${UPGRADE.trim()} --set ${DELETION_PROTECTION}`;
@@ -166,7 +166,7 @@ testNightly(
 
 test('the upgrade from 0.3.0 loses nothing, nor does its rollback, which goes past a later change of values', async () => {
   const { admin } = cluster.api;
-  const earlier = await buildEarlierProgram({ revision: FIRST_DELETION_PROTECTION });
+  const earlier = await buildEarlierProgram(FIRST_DELETION_PROTECTION);
   const chart = await upgraded.unpackChart(FIRST_DELETION_PROTECTION);
   const values = `--set autoProtect.enabled=true,${DELETION_PROTECTION}`;
   const listPolicies = () =>

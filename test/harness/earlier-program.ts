@@ -9,12 +9,6 @@ import { createTemporaryDirectory } from './reaper.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
-/**
- * What replicas are upgraded from and rolled back to in tests: the first commit that keeps what newer
- * versions add to reservations and status. Once there is a release, the tag of the last one.
- */
-export const EARLIER_REVISION = 'e4eb9003c67b3cfdbe038df4bfffcbe8685effbe';
-
 /** The release whose manifests, flags and stored objects must keep working. */
 export const RELEASED = '1178013353b295644fc843c8f12b081ab003c719';
 
@@ -22,7 +16,7 @@ export const RELEASED = '1178013353b295644fc843c8f12b081ab003c719';
 export const FIRST_CHART = 'fcda85231b93057e17305d283983fe96a26fcb24';
 
 /** The last release of version 0.1.0. */
-export const LAST_RELEASE = '407ae75a03374a6ff255115e36093657770bc96b';
+export const LAST_OF_0_1 = '407ae75a03374a6ff255115e36093657770bc96b';
 
 /** The release before `autoProtect.failurePolicy=FailForEtcd`. */
 export const BEFORE_FAIL_FOR_ETCD = '455f744485257c0f6207642bd8047fe2f4249475';
@@ -30,34 +24,24 @@ export const BEFORE_FAIL_FOR_ETCD = '455f744485257c0f6207642bd8047fe2f4249475';
 /** The release 0.3.0, the first with deletion protection. */
 export const FIRST_DELETION_PROTECTION = '0ca4c8f9849a2017a090177d078567cc699e9c47';
 
-/** Where the program of an earlier revision is taken from and kept. */
-export interface EarlierProgramOptions {
-  readonly revision?: string;
-  /** A git repository with that revision in its history. */
-  readonly repository?: string;
-  /** Each revision has a folder here, one for each package-lock.json that it is built with. */
-  readonly cache?: string;
-}
-
 /** main.js of an earlier revision, built as that one builds itself, with the packages of today. */
-export async function buildEarlierProgram(options: EarlierProgramOptions = {}): Promise<string> {
-  const { revision = EARLIER_REVISION, repository = ROOT, cache = getDefaultCache() } = options;
-  const commit = await resolveCommit(repository, revision);
-  const kept = join(cache, `program-${commit}-${await readCurrentPackages()}`);
-  if (!existsSync(join(kept, 'main.js'))) await build({ repository, commit, kept });
+export async function buildEarlierProgram(revision: string): Promise<string> {
+  const commit = await resolveCommit(revision);
+  const kept = join(getCache(), `program-${commit}-${await readCurrentPackages()}`);
+  if (!existsSync(join(kept, 'main.js'))) await build(commit, kept);
   return join(kept, 'main.js');
 }
 
 /** A file of an earlier revision. */
-export async function readEarlierFile(path: string, revision = EARLIER_REVISION): Promise<string> {
-  const commit = await resolveCommit(ROOT, revision);
+export async function readEarlierFile(path: string, revision: string): Promise<string> {
+  const commit = await resolveCommit(revision);
   const { stdout } = await execa('git', ['show', `${commit}:${path}`], { cwd: ROOT });
   return stdout;
 }
 
 /** Puts a folder of that revision into another one. */
 export async function unpackEarlierTree(revision: string, path: string, into: string): Promise<void> {
-  const commit = await resolveCommit(ROOT, revision);
+  const commit = await resolveCommit(revision);
   const archive = `${into}.tar`;
   await execa('git', ['archive', `--output=${archive}`, commit, path], { cwd: ROOT });
   await execa('tar', ['-xf', archive, '-C', into]);
@@ -65,10 +49,10 @@ export async function unpackEarlierTree(revision: string, path: string, into: st
 
 /** Throws where it is not there, as in a shallow clone. */
 export async function requireHistory(): Promise<void> {
-  await resolveCommit(ROOT, EARLIER_REVISION);
+  await resolveCommit(RELEASED);
 }
 
-function getDefaultCache(): string {
+function getCache(): string {
   return join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'etcd-guard');
 }
 
@@ -77,31 +61,26 @@ async function readCurrentPackages(): Promise<string> {
   return createHash('sha256').update(lock).digest('hex').slice(0, 12);
 }
 
-async function resolveCommit(repository: string, revision: string): Promise<string> {
+async function resolveCommit(revision: string): Promise<string> {
   const { exitCode, stdout, stderr } = await execa(
     'git',
     ['rev-parse', '--verify', '--quiet', '--end-of-options', `${revision}^{commit}`],
-    { cwd: repository, reject: false },
+    { cwd: ROOT, reject: false },
   );
   if (exitCode === 0) return stdout;
   throw new Error(
-    `no earlier program to test against: the history of ${repository} has no ${revision}` +
+    `no earlier program to test against: the history of ${ROOT} has no ${revision}` +
       `${stderr === '' ? '' : ` (${stderr})`}. To get it: git fetch --unshallow --tags`,
   );
 }
 
-async function build(at: {
-  readonly repository: string;
-  readonly commit: string;
-  readonly kept: string;
-}): Promise<void> {
-  const { repository, commit, kept } = at;
+async function build(commit: string, kept: string): Promise<void> {
   const work = await createTemporaryDirectory('earlier-program');
   try {
     const archive = join(work.path, 'source.tar');
     const source = join(work.path, 'source');
     await mkdir(source);
-    await execa('git', ['archive', `--output=${archive}`, commit], { cwd: repository });
+    await execa('git', ['archive', `--output=${archive}`, commit], { cwd: ROOT });
     await execa('tar', ['-xf', archive, '-C', source]);
     await symlink(join(ROOT, 'node_modules'), join(source, 'node_modules'));
     await execa(process.execPath, ['--run', 'build'], { cwd: source });

@@ -372,22 +372,6 @@ function updateReview(pod: string, change: Fields, before: Fields = {}, request:
   });
 }
 
-/** The review of a dry run that makes a ConfigMap with these labels. */
-export function creationReview(namespace: string, labels: Readonly<Record<string, string>>): unknown {
-  return buildReview({
-    kind: { group: '', version: 'v1', kind: 'ConfigMap' },
-    resource: { group: '', version: 'v1', resource: 'configmaps' },
-    operation: 'CREATE',
-    name: 'made',
-    namespace,
-    userInfo: { username: 'alice', groups: ['system:authenticated'] },
-    object: { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'made', namespace, labels } },
-    oldObject: null,
-    dryRun: true,
-    options: { kind: 'CreateOptions', apiVersion: 'meta.k8s.io/v1' },
-  });
-}
-
 /** The review of a dry run that deletes this StatefulSet or PVC. */
 export function objectDeleteReview(oldObject: KubeObject): unknown {
   const { kind = '', metadata } = oldObject;

@@ -1,6 +1,6 @@
 import { webhookConfiguration, PROTECTED } from './admission-webhook.ts';
 import { CertificateAuthority } from './certificates.ts';
-import { buildEarlierProgram } from './earlier-program.ts';
+import { buildEarlierProgram, RELEASED } from './earlier-program.ts';
 import { startGuard, type GuardProcess } from './guard-process.ts';
 import { GUARD_USER, GuardedEtcd, install, type GuardedEtcdOptions } from './guarded-cluster.ts';
 import { startKubeApiserver, type KubeApiserver } from './kube-apiserver.ts';
@@ -8,7 +8,7 @@ import { startRoundRobin, type Listener } from './loopback.ts';
 import type { ProcessExit } from './managed-process.ts';
 import { until } from './until.ts';
 
-/** old: of EARLIER_REVISION; new: as the sources are. */
+/** old: the first release; new: as the sources are. */
 export type Age = 'old' | 'new';
 
 /** A replica of either version. */
@@ -53,7 +53,7 @@ export class MixedCluster {
 
   /** Without any replica. */
   static async start(program: string): Promise<MixedCluster> {
-    const programs = { old: await buildEarlierProgram(), new: program };
+    const programs = { old: await buildEarlierProgram(RELEASED), new: program };
     const api = await startKubeApiserver();
     try {
       await api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: PROTECTED } });

@@ -95,7 +95,6 @@ describe('without a part', () => {
   test('a file that needs it is skipped, and everything it lacks is named', async () => {
     expect([...(await findIncomplete(listNeeds('test/integration/'), lackTerminal))]).toEqual([
       ['test/integration/completion.test.ts', 'no tmux. no fish'],
-      ['test/integration/leader-change.test.ts', 'no tmux'],
       ['test/integration/terminal.test.ts', 'no tmux'],
     ]);
     expect([...(await findIncomplete(listNeeds('test/e2e/'), lackTerminal))]).toEqual([]);

@@ -13,7 +13,6 @@ export interface PrometheusOptions {
   readonly scrapeConfigs: readonly Readonly<Record<string, unknown>>[];
   /** Files of alerting and recording rules. */
   readonly ruleFiles?: readonly string[];
-  readonly scrapeIntervalSeconds?: number;
 }
 
 export interface Sample {
@@ -36,15 +35,14 @@ const answerSchema = z.object({
 export async function startPrometheus(options: PrometheusOptions): Promise<Prometheus> {
   const prometheus = requireBinary('prometheus');
   const directory = await createTemporaryDirectory('prometheus');
-  const interval = `${options.scrapeIntervalSeconds ?? 1}s`;
   const config = join(directory.path, 'prometheus.yaml');
   await writeFile(
     config,
     stringify({
       global: {
-        scrape_interval: interval,
-        scrape_timeout: interval,
-        evaluation_interval: interval,
+        scrape_interval: '1s',
+        scrape_timeout: '1s',
+        evaluation_interval: '1s',
       },
       rule_files: options.ruleFiles ?? [],
       scrape_configs: options.scrapeConfigs,

@@ -6,7 +6,7 @@ import {
   readEarlierFile,
   FIRST_CHART,
   FIRST_DELETION_PROTECTION,
-  LAST_RELEASE,
+  LAST_OF_0_1,
 } from '../harness/earlier-program.ts';
 import { readPage } from '../harness/installation-pages.ts';
 
@@ -16,7 +16,7 @@ const CRDS = ['10-crd.yaml', 'components/exclusive-locks/crd.yaml'];
 const VERSIONS = {
   [FIRST_DELETION_PROTECTION]: '0.3.0',
   [BEFORE_FAIL_FOR_ETCD]: '0.2',
-  [LAST_RELEASE]: '0.1',
+  [LAST_OF_0_1]: '0.1',
   [FIRST_CHART]: 'a 0.1 whose chart has no value `autoProtect`',
 };
 
@@ -43,8 +43,8 @@ async function readCrd(file: string, revision: string | null): Promise<unknown> 
 test.each([
   [FIRST_DELETION_PROTECTION, null],
   [BEFORE_FAIL_FOR_ETCD, FIRST_DELETION_PROTECTION],
-  [LAST_RELEASE, BEFORE_FAIL_FOR_ETCD],
-  [FIRST_CHART, LAST_RELEASE],
+  [LAST_OF_0_1, BEFORE_FAIL_FOR_ETCD],
+  [FIRST_CHART, LAST_OF_0_1],
 ] as const)('docs/upgrading.md names each field that a rollback to %s removes', async (older, newer) => {
   const lists = await Promise.all(
     CRDS.map(async (file) => listAddedFields(await readCrd(file, newer), await readCrd(file, older))),
