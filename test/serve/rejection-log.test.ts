@@ -61,6 +61,7 @@ describe('requests that are not reviews', () => {
     expect(lines).toEqual(expectedLines('NotJson', 10));
     await clock.advance(1);
     expect(lines).toEqual([...expectedLines('NotJson', 10), summaryLine('NotJson', 4_991)]);
+    expect(clock.timers).toBe(0);
   });
 
   test('are counted afresh in the next minute, which starts with the next request', async () => {
@@ -100,11 +101,5 @@ describe('requests that are not reviews', () => {
       ...expectedLines('TooSlow', 2),
       summaryLine('NotFound', 3),
     ]);
-  });
-
-  test('leave no timer behind once they stop', async () => {
-    flood('NotFound', 13);
-    await clock.advance(MINUTE_MS);
-    expect(clock.timers).toBe(0);
   });
 });

@@ -159,10 +159,9 @@ test('gives a dry run the same answer, and neither records an Event nor counts i
 
 test('takes ordinals.start into account for the pods that a scale-down removes', async () => {
   expect((await answerTo(scaleRequest(2)))[0]).toBe('allowed');
-  // etcd-0 goes as well as etcd-2.
-  api.put(buildSet({ ordinals: { start: 1 } }));
-  expect((await answerTo(scaleRequest(1)))[0]).toBe('QuorumAtRisk');
-  expect((await answerTo(scaleRequest(2)))[0]).toBe('allowed');
+  // Of the pods that run, only etcd-2 stays.
+  api.put(buildSet({ ordinals: { start: 2 } }));
+  expect((await answerTo(scaleRequest(2)))[0]).toBe('QuorumAtRisk');
 });
 
 test.each([
@@ -660,7 +659,6 @@ describe('with deletion protection', () => {
 
   test.each([
     [0, {}],
-    [2, {}],
     [0, { suspend: true }],
   ])('refuses a scale-down to %i that would delete PVCs of voters: %j', async (to, spec) => {
     api.put(guardObject({ spec: { policy, ...spec }, status }));

@@ -35,10 +35,6 @@ class SteppedApi implements KubernetesApi {
     this.#api = api;
   }
 
-  get isWaiting(): boolean {
-    return this.#release !== null;
-  }
-
   /** To be followed by waiting for `arrived`. */
   begin(): void {
     this.arrived = new Promise((resolve) => (this.#arrive = resolve));
@@ -223,9 +219,9 @@ class Play {
     if (this.world.api.find(CONFIGURATION, PLACE.configuration) === null) this.world.api.put(OURS);
     for (const stepped of this.replicas) await stepped.finish();
     for (let time = 0; time < 45; time += 1) {
-      for (const { finish, reconcile } of this.replicas.map(runUninterrupted)) {
-        await reconcile();
-        await finish();
+      for (const stepped of this.replicas) {
+        await stepped.step('none');
+        await stepped.finish();
         this.callers.observe();
         this.callers.expectToTrust(this.replicas.map(({ replica }) => replica));
       }
@@ -296,10 +292,6 @@ function listFingerprints(pem: string): readonly string[] {
   return parseCertificates(pem)
     .map(({ fingerprint256 }) => fingerprint256)
     .sort();
-}
-
-function runUninterrupted(stepped: SteppedReplica) {
-  return { reconcile: () => stepped.step('none'), finish: () => stepped.finish() };
 }
 
 function getMetadata(world: World) {

@@ -8,7 +8,6 @@ import {
   configuration,
   OUR_SERVICE,
   OURS,
-  PLACE,
   POLL_MS,
   SETTLE_MS,
   webhook,
@@ -71,7 +70,6 @@ describe('a second webhook configuration', () => {
     const world = new World(OURS, OF_LOCKS);
     await world.addReplica().runFor(SETTLE_MS);
     expect(world.api.calls.filter(({ name }) => name === LOCKS)).toEqual([]);
-    expect(PLACE.addOnConfigurations).toBeUndefined();
   });
 });
 

@@ -25,9 +25,8 @@ import {
 const ONLY_CA = 1;
 
 /** A world where one replica serves, and is trusted since a while. */
-async function createEstablished(...others: Parameters<World['api']['put']>[]) {
+async function createEstablished() {
   const world = new World(OURS);
-  for (const [other] of others) world.api.put(other);
   const replica = world.addReplica();
   await replica.runFor(2 * SETTLE_MS);
   replica.log.length = 0;

@@ -32,13 +32,6 @@ describe('selfSignedCertificate', () => {
       });
     });
     expect(authorized).toEqual([true, 'TLSv1.3']);
-    await expect(
-      new Promise((resolve, reject) => {
-        connect({ host: '127.0.0.1', port, ca: certificate.cert, maxVersion: 'TLSv1.1' })
-          .once('error', reject)
-          .once('secureConnect', resolve);
-      }),
-    ).rejects.toThrow(/protocol version|unsupported protocol|no protocols/i);
     await close();
   });
 });

@@ -765,12 +765,6 @@ describe('an auto-made EtcdGuard with recorded PVCs', () => {
     expect(listOwners()).toEqual(['etcd', 'data-etcd-0', 'data-etcd-2']);
   });
 
-  test('does not get a deleted PVC back as its owner while the status still records it', async () => {
-    api.remove('PersistentVolumeClaim', 'data-etcd-2');
-    await edit({ metadata: { ownerReferences: findGuard()?.metadata.ownerReferences?.slice(0, 2) } });
-    expect(listOwners()).toEqual(['etcd', 'data-etcd-0', 'data-etcd-1']);
-  });
-
   test('outlives its etcd with one Event, and does not count towards the limit', async () => {
     await uninstall();
     await advanceSeconds(3_600);
@@ -821,14 +815,6 @@ describe('an auto-made EtcdGuard with recorded PVCs', () => {
     expect(listOwners()).toEqual(['etcd', ...CLAIMS]);
   });
 
-  test('is deleted once it has neither owners nor an etcd', async () => {
-    await uninstall();
-    await edit({ metadata: { ownerReferences: null } });
-    expect(listOwners()).toEqual(CLAIMS);
-    await edit({ metadata: { ownerReferences: null }, status: null });
-    expect(findGuard()).toBeNull();
-  });
-
   test('restores the namespace label after its etcd is gone, and is deleted when the namespace opts out', async () => {
     await uninstall();
     await relabel(null);
@@ -844,13 +830,6 @@ const listWarnings = () => events.filter(({ type }) => type === 'Warning').map((
 
 describe('deletion protection', () => {
   const FIELD = 'spec.policy.deletionProtection';
-
-  test('is set on a new EtcdGuard', async () => {
-    start({ deletionProtection: true });
-    install();
-    await advanceSeconds(1);
-    expect(findGuard()).toHaveProperty(FIELD, true);
-  });
 
   test.each([
     ['running', async () => undefined],

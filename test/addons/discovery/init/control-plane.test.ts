@@ -229,6 +229,7 @@ describe('the etcd of the control plane', () => {
     test('are left out when they are the nodes’ own addresses', async () => {
       const found = kubeadmOn((name) => `https://127.0.0.1:2379,https://${getAddress(name)}:2379`);
       const { objects } = await run(new FakeKubernetes(...found, GUARD));
+      expect(objects[2]).toMatchObject({ kind: 'EtcdGuard' });
       expect(JSON.stringify(objects)).not.toContain('"addresses"');
     });
   });
