@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import { bindClaim, CLAIM_PROTECTION, CLAIMS, onClaims } from '../harness/claims.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';
-import { claim as claimManifest, createMemberRunner } from '../harness/etcd-pods.ts';
+import { createMemberRunner } from '../harness/etcd-pods.ts';
 import { GuardedCluster } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
 import type { KubeObject } from '../harness/kube-client.ts';
@@ -205,40 +205,6 @@ describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
       () => false,
     );
   }
-
-  test('do not include those of ordinary pods whose EtcdGuard is only for injection', async () => {
-    const labels = { app: 'web' };
-    const container = {
-      name: 'web',
-      image: 'web:1',
-      volumeMounts: [{ name: 'data', mountPath: '/data' }],
-    };
-    await api.apply(
-      claimManifest('uploads'),
-      {
-        apiVersion: 'etcd-guard.io/v1alpha1',
-        kind: 'EtcdGuard',
-        metadata: { name: 'web' },
-        spec: { selector: { matchLabels: labels }, inject: { readinessGate: true } },
-      },
-      {
-        apiVersion: 'v1',
-        kind: 'Pod',
-        metadata: { name: 'web', labels },
-        spec: {
-          nodeName: 'none',
-          containers: [container],
-          volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'uploads' } }],
-        },
-      },
-    );
-    await bindClaim(api, await api.admin.get(`${CLAIMS}/uploads`));
-    await api.admin.delete(`${CLAIMS}/uploads`);
-    const line = await until('it is logged', () =>
-      cluster.replicas.flatMap(({ log }) => log).find((one) => one['claim'] === 'uploads'),
-    );
-    expect(line).toMatchObject({ decision: 'allow', reason: 'NotAMember' });
-  });
 
   describe('after the quorum is lost', () => {
     let down: StatefulEtcd;

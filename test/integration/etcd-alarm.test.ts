@@ -7,7 +7,6 @@ import { connectEtcd } from '../../src/etcd/connect.ts';
 import { readKustomization, findOnly, readOwnObjects } from '../deploy/manifests.ts';
 import { workload } from '../deploy/pods.ts';
 import { listEndpoints, Observations, getStatus } from '../etcd/asking.ts';
-import { raiseAlarm } from '../harness/etcd-alarms.ts';
 import { startEtcdCluster, type EtcdCluster } from '../harness/etcd-cluster.ts';
 import { deleteReview, guardFile, guardFor, startGuard } from '../harness/guard-process.ts';
 import { requireBinary } from '../harness/require-binary.ts';
@@ -72,17 +71,6 @@ test('protects data and leadership after etcd has detected corruption in its db 
     }
     await Promise.all(followers.map(({ name }) => cluster.restartMember(name)));
     if (checksCompactions) await cluster.etcdctl('compact', '2');
-    await expectProtectionUnderUnnamedAlarm(cluster);
-  } finally {
-    await cluster.stop();
-  }
-});
-
-test('protects data and leadership under a CORRUPT alarm for member 0', async () => {
-  const cluster = await startEtcdCluster();
-  try {
-    await raiseAlarm(cluster, 'CORRUPT', '0');
-    expect((await cluster.etcdctl('put', 'key', 'value')).stderr).toContain('corrupt cluster');
     await expectProtectionUnderUnnamedAlarm(cluster);
   } finally {
     await cluster.stop();

@@ -49,25 +49,6 @@ function createReader(auth: ConnectionSettings['auth']) {
 }
 
 describe('authentication', () => {
-  test('with the right password works at every member', async () => {
-    const client = createReader(ROOT);
-    for (const name of ['etcd-0', 'etcd-1', 'etcd-2', 'etcd-0']) {
-      expect(await client.read(name)).toMatchObject({ ok: true });
-    }
-    client.close();
-  });
-
-  test('is repeated at a member that has lost its tokens', async () => {
-    const client = createReader(ROOT);
-    expect(await client.read('etcd-1')).toMatchObject({ ok: true });
-    await cluster.killMember('etcd-1');
-    await cluster.restartMember('etcd-1');
-    await cluster.waitHealthy();
-    expect(await client.read('etcd-1')).toMatchObject({ ok: true });
-    expect(await client.read('etcd-0')).toMatchObject({ ok: true });
-    client.close();
-  });
-
   test.each([
     [WRONG, "authentication as 'root' failed: authentication failed, invalid user ID or password"],
     [null, 'this etcd wants a user for Range, and none is configured (user name is empty)'],

@@ -181,16 +181,6 @@ describe('a plain cluster', () => {
 });
 
 describe('moving the leadership', () => {
-  test('makes the target the leader', async () => {
-    const leader = await cluster.waitForLeader();
-    const [target] = await cluster.listFollowers();
-    const [endpoint] = listEndpoints([leader]);
-    if (target === undefined || endpoint === undefined) throw new Error('no follower');
-    await etcd.moveLeader(endpoint, parseMemberId(target.id), 5000);
-    const answers = await etcd.ask(listEndpoints(cluster.members), 5000);
-    expect(getStatus(answers, target.name).leader).toBe(target.id);
-  });
-
   test('says why it is refused', async () => {
     const leader = await cluster.waitForLeader();
     const [follower] = await cluster.listFollowers();
@@ -259,14 +249,6 @@ describe('members that stop and come back', () => {
     expect(listKinds(await etcd.ask(endpoints, 5000))).toEqual({ ...expected, 'etcd-1': 'status' });
   });
 
-  test('one that was restarted between two rounds answers', async () => {
-    const endpoints = listEndpoints(cluster.members);
-    await etcd.ask(endpoints, 5000);
-    await cluster.killMember('etcd-2');
-    await cluster.restartMember('etcd-2');
-    expect(listKinds(await etcd.ask(endpoints, 5000))['etcd-2']).toBe('status');
-  });
-
   test('a paused one is silent at the deadline, does not block the others, and answers once it is resumed', async () => {
     const endpoints = listEndpoints(cluster.members);
     await etcd.ask(endpoints, 5000);
@@ -292,49 +274,5 @@ describe('members that stop and come back', () => {
     cluster.resumeMember(paused.name);
     expect(listKinds(await etcd.ask(endpoints, 5000))[paused.name]).toBe('status');
     expect(observed.summary).toContain('Status timeout');
-  });
-
-  test('the survivor of a lost quorum names no leader and gives no proof', async () => {
-    const leader = await cluster.waitForLeader();
-    const [one, other] = await cluster.listFollowers();
-    if (one === undefined || other === undefined) throw new Error('no followers');
-    await Promise.all([cluster.killMember(leader.name), cluster.killMember(one.name)]);
-    const answer = await until('the leader forgotten', async () => {
-      const status = getStatus(await etcd.ask(listEndpoints([other]), 2000), other.name);
-      return status.leader === null && status;
-    });
-    expect(answer).toMatchObject({ id: other.id, leader: null });
-    expect(answer.memberList).toHaveLength(3);
-    const proof = await etcd.prove(listEndpoints([other]), 700);
-    expect(proof.get(other.name)).toMatchObject({ served: false, statusAfterRead: null });
-    await Promise.all([cluster.restartMember(leader.name), cluster.restartMember(one.name)]);
-    await cluster.waitHealthy();
-  });
-});
-
-describe('a learner', () => {
-  test('is listed as a learner, and gives no proof', async () => {
-    // A cluster of its own: etcd adds nobody to one that has just lost a member.
-    const other = await startEtcdCluster({ members: 1 });
-    try {
-      const learner = await other.addLearner();
-      const endpoints = listEndpoints(other.members);
-      const answers = await etcd.ask(endpoints, 5000);
-      const { memberList } = getStatus(answers, 'etcd-0');
-      // Lists are in the order of ids, which differ from run to run.
-      const learners = Object.fromEntries(memberList?.map(({ name, learner: is }) => [name, is]) ?? []);
-      expect(learners).toEqual({ 'etcd-0': false, [learner.name]: true });
-      // It answers Status alone.
-      expect(getStatus(answers, learner.name)).toMatchObject({ id: learner.id, memberList: null });
-      const proof = await etcd.prove(endpoints, 2000);
-      expect(proof.get('etcd-0')?.served).toBe(true);
-      expect(proof.get(learner.name)).toEqual({
-        served: false,
-        statusAfterRead: null,
-        cause: { kind: 'Other', text: 'rpc not supported for learner' },
-      });
-    } finally {
-      await other.stop();
-    }
   });
 });

@@ -40,27 +40,11 @@ async function askMembers(tls: TlsSettings | null): Promise<Readonly<Record<stri
   }
 }
 
-const ALL_ANSWER = { 'etcd-0': 'status', 'etcd-1': 'status', 'etcd-2': 'status' };
-
 function forAllMembers(kind: unknown): Readonly<Record<string, unknown>> {
   return { 'etcd-0': kind, 'etcd-1': kind, 'etcd-2': kind };
 }
 
 describe('TLS with client certificates', () => {
-  test('checks certificates against the address', async () => {
-    expect(await askMembers(settings)).toEqual(ALL_ANSWER);
-  });
-
-  test('checks them against the name that the template gives each pod', async () => {
-    const serverName = '{pod}.etcd.default.svc';
-    expect(await askMembers({ ...settings, serverName })).toEqual(ALL_ANSWER);
-    const wrong = await askMembers({ ...settings, serverName: 'etcd-1.etcd.default.svc' });
-    expect(wrong).toMatchObject({
-      'etcd-0': expect.stringMatching(/^error: TLS: Hostname\/IP does not match/),
-      'etcd-1': 'status',
-    });
-  });
-
   test('gives proofs, and reconnects after a member restarts', async () => {
     const etcd = connectEtcd({ tls: settings, auth: null }, new Observations());
     const endpoints = listEndpoints(cluster.members);

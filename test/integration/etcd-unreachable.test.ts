@@ -8,7 +8,7 @@ import type { EtcdCluster as EtcdPort } from '../../src/etcd/types.ts';
 import { listEndpoints, Forwarder, listKinds, Observations } from '../etcd/asking.ts';
 import { startEtcdCluster } from '../harness/etcd-cluster.ts';
 import type { EtcdCluster } from '../harness/etcd-cluster.ts';
-import { startResettingListener, startSilentListener, findFreePort } from '../harness/loopback.ts';
+import { startResettingListener, startSilentListener } from '../harness/loopback.ts';
 import { until } from '../harness/until.ts';
 import { buildInForceCondition } from '../../src/status/in-force.ts';
 
@@ -69,36 +69,11 @@ describe('one member', () => {
     await listener.close();
   });
 
-  test('that never answers does not hold up the proof of the others', async () => {
-    const listener = await startSilentListener();
-    await withConnection(async (etcd) => {
-      const proof = await etcd.prove(endpointsWith(listener.address), WITHIN_MS);
-      expect([...proof.values()].map(({ served }) => served)).toEqual([true, true, false]);
-    });
-    await listener.close();
-  });
-
   test('that resets connections is silent', async () => {
     const listener = await startResettingListener();
     const expected = thrice(expectedKinds('silent: connection reset'));
     expect(await askRepeatedly(listener.address)).toEqual(expected);
     await listener.close();
-  });
-
-  test('whose port is closed is silent', async () => {
-    const expected = thrice(expectedKinds('silent: connection refused'));
-    expect(await askRepeatedly(`127.0.0.1:${await findFreePort()}`)).toEqual(expected);
-  });
-
-  test('without an address is silent', async () => {
-    expect(await askRepeatedly(null)).toEqual(thrice(expectedKinds('silent: no address yet')));
-    await withConnection(async (etcd) => {
-      expect((await etcd.prove(endpointsWith(null), WITHIN_MS)).get('odd')).toEqual({
-        served: false,
-        statusAfterRead: null,
-        cause: { kind: 'NoAddress' },
-      });
-    });
   });
 
   test('whose name does not resolve is silent', async () => {

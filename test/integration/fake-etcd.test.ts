@@ -139,6 +139,6 @@ describe.each([
     await world.stop('etcd-2');
     await expect
       .poll(() => query(world.endpoint('etcd-0'), SHORT_MS), { timeout: 30_000 })
-      .toMatchObject({ answer: { kind: 'status', leader: null }, proof: unserved(TIMEOUT) });
+      .toMatchObject({ answer: { kind: 'status', leader: null, memberList: { length: 4 } }, proof: unserved(TIMEOUT) });
   });
 });
