@@ -33,13 +33,26 @@ export function findNewerData(
   // Require only an agreed member list, not a confirmed leader. Otherwise a deletion that is normally denied would be
   // allowed during an election.
   if (view.memberListState !== 'agreed') return null;
-  const ownAnswer = volume.pods.map((pod) => answers.get(pod)).find((answer) => answer?.kind === 'status');
+  // Several pods may share a volume, and any of them may have the newer data.
+  const ownAnswers = volume.pods.map((pod) => answers.get(pod)).filter((answer) => answer?.kind === 'status');
+  if (ownAnswers.length === 0 && volume.dataRecord !== undefined)
+    return compareWithVoters(volume.dataRecord, volume, view, answers);
   // A follower may have a higher index than the others just because it answered a moment later. The leader's Status
   // after the proof comes later still.
-  if (ownAnswer !== undefined && followsAgreedCluster(ownAnswer, view))
-    return compareIndexes(ownAnswer.raftIndex, findLeaderIndexAfterRead(view, proof));
-  const record = ownAnswer ?? volume.dataRecord;
-  if (record === undefined) return null;
+  const risks = ownAnswers.map((answer) =>
+    followsAgreedCluster(answer, view)
+      ? compareIndexes(answer.raftIndex, findLeaderIndexAfterRead(view, proof))
+      : compareWithVoters(answer, volume, view, answers),
+  );
+  return risks.find((risk) => risk !== null) ?? null;
+}
+
+function compareWithVoters(
+  record: DataRecord | StatusAnswer,
+  volume: Volume,
+  view: ClusterView,
+  answers: ReadonlyMap<string, Answer>,
+): LastCopyRisk | null {
   if (record.clusterId !== view.clusterId) {
     const cause = `its data is of cluster id ${record.clusterId}, and the members that answer have ${view.clusterId}`;
     return { cause, buildAdvice: buildNewerDataAdvice };

@@ -56,6 +56,7 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   ready: 'pods that are Ready',
   unready: 'pods that are not Ready',
   unused: "no pod uses the target's claim",
+  sharedWith: "other pods that use the target's claim",
   protected: "deletion protection keeps the target's claim",
   markedRemoved: "the record of the target's claim says that its member was removed",
   volumeLost: "the target's claim is in phase Lost",

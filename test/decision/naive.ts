@@ -459,7 +459,11 @@ export function hasUnnamedAlarm(w: World): boolean {
 
 /** True unless some other voter has got as far as the volume of these pods, by their answer or else by its record. */
 export function isAheadOfOthers(w: World, pods: readonly string[], recorded?: DataRecord): boolean {
-  const [live] = pods.flatMap((pod) => getStatus(w, pod) ?? []);
+  const answers = pods.flatMap((pod) => getStatus(w, pod) ?? []);
+  return answers.length === 0 ? isAhead(w, pods, undefined, recorded) : answers.some((live) => isAhead(w, pods, live));
+}
+
+function isAhead(w: World, pods: readonly string[], live?: StatusAnswer, recorded?: DataRecord): boolean {
   const isFollowing = (status: StatusAnswer): boolean => w.leader === null || status.leader === w.leader;
   if (live?.clusterId === w.clusterId && isFollowing(live)) {
     const leaders = [...(w.s.proof?.values() ?? [])]

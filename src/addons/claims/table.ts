@@ -360,16 +360,9 @@ function areAllSilent({ situation: { answers } }: ClaimEvaluation): boolean {
 }
 
 function isUnverifiable({ situation, view }: ClaimEvaluation): boolean | QueryStep {
-  const { answers, obstacle, claim } = situation;
-  if (view === null || answers === null) return obstacle === null ? QUERY_STEP : true;
+  if (view === null) return situation.obstacle === null ? QUERY_STEP : true;
   if (view.leader.kind === 'leaderless') return false;
-  const isInOtherCluster =
-    claim.unused !== true &&
-    claim.pods.some((pod) => {
-      const answer = answers.get(pod);
-      return answer?.kind === 'status' && answer.clusterId !== view.clusterId;
-    });
-  return view.memberListState !== 'agreed' || view.leader.kind !== 'confirmed' || isInOtherCluster;
+  return view.memberListState !== 'agreed' || view.leader.kind !== 'confirmed';
 }
 
 /**

@@ -12,7 +12,8 @@ const TABLE = /(^## PVCs\n[^|]*\| # \| reason \| .*\n\|[-|]+\|\n)(?:\|.*\n)*/m;
 function buildSituation(cluster: Cluster, parsed: Description): ClaimSituation {
   const { target, ...rest } = cluster.situation;
   const { namespace, name, breakGlass, terminating } = target;
-  const claim = { namespace, name: `data-${name}`, breakGlass, terminating, pods: [name] };
+  const pods = [name, ...(parsed.words.get('sharedWith') ?? []).map((pod) => pod.name)];
+  const claim = { namespace, name: `data-${name}`, breakGlass, terminating, pods };
   const noSignOfEtcd = target.noSignOfEtcd === true;
   const { dataRecord } = rest.pods.find((pod) => pod.name === name) ?? {};
   const isUnused = parsed.words.has('unused');
