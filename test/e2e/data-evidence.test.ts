@@ -213,6 +213,30 @@ describe('the PVC of a member that does not answer etcd-guard', () => {
 });
 
 describe('PVCs on which etcd-guard sees no data', () => {
+  test('are kept if the official image gets its data directory through envFrom', async () => {
+    const metadata = { name: 'settings', namespace: 'default' };
+    await api.apply({
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      metadata,
+      data: { ETCD_DATA_DIR: '/data/etcd' },
+    });
+    const { etcd } = await startEtcd('official', {
+      spec: ({ members }) => ({
+        containers: [
+          {
+            name: 'etcd',
+            image: 'coreos/etcd:v3.5.16',
+            envFrom: [{ configMapRef: { name: 'settings' } }],
+            ports: [{ name: 'client', containerPort: members[0]?.port }],
+            volumeMounts: [{ name: 'data', mountPath: '/data' }],
+          },
+        ],
+      }),
+    });
+    for (const member of etcd.members) expect(await tryDeleteClaim(member)).toContain(IN_USE);
+  });
+
   test('are kept if a scale-down would delete them while all pods are Pending', async () => {
     let canStart = true;
     const { etcd } = await startEtcd('pending', {
@@ -239,6 +263,20 @@ describe('PVCs on which etcd-guard sees no data', () => {
     const denial = await tryScaleDown();
     expect(denial).toContain("etcd cluster default/pending can't be judged");
     expect(denial).toContain('The PVCs of its pods would be deleted with them');
+  });
+
+  test('are kept if the EtcdGuard is recreated while one member survives without a leader', async () => {
+    const { etcd, follower: survivor } = await startEtcd('outage');
+    for (const { name } of etcd.members) if (name !== survivor.name) await etcd.killMember(name);
+    await until('the survivor has no leader', async () => {
+      const status = await etcd.readStatus(survivor.name);
+      return status !== undefined && status.leader === undefined;
+    });
+    await api.admin.delete(`${GUARDS}/outage`);
+    await api.apply(buildGuard('outage', UNTIL_SEEN));
+    for (const member of etcd.members) {
+      expect(await tryDeleteClaim(member)).toContain('which has no leader: this may be the last copy');
+    }
   });
 });
 
