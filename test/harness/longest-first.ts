@@ -5,7 +5,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 const WEIGHTS: Readonly<Record<string, number>> = { integration: 1, e2e: 1.5, oldest: 1.5 };
 
 /** Short files that wait for a minute or more, and the size that they count as. */
-const WAITING = /\/(alerts|claims|control-plane|controllers|install|last-copy|operators|role-floor)\.test\.ts$/;
+const WAITING = /\/(alerts|claims|control-plane|controllers|install|last-copy|operators)\.test\.ts$/;
 const WAITING_BYTES = 20_000;
 
 /** What the order of test files depends on. */
