@@ -255,6 +255,30 @@ describe('against a real cluster', () => {
       });
     });
 
+    test('allows a follower', async () => {
+      const { leader, followers, term } = await readRoles();
+      const { name = '', id } = followers[0] ?? {};
+      const result = await runEtcdGuard('check', name, `--guards=${guards}`, '-o', 'json');
+      expect(result).toMatchObject({ exitCode: 0, stderr: '' });
+      expect(JSON.parse(result.stdout)).toStrictEqual({
+        pod: name,
+        namespace: 'default',
+        guard: 'etcd',
+        operation: 'delete',
+        decision: 'allow',
+        reason: 'Spared',
+        message: `${name} follows in etcd cluster default/etcd, and 2 healthy voters would be left without it (member ${id}, term ${term}; 3/3 voters healthy, quorum 2).`,
+        warnings: [
+          `Don't delete another member of etcd cluster default/etcd until ${name} is healthy again: 2 healthy voters remain, the minimum.`,
+        ],
+        leader: leader.id,
+        term,
+        healthy: 3,
+        voters: 3,
+        quorum: 2,
+      });
+    });
+
     test('says that an eviction of the leader would move leadership, and does not', async () => {
       const { leader, followers } = await readRoles();
       const result = await runEtcdGuard('check', leader.name, '--eviction', `--guards=${guards}`);
