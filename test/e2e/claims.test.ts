@@ -113,6 +113,10 @@ describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
   });
 
   test('survive kubectl delete pvc --all in a loop during rolling updates and drains', async () => {
+    // Checked first, because once the rollout has begun a member may be down at each deletion.
+    await expect
+      .poll(() => remove('data-db-0'), { timeout: 60_000 })
+      .toContain('it would be lost as soon as the pod ends');
     const written: string[] = [];
     const said: string[] = [];
     const over = new AbortController();
@@ -162,7 +166,7 @@ describe('the PVCs of an etcd', { timeout: 400_000 }, () => {
       over.abort();
       await Promise.all(beside);
     }
-    expect(said.join('\n')).toContain('it would be lost as soon as the pod ends');
+    expect(said.join('\n')).toContain(REFUSED);
     const { stdout } = await db.etcd.etcdctl('get', 'key-', '--prefix', '--keys-only');
     const kept = new Set(stdout.split('\n'));
     expect(written.filter((key) => !kept.has(key))).toEqual([]);
