@@ -18,7 +18,7 @@ export function useFakeTimers(nowMs = Date.now()) {
   };
 }
 
-/** The same until the end of the test, and also for code that imports its timers from `node:timers/promises`. */
+/** Fakes the timers until the current test ends, including `setTimeout` of `node:timers/promises`. */
 export function useFakeTimersInTest() {
   const clock = useFakeTimers();
   // Vitest fakes only the global timers.

@@ -106,17 +106,21 @@ describe('JSON documents of a status that changes with every poll', () => {
 
 test('a terminal is redrawn every second while a member hangs', async () => {
   const clock = useFakeTimersInTest();
-  const { streams, stop } = captureOutput(100);
-  const answeredAtMs: number[] = [];
+  const { streams, stop, out } = captureOutput(100);
+  const countDrawings = () => out().split('Refreshed').length - 1;
   const poll = async (timeoutMs: number): Promise<StatusReport> => {
     // The share of the timeout that a member gets.
     await new Promise((resolve) => setTimeout(resolve, 0.3 * timeoutMs));
-    answeredAtMs.push(clock.now());
     return withLocks();
   };
   const watching = watch({ poll, first: withLocks() }, 'table', streams);
-  await clock.advance(3_750);
-  expect(answeredAtMs).toEqual([1_750, 2_750, 3_750]);
+  await clock.advance(750);
+  for (const drawings of [1, 2, 3]) {
+    await clock.advance(999);
+    expect(countDrawings()).toBe(drawings);
+    await clock.advance(1);
+    expect(countDrawings()).toBe(drawings + 1);
+  }
   stop.abort();
   await watching;
 });
