@@ -509,6 +509,11 @@ describe('the command line against a cluster', () => {
 
     test('orders the nodes one at a time with --via=webhook', async () => {
       const { leader, follower } = await readRoles();
+      // Without asking the members, the command knows the leader only from the status.
+      await until('the status names the leader', async () => {
+        const { status } = await api.admin.get('/apis/etcd-guard.io/v1alpha1/namespaces/east/etcdguards/etcd');
+        return status?.['leader'] === leader.name;
+      });
       const nodes = [leader, follower].map(({ name }) => `east-${name}`);
       expect((await readNodesReport(nodes, '--via=webhook')).order).toEqual([[nodes[1]], [nodes[0]]]);
     });
