@@ -13,7 +13,8 @@ type Probe<T> = () => Promise<T | undefined | false> | T | undefined | false;
 /**
  * Polls until the probe gives something other than undefined or false, and returns that.
  * A probe that throws counts as "not yet", and its last error is the cause of the
- * timeout's; one that hangs does not outlast the deadline.
+ * timeout's; one that hangs does not outlast the deadline. So what must hold at every poll
+ * has to be collected, and asserted after the wait.
  */
 export async function until<T>(
   what: string,

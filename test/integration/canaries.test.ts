@@ -1,4 +1,4 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, inject, test } from 'vitest';
@@ -107,22 +107,24 @@ test('serve leaks no secret in its output, logs, metrics or answers, whatever fa
         said.push(JSON.stringify(await guard.post(review, '?timeout=1s')));
       }
     }
-    // Files that hold what belongs elsewhere, or are broken.
+    const countComplaints = (): number => guard.log.filter(({ msg }) => String(msg).includes('unusable')).length;
+    // Files that hold what belongs elsewhere, or are broken. An empty password hides the faults of TLS files.
     for (const [name, content] of [
       ['client.key', `${key.slice(0, 90)}CANARYbrokenkey`],
+      ['client.crt', key],
       ['password', ''],
       ['token', 'CANARY with blanks in it'],
-      ['client.crt', key],
     ] as const) {
+      const before = countComplaints();
       await writeSecret(name, content);
-      await touch(guard.guardsFile);
-      await until('the broken file is noticed', () => guard.log.some(({ msg }) => String(msg).includes('unusable')));
+      await until(`the broken ${name} is noticed`, () => countComplaints() > before);
     }
+    const complaints = countComplaints();
     await writeFile(
       guard.guardsFile,
       stringify(document('plain', { auth: { password: 'CANARYinline' }, tls: { keyFile: key } })),
     );
-    await until('the wrong guards are noticed', () => guard.process.output.includes('spec.members.auth'));
+    await until('the wrong guards are noticed', () => countComplaints() > complaints);
     for (const path of ['/metrics', '/', '/readyz', '/nothing', '/events', '/status.json']) {
       for (const headers of [{}, { authorization: 'Bearer CANARYmetricstoken' }]) {
         const controller = new AbortController();
@@ -140,11 +142,6 @@ test('serve leaks no secret in its output, logs, metrics or answers, whatever fa
   expect(said.join('').length).toBeGreaterThan(10_000);
   expect(findLeaks(...said)).toEqual([]);
 }, 240_000);
-
-/** A change that is noticed although nothing has changed in it. */
-async function touch(file: string): Promise<void> {
-  await writeFile(file, `${(await readFile(file, 'utf8')).trimEnd()}\n# ${performance.now()}\n`);
-}
 
 test('the commands leak no secret from a kubeconfig or a file', async () => {
   const kubeconfig = (user: object, server = `https://${silent.address}`) => ({

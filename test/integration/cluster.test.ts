@@ -139,6 +139,7 @@ describe('the built program and a real etcd', () => {
     const { deletion } = takeFreshNamespace();
     const { leader, first, second } = await readRoles(cluster);
     await cluster.killMember(leader.name);
+    const allowedOnes: unknown[] = [];
     const protectedOne = await until('one survivor is protected as the leader', async () => {
       const reviews = await Promise.all(
         [first, second].map(async (member) => ({
@@ -146,13 +147,14 @@ describe('the built program and a real etcd', () => {
           ...(await guard.review(deletion(member.name))),
         })),
       );
-      // Two of three are left: whatever the election is at, both are needed.
-      expect(reviews.map(({ allowed }) => allowed)).toStrictEqual([false, false]);
+      allowedOnes.push(...reviews.filter(({ allowed }) => allowed).map(getReason));
       return reviews.find(
         ({ member, auditAnnotations }) =>
           auditAnnotations?.['reason'] === 'LeaderProtected' && auditAnnotations['member'] === member.id,
       )?.member;
     });
+    // Two of three are left: whatever the election is at, both are needed.
+    expect(allowedOnes).toStrictEqual([]);
     expect((await cluster.waitForLeader()).id).toBe(protectedOne.id);
     expect(getReason(await guard.review(deletion(leader.name)))).toBe('allow NothingToLose');
   });
@@ -180,14 +182,18 @@ describe('the built program and a real etcd', () => {
     });
   });
 
-  test('refuses to delete the last survivor without a quorum, even with unknown: Allow', async () => {
+  test('refuses the last survivor from the start, and with unknown: Allow once it has stepped down', async () => {
+    const { deletion } = takeFreshNamespace();
     const { leader, first, second } = await readRoles(cluster);
     await Promise.all([first, second].map(({ name }) => cluster.killMember(name)));
+    const allowedOnes: unknown[] = [];
     await until('the last one has given up to lead', async () => {
-      const answer = await guard.review(deleteReview(leader.name, { namespace: 'lenient' }));
-      expect(answer.allowed).toBe(false);
-      return answer.auditAnnotations?.['reason'] === 'QuorumLost';
+      const answer = await guard.review(deletion(leader.name));
+      if (answer.allowed) allowedOnes.push(answer);
+      return getReason(answer) === 'deny QuorumLost';
     });
+    expect(allowedOnes).toStrictEqual([]);
+    expect(getReason(await guard.review(deleteReview(leader.name, { namespace: 'lenient' })))).toBe('deny QuorumLost');
   });
 
   test('a learner may be deleted', async () => {

@@ -110,7 +110,7 @@ describe('etcd-guard serve', () => {
     await at.post('not a review');
     expect(await fetch(`${at.url}/healthz`).then((response) => response.text())).toBe('ok\n');
     // Reading `log` parses every line, of stdout and of stderr.
-    expect(at.log.filter(({ msg }) => msg === 'decided')).toHaveLength(2);
+    await expect.poll(() => at.log.filter(({ msg }) => msg === 'decided'), { timeout: 15_000 }).toHaveLength(2);
   });
 
   test('loads EtcdGuards from several files', async () => {
@@ -170,12 +170,15 @@ describe('etcd-guard serve', () => {
     });
     await writeFile(at.certificate.certFile, renewed.cert);
     await writeFile(at.certificate.keyFile, renewed.key);
-    // None of the requests on the way there fails.
+    const reviews: Promise<unknown>[] = [];
     const second = await until('the new certificate', async () => {
-      const { fingerprint, body } = await reviewOnNewConnection(at);
-      expect(body).toMatchObject({ response: { allowed: true } });
+      const review = reviewOnNewConnection(at);
+      reviews.push(review);
+      const { fingerprint } = await review;
       return fingerprint !== first && fingerprint;
     });
+    // None of the requests on the way there fails.
+    for (const review of reviews) expect(await review).toMatchObject({ body: { response: { allowed: true } } });
     expect(await at.readSamples('etcdguard_certificate_expiry_timestamp_seconds')).toStrictEqual({
       etcdguard_certificate_expiry_timestamp_seconds: Date.UTC(2035, 0) / 1000,
     });
