@@ -65,6 +65,8 @@ export default defineConfig({
           exclude: ['test/integration/**', 'test/e2e/**', ...MODEL],
           // The time limit only catches tests that hang.
           testTimeout: 90_000,
+          // A busy machine can miss the default of a second. After ten, the servers' own timeouts would hide a fault.
+          expect: { poll: { timeout: 8_000 } },
           // No module is mocked, so files can share loaded modules, which halves the run time.
           isolate: false,
           maxWorkers: ALL,

@@ -37,7 +37,11 @@ const MIN_RECONCILE_INTERVAL_MS = 500;
 export function manageCertificate(
   { tls, certificate }: ServeConfig,
   storage: CertificateStorage | null,
-  { webhook, metrics, log }: Omit<CertificateSink, 'serve'> & { readonly webhook: WebhookServer },
+  {
+    webhook,
+    metrics,
+    log,
+  }: Omit<CertificateSink, 'serve'> & { readonly webhook: Pick<WebhookServer, 'useCertificate'> },
 ): Promise<ManagedCertificate> {
   const serve = (next: ServingCertificate): void => {
     webhook.useCertificate(next);

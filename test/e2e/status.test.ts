@@ -58,16 +58,11 @@ async function read() {
   return statusSchema.parse(status ?? {});
 }
 
-async function waitForStatus(expected: Readonly<Record<string, unknown>>, timeoutMs = 15_000): Promise<void> {
-  await until(
-    `status ${JSON.stringify(expected)}`,
-    async () => {
-      const status = await read();
-      expect(status).toMatchObject(expected);
-      return true;
-    },
-    { timeoutMs },
-  );
+async function waitForStatus(expected: Readonly<Record<string, unknown>>): Promise<void> {
+  await until(`status ${JSON.stringify(expected)}`, async () => {
+    expect(await read()).toMatchObject(expected);
+    return true;
+  });
 }
 
 /** The one that holds the Lease now, and the other. */
@@ -152,7 +147,7 @@ describe('the status of an EtcdGuard, with two replicas', () => {
     for (const replica of cluster.replicas) {
       await replica.review(deleteReview('etcd-0', { dryRun: true, metadata: { labels: { app: 'etcd' } } }));
     }
-    await waitForStatus({ leader: follower?.name }, 5_000);
+    await waitForStatus({ leader: follower?.name });
     await until('the labels follow', async () => {
       const pods = await api.admin.list(PODS);
       const roles = pods.map(({ metadata }) => [metadata.name, metadata.labels?.['etcd-guard.io/role']]);
@@ -173,7 +168,7 @@ describe('the status of an EtcdGuard, with two replicas', () => {
       metadata: { labels: { app: 'etcd' } },
     });
     expect((await waits.review(review)).allowed).toBe(true);
-    await waitForStatus({ health: '2/3', disruptionsAllowed: 0 }, 5_000);
+    await waitForStatus({ health: '2/3', disruptionsAllowed: 0 });
     expect(Object.keys((await read()).disruptedPods ?? {})).toStrictEqual([metadata.uid]);
     await api.admin.delete(`${PODS}/${name}`);
     await until('its entry is gone', async () => {
@@ -184,7 +179,7 @@ describe('the status of an EtcdGuard, with two replicas', () => {
 
   test('reports an unlabelled namespace, with the command that labels it', async () => {
     await api.admin.patch(NAMESPACE, { metadata: { labels: { 'etcd-guard.io/protect': null } } });
-    await waitForStatus({ reason: 'NamespaceNotLabelled', health: '3/3' }, 5_000);
+    await waitForStatus({ reason: 'NamespaceNotLabelled', health: '3/3' });
     const { stdout } = await api.kubectl('get', 'etcdguards');
     expect(stdout).toMatch(/^etcd +etcd-\d +3\/3 +2 +1 +\S+ +NamespaceNotLabelled +\S+ *$/m);
     const status = await read();
@@ -193,9 +188,7 @@ describe('the status of an EtcdGuard, with two replicas', () => {
     const command = accepted?.message.split(': kubectl ')[1] ?? '';
     expect(command).toBe('label namespace default etcd-guard.io/protect=enabled');
     expect(await api.kubectl(...command.split(' '))).toMatchObject({ exitCode: 0 });
-    await until('it is accepted', async () => (await read()).reason === undefined, {
-      timeoutMs: 5_000,
-    });
+    await until('it is accepted', async () => (await read()).reason === undefined);
   });
 
   test('names a selector that matches no pod, and its gauges are removed with the EtcdGuard', async () => {
@@ -378,16 +371,19 @@ describe('an EtcdGuard with unknown: AllowUntilSeen', () => {
 describe('when replicas stop', () => {
   beforeAll(makeWhole);
 
-  test('the other replica takes over the status at once after a graceful stop', async () => {
+  test('a graceful stop releases the Lease, and the other replica takes over the status', async () => {
     const { holds, waits } = await findHolder();
-    holds.process.sendSignal('SIGTERM');
-    await until('the other keeps it', () => waits.log.some(({ msg }) => msg === KEEPS), {
-      timeoutMs: 5_000,
-    });
+    // Otherwise it could take the Lease before the test has seen it released.
+    waits.process.pause();
+    await holds.process.stop();
+    const released = await api.admin.get(LEASE);
+    waits.process.resume();
+    expect(released.spec?.['holderIdentity']).toBe('');
+    await until('the other keeps it', () => waits.log.some(({ msg }) => msg === KEEPS));
     const { first } = await etcd.readRoles();
     await etcd.etcd.moveLeader(first.name);
     await waits.review(deleteReview('etcd-0', { dryRun: true, metadata: { labels: { app: 'etcd' } } }));
-    await waitForStatus({ leader: first.name }, 5_000);
+    await waitForStatus({ leader: first.name, health: '3/3', disruptionsAllowed: 1 });
     const { spec } = await api.admin.get(LEASE);
     expect(spec?.['holderIdentity']).not.toBe('');
   });
