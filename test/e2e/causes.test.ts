@@ -75,8 +75,10 @@ async function startNode(nodeName: string, run: KubeletOptions['run']): Promise<
 }
 
 /** Creates a pod on the node of this name, and an EtcdGuard for it. */
-async function protectPod(name: string, port: number): Promise<void> {
+async function protectPod(name: string, port: number, { isPending = false } = {}): Promise<void> {
   await api.apply(etcdPod({ name, port }, { nodeName: name, labels: { app: name } }));
+  // A status that says "no address yet" would keep that message for 30 s.
+  if (!isPending) await until('an address', async () => (await api.admin.get(`${PODS}/${name}`)).status?.['podIP']);
   await applyGuard(name, { unknown: 'AllowUntilSeen' });
 }
 
@@ -97,7 +99,7 @@ describe('a new EtcdGuard that is not in force', () => {
   });
 
   test('says that nobody answers if the pod has no address', async () => {
-    await protectPod('pending', 2379);
+    await protectPod('pending', 2379, { isPending: true });
     await expect.poll(() => readInForce('pending'), PATIENT).toMatch(/^NotInForceNoAnswer: .*pending: .*no address/);
   });
 

@@ -149,6 +149,10 @@ describe('the command line against a cluster', () => {
         subjects: [{ apiGroup: 'rbac.authorization.k8s.io', kind: 'User', name: user }],
       },
     );
+    if (rules.length > 0) {
+      const client = await api.createClient({ user });
+      await until(`${user} may list pods`, () => client.list(PODS)).finally(() => client.close());
+    }
     const file = join(home.path, `${user}.kubeconfig`);
     await contexts(await api.writeKubeconfig({ user }), file);
     return file;

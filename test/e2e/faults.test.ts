@@ -169,7 +169,8 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
     let etcd: GuardedEtcd;
 
     beforeAll(async () => {
-      etcd = await cluster.addEtcd({ name: 'moving', firstHost: 71 });
+      // etcd answers MoveLeader after a heartbeat. A long one leaves time to kill a replica during a hand-off.
+      etcd = await cluster.addEtcd({ name: 'moving', firstHost: 71, heartbeatMs: 500, electionTimeoutMs: 2_500 });
     });
 
     beforeEach(async () => {

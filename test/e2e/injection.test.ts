@@ -185,6 +185,7 @@ describe('injection, with two replicas and the shipped permissions', { timeout: 
       const member = await until('db-2 runs again', () => slow.get('db-2'), LONG);
 
       // Its port takes connections, its container runs: all that a probe of the port would ask.
+      await until('its container is ready', async () => (await readReadiness('db-2')).containers === 'True', LONG);
       await waitForCondition('db-2', 'False', 'NoAnswer');
       expect(await readReadiness('db-2')).toEqual({ containers: 'True', pod: 'False' });
 

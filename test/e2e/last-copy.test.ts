@@ -216,6 +216,9 @@ describe.concurrent('a repair is possible', () => {
     const etcd = await startEtcd(context, 'three');
     const snapshot = await etcd.saveSnapshot();
     await etcd.crash(...ALL);
+    // If only the raft index had changed between two reconciles, the status would not be written for a minute.
+    const isDown = async () => (await api.admin.get(`${GUARDS}/${etcd.name}`)).status?.['health'] === '0/3';
+    await until('the status shows the outage', isDown, WAIT);
     await etcd.restore(snapshot, ALL);
     // A restore starts the raft log anew.
     await waitForRecords(etcd, (raftIndex) => raftIndex < KEYS);

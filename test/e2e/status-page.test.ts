@@ -97,7 +97,8 @@ describe('the status page of two replicas', () => {
     await etcd.applyGuard({ selector: { matchLabels: { app: 'nobody' } } });
     for (const { url } of cluster.replicas) {
       await until('it is in trouble', async () => (await readStatus(url)).counts['trouble'] === 1);
-      expect(await (await fetch(url)).text()).toContain('No pod matches its selector.');
+      const readPage = async () => (await fetch(url)).text();
+      await expect.poll(readPage, { timeout: 15_000 }).toContain('No pod matches its selector.');
     }
   });
 });

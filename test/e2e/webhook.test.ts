@@ -19,6 +19,8 @@ import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/re
 import { readEvictionVersion } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
 
+/** A log line may arrive after the response that it is about. */
+const POLL = { timeout: 15_000 };
 const PODS = '/api/v1/namespaces/default/pods';
 
 const AUDIT_POLICY = `
@@ -66,6 +68,7 @@ describe('behind a real API server', () => {
     port = await findFreePort();
     await api.admin.patch('/api/v1/namespaces/default', { metadata: { labels: PROTECTED } });
     guard = await startGuardWith();
+    await makeWhole();
     await registerWebhook();
   });
 
@@ -141,7 +144,7 @@ describe('behind a real API server', () => {
     const leader = await etcd.waitForLeader();
     await until('the webhook is in force', async () => {
       const probe = await remove(leader.name, '--dry-run=server');
-      return probe.stderr.includes(REFUSED) || probe.stderr.includes('NotFound');
+      return probe.stderr.includes(REFUSED);
     });
   }
 
@@ -254,7 +257,7 @@ describe('behind a real API server', () => {
       expect(evicted).toMatchObject({ exitCode: 0 });
       await waitUntilGone(api, `${PODS}/${leader.name}`);
       expect((await etcd.waitForLeader()).id).not.toBe(leader.id);
-      expect(await readDecisions()).toContainEqual({
+      await expect.poll(readDecisions, POLL).toContainEqual({
         user,
         pod: leader.name,
         reason: 'Spared',
@@ -285,7 +288,7 @@ describe('behind a real API server', () => {
         signal: 'SIGTERM',
       });
       expect(kubelets.flatMap(({ refusals }) => refusals)).toStrictEqual([]);
-      expect(await readDecisions()).toContainEqual({
+      await expect.poll(readDecisions, POLL).toContainEqual({
         user: `system:node:${getNode(first.name)}`,
         pod: first.name,
         reason: 'AlreadyGoing',
@@ -368,9 +371,9 @@ describe('behind a real API server', () => {
         'etcdguard_handoffs_total{guard="etcd",namespace="default",outcome="refused"}': 0,
       });
       // Asked to go by itself, etcd would have handed over too: the guard did so before.
-      expect((await readDecisions()).filter(({ handOff }) => handOff !== undefined)).toStrictEqual([
-        { user: 'kubernetes-admin', pod: leader.name, reason: 'Spared', handOff: 'moved' },
-      ]);
+      await expect
+        .poll(() => readDecisions().filter(({ handOff }) => handOff !== undefined), POLL)
+        .toStrictEqual([{ user: 'kubernetes-admin', pod: leader.name, reason: 'Spared', handOff: 'moved' }]);
     });
 
     // Not with `kubectl drain --dry-run=server`, which some versions refuse ("doesn't support
@@ -379,12 +382,14 @@ describe('behind a real API server', () => {
       const { leader, first } = await readRoles();
       await evict(leader.name, { dryRun: ['All'] });
       await evict(first.name, { dryRun: ['All'] });
-      expect(guard.log.findLast(({ pod }) => pod === leader.name)).toMatchObject({
-        operation: 'eviction',
-        dryRun: true,
-        decision: 'allow',
-        reason: 'Spared',
-      });
+      await expect
+        .poll(() => guard.log.findLast(({ pod }) => pod === leader.name), POLL)
+        .toMatchObject({
+          operation: 'eviction',
+          dryRun: true,
+          decision: 'allow',
+          reason: 'Spared',
+        });
       expect((await etcd.waitForLeader()).id).toBe(leader.id);
       expect(await guard.countReservations()).toBe(0);
       await expectToStay(leader);
@@ -516,7 +521,7 @@ describe('behind a real API server', () => {
   });
 
   /** What the guard's log says of this test's real requests. */
-  async function readDecisions(): Promise<readonly Readonly<Record<string, unknown>>[]> {
+  function readDecisions(): readonly Readonly<Record<string, unknown>>[] {
     return guard.log
       .slice(logged)
       .filter(({ msg, dryRun }) => msg === 'decided' && dryRun !== true)
