@@ -1,11 +1,11 @@
 # The image of etcd-guard: Node, the bundle, and nothing to log in with.
 #
-#   docker build -t etcd-guard:0.3.1 .
+#   docker build -t etcd-guard:0.4.0 .
 #
 # Both bases can be replaced, by newer digests or by images of a registry of yours:
 #
 #   docker build --build-arg NODE_IMAGE=registry.example.com/node:24 \
-#     --build-arg RUNTIME_IMAGE=registry.example.com/cc-debian13:nonroot -t etcd-guard:0.3.1 .
+#     --build-arg RUNTIME_IMAGE=registry.example.com/cc-debian13:nonroot -t etcd-guard:0.4.0 .
 #
 # NODE_IMAGE has node and npm; node itself is copied from it into the image (NODE_BINARY says from where).
 # RUNTIME_IMAGE needs glibc, libstdc++ and the CA certificates; it needs no shell.
@@ -31,7 +31,7 @@ FROM ${NODE_IMAGE} AS node
 
 FROM ${RUNTIME_IMAGE}
 ARG NODE_BINARY=/usr/local/bin/node
-ARG VERSION=0.3.1
+ARG VERSION=0.4.0
 ARG REVISION=
 ARG CREATED=
 LABEL org.opencontainers.image.title="etcd-guard" \
