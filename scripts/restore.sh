@@ -364,6 +364,10 @@ stage() {
   step "$1" stage "$run" "$1" "$(fact "$1" peers)" "${@:2}"
 }
 
+check_restart() {
+  step "$1" check_restart "$(from_pod "$1" '.spec.containers | etcd | .lifecycle.preStop.exec.command // [] | join(" ")')"
+}
+
 # Checks the source, asks, and unpacks it on each volume. etcd and its data are not touched yet.
 prepare() {
   local pod chosen="${from:-snapshot}" cluster='' revision
@@ -439,6 +443,7 @@ end_phase() {
 }
 
 restore() {
+  [ "$phase" = check ] || each check_restart
   if [ -z "$phase" ]; then
     show_volumes
     prepare
@@ -458,8 +463,14 @@ restore() {
 }
 
 undo_restore() {
+  local pod
   [ -n "$phase" ] || id="$(all_facts restore | tail -n 1)"
   [ -n "$id" ] || die 'no volume has data that a restore has moved aside'
+  for pod in "${pods[@]}"; do
+    [[ -n "$phase" || "$(fact "$pod" restore)" = "$id" ]] ||
+      die "the volume of $pod lacks its data from before the restore $id, so not all members could go back"
+  done
+  each check_restart
   set_images stopped --dry-run=server
   say "All members will be stopped, and get back what they had before the restore $id (UTC)."
   say "etcd loses the writes since that restore. They stay on each volume in a folder *.undone-$id."

@@ -223,6 +223,23 @@ examine() {
   rm -r trial
 }
 
+# check_restart HOOK: fails if stopping or starting the member would destroy data.
+check_restart() {
+  local word
+  ! is_on "${ETCD_DISASTER_RECOVERY:-}" ||
+    fail 'with ETCD_DISASTER_RECOVERY its image replaces the data when it starts. Set that to no, and replace the pods'
+  ! is_on "${ETCD_DISABLE_PRESTOP:-}" || return 0
+  echo "$1" >hook
+  for word in $1; do
+    case "$word" in /*.sh) cat "$(locate "$word" | grep . || echo "$word")" >>hook 2>/dev/null || true ;; esac
+  done
+  grep -qE '^[^#]*member +remove' hook || return 0
+  if ask_member get key --command-timeout=3s >log 2>&1 || grep -q 'user name' log; then
+    fail 'its preStop hook removes the member from etcd. Take the hook out of the template, and wait for the rollout'
+  fi
+}
+is_on() { echo "$1" | grep -qixE 'yes|true|1'; }
+
 # stage ID NAME PEER_URLS CLUSTER BUMP: unpacks source.db beside the member's data.
 stage() {
   local bump=''

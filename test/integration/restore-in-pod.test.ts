@@ -79,6 +79,20 @@ test('finishes a swap that ended between its renames, and repeats neither swap n
   expect(await readFile(join(path, 'etcd.undone-1/was'), 'utf8')).toBe('etcd.restored');
 });
 
+test('refuses an image that restores itself', async () => {
+  const { step } = await createContainer({ ETCD_DISASTER_RECOVERY: 'yes' });
+  await step('configure');
+  await expect(step('check_restart', '')).rejects.toThrow('ETCD_DISASTER_RECOVERY');
+});
+
+test('refuses a preStop hook that removes the member while etcd has a quorum', async () => {
+  const cluster = await startEtcdCluster({ members: 1 });
+  onTestFinished(() => cluster.stop());
+  const { step } = await openMember(await cluster.waitForLeader(), dirname(requireBinary('etcd')));
+  await step('check_restart', 'sleep 5');
+  await expect(step('check_restart', 'etcdctl member remove 1')).rejects.toThrow('preStop');
+});
+
 async function openMember({ dataDir, clientUrl }: EtcdMember, binaries: string) {
   const container = await createContainer(
     { ETCD_DATA_DIR: '/data', ETCD_LISTEN_CLIENT_URLS: clientUrl, RESTORE_MOUNTS: `/data|${dataDir}|pvc` },
