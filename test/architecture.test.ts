@@ -126,7 +126,7 @@ describe('the layout of src', () => {
       ({ file, target }) =>
         file.startsWith('cli/options/') &&
         /^cli\/options[./]/.test(target) &&
-        !/^cli\/options\/(arguments|kubernetes)\.ts$/.test(target),
+        !/^cli\/options\/(arguments|kubernetes|object-names)\.ts$/.test(target),
     );
     expect(wrong).toEqual([]);
   });

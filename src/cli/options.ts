@@ -1,9 +1,10 @@
-import { Arguments, type Command } from './options/arguments.ts';
+import { Arguments, defineOptions, type Command } from './options/arguments.ts';
 import { CHECK } from './options/check.ts';
 import { COMPLETION } from './options/completion.ts';
 import { EXPLAIN } from './options/explain.ts';
 import { HAND_OFF } from './options/handoff.ts';
 import { INIT } from './options/init.ts';
+import { CLUSTER_OPTIONS } from './options/kubernetes.ts';
 import { SERVE } from './options/serve.ts';
 import { STATUS } from './options/status.ts';
 import { WAIT } from './options/wait.ts';
@@ -54,30 +55,47 @@ export const COMMANDS: ReadonlyMap<string, Command<CommandConfig>> = new Map(Obj
 const HELP_FLAGS: ReadonlySet<string> = new Set(['--help', '-h']);
 const KNOWN_COMMANDS_HINT = `the commands are ${[...COMMANDS.keys()].join(', ')}`;
 
-/** Parses the command line (without the program name). Never throws. */
-export function parseConfig(args: readonly string[]): Config {
-  const [first = '--help', ...rest] = args;
-  if (HELP_FLAGS.has(first)) return { command: 'help', topic: null };
-  if (first === 'help') return parseHelp(rest[0] ?? '--help');
-  if (['--version', 'version'].includes(first)) return { command: 'version' };
-  if (first === '__complete') return { command: '__complete', words: rest };
-  const command = COMMANDS.get(first);
-  if (command === undefined)
-    return buildInvalidConfig(null, [`${describeWrongCommand(first)}; ${KNOWN_COMMANDS_HINT}`]);
-  const parsed = new Arguments(command, rest);
-  if (parsed.has('help')) return { command: 'help', topic: first };
-  const config = command.parse(parsed);
-  return parsed.problems.length > 0 ? buildInvalidConfig(first, parsed.problems) : config;
+const ALL_OPTIONS = [...COMMANDS.values()].flatMap(({ options }) => options);
+
+/** Parses arguments while their command is not known. */
+export function parseWithoutCommand(args: readonly string[]): Arguments {
+  return new Arguments({ options: ALL_OPTIONS, positional: { repeatable: true } }, args);
 }
 
-/**
- * Describes a first argument that is not a command. An option gets its own message, because kubectl accepts
- * options before the command and users try the same here.
- */
-function describeWrongCommand(first: string): string {
-  return first.startsWith('-')
-    ? `'${first}' comes before the command; put options after the command`
-    : `unknown command '${first}'`;
+/** Splits a command line at its first word that is neither an option nor an option's value. */
+export function splitAtCommand(args: readonly string[]) {
+  const found = args.findIndex((_, last) => parseWithoutCommand(args.slice(0, last + 1)).positionals.length > 0);
+  const index = found === -1 ? args.length : found;
+  return { before: args.slice(0, index), name: args[index] ?? null, after: args.slice(index + 1) };
+}
+
+/** Parses the command line (without the program name). Never throws. */
+export function parseConfig(args: readonly string[]): Config {
+  const { before, name, after } = splitAtCommand(args);
+  if (name === 'help') return parseHelp(after[0] ?? '--help');
+  if (name === 'version' || before.includes('--version')) return { command: 'version' };
+  if (name === '__complete') return { command: '__complete', words: [...before, ...after] };
+  return args.length === 0 ? parseHelp('--help') : parseCommand(name, before, after);
+}
+
+function parseCommand(name: string | null, before: readonly string[], after: readonly string[]): Config {
+  const command = COMMANDS.get(name ?? '');
+  if (command === undefined) return parseUnknownCommand(before, name);
+  // Commands without options ignore those that select a cluster, so that an alias can carry them.
+  const options = command.options.length === 0 ? defineOptions(CLUSTER_OPTIONS) : command.options;
+  const parsed = new Arguments({ ...command, options }, [...before, ...after]);
+  if (parsed.has('help')) return { command: 'help', topic: name };
+  const config = command.parse(parsed);
+  return parsed.problems.length > 0 ? buildInvalidConfig(name, parsed.problems) : config;
+}
+
+function parseUnknownCommand(before: readonly string[], name: string | null): Config {
+  const parsed = parseWithoutCommand(before);
+  if (parsed.has('help')) return { command: 'help', topic: null };
+  // After an unknown option, `name` may be that option's value.
+  if (parsed.problems.length > 0) return buildInvalidConfig(null, parsed.problems);
+  const problem = name === null ? 'the command is missing' : `unknown command '${name}'`;
+  return buildInvalidConfig(null, [`${problem}; ${KNOWN_COMMANDS_HINT}`]);
 }
 
 function parseHelp(topic: string): Config {

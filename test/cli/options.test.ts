@@ -22,7 +22,7 @@ const LEAST = {
 const OPTIONS = Object.entries(LEAST).flatMap(([name, least]) =>
   (COMMANDS.get(name)?.options ?? []).map((option) => ({
     line: `${name} --${option.name}`,
-    least: least.split(' '),
+    least: (name === 'check' && option.name === 'all-namespaces' ? 'check node/a' : least).split(' '),
     option,
   })),
 );
@@ -179,6 +179,51 @@ describe('an option', () => {
   });
 });
 
+describe("kubectl's spelling", () => {
+  const pods = ['pod/a', 'pods/a', 'po/a', 'Pod/a', 'pods.v1./a', 'pod a', 'po a', 'pod pod/a'];
+  const guards = ['eg/a', 'eg a', 'EtcdGuard a', 'etcdguards/a', 'etcdguard.etcd-guard.io/a'];
+
+  test.each([
+    ...['check', 'wait --for=healthy', 'handoff'].flatMap((command) =>
+      pods.map((pod) => [`${command} ${pod}`, `${command} a`]),
+    ),
+    ...guards.map((guard) => [`status ${guard}`, 'status a']),
+    ['check node a b', 'check node/a node/b'],
+    ['check Node/a -A -n shop', 'check node/a'],
+    ['check pod -n shop node', 'check node -n shop'],
+    ['handoff --to pod/a --guard eg/b', 'handoff --to a --guard b'],
+    ['init sts/a pod/b etcdcluster.etcd.aenix.io/c', 'init a b c'],
+    ['-n shop status', 'status -n shop'],
+    ['-n check status', 'status -n check'],
+    ['--context=x -nshop check a', 'check a --context x -n shop'],
+    ['-Aw -o json status', 'status -A -w -o json'],
+    ['-n a status -n b', 'status -n b'],
+    ['-n shop status -A', 'status -A'],
+    ['-n shop init -A', 'init -A'],
+    ['--context x explain Spared -n shop', 'explain Spared'],
+    ['--context x version', 'version'],
+    ['--context x --help', 'help'],
+    ['-h wait', 'help wait'],
+    ['status -o wide', 'status'],
+    ['status -o JSON', 'status -o json'],
+    ['status --watch=true -A=1', 'status -wA'],
+    ['status -w -Aw=false', 'status -A'],
+    ['handoff --yes=false', 'handoff'],
+    ['serve --auto-protect=false', 'serve'],
+    ['handoff --dry-run=server', 'handoff --dry-run'],
+    ['handoff --dry-run=client', 'handoff --dry-run'],
+    ['handoff --dry-run=none', 'handoff'],
+    ['wait a --for=condition=Healthy', 'wait a --for=healthy'],
+  ])('%s means %s', (line, plain) => {
+    expect(listProblems(line.split(' '))).toEqual([]);
+    expect(read(line)).toStrictEqual(read(plain));
+  });
+
+  test.each(['pod', 'node', 'pvc'])('still lets a pod be called %s', (pod) => {
+    expect(read(`check ${pod}`)).toMatchObject({ command: 'check', pod });
+  });
+});
+
 describe('help', () => {
   test.each<[string, string | null]>([
     ['--help', null],
@@ -204,16 +249,16 @@ describe('help', () => {
 
 describe('an invalid command line', () => {
   test('has all of its problems reported at once', () => {
-    const wrong = 'handoff a_b c --to=pod/etcd-1 --frob --yes=1 --timeout=31s --guards=g --context=c -n N_';
+    const wrong = 'handoff a_b c --to=node/n1 --frob --yes=2 --timeout=31s --guards=g --context=c -n N_';
     expect(read(wrong)).toStrictEqual({
       command: 'invalid',
       topic: 'handoff',
       problems: [
         "unknown option '--frob'",
-        '--yes takes no value',
+        "--yes must be true or false (found '2')",
         "unexpected argument 'c'",
         "'a_b' is not the name of a pod: it takes lower-case letters, digits, - and .",
-        "'pod/etcd-1' is not the name of a pod: write etcd-1, not pod/etcd-1",
+        "expected a pod, not a node ('n1')",
         '--timeout of a hand-off can be at most 30s: after that the webhook may treat the hand-off as abandoned',
         "--guards and --context can't be used together",
         "'N_' is not the name of a namespace",
@@ -256,16 +301,14 @@ describe('an invalid command line', () => {
       "--for must be one of deletable, healthy (found 'gone')",
       "--timeout must be a duration such as 5s (found 'soon')",
     ],
-    ['status -w=true', '-w takes no value'],
-    ['status -w=', '-w takes no value'],
-    ['status -Aw=false --via=direct', '-w takes no value'],
+    ['status -w=', "-w must be true or false (found '')"],
     ['status -x=true', "unknown option '-x'"],
     ['status -wx=yes', "unknown option '-x'"],
     ['status -=x', "unknown option '-='"],
     ['check etcd-0 -w=n word', "unknown option '-w'", "unexpected argument 'word'"],
     ['check -w=n etcd-0', "unknown option '-w'"],
     ['serve --guards=', '--guards needs a value'],
-    ['serve --role-labels=yes', '--role-labels takes no value'],
+    ['serve --role-labels=yes', "--role-labels must be true or false (found 'yes')"],
     ['status --no-watch', "unknown option '--no-watch'"],
     ['status -x', "unknown option '-x'"],
     ['serve --tls-cert=c', '--tls-cert and --tls-key must be used together'],
@@ -293,26 +336,18 @@ describe('an invalid command line', () => {
     ['serve --shutdown-delay=-5s', "--shutdown-delay must be a duration such as 5s (found '-5s')"],
     ['serve --shutdown-delay 5', "--shutdown-delay must be a duration such as 5s (found '5')"],
     ['serve --shutdown-delay=597h', "--shutdown-delay can be at most 596h (found '597h')"],
-    ['status -A -n shop', "--namespace and --all-namespaces can't be used together"],
     ['init --guards=g', "unknown option '--guards'"],
-    ['init -A -n shop', "--namespace and --all-namespaces can't be used together"],
     ['status -n ..', "'..' is not the name of a namespace"],
     ['status --guards=g --via=auto', "--guards and --via can't be used together"],
     ['check etcd-0 --guards=g --via=auto', "--guards and --via can't be used together"],
     ['check etcd-0 -n Shop', "'Shop' is not the name of a namespace"],
-    ['check pods/etcd-0', "'pods/etcd-0' is not the name of a pod: write etcd-0, not pods/etcd-0"],
     ['check etcd-0 etcd-1', "unexpected argument 'etcd-1'"],
     ['check node/a etcd-0', "'etcd-0' is not a node: write node/etcd-0, or check the pod in a separate command"],
-    ['check node/A', "'A' is not the name of a node"],
+    ['check node/A', "'A' is not the name of a node: it takes lower-case letters, digits, - and ."],
     ['check node/a --guards=g', 'checking nodes needs a Kubernetes cluster: leave out --guards, or name a pod'],
-    ['check shop/etcd-0', "'shop/etcd-0' is not the name of a pod: write etcd-0 -n shop"],
+    ['check shop/etcd-0', "'shop/etcd-0' is not the name of a pod: if shop is its namespace, write etcd-0 -n shop"],
     ['check shop/etcd/0', "'shop/etcd/0' is not the name of a pod: it takes lower-case letters, digits, - and ."],
-    ['status shop/etcd', "'shop/etcd' is not the name of an EtcdGuard: write etcd -n shop"],
-    [
-      'status etcdguard.etcd-guard.io/etcd',
-      "'etcdguard.etcd-guard.io/etcd' is not the name of an EtcdGuard: write etcd, not etcdguard.etcd-guard.io/etcd",
-    ],
-    ['handoff --guard eg/etcd', "'eg/etcd' is not the name of an EtcdGuard: write etcd, not eg/etcd"],
+    ['status shop/etcd', "'shop/etcd' is not the name of an EtcdGuard: if shop is its namespace, write etcd -n shop"],
     ['handoff --guard /etcd', "'/etcd' is not the name of an EtcdGuard: it takes lower-case letters, digits, - and ."],
     ['wait etcd-0', '--for is missing: deletable or healthy'],
     ['wait etcd-0 --for=gone', "--for must be one of deletable, healthy (found 'gone')"],
@@ -328,9 +363,31 @@ describe('an invalid command line', () => {
     ['help constructor', `no help on 'constructor'; ${KNOWN}`],
     ['__proto__', `unknown command '__proto__'; ${KNOWN}`],
     ['constructor', `unknown command 'constructor'; ${KNOWN}`],
-    ['--__proto__=x', `'--__proto__=x' comes before the command; put options after the command; ${KNOWN}`],
-    ['-n shop status', `'-n' comes before the command; put options after the command; ${KNOWN}`],
-    ['--guards=g', `'--guards=g' comes before the command; put options after the command; ${KNOWN}`],
+    ['--__proto__=x', "unknown option '--__proto__'"],
+    ['--guards=g', `the command is missing; ${KNOWN}`],
+    ['-n status', `the command is missing; ${KNOWN}`],
+    ['-n shop frob status', `unknown command 'frob'; ${KNOWN}`],
+    ['--token secret status', "unknown option '--token': set it in the kubeconfig"],
+    ['--yes status', "unknown option '--yes'"],
+    ['check pod etcd-0 etcd-1', "unexpected argument 'etcd-1'"],
+    ['check etcd-0 -A', "--all-namespaces is for nodes: give the pod's namespace with -n"],
+    ['check node/a pod/b', "expected a node, not a pod ('b')"],
+    ['status sts/etcd', "expected an EtcdGuard, not a StatefulSet ('etcd')"],
+    ['handoff node n1', "expected a pod, not a node ('n1')"],
+    ['handoff pod/', "'' is not the name of a pod: it takes lower-case letters, digits, - and ."],
+    ['handoff pod/a --to=a', "leadership can't be moved from a to itself"],
+    ['handoff --dry-run=constructor', "--dry-run must be true or false (found 'constructor')"],
+    ['check pvc/x;ls', "expected a pod, not a PVC ('x;ls')"],
+    [
+      'check pvc/x',
+      "expected a pod, not a PVC ('x')",
+      'this asks whether x may be deleted, and deletes nothing:\n  kubectl delete --dry-run=server pvc/x',
+    ],
+    [
+      '--context=a;b check statefulset.apps etcd -n shop',
+      "expected a pod, not a StatefulSet ('etcd')",
+      "this asks whether etcd may be deleted, and deletes nothing:\n  kubectl delete --dry-run=server sts/etcd --namespace=shop --context='a;b'",
+    ],
     ['status --__proto__=x', "unknown option '--__proto__'"],
     ['status --__proto__ --constructor', "unknown option '--__proto__'", "unknown option '--constructor'"],
   ])('%s', (line, ...problems) => {

@@ -537,6 +537,18 @@ describe('against a real cluster', () => {
       expect(waiting.output).toMatch(new RegExp(`\nallow \\(Spared\\): ${name} follows in .*\n$`));
     });
 
+    test('has an example in its help that gets past the leader', async () => {
+      const { stdout: help } = await runEtcdGuard('wait', '--help');
+      const [loop = ''] = /^ +for pod in .*?done$/ms.exec(help) ?? [];
+      // The last --timeout wins, so a loop that is stuck ends before the test does.
+      const script = `etcd-guard() { "$NODE" "$PROGRAM" "$@" --guards="$GUARDS" --timeout=15s >&2; }
+        kubectl() { echo "$3"; }
+        ${loop}`;
+      const env = { NODE: process.execPath, PROGRAM: inject('program'), GUARDS: guards };
+      const { stdout } = await execa('bash', ['-c', script], { env, lines: true });
+      expect(stdout).toEqual(['etcd-0', 'etcd-1', 'etcd-2']);
+    });
+
     test('says once what it waits for, does not count Unverifiable as deletable, and exits with 1 on timeout', async () => {
       const args = ['wait', 'etcd-0', `--guards=${await writeAllowingFile()}`, '--for=deletable'];
       const result = await runEtcdGuard(...args, '--timeout=3s');

@@ -37,6 +37,9 @@ describe('completion', () => {
 
   test.each<[string, string[], string[]]>([
     ['pod names after other arguments', ['handoff', 'etcd-0', '--guards=NOBODY', '--to=etcd-1'], ['--to=etcd-1']],
+    ['pod/NAME, after leading options', ['--guards=NOBODY', 'wait', 'pod/etcd-1'], ['pod/etcd-1']],
+    ['a name after its kind', ['status', '--guards=NOBODY', 'eg', ''], ['nobody']],
+    ['no pod names for a node', ['check', '--guards=NOBODY', 'node', ''], []],
     ['the EtcdGuards of a file', ['status', '--guards=NOBODY', ''], ['nobody']],
     ['nothing from a file that does not exist', ['status', '--guards=/nowhere', ''], []],
   ])('offers %s', async (_, words, candidates) => {

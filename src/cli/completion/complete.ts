@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { Arguments, COMMANDS, parseGuardsConfig } from '../options.ts';
+import { Arguments, COMMANDS, parseGuardsConfig, parseWithoutCommand, splitAtCommand } from '../options.ts';
+import { parseObjects } from '../options/object-names.ts';
 import type { Command, Completable, ConfigOf } from '../options.ts';
 import { matchesLabels } from '../../kubernetes/guards/label-selector.ts';
 import { parseGuard, guardsIn } from '../../kubernetes/guards/guard-resource.ts';
@@ -46,12 +47,20 @@ function rejoinWords(words: readonly string[]): readonly string[] {
 const TOP_LEVEL_ARGUMENTS = ['help', '--help', '--version'];
 
 async function listCandidates(words: readonly string[], context: CommandContext): Promise<Candidates> {
-  const [name = '', ...rest] = words;
+  const { before, name, after } = splitAtCommand(words.slice(0, -1));
   const commands = [...COMMANDS.keys()];
-  if (words.length <= 1) return [...commands, ...TOP_LEVEL_ARGUMENTS];
-  if (name === 'help') return rest.length === 1 ? commands : [];
+  if (name === null) {
+    const parsedArgs = parseWithoutCommand(before);
+    const { pendingOption } = parsedArgs;
+    return pendingOption === null
+      ? [...commands, ...TOP_LEVEL_ARGUMENTS]
+      : listValues(pendingOption, parsedArgs, context);
+  }
+  if (name === 'help') return after.length === 0 ? commands : [];
   const command = COMMANDS.get(name);
-  return command === undefined ? [] : listCommandCandidates(command, rest, context);
+  return command === undefined
+    ? []
+    : listCommandCandidates(command, [...before, ...after, ...words.slice(-1)], context);
 }
 
 async function listCommandCandidates(
@@ -73,9 +82,30 @@ async function listCommandCandidates(
       .filter(({ name, repeatable }) => repeatable === true || !parsedArgs.has(name))
       .map(({ name }) => `--${name}`);
   }
-  const takesPositional = parsedArgs.positionals.length === 0 || command.positional?.repeatable === true;
-  return takesPositional ? listValues(command.positional, parsedArgs, context) : [];
+  return listPositionals(command, currentWord, parsedArgs, context);
 }
+
+/** Completes NAME, KIND/NAME or KIND NAME. */
+async function listPositionals(
+  { positional = {} }: Command,
+  currentWord: string,
+  parsedArgs: Arguments,
+  context: CommandContext,
+): Promise<Candidates> {
+  const objects = parseObjects([...parsedArgs.positionals, currentWord]);
+  if (objects.length > 1 && positional.repeatable !== true) return [];
+  const kind = objects.at(-1)?.kind ?? null;
+  if (kind === null) return listValues(positional, parsedArgs, context);
+  const completes = COMPLETED_KINDS.get(kind.name);
+  if (completes === undefined || completes !== positional.completes) return [];
+  const prefix = currentWord.slice(0, currentWord.indexOf('/') + 1);
+  return (await readNamesWithTimeout(completes, parsedArgs, context)).map((name) => prefix + name);
+}
+
+const COMPLETED_KINDS = new Map<string, NameKind>([
+  ['pod', 'pods'],
+  ['etcdguard', 'guards'],
+]);
 
 async function listValues(
   { choices = [], completes }: Completable = {},

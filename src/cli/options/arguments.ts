@@ -23,6 +23,8 @@ export interface Option extends Completable {
   readonly takesValue: boolean;
   readonly repeatable?: true;
   readonly default?: string;
+  /** kubectl's values for this option, in lower case, and what each means here. */
+  readonly synonyms?: Readonly<Record<string, string>>;
   /** The description, in Markdown. --help strips links and backticks. */
   readonly description: string;
 }
@@ -31,7 +33,7 @@ export interface Option extends Completable {
 export type OptionDescriptions = Readonly<
   Record<
     string,
-    string | readonly [description: string, settings: Completable & Pick<Option, 'repeatable' | 'default'>]
+    string | readonly [description: string, settings: Completable & Pick<Option, 'repeatable' | 'default' | 'synonyms'>]
   >
 >;
 
@@ -62,6 +64,8 @@ const HELP = defineOptions({ '-h, --help': 'this text' });
 interface Positional extends Completable {
   /** The error message if the argument is omitted. Setting it makes the argument required. */
   readonly missingMessage?: string;
+  /** The argument may be the two words KIND NAME, so `parseOnlyObject` reports what is surplus. */
+  readonly takesKind?: true;
   readonly repeatable?: true;
 }
 
@@ -93,7 +97,7 @@ export class Arguments {
   readonly #values = new Map<string, string[]>();
   readonly #unparsed: string[];
 
-  constructor({ options, positional }: Command, args: readonly string[]) {
+  constructor({ options, positional }: Pick<Command, 'options' | 'positional'>, args: readonly string[]) {
     this.options = [...options, ...HELP];
     this.#unparsed = [...args];
     const positionalArgs: string[] = [];
@@ -131,22 +135,29 @@ export class Arguments {
   #parseOption(flag: string, inlineValue?: string): void {
     const option = this.find(flag);
     if (option === undefined) {
-      this.problems.push(`unknown option '${flag}'`);
+      this.problems.push(describeUnknownOption(flag));
       return;
     }
     const values = this.#values.get(option.name) ?? [];
     this.#values.set(option.name, values);
     if (!option.takesValue) {
-      if (inlineValue !== undefined) this.problems.push(`${flag} takes no value`);
+      if (inlineValue !== undefined) this.#setSwitch(option, flag, inlineValue);
       return;
     }
     const value = inlineValue ?? this.#nextValue();
     if (value === undefined && this.#unparsed.length === 0) this.pendingOption = option;
-    if (value) values.push(value);
+    if (value) values.push(resolveSynonym(option, value));
     else {
       const choicesHint = option.choices === undefined ? '' : `: ${option.choices.join(', ')}`;
       this.problems.push(`${flag} needs a value${choicesHint}`);
     }
+  }
+
+  /** Applies the value of `--watch=false`. The spellings are those of Go's `strconv.ParseBool`. */
+  #setSwitch(option: Option, flag: string, value: string): void {
+    const resolved = resolveSynonym(option, value);
+    if (/^(false|f|0)$/i.test(resolved)) this.#values.delete(option.name);
+    else if (!/^(true|t|1)$/i.test(resolved)) this.problems.push(`${flag} must be true or false (found '${value}')`);
   }
 
   /**
@@ -164,7 +175,7 @@ export class Arguments {
     const [first, second] = this.positionals;
     const surplus = positional === undefined ? first : second;
     if (first === undefined && positional?.missingMessage !== undefined) this.problems.push(positional.missingMessage);
-    if (surplus !== undefined && positional?.repeatable !== true) {
+    if (surplus !== undefined && (positional?.repeatable ?? positional?.takesKind) !== true) {
       this.problems.push(`unexpected argument '${surplus}'`);
     }
   }
@@ -204,4 +215,17 @@ export class Arguments {
     }
     return ms ?? 0;
   }
+}
+
+function resolveSynonym({ synonyms = {}, choices = [] }: Option, value: string): string {
+  const lowerCase = value.toLowerCase();
+  return new Map(Object.entries(synonyms)).get(lowerCase) ?? (choices.includes(lowerCase) ? lowerCase : value);
+}
+
+/** Matches kubectl's options that override a field of the kubeconfig. */
+const KUBECONFIG_OVERRIDE =
+  /^--(server|cluster|user|token|certificate-authority|client-(certificate|key)|insecure-skip-tls-verify|tls-server-name)$/;
+
+function describeUnknownOption(flag: string): string {
+  return `unknown option '${flag}'${KUBECONFIG_OVERRIDE.test(flag) ? ': set it in the kubeconfig' : ''}`;
 }

@@ -1,15 +1,15 @@
+import { quoteForShell } from '../../text/shell.ts';
 import { defineOptions, type Arguments, type Command } from './arguments.ts';
 import {
   parseKubernetesConfig,
   GUARDS_OPTIONS,
-  parseNamespace,
-  parseNodeName,
-  NODE_PREFIX,
+  parseNamespaceScope,
   POD_ARGUMENT,
   parsePodConfig,
   VIA_OPTION,
   VIA_CHOICES,
 } from './kubernetes.ts';
+import { OBJECT_NAME, parseNodeName, parseObjects, type ObjectArgument } from './object-names.ts';
 
 const OUTPUTS = ['text', 'json', 'yaml'] as const;
 
@@ -37,6 +37,7 @@ protected (the API server does not ask etcd-guard), 4 no such pod or node. The m
 `,
   options: defineOptions({
     ...GUARDS_OPTIONS,
+    '-A, --all-namespaces': 'for nodes: the etcd pods of all namespaces, as without -n',
     '--eviction': 'judge an eviction, as by kubectl drain, instead of a delete',
     '-o, --output FORMAT': ['text, json or yaml', { choices: OUTPUTS, default: 'text' }],
     '--via MODE': [
@@ -47,13 +48,29 @@ webhook: send the API server a delete or an eviction with dryRun=All, which it p
     ],
   }),
   positional: { ...POD_ARGUMENT, repeatable: true },
-  parse: (args) =>
-    args.positionals.some((word) => NODE_PREFIX.test(word)) ? parseNodeCheck(args) : parsePodCheck(args),
+  parse(args) {
+    const objects = parseObjects(args.positionals);
+    const hasNodes = objects.some(({ kind }) => kind?.name === 'node');
+    const config = hasNodes ? parseNodeCheck(objects, args) : parsePodCheck(args);
+    args.problems.push(...objects.flatMap((object) => suggestDryRun(object, args) ?? []));
+    return config;
+  },
 } satisfies Command;
 
+/** For an object that only the webhook judges, names the kubectl command that asks it. */
+function suggestDryRun({ kind, name }: ObjectArgument, args: Arguments): string | null {
+  if (kind === null || kind.name === 'pod' || kind.name === 'node' || !OBJECT_NAME.test(name)) return null;
+  const flags = ['namespace', 'context', 'kubeconfig'].flatMap((option) => {
+    const value = args.getValue(option);
+    return value === null ? [] : [`--${option}=${quoteForShell(value)}`];
+  });
+  // The dry run comes before the name, so that a line that is copied in part deletes nothing.
+  const command = ['kubectl delete --dry-run=server', `${kind.shortName}/${name}`, ...flags].join(' ');
+  return `this asks whether ${name} may be deleted, and deletes nothing:\n  ${command}`;
+}
+
 function parsePodCheck(args: Arguments) {
-  const [, surplus] = args.positionals;
-  if (surplus !== undefined) args.problems.push(`unexpected argument '${surplus}'`);
+  if (args.has('all-namespaces')) args.problems.push("--all-namespaces is for nodes: give the pod's namespace with -n");
   return {
     command: 'check' as const,
     ...parsePodConfig(args),
@@ -62,16 +79,16 @@ function parsePodCheck(args: Arguments) {
   };
 }
 
-function parseNodeCheck(args: Arguments) {
+function parseNodeCheck(nodes: readonly ObjectArgument[], args: Arguments) {
   if (args.has('guards')) {
     args.problems.push('checking nodes needs a Kubernetes cluster: leave out --guards, or name a pod');
   }
   return {
     command: 'check-nodes' as const,
     cluster: parseKubernetesConfig(args),
-    nodes: [...new Set(args.positionals.map((word) => parseNodeName(word, args)))],
+    nodes: [...new Set(nodes.map((node) => parseNodeName(node, args)))],
     /** Null means all namespaces. */
-    namespace: parseNamespace(args),
+    namespace: parseNamespaceScope(args).namespace,
     via: args.getChoice('via', VIA_CHOICES),
     output: args.getChoice('output', OUTPUTS),
   };

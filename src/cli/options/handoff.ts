@@ -1,5 +1,6 @@
 import { defineOptions, type Command } from './arguments.ts';
-import { GUARDS_OPTIONS, parseGuardName, parseGuardsConfig, parseNamespace, parsePodName } from './kubernetes.ts';
+import { DRY_RUN_OPTION, GUARDS_OPTIONS, parseGuardsConfig, parseNamespace } from './kubernetes.ts';
+import { parseGuardName, parseObjectOption, parseOnlyObject, parsePodName } from './object-names.ts';
 
 /** The upper limit of --timeout. The webhook treats a hand-off as abandoned a few seconds after this limit. */
 const TIMEOUT_LIMIT = {
@@ -34,15 +35,15 @@ known, 4 no such EtcdGuard or pod, 130 on Ctrl-C.
     '--guard NAME': ['the EtcdGuard to use, if the namespace has several', { completes: 'guards' }],
     '--to POD': ['the new leader (default: the best follower)', { completes: 'pods' }],
     '-y, --yes': 'do not ask for confirmation; required without a terminal',
-    '--dry-run': 'print what would be moved, and where',
+    '--dry-run': ['print what would be moved, and where', DRY_RUN_OPTION],
     '--timeout DURATION': ['time limit for the move and its confirmation, at most 30s', { default: '10s' }],
   }),
-  positional: { completes: 'pods' },
+  positional: { completes: 'pods', takesKind: true },
   parse(args) {
     /** Null means the current leader. */
-    const pod = parsePodName(args.positionals[0], args);
+    const pod = parsePodName(parseOnlyObject(args), args);
     /** Null means the successor that the webhook would choose. */
-    const to = parsePodName(args.getValue('to'), args);
+    const to = parsePodName(parseObjectOption('to', args), args);
     if (pod !== null && pod === to) {
       args.problems.push(`leadership can't be moved from ${pod} to itself`);
     }
@@ -53,7 +54,7 @@ known, 4 no such EtcdGuard or pod, 130 on Ctrl-C.
       pod,
       to,
       /** Null means the only EtcdGuard in the namespace. */
-      guard: parseGuardName(args.getValue('guard'), args),
+      guard: parseGuardName(parseObjectOption('guard', args), args),
       namespace: parseNamespace(args),
       yes: args.has('yes'),
       dryRun: args.has('dry-run'),

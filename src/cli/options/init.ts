@@ -1,5 +1,9 @@
 import { defineOptions, type Command } from './arguments.ts';
 import { ALL_NAMESPACES, CLUSTER_OPTIONS, parseKubernetesConfig, parseNamespaceScope } from './kubernetes.ts';
+import { parseObject } from './object-names.ts';
+
+/** Matches the KIND.GROUP/ that kubectl prints before the name of any owner, such as an operator's resource. */
+const QUALIFIED_KIND = /^[^/.]+\.[^/]+\//;
 
 /** `etcd-guard init` */
 export const INIT = {
@@ -33,7 +37,11 @@ Exit codes: 0 success, 2 wrong usage, 3 the API server can't be reached,
     /**
      * Names of etcd clusters, of their pods' owners, or of pods. Empty means all clusters found.
      */
-    names: args.positionals,
+    names: stripKinds(args.positionals),
     ...parseNamespaceScope(args),
   }),
 } satisfies Command;
+
+function stripKinds(words: readonly string[]): readonly string[] {
+  return words.map((word) => parseObject(word).name.replace(QUALIFIED_KIND, ''));
+}

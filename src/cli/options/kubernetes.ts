@@ -1,4 +1,5 @@
 import type { Arguments, OptionDescriptions } from './arguments.ts';
+import { OBJECT_NAME, parseOnlyObject, parsePodName } from './object-names.ts';
 
 /** How to reach Kubernetes. If `kubeconfig` is null, the default locations are searched. */
 export interface KubernetesConfig {
@@ -35,9 +36,13 @@ export const ALL_NAMESPACES = { '-A, --all-namespaces': 'all namespaces' };
 /** The shared settings of `--via MODE`. Each command supplies its own description. */
 export const VIA_OPTION = { choices: VIA_CHOICES, default: 'auto' };
 
+/** The settings of a `--dry-run` switch, which also takes kubectl's values. */
+export const DRY_RUN_OPTION = { synonyms: { client: 'true', server: 'true', none: 'false' } };
+
 /** The positional argument of commands that take one pod. */
 export const POD_ARGUMENT = {
   completes: 'pods',
+  takesKind: true,
   missingMessage: 'the name of a pod is missing',
 } as const;
 
@@ -45,7 +50,7 @@ export const POD_ARGUMENT = {
 export function parsePodConfig(args: Arguments) {
   return {
     guards: parseGuardsConfig(args),
-    pod: parsePodName(args.positionals[0], args) ?? '',
+    pod: parsePodName(parseOnlyObject(args), args) ?? '',
     namespace: parseNamespace(args),
     via: args.getChoice('via', VIA_CHOICES),
   };
@@ -71,9 +76,6 @@ export function parseKubernetesConfig(args: Arguments): KubernetesConfig {
   };
 }
 
-/** Matches a valid name of a Kubernetes object. */
-export const OBJECT_NAME = /^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$/;
-
 /** Parses `--namespace`. Returns null if it is not given. */
 export function parseNamespace(args: Arguments): string | null {
   const namespace = args.getValue('namespace');
@@ -83,60 +85,9 @@ export function parseNamespace(args: Arguments): string | null {
   return namespace;
 }
 
-/** Parses `--namespace` and `--all-namespaces`, which are mutually exclusive. */
+/** Parses `--namespace` and `--all-namespaces`. As in kubectl, the second wins. */
 export function parseNamespaceScope(args: Arguments) {
   const namespace = parseNamespace(args);
   const allNamespaces = args.has('all-namespaces');
-  if (allNamespaces && namespace !== null) {
-    args.problems.push("--namespace and --all-namespaces can't be used together");
-  }
-  return { namespace, allNamespaces };
-}
-
-/** Validates a pod name. Returns null if none was given. */
-export function parsePodName(name: string | null = null, { problems }: Arguments): string | null {
-  if (name !== null && !OBJECT_NAME.test(name)) {
-    problems.push(`'${name}' is not the name of a pod: ${suggestName(name, POD_KINDS)}`);
-  }
-  return name;
-}
-
-/** Matches the prefix of `node/NAME`, as kubectl prints it. */
-export const NODE_PREFIX = /^(nodes?|no)\//;
-
-/** Validates an argument of the form `node/NAME`, and returns NAME. */
-export function parseNodeName(argument: string, { problems }: Arguments): string {
-  const name = argument.replace(NODE_PREFIX, '');
-  if (name === argument)
-    problems.push(`'${argument}' is not a node: write node/${argument}, or check the pod in a separate command`);
-  else if (!OBJECT_NAME.test(name)) problems.push(`'${name}' is not the name of a node`);
-  return name;
-}
-
-/**
- * Validates an EtcdGuard name. Returns null if none was given. Only an empty name or a slash is a
- * usage error; other invalid names are later reported as not found.
- */
-export function parseGuardName(name: string | null = null, { problems }: Arguments): string | null {
-  if (name === '' || name?.includes('/') === true) {
-    problems.push(`'${name}' is not the name of an EtcdGuard: ${suggestName(name, GUARD_KINDS)}`);
-  }
-  return name;
-}
-
-const POD_KINDS = /^(pods?|po)$/;
-/** Matches the names of the EtcdGuard resource, including the full name that `status -o name` and kubectl print. */
-const GUARD_KINDS = /^(etcdguards?(\.etcd-guard\.io)?|eg)$/;
-
-/**
- * Suggests a correction for an invalid name. Users may have typed NAMESPACE/NAME (as in tables and denials) or
- * KIND/NAME (as in kubectl).
- */
-function suggestName(name: string, kinds: RegExp): string {
-  const [, prefix = '', bareName = ''] = /^([^/]+)\/([^/]+)$/.exec(name) ?? [];
-  if (OBJECT_NAME.test(bareName)) {
-    if (kinds.test(prefix)) return `write ${bareName}, not ${name}`;
-    if (OBJECT_NAME.test(prefix)) return `write ${bareName} -n ${prefix}`;
-  }
-  return 'it takes lower-case letters, digits, - and .';
+  return { namespace: allNamespaces ? null : namespace, allNamespaces };
 }

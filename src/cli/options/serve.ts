@@ -1,7 +1,8 @@
 import { parseListenAddress, type ListenAddress } from '../../webhook/server/listen.ts';
 import { LOG_LEVELS } from '../../telemetry/logger.ts';
 import { defineOptions, type Arguments, type Command } from './arguments.ts';
-import { parseGuardsConfig, OBJECT_NAME } from './kubernetes.ts';
+import { parseGuardsConfig } from './kubernetes.ts';
+import { OBJECT_NAME } from './object-names.ts';
 
 const OPTIONAL_FEATURES = ['exclusive-locks', 'injection'] as const;
 const LOG_FORMATS = ['json', 'pretty'] as const;

@@ -2,12 +2,12 @@ import { defineOptions, type Command } from './arguments.ts';
 import {
   ALL_NAMESPACES,
   GUARDS_OPTIONS,
-  parseGuardName,
   parseGuardsConfig,
   parseNamespaceScope,
   VIA_OPTION,
   VIA_CHOICES,
 } from './kubernetes.ts';
+import { parseGuardName, parseOnlyObject } from './object-names.ts';
 
 const OUTPUTS = ['table', 'json', 'yaml', 'name'] as const;
 
@@ -33,7 +33,10 @@ Exit codes: 0 success, 2 wrong usage, 3 a cluster can't be judged or reached, 4 
   options: defineOptions({
     ...GUARDS_OPTIONS,
     ...ALL_NAMESPACES,
-    '-o, --output FORMAT': ['table, json, yaml or name', { choices: OUTPUTS, default: 'table' }],
+    '-o, --output FORMAT': [
+      'table, json, yaml or name',
+      { choices: OUTPUTS, default: 'table', synonyms: { wide: 'table' } },
+    ],
     '-w, --watch':
       'refresh every second, until interrupted. On a terminal the table is drawn in place, and a new leader is highlighted; otherwise it is printed once, followed by a line for each change. With json or yaml, each change prints a new document',
     '--via MODE': [
@@ -43,12 +46,12 @@ webhook: show the stored status, and check each pod with a server-side dry run, 
       VIA_OPTION,
     ],
   }),
-  positional: { completes: 'guards' },
+  positional: { completes: 'guards', takesKind: true },
   parse: (args) => ({
     command: 'status' as const,
     guards: parseGuardsConfig(args),
     /** The EtcdGuard to show. Null means all guards in the namespace. */
-    name: parseGuardName(args.positionals[0], args),
+    name: parseGuardName(parseOnlyObject(args), args),
     ...parseNamespaceScope(args),
     via: args.getChoice('via', VIA_CHOICES),
     output: args.getChoice('output', OUTPUTS),

@@ -13,9 +13,10 @@ waits for a pod that does not exist yet, and for an API server that does not ans
 OPTIONS
 
 Examples:
-  # One pod after another
+  # Restart one pod after another. The leader is deletable only after a hand-off.
   for pod in etcd-0 etcd-1 etcd-2; do
-    etcd-guard wait $pod --for=deletable --timeout=5m && kubectl delete pod $pod &&
+    etcd-guard handoff $pod --yes &&
+      etcd-guard wait $pod --for=deletable --timeout=5m && kubectl delete pod $pod &&
       etcd-guard wait $pod --for=healthy --timeout=5m || break
   done
 
@@ -26,7 +27,7 @@ Exit codes: 0 the condition holds, 1 timeout, 2 wrong usage, 130 on Ctrl-C.
     '--for CONDITION': [
       `deletable: a delete would be allowed, and etcd's state is known
 healthy: its member is a healthy voter; this command asks etcd directly`,
-      { choices: CONDITIONS },
+      { choices: CONDITIONS, synonyms: { 'condition=deletable': 'deletable', 'condition=healthy': 'healthy' } },
     ],
     '--timeout DURATION': ['how long to wait; 0 checks once', { default: '30s' }],
     '--via MODE': ['auto, direct or webhook (see etcd-guard check); only for deletable', VIA_OPTION],

@@ -12,6 +12,10 @@ async function listCandidates(line: string): Promise<readonly string[]> {
 test.each([
   ['st', ['status']],
   ['frob ', []],
+  ['-n shop st', ['status']],
+  ['-n st', []],
+  ['--context = x status -o y', ['yaml']],
+  ['--via d', ['direct']],
   ['help sta', ['status']],
   ['check etcd-0 --ev', ['--eviction']],
   ['status --watch --w', []],
