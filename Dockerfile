@@ -20,7 +20,9 @@ COPY package.json package-lock.json ./
 RUN --mount=type=secret,id=npmrc,target=/root/.npmrc npm ci --ignore-scripts --no-audit --no-fund
 COPY rolldown.config.ts tsconfig.json ./
 COPY src ./src
-COPY scripts/notices.ts ./scripts/
+COPY scripts/notices.ts scripts/source-links.ts ./scripts/
+# Where this version's files can be read. With it, messages have links in place of paths such as docs/repair.md.
+ARG ETCD_GUARD_SOURCE_URL=
 # The image's own node: the one in node_modules comes by an install script.
 RUN node node_modules/rolldown/bin/cli.mjs --config rolldown.config.ts
 # etcd-guard for kubectl exec: with less of the container's memory than the guard beside it, and without env,

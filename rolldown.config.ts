@@ -3,6 +3,7 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { defineConfig } from 'rolldown';
 import { thirdPartyNotices } from './scripts/notices.ts';
+import { linkToSource } from './scripts/source-links.ts';
 
 const require = createRequire(import.meta.url);
 
@@ -46,7 +47,13 @@ export default defineConfig({
   platform: 'node',
   // What CommonJS packages know themselves by; this bundler leaves it undefined in ES modules.
   transform: { define: { __dirname: 'import.meta.dirname', __filename: 'import.meta.filename' } },
-  plugins: [httpWithoutUndici, protoWithoutDescriptors, thirdPartyNotices, besideTheBundle],
+  plugins: [
+    linkToSource(process.env['ETCD_GUARD_SOURCE_URL']),
+    httpWithoutUndici,
+    protoWithoutDescriptors,
+    thirdPartyNotices,
+    besideTheBundle,
+  ],
   output: {
     dir: 'dist',
     format: 'esm',

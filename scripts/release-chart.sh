@@ -8,6 +8,8 @@
 #   --help   this text
 #
 #   HELM     which Helm (default: what scripts/helm.sh finds)
+#   ETCD_GUARD_SOURCE_URL
+#            where this version's files can be read; paths of pages become links below it
 #
 # It needs no cluster.
 set -euo pipefail
@@ -17,6 +19,8 @@ case "${1:-}" in -h | --help) usage; exit 0 ;; esac
 [ $# -eq 2 ] || { usage >&2; exit 2; }
 
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)"
+# shellcheck source=scripts/lib/release.sh
+. "$root/scripts/lib/release.sh"
 image="$1" dir="$2"
 case "$image" in
   *[!a-z0-9/._:@-]* | @*) name='' ;;
@@ -35,5 +39,6 @@ rm "$values.before"
 for line in "repository: $name" "digest: ${image#*@}"; do
   grep -q "^  $line\$" "$values" || { echo "release-chart.sh: values.yaml takes no $line" >&2; exit 1; }
 done
+link_to_source "$scratch"/etcd-guard/{README.md,values.*,templates/*}
 mkdir -p "$dir"
 "$helm" package "$scratch/etcd-guard" --destination "$dir" >/dev/null

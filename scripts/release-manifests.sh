@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Renders the manifests of a release, each in one file that `kubectl apply -f` takes without this repository.
+# It adds the alert rules, the dashboard and uninstall.sh.
 #
 #   scripts/release-manifests.sh IMAGE DIR
 #
@@ -8,6 +9,8 @@
 #   --help   this text
 #
 #   KUBECTL  which kubectl, 1.21 or newer (default: what scripts/kubectl.sh finds)
+#   ETCD_GUARD_SOURCE_URL
+#            where this version's files can be read; paths of pages become links below it
 #
 # It needs no cluster.
 set -euo pipefail
@@ -17,6 +20,8 @@ case "${1:-}" in -h | --help) usage; exit 0 ;; esac
 [ $# -eq 2 ] || { usage >&2; exit 2; }
 
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)"
+# shellcheck source=scripts/lib/release.sh
+. "$root/scripts/lib/release.sh"
 image="$1" dir="$2"
 name=''
 # A colon before the last slash is that of a registry's port.
@@ -55,4 +60,15 @@ render overlays/webhook/cert-manager install-cert-manager.yaml "$conditions"
 render overlays/webhook/fail-open install-fail-open.yaml "$conditions"
 render overlays/webhook/legacy install-legacy.yaml
 render etcd etcd.yaml
-cp "$root/deploy/webhook/components/deletion-protection/policy.yaml" "$dir/deletion-protection.yaml"
+
+# copy PATH [FILE]: a file of this repository.
+copy() {
+  local file="$dir/${2:-${1##*/}}"
+  cp "$root/$1" "$file"
+  link_to_source "$file"
+}
+
+copy deploy/webhook/components/deletion-protection/policy.yaml deletion-protection.yaml
+copy deploy/webhook/components/monitoring/etcd-guard.rules.yml
+copy deploy/webhook/components/dashboard/etcd-guard.json dashboard.json
+copy scripts/uninstall.sh

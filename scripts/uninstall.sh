@@ -4,7 +4,7 @@
 # It does not touch etcd's pods or their data. At the end it counts the pods that still have injected content.
 # Deletion protection ends, so first look for PVCs that the garbage collector is waiting for (docs/upgrading.md#uninstall).
 #
-#   scripts/uninstall.sh [--keep-guards] [--dry-run]
+#   uninstall.sh [--keep-guards] [--dry-run]
 #
 #   --keep-guards   keep what was set up for each etcd: the EtcdGuards, the ExclusiveLocks, their CRDs, the labels,
 #                   and the permissions to read their Secrets. A new installation then protects the same etcds

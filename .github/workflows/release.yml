@@ -21,6 +21,7 @@ jobs:
     outputs:
       version: ${{ steps.version.outputs.version }}
       repository: ${{ steps.version.outputs.repository }}
+      source: ${{ steps.version.outputs.source }}
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -41,6 +42,7 @@ jobs:
           # Names of images have no capitals.
           echo "repository=ghcr.io/${GITHUB_REPOSITORY,,}" >>"$GITHUB_OUTPUT"
           echo "version=$version" >>"$GITHUB_OUTPUT"
+          echo "source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME" >>"$GITHUB_OUTPUT"
       - name: scripts/test.sh
         run: scripts/test.sh check audit unit
       - name: What the bundle is made of
@@ -51,6 +53,8 @@ jobs:
           path: etcd-guard.spdx.json
           if-no-files-found: error
       - name: The command line tool, for npm install and for krew
+        env:
+          ETCD_GUARD_SOURCE_URL: ${{ steps.version.outputs.source }}
         run: |
           npm pack
           package="$(echo etcd-guard-*.tgz)"
@@ -103,6 +107,7 @@ jobs:
           tags: ${{ needs.check.outputs.repository }}:${{ needs.check.outputs.version }}
           build-args: |
             VERSION=${{ needs.check.outputs.version }}
+            ETCD_GUARD_SOURCE_URL=${{ needs.check.outputs.source }}
             REVISION=${{ github.sha }}
             CREATED=${{ steps.commit.outputs.created }}
           # The source is what packages on ghcr.io are linked to their repository by.
@@ -148,6 +153,7 @@ jobs:
         env:
           IMAGE: ${{ needs.check.outputs.repository }}@${{ needs.image.outputs.digest }}
           CHARTS: ${{ needs.check.outputs.repository }}/charts
+          ETCD_GUARD_SOURCE_URL: ${{ needs.check.outputs.source }}
           # The runner's own: nothing is to be fetched in a job that may write.
           HELM: helm
         run: |
@@ -180,6 +186,7 @@ jobs:
       - name: Manifests that name the image by digest
         env:
           IMAGE: ${{ needs.check.outputs.repository }}@${{ needs.image.outputs.digest }}
+          ETCD_GUARD_SOURCE_URL: ${{ needs.check.outputs.source }}
           # The runner's own: nothing is to be fetched in a job that may write.
           KUBECTL: kubectl
         run: scripts/release-manifests.sh "$IMAGE" manifests
@@ -187,7 +194,7 @@ jobs:
       - name: Checksums of all files, signed
         run: |
           mkdir files
-          mv manifests/*.yaml etcd-guard.yaml etcd-guard.spdx.json etcd-guard-*.tgz files
+          mv manifests/* etcd-guard.yaml etcd-guard.spdx.json etcd-guard-*.tgz files
           cd files
           sha256sum -- * >../checksums.txt
           mv ../checksums.txt .

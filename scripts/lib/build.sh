@@ -19,5 +19,5 @@ setup_build() {
 
 setup_build_is_current() {
   [ -e dist/main.js ] || return 1
-  [ -z "$(find src package.json package-lock.json rolldown.config.ts scripts/notices.ts -newer dist/main.js)" ]
+  [ -z "$(find src package.json package-lock.json rolldown.config.ts scripts/*.ts -newer dist/main.js)" ]
 }

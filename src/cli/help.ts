@@ -1,5 +1,5 @@
 import { COMMANDS, type Option } from './options.ts';
-import { wrap } from './table.ts';
+import { wrapParagraph } from './table.ts';
 
 const OVERVIEW = `etcd-guard keeps etcd pods from being deleted while they lead or are needed for the quorum.
 
@@ -49,7 +49,7 @@ function formatOption(option: Option): string {
   const description = option.description.replace(/\[([^\]]+)\]\([^)]+\)/g, '$1').replaceAll('`', '');
   const [first = '', ...others] = description.split('\n');
   const firstWithNotes = notes.length === 0 ? first : `${first} (${notes.join(', ')})`;
-  const lines = [firstWithNotes, ...others].flatMap((part) => wrap(part, WIDTH - DESCRIPTION_COLUMN));
+  const lines = [firstWithNotes, ...others].flatMap((part) => wrapParagraph(part, WIDTH - DESCRIPTION_COLUMN));
   const flag = `  ${flags}`;
   const indented = lines.map((line) => `${' '.repeat(DESCRIPTION_COLUMN)}${line}\n`).join('');
   return flag.length >= DESCRIPTION_COLUMN

@@ -72,12 +72,25 @@ function formatBlocks(titles: Cells, rows: readonly Cells[], width: number): str
 
 /** Wraps text to the width, breaking at spaces or after `-`, `.` or `/` where possible. */
 export function wrap(text: string, width: number): readonly string[] {
+  return splitLines(text, width, findLineBreak);
+}
+
+/** Like `wrap`, but a URL stays whole even if it is too wide, so that it can be followed. */
+export function wrapParagraph(text: string, width: number): readonly string[] {
+  return splitLines(text, width, (rest, maxWidth) => {
+    const [url = ''] = /^\S*https?:\/\/\S+/.exec(rest) ?? [];
+    return Math.max(url.length, findLineBreak(rest, maxWidth));
+  });
+}
+
+function splitLines(text: string, width: number, findBreak: typeof findLineBreak): readonly string[] {
   const lines: string[] = [];
   let rest = text;
   // A terminal can report any width, and a width of 0 would loop forever.
   const maxWidth = Math.max(1, width);
   while (rest.length > maxWidth) {
-    const breakIndex = findLineBreak(rest, maxWidth);
+    const breakIndex = findBreak(rest, maxWidth);
+    if (breakIndex === rest.length) break;
     lines.push(rest.slice(0, breakIndex).trimEnd());
     rest = rest.slice(breakIndex).trimStart();
   }

@@ -15,14 +15,17 @@ const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
 /**
  * Builds the program into a directory of its own: dist/ may be rebuilt by somebody else while the
- * tests run.
+ * tests run. A release is built with a `sourceUrl`.
  */
-export async function buildProgram(): Promise<TemporaryDirectory & { readonly program: string }> {
+export async function buildProgram(sourceUrl = ''): Promise<TemporaryDirectory & { readonly program: string }> {
   const directory = await createTemporaryDirectory('etcd-guard-build');
   await execa('rolldown', ['--config', 'rolldown.config.ts', '--dir', directory.path], {
     cwd: ROOT,
     preferLocal: true,
-    env: { PATH: `${join(ROOT, 'node_modules', '.bin')}:${process.env['PATH'] ?? ''}` },
+    env: {
+      PATH: `${join(ROOT, 'node_modules', '.bin')}:${process.env['PATH'] ?? ''}`,
+      ETCD_GUARD_SOURCE_URL: sourceUrl,
+    },
   });
   return { ...directory, program: join(directory.path, 'main.js') };
 }

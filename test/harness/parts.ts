@@ -101,6 +101,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/integration/fake-etcd.test.ts': ETCD,
   'test/integration/harness.test.ts': [...ETCD, 'promtool', 'strace'],
   'test/integration/node-releases.test.ts': ['other Nodes'],
+  'test/integration/release-links.test.ts': ['current kubectl', 'helm'],
   'test/integration/release.test.ts': ['helm'],
   'test/integration/resize.test.ts': ETCD,
   'test/integration/restore-in-pod.test.ts': [...ETCD, 'newer etcd', 'busybox'],

@@ -157,12 +157,15 @@ describe('scripts/release-manifests.sh', () => {
     expect(await release(image)).toMatchObject({ exitCode: 0 });
     const files = (await readdir(scratch.path)).toSorted();
     expect(files).toEqual([
+      'dashboard.json',
       'deletion-protection.yaml',
+      'etcd-guard.rules.yml',
       'etcd.yaml',
       'install-cert-manager.yaml',
       'install-fail-open.yaml',
       'install-legacy.yaml',
       'install.yaml',
+      'uninstall.sh',
     ]);
     for (const file of files.filter((name) => name.startsWith('install'))) {
       const objects = parseObjects(await readFile(join(scratch.path, file), 'utf8'));

@@ -1,7 +1,7 @@
 import type { ConfigOf } from '../options.ts';
 import { editDistance } from '../../text/edit-distance.ts';
 import type { Streams } from '../streams.ts';
-import { formatTable, wrap } from '../table.ts';
+import { formatTable, wrapParagraph } from '../table.ts';
 import { EXPLAINED_REASONS, EXPLANATIONS } from './reasons.ts';
 import { REPLACEMENT_STEPS, SEE_REPLACEMENT_STEPS } from './replacement.ts';
 
@@ -39,11 +39,11 @@ function formatExplanation(
   width: number,
 ): string {
   const formatBullet = (text: string, indent: number): readonly string[] =>
-    wrap(text, width - indent).map((line, index) => (index === 0 ? '- ' : '').padStart(indent) + line);
+    wrapParagraph(text, width - indent).map((line, index) => (index === 0 ? '- ' : '').padStart(indent) + line);
   const lines = [
-    ...wrap(`${reason}: ${outcome}`, width),
+    ...wrapParagraph(`${reason}: ${outcome}`, width),
     '',
-    ...wrap(meaning, width),
+    ...wrapParagraph(meaning, width),
     '',
     'What to do',
     ...denialKinds.flatMap(([heading, cause, ...steps]) => [

@@ -4,7 +4,7 @@ import { toSingleLine } from '../../text/sanitize.ts';
 import { formatDecision } from '../check/dry-run.ts';
 import { formatDocument } from '../format-document.ts';
 import type { Terminal } from '../streams.ts';
-import { formatTable, wrap, type Column } from '../table.ts';
+import { formatTable, wrapParagraph, type Column } from '../table.ts';
 import type { StatusReport, PodReport, GuardReport, ObjectReport } from './report.ts';
 
 const POD: Column = { title: 'POD', wraps: true };
@@ -43,7 +43,7 @@ function buildColumn(name: string): Column {
 }
 
 function formatNote(title: string, note: string, width: number): string {
-  return wrap(toSingleLine(`${title}: ${note}`), width)
+  return wrapParagraph(toSingleLine(`${title}: ${note}`), width)
     .map((line) => `${line}\n`)
     .join('');
 }

@@ -1,6 +1,6 @@
 # Alerts of etcd-guard, for rule_files of a Prometheus without the operator; prometheus-rule.yaml is made of
 # this file by `npm run docs:metrics`. The scrape job is to be called etcd-guard, and honor_labels to be true:
-# docs/metrics.md has a configuration, and the line that makes links of the paths in `runbook`.
+# docs/metrics.md has a configuration.
 #
 # Series of a cluster come from the one replica that keeps the status. When another takes over, they end on one
 # and begin on the other some seconds later: last_over_time bridges that, and max by leaves one of the two.
