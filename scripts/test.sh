@@ -22,7 +22,8 @@
 #   --context NAME the throwaway cluster of your kubeconfig for `cluster`
 #   --help         this text
 #
-# The first run takes a few minutes longer: it fetches npm packages, etcd, Kubernetes and Helm.
+# The first run takes a few minutes longer: it fetches npm packages, etcd, Kubernetes, Helm and ShellCheck.
+# macOS has no kube-controller-manager, so `main` and most of `e2e` are left out there.
 # `ci` also needs Prometheus and strace (installed as root, otherwise it names the packages), and `all`
 # Chromium, some shells, an older Kubernetes and other releases of Node.
 #
@@ -222,16 +223,17 @@ list_shell_scripts() {
 }
 
 run_check() {
+  local shellcheck
   print_heading check
   run_step format prettier --check .
   # oxlint takes CI for a terminal with colours.
   run_step lint env -u CI node --run lint
   run_step types node --run types
-  if setup_programs shellcheck; then
+  if shellcheck="$(scripts/shellcheck.sh)"; then
     # shellcheck disable=SC2046  # our own file names hold no blanks
-    run_step 'shell scripts' shellcheck -x $(list_shell_scripts)
+    run_step 'shell scripts' env -u SHELLCHECK_OPTS "$shellcheck" $(list_shell_scripts)
   else
-    report_missing shellcheck
+    report_missing 'ShellCheck (scripts/shellcheck.sh says why)'
     leave_out 'shell scripts'
   fi
 }

@@ -63,10 +63,15 @@ programs_keep() (
 
 # programs_from_release URL FILE CHECKSUMS: downloads URL/FILE, verifies it against URL/CHECKSUMS and unpacks it.
 programs_from_release() {
-  local digest bits
-  programs_fetch "$1/$3" checksums && programs_fetch "$1/$2" "$2" || return 1
+  programs_fetch "$1/$3" checksums || return 1
   # Some releases have one checksum file per download, with no file name in it.
-  digest="$(awk -v file="$2" 'NR == 1 || $2 == file { digest = $1 } END { print digest }' checksums)"
+  programs_from_digest "$1" "$2" "$(awk -v file="$2" 'NR == 1 || $2 == file { digest = $1 } END { print digest }' checksums)"
+}
+
+# programs_from_digest URL FILE DIGEST: downloads URL/FILE, verifies it against the SHA-2 digest and unpacks it.
+programs_from_digest() {
+  local digest="$3" bits
+  programs_fetch "$1/$2" "$2" || return 1
   bits=$((${#digest} * 4))
   if command -v "sha${bits}sum" >/dev/null; then
     "sha${bits}sum" "$2"
@@ -75,7 +80,7 @@ programs_from_release() {
   fi >checksum && [ "$(cut -d ' ' -f 1 checksum)" = "$digest" ] ||
     { echo "$1/$2 does not match its published checksum"; return 1; }
   case "$2" in
-    *.tar.gz) tar -xzf "$2" && rm "$2" ;;
+    *.tar.gz | *.tar.xz) tar -xf "$2" && rm "$2" ;;
     *.zip) unzip -q "$2" && rm "$2" ;;
     *) chmod 755 "$2" ;;
   esac

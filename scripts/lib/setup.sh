@@ -19,6 +19,7 @@ setup_usage() {
 PATH="$PATH:/usr/local/sbin:/usr/sbin"
 
 # setup_node: installs the packages of package-lock.json if needed, and puts the pinned Node in the PATH.
+# Where npm has none for this machine, a supported Node in the PATH is used.
 setup_node() {
   command -v npm >/dev/null || setup_programs npm || return 1
   (
@@ -43,16 +44,35 @@ setup_install_modules() (
   trap 'rm -rf "$tools"' EXIT
   node -p '
     const { allowScripts, devDependencies: { node } } = require("./package.json");
-    JSON.stringify({ allowScripts, dependencies: { node, npm: "11.19.1" } })' >"$tools/package.json" &&
-    (cd "$tools" && npm install) &&
-    PATH="$tools/node_modules/.bin:$PATH" npm ci
+    JSON.stringify({ allowScripts, dependencies: { node, npm: "11.19.1" } })' >"$tools/package.json" || exit
+  if ! (cd "$tools" && npm install) >"$tools/log" 2>&1; then
+    if ! setup_node_is_supported; then
+      cat "$tools/log"
+      setup_say "npm could not install the pinned Node, and $(node --version) is not supported:" \
+        "put Node $(node -p 'require("./package.json").engines.node') first in the PATH"
+      exit 1
+    fi
+    # The package `node` fetches its program in an install script. No other package needs one.
+    export npm_config_ignore_scripts=true
+    (cd "$tools" && npm install) || exit
+    setup_say "npm could not install the pinned Node; going on with $(node --version) from the PATH"
+  fi
+  PATH="$tools/node_modules/.bin:$PATH" npm ci
 )
+
+# A Node that can't run TypeScript is too old as well.
+setup_node_is_supported() {
+  node -e '
+    const { checkNodejsVersion } = require("./src/cli/nodejs-version.ts");
+    process.exit(checkNodejsVersion(process.versions.node, require("./package.json").engines.node) ? 1 : 0);' 2>/dev/null
+}
 
 # Compares contents, because file times are unreliable after a checkout or an npm install.
 setup_modules_are_current() {
-  [ -x node_modules/.bin/node ] && [ -e node_modules/.package-lock.json ] &&
-    node_modules/.bin/node -e 'require("rolldown")' 2>/dev/null &&
-    node_modules/.bin/node -e '
+  local PATH="$PWD/node_modules/.bin:$PATH"
+  [ -e node_modules/.package-lock.json ] && setup_node_is_supported &&
+    node -e 'require("rolldown")' 2>/dev/null &&
+    node -e '
       const packages = (file) => JSON.parse(require("node:fs").readFileSync(file, "utf8")).packages;
       const there = packages("node_modules/.package-lock.json");
       const same = ([path, { optional, integrity }]) =>

@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { findIncomplete, findMissingPart, NEEDS, NEEDS_ON_OLDEST, listNeeds } from './parts.ts';
+import { MissingBinary } from './require-binary.ts';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const FILES = readdirSync(join(ROOT, 'test'), { recursive: true, encoding: 'utf8' })
@@ -115,6 +116,11 @@ describe('without a part', () => {
     expect(files).toEqual(NEEDS_ON_OLDEST.map(([file]) => file));
     expect(files.filter((file) => NEEDS[file]?.includes('kubernetes') !== true)).toEqual([]);
     expect([...(await findIncomplete(listNeeds('test/e2e/'), lackOldest))]).toEqual([]);
+  });
+
+  test.each(['kube-controller-manager', 'kube-scheduler'])('only Linux is told to fetch %s', (name) => {
+    expect(new MissingBinary(name, 'linux').message).toContain('scripts/kubernetes.sh');
+    expect(new MissingBinary(name, 'darwin').message).not.toContain('scripts/kubernetes.sh');
   });
 
   test('the message names the program that is not installed', async () => {

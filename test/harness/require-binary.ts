@@ -16,6 +16,7 @@ const SOURCES: Readonly<Record<string, string>> = {
   openssl: 'apt-get install openssl, or brew install openssl',
   'kube-apiserver': 'scripts/kubernetes.sh',
   'kube-controller-manager': 'scripts/kubernetes.sh',
+  'kube-scheduler': 'scripts/kubernetes.sh',
   kubectl: 'scripts/kubernetes.sh',
 };
 
@@ -24,10 +25,20 @@ const ALSO: Readonly<Record<string, readonly string[]>> = {
   chromium: ['google-chrome', 'chromium-browser'],
 };
 
+/** Kubernetes publishes these for Linux only. */
+const LINUX_ONLY = new Set(['kube-controller-manager', 'kube-scheduler']);
+
+function describeMissing(name: string, platform: NodeJS.Platform): string {
+  if (platform === 'darwin' && LINUX_ONLY.has(name)) {
+    return `${name} is not published for macOS, so this needs Linux; lint, unit tests and scripts/demo.sh run here`;
+  }
+  const source = SOURCES[name];
+  return `${name} is not installed${source === undefined ? '' : `; to get it: ${source}`}`;
+}
+
 export class MissingBinary extends Error {
-  constructor(name: string) {
-    const source = SOURCES[name];
-    super(`${name} is not installed${source === undefined ? '' : `; to get it: ${source}`}`);
+  constructor(name: string, platform = process.platform) {
+    super(describeMissing(name, platform));
     this.name = 'MissingBinary';
   }
 }

@@ -163,3 +163,45 @@ test('an archive is verified against its own line in the checksums of a release'
   await writeFile(join(scratch, 'SUMS'), `${'0'.repeat(64)}  thing.tar.gz\n`);
   expect((await run(get)).stdout).toContain('thing.tar.gz does not match its published checksum');
 });
+
+describe('scripts/shellcheck.sh', () => {
+  beforeEach(() => stubProgram(join(scratch, 'bin/curl'), 'exit 1'));
+
+  test('takes the pinned release from the PATH', async () => {
+    const [, pinned] = RELEASE.exec(await readFile(join(ROOT, 'scripts/shellcheck.sh'), 'utf8')) ?? [];
+    await stubProgram(join(scratch, 'bin/shellcheck'), `echo version: ${pinned}`);
+    expect((await run('scripts/shellcheck.sh')).stdout).toBe(join(scratch, 'bin/shellcheck'));
+  });
+
+  test.each(['0.9.0', '0.99.0'])('never takes %s', async (version) => {
+    await stubProgram(join(scratch, 'bin/shellcheck'), `echo version: ${version}`);
+    expect(await run('scripts/shellcheck.sh')).toMatchObject({ exitCode: 3, stdout: '' });
+  });
+});
+
+/** Runs `setup_node` twice in a checkout that supports these releases of Node. */
+async function setUpWithoutPinnedNode(supported: string) {
+  const manifest = { type: 'module', engines: { node: supported }, devDependencies: { node: '24.0.0' } };
+  await writeFile(join(scratch, 'package.json'), JSON.stringify(manifest));
+  await writeFile(join(scratch, 'package-lock.json'), '{"packages":{}}');
+  await stubProgram(
+    join(scratch, 'bin/npm'),
+    `[ "$npm_config_ignore_scripts" = true ] || { echo No matching version found; exit 1; }
+     [ "$1" = ci ] || exit 0
+     mkdir node_modules && touch node_modules/rolldown.js && cp package-lock.json node_modules/.package-lock.json`,
+  );
+  return run(`root=${scratch}; ln -s "$PWD/src" "$root"; . scripts/lib/setup.sh; setup_node && setup_node`);
+}
+
+describe('where npm has no pinned Node for the machine', () => {
+  test('a supported one from the PATH is used, and the packages are installed once', async () => {
+    const { exitCode, stderr } = await setUpWithoutPinnedNode('^22 || ^24 || ^26');
+    expect(exitCode).toBe(0);
+    expect(stderr.match(/going on with v[\d.]+ from the PATH/g)).toHaveLength(1);
+  });
+
+  test('an unsupported one is not, and the message names those that are', async () => {
+    const stderr = expect.stringMatching(/No matching version found.*put Node \^98 first in the PATH/s);
+    expect(await setUpWithoutPinnedNode('^98')).toMatchObject({ exitCode: 1, stderr });
+  });
+});
