@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 
 const ROOT = join(import.meta.dirname, '..');
 
@@ -48,14 +48,22 @@ test.each(PAGES)('%s has no dead link', (page) => {
   expect(findDeadLinks(page)).toEqual([]);
 });
 
+const FENCED_BLOCK = /^ *```(\w*).*\n([^]*?)^ *```$/gm;
+
 // An interactive zsh takes a comment for more arguments.
 test('no command to paste ends in a comment', () => {
-  const commented = PAGES.flatMap((page) =>
-    [...readText(page).matchAll(/^ *```(\w*).*\n([^]*?)^ *```$/gm)]
+  const commented = PAGES.flatMap((page) => {
+    const fenced = [...readText(page).matchAll(FENCED_BLOCK)]
       .filter(([, language = '']) => ['', 'sh', 'bash'].includes(language))
-      .flatMap(([, , block = '']) => block.match(/^.*\S +# .*$/gm) ?? [])
-      .map((line) => `${page}: ${line}`),
-  );
+      .map(([, , block = '']) => block);
+    const indented =
+      readText(page)
+        .replaceAll(FENCED_BLOCK, '')
+        .match(/^ {4}.+/gm) ?? [];
+    return [...fenced, ...indented]
+      .flatMap((block) => block.match(/^.*\S +# .*$/gm) ?? [])
+      .map((line) => `${page}: ${line}`);
+  });
   expect(commented).toEqual([]);
 });
 
@@ -68,16 +76,36 @@ test('every page that the program, manifests, scripts and tests name exists', ()
   expect(named).toEqual([]);
 });
 
-/** Messages of versions that people have may name them; the last one is a heading. */
-describe('what earlier versions link to still exists', () => {
-  test.each(['docs/command-line.md', 'docs/decision.md', 'docs/injection.md', 'docs/locks.md', 'docs/operating.md'])(
-    '%s',
-    (page) => {
-      expect(existsSync(join(ROOT, page))).toBe(true);
-    },
-  );
-
-  test('docs/operating.md, "Trouble with certificates"', () => {
-    expect(readText('docs/operating.md')).toMatch(/^#+ Trouble with certificates$/m);
-  });
+test.each([
+  'docs/command-line.md',
+  'docs/control-plane.md',
+  'docs/decision.md',
+  'docs/deletion-protection.md',
+  'docs/deletion-protection.md#delete-an-etcd-with-its-data',
+  'docs/etcdguard.md',
+  'docs/injection.md',
+  'docs/locks.md',
+  'docs/locks.md#always-allowed',
+  'docs/locks.md#more-kinds',
+  'docs/locks.md#removing-a-lock',
+  'docs/operating.md',
+  'docs/operating.md#a-rollout-is-held-up',
+  'docs/operating.md#the-guard-is-down',
+  'docs/operating.md#trouble-with-certificates',
+  'docs/protect-your-etcd.md',
+  'docs/reasons.md',
+  'docs/repair.md',
+  'docs/repair.md#a-member-has-founded-its-own-cluster',
+  'docs/repair.md#a-member-will-never-come-back',
+  'docs/repair.md#a-survivor-has-the-data',
+  'docs/repair.md#an-alarm-is-raised',
+  'docs/repair.md#only-a-snapshot-has-the-data',
+  'docs/repair.md#replace-a-member-and-its-volume',
+  'docs/repair.md#save-a-snapshot',
+  'docs/repair.md#the-certificate-authority-or-the-password-changes',
+  'docs/repair.md#the-quorum-is-lost',
+  'docs/upgrading.md#upgrade',
+])('%s, which released versions name, still exists', (link) => {
+  const [page = '', ...anchor] = link.split('#');
+  expect(listAnchors(page)).toEqual(expect.arrayContaining(anchor));
 });

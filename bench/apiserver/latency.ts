@@ -207,7 +207,7 @@ function describeRatios(taken: Timings): Pick<PartResult, 'figures' | 'passages'
   const figures = [
     {
       what: `\`DELETE\` at an API server, against the ${formatMs(getMedian(taken, PLAIN_DELETE))} of one that no webhook sees`,
-      value: `${formatRatio(NO_ETCD, 2)} as long for a pod that [does not look like etcd](operating.md#what-looks-like-etcd), ${formatRatio(LEADER)} for a refused leader, ${formatRatio(FOLLOWER)} for a follower; with an EtcdGuard of your own ${formatRatio(OWN_LEADER)} and ${formatRatio(OWN_FOLLOWER)}`,
+      value: `${formatRatio(NO_ETCD, 2)} as long for a pod that [does not look like etcd](installation.md#what-looks-like-etcd), ${formatRatio(LEADER)} for a refused leader, ${formatRatio(FOLLOWER)} for a follower; with an EtcdGuard of your own ${formatRatio(OWN_LEADER)} and ${formatRatio(OWN_FOLLOWER)}`,
     },
     {
       what: `eviction, against the ${formatMs(getMedian(taken, PLAIN_EVICTION))} of one that no webhook sees`,
@@ -218,6 +218,7 @@ function describeRatios(taken: Timings): Pick<PartResult, 'figures' | 'passages'
       value: `${formatRatio(BESIDE_LOCK, 1, PLAIN_LABEL)} as long as without a webhook`,
     },
   ];
-  const cost = `Refusing the leader takes ${formatRatio(LEADER)} as long as a DELETE that no webhook sees, allowing a follower ${formatRatio(FOLLOWER)}.`;
+  const formatTime = (what: string): string => `${getMedian(taken, what).toFixed(0)} ms`;
+  const cost = `A DELETE that no webhook sees takes ${formatTime(PLAIN_DELETE)}. Refusing the leader takes ${formatTime(LEADER)} (${formatRatio(LEADER)} as long), allowing a follower ${formatTime(FOLLOWER)} (${formatRatio(FOLLOWER)}).`;
   return { figures, passages: { cost } };
 }

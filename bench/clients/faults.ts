@@ -49,7 +49,6 @@ export const STALLED_DISK: FaultScene = {
   getsSigterm: true,
   leaderChanges: 1,
   reviewSeconds: 0,
-  headline: 'hurtWrites',
   async prepare({ namespace, members }) {
     await requireStallableDisk();
     // The newest pod is the guard's first choice for a hand-off.
@@ -74,7 +73,6 @@ export const STARVED_GUARD: FaultScene = {
   getsSigterm: true,
   leaderChanges: 0,
   reviewSeconds: 0,
-  headline: 'secondsWithoutQuorum',
   prepare: ({ namespace }) => namespace.runOtherPods(OTHER_PODS),
   async play(etcd) {
     const repair = await crash(etcd, LAST);

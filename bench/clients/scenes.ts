@@ -34,7 +34,6 @@ function buildRollouts(getsSigterm: boolean): Scene[] {
     getsSigterm,
     // The last pod goes first, when there is no updated member to hand over to.
     leaderChanges: leader === LAST ? 2 : 1,
-    ...(leader === SECOND && { headline: getsSigterm ? 'leaderChanges' : 'hurtWrites' }),
     play: ({ namespace }) => namespace.rollOut(),
   }));
 }
@@ -69,7 +68,6 @@ export const SCENES: readonly Scene[] = [
     ...DEFAULTS,
     title: 'both followers are evicted at once',
     leaderChanges: 0,
-    headline: 'secondsWithoutQuorum',
     play: replaceAtOnce([SECOND, LAST], 'evict'),
   },
   {

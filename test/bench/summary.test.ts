@@ -10,6 +10,7 @@ import {
   judge,
   type Run,
 } from '../../bench/clients/summary.ts';
+import { readPage } from '../harness/installation-pages.ts';
 
 const ZEROS = {
   leaderChanges: 0,
@@ -125,4 +126,10 @@ test.each([
 ])("the README's table has no fractions of a write: %s, %j in one of two runs", (scene, counts, cells) => {
   const runs: Run[] = [...CALM, { ...ZEROS, ...counts, scene, setting: 'nothing' }];
   expect(formatHeadlines(runs)).toContain(`| ${scene} | ${cells} | 0 | 0 |`);
+});
+
+test("the README's table has the rows that the bench writes, among them the one that etcd-guard loses", () => {
+  const rowHeads = /^\| [^|]+\|[^|]+/gm;
+  expect(readPage('README.md').match(rowHeads)).toEqual(formatHeadlines(CALM).match(rowHeads));
+  expect(formatHeadlines(CALM)).toContain(LOST_NODE.title);
 });

@@ -2,7 +2,7 @@ import { execa } from 'execa';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { readOffSwitch, readPage } from '../harness/installation-pages.ts';
+import { readOffSwitch, readPage, readUpgradeBlocks } from '../harness/installation-pages.ts';
 import { listKustomizations, readOwnObjects, ROOT } from './manifests.ts';
 
 describe('the off switch', () => {
@@ -39,8 +39,7 @@ describe('the off switch', () => {
 
 describe('the uninstall', () => {
   test('looks for deleted owners before the protection ends', () => {
-    const [, section] = readPage('docs/upgrading.md').split('\n## Uninstall\n');
-    expect(section).toMatch(/kubectl get etcdguards -A.*ClaimOwnerDeleted.*\nhelm uninstall/s);
+    expect(readUpgradeBlocks('Uninstall').join('')).toMatch(/^kubectl get etcdguards -A\nhelm uninstall/);
   });
 
   test('removes the policy that fails closed before the CRD', async () => {
@@ -48,10 +47,3 @@ describe('the uninstall', () => {
     expect(stdout).toMatch(/policy [^\n]*deletion-protection-or-missing-crd.*delete crd etcdguards/s);
   });
 });
-
-test.each(['`webhook.etcdOnly=true`', '`--field-manager=flux-client-side-apply`'])(
-  'docs/gitops.md names %s',
-  (setting) => {
-    expect(readPage('docs/gitops.md')).toContain(setting);
-  },
-);

@@ -454,14 +454,11 @@ describe('the image', () => {
     expect(readKustomization('webhook').images).toEqual([{ name: 'etcd-guard', newTag: packageJson.version }]);
   });
 
-  test.each(['README.md', 'docs/operating.md', 'docs/tutorial.md'])(
-    "is tagged with the package's version in %s",
-    (page) => {
-      const tags = Array.from(readText(page).matchAll(/\betcd-guard:(\d[\w.-]*\w)/g), ([, tag]) => tag);
-      expect(tags.length).toBeGreaterThan(0);
-      expect(new Set(tags)).toEqual(new Set([packageJson.version]));
-    },
-  );
+  test.each(['README.md', 'docs/tutorial.md'])("is tagged with the package's version in %s", (page) => {
+    const tags = Array.from(readText(page).matchAll(/\betcd-guard:(\d[\w.-]*\w)/g), ([, tag]) => tag);
+    expect(tags.length).toBeGreaterThan(0);
+    expect(new Set(tags)).toEqual(new Set([packageJson.version]));
+  });
 
   test('runs as the user that the Deployment asks for', () => {
     const { runAsUser, runAsGroup } = guard.pod.securityContext;

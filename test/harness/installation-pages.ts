@@ -9,7 +9,7 @@ export function readPage(path: string): string {
 
 /** Returns the command that the docs give to switch etcd-guard off. */
 export function readOffSwitch(): string {
-  return readBlocks('docs/operating.md', 'Allow deletions meanwhile').join('').trim();
+  return readBlocks('docs/guard-down.md', 'Allow deletions meanwhile').join('').trim();
 }
 
 /** Returns kubectl's arguments for the off switch. A server without admission policies gets all but the last. */

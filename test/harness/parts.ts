@@ -111,6 +111,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/integration/status-page.test.ts': [...ETCD, 'chromium'],
   'test/integration/terminal.test.ts': [...ETCD, 'tmux'],
   'test/integration/traces.test.ts': ETCD,
+  'test/integration/webhooks-page.test.ts': ['helm'],
 };
 
 /** The e2e files whose outcome depends on the version of the API server. */

@@ -53,8 +53,3 @@ test.each([
   expect(fields).not.toEqual([]);
   expect(fields.filter((field) => !readParagraph(older).includes(`\`${field}\``))).toEqual([]);
 });
-
-test('docs/upgrading.md says that a rollback to before auto-protect leaves its namespaces unprotected', async () => {
-  expect(await readEarlierFile('deploy/webhook/60-webhook.yaml', FIRST_CHART)).not.toContain('[auto]');
-  expect(readParagraph(FIRST_CHART)).toMatch(/auto-protect[^.]*not protected/);
-});

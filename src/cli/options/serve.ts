@@ -44,7 +44,10 @@ Exit codes: 0 stopped by a signal, 1 could not start, 2 wrong usage or invalid E
       '[metrics](metrics.md), health and status page, over plain HTTP',
       { default: '0.0.0.0:8080' },
     ],
-    '--status-page on|off': ['[status page](status-page.md) at `/` of that port', { choices: ON_OFF, default: 'on' }],
+    '--status-page on|off': [
+      '[status page](observability.md#status-page) at `/` of that port',
+      { choices: ON_OFF, default: 'on' },
+    ],
     '--tls-cert FILE':
       'certificate in PEM, reloaded when it changes; without it etcd-guard [makes its own](certificates.md): kept in a Secret, renewed before it expires, and written to the caBundle of its webhooks; with `--guards` it is kept in memory only',
     '--tls-key FILE': 'its private key, also reloaded',
@@ -86,7 +89,7 @@ Exit codes: 0 stopped by a signal, 1 could not start, 2 wrong usage or invalid E
     '--exclusive-locks':
       'also enforce [ExclusiveLocks](locks.md), at `/lock`; in a cluster only, and turned on by deploy/webhook/components/exclusive-locks',
     '--role-labels':
-      "label members' pods etcd-guard.io/role: leader, follower or learner, for [policies](fallback-policy.md) that can't ask etcd; needs the permission to patch pods",
+      "label members' pods etcd-guard.io/role: leader, follower or learner, for [policies](guard-down.md#fallback-policy) that can't ask etcd; needs the permission to patch pods",
     '--injection':
       'add to new pods what spec.inject names, at `/mutate`, and maintain their readiness gates; needs the component injection ([docs/injection.md](injection.md))',
     '--auto-protect':

@@ -10,7 +10,8 @@ import type { ManagedProcess } from '../../harness/managed-process.ts';
 import type { ServiceNetwork } from '../../harness/service-network.ts';
 
 const REPLICAS = 2;
-const OFF_SWITCH_PAGE = 'docs/operating.md';
+/** Every revision has the off switch on this page. */
+const OFF_SWITCH_PAGE = 'docs/refused.md';
 const DELETION_PROTECTION = 'autoProtect.deletionProtection=true';
 /** The README's values, each by a word that is in values.yaml if a chart knows it. */
 const VALUES = {
@@ -77,7 +78,7 @@ export class Installation {
   async switchOff(): Promise<string> {
     const { api, revision } = this.#options;
     const page = revision === null ? readPage(OFF_SWITCH_PAGE) : await readEarlierFile(OFF_SWITCH_PAGE, revision);
-    const [, args] = /^kubectl (delete .*validatingwebhookconfiguration.*)$/m.exec(page) ?? [];
+    const [, args] = /`kubectl (delete [^`]*validatingwebhookconfiguration[^`]*)`/.exec(page) ?? [];
     if (args === undefined) throw new Error(`${OFF_SWITCH_PAGE} has no off switch`);
     const { exitCode, stdout, stderr } = await api.kubectl(...args.split(' '));
     if (exitCode !== 0 || !stdout.includes('deleted')) throw new Error(`the off switch failed: ${stderr}`);

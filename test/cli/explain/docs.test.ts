@@ -113,12 +113,3 @@ test.each([
   const links = (await read(page)).match(/\w+(?=\]\(reasons\.md#)/g);
   expect(new Set(links)).toEqual(new Set(Object.keys(states)));
 });
-
-test.each([
-  ['refused.md', 'Why was this refused?'],
-  ['refused.md', 'DeletionProtected'],
-  ['deletion-protection.md', 'Delete an etcd with its data'],
-])('docs/%s names the role that may patch an EtcdGuard under "%s"', async (page, title) => {
-  const sections = (await read(page)).split(/^##? /m);
-  expect(sections.find((text) => text.startsWith(title))).toMatch(/ClusterRole `?etcd-guard-edit/);
-});

@@ -1,5 +1,5 @@
 # Kubernetes 1.30 and newer: an outage of etcd-guard holds up etcd's pods and PVCs in all protected namespaces, but not
-# the controllers that heal the cluster. docs/operating.md#the-guard-is-down has what is refused meanwhile.
+# the controllers that heal the cluster. docs/guard-down.md has what is refused meanwhile.
 #
 # It needs the component match-conditions, and copies webhooks as the others have left them: list it after all of them,
 # also after etcd-only.

@@ -1,0 +1,75 @@
+import { execa } from 'execa';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { z } from 'zod';
+import { parseObjects } from '../../scripts/chart/samples.ts';
+import { ROOT } from '../deploy/manifests.ts';
+import { findHelmBinary } from '../harness/helm.ts';
+import { readPage } from '../harness/installation-pages.ts';
+
+const PAGE = 'docs/installation.md';
+const ROWS = /(?<=^\| webhook \|.+\n.+\n)(?:\|.+\n)+/m;
+
+const webhookSchema = z.object({
+  name: z.string(),
+  failurePolicy: z.enum(['Fail', 'Ignore']),
+  rules: z.array(z.object({ operations: z.array(z.string()), resources: z.array(z.string()) })),
+  matchConditions: z.array(z.object({ name: z.string() })).default([]),
+  namespaceSelector: z
+    .object({ matchExpressions: z.array(z.object({ key: z.string(), values: z.array(z.string()) })) })
+    .default({ matchExpressions: [] }),
+});
+
+/** Words for each rule and match condition. Null for those that the text around the table covers. */
+const DESCRIPTIONS: Readonly<Record<string, string | null>> = {
+  'DELETE pods, CREATE pods/eviction': 'deleting or evicting a pod',
+  'DELETE persistentvolumeclaims': 'deleting a PVC',
+  'UPDATE DELETE statefulsets, UPDATE statefulsets/scale': 'changing or deleting a StatefulSet',
+  'CREATE UPDATE etcdguards exclusivelocks': 'writing an EtcdGuard or ExclusiveLock',
+  'takes-pods': 'if that takes pods',
+  'waits-for-guard': "if it seems etcd's",
+  'need-not-wait-for-guard': 'otherwise',
+  'not-healing': 'except deletions that heal',
+  healing: 'only deletions that heal',
+  'looks-like-etcd': null,
+  'not-terminating-already': null,
+  'of-no-job': null,
+};
+
+function describeMatch(match: string): string | null {
+  const description = DESCRIPTIONS[match];
+  if (description === undefined) throw new Error(`add "${match}" to DESCRIPTIONS`);
+  return description;
+}
+
+function formatRow({ name, rules, matchConditions, namespaceSelector, failurePolicy }: z.infer<typeof webhookSchema>) {
+  const requests = rules.map(({ operations, resources }) => [...operations, ...resources].join(' ')).join(', ');
+  const matches = [requests, ...matchConditions.map((condition) => condition.name)];
+  const label = namespaceSelector.matchExpressions.find(({ key }) => key === 'etcd-guard.io/protect');
+  const cells = [
+    `\`${name.replace('.etcd-guard.io', '')}\``,
+    label?.values.map((value) => `\`${value}\``).join(', ') ?? 'all',
+    matches.flatMap((match) => describeMatch(match) ?? []).join(', '),
+    failurePolicy === 'Fail' ? '**refused**' : 'passes',
+  ];
+  return `| ${cells.join(' | ')} |\n`;
+}
+
+/** Sorts each `other-` webhook right after the one that it complements. */
+function toSortKey({ name }: { readonly name: string }): string {
+  return name.replace(/^other-(.+)/, '$1.other');
+}
+
+test(`${PAGE} lists the webhooks that the README's command installs`, async () => {
+  const [, args = ''] = /^helm install (.*)$/m.exec(readPage('README.md')) ?? [];
+  const template = ['template', ...args.split(' '), '--kube-version=1.34.0'];
+  const { stdout } = await execa(await findHelmBinary(), template, { cwd: ROOT });
+  const rows = Object.values(parseObjects(stdout))
+    .flatMap((object) => z.array(webhookSchema).parse(object['webhooks'] ?? []))
+    .toSorted((a, b) => toSortKey(a).localeCompare(toSortKey(b), 'en'))
+    .map(formatRow)
+    .join('');
+  if (process.env['UPDATE_DOCS']) await writeFile(join(ROOT, PAGE), readPage(PAGE).replace(ROWS, rows));
+  expect(ROWS.exec(readPage(PAGE))?.[0]).toBe(rows);
+});
