@@ -11,17 +11,20 @@ export function replaceBetween(text: string, name: string, content: string): str
   return `${text.slice(0, from)}${begin}\n\n${content}\n\n${text.slice(to)}`;
 }
 
-/** A row for each metric of the guard's own. */
+/** A row for each metric of the guard's own, in a table for each kind of replica that exports it. */
 export function renderMetricsTable(): string {
-  const rows = ALL_METRICS.map(({ name, type, labels, summary, absent, exportedBy }) => [
-    `\`${name}\``,
-    type,
-    Object.keys(labels).join(', '),
-    summary,
-    absent ?? 'Never absent.',
-    exportedBy ?? 'every replica',
-  ]);
-  return renderTable(['metric', 'type', 'labels', 'what', 'when it is absent', 'from'], rows);
+  const tables = [...new Set(ALL_METRICS.map(({ exportedBy }) => exportedBy))].map((replica) => {
+    const rows = ALL_METRICS.filter(({ exportedBy }) => exportedBy === replica).map(
+      ({ name, type, labels, summary, absent = '' }) => [
+        `\`${name}\``,
+        type,
+        Object.keys(labels).join(', '),
+        `${summary} ${absent}`.trim(),
+      ],
+    );
+    return `### From ${replica ?? 'every replica'}\n\n${renderTable(['metric', 'type', 'labels', 'what'], rows)}`;
+  });
+  return tables.join('\n\n');
 }
 
 /** A row for each label, or for each set of values that a label has with different metrics. */

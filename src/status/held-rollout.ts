@@ -1,3 +1,4 @@
+import { isDenialReason, type DenialReason } from '../decision/denial-reasons.ts';
 import { formatRetryCommand } from '../decision/messages/guard-command.ts';
 import type { Caller, Reason } from '../decision/situation.ts';
 import { API_TIMEOUT_MS, nullIfUnreadable, type ApiGetter } from '../kubernetes/api/api.ts';
@@ -118,12 +119,13 @@ export class RolloutMonitor {
   }
 }
 
-/** The Progressing condition's reason for each denial reason. Unlisted denial reasons get RolloutHeldUnverifiable. */
-const HELD_REASONS: Partial<Readonly<Record<Reason, Pick<ConditionState, 'reason'>>>> = {
+/** The Progressing condition's reason for each denial reason. */
+const HELD_REASONS: Readonly<Record<DenialReason, Pick<ConditionState, 'reason'>>> = {
   AmbiguousGuard: { reason: 'RolloutHeldAmbiguousGuard' },
   LeaderProtected: { reason: 'RolloutHeldLeaderProtected' },
   QuorumAtRisk: { reason: 'RolloutHeldQuorumAtRisk' },
   QuorumLost: { reason: 'RolloutHeldQuorumLost' },
+  Unverifiable: { reason: 'RolloutHeldUnverifiable' },
 };
 
 /**
@@ -143,8 +145,8 @@ function buildProgressingCondition(
     const [head, tail] = [`${subject}: `, ` Once the cause is gone, ${retry}`];
     const maxBytes = MAX_MESSAGE_BYTES - Buffer.byteLength(head + tail);
     const message = `${head}${shortenDenial(result.message, maxBytes, command)}${tail}`;
-    const reasonOverride = HELD_REASONS[result.reason];
-    return { ...buildFalseCondition('RolloutHeldUnverifiable', message), ...reasonOverride };
+    const { reason } = HELD_REASONS[isDenialReason(result.reason) ? result.reason : 'Unverifiable'];
+    return buildFalseCondition(reason, message);
   }
   // The pod leads, and may go after a hand-off. A dry run does not move leadership, so it can't tell whether the
   // hand-off would succeed.

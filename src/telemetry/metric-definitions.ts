@@ -1,4 +1,5 @@
-import { REASONS, type Operation, type Reason } from '../decision/situation.ts';
+import { DENIAL_REASONS } from '../decision/denial-reasons.ts';
+import { REASONS, type Operation } from '../decision/situation.ts';
 import type { EtcdMethod } from '../etcd/types.ts';
 
 export interface MetricDescription {
@@ -16,13 +17,6 @@ export interface MetricDescription {
 
 export const OPERATIONS: readonly Operation[] = ['delete', 'eviction'];
 export const DECISIONS = ['allow', 'deny', 'error'] as const;
-const DENIAL_REASONS: readonly Reason[] = [
-  'AmbiguousGuard',
-  'Unverifiable',
-  'LeaderProtected',
-  'QuorumLost',
-  'QuorumAtRisk',
-];
 const METHODS: readonly EtcdMethod[] = ['Status', 'MemberList', 'Range', 'MoveLeader', 'Alarm'];
 
 /** Histogram buckets in seconds, from a local response up to the webhook's timeout. */
@@ -34,7 +28,7 @@ export const GUARD_LABELS = {
   guard: 'name of the EtcdGuard; empty where there is none',
 } as const;
 const STATUS_REPLICA = 'the replica that writes the status' as const;
-const ABSENT_UNTIL_CHECKED = 'Absent until the cluster was checked, and on other replicas.';
+const ABSENT_UNTIL_CHECKED = 'Absent until the cluster was checked.';
 
 /** All core metrics. Add-ons define their own. */
 export const METRICS = {
@@ -138,7 +132,7 @@ export const METRICS = {
     type: 'gauge',
     summary:
       'Running pods with label app or app.kubernetes.io/name "etcd" that no EtcdGuard selects (in protected namespaces only), plus selected pods that show no sign of etcd. Series with a reason label are a separate count: the etcd pods, in any namespace, that auto-protect does not protect.',
-    absent: 'Absent where there are none, on other replicas, and with EtcdGuards from files.',
+    absent: 'Absent where there are none, and with EtcdGuards from files.',
     labels: {
       namespace: 'namespaces that have such pods',
       reason: 'why auto-protect leaves them out; absent otherwise',
@@ -159,7 +153,7 @@ export const METRICS = {
     type: 'gauge',
     summary:
       '1 if the learner had caught up with the leader when last asked, 0 if it was behind or did not answer. A learner has no vote until it is promoted.',
-    absent: 'Absent without a learner, until the cluster was checked, and on other replicas.',
+    absent: 'Absent without a learner, and until the cluster was checked.',
     labels: {
       ...GUARD_LABELS,
       member: "the learner's pod, or its id in etcd where no pod is known",
@@ -179,7 +173,7 @@ export const METRICS = {
     type: 'gauge',
     summary:
       '1 if etcd had this alarm when last asked, for any member, even a removed one, else 0. etcd refuses writes until the alarm is disarmed.',
-    absent: 'Absent while no quorum gives a member list, until the cluster was checked, and on other replicas.',
+    absent: 'Absent while no quorum gives a member list, and until the cluster was checked.',
     labels: { ...GUARD_LABELS, alarm: ['NOSPACE', 'CORRUPT'] },
     exportedBy: STATUS_REPLICA,
   },
@@ -242,8 +236,9 @@ export const METRICS = {
 } as const satisfies Readonly<Record<string, MetricDescription>>;
 
 /** Returns the text of `# HELP`. */
-export function formatMetricHelp({ summary, absent }: MetricDescription): string {
-  return absent === undefined ? summary : `${summary} ${absent}`;
+export function formatMetricHelp({ summary, absent, exportedBy }: MetricDescription): string {
+  const origin = exportedBy === undefined ? undefined : `From ${exportedBy}.`;
+  return [summary, absent, origin].filter((sentence) => sentence !== undefined).join(' ');
 }
 
 /**

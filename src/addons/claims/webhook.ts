@@ -94,7 +94,7 @@ function buildClaimReview(
       const decision = decideClaim(situation);
       // A result without `evaluation` is not a verdict yet, but the next step for the review loop to take.
       if (!('evaluation' in decision)) return decision;
-      const eventType = EVENT_TYPES[decision.reason];
+      const eventType = EVENT_TYPES[decision.reason] ?? undefined;
       return {
         kind: 'conclude',
         result: {

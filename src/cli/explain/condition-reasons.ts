@@ -1,3 +1,4 @@
+import type { DenialReason } from '../../decision/denial-reasons.ts';
 import { formatGuardCommand, formatRetryCommand } from '../../decision/messages/guard-command.ts';
 import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 import type { Explanations } from './explanations.ts';
@@ -6,24 +7,23 @@ import { SEE_REPLACEMENT_STEPS } from './replacement.ts';
 // The texts that `etcd-guard explain` prints for the `reason` values of status conditions.
 
 /** The consequence while policy.unknown is AllowUntilSeen and no quorum has been seen yet. */
-const NOT_IN_FORCE =
-  "not in force yet: deletions that can't be judged are allowed, with a warning, until a quorum was seen once";
+const NOT_IN_FORCE = 'not in force yet: deletions pass unchecked until a quorum is seen';
 
 const ROLLOUT_HELD = 'a rollout or a scale-down is blocked';
 const RETRY_STEP = `Make the controller retry at once, instead of in up to 17 minutes: \`${formatRetryCommand({ namespace: 'NS', name: 'POD' })}\`.`;
 
 /** Explains a rollout that is held up by a denial with this reason. */
-function explainHeldRollout(reason: string, cause: string): Explanations[string] {
+function explainHeldRollout(reason: DenialReason, cause: string): Explanations[string] {
   return [
     ROLLOUT_HELD,
-    `A StatefulSet has waited for over 30 s to delete its next pod, and etcd-guard refuses that: ${cause}. The condition Progressing and an Event on the StatefulSet name the pod, and quote the refusal.`,
+    `etcd-guard refuses a StatefulSet's next pod: ${cause}. The condition Progressing quotes the refusal.`,
     `Remove the cause: see ${reason}.`,
     RETRY_STEP,
   ];
 }
 
 /** The problems that the REASON column of `kubectl get etcdguards` can show, most severe first. */
-export const FAILURE_REASONS: Explanations = {
+export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialReason}`> = {
   ClaimTerminating: [
     'the data of some members is lost when their pods end',
     "Their PersistentVolumeClaim is being deleted, is lost or is gone. They keep answering until their pods end, but don't count towards the quorum when another pod is to be deleted.",

@@ -1,3 +1,4 @@
+import type { DenialReason } from '../../decision/denial-reasons.ts';
 import { formatGuardCommand } from '../../decision/messages/guard-command.ts';
 import { formatRepairLink } from '../../decision/messages/repair-page.ts';
 import { SEE_REPLACEMENT_STEPS } from './replacement.ts';
@@ -9,7 +10,7 @@ import { SEE_REPLACEMENT_STEPS } from './replacement.ts';
 export type DenialCase = readonly [heading: string, cause: string, ...next: string[]];
 
 /** The kinds of denial by reason, in the order of docs/refused.md. */
-export const DENIALS: Readonly<Record<string, readonly DenialCase[]>> = {
+export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<DenialReason, readonly DenialCase[]>> = {
   LeaderProtected: [
     [
       'POD leads etcd cluster NAME',

@@ -199,6 +199,7 @@ const GROUPS: readonly (readonly [Explanations, source?: string])[] = [
 export const EXPLANATIONS = GROUPS.flatMap(([group, source]) =>
   Object.entries(group).map(([reason, [outcome, meaning, ...next]]) => ({
     reason,
+    source,
     outcome: source === undefined ? outcome : `${outcome} (${source})`,
     meaning,
     // The kinds of denial that have this reason, each with its own cause and steps.

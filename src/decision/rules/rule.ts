@@ -1,3 +1,4 @@
+import type { DenialReason } from '../denial-reasons.ts';
 import type { RuleContext } from '../rule-context.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import type { Answer, Reason } from '../situation.ts';
@@ -37,7 +38,7 @@ export function allow(reason: Reason, { reserve }: Pick<Allow, 'reserve'>): Allo
   return { kind: 'allow', reason, reserve };
 }
 
-export function deny(reason: Reason): RuleResult {
+export function deny(reason: DenialReason): RuleResult {
   return { kind: 'deny', reason };
 }
 

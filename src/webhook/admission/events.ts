@@ -1,4 +1,5 @@
 import { isLeader } from '../../decision/cluster-view.ts';
+import { isDenialReason, type DenialReason } from '../../decision/denial-reasons.ts';
 import type { Guard, Operation, Reason } from '../../decision/situation.ts';
 import type { HandOffOutcome } from '../../telemetry/metrics.ts';
 import { truncateLine } from '../../text/sanitize.ts';
@@ -34,8 +35,16 @@ export interface DecisionRecord {
   readonly dryRun: boolean;
 }
 
-/** The Event type for each reason. docs/observability.md describes when each is recorded. */
-export const EVENT_TYPES: Readonly<Record<string, NewEvent['type']>> = {
+/** The Event type for each reason, or null if it gets no Event. docs/observability.md describes when each is recorded. */
+export const EVENT_TYPES = {
+  NotGuarded: null,
+  AlreadyGoing: null,
+  NotRunningHere: null,
+  PreconditionStale: null,
+  NotAMember: null,
+  Learner: null,
+  NothingToLose: null,
+  Spared: null,
   LeaderProtected: 'Warning',
   QuorumAtRisk: 'Warning',
   QuorumLost: 'Warning',
@@ -56,18 +65,20 @@ export const EVENT_TYPES: Readonly<Record<string, NewEvent['type']>> = {
   RolloutHeld: 'Warning',
   Locked: 'Warning',
   LockedAllowed: 'Warning',
-};
+} as const satisfies Record<string, NewEvent['type'] | null> &
+  Record<Reason, unknown> &
+  Record<DenialReason, 'Warning'>;
+
+type EventReason = keyof typeof EVENT_TYPES;
 
 /**
- * Maps the reason of an allow verdict to an Event reason. An allowed request gets an Event only if it was not verified
- * or otherwise deserves attention.
+ * The Event reason if a policy allows what would be refused. It differs from that of the denial, so that the two are not
+ * aggregated into one Event.
  */
-const ALLOW_EVENT_REASONS: Partial<Readonly<Record<ReviewResult['verdict']['reason'], string>>> = {
-  BreakGlass: 'BreakGlass',
-  ExemptCaller: 'ExemptCaller',
-  Suspended: 'Suspended',
-  KnownDown: 'KnownDown',
-  // These differ from the reasons of denials, so that an allow and a denial are not aggregated into one Event.
+const ALLOW_EVENT_REASONS: Readonly<Record<DenialReason, EventReason | null>> = {
+  AmbiguousGuard: null,
+  LeaderProtected: null,
+  QuorumLost: null,
   Unverifiable: 'UnverifiableAllowed',
   QuorumAtRisk: 'QuorumAtRiskAllowed',
 };
@@ -85,13 +96,14 @@ export function buildPodEvents(
   const { involvedObjects, verdict } = result;
   const events: NewEvent[] = [];
   if (handOff === 'moved') events.push(buildLeadershipMovedEvent(request, result, result.guard));
-  const reason = verdict.kind === 'deny' ? getDenialEventReason(verdict, handOff) : ALLOW_EVENT_REASONS[verdict.reason];
-  if (reason !== undefined) {
+  const reason = verdict.kind === 'deny' ? getDenialEventReason(verdict, handOff) : getAllowEventReason(verdict);
+  const type = reason === null ? null : EVENT_TYPES[reason];
+  if (reason !== null && type !== null) {
     const action = verdict.kind === 'deny' ? 'Refused' : 'Allowed';
     const message = `${describeRequest(request)} ${action.toLowerCase()}: ${verdict.message}`;
     events.push({
       involvedObjects,
-      type: EVENT_TYPES[reason] ?? 'Warning',
+      type,
       reason,
       action,
       message,
@@ -116,9 +128,13 @@ export function buildFailureEvents(request: GuardedRequest, message: string): re
 }
 
 /** Returns the Event reason for a denial. Failed and refused hand-offs get separate reasons: their causes differ. */
-function getDenialEventReason({ reason }: ReviewResult['verdict'], handOff: HandOffOutcome | null): string {
+function getDenialEventReason({ reason }: ReviewResult['verdict'], handOff: HandOffOutcome | null): EventReason {
   if (handOff === 'failed') return 'HandOffFailed';
   return handOff === 'refused' ? 'HandOffRefused' : reason;
+}
+
+function getAllowEventReason({ reason }: ReviewResult['verdict']): EventReason | null {
+  return isDenialReason(reason) ? ALLOW_EVENT_REASONS[reason] : reason;
 }
 
 function buildLeadershipMovedEvent(

@@ -60,15 +60,28 @@ On the command line: \`etcd-guard explain REASON\`.
 | REASON of \`kubectl get etcdguards\`, the most severe first | ${TROUBLE_LINKS.join(', ')} |
 | auto-protect's Events and alert | [${Object.keys(AUTO_PROTECT_REASONS).join(', ')}](auto-protect.md#events) |`;
 
+/** A reason that several sources use has one heading, under the first of them. */
+function getSource(reason: string): string {
+  return EXPLANATIONS.find((one) => one.reason === reason)?.source ?? 'answers and Events';
+}
+
+function formatReason(reason: string, source: string): readonly string[] {
+  const parts = EXPLANATIONS.filter((one) => one.reason === reason).flatMap(
+    ({ outcome, meaning, denialKinds, next }) => [
+      `_${outcome.replace(` (${source})`, '')}_`,
+      ...(denialKinds.length > 0
+        ? [`[Cause and next step, by message](refused.md#${reason.toLowerCase()}).`]
+        : [meaning, formatBullets(next)]),
+    ],
+  );
+  return [`### ${reason}`, ...parts];
+}
+
 test('docs/reasons.md says what explain says, or links to it', async () => {
   const here = EXPLAINED_REASONS.filter((reason) => !(reason in AUTO_PROTECT_REASONS));
-  const parts = here.flatMap((reason) => [
-    `## ${reason}`,
-    ...EXPLANATIONS.filter((one) => one.reason === reason).flatMap(({ outcome, meaning, denialKinds, next }) =>
-      denialKinds.length > 0
-        ? [`_${outcome}_`, `[Cause and next step, by message](refused.md#${reason.toLowerCase()}).`]
-        : [`_${outcome}_`, meaning, formatBullets(next)],
-    ),
+  const parts = [...new Set(here.map(getSource))].flatMap((source) => [
+    `## In the ${source}`,
+    ...here.filter((reason) => getSource(reason) === source).flatMap((reason) => formatReason(reason, source)),
   ]);
   const made = `${[INTRODUCTION, ...parts].join('\n\n')}\n`;
   expect(await readPart('reasons.md', /.*/s, made)).toBe(made);

@@ -51,7 +51,7 @@ test('knows exactly the reasons that a condition of an EtcdGuard can have', asyn
 });
 
 describe('every reason', () => {
-  test.each([...REASONS, 'BadRequest', 'InternalError', ...Object.keys(EVENT_TYPES)])(
+  test.each([...new Set([...REASONS, 'BadRequest', ...Object.keys(EVENT_TYPES)])])(
     '%s is explained when given in lower case',
     (reason) => {
       const { streams, out, err } = captureOutput();

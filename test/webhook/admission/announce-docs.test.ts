@@ -9,6 +9,6 @@ test('docs/observability.md has every reason that an Event can have, with its ty
   const documented = [...rows].flatMap(({ groups }) =>
     (groups?.['reasons'] ?? '').split(', ').map((reason) => `${reason} ${groups?.['type']}`),
   );
-  const announced = Object.entries(EVENT_TYPES).map(([reason, type]) => `${reason} ${type}`);
+  const announced = Object.entries(EVENT_TYPES).flatMap(([reason, type]) => (type === null ? [] : `${reason} ${type}`));
   expect(documented.sort()).toStrictEqual(announced.sort());
 });
