@@ -111,12 +111,19 @@ function buildFailureStatus(
   return { status: 'Failure', message, reason, code, ...details };
 }
 
+/** If a warning that is too long ends with a link, the link becomes the next warning: half a link leads nowhere. */
+function shortenWarning(text: string): readonly string[] {
+  const linkStart = text.length > MAX_WARNING_UNITS ? text.search(/ \(?https?:\/\/\S+$/) : -1;
+  const parts = linkStart === -1 ? [text] : [text.slice(0, linkStart), text.slice(linkStart + 1)];
+  return parts.map((part) => truncateLine(part, MAX_WARNING_UNITS));
+}
+
 function buildResponse(
   { apiVersion, uid }: ReviewId,
   status: ReturnType<typeof buildFailureStatus> | undefined,
   { warnings = [], audit = {} }: ResponseExtras = {},
 ) {
-  const shortWarnings = warnings.map((text) => truncateLine(text, MAX_WARNING_UNITS)).filter(Boolean);
+  const shortWarnings = warnings.flatMap(shortenWarning).filter(Boolean);
   // The API server prefixes each key with the webhook's name and a slash, so keys must not contain a slash.
   const auditEntries = Object.entries(audit).map(([key, value]) => [key, toSingleLine(value)] as const);
   const annotations = auditEntries.filter(([, value]) => value !== '');

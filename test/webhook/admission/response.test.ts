@@ -8,11 +8,11 @@ import {
   badRequest,
 } from '../../../src/webhook/admission/response.ts';
 
-const ASKED = { apiVersion: 'admission.k8s.io/v1', uid: 'u1' } as const;
+const REVIEW_ID = { apiVersion: 'admission.k8s.io/v1', uid: 'u1' } as const;
 
 describe('the response', () => {
   test('to an allowed request is minimal', () => {
-    expect(allowed(ASKED)).toEqual({
+    expect(allowed(REVIEW_ID)).toEqual({
       apiVersion: 'admission.k8s.io/v1',
       kind: 'AdmissionReview',
       response: { uid: 'u1', allowed: true },
@@ -21,7 +21,7 @@ describe('the response', () => {
 
   test('carries warnings and audit annotations, in the API version of the request', () => {
     const audit = { decision: 'allow', reason: 'Spared', guard: 'default/etcd', member: '' };
-    expect(allowed({ ...ASKED, apiVersion: 'admission.k8s.io/v1beta1' }, { warnings: ['last'], audit })).toEqual({
+    expect(allowed({ ...REVIEW_ID, apiVersion: 'admission.k8s.io/v1beta1' }, { warnings: ['last'], audit })).toEqual({
       apiVersion: 'admission.k8s.io/v1beta1',
       kind: 'AdmissionReview',
       response: {
@@ -35,22 +35,22 @@ describe('the response', () => {
 
   test('to a mutation carries a JSON Patch in base64, and none if nothing changes', () => {
     const operations = [{ op: 'add', path: '/metadata/labels/a~1b', value: 'ü' }];
-    const { response } = patched(ASKED, operations, { warnings: ['so'] });
+    const { response } = patched(REVIEW_ID, operations, { warnings: ['so'] });
     const { patch = '', ...rest } = response;
     expect(rest).toEqual({ uid: 'u1', allowed: true, warnings: ['so'], patchType: 'JSONPatch' });
     expect(JSON.parse(Buffer.from(patch, 'base64').toString())).toEqual(operations);
-    expect(patched(ASKED, [], {})).toEqual(allowed(ASKED));
+    expect(patched(REVIEW_ID, [], {})).toEqual(allowed(REVIEW_ID));
   });
 
   test('leaves out warnings and annotations that are empty', () => {
-    expect(allowed(ASKED, { warnings: ['', ' \n'], audit: {} }).response).toEqual({
+    expect(allowed(REVIEW_ID, { warnings: ['', ' \n'], audit: {} }).response).toEqual({
       uid: 'u1',
       allowed: true,
     });
   });
 
   test('to a denied DELETE is 403 Forbidden', () => {
-    expect(denied(ASKED, { operation: 'delete', message: 'it leads' }).response).toEqual({
+    expect(denied(REVIEW_ID, { operation: 'delete', message: 'it leads' }).response).toEqual({
       uid: 'u1',
       allowed: false,
       status: { status: 'Failure', message: 'it leads', reason: 'Forbidden', code: 403 },
@@ -59,7 +59,7 @@ describe('the response', () => {
 
   test('to a denied eviction is 429 with the cause DisruptionBudget', () => {
     const audit = { reason: 'LeaderProtected' };
-    expect(denied(ASKED, { operation: 'eviction', message: 'it leads', audit }).response).toEqual({
+    expect(denied(REVIEW_ID, { operation: 'eviction', message: 'it leads', audit }).response).toEqual({
       uid: 'u1',
       allowed: false,
       status: {
@@ -76,7 +76,7 @@ describe('the response', () => {
   });
 
   test('to an internal failure or an unusable request is a refusal too', () => {
-    expect(errored(ASKED, 'the guard failed').response).toEqual({
+    expect(errored(REVIEW_ID, 'the guard failed').response).toEqual({
       uid: 'u1',
       allowed: false,
       status: {
@@ -86,7 +86,7 @@ describe('the response', () => {
         code: 500,
       },
     });
-    expect(badRequest(ASKED, 'no pod').response).toEqual({
+    expect(badRequest(REVIEW_ID, 'no pod').response).toEqual({
       uid: 'u1',
       allowed: false,
       status: { status: 'Failure', message: 'no pod', reason: 'BadRequest', code: 400 },
@@ -101,6 +101,12 @@ describe('a warning', () => {
     expect(warn('x'.repeat(257))).toEqual([`${'x'.repeat(255)}…`]);
   });
 
+  test('is never cut inside the link at its end', () => {
+    const link = '(https://example.com/docs/repair.md#save-a-snapshot).';
+    expect(warn(`short ${link}`)).toEqual([`short ${link}`]);
+    expect(warn(`${'x'.repeat(230)} ${link}`)).toEqual(['x'.repeat(230), link]);
+  });
+
   test('is never cut inside a character', () => {
     expect(warn(`${'x'.repeat(254)}😀😀`)).toEqual([`${'x'.repeat(254)}…`]);
   });
@@ -111,5 +117,5 @@ describe('a warning', () => {
 });
 
 function warn(text: string): readonly string[] | undefined {
-  return allowed(ASKED, { warnings: [text] }).response.warnings;
+  return allowed(REVIEW_ID, { warnings: [text] }).response.warnings;
 }
