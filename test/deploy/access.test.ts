@@ -20,7 +20,7 @@ describe('the component client-certificate', () => {
 });
 
 describe('the component metrics-auth', () => {
-  const { args, mounts, operations } = readComponentAccess('metrics-auth');
+  const { args, mounts, container } = readComponentAccess('metrics-auth');
 
   test('uses valid arguments to serve the metrics port with TLS and a token', () => {
     const config = parseConfig(args);
@@ -44,12 +44,8 @@ describe('the component metrics-auth', () => {
   });
 
   test('switches both probes to HTTPS', () => {
-    const probes = ['readinessProbe', 'livenessProbe'].map((probe) => ({
-      op: 'add',
-      path: `/spec/template/spec/containers/0/${probe}/httpGet/scheme`,
-      value: 'HTTPS',
-    }));
-    expect(operations).toEqual(expect.arrayContaining(probes));
+    const probe = { httpGet: { scheme: 'HTTPS' } };
+    expect(container).toMatchObject({ readinessProbe: probe, livenessProbe: probe });
   });
 });
 

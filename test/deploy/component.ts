@@ -11,7 +11,7 @@ const mergedSchema = z.object({
     template: z.object({
       spec: z.object({
         containers: z.tuple([
-          z.object({
+          z.looseObject({
             name: z.string(),
             volumeMounts: z.array(z.object({ name: z.string(), mountPath: z.string(), readOnly: z.literal(true) })),
           }),
@@ -32,7 +32,8 @@ const mergedSchema = z.object({
 export interface ComponentAccess {
   /** All that the program is then started with, in order. */
   readonly args: readonly string[];
-  readonly operations: z.infer<typeof operationsSchema>;
+  /** What is merged into the container. */
+  readonly container: object;
   /** By where it is mounted: `configmap NAME` or `secret NAME`. */
   readonly mounts: ReadonlyMap<string, string>;
 }
@@ -55,7 +56,7 @@ export function readComponentAccess(name: string): ComponentAccess {
     ]),
   );
   const mounts = new Map(volumeMounts.map((mount) => [mount.mountPath, sources.get(mount.name) ?? 'nothing']));
-  return { args: [...base.container.args, ...added], operations, mounts };
+  return { args: [...base.container.args, ...added], container: containers[0], mounts };
 }
 
 function readMerged(name: string): z.infer<typeof mergedSchema> {
@@ -66,7 +67,7 @@ function readMerged(name: string): z.infer<typeof mergedSchema> {
 /** What the component's PodMonitor is changed by, in order. */
 export function listMonitorOperations(name: string): readonly unknown[] {
   const [patch] = listInlinePatches(name, (text) => text.includes('/spec/podMetricsEndpoints/'));
-  return z.array(z.unknown()).parse(patch);
+  return operationsSchema.parse(patch).filter(({ op }) => op !== 'test');
 }
 
 function listInlinePatches(name: string, wanted: (text: string) => boolean): readonly unknown[] {

@@ -54,7 +54,9 @@ describe('the component role-floor', () => {
 
   test("appends --role-labels to the container's existing arguments", async () => {
     const patch = await readDocuments(`${FLOOR}role-labels.yaml`);
-    expect(patch).toEqual([[{ op: 'add', path: '/spec/template/spec/containers/0/args/-', value: '--role-labels' }]]);
+    expect(patch).toMatchObject([
+      [{ op: 'test' }, { op: 'add', path: '/spec/template/spec/containers/0/args/-', value: '--role-labels' }],
+    ]);
     const [deployment] = await readDocuments(`${WEBHOOK}40-deployment.yaml`);
     const { spec } = z
       .object({

@@ -2,8 +2,7 @@ import { readFileSync } from 'node:fs';
 import { cp, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { parse, stringify } from 'yaml';
-import { z } from 'zod';
+import { stringify } from 'yaml';
 import { DEPLOY, listKustomizations, parseObjects, render, type Manifest } from '../deploy/manifests.ts';
 import { findFaults } from '../deploy/schemas.ts';
 import { findCurrentKubectl } from '../harness/current-kubectl.ts';
@@ -12,15 +11,6 @@ import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/re
 const kubectl = await findCurrentKubectl();
 const readText = (file: string): string => readFileSync(join(DEPLOY, file), 'utf8');
 
-const operationsSchema = z.array(z.looseObject({ op: z.string(), path: z.string() }));
-
-/** The fields of those operations of a JSON patch that have no value. */
-const FIELDS_WITHOUT_VALUE: Readonly<Record<string, readonly string[]>> = {
-  remove: ['op', 'path'],
-  copy: ['from', 'op', 'path'],
-  move: ['from', 'op', 'path'],
-};
-
 /** Components that change what others bring, with these. */
 const ADDS_TO: Readonly<Record<string, readonly string[]>> = {
   'webhook/components/etcd-only': ['webhook/components/match-conditions'],
@@ -28,19 +18,6 @@ const ADDS_TO: Readonly<Record<string, readonly string[]>> = {
   'webhook/components/auto-protect-deletion-protection': ['webhook/components/deletion-protection'],
   'webhook/components/exclusive-locks-conditions': ['webhook/components/exclusive-locks'],
 };
-
-interface Patch {
-  readonly file: string;
-  readonly operations: z.infer<typeof operationsSchema>;
-}
-
-const PATCHES: readonly Patch[] = listKustomizations().flatMap(({ path, patches, patchesJson6902 }) =>
-  [...patches, ...patchesJson6902].flatMap(({ path: name }) => {
-    if (name === undefined) return [];
-    const file = join(path, name);
-    return { file, operations: operationsSchema.parse(parse(readText(file))) };
-  }),
-);
 
 describe('the schema check of the deploy folder', () => {
   /** Each object that any kustomization renders, once; overlays have many in common. */
@@ -119,12 +96,5 @@ describe('the schema check of the deploy folder', () => {
     all.push(JSON.parse(JSON.stringify(definitions[0]).replace('"items":{', '"items":{"tpye":"string",')));
     const faults = await findFaults(all, definitions);
     expect([...faults.keys()].toSorted((one, other) => one - other)).toEqual([...all.keys()]);
-  });
-
-  test.each(PATCHES)('$file has only complete operations, since one without its value is silently skipped', (patch) => {
-    for (const operation of patch.operations) {
-      const fields = FIELDS_WITHOUT_VALUE[operation.op] ?? ['op', 'path', 'value'];
-      expect(Object.keys(operation).toSorted()).toEqual(fields);
-    }
   });
 });

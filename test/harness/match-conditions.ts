@@ -3,9 +3,7 @@ import { parse } from 'yaml';
 import { z } from 'zod';
 
 const conditionSchema = z.object({ name: z.string(), expression: z.string() });
-const patchesSchema = z.array(
-  z.object({ path: z.string(), value: z.union([conditionSchema, z.array(conditionSchema)]) }),
-);
+const patchesSchema = z.array(z.object({ path: z.string(), value: z.unknown() }));
 
 export type MatchCondition = z.infer<typeof conditionSchema>;
 
@@ -16,6 +14,6 @@ export function matchConditions(webhook: 0 | 1): readonly MatchCondition[] {
     const patches = patchesSchema.parse(parse(readFileSync(new URL(path, import.meta.url), 'utf8')));
     return patches
       .filter((patch) => patch.path.startsWith(`/webhooks/${webhook}/matchConditions`))
-      .flatMap(({ value }) => value);
+      .flatMap(({ value }) => conditionSchema.or(z.array(conditionSchema)).parse(value));
   });
 }

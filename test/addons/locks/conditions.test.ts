@@ -10,9 +10,12 @@ import { ESSENTIAL_REQUESTS, isEssential } from '../../../src/addons/locks/essen
 import { DEPLOY } from '../../deploy/manifests.ts';
 import { request } from './world.ts';
 
-const [{ value: conditions }] = z
-  .tuple([z.object({ value: z.array(z.object({ name: z.string(), expression: z.string() })) })])
-  .parse(parse(readFileSync(join(DEPLOY, 'webhook/components/exclusive-locks-conditions/conditions.yaml'), 'utf8')));
+const webhookSchema = z.object({ matchConditions: z.array(z.object({ name: z.string(), expression: z.string() })) });
+const [{ matchConditions: conditions }] = z
+  .object({ webhooks: z.tuple([webhookSchema]) })
+  .parse(
+    parse(readFileSync(join(DEPLOY, 'webhook/components/exclusive-locks-conditions/conditions.yaml'), 'utf8')),
+  ).webhooks;
 
 const SYSTEM = 'system:serviceaccount:kube-system:';
 const CONTROLLERS = [

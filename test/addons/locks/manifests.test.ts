@@ -46,7 +46,7 @@ function listPermissions(name: string) {
 describe('the component exclusive-locks', () => {
   test('sets a flag that etcd-guard knows, and that can’t be combined with --guards', () => {
     const patch: unknown = parse(readFileSync(join(DEPLOY, COMPONENT, 'exclusive-locks.yaml'), 'utf8'));
-    const [{ value }] = z.tuple([z.object({ value: z.string() })]).parse(patch);
+    const [, { value }] = z.tuple([z.object({ op: z.literal('test') }), z.object({ value: z.string() })]).parse(patch);
     expect(parseConfig(['serve', value])).toMatchObject({ optionalFeatures: ['exclusive-locks'] });
     expect(parseConfig(['serve'])).toMatchObject({ optionalFeatures: [] });
     expect(parseConfig(['serve', '--guards=guards.yaml', value])).toMatchObject({

@@ -98,8 +98,8 @@ describe('the CRD', () => {
 });
 
 test('the patch for old servers takes out all CEL rules and nothing else', () => {
-  const patch = z
-    .array(z.strictObject({ op: z.literal('remove'), path: z.string() }))
+  const [, ...patch] = z
+    .tuple([z.object({ op: z.literal('test') })], z.strictObject({ op: z.literal('remove'), path: z.string() }))
     .parse(readManifest('../overlays/webhook/legacy/crd-without-cel.yaml'));
   const paths: string[] = [];
   const visit = (value: unknown, path: string): void => {

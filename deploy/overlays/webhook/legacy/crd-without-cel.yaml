@@ -1,4 +1,7 @@
 # For servers before Kubernetes 1.25: takes the CEL rules out of webhook/10-crd.yaml.
+- op: test
+  path: /spec/versions/0/name
+  value: v1alpha1
 - op: remove
   path: /spec/versions/0/schema/openAPIV3Schema/properties/spec/properties/selector/properties/matchExpressions/items/x-kubernetes-validations
 - op: remove

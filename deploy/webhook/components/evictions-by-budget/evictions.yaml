@@ -1,3 +1,6 @@
+- op: test
+  path: /webhooks/0/name
+  value: pods.etcd-guard.io
 # A webhook of their own, since a failurePolicy is for all that a webhook is asked about.
 - op: test
   path: /webhooks/0/rules/1/resources/0

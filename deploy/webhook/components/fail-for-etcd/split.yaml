@@ -161,6 +161,9 @@
 - op: move
   from: /webhooks/0
   path: /webhooks/-
+- op: test
+  path: /webhooks/0/name
+  value: pods.etcd-guard.io
 - op: add
   path: /webhooks/0/matchConditions/-
   value:
@@ -188,6 +191,9 @@
 - op: move
   from: /webhooks/0
   path: /webhooks/-
+- op: test
+  path: /webhooks/0/name
+  value: pods.etcd-guard.io
 - op: copy
   from: /webhooks/0/failurePolicy
   path: /webhooks/2/failurePolicy

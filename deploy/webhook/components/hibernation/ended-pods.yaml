@@ -1,3 +1,9 @@
+- op: test
+  path: /webhooks/0/name
+  value: pods.etcd-guard.io
+- op: test
+  path: /webhooks/4/name
+  value: pods.auto.etcd-guard.io
 - op: add
   path: /webhooks/0/matchConditions/-
   value: &ended

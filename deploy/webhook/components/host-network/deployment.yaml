@@ -24,11 +24,6 @@
 - op: replace
   path: /spec/template/spec/containers/0/args/2
   value: --metrics-listen=:10080
-- op: test
-  path: /spec/template/spec/containers/0/env/2/name
-  value: SERVICE_LISTEN
-- op: remove
-  path: /spec/template/spec/containers/0/env/2
 - op: replace
   path: /spec/template/spec/containers/0/ports
   value:

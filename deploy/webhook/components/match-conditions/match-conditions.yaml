@@ -1,3 +1,15 @@
+- op: test
+  path: /webhooks/0/name
+  value: pods.etcd-guard.io
+- op: test
+  path: /webhooks/1/name
+  value: statefulsets.etcd-guard.io
+- op: test
+  path: /webhooks/4/name
+  value: pods.auto.etcd-guard.io
+- op: test
+  path: /webhooks/5/name
+  value: statefulsets.auto.etcd-guard.io
 - op: add
   path: /webhooks/0/matchConditions
   value: &pods

@@ -1,3 +1,6 @@
+- op: test
+  path: /spec/template/spec/containers/0/name
+  value: etcd-guard
 - op: add
   path: /spec/template/spec/containers/0/args/-
   value: --metrics-tls-cert=/etc/etcd-guard/metrics-tls/tls.crt
@@ -7,13 +10,6 @@
 - op: add
   path: /spec/template/spec/containers/0/args/-
   value: --metrics-token-file=/etc/etcd-guard/metrics-token/token
-# The kubelet does not check the certificate, and /healthz and /readyz want no token.
-- op: add
-  path: /spec/template/spec/containers/0/readinessProbe/httpGet/scheme
-  value: HTTPS
-- op: add
-  path: /spec/template/spec/containers/0/livenessProbe/httpGet/scheme
-  value: HTTPS
 # Without the Secrets new pods can't start: the rollout fails instead of waiting.
 - op: add
   path: /spec/progressDeadlineSeconds

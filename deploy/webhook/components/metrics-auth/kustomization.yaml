@@ -25,6 +25,13 @@ patches:
           spec:
             containers:
               - name: etcd-guard
+                # The kubelet does not check the certificate, and /healthz and /readyz want no token.
+                readinessProbe:
+                  httpGet:
+                    scheme: HTTPS
+                livenessProbe:
+                  httpGet:
+                    scheme: HTTPS
                 volumeMounts:
                   - name: metrics-tls
                     mountPath: /etc/etcd-guard/metrics-tls
@@ -41,6 +48,9 @@ patches:
                   secretName: etcd-guard-metrics-token
   # Changes nothing where there is no PodMonitor.
   - patch: |
+      - op: test
+        path: /spec/podMetricsEndpoints/0/port
+        value: metrics
       - op: add
         path: /spec/podMetricsEndpoints/0/scheme
         value: https
