@@ -58,7 +58,7 @@ webhook:
   evictionFailurePolicy: Fail
   # How long the API server waits for an answer.
   timeoutSeconds: 10
-  # Port of the pods for reviews. Control planes of private GKE clusters reach only 443 and 10250.
+  # Port of the pods for reviews, without `hostNetwork`. Control planes of private GKE clusters reach only 443 and 10250.
   port: 10250
   # Whether the API server asks about pods that look like etcd only, so that others can be deleted while no replica answers. If null: as `matchConditions.enabled`, unless a protected pod does not look like it.
   etcdOnly: null
@@ -93,6 +93,73 @@ networkPolicy:
 # More flags of `etcd-guard serve`, such as `[--log-level=debug]`.
 extraArgs: []
 
+# More environment variables, such as `[{name: OTEL_EXPORTER_OTLP_ENDPOINT, value: http://collector:4318}]`.
+extraEnv: []
+
+# ConfigMaps and Secrets with more of them.
+extraEnvFrom: []
+
+# More volumes.
+extraVolumes: []
+
+# Where etcd-guard's container mounts them.
+extraVolumeMounts: []
+
+# Sidecars. While one is not ready, its replica gets no reviews.
+extraContainers: []
+
+# Init containers.
+extraInitContainers: []
+
+# Merged into the pods' security context.
+podSecurityContext: {}
+
+# Merged into that of etcd-guard's container.
+containerSecurityContext: {}
+
+# Merged into the liveness probe.
+livenessProbe: {}
+
+# Merged into the readiness probe.
+readinessProbe: {}
+
+# Merged into the Deployment's strategy, which keeps a replica ready throughout.
+strategy: {}
+
+# How many old ReplicaSets are kept.
+revisionHistoryLimit: null
+
+# If null: enough for the default `--shutdown-delay` and the reviews in flight.
+terminationGracePeriodSeconds: null
+
+# If empty, the cluster's DNS, also with `hostNetwork`.
+dnsPolicy: ''
+
+# Name servers, search domains and options.
+dnsConfig: {}
+
+# Entries for /etc/hosts.
+hostAliases: []
+
+# `false` gives each pod a user namespace.
+hostUsers: null
+
+# RuntimeClass of the pods.
+runtimeClassName: ''
+
+# Scheduler of the pods.
+schedulerName: ''
+
+# With `false`, mount the token by `extraVolumes`: etcd-guard needs it.
+automountServiceAccountToken: null
+
+podDisruptionBudget:
+  # A PodDisruptionBudget that lets drains take one replica at a time.
+  enabled: true
+
+# More manifests, as objects or strings. They are rendered as templates.
+extraObjects: []
+
 # Labels for all objects, such as the one by which your Prometheus selects monitors.
 commonLabels: {}
 
@@ -104,6 +171,15 @@ podLabels: {}
 
 # Annotations for the pods.
 podAnnotations: {}
+
+# Annotations for the Deployment.
+deploymentAnnotations: {}
+
+# Annotations for the Service.
+serviceAnnotations: {}
+
+# Annotations for the ServiceAccount.
+serviceAccountAnnotations: {}
 
 monitoring:
   # For the Prometheus operator: a PodMonitor for every replica, ready or not, and the alerts.
@@ -148,6 +224,10 @@ hibernation:
 hostNetwork:
   # For API servers that reach nodes but not pods, as some managed ones with a network plugin of their own: the replicas use the network of their node.
   enabled: false
+  # Port of the nodes for reviews, in place of `webhook.port`.
+  port: 10443
+  # Port of the nodes for metrics and probes.
+  metricsPort: 10080
 
 injection:
   # Gives new etcd pods what spec.inject of their EtcdGuard names: files from ConfigMaps, a readiness gate, a longer grace period.

@@ -39,7 +39,7 @@ async function resolveChartValues(root: string, component: string): Promise<read
   const own = componentValue(component, await readPurpose(root, component));
   const [group = ''] = own.name.split('.');
   const others = COMPONENT_VALUES.filter(({ name }) => name.startsWith(`${group}.`));
-  return [{ ...own, fallback: false }, ...resolveValues(others, {})];
+  return [{ ...own, defaultValue: false }, ...resolveValues(others, {})];
 }
 
 /** A file for each kind of object. */
@@ -63,13 +63,13 @@ function renderTemplates(
 function renderValuesYaml(values: readonly ResolvedValue[]): string {
   const lines = ['# Made by `npm run chart` of scripts/chart/values.ts and of deploy/webhook.'];
   let group = '';
-  for (const { name, description, fallback } of values) {
+  for (const { name, description, defaultValue } of values) {
     const [first = '', second] = name.split('.');
     if (first !== group) lines.push('');
     if (second !== undefined && first !== group) lines.push(`${first}:`);
     group = first;
     const pad = second === undefined ? '' : '  ';
-    const text = `# ${description}\n${stringify({ [second ?? first]: fallback }).trimEnd()}`;
+    const text = `# ${description}\n${stringify({ [second ?? first]: defaultValue }).trimEnd()}`;
     lines.push(...text.split('\n').map((line) => `${pad}${line}`));
   }
   return lines.join('\n');
@@ -78,11 +78,11 @@ function renderValuesYaml(values: readonly ResolvedValue[]): string {
 function renderValuesTable(values: readonly ResolvedValue[]): string {
   return renderTable(
     ['value', 'default', 'what it is for'],
-    values.map(({ name, description, fallback }) => [
+    values.map(({ name, description, defaultValue }) => [
       `\`${name}\``,
-      typeof fallback === 'object' && JSON.stringify(fallback).length > 60
+      typeof defaultValue === 'object' && JSON.stringify(defaultValue).length > 60
         ? '[values.yaml](values.yaml)'
-        : `\`${JSON.stringify(fallback)}\``,
+        : `\`${JSON.stringify(defaultValue)}\``,
       description,
     ]),
   );

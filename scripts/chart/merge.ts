@@ -82,10 +82,10 @@ function mergeOrders(orders: readonly (readonly string[])[]): readonly string[] 
 /** Puts the first sample's value last, as the default case. */
 function mergeCases(samples: readonly Sample<unknown>[]): readonly Part[] {
   const values = new Map(samples.map(({ value }) => [JSON.stringify(value), value]));
-  const [usual, ...others] = [...values].map(([key, value]): Part => {
+  const [defaultCase, ...others] = [...values].map(([key, value]): Part => {
     const having = samples.filter((one) => isDeepStrictEqual(one.value, value));
     const lacking = samples.filter((one) => !having.includes(one));
     return { key, when: findCondition(having, lacking), node: { kind: 'value', value } };
   });
-  return usual === undefined ? [] : [...others, { ...usual, when: null }];
+  return defaultCase === undefined ? [] : [...others, { ...defaultCase, when: null }];
 }

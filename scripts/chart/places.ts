@@ -9,17 +9,20 @@ import { PROTECTED, type Value } from './values.ts';
 export type Place = readonly string[];
 
 /** A value whose default is known. */
-export type ResolvedValue = Value & { readonly fallback: unknown };
+export type ResolvedValue = Value & { readonly defaultValue: unknown };
 
 /** `*` is any field or element. */
 function matches(pattern: string, [kind = '', name = '', ...fields]: Place): boolean {
   const [object = '', path = ''] = pattern.split(' ');
   if (object !== kind && object !== `${kind}/${name}`) return false;
-  const wanted = path.split('.');
-  return wanted.length === fields.length && wanted.every((field, index) => field === '*' || field === fields[index]);
+  const patternFields = path.split('.');
+  return (
+    patternFields.length === fields.length &&
+    patternFields.every((field, index) => field === '*' || field === fields[index])
+  );
 }
 
-/** Returns the key that a place has in `ofWebhooks`. */
+/** Returns the key that a place has in `webhookTemplates`. */
 export function getWebhookField(place: Place): string {
   return place.slice(3).join(' ');
 }
@@ -27,10 +30,15 @@ export function getWebhookField(place: Place): string {
 /** Finds the chart value that replaces what the manifests have at this place. */
 export function findValueAt(values: readonly ResolvedValue[], place: Place, found: unknown) {
   return values.find(
-    ({ at, ofWebhooks = {}, fallback }) =>
-      (at === undefined ? getWebhookField(place) in ofWebhooks : matches(at, place)) &&
-      isDeepStrictEqual(fallback, found),
+    ({ at, webhookTemplates = {}, defaultValue }) =>
+      (at === undefined ? getWebhookField(place) in webhookTemplates : matches(at, place)) &&
+      isDeepStrictEqual(defaultValue, found),
   );
+}
+
+/** Finds the chart value that is merged into the map at this place. */
+export function findOverride(values: readonly ResolvedValue[], place: Place) {
+  return values.find(({ overrides }) => overrides !== undefined && matches(overrides, place));
 }
 
 /** The values that add a field to what stands at this place. */
@@ -45,12 +53,12 @@ export function listValuesAddedTo(values: readonly ResolvedValue[], place: Place
 /** Gives values the default that the manifests have. Throws where they have none. */
 export function resolveValues(values: readonly Value[], objects: Objects): readonly ResolvedValue[] {
   return values.map((value) => {
-    if (value.at === undefined) return { ...value, fallback: value.fallback };
+    if (value.at === undefined) return { ...value, defaultValue: value.defaultValue };
     const [object = '', path = ''] = value.at.split(' ');
     const roots = Object.entries(objects).filter(([key]) => key.startsWith(object));
     const [found] = roots.flatMap(([, root]) => findBelow(root, path.split('.')));
     if (found === undefined) throw new Error(`${value.name}: the manifests have no ${value.at}`);
-    return { ...value, fallback: found };
+    return { ...value, defaultValue: found };
   });
 }
 
@@ -62,27 +70,29 @@ function findBelow(from: unknown, [first, ...rest]: readonly string[]): readonly
   return entries.filter(([key]) => first === '*' || first === key).flatMap(([, one]) => findBelow(one, rest));
 }
 
-const EXPRESSION = { key: 'etcd-guard.io/protect', operator: 'In', values: ['enabled'] };
+const PROTECTED_EXPRESSION = { key: 'etcd-guard.io/protect', operator: 'In', values: ['enabled'] };
 
 /** Returns the template for the selector of protected namespaces, in whichever object it appears. */
 export function buildSelectorTemplate(found: unknown): string | undefined {
   if (isDeepStrictEqual(found, { matchLabels: PROTECTED })) return 'toYaml .Values.namespaceSelector';
-  if (isDeepStrictEqual(found, EXPRESSION)) return 'include "etcd-guard.protected" .';
+  if (isDeepStrictEqual(found, PROTECTED_EXPRESSION)) return 'include "etcd-guard.protected" .';
   return undefined;
 }
 
 /** Names and numbers that stand in more than one place. */
-const WORDS: readonly (readonly [RegExp, string])[] = [
+const SCALAR_TEMPLATES: readonly (readonly [RegExp, string])[] = [
   [/^etcd-guard:\d\S*$/, '{{ include "etcd-guard.image" . }}'],
   [/^etcd-guard-serving$/, '{{ .Values.certificate.secretName }}'],
   [/^system-cluster-critical$/, '{{ .Values.priorityClassName }}'],
   [/(?<=^(?:--listen=)?:)10250$/, '{{ .Values.webhook.port }}'],
+  [/(?<=^(?:--listen=:)?)10443$/, '{{ .Values.hostNetwork.port | default $& }}'],
+  [/(?<=^(?:--metrics-listen=:)?)10080$/, '{{ .Values.hostNetwork.metricsPort | default $& }}'],
   // The namespaceSelector in CEL.
   [/^\('etcd-guard\.io\/protect' in .*\)$/, '{{ include "etcd-guard.isSelected" . | quote }}'],
 ];
 
 /** Returns the template for a text that depends on a value. */
-export function buildWordTemplate(text: string): string | undefined {
-  const found = WORDS.find(([pattern]) => pattern.test(text));
+export function buildScalarTemplate(text: string): string | undefined {
+  const found = SCALAR_TEMPLATES.find(([pattern]) => pattern.test(text));
   return found && text.replace(...found);
 }

@@ -3,10 +3,11 @@ import type { Condition } from './conditions.ts';
 import type { Node, Part } from './merge.ts';
 import {
   buildSelectorTemplate,
+  findOverride,
   findValueAt,
   getWebhookField,
   listValuesAddedTo,
-  buildWordTemplate,
+  buildScalarTemplate,
   type Place,
   type ResolvedValue,
 } from './places.ts';
@@ -15,16 +16,17 @@ import { getSwitchName } from './values.ts';
 type Lines = readonly string[];
 
 /** Conditions for rendering an object, in addition to those of the components that add it. */
-const WANTED: Readonly<Record<string, string>> = {
+const CONDITIONS_BY_KIND: Readonly<Record<string, string>> = {
   CustomResourceDefinition: '.Values.crds.enabled',
   // Otherwise it is that of the release, which Helm itself makes.
   Namespace: 'ne .Release.Namespace "etcd-guard"',
   NetworkPolicy: '.Values.networkPolicy.enabled',
+  PodDisruptionBudget: 'dig "enabled" true (.Values.podDisruptionBudget | default dict)',
   ResourceQuota: '.Values.priorityClassName',
 };
 
 /** Components and overlays that other values than a switch of their own turn on. */
-const CHOSEN: Readonly<Record<string, string>> = {
+const CONDITIONS_BY_COMPONENT: Readonly<Record<string, string>> = {
   legacy: 'include "etcd-guard.legacy" .',
   'cert-manager': 'eq .Values.certificate.source "cert-manager"',
   'given-certificate': 'eq .Values.certificate.source "secret"',
@@ -39,7 +41,7 @@ const CHOSEN: Readonly<Record<string, string>> = {
 };
 
 export function hasSwitch(component: string): boolean {
-  return !(component in CHOSEN);
+  return !(component in CONDITIONS_BY_COMPONENT);
 }
 
 /** Values whose entries are merged into a place, by the object's kind or by its kind and name. */
@@ -55,6 +57,8 @@ const MERGED_VALUES: Readonly<Record<string, string>> = {
 /** Writes manifests as templates of Helm. */
 export class TemplateWriter {
   readonly #values: readonly ResolvedValue[];
+  /** Named templates for the current object. Helm accepts them only outside of any condition. */
+  readonly #definitions: string[] = [];
 
   constructor(values: readonly ResolvedValue[]) {
     this.#values = values;
@@ -63,11 +67,11 @@ export class TemplateWriter {
   /** One object; its key is its kind and name. */
   writeObject({ key, when, node }: Part): string {
     const place = key.split('/');
-    const all = [WANTED[place[0] ?? ''] ?? null, when && formatExpression(when)];
+    const all = [CONDITIONS_BY_KIND[place[0] ?? ''] ?? null, when && formatExpression(when)];
     const conditions = all.filter((one) => one !== null);
     const condition = conditions.length > 1 ? `and ${conditions.map(parenthesize).join(' ')}` : conditions[0];
     const lines = ['---', ...this.#writeInner(node, place, 0)];
-    return `${wrapInCondition(condition ?? null, '', lines).join('\n')}\n`;
+    return `${[...wrapInCondition(condition ?? null, '', lines), ...this.#definitions.splice(0)].join('\n')}\n`;
   }
 
   /** Fields or elements, each on lines of its own. */
@@ -79,8 +83,8 @@ export class TemplateWriter {
     const isList = node.kind === 'list';
     const written = (isList ? node.parts : nameFirst(node.parts)).map((part) => {
       const below = [...place, part.key];
-      const more = isList ? undefined : this.#listAddedValues(place).find(({ field }) => field === part.key);
-      if (more !== undefined) return this.#writeTogether(part, below, { value: more.value.name, indent });
+      const added = isList ? undefined : this.#listAddedValues(place).find(({ field }) => field === part.key);
+      if (added !== undefined) return this.#writeMergedField(part, below, { value: added.value.name, indent });
       const own = isList ? this.#writeElement(part.node, below, indent) : this.#writeField(part, below, indent);
       return { condition: part.when && formatExpression(part.when), own };
     });
@@ -100,14 +104,19 @@ export class TemplateWriter {
     return listValuesAddedTo(this.#values, place);
   }
 
-  /** Writes a field that both the manifests and a value set. Lists get the elements of both; in maps the value wins. */
-  #writeTogether(
+  /** Writes a field that both the manifests and a value set. Lists get the elements of both; otherwise the value wins. */
+  #writeMergedField(
     { key, when, node }: Part,
     place: Place,
     { value, indent }: { readonly value: string; readonly indent: number },
   ) {
     const pad = ' '.repeat(indent + 2);
     const condition = when && formatExpression(when);
+    const isSet = condition && `or ${parenthesize(condition)} .Values.${value}`;
+    const name = `${' '.repeat(indent)}${key}:`;
+    if (node.kind === 'value') {
+      return { condition: isSet, own: [`${name} {{ .Values.${value} | default ${JSON.stringify(node.value)} }}`] };
+    }
     let own: Lines;
     if (node.kind === 'list') {
       own = wrapInCondition(condition, pad, this.#writeInner(node, place, indent + 2));
@@ -120,9 +129,9 @@ export class TemplateWriter {
       throw new Error(`${place.join(' ')}: ${value} can't be added to it`);
     }
     return {
-      condition: condition && `or ${parenthesize(condition)} .Values.${value}`,
+      condition: isSet,
       own: [
-        `${' '.repeat(indent)}${key}:`,
+        name,
         ...own,
         `${pad}{{- with .Values.${value} }}`,
         `${pad}{{- toYaml . | nindent ${indent + 2} }}`,
@@ -142,7 +151,7 @@ export class TemplateWriter {
 
   #writeField({ key, node }: Part, place: Place, indent: number): Lines {
     const name = `${' '.repeat(indent)}${formatScalar(key)}:`;
-    const template = this.#findTemplate(node, place);
+    const template = this.#defineOverride(node, place) ?? this.#findTemplate(node, place);
     if (template !== undefined) {
       if (node.kind === 'value') return [`${name} {{ ${template} }}`];
       return [name, `${' '.repeat(indent + 2)}{{- ${template} | nindent ${indent + 2} }}`];
@@ -154,13 +163,22 @@ export class TemplateWriter {
     return [name, ...this.#writeInner(node, place, indent + 2)];
   }
 
+  /** If a value overrides this map, moves the map into a named template, and returns the template that merges both. */
+  #defineOverride(node: Node, place: Place): string | undefined {
+    const value = findOverride(this.#values, place);
+    if (value === undefined) return undefined;
+    const name = `"etcd-guard.${value.name}"`;
+    this.#definitions.push('', `{{- define ${name} }}`, ...this.#writeInner(node, place, 0), '{{- end }}');
+    return `include "etcd-guard.override" (list (include ${name} .) .Values.${value.name})`;
+  }
+
   /** Returns a value's template if the manifests have that value's default here. */
   #findTemplate(node: Node, place: Place): string | undefined {
     const found = toPlain(node);
     if (found === undefined) return undefined;
     const value = findValueAt(this.#values, place, found);
     if (value === undefined) return buildSelectorTemplate(found);
-    if (value.ofWebhooks !== undefined) return value.ofWebhooks[getWebhookField(place)];
+    if (value.webhookTemplates !== undefined) return value.webhookTemplates[getWebhookField(place)];
     if (node.kind !== 'value') return `toYaml .Values.${value.name}`;
     return `.Values.${value.name}${value.schema.type === 'string' ? ' | quote' : ''}`;
   }
@@ -168,8 +186,8 @@ export class TemplateWriter {
   #writeChoice(cases: readonly Part[], place: Place, indent: number): Lines {
     const pad = ' '.repeat(indent);
     const lines = cases.flatMap(({ when, node }, index) => {
-      const word = when === null ? 'else' : `${index === 0 ? '' : 'else '}if ${formatExpression(when)}`;
-      return [`${pad}{{- ${word} }}`, ...this.#writeField({ key: place.at(-1) ?? '', when, node }, place, indent)];
+      const keyword = when === null ? 'else' : `${index === 0 ? '' : 'else '}if ${formatExpression(when)}`;
+      return [`${pad}{{- ${keyword} }}`, ...this.#writeField({ key: place.at(-1) ?? '', when, node }, place, indent)];
     });
     return [...lines, `${pad}{{- end }}`];
   }
@@ -183,7 +201,7 @@ export class TemplateWriter {
       const found = parts.find(({ key }) => key === field);
       return found === undefined ? [] : this.#writeInner(found.node, [...place, field], 4);
     };
-    const ofAll = `include "etcd-guard.annotations" (list . "${kind}")`;
+    const commonAnnotations = `include "etcd-guard.annotations" (list . "${kind}")`;
     // cert-manager injects its CA into every webhook configuration, including those of components.
     const annotations = kind.endsWith('WebhookConfiguration') ? [] : writeOwn('annotations');
     return [
@@ -192,27 +210,21 @@ export class TemplateWriter {
       ...writeOwn('labels'),
       '    {{- include "etcd-guard.labels" . | nindent 4 }}',
       ...(annotations.length > 0
-        ? ['  annotations:', ...annotations, `    {{- ${ofAll} | nindent 4 }}`]
-        : [`  {{- with ${ofAll} }}`, '  annotations:', '    {{- . | nindent 4 }}', '  {{- end }}']),
+        ? ['  annotations:', ...annotations, `    {{- ${commonAnnotations} | nindent 4 }}`]
+        : [`  {{- with ${commonAnnotations} }}`, '  annotations:', '    {{- . | nindent 4 }}', '  {{- end }}']),
     ];
   }
 
   /** Writes the fields that only values add. */
-  #writeAdditions(place: Place, indent: number, there: readonly string[]): Lines {
+  #writeAdditions(place: Place, indent: number, existingFields: readonly string[]): Lines {
     const pad = ' '.repeat(indent);
-    const missing = this.#listAddedValues(place).filter(({ field }) => !there.includes(field));
-    const fields = missing.flatMap(({ field, value }) => [
-      `${pad}{{- with .Values.${value.name} }}`,
-      ...(value.fallback === ''
-        ? [`${pad}${field}: {{ . }}`]
-        : [`${pad}${field}:`, `${pad}  {{- toYaml . | nindent ${indent + 2} }}`]),
-      `${pad}{{- end }}`,
-    ]);
+    const missing = this.#listAddedValues(place).filter(({ field }) => !existingFields.includes(field));
+    const fields = missing.flatMap(({ field, value }) => writeOptionalField(field, value, indent));
     const [kind = '', name = '', ...path] = place;
     const at = path.join('.');
-    const among = MERGED_VALUES[`${kind} ${at}`] ?? MERGED_VALUES[`${kind}/${name} ${at}`];
-    if (among !== undefined) {
-      fields.push(`${pad}{{- with ${among} }}`, `${pad}{{- toYaml . | nindent ${indent} }}`);
+    const mergedValue = MERGED_VALUES[`${kind} ${at}`] ?? MERGED_VALUES[`${kind}/${name} ${at}`];
+    if (mergedValue !== undefined) {
+      fields.push(`${pad}{{- with ${mergedValue} }}`, `${pad}{{- toYaml . | nindent ${indent} }}`);
       fields.push(`${pad}{{- end }}`);
     }
     if (kind.endsWith('WebhookConfiguration') && path.at(-1) === 'clientConfig') {
@@ -222,14 +234,27 @@ export class TemplateWriter {
   }
 }
 
+/** Writes a field that is there only if its value is set. With a default of null, false and 0 count as set. */
+function writeOptionalField(field: string, { name, defaultValue }: ResolvedValue, indent: number): Lines {
+  const pad = ' '.repeat(indent);
+  if (defaultValue === null) {
+    return wrapInCondition(`not (kindIs "invalid" .Values.${name})`, pad, [`${pad}${field}: {{ .Values.${name} }}`]);
+  }
+  const lines =
+    defaultValue === ''
+      ? [`${pad}${field}: {{ quote . }}`]
+      : [`${pad}${field}:`, `${pad}  {{- toYaml . | nindent ${indent + 2} }}`];
+  return [`${pad}{{- with .Values.${name} }}`, ...lines, `${pad}{{- end }}`];
+}
+
 function formatExpression({ not, anyOf }: NonNullable<Condition>): string {
-  const all = anyOf.map((name) => CHOSEN[name] ?? `.Values.${getSwitchName(name)}`);
+  const all = anyOf.map((name) => CONDITIONS_BY_COMPONENT[name] ?? `.Values.${getSwitchName(name)}`);
   const any = all.length > 1 ? `or ${all.map(parenthesize).join(' ')}` : (all[0] ?? '');
   return not ? `not ${parenthesize(any)}` : any;
 }
 
-function parenthesize(words: string): string {
-  return words.includes(' ') ? `(${words})` : words;
+function parenthesize(text: string): string {
+  return text.includes(' ') ? `(${text})` : text;
 }
 
 function wrapInCondition(condition: string | null, pad: string, lines: Lines): Lines {
@@ -261,11 +286,11 @@ function writeText(name: string, value: unknown, indent: number): Lines {
 }
 
 function formatScalar(value: unknown): string {
-  const template = typeof value === 'string' ? buildWordTemplate(value) : undefined;
+  const template = buildScalarTemplate(String(value));
   return template ?? escapeBraces(stringify(value, { lineWidth: 0, singleQuote: true }).trimEnd());
 }
 
 /** Escapes text that Helm would read as a template. */
-function escapeBraces(words: string): string {
-  return words.replaceAll('{{', '{{ "{{" }}');
+function escapeBraces(text: string): string {
+  return text.replaceAll('{{', '{{ "{{" }}');
 }

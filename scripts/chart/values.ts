@@ -12,7 +12,7 @@ export interface Schema {
   readonly propertyNames?: { readonly not: { readonly enum: readonly string[] } };
 }
 
-/** A value of the chart. */
+/** A value of the chart. Its template must work without it: `helm upgrade --reuse-values` brings no new defaults. */
 export interface Value {
   /** The dotted path. */
   readonly name: string;
@@ -21,22 +21,25 @@ export interface Value {
   /** Where a manifest has it: kind, then fields. The default is what stands there. */
   readonly at?: string;
   /** The same for webhooks, whose names have dots: the template for `NAME FIELD` of each. */
-  readonly ofWebhooks?: Readonly<Record<string, string>>;
-  /** Where it is put if it is set; manifests have nothing there. */
+  readonly webhookTemplates?: Readonly<Record<string, string>>;
+  /** Where it is put if it is set. A list is appended to that of the manifests. */
   readonly into?: string;
+  /** The map of the manifests that it is merged into. */
+  readonly overrides?: string;
   /** The default, if there is no `at`. */
-  readonly fallback?: unknown;
+  readonly defaultValue?: unknown;
 }
 
-const TEXT = { type: 'string' };
-const SWITCH = { type: 'boolean' };
+const STRING = { type: 'string' };
+const BOOLEAN = { type: 'boolean' };
 /** null leaves it to the chart. */
-const CHOICE = { type: ['boolean', 'null'] };
+const NULLABLE_BOOLEAN = { type: ['boolean', 'null'] };
+const PORT = { type: 'integer', minimum: 1024, maximum: 65_535 };
 const MAP = { type: 'object' };
 const OBJECTS = { type: 'array', items: MAP };
-const TEXTS = { type: 'object', additionalProperties: TEXT };
+const STRING_MAP = { type: 'object', additionalProperties: STRING };
 /** Selectors find etcd-guard's pods by this label. */
-const LABELS = { ...TEXTS, propertyNames: { not: { enum: ['app.kubernetes.io/name'] } } };
+const LABELS = { ...STRING_MAP, propertyNames: { not: { enum: ['app.kubernetes.io/name'] } } };
 
 export const PROTECTED = { 'etcd-guard.io/protect': 'enabled' };
 
@@ -56,34 +59,34 @@ export const VALUES: readonly Value[] = [
   {
     name: 'image.repository',
     description: 'The image, with its registry.',
-    schema: TEXT,
-    fallback: 'etcd-guard',
+    schema: STRING,
+    defaultValue: 'etcd-guard',
   },
   {
     name: 'image.tag',
     description: "Its tag; if empty, the chart's appVersion.",
-    schema: TEXT,
-    fallback: '',
+    schema: STRING,
+    defaultValue: '',
   },
   {
     name: 'image.digest',
     description: 'Its digest (`sha256:…`), which then counts instead of the tag.',
-    schema: { ...TEXT, pattern: '^(sha256:[0-9a-f]{64})?$' },
-    fallback: '',
+    schema: { ...STRING, pattern: '^(sha256:[0-9a-f]{64})?$' },
+    defaultValue: '',
   },
   {
     name: 'image.pullPolicy',
     description: "If empty, Kubernetes' default for such a tag.",
     schema: { enum: ['', 'Always', 'IfNotPresent', 'Never'] },
     into: `${CONTAINER}.imagePullPolicy`,
-    fallback: '',
+    defaultValue: '',
   },
   {
     name: 'imagePullSecrets',
     description: 'Secrets for the registry, such as `[{name: registry}]`.',
     schema: OBJECTS,
     into: `${POD}.imagePullSecrets`,
-    fallback: [],
+    defaultValue: [],
   },
   {
     name: 'replicaCount',
@@ -101,7 +104,7 @@ export const VALUES: readonly Value[] = [
   {
     name: 'priorityClassName',
     description: 'Priority class of the pods. If empty, the ResourceQuota for it is left out, too.',
-    schema: TEXT,
+    schema: STRING,
     at: `${POD}.priorityClassName`,
   },
   {
@@ -113,37 +116,37 @@ export const VALUES: readonly Value[] = [
   {
     name: 'nodeSelector',
     description: 'Labels of the nodes that may run it.',
-    schema: TEXTS,
+    schema: STRING_MAP,
     into: `${POD}.nodeSelector`,
-    fallback: {},
+    defaultValue: {},
   },
   {
     name: 'tolerations',
     description: 'Further node taints that it tolerates.',
     schema: OBJECTS,
     into: `${POD}.tolerations`,
-    fallback: [],
+    defaultValue: [],
   },
   {
     name: 'affinity',
     description: 'Affinity to nodes and pods.',
     schema: MAP,
     into: `${POD}.affinity`,
-    fallback: {},
+    defaultValue: {},
   },
   {
     name: 'webhook.failurePolicy',
     description: 'What happens to deletions while no replica answers: `Ignore` lets them through.',
     schema: { enum: ['Fail', 'Ignore'] },
-    ofWebhooks: setFailurePolicies(['pods', 'claims', 'restarts'], '.Values.webhook.failurePolicy'),
-    fallback: 'Fail',
+    webhookTemplates: setFailurePolicies(['pods', 'claims', 'restarts'], '.Values.webhook.failurePolicy'),
+    defaultValue: 'Fail',
   },
   {
     name: 'webhook.evictionFailurePolicy',
     description:
       'The same for evictions alone: `Ignore` leaves them to the PodDisruptionBudgets while no replica answers.',
     schema: { enum: ['Fail', 'Ignore'] },
-    fallback: 'Fail',
+    defaultValue: 'Fail',
   },
   {
     name: 'webhook.timeoutSeconds',
@@ -153,92 +156,264 @@ export const VALUES: readonly Value[] = [
   },
   {
     name: 'webhook.port',
-    description: 'Port of the pods for reviews. Control planes of private GKE clusters reach only 443 and 10250.',
-    schema: { type: 'integer', minimum: 1024, maximum: 65_535 },
+    description:
+      'Port of the pods for reviews, without `hostNetwork`. Control planes of private GKE clusters reach only 443 and 10250.',
+    schema: PORT,
     at: `${CONTAINER}.ports.https.containerPort`,
   },
   {
     name: 'webhook.etcdOnly',
     description:
       'Whether the API server asks about pods that look like etcd only, so that others can be deleted while no replica answers. If null: as `matchConditions.enabled`, unless a protected pod does not look like it.',
-    schema: CHOICE,
-    fallback: null,
+    schema: NULLABLE_BOOLEAN,
+    defaultValue: null,
   },
   {
     name: 'matchConditions.enabled',
     description:
       'Whether terminating pods can finish while no replica answers, since the API server itself allows their last DELETE. If null: from Kubernetes 1.30 on.',
-    schema: CHOICE,
-    fallback: null,
+    schema: NULLABLE_BOOLEAN,
+    defaultValue: null,
   },
   {
     name: 'namespaceSelector',
     description:
       'Which namespaces are protected. `etcd-guard init` sets the default label; to select by others only, set that one to null.',
     schema: MAP,
-    fallback: { matchLabels: PROTECTED },
+    defaultValue: { matchLabels: PROTECTED },
   },
   {
     name: 'certificate.source',
     description:
       'Who makes and renews the serving certificate: `self` (etcd-guard), `cert-manager`, or `secret` (you).',
     schema: { enum: ['self', 'cert-manager', 'secret'] },
-    fallback: 'self',
+    defaultValue: 'self',
   },
   {
     name: 'certificate.secretName',
     description: 'With `cert-manager` and `secret`: the Secret with tls.crt and tls.key.',
-    schema: TEXT,
-    fallback: 'etcd-guard-serving',
+    schema: STRING,
+    defaultValue: 'etcd-guard-serving',
   },
   {
     name: 'certificate.caBundle',
     description: 'With `secret`: the CA that signed it, in PEM.',
-    schema: TEXT,
-    fallback: '',
+    schema: STRING,
+    defaultValue: '',
   },
   {
     name: 'crds.enabled',
     description: 'Installs and upgrades the CRDs: EtcdGuard and, with `exclusiveLocks`, ExclusiveLock.',
-    schema: SWITCH,
-    fallback: true,
+    schema: BOOLEAN,
+    defaultValue: true,
   },
   {
     name: 'crds.keep',
     description: 'Keeps the CRDs, and with them every EtcdGuard, when the chart is uninstalled.',
-    schema: SWITCH,
-    fallback: true,
+    schema: BOOLEAN,
+    defaultValue: true,
   },
   {
     name: 'networkPolicy.enabled',
     description: 'A NetworkPolicy that admits reviews and Prometheus, and lets etcd-guard connect anywhere.',
-    schema: SWITCH,
-    fallback: true,
+    schema: BOOLEAN,
+    defaultValue: true,
   },
   {
     name: 'extraArgs',
     description: 'More flags of `etcd-guard serve`, such as `[--log-level=debug]`.',
-    schema: { type: 'array', items: TEXT },
-    fallback: [],
+    schema: { type: 'array', items: STRING },
+    defaultValue: [],
+  },
+  {
+    name: 'extraEnv',
+    description:
+      'More environment variables, such as `[{name: OTEL_EXPORTER_OTLP_ENDPOINT, value: http://collector:4318}]`.',
+    schema: OBJECTS,
+    into: `${CONTAINER}.env`,
+    defaultValue: [],
+  },
+  {
+    name: 'extraEnvFrom',
+    description: 'ConfigMaps and Secrets with more of them.',
+    schema: OBJECTS,
+    into: `${CONTAINER}.envFrom`,
+    defaultValue: [],
+  },
+  {
+    name: 'extraVolumes',
+    description: 'More volumes.',
+    schema: OBJECTS,
+    into: `${POD}.volumes`,
+    defaultValue: [],
+  },
+  {
+    name: 'extraVolumeMounts',
+    description: "Where etcd-guard's container mounts them.",
+    schema: OBJECTS,
+    into: `${CONTAINER}.volumeMounts`,
+    defaultValue: [],
+  },
+  {
+    name: 'extraContainers',
+    description: 'Sidecars. While one is not ready, its replica gets no reviews.',
+    schema: OBJECTS,
+    into: `${POD}.containers`,
+    defaultValue: [],
+  },
+  {
+    name: 'extraInitContainers',
+    description: 'Init containers.',
+    schema: OBJECTS,
+    into: `${POD}.initContainers`,
+    defaultValue: [],
+  },
+  {
+    name: 'podSecurityContext',
+    description: "Merged into the pods' security context.",
+    schema: MAP,
+    overrides: `${POD}.securityContext`,
+    defaultValue: {},
+  },
+  {
+    name: 'containerSecurityContext',
+    description: "Merged into that of etcd-guard's container.",
+    schema: MAP,
+    overrides: `${CONTAINER}.securityContext`,
+    defaultValue: {},
+  },
+  {
+    name: 'livenessProbe',
+    description: 'Merged into the liveness probe.',
+    schema: MAP,
+    overrides: `${CONTAINER}.livenessProbe`,
+    defaultValue: {},
+  },
+  {
+    name: 'readinessProbe',
+    description: 'Merged into the readiness probe.',
+    schema: MAP,
+    overrides: `${CONTAINER}.readinessProbe`,
+    defaultValue: {},
+  },
+  {
+    name: 'strategy',
+    description: "Merged into the Deployment's strategy, which keeps a replica ready throughout.",
+    schema: MAP,
+    overrides: 'Deployment spec.strategy',
+    defaultValue: {},
+  },
+  {
+    name: 'revisionHistoryLimit',
+    description: 'How many old ReplicaSets are kept.',
+    schema: { type: ['integer', 'null'], minimum: 0 },
+    into: 'Deployment spec.revisionHistoryLimit',
+    defaultValue: null,
+  },
+  {
+    name: 'terminationGracePeriodSeconds',
+    description: 'If null: enough for the default `--shutdown-delay` and the reviews in flight.',
+    schema: { type: ['integer', 'null'], minimum: 1 },
+    into: `${POD}.terminationGracePeriodSeconds`,
+    defaultValue: null,
+  },
+  {
+    name: 'dnsPolicy',
+    description: "If empty, the cluster's DNS, also with `hostNetwork`.",
+    schema: { enum: ['', 'ClusterFirst', 'ClusterFirstWithHostNet', 'Default', 'None'] },
+    into: `${POD}.dnsPolicy`,
+    defaultValue: '',
+  },
+  {
+    name: 'dnsConfig',
+    description: 'Name servers, search domains and options.',
+    schema: MAP,
+    into: `${POD}.dnsConfig`,
+    defaultValue: {},
+  },
+  {
+    name: 'hostAliases',
+    description: 'Entries for /etc/hosts.',
+    schema: OBJECTS,
+    into: `${POD}.hostAliases`,
+    defaultValue: [],
+  },
+  {
+    name: 'hostUsers',
+    description: '`false` gives each pod a user namespace.',
+    schema: NULLABLE_BOOLEAN,
+    into: `${POD}.hostUsers`,
+    defaultValue: null,
+  },
+  {
+    name: 'runtimeClassName',
+    description: 'RuntimeClass of the pods.',
+    schema: STRING,
+    into: `${POD}.runtimeClassName`,
+    defaultValue: '',
+  },
+  {
+    name: 'schedulerName',
+    description: 'Scheduler of the pods.',
+    schema: STRING,
+    into: `${POD}.schedulerName`,
+    defaultValue: '',
+  },
+  {
+    name: 'automountServiceAccountToken',
+    description: 'With `false`, mount the token by `extraVolumes`: etcd-guard needs it.',
+    schema: NULLABLE_BOOLEAN,
+    into: `${POD}.automountServiceAccountToken`,
+    defaultValue: null,
+  },
+  {
+    name: 'podDisruptionBudget.enabled',
+    description: 'A PodDisruptionBudget that lets drains take one replica at a time.',
+    schema: BOOLEAN,
+    defaultValue: true,
+  },
+  {
+    name: 'extraObjects',
+    description: 'More manifests, as objects or strings. They are rendered as templates.',
+    schema: { type: 'array', items: { type: ['object', 'string'] } },
+    defaultValue: [],
   },
   {
     name: 'commonLabels',
     description: 'Labels for all objects, such as the one by which your Prometheus selects monitors.',
     schema: LABELS,
-    fallback: {},
+    defaultValue: {},
   },
   {
     name: 'commonAnnotations',
     description: 'Annotations for all objects.',
-    schema: TEXTS,
-    fallback: {},
+    schema: STRING_MAP,
+    defaultValue: {},
   },
-  { name: 'podLabels', description: 'Labels for the pods.', schema: LABELS, fallback: {} },
+  { name: 'podLabels', description: 'Labels for the pods.', schema: LABELS, defaultValue: {} },
   {
     name: 'podAnnotations',
     description: 'Annotations for the pods.',
-    schema: TEXTS,
-    fallback: {},
+    schema: STRING_MAP,
+    defaultValue: {},
+  },
+  {
+    name: 'deploymentAnnotations',
+    description: 'Annotations for the Deployment.',
+    schema: STRING_MAP,
+    defaultValue: {},
+  },
+  {
+    name: 'serviceAnnotations',
+    description: 'Annotations for the Service.',
+    schema: STRING_MAP,
+    defaultValue: {},
+  },
+  {
+    name: 'serviceAccountAnnotations',
+    description: 'Annotations for the ServiceAccount.',
+    schema: STRING_MAP,
+    defaultValue: {},
   },
 ];
 
@@ -248,35 +423,48 @@ export const COMPONENT_VALUES: readonly Value[] = [
     name: 'autoProtect.secrets',
     description:
       'Lets etcd-guard read the Secrets of all namespaces, to protect etcds that ask for a certificate or a password.',
-    schema: SWITCH,
-    fallback: false,
+    schema: BOOLEAN,
+    defaultValue: false,
   },
   {
     name: 'autoProtect.failurePolicy',
     description:
       'What happens to deletions and evictions in the namespaces that it has labelled while no replica answers in time: `Ignore` lets them through, `FailForEtcd` refuses those of etcd, `Fail` also other evictions and PVC deletions. The same PVCs wait in namespaces that you have labelled.',
     schema: { enum: ['Fail', 'FailForEtcd', 'Ignore'] },
-    ofWebhooks: {
+    webhookTemplates: {
       ...setFailurePolicies(['pods.auto', 'claims.auto', 'restarts.auto'], `${IS_FAIL} | ternary "Fail" "Ignore"`),
       ...setFailurePolicies(['claims'], `${IS_FAIL} | ternary .Values.webhook.failurePolicy "Ignore"`),
     },
-    fallback: 'Ignore',
+    defaultValue: 'Ignore',
   },
   {
     name: 'autoProtect.deletionProtection',
     description:
       'Gives its EtcdGuards deletion protection: their PVCs and namespaces can be deleted only after it is lifted. Leave it off where automation removes etcds.',
-    schema: SWITCH,
-    fallback: false,
+    schema: BOOLEAN,
+    defaultValue: false,
   },
   {
     name: 'exclusiveLocks.resources',
     description: 'What can be locked besides the usual kinds, such as `[cronjobs.batch]`.',
     schema: {
       type: 'array',
-      items: { ...TEXT, pattern: String.raw`^[a-z][-a-z0-9]*(\.[-a-z0-9]+)*$` },
+      items: { ...STRING, pattern: String.raw`^[a-z][-a-z0-9]*(\.[-a-z0-9]+)*$` },
     },
-    fallback: [],
+    defaultValue: [],
+  },
+  // Not webhook.port: installations that set it beside hostNetwork listen on 10443, and their firewalls expect that.
+  {
+    name: 'hostNetwork.port',
+    description: 'Port of the nodes for reviews, in place of `webhook.port`.',
+    schema: PORT,
+    defaultValue: 10_443,
+  },
+  {
+    name: 'hostNetwork.metricsPort',
+    description: 'Port of the nodes for metrics and probes.',
+    schema: PORT,
+    defaultValue: 10_080,
   },
 ];
 
@@ -287,7 +475,7 @@ export function getSwitchName(component: string): string {
 }
 
 export function componentValue(component: string, description: string): Value {
-  return { name: getSwitchName(component), description, schema: SWITCH, fallback: false };
+  return { name: getSwitchName(component), description, schema: BOOLEAN, defaultValue: false };
 }
 
 const treeSchema = z.record(z.string(), z.unknown());

@@ -53,7 +53,7 @@ function objects(spec: unknown) {
 
 /** A value that is added to the spec under its own name. */
 function addedValue(name: string): ResolvedValue {
-  return { name, description: '', schema: {}, into: `Thing spec.${name}`, fallback: [] };
+  return { name, description: '', schema: {}, into: `Thing spec.${name}`, defaultValue: [] };
 }
 
 /** The template of an object with this spec, and with another one where component `extra` is on. */

@@ -23,7 +23,8 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- if and (hasSuffix "WebhookConfiguration" $kind) (eq $.Values.certificate.source "cert-manager") }}
 {{- $_ := set $own "cert-manager.io/inject-ca-from" "etcd-guard/etcd-guard" }}
 {{- end }}
-{{- with merge $own $.Values.commonAnnotations }}
+{{- $byKind := dict "Deployment" $.Values.deploymentAnnotations "Service" $.Values.serviceAnnotations "ServiceAccount" $.Values.serviceAccountAnnotations }}
+{{- with merge $own (get $byKind $kind | default dict) $.Values.commonAnnotations }}
 {{- toYaml . }}
 {{- end }}
 {{- end -}}
@@ -67,20 +68,20 @@ caBundle: {{ b64enc .Values.certificate.caBundle }}
 
 {{- /* Whether the API server decides what it can by itself: for good since 1.30. */}}
 {{- define "etcd-guard.matchConditions" -}}
-{{- $chosen := .Values.matchConditions.enabled }}
-{{- if kindIs "invalid" $chosen }}
-{{- $chosen = semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version }}
+{{- $enabled := .Values.matchConditions.enabled }}
+{{- if kindIs "invalid" $enabled }}
+{{- $enabled = semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version }}
 {{- end }}
-{{- if $chosen }}true{{ end }}
+{{- if $enabled }}true{{ end }}
 {{- end -}}
 
 {{- /* Whether it asks about pods that look like etcd only; not by itself where that would end the protection of some. */}}
 {{- define "etcd-guard.etcdOnly" -}}
-{{- $chosen := .Values.webhook.etcdOnly }}
-{{- if kindIs "invalid" $chosen }}
-{{- $chosen = and (include "etcd-guard.matchConditions" .) (not (include "etcd-guard.hidden" .)) (not (include "etcd-guard.unseen" .)) }}
+{{- $enabled := .Values.webhook.etcdOnly }}
+{{- if kindIs "invalid" $enabled }}
+{{- $enabled = and (include "etcd-guard.matchConditions" .) (not (include "etcd-guard.hidden" .)) (not (include "etcd-guard.unseen" .)) }}
 {{- end }}
-{{- if $chosen }}true{{ end }}
+{{- if $enabled }}true{{ end }}
 {{- end -}}
 
 {{- /* Rendered for a cluster that has EtcdGuards, but without a look at it, as by Argo CD: their pods can't be checked. */}}
@@ -109,4 +110,9 @@ caBundle: {{ b64enc .Values.certificate.caBundle }}
 {{- end }}
 {{- end }}
 {{- end }}
+{{- end -}}
+
+{{- /* Merges a value into a map of the manifests, which is given as YAML. The value wins. */}}
+{{- define "etcd-guard.override" -}}
+{{- mergeOverwrite (fromYaml (index . 0)) (index . 1 | default dict) | toYaml }}
 {{- end -}}

@@ -21,18 +21,7 @@ spec:
     matchLabels:
       app.kubernetes.io/name: etcd-guard
   strategy:
-    rollingUpdate:
-      {{- if .Values.hostNetwork.enabled }}
-      maxSurge: 0
-      {{- else }}
-      maxSurge: 1
-      {{- end }}
-      {{- if .Values.hostNetwork.enabled }}
-      maxUnavailable: 1
-      {{- else }}
-      maxUnavailable: 0
-      {{- end }}
-    type: RollingUpdate
+    {{- include "etcd-guard.override" (list (include "etcd-guard.strategy" .) .Values.strategy) | nindent 4 }}
   template:
     metadata:
       annotations:
@@ -55,8 +44,8 @@ spec:
             - --metrics-listen=:8080
             {{- end }}
             {{- if .Values.hostNetwork.enabled }}
-            - --listen=:10443
-            - --metrics-listen=:10080
+            - --listen=:{{ .Values.hostNetwork.port | default 10443 }}
+            - --metrics-listen=:{{ .Values.hostNetwork.metricsPort | default 10080 }}
             {{- end }}
             - --shutdown-delay=10s
             {{- if .Values.autoProtect.enabled }}
@@ -115,52 +104,36 @@ spec:
             - name: ETCD_GUARD_READS_ALL_SECRETS
               value: 'true'
             {{- end }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           image: {{ include "etcd-guard.image" . }}
           livenessProbe:
-            failureThreshold: 6
-            httpGet:
-              path: /healthz
-              port: metrics
-              {{- if .Values.metricsAuth.enabled }}
-              scheme: HTTPS
-              {{- end }}
-            periodSeconds: 10
-            timeoutSeconds: 5
+            {{- include "etcd-guard.override" (list (include "etcd-guard.livenessProbe" .) .Values.livenessProbe) | nindent 12 }}
           ports:
             - name: https
               {{- if .Values.hostNetwork.enabled }}
-              containerPort: 10443
+              containerPort: {{ .Values.hostNetwork.port | default 10443 }}
               {{- else }}
               containerPort: {{ .Values.webhook.port }}
               {{- end }}
               protocol: TCP
             - name: metrics
               {{- if .Values.hostNetwork.enabled }}
-              containerPort: 10080
+              containerPort: {{ .Values.hostNetwork.metricsPort | default 10080 }}
               {{- else }}
               containerPort: 8080
               {{- end }}
               protocol: TCP
           readinessProbe:
-            failureThreshold: 3
-            httpGet:
-              path: /readyz
-              port: metrics
-              {{- if .Values.metricsAuth.enabled }}
-              scheme: HTTPS
-              {{- end }}
-            periodSeconds: 2
-            timeoutSeconds: 3
+            {{- include "etcd-guard.override" (list (include "etcd-guard.readinessProbe" .) .Values.readinessProbe) | nindent 12 }}
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
           securityContext:
-            allowPrivilegeEscalation: false
-            capabilities:
-              drop:
-                - ALL
-            readOnlyRootFilesystem: true
-          {{- if or .Values.clientCertificate.enabled .Values.controlPlane.enabled (eq .Values.certificate.source "secret") .Values.metricsAuth.enabled (eq .Values.certificate.source "cert-manager") }}
+            {{- include "etcd-guard.override" (list (include "etcd-guard.containerSecurityContext" .) .Values.containerSecurityContext) | nindent 12 }}
+          {{- if or (or .Values.clientCertificate.enabled .Values.controlPlane.enabled (eq .Values.certificate.source "secret") .Values.metricsAuth.enabled (eq .Values.certificate.source "cert-manager")) .Values.extraVolumeMounts }}
           volumeMounts:
+            {{- if or .Values.clientCertificate.enabled .Values.controlPlane.enabled (eq .Values.certificate.source "secret") .Values.metricsAuth.enabled (eq .Values.certificate.source "cert-manager") }}
             {{- if .Values.clientCertificate.enabled }}
             - name: client-ca
               mountPath: /etc/etcd-guard/client-ca
@@ -184,10 +157,21 @@ spec:
               mountPath: /etc/etcd-guard/metrics-token
               readOnly: true
             {{- end }}
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           {{- end }}
           {{- with .Values.image.pullPolicy }}
-          imagePullPolicy: {{ . }}
+          imagePullPolicy: {{ quote . }}
           {{- end }}
+          {{- with .Values.extraEnvFrom }}
+          envFrom:
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
+        {{- with .Values.extraContainers }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       {{- if or .Values.controlPlane.enabled .Values.affinity }}
       affinity:
         {{- if and .Values.controlPlane.enabled (not .Values.affinity.nodeAffinity) }}
@@ -211,8 +195,8 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
       {{- end }}
-      {{- if .Values.hostNetwork.enabled }}
-      dnsPolicy: ClusterFirstWithHostNet
+      {{- if or .Values.hostNetwork.enabled .Values.dnsPolicy }}
+      dnsPolicy: {{ .Values.dnsPolicy | default "ClusterFirstWithHostNet" }}
       {{- end }}
       enableServiceLinks: false
       {{- if .Values.hostNetwork.enabled }}
@@ -220,31 +204,9 @@ spec:
       {{- end }}
       priorityClassName: {{ .Values.priorityClassName | quote }}
       securityContext:
-        {{- if .Values.controlPlane.enabled }}
-        runAsNonRoot: false
-        {{- else }}
-        runAsNonRoot: true
-        {{- end }}
-        {{- if not .Values.openshift.enabled }}
-        {{- if .Values.controlPlane.enabled }}
-        runAsGroup: 0
-        {{- else }}
-        runAsGroup: 65532
-        {{- end }}
-        {{- if .Values.controlPlane.enabled }}
-        runAsUser: 0
-        {{- else }}
-        runAsUser: 65532
-        {{- end }}
-        {{- end }}
-        {{- if .Values.controlPlane.enabled }}
-        seLinuxOptions:
-          type: spc_t
-        {{- end }}
-        seccompProfile:
-          type: RuntimeDefault
+        {{- include "etcd-guard.override" (list (include "etcd-guard.podSecurityContext" .) .Values.podSecurityContext) | nindent 8 }}
       serviceAccountName: etcd-guard
-      terminationGracePeriodSeconds: 40
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default 40 }}
       tolerations:
         - effect: NoExecute
           key: node.kubernetes.io/not-ready
@@ -269,8 +231,9 @@ spec:
         {{- end }}
       topologySpreadConstraints:
         {{- toYaml .Values.topologySpreadConstraints | nindent 8 }}
-      {{- if or .Values.clientCertificate.enabled .Values.controlPlane.enabled (eq .Values.certificate.source "secret") .Values.metricsAuth.enabled (eq .Values.certificate.source "cert-manager") }}
+      {{- if or (or .Values.clientCertificate.enabled .Values.controlPlane.enabled (eq .Values.certificate.source "secret") .Values.metricsAuth.enabled (eq .Values.certificate.source "cert-manager")) .Values.extraVolumes }}
       volumes:
+        {{- if or .Values.clientCertificate.enabled .Values.controlPlane.enabled (eq .Values.certificate.source "secret") .Values.metricsAuth.enabled (eq .Values.certificate.source "cert-manager") }}
         {{- if .Values.clientCertificate.enabled }}
         - name: client-ca
           configMap:
@@ -295,6 +258,10 @@ spec:
           secret:
             secretName: etcd-guard-metrics-token
         {{- end }}
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       {{- end }}
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets:
@@ -304,3 +271,103 @@ spec:
       nodeSelector:
         {{- toYaml . | nindent 8 }}
       {{- end }}
+      {{- with .Values.extraInitContainers }}
+      initContainers:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.dnsConfig }}
+      dnsConfig:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.hostAliases }}
+      hostAliases:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- if not (kindIs "invalid" .Values.hostUsers) }}
+      hostUsers: {{ .Values.hostUsers }}
+      {{- end }}
+      {{- with .Values.runtimeClassName }}
+      runtimeClassName: {{ quote . }}
+      {{- end }}
+      {{- with .Values.schedulerName }}
+      schedulerName: {{ quote . }}
+      {{- end }}
+      {{- if not (kindIs "invalid" .Values.automountServiceAccountToken) }}
+      automountServiceAccountToken: {{ .Values.automountServiceAccountToken }}
+      {{- end }}
+  {{- if not (kindIs "invalid" .Values.revisionHistoryLimit) }}
+  revisionHistoryLimit: {{ .Values.revisionHistoryLimit }}
+  {{- end }}
+
+{{- define "etcd-guard.strategy" }}
+rollingUpdate:
+  {{- if .Values.hostNetwork.enabled }}
+  maxSurge: 0
+  {{- else }}
+  maxSurge: 1
+  {{- end }}
+  {{- if .Values.hostNetwork.enabled }}
+  maxUnavailable: 1
+  {{- else }}
+  maxUnavailable: 0
+  {{- end }}
+type: RollingUpdate
+{{- end }}
+
+{{- define "etcd-guard.livenessProbe" }}
+failureThreshold: 6
+httpGet:
+  path: /healthz
+  port: metrics
+  {{- if .Values.metricsAuth.enabled }}
+  scheme: HTTPS
+  {{- end }}
+periodSeconds: 10
+timeoutSeconds: 5
+{{- end }}
+
+{{- define "etcd-guard.readinessProbe" }}
+failureThreshold: 3
+httpGet:
+  path: /readyz
+  port: metrics
+  {{- if .Values.metricsAuth.enabled }}
+  scheme: HTTPS
+  {{- end }}
+periodSeconds: 2
+timeoutSeconds: 3
+{{- end }}
+
+{{- define "etcd-guard.containerSecurityContext" }}
+allowPrivilegeEscalation: false
+capabilities:
+  drop:
+    - ALL
+readOnlyRootFilesystem: true
+{{- end }}
+
+{{- define "etcd-guard.podSecurityContext" }}
+{{- if .Values.controlPlane.enabled }}
+runAsNonRoot: false
+{{- else }}
+runAsNonRoot: true
+{{- end }}
+{{- if not .Values.openshift.enabled }}
+{{- if .Values.controlPlane.enabled }}
+runAsGroup: 0
+{{- else }}
+runAsGroup: 65532
+{{- end }}
+{{- if .Values.controlPlane.enabled }}
+runAsUser: 0
+{{- else }}
+runAsUser: 65532
+{{- end }}
+{{- end }}
+{{- if .Values.controlPlane.enabled }}
+seLinuxOptions:
+  type: spc_t
+{{- end }}
+seccompProfile:
+  type: RuntimeDefault
+{{- end }}

@@ -1,4 +1,5 @@
 {{- /* Made by `npm run chart` of deploy/webhook: change that. */}}
+{{- if dig "enabled" true (.Values.podDisruptionBudget | default dict) }}
 ---
 {{- if include "etcd-guard.legacy" . }}
 apiVersion: policy/v1beta1
@@ -23,3 +24,4 @@ spec:
   {{- if not (include "etcd-guard.legacy" .) }}
   unhealthyPodEvictionPolicy: AlwaysAllow
   {{- end }}
+{{- end }}

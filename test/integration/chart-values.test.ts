@@ -1,0 +1,141 @@
+import { execa } from 'execa';
+import { cp, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { stringify } from 'yaml';
+import { CHART } from '../../scripts/chart/files.ts';
+import { findOnly, parseObjects, ROOT } from '../deploy/manifests.ts';
+import { workload } from '../deploy/pods.ts';
+import { LATEST_RELEASE, readEarlierFile } from '../harness/earlier-program.ts';
+import { findHelmBinary } from '../harness/helm.ts';
+import { createTemporaryDirectory } from '../harness/reaper.ts';
+
+const helm = await findHelmBinary();
+
+async function runHelm(values: object, ...args: readonly string[]): Promise<string> {
+  return (await execa(helm, [...args, '--values=-'], { input: stringify(values), env: { KUBECONFIG: '/dev/null' } }))
+    .stdout;
+}
+
+async function render(values: object, chart = join(ROOT, CHART)) {
+  return parseObjects(await runHelm(values, 'template', 'etcd-guard', chart, '--kube-version=1.36.0'));
+}
+
+const renderDeployment = async (values: object) => findOnly(await render(values), 'Deployment');
+const withPod = (pod: object) => ({ spec: { template: { spec: pod } } });
+
+describe('values for the pod', () => {
+  test.each([
+    ['self', []],
+    ['secret', [{ name: 'tls' }]],
+  ])('are appended to its own lists, with the certificate source %s', async (source, ownVolumes) => {
+    const variable = { name: 'OTEL_EXPORTER_OTLP_ENDPOINT', value: 'http://collector:4318' };
+    const envFrom = [{ secretRef: { name: 'tracing' } }];
+    const volume = { name: 'ca', configMap: { name: 'ca' } };
+    const mount = { name: 'ca', mountPath: '/ca' };
+    const sidecar = { name: 'proxy', image: 'proxy:1' };
+    const initContainers = [{ name: 'setup', image: 'setup:1' }];
+    const deployment = await renderDeployment({
+      certificate: { source },
+      extraEnv: [variable],
+      extraEnvFrom: envFrom,
+      extraVolumes: [volume],
+      extraVolumeMounts: [mount],
+      extraContainers: [sidecar],
+      extraInitContainers: initContainers,
+    });
+    const env = [{ name: 'POD_NAME' }, { name: 'POD_NAMESPACE' }, { name: 'SERVICE_LISTEN' }, variable];
+    const containers = [{ name: 'etcd-guard', env, envFrom, volumeMounts: [...ownVolumes, mount] }, sidecar];
+    expect(deployment).toMatchObject(withPod({ containers, initContainers, volumes: [...ownVolumes, volume] }));
+  });
+
+  test.each([false, true])('set its fields, also to false and 0, with hostNetwork %s', async (enabled) => {
+    const pod = {
+      automountServiceAccountToken: false,
+      dnsConfig: { nameservers: ['192.0.2.53'] },
+      dnsPolicy: 'None',
+      hostAliases: [{ ip: '192.0.2.1', hostnames: ['etcd'] }],
+      hostUsers: false,
+      runtimeClassName: 'gvisor',
+      schedulerName: 'other',
+      terminationGracePeriodSeconds: 90,
+    };
+    const deployment = await renderDeployment({ ...pod, revisionHistoryLimit: 0, hostNetwork: { enabled } });
+    expect(deployment).toMatchObject(withPod(pod));
+    expect(deployment).toHaveProperty('spec.revisionHistoryLimit', 0);
+  });
+
+  test('change the settings that they name, and keep the others and those of components', async () => {
+    const deployment = await renderDeployment({
+      metricsAuth: { enabled: true },
+      podSecurityContext: { runAsUser: 1_000_680_000, runAsGroup: 0, fsGroup: 2000 },
+      containerSecurityContext: { readOnlyRootFilesystem: false },
+      livenessProbe: { initialDelaySeconds: 30 },
+      readinessProbe: { timeoutSeconds: 9 },
+      strategy: { rollingUpdate: { maxSurge: '50%' } },
+    });
+    const securityContext = { runAsUser: 1_000_680_000, runAsGroup: 0, fsGroup: 2000, runAsNonRoot: true };
+    const container = {
+      securityContext: { readOnlyRootFilesystem: false, capabilities: { drop: ['ALL'] } },
+      livenessProbe: { initialDelaySeconds: 30, httpGet: { path: '/healthz', scheme: 'HTTPS' } },
+      readinessProbe: { timeoutSeconds: 9, httpGet: { path: '/readyz', scheme: 'HTTPS' } },
+    };
+    expect(deployment).toMatchObject(withPod({ securityContext, containers: [container] }));
+    expect(deployment).toHaveProperty('spec.strategy.rollingUpdate', { maxSurge: '50%', maxUnavailable: 0 });
+  });
+});
+
+test("an object's own annotations win over the common ones, and reach no other object", async () => {
+  const objects = await render({
+    commonAnnotations: { for: 'all' },
+    deploymentAnnotations: { for: 'Deployment' },
+    serviceAnnotations: { for: 'Service' },
+    serviceAccountAnnotations: { for: 'ServiceAccount' },
+  });
+  for (const { kind, metadata } of objects) {
+    expect(metadata.annotations?.['for']).toBe(
+      ['Deployment', 'Service', 'ServiceAccount'].includes(kind) ? kind : 'all',
+    );
+  }
+});
+
+test('the PodDisruptionBudget can be replaced by extra objects, given as maps or as text', async () => {
+  const budget = { apiVersion: 'policy/v1', kind: 'PodDisruptionBudget', metadata: { name: 'my-{{ .Release.Name }}' } };
+  const extraObjects = [budget, stringify({ apiVersion: 'v1', kind: 'Secret', metadata: { name: 'tracing' } })];
+  const objects = await render({ podDisruptionBudget: { enabled: false }, extraObjects });
+  expect(findOnly(objects, 'PodDisruptionBudget').metadata.name).toBe('my-etcd-guard');
+  expect(findOnly(objects, 'Secret').metadata.name).toBe('tracing');
+});
+
+describe('with hostNetwork', () => {
+  test.each([
+    [{}, [10_443, 10_080]],
+    [{ port: 9443, metricsPort: 9080 }, [9443, 9080]],
+  ])('%j gives the ports %j, whatever webhook.port is', async (values, ports) => {
+    const { container } = workload(
+      await renderDeployment({ webhook: { port: 10_260 }, hostNetwork: { enabled: true, ...values } }),
+    );
+    expect(container.args.slice(1, 3)).toEqual([`--listen=:${ports[0]}`, `--metrics-listen=:${ports[1]}`]);
+    expect(container.ports.map(({ containerPort }) => containerPort)).toEqual(ports);
+  });
+
+  test.each([
+    [10_260, true],
+    [10_443, false],
+    [10_250, false],
+  ])('webhook.port %d makes the notes advise hostNetwork.port: %s', async (port, isAdvised) => {
+    const values = { webhook: { port }, hostNetwork: { enabled: true } };
+    const output = await runHelm(values, 'install', 'etcd-guard', join(ROOT, CHART), '--dry-run=client');
+    expect(output.includes(`--set hostNetwork.port=${port}`)).toBe(isAdvised);
+  });
+});
+
+test("the latest release's defaults, which --reuse-values keeps, render the same", async ({ onTestFinished }) => {
+  const chart = await createTemporaryDirectory('reused-values');
+  onTestFinished(() => chart.remove());
+  await cp(join(ROOT, CHART), chart.path, { recursive: true });
+  await writeFile(join(chart.path, 'values.yaml'), await readEarlierFile(`${CHART}/values.yaml`, LATEST_RELEASE));
+  for (const values of [{}, { hostNetwork: { enabled: true } }]) {
+    expect(await render(values, chart.path)).toEqual(await render(values));
+  }
+});
