@@ -2,7 +2,9 @@
 #
 #   docker build -t etcd-guard:0.4.0 .
 #
-# Both bases can be replaced, by newer digests or by images of a registry of yours:
+# RUNTIME_IMAGE is pinned by digest. NODE_IMAGE is pinned by version only, and its makers rebuild that tag: a release
+# resolves it to a digest, builds from that, and records both bases in its base-images.txt (scripts/release-bases.sh).
+# To replace them, by those or by images of a registry of yours:
 #
 #   docker build --build-arg NODE_IMAGE=registry.example.com/node:24 \
 #     --build-arg RUNTIME_IMAGE=registry.example.com/cc-debian13:nonroot -t etcd-guard:0.4.0 .

@@ -3,7 +3,7 @@
 #
 #   scripts/release-chart.sh IMAGE DIR
 #
-#   IMAGE    of etcd-guard, by digest: ghcr.io/owner/etcd-guard@sha256:…
+#   IMAGE    of etcd-guard, by tag or by digest: ghcr.io/owner/etcd-guard@sha256:…
 #   DIR      where the file goes
 #   --help   this text
 #
@@ -21,24 +21,19 @@ case "${1:-}" in -h | --help) usage; exit 0 ;; esac
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)"
 # shellcheck source=scripts/lib/release.sh
 . "$root/scripts/lib/release.sh"
-image="$1" dir="$2"
-case "$image" in
-  *[!a-z0-9/._:@-]* | @*) name='' ;;
-  *@sha256:?*) name="${image%@*}" ;;
-  *) name='' ;;
-esac
-[ -n "$name" ] || { echo "release-chart.sh: $image is no image with a digest" >&2; exit 2; }
+parse_image "$1"
+dir="$2"
 helm="${HELM:-$("$root/scripts/helm.sh")}"
 
 scratch="$(mktemp -d)"
 trap 'rm -rf "$scratch"' EXIT
 cp -R "$root/deploy/chart" "$scratch/etcd-guard"
 values="$scratch/etcd-guard/values.yaml"
-sed -i.before "s|^  repository: etcd-guard\$|  repository: $name|; s|^  digest: ''\$|  digest: ${image#*@}|" "$values"
-rm "$values.before"
-for line in "repository: $name" "digest: ${image#*@}"; do
-  grep -q "^  $line\$" "$values" || { echo "release-chart.sh: values.yaml takes no $line" >&2; exit 1; }
+for line in "repository: $image_name" "tag: '$image_tag'" "digest: '$image_digest'"; do
+  sed -i.before "/^image:/,/^\$/s|^  ${line%%:*}: .*|  $line|" "$values"
+  grep -qxF "  $line" "$values" || { echo "release-chart.sh: values.yaml takes no $line" >&2; exit 1; }
 done
+rm "$values.before"
 link_to_source "$scratch"/etcd-guard/{README.md,values.*,templates/*}
 mkdir -p "$dir"
 "$helm" package "$scratch/etcd-guard" --destination "$dir" >/dev/null

@@ -22,17 +22,8 @@ case "${1:-}" in -h | --help) usage; exit 0 ;; esac
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P)"
 # shellcheck source=scripts/lib/release.sh
 . "$root/scripts/lib/release.sh"
-image="$1" dir="$2"
-name=''
-# A colon before the last slash is that of a registry's port.
-case "${image##*/}" in
-  *@sha256:*) name="${image%@*}" setting="digest: ${image#*@}" ;;
-  *:?*) name="${image%:*}" setting="newTag: \"${image##*:}\"" ;;
-esac
-case "$name" in
-  '' | *[!a-z0-9/._:-]*) echo "release-manifests.sh: $image is no image with a tag or a digest" >&2; exit 2 ;;
-esac
-
+parse_image "$1"
+dir="$2"
 kubectl="${KUBECTL:-$("$root/scripts/kubectl.sh")}"
 
 # Kustomizations refer to others by relative paths only.
@@ -47,8 +38,9 @@ resources: [../deploy/$1]
 components: [${3:-}]
 images:
 - name: etcd-guard
-  newName: $name
-  $setting
+  newName: $image_name
+  newTag: '$image_tag'
+  digest: '$image_digest'
 END
   "$kubectl" kustomize "$scratch" >"$dir/$2"
 }

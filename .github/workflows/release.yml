@@ -81,6 +81,7 @@ jobs:
       id-token: write
     outputs:
       digest: ${{ steps.build.outputs.digest }}
+      bases: ${{ steps.bases.outputs.arguments }}
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -97,6 +98,11 @@ jobs:
       - name: When the commit was made
         id: commit
         run: echo "created=$(git log -1 --format=%cI)" >>"$GITHUB_OUTPUT"
+      - name: The base images, by digest
+        id: bases
+        run: |
+          arguments="$(scripts/release-bases.sh)"
+          printf 'arguments<<END\n%s\nEND\n' "$arguments" >>"$GITHUB_OUTPUT"
       - name: Build and push
         id: build
         uses: docker/build-push-action@53b7df96c91f9c12dcc8a07bcb9ccacbed38856a # v7.3.0
@@ -106,6 +112,7 @@ jobs:
           push: true
           tags: ${{ needs.check.outputs.repository }}:${{ needs.check.outputs.version }}
           build-args: |
+            ${{ steps.bases.outputs.arguments }}
             VERSION=${{ needs.check.outputs.version }}
             ETCD_GUARD_SOURCE_URL=${{ needs.check.outputs.source }}
             REVISION=${{ github.sha }}
@@ -192,8 +199,11 @@ jobs:
         run: scripts/release-manifests.sh "$IMAGE" manifests
       - uses: sigstore/cosign-installer@6f9f17788090df1f26f669e9d70d6ae9567deba6 # v4.1.2
       - name: Checksums of all files, signed
+        env:
+          BASES: ${{ needs.image.outputs.bases }}
         run: |
           mkdir files
+          echo "$BASES" >files/base-images.txt
           mv manifests/* etcd-guard.yaml etcd-guard.spdx.json etcd-guard-*.tgz files
           cd files
           sha256sum -- * >../checksums.txt
@@ -207,9 +217,9 @@ jobs:
         run: |
           home="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
           {
-            printf '```\nhelm install etcd-guard oci://%s/charts/etcd-guard --version %s -n etcd-guard --create-namespace\n```\n\n' \
+            printf '```\nhelm install etcd-guard oci://%s/charts/etcd-guard --version %s -n etcd-guard --create-namespace --wait --set autoProtect.enabled=true --set autoProtect.failurePolicy=FailForEtcd --set autoProtect.deletionProtection=true\n```\n\n' \
               "${IMAGE%@*}" "$VERSION"
-            printf 'or\n\n```\nkubectl apply -f %s/releases/download/%s/install.yaml\n```\n\n' "$home" "$GITHUB_REF_NAME"
+            printf 'or, to protect each etcd by hand:\n\n```\nkubectl apply -f %s/releases/download/%s/install.yaml\n```\n\n' "$home" "$GITHUB_REF_NAME"
             printf 'Image: `%s`. [How to check who built it](%s/blob/%s/docs/releases.md#checking-a-release)\n' \
               "$IMAGE" "$home" "$GITHUB_REF_NAME"
           } >notes.md

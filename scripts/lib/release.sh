@@ -22,3 +22,13 @@ link_to_source() {
     rm "$file.before"
   done
 }
+
+# parse_image IMAGE: sets image_name, and image_digest or else image_tag. Exits if it has neither.
+# shellcheck disable=SC2034  # for the caller
+parse_image() {
+  if [[ ! "$1" =~ ^([a-z0-9/._:-]+)(@(sha256:[0-9a-f]+)|:([A-Za-z0-9_.-]+))$ ]]; then
+    echo "${0##*/}: $1 is no image with a tag or a digest" >&2
+    exit 2
+  fi
+  image_name="${BASH_REMATCH[1]}" image_digest="${BASH_REMATCH[3]}" image_tag="${BASH_REMATCH[4]}"
+}

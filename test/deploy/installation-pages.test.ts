@@ -47,3 +47,13 @@ describe('the uninstall', () => {
     expect(stdout).toMatch(/policy [^\n]*deletion-protection-or-missing-crd.*delete crd etcdguards/s);
   });
 });
+
+test("each command that installs the chart sets the README's values", () => {
+  const pages = readdirSync(join(ROOT, 'docs')).flatMap((name) => (name.endsWith('.md') ? [`docs/${name}`] : []));
+  const commands = ['README.md', 'deploy/chart/README.md', '.github/workflows/release.yml', ...pages].flatMap(
+    (file) => readPage(file).match(/helm (?:install|upgrade --install) etcd-guard .*--create-namespace.*/g) ?? [],
+  );
+  const values = commands[0]?.match(/--set \S+/g) ?? [];
+  expect(values).toHaveLength(3);
+  expect(commands.filter((command) => !values.every((value) => command.includes(value)))).toEqual([]);
+});

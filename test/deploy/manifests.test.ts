@@ -438,7 +438,7 @@ describe('the image', () => {
     for (const line of wanted) expect(dockerfile).toContain(line);
   });
 
-  test('is built on base images that are pinned and can be replaced', () => {
+  test('pins Node by version and the runtime by digest, and lets both be replaced', () => {
     expect(dockerfile).toMatch(/^ARG NODE_IMAGE=\S+:\d+\.\d+\.\d+-[\w-]+(@sha256:[0-9a-f]{64})?$/m);
     expect(dockerfile).toMatch(/^ARG RUNTIME_IMAGE=\S+@sha256:[0-9a-f]{64}$/m);
   });

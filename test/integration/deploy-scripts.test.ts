@@ -189,3 +189,32 @@ describe('scripts/release-manifests.sh', () => {
     },
   );
 });
+
+describe('scripts/release-bases.sh', () => {
+  const digest = `sha256:${'ab'.repeat(32)}`;
+  const pinned = `example.com/cc:nonroot@sha256:${'cd'.repeat(32)}`;
+
+  async function resolveBases(docker: string) {
+    await stubProgram(['docker'], docker);
+    const dockerfile = join(scratch.path, 'Dockerfile');
+    await writeFile(dockerfile, `ARG NODE_IMAGE=example.com/node:24\nARG RUNTIME_IMAGE=${pinned}\nARG VERSION=1\n`);
+    const env = { PATH: `${scratch.path}:${process.env['PATH']}`, CALLS: join(scratch.path, 'calls') };
+    return execa('scripts/release-bases.sh', [dockerfile], { cwd: ROOT, env, reject: false });
+  }
+
+  test('adds the digest to a base that has none, and keeps one that is pinned', async () => {
+    const manifest = JSON.stringify({ digest, manifests: [{ digest: `sha256:${'ef'.repeat(32)}` }] });
+    expect(await resolveBases(`echo '${manifest}'`)).toMatchObject({
+      exitCode: 0,
+      stdout: `NODE_IMAGE=example.com/node:24@${digest}\nRUNTIME_IMAGE=${pinned}`,
+    });
+  });
+
+  test.each(['exit 1', 'echo {}'])('fails if docker gives no digest: %s', async (docker) => {
+    expect(await resolveBases(docker)).toMatchObject({
+      exitCode: 1,
+      stdout: '',
+      stderr: expect.stringContaining('found no digest of example.com/node:24'),
+    });
+  });
+});

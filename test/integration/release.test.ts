@@ -111,20 +111,23 @@ describe('scripts/release-krew.sh', () => {
 });
 
 describe('scripts/release-chart.sh', () => {
-  test('packs a chart that installs the image of the release', async () => {
+  test.each([IMAGE, 'registry.example.com:5000/etcd-guard:1.20'])('packs a chart that installs %s', async (image) => {
     const charts = join(directory.path, 'charts');
-    expect(await runScript('release-chart.sh', IMAGE, charts)).toMatchObject({ exitCode: 0 });
+    expect(await runScript('release-chart.sh', image, charts)).toMatchObject({ exitCode: 0 });
     const file = `etcd-guard-${packageJson.version}.tgz`;
     expect(await readdir(charts)).toEqual([file]);
     const helm = await findHelmBinary();
     const { stdout } = await execa(helm, ['template', 'etcd-guard', join(charts, file)]);
-    expect(workload(findOnly(parseObjects(stdout), 'Deployment')).container.image).toBe(IMAGE);
+    expect(workload(findOnly(parseObjects(stdout), 'Deployment')).container.image).toBe(image);
   });
 
-  test.each(['etcd-guard:1.2.3', 'etcd-guard', '@sha256:0', ''])('refuses "%s", which has no digest', async (image) => {
-    expect(await runScript('release-chart.sh', image, directory.path)).toMatchObject({
-      exitCode: 2,
-      stderr: expect.stringContaining('is no image with a digest'),
-    });
-  });
+  test.each(['localhost:5000/etcd-guard', 'etcd-guard', '@sha256:0', ''])(
+    'refuses "%s", which has neither a tag nor a digest',
+    async (image) => {
+      expect(await runScript('release-chart.sh', image, directory.path)).toMatchObject({
+        exitCode: 2,
+        stderr: expect.stringContaining('is no image with a tag or a digest'),
+      });
+    },
+  );
 });
