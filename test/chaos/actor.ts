@@ -9,7 +9,7 @@ type PodAction = 'delete' | 'force' | 'dry-run' | 'evict' | 'evict-dry-run' | 'c
 /** An action on a pod, or the DELETE of its PVC. */
 export type Action = PodAction | 'claim';
 
-const DEEDS: Readonly<Record<PodAction, number>> = {
+const ACTION_WEIGHTS: Readonly<Record<PodAction, number>> = {
   delete: 40,
   evict: 30,
   force: 8,
@@ -46,7 +46,7 @@ export class Actor {
     while (!over.aborted) {
       await pause(dice.pickBetween(100, 1_600), over);
       const names = pods.names;
-      const deed = dice.pickWeighted(DEEDS);
+      const deed = dice.pickWeighted(ACTION_WEIGHTS);
       const wantsLeader = dice.chance(0.25);
       const anyone = dice.pickBetween(0, 99);
       const leading = wantsLeader ? names.find((name) => name === leader()) : undefined;

@@ -12,14 +12,14 @@ export interface Belief {
 }
 
 const lineSchema = z.looseObject({ ts: z.string(), msg: z.string() });
-const WORDS =
+const RAFT_MESSAGE =
   /^raft\.node: (?<id>[0-9a-f]+) (?:(?<verb>elected|changed|lost) leader) (?:from [0-9a-f]+ to )?(?<leader>[0-9a-f]+) at term (?<term>\d+)$/;
 
 /** What a line of etcd's log (`--logger=zap`) says about leadership; undefined: nothing. */
 export function parseBelief(line: string): Belief | undefined {
   if (!line.includes('raft.node: ')) return undefined;
   const { ts, msg } = lineSchema.parse(JSON.parse(line));
-  const { id, verb, leader, term } = WORDS.exec(msg)?.groups ?? {};
+  const { id, verb, leader, term } = RAFT_MESSAGE.exec(msg)?.groups ?? {};
   if (id === undefined || leader === undefined) return undefined;
   return {
     t: Date.parse(ts.replace(/([+-]\d\d)(\d\d)$/, '$1:$2')),

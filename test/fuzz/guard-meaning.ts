@@ -7,7 +7,7 @@ const CORPUS = join(import.meta.dirname, 'corpus/guards');
 
 export const FIXED = readdirSync(CORPUS).map((file) => [file, readFileSync(join(CORPUS, file), 'utf8')] as const);
 
-export const WORDS: readonly Json[] = [
+export const DICTIONARY: readonly Json[] = [
   'selector',
   'matchLabels',
   'matchExpressions',

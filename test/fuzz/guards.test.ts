@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { parseGuard, type EtcdGuard } from '../../src/kubernetes/guards/guard-resource.ts';
 import { junk, mutate, type Json } from './mutate.ts';
 import { countCases, FuzzError, assertThat, Random, report, getSeed, Tally } from './random.ts';
-import { checkMeaning, checkProblem, FIXED, getSpec, WORDS } from './guard-meaning.ts';
+import { checkMeaning, checkProblem, FIXED, getSpec, DICTIONARY } from './guard-meaning.ts';
 
 const OBJECTS = countCases(20_000);
 
@@ -83,7 +83,7 @@ test(`${OBJECTS} generated EtcdGuards are parsed correctly or have their problem
   const tally = new Tally();
   for (let index = 0; index < OBJECTS; index += 1) {
     const random = new Random(getSeed(index));
-    const object = random.oneIn(40) ? junk(random, 4) : mutate(structuredClone(OBJECT), random, WORDS);
+    const object = random.oneIn(40) ? junk(random, 4) : mutate(structuredClone(OBJECT), random, DICTIONARY);
     try {
       tally.add(checkObject(object));
     } catch (error) {

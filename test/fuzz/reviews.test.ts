@@ -18,7 +18,7 @@ const FRESH_EVERY = 500;
 const NOW_MS = Date.parse('2026-05-06T07:08:09Z');
 
 /** What is likely in a review, so that mutations contradict each other rather than make noise. */
-const WORDS: readonly Json[] = [
+const DICTIONARY: readonly Json[] = [
   'DELETE',
   'CREATE',
   'UPDATE',
@@ -218,13 +218,13 @@ function check(review: Json, { status, body }: Reply): string {
   checkWarnings(getAt(answer, 'response', 'warnings'));
   const code = getAt(answer, 'response', 'status', 'code');
   const got = code === undefined ? 'allowed' : JSON.stringify(code);
-  const fine = FITTING[expected.must];
-  assertThat(fine.includes(got), `has to ${expected.must}, but was ${got}`);
+  const accepted = ACCEPTED_ANSWERS[expected.must];
+  assertThat(accepted.includes(got), `has to ${expected.must}, but was ${got}`);
   return expected.must;
 }
 
 /** Never 500: whatever is asked is no failure of ours. */
-const FITTING: Readonly<Record<(Expected & { status: 200 })['must'], readonly string[]>> = {
+const ACCEPTED_ANSWERS: Readonly<Record<(Expected & { status: 200 })['must'], readonly string[]>> = {
   'be allowed': ['allowed'],
   'be unusable': ['400'],
   'be refused': ['403', '429'],
@@ -274,7 +274,7 @@ function generateReview(index: number): Json {
   const random = new Random(getSeed(index));
   if (random.oneIn(50)) return junk(random, 5);
   const [, base] = random.pick(FIXED);
-  return mutate(structuredClone(base), random, WORDS);
+  return mutate(structuredClone(base), random, DICTIONARY);
 }
 
 async function sendReview(review: Json, handle: ReturnType<typeof handler>): Promise<Reply> {

@@ -20,7 +20,7 @@ import { findFreePort } from '../harness/loopback.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 
 const PHONE = { width: 390, height: 844 };
-const DESK = { width: 1280, height: 900 };
+const DESKTOP = { width: 1280, height: 900 };
 
 let etcd: EtcdCluster;
 /** Guards `etcd`, for all tests that need nothing else of it. */
@@ -104,7 +104,7 @@ describe('the status page in a browser', () => {
   });
 
   async function open(url: string, options = {}): Promise<OpenedPage> {
-    opened = await openPage(browser, url, { viewport: DESK, ...options });
+    opened = await openPage(browser, url, { viewport: DESKTOP, ...options });
     return opened;
   }
 
@@ -143,8 +143,8 @@ describe('the status page in a browser', () => {
     // By the protocol, past the page's own policy.
     await page.evaluate(axe.source);
     for (const [name, colorScheme, viewport, rules] of [
-      ['light', 'light', DESK, ALL_RULES],
-      ['dark', 'dark', DESK, COLOUR_RULES],
+      ['light', 'light', DESKTOP, ALL_RULES],
+      ['dark', 'dark', DESKTOP, COLOUR_RULES],
       ['phone', 'light', PHONE, ALL_RULES],
     ] as const) {
       await page.emulateMedia({ colorScheme });
@@ -268,7 +268,7 @@ describe('the status page in a browser', () => {
       'x'.repeat(5_000),
     ];
     for (const name of hostile) await at.review(deleteReview(name, { metadata }));
-    for (const viewport of [DESK, PHONE]) {
+    for (const viewport of [DESKTOP, PHONE]) {
       const { page, complaints, close } = await openPage(browser, at.url, { viewport });
       await waitUntilLive(page);
       await page.locator('#decisions').getByText('<img src=x onerror=alert(1)>').first().waitFor();

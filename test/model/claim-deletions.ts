@@ -64,12 +64,12 @@ export interface State {
   readonly requests: readonly (Request | 'over' | null)[];
 }
 
-const WELL: Member = { answers: true, pod: 'there', claim: 'bound', entry: 'none' };
+const HEALTHY_MEMBER: Member = { answers: true, pod: 'there', claim: 'bound', entry: 'none' };
 
 export function claimDeletions(protocol: Protocol): Model<State> {
   return {
     // Two claims and a pod.
-    start: { members: VOTERS.map(() => WELL), requests: [null, null, null] },
+    start: { members: VOTERS.map(() => HEALTHY_MEMBER), requests: [null, null, null] },
     listSteps: (state) => [
       ...VOTERS.flatMap((voter) => listMemberSteps(state, voter)),
       ...state.requests.flatMap((request, slot) =>
@@ -96,7 +96,7 @@ function isAllowed(request: Request | 'over' | null, voter: Voter): request is R
 }
 
 function listMemberSteps(state: State, voter: Voter): readonly Step<State>[] {
-  const member = state.members[voter] ?? WELL;
+  const member = state.members[voter] ?? HEALTHY_MEMBER;
   const { answers, pod, claim, entry } = member;
   const toStep = (label: string, change: Partial<Member>): Step<State> => ({
     label: `${voter} ${label}`,
@@ -116,7 +116,7 @@ function listMemberSteps(state: State, voter: Voter): readonly Step<State>[] {
 
 /** An entry expires only when no deletion that relies on it can still happen. */
 function forget(state: State, voter: Voter): Step<State> {
-  const member = state.members[voter] ?? WELL;
+  const member = state.members[voter] ?? HEALTHY_MEMBER;
   const isOpen = state.requests.some((one) => isAllowed(one, voter) && !one.unjudged);
   const next = isOpen ? state : withMember(state, voter, { ...member, entry: 'none' });
   return { label: `the entry of ${voter} ends`, next };
@@ -125,7 +125,7 @@ function forget(state: State, voter: Voter): Step<State> {
 function begin(state: State, slot: number): readonly Step<State>[] {
   const takes = slot < 2 ? 'claim' : 'pod';
   return VOTERS.filter((target) => {
-    const { pod, claim } = state.members[target] ?? WELL;
+    const { pod, claim } = state.members[target] ?? HEALTHY_MEMBER;
     return takes === 'pod' ? pod === 'there' : claim === 'bound';
   }).map((target) => ({
     label: `the ${takes} of ${target} is to go`,
@@ -184,7 +184,7 @@ function countDoubts(
 function judge(state: State, request: Request, { slot, protocol }: Place): Step<State> {
   const { target, takes, fresh, doubts } = request;
   const label = `the ${takes} of ${target} is judged`;
-  const member = state.members[target] ?? WELL;
+  const member = state.members[target] ?? HEALTHY_MEMBER;
   if (isUnused(request, member) && !protocol.judgesUnusedClaims) {
     return {
       label,
@@ -214,7 +214,7 @@ function isInUse({ takes }: Request, { answers, pod }: Member, protocol: Protoco
 
 function execute(state: State, { target, takes }: Request, slot: number): Step<State> {
   const done = withRequest(state, slot, 'over');
-  const member = state.members[target] ?? WELL;
+  const member = state.members[target] ?? HEALTHY_MEMBER;
   const change = takes === 'pod' ? { pod: 'away' as const } : { claim: 'terminating' as const };
   return {
     label: `the ${takes} of ${target} is deleted`,

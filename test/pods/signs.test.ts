@@ -22,7 +22,7 @@ function isEtcdToProgram(pod: unknown): boolean {
   return looksLikeMember(decoded);
 }
 
-const ASKED = findExpression(0, 'looks-like-etcd');
+const LOOKS_LIKE_ETCD = findExpression(0, 'looks-like-etcd');
 
 function evaluateCondition(pod: unknown, name = 'looks-like-etcd'): unknown {
   return evaluate(findExpression(0, name), { request: { operation: 'DELETE' }, oldObject: toCel(pod) });
@@ -72,7 +72,7 @@ describe('etcd-guard and the API server agree', () => {
 
 test('the API server sends every eviction for review, since evictions carry no pod', () => {
   const values = { request: { operation: 'CREATE' }, oldObject: null };
-  expect(evaluate(ASKED, values)).toBe(true);
+  expect(evaluate(LOOKS_LIKE_ETCD, values)).toBe(true);
   expect(evaluate(findExpression(0, 'of-no-job'), values)).toBe(true);
 });
 
@@ -90,7 +90,7 @@ test.each([
 
 test('a StatefulSet looks like etcd if its pod template does, and a Scale is always sent for review', () => {
   const ofSets = findExpression(1, 'looks-like-etcd');
-  const [, ofPods = ''] = ASKED.split("!= 'DELETE' || ");
+  const [, ofPods = ''] = LOOKS_LIKE_ETCD.split("!= 'DELETE' || ");
   const [, ofTemplate = ''] = ofSets.split('!has(oldObject.spec.template) || ');
   expect(ofTemplate.replaceAll('oldObject.spec.template.', 'oldObject.')).toBe(ofPods);
   expect(evaluate(ofSets, { oldObject: { spec: { replicas: 3 } } })).toBe(true);

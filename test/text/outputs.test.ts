@@ -5,15 +5,15 @@ import { buildClusterStatus } from '../../src/status/cluster-status.ts';
 import { buildGuardingCondition } from '../../src/status/accepted-condition.ts';
 import { createLogger, formatPrettyLine } from '../../src/telemetry/logger.ts';
 import { guardObject } from '../fakes/kubernetes-objects.ts';
-import { buildEventObject, OBEYED, SHOWN, listTexts, WRITTEN } from './written.ts';
+import { buildEventObject, CONTROL_CHARACTER, SANITIZED_TEXT, listTexts, RAW_TEXT } from './written.ts';
 
-const ASKED = { apiVersion: 'admission.k8s.io/v1', uid: 'u' } as const;
+const REVIEW_ID = { apiVersion: 'admission.k8s.io/v1', uid: 'u' } as const;
 
 function captureLog(pretty: boolean): string {
   let text = '';
   const write = (line: string): void => void (text += line);
   const log = createLogger('info', { write }, pretty ? (line) => formatPrettyLine(line, false) : undefined);
-  log.info({ user: WRITTEN, err: new Error(WRITTEN) }, WRITTEN);
+  log.info({ user: RAW_TEXT, err: new Error(RAW_TEXT) }, RAW_TEXT);
   return text.trimEnd();
 }
 
@@ -43,31 +43,31 @@ describe('control characters from users are neutralized in', () => {
         type: 'Normal',
         reason: 'Any',
         action: 'Allowed',
-        message: WRITTEN,
+        message: RAW_TEXT,
       }),
     ],
-    ['a refusal', denied(ASKED, { operation: 'delete', message: WRITTEN })],
-    ['the refusal of an eviction', denied(ASKED, { operation: 'eviction', message: WRITTEN })],
-    ['an error', errored(ASKED, WRITTEN)],
-    ['a BadRequest response', badRequest(ASKED, WRITTEN)],
-    ['a warning, which becomes a header', allowed(ASKED, { warnings: [WRITTEN] })],
-    ['the audit log', allowed(ASKED, { audit: { member: WRITTEN } })],
-    ['the status of an EtcdGuard', guardStatus(WRITTEN)],
+    ['a refusal', denied(REVIEW_ID, { operation: 'delete', message: RAW_TEXT })],
+    ['the refusal of an eviction', denied(REVIEW_ID, { operation: 'eviction', message: RAW_TEXT })],
+    ['an error', errored(REVIEW_ID, RAW_TEXT)],
+    ['a BadRequest response', badRequest(REVIEW_ID, RAW_TEXT)],
+    ['a warning, which becomes a header', allowed(REVIEW_ID, { warnings: [RAW_TEXT] })],
+    ['the audit log', allowed(REVIEW_ID, { audit: { member: RAW_TEXT } })],
+    ['the status of an EtcdGuard', guardStatus(RAW_TEXT)],
   ])('%s', (_, output) => {
     const texts = listTexts(output);
-    expect(texts.some((text) => text.includes(SHOWN))).toBe(true);
-    expect(texts.filter((text) => OBEYED.test(text))).toEqual([]);
+    expect(texts.some((text) => text.includes(SANITIZED_TEXT))).toBe(true);
+    expect(texts.filter((text) => CONTROL_CHARACTER.test(text))).toEqual([]);
   });
 
   test('the JSON log, which escapes them without loss', () => {
     const line = captureLog(false);
-    expect(line).not.toMatch(OBEYED);
-    expect(JSON.parse(line)).toMatchObject({ msg: WRITTEN, user: WRITTEN });
+    expect(line).not.toMatch(CONTROL_CHARACTER);
+    expect(JSON.parse(line)).toMatchObject({ msg: RAW_TEXT, user: RAW_TEXT });
   });
 
   test('the pretty log', () => {
     const line = captureLog(true);
-    expect(line).not.toMatch(OBEYED);
-    expect(line).toContain(` ${SHOWN} user=`);
+    expect(line).not.toMatch(CONTROL_CHARACTER);
+    expect(line).toContain(` ${SANITIZED_TEXT} user=`);
   });
 });

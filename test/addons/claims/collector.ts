@@ -44,7 +44,7 @@ export const DATA_LOST = 'data goes, and no quorum keeps its own';
 const COLLECTED = 'the garbage collector takes the protected claim of a member that etcd still lists';
 const STALLED = 'etcd has stopped, and cannot be collected';
 
-const WELL: Member = { pod: 'runs', data: 'kept', isReserved: false };
+const HEALTHY_MEMBER: Member = { pod: 'runs', data: 'kept', isReserved: false };
 const QUORUM = 2;
 /** Each set of members, as a bit for each. */
 const SUBSETS = [0, 1, 2, 3, 4, 5, 6, 7];
@@ -52,7 +52,7 @@ const SUBSETS = [0, 1, 2, 3, 4, 5, 6, 7];
 export function collector(scene: Scene): Model<State> {
   const context = { ...scene, judge: createJudge(scene) };
   return {
-    start: { members: [WELL, WELL, WELL], review: null, wrong: null },
+    start: { members: [HEALTHY_MEMBER, HEALTHY_MEMBER, HEALTHY_MEMBER], review: null, wrong: null },
     listSteps: (state) => [
       ...state.members.flatMap((member, at) => listEvents(state, member, at, context)),
       ...(state.review === null ? listRequests(state, context) : listRounds(state, state.review, context)),

@@ -3,7 +3,7 @@ import { parseAllDocuments, stringify } from 'yaml';
 import { parseGuards, formatProblem, type GuardDocument } from '../../../src/addons/files/document.ts';
 import { garble, junk, mutate, type Json } from '../../fuzz/mutate.ts';
 import { countCases, FuzzError, assertThat, Random, report, getSeed, Tally } from '../../fuzz/random.ts';
-import { checkMeaning, checkProblem, FIXED, collectLeaves, getSpec, WORDS } from '../../fuzz/guard-meaning.ts';
+import { checkMeaning, checkProblem, FIXED, collectLeaves, getSpec, DICTIONARY } from '../../fuzz/guard-meaning.ts';
 
 const DOCUMENTS = countCases(8_000);
 
@@ -76,7 +76,7 @@ const TEXTS = [
 
 function generateText(random: Random): string {
   if (random.oneIn(3)) return garble(random.pick(TEXTS), random);
-  const made = random.oneIn(40) ? junk(random, 4) : mutate(structuredClone(DOCUMENT), random, WORDS);
+  const made = random.oneIn(40) ? junk(random, 4) : mutate(structuredClone(DOCUMENT), random, DICTIONARY);
   const text = JSON.stringify(made);
   return random.oneIn(10) ? garble(text, random) : text;
 }

@@ -174,7 +174,7 @@ describe('several locks', () => {
 });
 
 const KUBELET = { by: 'system:node:node-1', groups: ['system:nodes'] };
-const GOING = facts({ aura: 'red' }, { terminating: true });
+const TERMINATING = facts({ aura: 'red' }, { terminating: true });
 const OWNED = facts({ aura: 'red' }, { hasOwner: true });
 
 function controller(name: string) {
@@ -186,13 +186,13 @@ describe('requests that Kubernetes needs', () => {
     ['status by a kubelet', { ...KUBELET, subresource: 'status' }],
     ['status by a controller', { ...controller('node-controller'), subresource: 'status' }],
     ['status by the scheduler', { by: 'system:kube-scheduler', subresource: 'status' }],
-    ['the final DELETE by a kubelet', { ...KUBELET, operation: 'DELETE', before: GOING, after: null }],
+    ['the final DELETE by a kubelet', { ...KUBELET, operation: 'DELETE', before: TERMINATING, after: null }],
     [
       'garbage collection of pods',
       {
         ...controller('pod-garbage-collector'),
         operation: 'DELETE',
-        before: GOING,
+        before: TERMINATING,
         after: null,
       },
     ],
@@ -215,8 +215,8 @@ describe('requests that Kubernetes needs', () => {
       {
         ...controller('pvc-protection-controller'),
         resource: 'persistentvolumeclaims',
-        before: GOING,
-        after: GOING,
+        before: TERMINATING,
+        after: TERMINATING,
       },
     ],
     ['the same by one name for all controllers', { by: 'system:kube-controller-manager', subresource: 'status' }],
@@ -232,7 +232,7 @@ describe('requests that Kubernetes needs', () => {
   test.each([
     ['status by a person', { subresource: 'status' }],
     ['the first DELETE of a kubelet', { ...KUBELET, operation: 'DELETE', after: null }],
-    ['somebody’s forced DELETE', { operation: 'DELETE', before: GOING, after: null }],
+    ['somebody’s forced DELETE', { operation: 'DELETE', before: TERMINATING, after: null }],
     ['a name like a kubelet’s', { by: 'system:node:x', subresource: 'status' }],
     ['a group like a kubelet’s', { by: 'x', groups: ['system:nodes'], subresource: 'status' }],
     [
@@ -242,7 +242,7 @@ describe('requests that Kubernetes needs', () => {
     ['labels by a controller', { ...controller('disruption-controller'), after: BLUE }],
     [
       'labels that change together with a finalizer',
-      { ...controller('pvc-protection-controller'), before: GOING, after: BLUE },
+      { ...controller('pvc-protection-controller'), before: TERMINATING, after: BLUE },
     ],
     ['the StatefulSet controller', { ...controller('statefulset-controller'), operation: 'DELETE' }],
     [

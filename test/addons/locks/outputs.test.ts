@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { buildEventObject, OBEYED, SHOWN, listTexts, WRITTEN } from '../../text/written.ts';
+import { buildEventObject, CONTROL_CHARACTER, SANITIZED_TEXT, listTexts, RAW_TEXT } from '../../text/written.ts';
 import { buildLockStatus } from '../../../src/addons/locks/cluster/status.ts';
 import { parseLock } from '../../../src/addons/locks/cluster/resource.ts';
 import { buildFalseCondition } from '../../../src/kubernetes/api/metav1.ts';
@@ -19,17 +19,17 @@ function lockStatus(spec: Readonly<Record<string, unknown>>, why: string): unkno
 }
 
 describe('user input is sanitised in', () => {
-  const locked = evaluateChange(change(), [lock({ reason: WRITTEN })], 0);
+  const locked = evaluateChange(change(), [lock({ reason: RAW_TEXT })], 0);
   const message = locked.kind === 'deny' ? locked.message : null;
   test.each<readonly [string, unknown]>([
     ['a refusal by a lock', { lines: message?.split(/\n(?=Next: |Override | {2}kubectl )/) }],
     ['the Event of a refusal', buildEventObject(buildEvents(change(), locked)[0])],
-    ['an Event that names the caller', buildEventObject(buildEvents(change({ by: WRITTEN }), locked)[0])],
-    ['the status of a lock', lockStatus({}, WRITTEN)],
-    ['the column EXCLUSIVE', lockStatus({ exclusive: [{ kind: 'User', name: WRITTEN }] }, '')],
+    ['an Event that names the caller', buildEventObject(buildEvents(change({ by: RAW_TEXT }), locked)[0])],
+    ['the status of a lock', lockStatus({}, RAW_TEXT)],
+    ['the column EXCLUSIVE', lockStatus({ exclusive: [{ kind: 'User', name: RAW_TEXT }] }, '')],
   ])('%s', (_, output) => {
     const texts = listTexts(output);
-    expect(texts.some((text) => text.includes(SHOWN))).toBe(true);
-    expect(texts.filter((text) => OBEYED.test(text))).toEqual([]);
+    expect(texts.some((text) => text.includes(SANITIZED_TEXT))).toBe(true);
+    expect(texts.filter((text) => CONTROL_CHARACTER.test(text))).toEqual([]);
   });
 });

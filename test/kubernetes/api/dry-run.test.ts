@@ -9,7 +9,7 @@ import { REFUSED } from '../../harness/admission-webhook.ts';
 import { status } from './fake-api-server.ts';
 
 const POD: DryRunRequest = { namespace: 'shop', name: 'etcd-0', uid: 'u-1', operation: 'delete' };
-const ASKED = { apiVersion: 'admission.k8s.io/v1', uid: 'r-1' } as const;
+const REVIEW_ID = { apiVersion: 'admission.k8s.io/v1', uid: 'r-1' } as const;
 
 function buildReply(code: number, body: unknown, headers: ApiReply['headers'] = {}): ApiReply {
   return { status: code, headers, text: JSON.stringify(body) };
@@ -79,7 +79,7 @@ describe('a dry run through the API server', () => {
   test('returns a refusal by etcd-guard with its reason and its whole message', async () => {
     const message = `etcd-0 leads ${'and leads '.repeat(100)}`.trim();
     for (const operation of ['delete', 'eviction'] as const) {
-      const refusal = denied(ASKED, { operation, message, audit: { reason: 'LeaderProtected' } });
+      const refusal = denied(REVIEW_ID, { operation, message, audit: { reason: 'LeaderProtected' } });
       expect(await getAnswer(buildRefusal(refusal))).toStrictEqual({
         kind: 'refused',
         reason: 'LeaderProtected',
@@ -100,7 +100,7 @@ describe('a dry run through the API server', () => {
 
   test('takes the reason from etcd-guard’s notice, and ignores an unknown reason', async () => {
     const notice = formatDryRunNotice('etcd-0', 'Spared');
-    const { warnings = [] } = allowed(ASKED, { warnings: [notice, 'one more'] }).response;
+    const { warnings = [] } = allowed(REVIEW_ID, { warnings: [notice, 'one more'] }).response;
     const warning = warnings.map((text) => `299 - "${text}"`).join(', ');
     expect(await getAnswer(buildReply(200, {}, { warning }))).toStrictEqual({
       kind: 'allowed',
@@ -121,7 +121,7 @@ describe('a dry run through the API server', () => {
   });
 
   test('treats a failing or unreachable etcd-guard as unanswered', async () => {
-    expect(await getAnswer(buildRefusal(errored(ASKED, 'it failed')))).toStrictEqual({
+    expect(await getAnswer(buildRefusal(errored(REVIEW_ID, 'it failed')))).toStrictEqual({
       kind: 'unanswered',
       message: 'it failed',
     });
@@ -172,9 +172,9 @@ describe('a dry run through the API server', () => {
 
 test('keeps the line breaks of a refusal by etcd-guard, but not those of other webhooks', async () => {
   const refusal = { operation: 'delete', message: 'No.\nNext:\n  wait' } as const;
-  const ours = denied(ASKED, { ...refusal, audit: { reason: 'QuorumLost' } });
+  const ours = denied(REVIEW_ID, { ...refusal, audit: { reason: 'QuorumLost' } });
   expect(await getAnswer(buildRefusal(ours))).toMatchObject({ message: refusal.message });
-  expect(await getAnswer(buildRefusal(denied(ASKED, refusal)))).toMatchObject({
+  expect(await getAnswer(buildRefusal(denied(REVIEW_ID, refusal)))).toMatchObject({
     message: 'No. Next: wait',
   });
 });

@@ -9,7 +9,7 @@ import {
 import { ApiError, type KubernetesObject } from '../../../src/kubernetes/api/api.ts';
 import { webhookObject } from '../../fakes/kubernetes-objects.ts';
 
-const SO = 'so the API server does not ask etcd-guard about its pods';
+const CONSEQUENCE = 'so the API server does not ask etcd-guard about its pods';
 
 function configuration(content: object): KubernetesObject {
   return { metadata: { name: 'etcd-guard', uid: 'u', resourceVersion: '1' }, ...content };
@@ -33,15 +33,15 @@ describe('a namespace', () => {
     [{ 'etcd-guard.io/protect': 'enabled' }, null],
     [
       { team: 'db' },
-      `namespace shop is not labelled etcd-guard.io/protect=enabled, ${SO}: kubectl label namespace shop etcd-guard.io/protect=enabled`,
+      `namespace shop is not labelled etcd-guard.io/protect=enabled, ${CONSEQUENCE}: kubectl label namespace shop etcd-guard.io/protect=enabled`,
     ],
     [
       { 'etcd-guard.io/protect': 'Enabled' },
-      `namespace shop is not labelled etcd-guard.io/protect=enabled, ${SO}: kubectl label namespace shop --overwrite etcd-guard.io/protect=enabled`,
+      `namespace shop is not labelled etcd-guard.io/protect=enabled, ${CONSEQUENCE}: kubectl label namespace shop --overwrite etcd-guard.io/protect=enabled`,
     ],
     [
       { 'etcd-guard.io/protect': 'enabled', 'kubernetes.io/metadata.name': 'etcd-guard' },
-      `namespace shop is excluded by the webhook's namespaceSelector, ${SO}`,
+      `namespace shop is excluded by the webhook's namespaceSelector, ${CONSEQUENCE}`,
     ],
   ])('with the labels %j, under the shipped webhook, has the gap: %s', (labels, message) => {
     expect(explainUnprotected(asShipped, labels)).toBe(message);
@@ -54,12 +54,12 @@ describe('a namespace', () => {
     [
       { matchLabels: { a: 'b' }, matchExpressions: [{ key: 'c', operator: 'Exists' }] },
       {},
-      `namespace shop is not labelled a=b, c=enabled, ${SO}: kubectl label namespace shop a=b c=enabled`,
+      `namespace shop is not labelled a=b, c=enabled, ${CONSEQUENCE}: kubectl label namespace shop a=b c=enabled`,
     ],
     [
       { matchExpressions: [{ key: 'c', operator: 'DoesNotExist' }] },
       { c: 'd' },
-      `namespace shop is excluded because of its label c, ${SO}: kubectl label namespace shop c-`,
+      `namespace shop is excluded because of its label c, ${CONSEQUENCE}: kubectl label namespace shop c-`,
     ],
   ])('under the selector %j, with the labels %j, has the gap: %s', (selector, labels, message) => {
     expect(explainUnprotected(selector ?? {}, labels)).toBe(message);

@@ -21,7 +21,7 @@ import { NAMESPACES } from '../../../../src/kubernetes/api/resources.ts';
 const PROTECT = 'etcd-guard.io/protect';
 const LISTENS = '--listen-client-urls=http://0.0.0.0:2379';
 const SELF_SIGNED = ['--listen-client-urls=https://0.0.0.0:2379', '--auto-tls'];
-const GOING = { deletionTimestamp: '2026-03-04T05:06:07Z' };
+const TERMINATING = { deletionTimestamp: '2026-03-04T05:06:07Z' };
 const HEALTHY = { leader: 'etcd-0', voters: 3, healthyVoters: 3, health: '3/3' };
 const MACHINES = ['Evictions', 'Controllers', 'group:system:serviceaccounts'];
 const WITHIN = { timeoutMs: 1_000 };
@@ -289,8 +289,11 @@ describe('a new etcd', () => {
   });
 
   test.each([
-    ['its StatefulSet is terminating', () => install({ metadata: GOING })],
-    ['its namespace is terminating', () => api.put({ kind: 'Namespace', metadata: { name: 'default', ...GOING } })],
+    ['its StatefulSet is terminating', () => install({ metadata: TERMINATING })],
+    [
+      'its namespace is terminating',
+      () => api.put({ kind: 'Namespace', metadata: { name: 'default', ...TERMINATING } }),
+    ],
     ['the Lease is lost', () => start({ mayWrite: () => false })],
     ['it is only a client', () => install({ args: ['--etcd-servers=etcd:2379'] })],
   ])('gets neither an EtcdGuard nor an Event when %s', async (_, change) => {
@@ -777,7 +780,7 @@ describe('an auto-made EtcdGuard with recorded PVCs', () => {
   });
 
   test('does not get a terminating StatefulSet back as its owner', async () => {
-    install({ metadata: GOING });
+    install({ metadata: TERMINATING });
     await edit({ metadata: { ownerReferences: findGuard()?.metadata.ownerReferences?.slice(1) } });
     expect(listOwners()).toEqual(CLAIMS);
   });
