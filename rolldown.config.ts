@@ -7,12 +7,13 @@ import { linkToSource } from './scripts/source-links.ts';
 
 const require = createRequire(import.meta.url);
 
-/** etcd3 reads its .proto files from ../proto of its own file at run time; `bin` has to be executable. */
+/** etcd3 reads its .proto files from ../proto of its own file, the restore its steps; `bin` has to be executable. */
 const besideTheBundle = {
   name: 'beside-the-bundle',
   async writeBundle({ dir = 'dist' }: { readonly dir?: string | undefined }) {
     const from = join(dirname(require.resolve('etcd3/package.json')), 'proto');
     await cp(from, join(dir, 'proto'), { recursive: true });
+    await cp(join(import.meta.dirname, 'src/restore/io/steps.sh'), join(dir, 'chunks/steps.sh'));
     await chmod(join(dir, 'main.js'), 0o755);
   },
 };

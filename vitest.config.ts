@@ -21,6 +21,7 @@ const MODEL = [
   'test/**/*-races.test.ts',
   'test/fuzz/**/*.test.ts',
   'test/model/*.test.ts',
+  'test/restore/sweep.test.ts',
 ];
 
 // A file filter is not enough for `scripts/test.sh main`: the programs of all e2e files would be fetched.

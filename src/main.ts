@@ -15,7 +15,7 @@ const EXIT_USAGE = 2;
  */
 const EXIT_INTERNAL = { serve: 1, other: 3 };
 /** The exit codes that shells report for a process killed by a signal. */
-const EXIT_BY_SIGNAL = { SIGINT: 130, SIGTERM: 143 } as const;
+const EXIT_BY_SIGNAL = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 } as const;
 
 /**
  * Runs a command and returns its exit code. Commands are imported lazily so that `serve` starts
@@ -44,6 +44,8 @@ async function run(config: Config, streams: Streams): Promise<number> {
     }
     case 'handoff':
       return (await import('./cli/handoff/handoff.ts')).handOff(config, commandContext);
+    case 'restore':
+      return (await import('./restore/command.ts')).restore(config, commandContext);
     case '__complete':
       return (await import('./cli/completion/complete.ts')).complete(config, commandContext);
     default:
@@ -94,14 +96,16 @@ function writeStderr(text: string): void {
 
 function createProcessStreams({ command }: Config): Streams {
   const stop = new AbortController();
-  for (const signal of ['SIGTERM', 'SIGINT'] as const) {
+  // A restore takes long enough for its terminal to be lost, and takes its answer from a pipe, too.
+  const isRestore = command === 'restore';
+  for (const signal of ['SIGTERM', 'SIGINT', ...(isRestore ? (['SIGHUP'] as const) : [])] as const) {
     // A second signal finds no listener and ends the process at once.
     process.once(signal, () => {
       const code = EXIT_BY_SIGNAL[signal];
       stop.abort(code);
-      // `serve` and `handoff` shut down gracefully. The other commands can exit now: any cleanup they need is in their
+      // These three commands shut down gracefully. The others can exit now: any cleanup they need is in their
       // abort listeners, which `stop.abort` has just run.
-      if (command !== 'serve' && command !== 'handoff') process.exit(code);
+      if (command !== 'serve' && command !== 'handoff' && !isRestore) process.exit(code);
     });
   }
   return {
@@ -109,7 +113,7 @@ function createProcessStreams({ command }: Config): Streams {
     err: writeStderr,
     hasBackpressure: () => process.stdout.writableNeedDrain,
     terminal: process.stdout.isTTY && process.env['TERM'] !== 'dumb' ? createTerminal() : null,
-    ask: process.stdin.isTTY && process.stderr.isTTY ? (question) => ask(question, stop) : null,
+    ask: isRestore || (process.stdin.isTTY && process.stderr.isTTY) ? (question) => ask(question, stop) : null,
     stop: stop.signal,
   };
 }

@@ -8,6 +8,7 @@ const SRC = resolve(import.meta.dirname, '../src');
 const LAYERS = [
   'main.ts',
   'addons',
+  'restore',
   'serve',
   'cli',
   'status',

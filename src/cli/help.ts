@@ -15,6 +15,7 @@ Set up (nothing is changed):
 
 Act:
   etcd-guard handoff [POD]   move leadership off POD, or off the current leader
+  etcd-guard restore NAME    restore all members from one member or a snapshot
 
 Run:
   etcd-guard serve           answer admission reviews

@@ -5,6 +5,7 @@ import { EXPLAIN } from './options/explain.ts';
 import { HAND_OFF } from './options/handoff.ts';
 import { INIT } from './options/init.ts';
 import { CLUSTER_OPTIONS } from './options/kubernetes.ts';
+import { RESTORE } from './options/restore.ts';
 import { SERVE } from './options/serve.ts';
 import { STATUS } from './options/status.ts';
 import { WAIT } from './options/wait.ts';
@@ -22,6 +23,7 @@ const COMMAND_DEFINITIONS = {
   check: CHECK,
   wait: WAIT,
   handoff: HAND_OFF,
+  restore: RESTORE,
   explain: EXPLAIN,
   completion: COMPLETION,
 };

@@ -4,7 +4,7 @@ import { COMMANDS, parseConfig, type Config } from '../../src/cli/options.ts';
 
 const CLUSTER = { kind: 'cluster', kubeconfig: null, context: null };
 const ASKED = { guards: CLUSTER, namespace: null, via: 'auto' };
-const KNOWN = 'the commands are init, serve, status, check, wait, handoff, explain, completion';
+const KNOWN = 'the commands are init, serve, status, check, wait, handoff, restore, explain, completion';
 
 /** The required arguments of each command. */
 const LEAST = {
@@ -14,6 +14,7 @@ const LEAST = {
   check: 'check etcd-0',
   wait: 'wait etcd-0 --for=healthy',
   handoff: 'handoff',
+  restore: 'restore etcd',
   explain: 'explain',
   completion: 'completion bash',
 };

@@ -1,54 +1,47 @@
-// What scripts/restore.sh refuses before it touches a pod. scripts/e2e-repairs.sh runs the rest on a whole cluster.
+// What the restore does before it touches a pod. scripts/e2e-repairs.sh runs the rest on a whole cluster.
 import { execa } from 'execa';
 import { createHash } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, inject, onTestFinished, test } from 'vitest';
 import { ROOT } from '../deploy/manifests.ts';
 import { createTemporaryDirectory } from '../harness/reaper.ts';
-import { requireBinary } from '../harness/require-binary.ts';
+import { buildPod, buildStatefulSet } from '../restore/objects.ts';
 
-const ETCD = { name: 'kv', volumeMounts: [{ name: 'disk', mountPath: '/data' }] };
 const DATABASE = Buffer.alloc(8192).fill('edda0ced', 16, 20, 'hex');
 const SNAPSHOT = Buffer.concat([DATABASE, createHash('sha256').update(DATABASE).digest()]);
-const FROM = ['ns', 'kv', '--from', 'kv-0'];
+const COMMAND = [process.execPath, inject('program'), 'restore'];
+const WRAPPER = join(ROOT, 'scripts/restore.sh');
+const FROM = [...COMMAND, 'kv', '--from', 'kv-0'];
 
-/** Answers reads from files. It records any other call, and fails. */
-const KUBECTL = `case $3 in get) cat "$4" ;; config) echo production ;; *) echo "$*" >>changes; exit 1 ;; esac`;
+/** Answers reads from files, and grants the lock. It records any other call, and fails. */
+const KUBECTL = `case "$*" in
+  *'config view'*) printf 'production\\n%s\\nshop' "$SERVER" ;;
+  *'get --raw'*) [ -z "$RAW_ERROR" ] || { echo "$RAW_ERROR" >&2; exit 1; } ;;
+  *'get statefulset'*) cat statefulset ;;
+  *'get pods'*) cat pods ;;
+  *'patch statefulset'*) echo 2 ;;
+  *) echo "$* $(cat)" >>changes; exit 1 ;;
+esac`;
 
 interface World {
   readonly metadata?: object;
-  readonly spec?: object;
-  readonly lastPod?: object;
+  readonly env?: Readonly<Record<string, string>>;
   /** The content of `my file`. */
   readonly file?: Buffer | string;
 }
 
-function buildPod(name: string) {
-  return { metadata: { name }, spec: { containers: [ETCD] }, status: { phase: 'Running' } };
-}
-
-async function run(args: readonly string[], { metadata, spec, lastPod, file = '' }: World = {}) {
-  requireBinary('jq');
-  requireBinary('openssl');
+async function run([program = '', ...args]: readonly string[], { metadata, env, file = '' }: World = {}) {
   const directory = await createTemporaryDirectory('restore');
   onTestFinished(() => directory.remove());
-  const statefulset = JSON.stringify({
-    metadata: { name: 'kv', ...metadata },
-    spec: {
-      replicas: 2,
-      template: { spec: { containers: [ETCD] } },
-      volumeClaimTemplates: [{ metadata: { name: 'disk' } }],
-      ...spec,
-    },
-  });
-  const pods = JSON.stringify({ items: [buildPod('kv-0'), { ...buildPod('kv-1'), ...lastPod }] });
-  const files = { kubectl: KUBECTL, changes: '', statefulset, pods, pvc: '{"items":[]}', 'my file': file };
+  const statefulset = JSON.stringify(buildStatefulSet({ replicas: 1 }, metadata));
+  const pods = JSON.stringify({ items: [buildPod('kv-0')] });
+  const files = { kubectl: KUBECTL, changes: '', statefulset, pods, 'my file': file };
   for (const [name, content] of Object.entries(files)) await writeFile(join(directory.path, name), content);
-  const { exitCode, all } = await execa(join(ROOT, 'scripts/restore.sh'), args, {
+  const { exitCode, all } = await execa(program, args, {
     cwd: directory.path,
-    env: { KUBECTL: 'sh ./kubectl' },
+    env: { KUBECTL: 'sh ./kubectl --as=sre', ...env },
     input: '',
     all: true,
     reject: false,
@@ -64,15 +57,39 @@ function refusal(exitCode: number, text: string) {
 test.each([
   [[], 'name a namespace and a StatefulSet'],
   [['', 'kv'], 'name a namespace and a StatefulSet'],
-  [['ns', 'kv', '--form', 'kv-0'], 'unknown option --form'],
+  [['ns', 'kv', '--form', 'kv-0'], "unknown option '--form'"],
   [['ns', 'kv', '--from', '--yes'], '--from needs a value'],
   [['ns', 'kv', '--snapshot='], '--snapshot needs a value'],
   [['ns', 'kv', '--save', 'new'], '--save needs --from'],
-  [[...FROM, '--undo'], 'only one of'],
-  [[...FROM, '--yes=false'], '--yes takes no value'],
-  [[...FROM, '--user', 'admin'], '--user needs --password-file'],
-])('the arguments %j are wrong usage', async (args, text) => {
-  expect(await run(args)).toEqual(refusal(2, text));
+  [['ns', 'kv', '--from', 'kv-0', '--undo'], 'only one of'],
+  [['ns', 'kv', '--user', 'admin'], '--user needs --password-file'],
+])('the arguments %j of the script are wrong usage', async (args, text) => {
+  expect(await run([WRAPPER, ...args])).toEqual(refusal(2, text));
+});
+
+test('the script passes on its arguments and variables, in any order', async () => {
+  const args = ['--snapshot', 'my file', 'ns', '--yes', 'statefulset/kv', '--', '--data-dir', '/data'];
+  const { said, changes } = await run([WRAPPER, ...args], { file: SNAPSHOT, env: { BUSYBOX_IMAGE: 'mirror/box' } });
+  expect(said).toContain('StatefulSet ns/kv, context production');
+  expect(changes).toMatch(/^--as=sre -n ns replace .*\/kv-0\/ephemeralcontainers.*mirror\/box/);
+});
+
+test("the command takes kubectl's spellings, and the namespace of the context", async () => {
+  const { changes } = await run([...COMMAND, '--context', 'other', 'sts', 'kv', '--from=pod/kv-0']);
+  expect(changes).toContain('--as=sre --context=other -n shop replace --raw /api/v1/namespaces/shop/pods/kv-0/');
+});
+
+test.each([
+  ['drops', '', ['/k8s/clusters/c1/api/']],
+  ['keeps', 'Error from server (NotFound): not found', ['/api/']],
+  ['may drop', 'connection reset', []],
+])("a raw request stays in its cluster if kubectl %s the server's path", async (_, error, paths) => {
+  const { changes } = await run(FROM, { env: { SERVER: 'https://rancher.example/k8s/clusters/c1', RAW_ERROR: error } });
+  expect(changes.match(/(?<=--raw )\S*\/api\//g) ?? []).toEqual(paths);
+});
+
+test('a missing kubectl is named', async () => {
+  expect(await run(FROM, { env: { KUBECTL: 'no-kubectl' } })).toEqual(refusal(1, "no-kubectl can't be run"));
 });
 
 test.each([
@@ -81,30 +98,18 @@ test.each([
   ['cut short', SNAPSHOT.subarray(0, 5000), 'damaged or cut short'],
   ['damaged', Buffer.from(SNAPSHOT).fill(1, 100, 101), 'damaged or cut short'],
 ])('a snapshot that is %s is refused, even with --force', async (_, file, text) => {
-  expect(await run(['ns', 'kv', '--snapshot', 'my file', '--force', '--yes'], { file })).toEqual(refusal(1, text));
+  expect(await run([...COMMAND, 'kv', '--snapshot', 'my file', '--force', '--yes'], { file })).toEqual(
+    refusal(1, text),
+  );
 });
 
 test.each([
   [['--save', 'my file'], 'is not overwritten'],
-  [['--save', 'no/folder'], "can't be saved in no"],
+  [['--save', 'no/folder'], "can't be saved in"],
   [['--password-file', 'my file'], 'has no password'],
   [['--password-file', 'missing'], "missing can't be read"],
 ])('the file of %j is refused', async (args, text) => {
   expect(await run([...FROM, ...args], { file: '\uFEFF\r\n' })).toEqual(refusal(1, text));
-});
-
-test.each<[string, World]>([
-  ['belongs to EtcdCluster main', { metadata: { ownerReferences: [{ kind: 'EtcdCluster', name: 'main' }] } }],
-  ['its data is on no PVC', { spec: { volumeClaimTemplates: undefined } }],
-  ['it has no pods', { spec: { replicas: 0 } }],
-  ['kv-0 is not one of kv-1 kv-2', { spec: { ordinals: { start: 1 } } }],
-  ['--container: kv, other', { spec: { template: { spec: { containers: [ETCD, { name: 'other' }] } } } }],
-  ['kv-2 is not created until', { spec: { replicas: 3 } }],
-  ['delete pvc disk-kv-1', { lastPod: { status: { phase: 'Pending' } } }],
-  ['kv-1 is Terminating', { lastPod: { metadata: { name: 'kv-1', deletionTimestamp: '2030-01-01T00:00:00Z' } } }],
-  ['kv-1 would drop', { lastPod: { spec: { containers: [{ ...ETCD, args: ['--force-new-cluster'] }] } } }],
-])('an etcd is refused with "%s"', async (text, world) => {
-  expect(await run([...FROM, '--force', '--yes'], world)).toEqual(refusal(1, text));
 });
 
 test.each([
@@ -112,10 +117,4 @@ test.each([
   ['undo 1 kv-0', 'Run --undo again'],
 ])('no other restore starts while "%s" is unfinished', async (state, text) => {
   expect(await run(FROM, { metadata: { annotations: { 'etcd-guard.io/restore': state } } })).toEqual(refusal(3, text));
-});
-
-test('with a whole snapshot it shows the context, and goes on to the volumes', async () => {
-  const { said, changes } = await run(['ns', 'statefulset/kv', '--snapshot=my file'], { file: SNAPSHOT });
-  expect(said).toContain('StatefulSet ns/kv, context production');
-  expect(changes).toContain('/pods/kv-0/ephemeralcontainers');
 });

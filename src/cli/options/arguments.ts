@@ -66,6 +66,8 @@ interface Positional extends Completable {
   readonly missingMessage?: string;
   /** The argument may be the two words KIND NAME, so `parseOnlyObject` reports what is surplus. */
   readonly takesKind?: true;
+  /** What follows `--` is for another program. */
+  readonly endsAtDashes?: true;
   readonly repeatable?: true;
 }
 
@@ -90,6 +92,7 @@ const MAX_DURATION_MS = 2 ** 31 - 1;
 export class Arguments {
   readonly options: readonly Option[];
   readonly positionals: readonly string[];
+  readonly afterDashes: string[] = [];
   readonly problems: string[] = [];
   /** The option at the end of the command line, if it still lacks its value. Shell completion offers its values. */
   pendingOption: Option | null = null;
@@ -103,7 +106,8 @@ export class Arguments {
     const positionalArgs: string[] = [];
     for (let arg = this.#unparsed.shift(); arg !== undefined; arg = this.#unparsed.shift()) {
       const [, long, value] = /^(--.[^=]*)(?:=(.*))?$/s.exec(arg) ?? [];
-      if (arg === '--') positionalArgs.push(...this.#unparsed.splice(0));
+      if (arg === '--')
+        (positional?.endsAtDashes ? this.afterDashes : positionalArgs).push(...this.#unparsed.splice(0));
       else if (long !== undefined) this.#parseOption(long, value);
       else if (arg.length > 1 && arg.startsWith('-')) this.#parseShortFlags(arg);
       else positionalArgs.push(arg);

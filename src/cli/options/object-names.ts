@@ -17,7 +17,7 @@ const KINDS = [
 
 type Kind = (typeof KINDS)[number];
 
-const [POD, NODE, GUARD] = KINDS;
+const [POD, NODE, GUARD, , STATEFUL_SET] = KINDS;
 
 /** An object on the command line. Without a kind that we know, `name` is the whole argument. */
 export interface ObjectArgument {
@@ -70,6 +70,11 @@ export function parsePodName(object: ObjectArgument | null, args: Arguments): st
  */
 export function parseGuardName(object: ObjectArgument | null, args: Arguments): string | null {
   return object === null ? null : parseName(object, GUARD, /^[^/]+$/, args);
+}
+
+/** Validates a StatefulSet's name. Returns null if none was given. */
+export function parseStatefulSetName(object: ObjectArgument | null, args: Arguments): string | null {
+  return object === null ? null : parseName(object, STATEFUL_SET, OBJECT_NAME, args);
 }
 
 /** Validates a node's name. The kind is required, because a bare name means a pod. */

@@ -75,8 +75,15 @@ export function listConfigMapNames({ spec }: Pod): readonly string[] {
 /** The section of a config file that holds the client TLS options. */
 const CLIENT_TLS_SECTION = 'client-transport-security';
 
+/** Returns the settings in the text of a config file. There are none if it can't be parsed. */
+export function parseConfigSettings(text: string): OptionLookup {
+  return toSettings(parseMapping(text) ?? {});
+}
+
 function toSettings(file: Json): EtcdSettings {
-  const options = { ...file, ...toRecord(file[CLIENT_TLS_SECTION]) };
+  const peerTls = Object.entries(toRecord(file['peer-transport-security']));
+  const peerOptions = Object.fromEntries(peerTls.map(([name, value]) => [`peer-${name}`, value]));
+  const options = { ...file, ...peerOptions, ...toRecord(file[CLIENT_TLS_SECTION]) };
   return {
     getValue: (name) => nonEmpty(flattenStrings(options[name]).join(',')),
     isOn: (name) => options[name] === true,
@@ -164,6 +171,6 @@ function getFileContents(paths: readonly string[], { container, pod, configMaps 
  * Escapes `$` as `$$`, so that `$(NAME)` stays literal once the text is inlined into `env` or `args`. Kubernetes does
  * not expand `$(NAME)` in text from a ConfigMap.
  */
-function escapeDollars(text: string): string {
+export function escapeDollars(text: string): string {
   return text.replaceAll('$', '$$$$');
 }

@@ -1,0 +1,104 @@
+/*
+ * `etcd-guard restore`. `plan` decides, without any I/O; `run` takes the steps in order, through its ports; `io`
+ * implements those with kubectl and a shell in the pods. docs/adr/0021-restore.md says why it works this way.
+ */
+import { randomInt } from 'node:crypto';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { CommandContext } from '../cli/context.ts';
+import type { ConfigOf } from '../cli/options.ts';
+import type { Streams } from '../cli/streams.ts';
+import { onAbort, raceWithSignal } from '../concurrency/abort.ts';
+import { getErrorMessage } from '../text/error.ts';
+import { quoteForShell } from '../text/shell.ts';
+import { checkCanKeep, findFile, keepFile, openSnapshot, readPassword } from './io/files.ts';
+import { Kubectl, readContext } from './io/kubectl.ts';
+import { Pods, type PodsOptions } from './io/pods.ts';
+import type { Task } from './plan/next-step.ts';
+import type { LocalFile, Ports } from './run/ports.ts';
+import { run, UNCHANGED, type Outcome } from './run/run.ts';
+
+type Config = ConfigOf<'restore'>;
+
+const CLEAN_UP_MS = 30_000;
+
+export async function restore(config: Config, context: CommandContext): Promise<number> {
+  const { streams } = context;
+  const { exitCode, failure } = await start(config, context).catch((error: unknown): Outcome => ({
+    exitCode: 1,
+    failure: { cause: getErrorMessage(error), state: UNCHANGED },
+  }));
+  if (failure !== undefined)
+    streams.err(`etcd-guard: ${streams.stop.aborted ? 'interrupted' : failure.cause}\n${failure.state}\n`);
+  return exitCode;
+}
+
+async function start(config: Config, { streams, environment }: CommandContext): Promise<Outcome> {
+  const id = `${new Date()
+    .toISOString()
+    .replaceAll(/[-:]|\..*/g, '')
+    .replace('T', '-')}-${randomInt(32_768)}`;
+  const login = config.passwordFile === null ? '' : `${config.user}:${await readPassword(config.passwordFile)}`;
+  if (config.from !== null) await checkCanKeep(config.save ?? id);
+  const snapshot = config.snapshot === null ? null : await openSnapshot(config.snapshot);
+  const task = getTask(config, snapshot);
+
+  const command = [...(environment['KUBECTL']?.match(/\S+/g) ?? ['kubectl']), ...config.kubectlFlags];
+  const current = await readContext(command, streams.stop);
+  const namespace = config.namespace ?? (current.namespace || 'default');
+  const say = (text: string): void => streams.out(`${text}\n`);
+  say(`StatefulSet ${namespace}/${config.name}, context ${current.name} (${current.server})`);
+
+  const kubectl = new Kubectl(command, { ...current, namespace }, config.name, streams.stop);
+  const temporaryFolder = await mkdtemp(join(tmpdir(), 'etcd-guard-restore-'));
+  const ports = createPorts(kubectl, { ...config, run: id, task, login, temporaryFolder, say }, streams);
+  const printedCommand = [...command, '-n', namespace].map(quoteForShell).join(' ');
+  return run({ ...config, run: id, namespace, task, snapshot, kubectl: printedCommand }, ports);
+}
+
+function getTask({ from, save, undo }: Config, snapshot: LocalFile | null): Task {
+  if (snapshot !== null) return { kind: 'restore', source: `sha256:${snapshot.sha256}` };
+  if (from === null) return { kind: undo ? 'undo' : 'list' };
+  return save === null ? { kind: 'restore', source: from } : { kind: 'save', pod: from, file: save };
+}
+
+function createPorts(kubectl: Kubectl, options: PodsOptions & Pick<Config, 'yes'>, streams: Streams): Ports {
+  const pods = new Pods(kubectl, options);
+  const ended = new AbortController();
+  const end = (): void => ended.abort(new Error('interrupted'));
+  onAbort([streams.stop], end);
+  kubectl.signal = ended.signal;
+  return {
+    kubernetes: kubectl,
+    openVolume: (etcd, member) => pods.openVolume(etcd, member),
+    openScratchPod: (member, bytes) => pods.openScratchPod(member, bytes),
+    checkCanKeep,
+    keep: keepFile,
+    discard: ({ path }) => rm(path, { force: true }),
+    findKept: findFile,
+    say: options.say,
+    confirm: async () => options.yes || /^y(es)?$/i.test(((await streams.ask?.('Type yes to go on: ')) ?? '').trim()),
+    throwIfInterrupted: () => ended.signal.throwIfAborted(),
+    sleep: (ms) => raceWithSignal(delay(ms), ended.signal),
+    repeat(ms, callback) {
+      const timer: NodeJS.Timeout = setTimeout(
+        () => void Promise.allSettled([callback()]).then(() => timer.refresh()),
+        ms,
+      );
+      return () => clearTimeout(timer);
+    },
+    // A monotonic clock stands still while a laptop sleeps, but the lock expires all the same.
+    now: Date.now,
+    async beginCleanUp() {
+      end();
+      // Steps beside the one that has failed need a moment to notice.
+      await delay(0);
+      kubectl.signal = AbortSignal.timeout(CLEAN_UP_MS);
+    },
+    async close() {
+      await Promise.allSettled([pods.close(), rm(options.temporaryFolder, { recursive: true, force: true })]);
+    },
+  };
+}

@@ -1,0 +1,69 @@
+/* Files on the user's machine. None is read into memory whole. */
+import { createHash } from 'node:crypto';
+import { constants, createReadStream, existsSync } from 'node:fs';
+import { access, copyFile, rename, rm, stat } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { readText } from '../../text/decode.ts';
+import { getErrorCode } from '../../text/error.ts';
+import type { LocalFile } from '../run/ports.ts';
+
+export const CHECKSUM_BYTES = 32;
+const PAGE_BYTES = 4096;
+
+/** `content` is the file without its last bytes, if those are the SHA-256 of the rest, as in a snapshot. */
+export async function hashFile(path: string): Promise<LocalFile & { readonly content: LocalFile | null }> {
+  const { size: bytes } = await stat(path);
+  const length = Math.max(0, bytes - CHECKSUM_BYTES);
+  const hash = createHash('sha256');
+  if (length > 0) for await (const chunk of createReadStream(path, { end: length - 1 })) hash.update(chunk);
+  const checksum = await buffer(createReadStream(path, { start: length }));
+  const content = hash.copy().digest().equals(checksum)
+    ? { path, bytes: length, sha256: checksum.toString('hex') }
+    : null;
+  return { path, bytes, sha256: hash.update(checksum).digest('hex'), content };
+}
+
+export async function openSnapshot(path: string): Promise<LocalFile & { readonly hasChecksum: boolean }> {
+  const magic = await buffer(createReadStream(path, { start: 16, end: 19 })).catch((error: unknown) => {
+    throw new Error(`${path} is not a readable file (${getErrorCode(error)})`);
+  });
+  // bbolt's magic number, in either byte order.
+  if (!['edda0ced', 'ed0cdaed'].includes(magic.toString('hex'))) {
+    throw new Error(`${path} is not a database of etcd. If it is compressed, unpack it`);
+  }
+  const { content, ...file } = await hashFile(path);
+  if (content === null && file.bytes % PAGE_BYTES !== 0)
+    throw new Error(`${path} is damaged or cut short: it does not match its checksum`);
+  return { ...file, hasChecksum: content !== null };
+}
+
+export async function readPassword(path: string): Promise<string> {
+  const content = await readText(path).catch((error: unknown) => {
+    throw new Error(`${path} can't be read (${getErrorCode(error)})`);
+  });
+  const [password = ''] = content.split(/\r?\n/);
+  if (password === '') throw new Error(`the first line of ${path} has no password`);
+  return password;
+}
+
+export async function checkCanKeep(path: string): Promise<void> {
+  if (existsSync(path)) throw new Error(`${path} exists, and is not overwritten`);
+  await access(dirname(path), constants.W_OK).catch((error: unknown) => {
+    throw new Error(`the data can't be saved in ${resolve(dirname(path))} (${getErrorCode(error)})`);
+  });
+}
+
+export async function keepFile(file: LocalFile, path: string): Promise<LocalFile> {
+  // The temporary folder may be on another file system, and a half copy must not get the name.
+  const partial = `${path}.${Date.now()}.part`;
+  await rename(file.path, partial).catch(() => copyFile(file.path, partial));
+  await rm(file.path, { force: true });
+  if (existsSync(path)) await rename(path, `${path}.${Date.now()}`);
+  await rename(partial, path);
+  return { ...file, path: resolve(path) };
+}
+
+export async function findFile(path: string): Promise<LocalFile | null> {
+  return existsSync(path) ? hashFile(resolve(path)) : null;
+}

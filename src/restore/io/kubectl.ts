@@ -1,0 +1,172 @@
+/* Every request goes through the user's kubectl, so that it alone decides which cluster is meant and who asks. */
+import { text } from 'node:stream/consumers';
+import { setTimeout as delay } from 'node:timers/promises';
+import { getField, toList, toRecord, toText } from '../../text/json.ts';
+import type { Claim, Member, Pod, StatefulSet } from '../plan/members.ts';
+import { IMAGE_ANNOTATION, type Annotations } from '../plan/record.ts';
+import type { Kubernetes } from '../run/ports.ts';
+import { ProcessError, runProcess, type ProcessOptions } from './process.ts';
+
+const BATCH_MS = 100;
+const REQUEST_TIMEOUT_MS = 120_000;
+/** GitOps tools remove fields whose manager is kubectl. */
+const FIELD_MANAGER = '--field-manager=etcd-guard-restore';
+
+export interface KubectlContext {
+  readonly name: string;
+  readonly server: string;
+  readonly namespace: string;
+}
+
+/** In a pod there is no kubeconfig, and all fields are empty. */
+export async function readContext(command: readonly string[], signal: AbortSignal): Promise<KubectlContext> {
+  const query = String.raw`jsonpath={.current-context}{"\n"}{.clusters[0].cluster.server}{"\n"}{.contexts[0].context.namespace}`;
+  const output = await runProcess([...command, 'config', 'view', '--minify', '-o', query], {
+    input: '',
+    read: text,
+    signal,
+  }).catch((error: unknown) => {
+    if (error instanceof ProcessError && error.message.includes('current-context must exist')) return '';
+    throw error;
+  });
+  const [name = '', server = '', namespace = ''] = output.split('\n');
+  return { name, server, namespace };
+}
+
+export function hasStatusReason(error: unknown, ...reasons: readonly string[]): boolean {
+  return (
+    error instanceof ProcessError && reasons.some((reason) => error.message.includes(`Error from server (${reason})`))
+  );
+}
+
+export class Kubectl implements Kubernetes {
+  /** Aborts each call. */
+  signal: AbortSignal;
+  readonly #command: readonly string[];
+  readonly #context: KubectlContext;
+  readonly #statefulSet: string;
+  #selector = '';
+  #lastList: Promise<unknown> = Promise.resolve();
+  #nextList: Promise<readonly Pod[]> | undefined;
+  #rawPrefix: Promise<string> | undefined;
+
+  constructor(command: readonly string[], context: KubectlContext, statefulSet: string, signal: AbortSignal) {
+    this.#command = [...command, '-n', context.namespace];
+    this.#context = context;
+    this.#statefulSet = statefulSet;
+    this.signal = signal;
+  }
+
+  stream<T>(args: readonly string[], options: ProcessOptions<T>): Promise<T> {
+    return runProcess([...this.#command, ...args], {
+      ...options,
+      signal: AbortSignal.any([this.signal, options.signal]),
+    });
+  }
+
+  run(args: readonly string[], body?: object): Promise<string> {
+    return this.stream(args, {
+      input: JSON.stringify(body) ?? '',
+      read: text,
+      signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
+    });
+  }
+
+  async #get<T>(...args: readonly string[]): Promise<T> {
+    // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the API server has validated its own kinds
+    return JSON.parse((await this.run(['get', ...args, '-o', 'json'])) || 'null') as T;
+  }
+
+  async readStatefulSet(): Promise<StatefulSet> {
+    const set = await this.#get<StatefulSet>('statefulset', this.#statefulSet);
+    this.#selector = Object.entries(set.spec?.selector.matchLabels ?? {})
+      .map((label) => label.join('='))
+      .join(',');
+    return set;
+  }
+
+  async annotate(annotations: Annotations, resourceVersion: string): Promise<string | null> {
+    try {
+      const patch = { metadata: { resourceVersion, annotations } };
+      return await this.#patch('statefulset', this.#statefulSet, patch, '-o', 'jsonpath={.metadata.resourceVersion}');
+    } catch (error) {
+      if (hasStatusReason(error, 'Conflict')) return null;
+      throw error;
+    }
+  }
+
+  /** The steps of all members poll, so they share a call. It begins after the last of them has asked. */
+  listPods(): Promise<readonly Pod[]> {
+    return (this.#nextList ??= this.#lastList.then(async () => {
+      await delay(BATCH_MS);
+      this.#nextList = undefined;
+      const list = this.#get<{ items: Pod[] }>('pods', '-l', this.#selector);
+      this.#lastList = list.catch(() => undefined);
+      return (await list).items;
+    }));
+  }
+
+  async readPod(name: string): Promise<Pod | null> {
+    if (name.replace(/-\d+$/, '') === this.#statefulSet)
+      return (await this.listPods()).find(({ metadata }) => metadata?.name === name) ?? null;
+    return this.#get('pod', name, '--ignore-not-found');
+  }
+
+  async listClaims(): Promise<readonly Claim[]> {
+    return (await this.#get<{ items: Claim[] }>('pvc')).items;
+  }
+
+  async readSeenIndexes(): Promise<ReadonlyMap<string, number>> {
+    const guards = toList(getField(await this.#get('etcdguards'), 'items'));
+    const records = guards.flatMap((guard) => Object.entries(toRecord(getField(getField(guard, 'status'), 'volumes'))));
+    const indexes = records.map(([uid, record]) => [uid, Number(toText(getField(record, 'raftIndex')))] as const);
+    return new Map(indexes.filter(([, index]) => index > 0).toSorted((a, b) => a[1] - b[1]));
+  }
+
+  async isSchedulable(node: string): Promise<boolean> {
+    return getField(getField(await this.#get('node', node), 'spec'), 'unschedulable') !== true;
+  }
+
+  async setImage({ name, uid, container, image: realImage }: Member, image: string, mode?: 'dry-run'): Promise<void> {
+    const metadata = { uid, annotations: { [IMAGE_ANNOTATION]: image === realImage ? null : realImage } };
+    const patch = { metadata, spec: { containers: [{ name: container.name, image }] } };
+    await this.#patch('pod', name, patch, ...(mode === 'dry-run' ? ['--dry-run=server'] : []));
+  }
+
+  async deletePod({ name, uid }: Member): Promise<void> {
+    await this.sendToPod('delete', name, { apiVersion: 'v1', kind: 'DeleteOptions', preconditions: { uid } });
+  }
+
+  /** For requests that kubectl has no command for. */
+  async sendToPod(verb: 'replace' | 'delete', path: string, body: object): Promise<void> {
+    const prefix = await (this.#rawPrefix ??= this.#findRawPrefix());
+    await this.run(
+      [verb, '--raw', `${prefix}/api/v1/namespaces/${this.#context.namespace}/pods/${path}`, '-f', '-'],
+      body,
+    );
+  }
+
+  /**
+   * Some versions of `--raw` drop the path of the server's URL, and so reach another cluster behind a proxy such as
+   * Rancher. With the path in front, a request stays in this cluster either way.
+   */
+  async #findRawPrefix(): Promise<string> {
+    const path = URL.parse(this.#context.server)?.pathname.replace(/\/+$/, '') ?? '';
+    if (!path.startsWith('/')) return '';
+    try {
+      await this.run([
+        'get',
+        '--raw',
+        `${path}/apis/apps/v1/namespaces/${this.#context.namespace}/statefulsets/${this.#statefulSet}`,
+      ]);
+      return path;
+    } catch (error) {
+      if (hasStatusReason(error, 'NotFound', 'Forbidden')) return '';
+      throw error;
+    }
+  }
+
+  #patch(kind: string, name: string, patch: object, ...flags: readonly string[]): Promise<string> {
+    return this.run(['patch', kind, name, FIELD_MANAGER, '-p', JSON.stringify(patch), ...flags]);
+  }
+}

@@ -1,0 +1,54 @@
+import { spawn } from 'node:child_process';
+import { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { pipeline } from 'node:stream/promises';
+import { onAbort, raceWithSignal } from '../../concurrency/abort.ts';
+import { getErrorCode } from '../../text/error.ts';
+import { truncateLine } from '../../text/sanitize.ts';
+
+export class ProcessError extends Error {
+  override readonly name = 'ProcessError';
+  readonly exitCode: number | null;
+
+  constructor(exitCode: number | null, stderr: string) {
+    const lines = stderr.split('\n').filter((line) => !/^(command terminated|Warning:|[EIW]\d{4} )/.test(line));
+    super(truncateLine(lines.join(' '), 600) || `exit code ${exitCode}`);
+    this.exitCode = exitCode;
+  }
+}
+
+export interface ProcessOptions<T> {
+  readonly input: string | AsyncIterable<Buffer>;
+  /** If it returns before the output has ended, the process is killed. */
+  readonly read: (output: Readable) => Promise<T>;
+  readonly signal: AbortSignal;
+}
+
+/** Runs a program, and streams to and from it. */
+export async function runProcess<T>(
+  [program = '', ...args]: readonly string[],
+  { input, read, signal }: ProcessOptions<T>,
+): Promise<T> {
+  signal.throwIfAborted();
+  const child = spawn(program, args);
+  const ended = new Promise<number | Error | null>((resolve) => child.once('exit', resolve).once('error', resolve));
+  const stderr = text(child.stderr).catch(() => '');
+  const unsubscribe = onAbort([signal], () => child.kill());
+  // The exit code says why a process has not read its input.
+  pipeline(Readable.from(input), child.stdin).catch(() => undefined);
+  const finish = async (): Promise<T> => {
+    const result = await read(child.stdout);
+    if (child.pid !== undefined && !child.stdout.readableEnded) return result;
+    const code = await ended;
+    if (code instanceof Error) throw new Error(`${program} can't be run (${getErrorCode(code)}). Is it installed?`);
+    if (code !== 0) throw new ProcessError(code, await stderr);
+    return result;
+  };
+  try {
+    return await raceWithSignal(finish(), signal);
+  } finally {
+    unsubscribe();
+    child.stdout.destroy();
+    child.kill();
+  }
+}

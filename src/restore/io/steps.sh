@@ -1,0 +1,221 @@
+# shellcheck shell=dash disable=SC3040  # busybox has pipefail
+# The steps that a restore runs in a pod, under busybox and in its work folder. They only copy, rename, and run etcd's
+# programs. The arguments are a function and its arguments. stdin has the login in its first line, since the API
+# server's audit log records arguments, and the flags that lead etcdctl to etcd in its second.
+#
+# Exit codes: 10 if a step has failed, 11 if the data is damaged, 12 if the volume lacks room.
+set -euo pipefail
+umask 077
+
+fail() { echo "$2" >&2; exit "$1"; }
+explain() { grep -m 1 -E '^(Error|panic|fatal)|"level":"(panic|fatal)"' "$1" || tail -n 1 "$1"; }
+try() { "$@" 2>log || fail 10 "$(explain log)"; }
+
+# blame CODE LOG: a program has failed on the data. That is the data's fault only if nothing speaks for another cause.
+blame() {
+  [ "$1" -ne 137 ] || exit 137
+  ! grep -qi 'no space left' "$2" || fail 12 'no space is left'
+  if [ "$1" -gt 125 ] || grep -qiE 'allocate memory|out of memory|already in use|unknown flag|not defined|too many open|temporarily unavailable' "$2"; then
+    fail 10 "$(explain "$2")"
+  fi
+  fail 11 "$(explain "$2")"
+}
+on_data() { "$@" 2>log || blame $? log; }
+on_files() {
+  "$@" 2>log || { grep -iE 'denied|input/output|i/o error|no space' log >cause || fail 10 "$(explain log)"; blame 1 cause; }
+}
+
+# etcd's programs must not see the member's variables.
+clean() { env -i PATH="$PATH" ETCD_UNSUPPORTED_ARCH="${ETCD_UNSUPPORTED_ARCH:-}" "$@"; }
+utl() { clean "$(command -v etcdutl || echo etcdctl)" "$@"; }
+# shellcheck disable=SC2086  # a list of flags
+ctl() { clean ETCDCTL_USER="$login" etcdctl $client --dial-timeout=10s --command-timeout=5m "$@"; }
+field() { sed -n "s/^\"$1\" : //p"; }
+
+# --- the container ---
+
+variables() { cat /proc/self/environ; }
+show() { [ ! -f "$1" ] || [ ! -r "$1" ] || head -c 262144 "$1"; }
+programs() {
+  for name in etcd etcdctl etcdutl; do echo "\"$name\" : $(command -v $name)"; done
+  clean etcdctl version 2>/dev/null || true
+}
+
+# --- files ---
+
+list() { for part; do for path in "$part" "$part".*; do [ ! -e "$path" ] || echo "$path"; done; done; }
+remove() { try rm -rf "$@"; }
+
+# move [FROM TO]...: an empty FROM stands for an empty folder.
+move() {
+  while [ $# -gt 0 ]; do
+    [ ! -e "$2" ] || fail 10 "$2 exists"
+    try mkdir -p "$(dirname "$2")"
+    if [ -n "$1" ]; then try mv "$1" "$2"; else try mkdir "$2"; fi
+    shift 2
+  done
+}
+
+# need_room KIB PATH: a full volume would harm a member that runs. An etcd takes 125 MiB for its WAL.
+need_room() {
+  try mkdir -p "${2%/*}"
+  [ "$(df -Pk "${2%/*}" | awk 'END { print $4 }')" -gt $(($1 + 140000)) ] ||
+    fail 12 "its volume needs $((($1 + 140000) / 1024)) MiB of free space"
+}
+
+# measure FOLDER...: prints the KiB of each that exists.
+measure() {
+  for path; do
+    if error="$(ls "$path/" 2>&1)"; then
+      { du -sk "$path" 2>/dev/null || true; } | cut -f 1
+    else
+      case "$error" in *'No such file'*) ;; *) fail 11 "$(echo "${error##*: }" | tr '[:upper:]' '[:lower:]')" ;; esac
+    fi
+  done
+}
+
+copy() {
+  size="$(measure "$1")"
+  remove "$2"
+  need_room "$size" "$2"
+  on_files cp -a "$1" "$2"
+}
+
+segments() { measure "$1" >/dev/null; for path in "$1"/*.wal; do [ ! -r "$path" ] || stat -c '%s %n' "$path"; done; }
+
+# --- streams ---
+
+# stream COMMAND...: kubectl exec can lose the end of the output if the process ends at once.
+stream() { "$@"; sleep 1; exit; }
+# seal COMMAND...: appends the SHA-256 of the output, as etcd does to a snapshot.
+seal() { { "$@" | tee /dev/fd/3 | sha256sum | cut -c 1-64 | xxd -r -p; } 3>&1 | cat; }
+
+# receive PATH SHA256 KIB: the file gets its name only if it is whole.
+receive() {
+  remove db staged archive received
+  need_room "$3" "$1"
+  sum="$(try tee received | sha256sum)"
+  [ "${sum%% *}" != "$2" ] || try mv received "$1"
+  echo "$sum"
+}
+
+# etcdctl writes only to files. It fails when it syncs this one, which is after it has written all.
+snapshot() {
+  ln -sf /dev/fd/3 snapshot.part
+  ctl snapshot save snapshot --command-timeout=24h 3>&1 >log 2>&1 | cat ||
+    grep -q 'invalid argument' log || fail 10 "$(explain log)"
+}
+
+# archive SNAP WAL [SEGMENT BYTES]: leaves out the rest of that segment.
+archive() {
+  rm -rf links
+  mkdir -p links/snap links/wal
+  for path in "$1"/*; do [ ! -e "$path" ] || ln -s "$path" links/snap; done
+  for path in "$2"/*.wal; do [ ! -e "$path" ] || ln -s "$path" links/wal; done
+  if [ $# -gt 2 ] && head -c "$4" "$3" >segment 2>log; then mv segment "links/wal/${3##*/}"; fi
+  # Each commit changes the first two pages of the database.
+  before="$(head -c 131072 "$1/db" 2>&1 | sha256sum || true)"
+  on_files tar -ch -C links snap wal
+  [ "$(head -c 131072 "$1/db" 2>&1 | sha256sum)" = "$before" ] ||
+    fail 10 'it takes writes, but gives no snapshot. Does it need a login?'
+}
+
+extract() { rm -rf staged; mkdir -p staged/member/snap staged/member/wal; try tar -xf archive -C staged/member; }
+# place SNAP WAL COMMAND...: moves the files that the command stages there.
+place() { snap="$1" wal="$2"; shift 2; "$@"; move staged/member/snap "$snap" staged/member/wal "$wal"; }
+
+# --- the member ---
+
+# ask TIMEOUT: prints nothing if the member does not answer.
+ask() {
+  ctl endpoint status --dial-timeout="$1" --command-timeout="$1" -w fields 2>/dev/null || return 0
+  count --consistency=s --command-timeout=30s 2>/dev/null || true
+}
+count() { ctl get '' --from-key --limit=1 --keys-only -w fields "$@" | grep '^"Count"'; }
+
+write() {
+  try ctl alarm disarm --command-timeout=5s
+  try ctl put "$1" '' --command-timeout=10s
+  try ctl del "$1" --command-timeout=10s
+}
+
+# fingerprint REVISION PAGE_SIZE: the first read is linearizable, so the member has a leader.
+fingerprint() {
+  try count --rev="$1" --command-timeout=30s
+  if [ "$2" -eq 0 ]; then
+    try ctl endpoint hashkv --rev="$1" -w fields | grep '^"Hash" '
+  else
+    read_pages "$@" | sha256sum | sed -E 's/^(.{16}).*/"Hash" : \1/'
+  fi
+}
+
+# Only a transaction takes a key with any bytes. It reads them quoted, as they are printed.
+read_pages() {
+  key='"\x00"'
+  while :; do
+    printf '\nget --from-key --rev=%s --limit=%s -- %s\n\n\n' "$1" "$2" "$key" | try ctl txn -w fields >page
+    grep -E '^"(Key|Value|ModRevision)"' page || true
+    grep -q '^"More" : true' page || break
+    key="$(field Key <page | tail -n 1 | sed 's/"$/\\x00"/')"
+  done
+}
+
+# --- copies; never beside a running etcd ---
+
+# unpack FILE [FLAG]...: the file has been checked on its way here.
+unpack() { rm -rf staged; on_data utl snapshot restore --data-dir=staged --skip-hash-check "$@" >/dev/null; }
+status() { on_data utl snapshot status db -w fields; utl snapshot restore --help 2>&1 | grep -o bump-revision || true; }
+metric() { awk -v name="etcd_$1" '$1 == name { value = $2 } END { printf "%.0f", value }' metrics; }
+
+# start PORT INDEX: starts an etcd on the staged files, and waits until it has written its WAL up to that index to its
+# database. A proxy that nobody can listen on keeps it from the real members.
+start() {
+  rm -f client:0 peer:0
+  env -i PATH="$PATH" ETCD_UNSUPPORTED_ARCH="${ETCD_UNSUPPORTED_ARCH:-}" HTTP_PROXY=127.0.0.1:0 HTTPS_PROXY=127.0.0.1:0 \
+    etcd --data-dir=staged --logger=zap --pre-vote --heartbeat-interval=50 --election-timeout=250 --backend-batch-limit=1 \
+    --quota-backend-bytes=-1 --listen-metrics-urls="http://127.0.0.1:$1" --listen-peer-urls=unix://peer:0 \
+    --listen-client-urls=unix://client:0 --advertise-client-urls=unix://client:0 >etcd.log 2>&1 &
+  pid=$! client=--endpoints=unix://client:0
+  trap '{ kill -9 "$pid" && wait "$pid"; } 2>/dev/null || true' EXIT
+  while sleep 0.2 && kill -0 "$pid" 2>/dev/null; do
+    clean wget -q -O metrics "http://127.0.0.1:$1/metrics" 2>/dev/null || continue
+    [ "$(metric server_proposals_applied_total)" -lt "$2" ] || return 0
+  done
+  wait "$pid" || blame $? etcd.log
+  blame 0 etcd.log
+}
+
+replay() { start "$@"; echo "\"Revision\" : $(metric debugging_mvcc_current_revision)"; }
+# append FILE OFFSET HEX
+append() { try truncate -s "$2" "$1"; echo "$3" | try xxd -r -p >>"$1"; }
+adopt() { [ -f staged/member/snap/db ] || fail 11 'it has no member/snap/db'; try mv staged/member/snap/db db; rm -rf staged archive; }
+
+# start_trial PORT REVISION [FLAG]...: the revision is that of the last key, unless a later one is compacted.
+start_trial() {
+  port="$1" revision="$2"
+  shift 2
+  unpack db "$@"
+  start "$port" 1
+  [ "$(metric debugging_mvcc_compact_revision)" -le "$revision" ] || revision="$(metric debugging_mvcc_compact_revision)"
+  echo "\"Revision\" : $revision"
+}
+
+examine() { start_trial "$@"; { ctl alarm disarm && count --rev="$revision"; } 2>/dev/null || true; }
+
+# etcd's own hash depends on what is compacted, which only a bump settles. Otherwise pages of about 2 MB are read.
+trial() {
+  start_trial "$@"
+  try ctl alarm disarm >/dev/null
+  keys="$(try count --rev="$revision" | field Count)" size=0
+  if [ $# -eq 2 ] || [ "$keys" -eq 0 ] || ! ctl endpoint hashkv --rev="$revision" >/dev/null 2>&1; then
+    size=$((keys * 2000000 / $(stat -c %s db) + 1))
+  fi
+  echo "\"PageSize\" : $size"
+  fingerprint "$revision" "$size"
+}
+
+touch -c used
+[ "$1" = receive ] || { IFS= read -r login; read -r client; }
+"$@"
+# This shows that the output has arrived whole.
+printf '\nend\n'

@@ -1,0 +1,144 @@
+/*
+ * Builds the containers in which the steps run. etcd's image has no shell, so one container copies busybox to a volume,
+ * and a second runs it in etcd's image. Both have the member's user and rights, and so pass Pod Security as it does.
+ */
+import type { Container, Member, Pod } from './members.ts';
+import { refuse } from './refusals.ts';
+import { VOLUMES } from './settings.ts';
+
+/**
+ * Keeps a container alive while a step has touched `used` within five minutes. First it removes the work folders that
+ * are dead: those that nobody uses and, for the holder of the lock, those of earlier holders.
+ */
+const MAIN = `set -e; b="$0.bin"
+is_fresh() { [ -n "\`$b find "$@" -mmin -5 2>/dev/null\`" ]; }
+for old in "\${0%/*}"/busybox-restore-*.bin "\${0%/*}"/busybox-look-*.bin; do
+  case "$b $old" in "$old $old") continue ;; */busybox-restore-*/busybox-restore-*) ;; *) ! is_fresh "$old" "\${old%.bin}/used" || continue ;; esac
+  $b rm -rf "\${old%.bin}" "$old" || true
+done
+trap '$b rm -rf "$0" "$b"' EXIT; trap exit TERM
+$b mkdir -p -m 700 "$0"; $b touch "$0/used"
+while is_fresh "$0/used"; do $b sleep 1; done`;
+
+/** busybox runs only under a name that begins with its own. */
+export function getWorkFolder(volume: string, name: string, hasLock: boolean): string {
+  return `${VOLUMES}/${volume}/busybox-${hasLock ? 'restore' : 'look'}-${name}`;
+}
+
+/** Builds a container that has the member's image as it is on the node, and its volumes. */
+export function buildContainer({ container, image }: Member, name: string, command: readonly string[]): Container {
+  const volumes = new Set(container.volumeMounts?.map((mount) => mount.name));
+  return {
+    name,
+    image,
+    command,
+    imagePullPolicy: container.imagePullPolicy === 'Never' ? 'Never' : 'IfNotPresent',
+    securityContext: container.securityContext ?? {},
+    volumeMounts: [...volumes].map((volume) => ({ name: volume, mountPath: `${VOLUMES}/${volume}` })),
+  };
+}
+
+export function buildCopier(member: Member, name: string, work: string, image: string): Container {
+  const container = buildContainer(member, name, ['/bin/busybox', 'cp', '/bin/busybox', `${work}.bin`]);
+  // busybox's own user is root.
+  const { runAsNonRoot, runAsUser = 65532 } = { ...member.pod.spec?.securityContext, ...container.securityContext };
+  return withImage(
+    { ...container, securityContext: { ...container.securityContext, ...(runAsNonRoot && { runAsUser }) } },
+    image,
+  );
+}
+
+export function buildWorker(member: Member, name: string, work: string): Container {
+  const { env = [], envFrom = [] } = member.container;
+  return {
+    ...buildContainer(member, name, [`${work}.bin`, 'sh', '-c', MAIN, work]),
+    // An ephemeral container has no resources to refer to.
+    env: env.filter(({ valueFrom }) => valueFrom?.resourceFieldRef === undefined),
+    envFrom,
+  };
+}
+
+export function withImage(container: Container, image: string | null): Container {
+  return image === null ? container : { ...container, image, imagePullPolicy: 'IfNotPresent' };
+}
+
+export interface Images {
+  readonly busybox: string;
+  /** Has etcd's programs, if the members' image lacks one. */
+  readonly tools: string | null;
+}
+
+export const SCRATCH_LABEL = 'etcd-guard.io/restore-trial';
+export const SCRATCH_WORK = getWorkFolder('scratch', 'trial', false);
+
+type Resources = NonNullable<Container['resources']>;
+
+/** Lists the resources to ask for in turn. A LimitRange that refuses the first has admitted the member's own. */
+export function listScratchResources({ container }: Member, bytes: number): readonly Resources[] {
+  const scale = (baseMib: number, factor: number): string => `${Math.ceil(baseMib + (factor * bytes) / 2 ** 20)}Mi`;
+  const requests = { cpu: '10m', memory: scale(128, 0.5), 'ephemeral-storage': scale(256, 2) };
+  const limits = { cpu: '2', memory: scale(256, 2), 'ephemeral-storage': scale(1024, 4) };
+  return [{ requests, limits }, container.resources ?? {}];
+}
+
+/** Builds a pod that may run where the member does. It has none of its labels, ports, variables or volumes. */
+export function buildScratchPod(member: Member, name: string, images: Images, resources: Resources): Pod {
+  const own = {
+    resources,
+    env: member.container.env?.filter((variable) => variable.name === 'ETCD_UNSUPPORTED_ARCH') ?? [],
+    envFrom: [],
+    volumeMounts: [{ name: 'scratch', mountPath: `${VOLUMES}/scratch` }],
+  };
+  const inherited = Object.entries(member.pod.spec ?? {}).filter(([field]) => INHERITED_FIELDS.has(field));
+  return {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: {
+      name,
+      labels: {
+        [SCRATCH_LABEL]: 'true',
+        'etcd-guard.io/protect': 'disabled',
+        'sidecar.istio.io/inject': 'false',
+        'kuma.io/sidecar-injection': 'disabled',
+      },
+      annotations: { 'linkerd.io/inject': 'disabled', 'consul.hashicorp.com/connect-inject': 'false' },
+    },
+    spec: {
+      ...Object.fromEntries(inherited),
+      affinity: { nodeAffinity: member.pod.spec?.affinity?.nodeAffinity ?? {} },
+      restartPolicy: 'Never',
+      automountServiceAccountToken: false,
+      enableServiceLinks: false,
+      terminationGracePeriodSeconds: 2,
+      initContainers: [{ ...buildCopier(member, 'busybox', SCRATCH_WORK, images.busybox), ...own }],
+      containers: [{ ...withImage(buildWorker(member, 'trial', SCRATCH_WORK), images.tools), ...own }],
+      volumes: [{ name: 'scratch', emptyDir: {} }],
+    },
+  };
+}
+
+const INHERITED_FIELDS = new Set([
+  'securityContext',
+  'serviceAccountName',
+  'imagePullSecrets',
+  'nodeSelector',
+  'tolerations',
+  'runtimeClassName',
+]);
+
+/** What an image has of etcd's programs. */
+export interface Programs {
+  readonly image: string;
+  readonly names: readonly string[];
+  /** The minor version of etcdctl, such as `3.5`. */
+  readonly version: string | undefined;
+}
+
+export function checkPrograms({ image, names, version }: Programs, ofMember: Programs): void {
+  // Up to 3.5 etcdctl can restore a snapshot, too.
+  const needed = ['etcd', 'etcdctl', ...(version === '3.4' || version === '3.5' ? [] : ['etcdutl'])];
+  for (const program of needed) if (!names.includes(program)) refuse({ kind: 'missing-program', image, program });
+  if (version !== undefined && ofMember.version !== undefined && version !== ofMember.version) {
+    refuse({ kind: 'other-version', tools: version, etcd: ofMember.version });
+  }
+}

@@ -1,0 +1,152 @@
+/* Reads from the API objects which pods a restore is about, and what may be done to them. */
+import type { V1Container, V1PersistentVolumeClaim, V1Pod, V1StatefulSet } from '@kubernetes/client-node';
+import type { Wire } from '../../objects/shape.ts';
+import { getSourcePod, type Task } from './next-step.ts';
+import { IMAGE_ANNOTATION } from './record.ts';
+import { refuse } from './refusals.ts';
+
+// Unlike a review, a restore copies whole parts of these objects, so it has their whole types.
+export type StatefulSet = Wire<V1StatefulSet>;
+export type Pod = Wire<V1Pod>;
+export type Claim = Wire<V1PersistentVolumeClaim>;
+export type Container = Wire<V1Container>;
+
+/** The etcd of a StatefulSet. */
+export interface Etcd {
+  readonly name: string;
+  readonly pods: readonly string[];
+  readonly container: string;
+  /** The volumeClaimTemplates that the container mounts. */
+  readonly volumes: readonly [string, ...string[]];
+  readonly isParallel: boolean;
+}
+
+/** A pod of it, as it was read. */
+export interface Member {
+  readonly name: string;
+  readonly uid: string;
+  readonly pod: Pod;
+  readonly container: Container;
+  /** The real image, also while the member is stopped. */
+  readonly image: string;
+}
+
+export function findEtcd({ metadata = {}, spec }: StatefulSet, task: Task, containerName: string | null): Etcd {
+  const { name = '', ownerReferences: [owner] = [] } = metadata;
+  if (owner !== undefined && task.kind !== 'save') refuse({ kind: 'operator', owner: `${owner.kind} ${owner.name}` });
+  if (!spec?.replicas) refuse({ kind: 'no-replicas' });
+  const pods = Array.from({ length: spec.replicas }, (_, index) => `${name}-${index + (spec.ordinals?.start ?? 0)}`);
+  checkSourceIsMember(task, pods);
+  return { name, pods, ...findContainer(spec, containerName), isParallel: spec.podManagementPolicy === 'Parallel' };
+}
+
+function checkSourceIsMember(task: Task, pods: readonly string[]): void {
+  const pod = task.kind === 'save' ? task.pod : task.kind === 'restore' ? getSourcePod(task.source) : null;
+  if (pod !== null && !pods.includes(pod)) refuse({ kind: 'no-member', pod, pods });
+}
+
+function findContainer(
+  { template, volumeClaimTemplates = [] }: NonNullable<StatefulSet['spec']>,
+  wanted: string | null,
+) {
+  const all = template.spec?.containers ?? [];
+  const [container, second] = all.filter(({ name, ports = [] }) =>
+    wanted === null
+      ? all.length === 1 || name === 'etcd' || ports.some((port) => port.containerPort === 2380)
+      : name === wanted,
+  );
+  if (container === undefined || second !== undefined)
+    refuse({ kind: 'which-container', containers: all.map(({ name }) => name) });
+  const mounted = new Set(container.volumeMounts?.map(({ name }) => name));
+  const [first, ...others] = [...mounted].filter((name) =>
+    volumeClaimTemplates.some(({ metadata }) => metadata?.name === name),
+  );
+  if (first === undefined) refuse({ kind: 'no-claim', container: container.name });
+  return { container: container.name, volumes: [first, ...others] as const };
+}
+
+export function findMember(etcd: Etcd, name: string, pods: readonly Pod[]): Member | undefined {
+  const pod = pods.find(({ metadata }) => metadata?.name === name);
+  const container = pod?.spec?.containers.find((candidate) => candidate.name === etcd.container);
+  if (pod?.metadata === undefined || container === undefined) return undefined;
+  const { uid = '', annotations = {} } = pod.metadata;
+  return { name, uid, pod, container, image: annotations[IMAGE_ANNOTATION] ?? String(container.image) };
+}
+
+/** Returns the pod's phase. A pod that was stopped before its first start is Pending, but has its volumes. */
+export function getState(member: Member | undefined): string {
+  if (member === undefined) return 'missing';
+  if (member.pod.metadata?.deletionTimestamp !== undefined) return 'Terminating';
+  return member.image === member.container.image ? (member.pod.status?.phase ?? 'Pending') : 'Running';
+}
+
+/** Returns the member if its volume can be mounted. */
+export function requireMember(etcd: Etcd, pod: string, pods: readonly Pod[]): Member {
+  const member = findMember(etcd, pod, pods);
+  const state = getState(member);
+  if (member !== undefined && state === 'Running') return member;
+  if (member === undefined && !etcd.isParallel) refuse({ kind: 'not-created', pod });
+  return refuse({ kind: 'not-running', pod, state, claim: `${etcd.volumes[0]}-${pod}` });
+}
+
+export function getStatus({ pod, container }: Member) {
+  return pod.status?.containerStatuses?.find(({ name }) => name === container.name);
+}
+
+export function isRunning(member: Member): boolean {
+  return getStatus(member)?.state?.running !== undefined;
+}
+
+export function listClaimsWithoutPod(
+  { name, pods, volumes: [volume] }: Etcd,
+  claims: readonly Claim[],
+): readonly string[] {
+  return claims
+    .map(({ metadata }) => metadata?.name ?? '')
+    .filter(
+      (claim) =>
+        claim.replace(/\d+$/, '') === `${volume}-${name}-` && !pods.some((pod) => claim === `${volume}-${pod}`),
+    );
+}
+
+/**
+ * Returns an image that does not exist. The kubelet stops a container whose image changes, and can't start this one.
+ * A policy that demands digests gets one.
+ */
+export function getStopImage(image: string): string {
+  if (image.includes('@')) return image.replace(/@.*/, `@sha256:${'0'.repeat(64)}`);
+  return `${image.replace(/:[^:/]+$/, '')}:stopped-by-restore`;
+}
+
+/** True if the kubelet's back-off takes longer than a new pod would. */
+export function isInLongBackOff(member: Member): boolean {
+  const { state, restartCount = 0 } = getStatus(member) ?? {};
+  const { reason, message = '' } = state?.waiting ?? {};
+  // The image that does not exist gets a back-off of its own, without any restart.
+  return restartCount > 2 && reason === 'CrashLoopBackOff' && !/back-off [12]?\ds /.test(message);
+}
+
+/** True if the pod, once deleted, is made anew at once, unchanged and with its PVCs. */
+export function comesBackTheSame(member: Member, set: StatefulSet, claims: readonly Claim[]): boolean {
+  const names = new Set(member.pod.spec?.volumes?.flatMap((volume) => volume.persistentVolumeClaim?.claimName ?? []));
+  const lasting = claims.filter(
+    ({ metadata = {}, status }) =>
+      names.has(metadata.name ?? '') &&
+      status?.phase === 'Bound' &&
+      metadata.deletionTimestamp === undefined &&
+      !metadata.ownerReferences?.some(({ uid }) => uid === member.uid),
+  );
+  return lasting.length === names.size && createsPodsAtOnce(set) && matchesTemplate(member, set);
+}
+
+function createsPodsAtOnce({ metadata = {}, spec, status }: StatefulSet): boolean {
+  const isObserved = status?.observedGeneration === metadata.generation;
+  return isObserved && spec?.podManagementPolicy === 'Parallel' && metadata.deletionTimestamp === undefined;
+}
+
+function matchesTemplate({ pod, image, container }: Member, { spec, status }: StatefulSet): boolean {
+  const hasImage = spec?.template.spec?.containers.some(
+    (other) => other.name === container.name && other.image === image,
+  );
+  return hasImage === true && pod.metadata?.labels?.['controller-revision-hash'] === status?.updateRevision;
+}

@@ -1,0 +1,168 @@
+/* Reads a member's settings from its pod, and from the variables and files that a container beside it sees. */
+import { posix } from 'node:path';
+import { escapeDollars, parseConfigSettings } from '../../kubernetes/members/etcd-settings.ts';
+import { getCommandLine } from '../../pods/containers.ts';
+import { getEtcdOptions, UNKNOWN_VALUE, type OptionLookup } from '../../pods/etcd-options.ts';
+import { buildLayout, type Layout } from './folders.ts';
+import type { Member } from './members.ts';
+import { refuse } from './refusals.ts';
+
+/** An ephemeral container can't mount a subPath, so it has each whole volume in this folder. */
+export const VOLUMES = '/volumes';
+
+export interface ContainerView {
+  readonly member: Member;
+  readonly variables: ReadonlyMap<string, string>;
+  /** Flags of etcd from the user, which come before all else. */
+  readonly flags: readonly string[];
+  /** Reads a path of the ephemeral container. Returns an empty text if it is no readable file. */
+  readonly readFile: (path: string) => Promise<string>;
+}
+
+export interface Settings {
+  readonly layout: Layout;
+  readonly peerUrls: string;
+  /** The flags with which etcdctl reaches the member from within its pod. */
+  readonly clientFlags: readonly string[];
+  readonly forcesNewCluster: boolean;
+  readonly removesMemberOnStop: boolean;
+  readonly restoresItself: boolean;
+}
+
+export async function readSettings(view: ContainerView): Promise<Settings> {
+  const { name: pod, container } = view.member;
+  const options = await readOptions(view);
+  const data = locateOnClaim(view, options.require('data-dir'));
+  const walDir = options.getValue('wal-dir');
+  const peerUrls = options.require('initial-advertise-peer-urls');
+  // No proxy is asked about these addresses, so a copy could reach the real members.
+  if (/\/\/(localhost:|127\.|\[::1\])/.test(peerUrls)) refuse({ kind: 'loopback-peer', pod, url: peerUrls });
+  const hook = await readScripts(view, container.lifecycle?.preStop?.exec?.command ?? [], 'anywhere');
+  const isOn = (name: string): boolean => /^(yes|true|1)$/i.test(view.variables.get(name) ?? '');
+  const isHookOff = hook.includes('ETCD_DISABLE_PRESTOP') && isOn('ETCD_DISABLE_PRESTOP');
+  return {
+    layout: buildLayout(data.path, walDir === null ? null : locateOnClaim(view, walDir).path, data.isMountPoint),
+    peerUrls,
+    clientFlags: await buildClientFlags(view, options),
+    forcesNewCluster: options.isOn('force-new-cluster'),
+    removesMemberOnStop: /\bmember\s+remove\b/.test(hook) && !isHookOff,
+    restoresItself: isOn('ETCD_DISASTER_RECOVERY'),
+  };
+}
+
+/** Refuses members whose stop or start would undo the restore. */
+export function checkRestart(
+  members: readonly { readonly pod: string; readonly settings: Settings }[],
+  mayHaveQuorum: boolean,
+): void {
+  for (const { pod, settings } of members) {
+    if (settings.forcesNewCluster) refuse({ kind: 'force-new-cluster', pod });
+    if (settings.restoresItself) refuse({ kind: 'restores-itself', pod });
+    if (settings.removesMemberOnStop && mayHaveQuorum) refuse({ kind: 'removes-member', pod });
+    const url = settings.peerUrls;
+    if (members.some((other) => other.pod !== pod && other.settings.peerUrls === url))
+      refuse({ kind: 'same-peer', pod, url });
+  }
+}
+
+interface Options extends OptionLookup {
+  readonly require: (flag: string) => string;
+}
+
+async function readOptions(view: ContainerView): Promise<Options> {
+  const { name: pod, container } = view.member;
+  const script = await readScripts(view, getCommandLine(container), 'mounted');
+  const started = lookUp(view, script);
+  const configFile = findFlag(view, view.flags.join(' '), 'config-file') ?? started.getValue('config-file');
+  // With a config file, etcd ignores flags and variables.
+  const configured = configFile === null ? null : parseConfigSettings(await readMounted(view, configFile));
+  const getValue = (flag: string): string | null => {
+    const shown =
+      configured === null ? (findFlag(view, script, flag) ?? started.getValue(flag)) : configured.getValue(flag);
+    const value = findFlag(view, view.flags.join(' '), flag) ?? shown;
+    return value?.includes(UNKNOWN_VALUE) || value?.includes('$')
+      ? refuse({ kind: 'hidden-setting', pod, flag })
+      : value;
+  };
+  // A mounted script may have a flag for a rare case only, so a switch counts only in the command itself.
+  const { isOn } = configured ?? lookUp(view, getCommandLine(container).join(' '));
+  return { getValue, isOn, require: (flag) => getValue(flag) ?? refuse({ kind: 'hidden-setting', pod, flag }) };
+}
+
+function lookUp({ member, variables }: ContainerView, script: string): OptionLookup {
+  const env = [...variables].map(([name, value]) => ({ name, value: escapeDollars(value) }));
+  const plain = script.replaceAll(/\$+\(hostname\)|`hostname`/g, '$${HOSTNAME}').replaceAll(/["']/g, '');
+  return getEtcdOptions({ name: member.container.name, env, command: [` ${plain}`] }, member.pod);
+}
+
+/** Returns the value that a script gives the flag. If its branches give different ones, the value is unknown. */
+function findFlag(view: ContainerView, script: string, flag: string): string | null {
+  const uses = script.match(new RegExp(String.raw`(?<![\w-])--?${flag}(=|[\s\\]+)\S+`, 'g')) ?? [];
+  const [value = null, other] = new Set(uses.map((use) => lookUp(view, use).getValue(flag)));
+  return other === undefined ? value : UNKNOWN_VALUE;
+}
+
+/** Returns a command and the scripts that it names, without comments. */
+async function readScripts(
+  view: ContainerView,
+  command: readonly string[],
+  where: 'mounted' | 'anywhere',
+): Promise<string> {
+  const text = command.join(' ');
+  const paths = [...new Set(text.match(/(?<![^\s;&|"'])\/[^\s;&|"']+/g))];
+  const files = await Promise.all(
+    where === 'mounted'
+      ? paths.filter((path) => path.endsWith('.sh')).map((path) => readMounted(view, path))
+      : paths.map((path) => view.readFile(locate(view, path)?.path ?? path)),
+  );
+  const scripts = files.filter((file) => !file.includes('\0')).map(escapeDollars);
+  return [text, ...scripts].join('\n').replaceAll(/(^|\s)#.*/g, '$1');
+}
+
+async function readMounted(view: ContainerView, path: string): Promise<string> {
+  const place = locate(view, path);
+  return place === null ? '' : view.readFile(place.path);
+}
+
+/** Returns where the ephemeral container has a path of etcd's container, or null if that is on no volume. */
+function locate({ member, variables }: ContainerView, pathInEtcd: string) {
+  const places = (member.container.volumeMounts ?? [])
+    .map((mount) => ({ ...mount, rest: posix.relative(posix.join('/', mount.mountPath), posix.join('/', pathInEtcd)) }))
+    .filter(({ rest }) => pathInEtcd.startsWith('/') && !/^\.\.(\/|$)/.test(rest));
+  const [deepest] = places.toSorted((a, b) => a.rest.length - b.rest.length);
+  if (deepest === undefined) return null;
+  const { name, rest, subPath, subPathExpr = '' } = deepest;
+  const folder =
+    subPath ?? subPathExpr.replaceAll(/\$\(([^)]*)\)/g, (whole, variable: string) => variables.get(variable) ?? whole);
+  return { volume: name, path: posix.resolve(VOLUMES, name, folder, rest), isMountPoint: rest === '' };
+}
+
+function locateOnClaim(view: ContainerView, path: string) {
+  const { name: pod, pod: object } = view.member;
+  const place = locate(view, path);
+  const claim = object.spec?.volumes?.find(({ name }) => name === place?.volume)?.persistentVolumeClaim?.claimName;
+  return place !== null && claim === `${place.volume}-${pod}` ? place : refuse({ kind: 'not-on-claim', pod, path });
+}
+
+async function buildClientFlags(view: ContainerView, options: Options): Promise<readonly string[]> {
+  const url = options
+    .require('listen-client-urls')
+    .replace(/,.*/, '')
+    .replace('//0.0.0.0:', '//127.0.0.1:')
+    .replace('//[::]:', '//localhost:');
+  if (!url.startsWith('https:')) return [`--endpoints=${url}`];
+  // The member is in this pod, and its certificate may lack this address.
+  const flags = [`--endpoints=${url}`, '--insecure-transport=false', '--insecure-skip-tls-verify'];
+  const caFile = options.getValue('trusted-ca-file');
+  if (caFile === null) return flags;
+  const [ca, peerCa] = await Promise.all(
+    [caFile, options.getValue('peer-trusted-ca-file') ?? ''].map((path) => readMounted(view, path)),
+  );
+  // A peer's certificate is always valid for a client, a server's usually.
+  const prefix = ca !== '' && ca === peerCa ? 'peer-' : '';
+  const files = ['cert', 'key'].map((part) => {
+    const path = options.require(`${prefix}${part}-file`);
+    return `--${part}=${locate(view, path)?.path ?? refuse({ kind: 'not-mounted', pod: view.member.name, path })}`;
+  });
+  return [...flags, ...files];
+}

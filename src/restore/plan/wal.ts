@@ -1,0 +1,185 @@
+/*
+ * Reads the end of etcd's write-ahead log (WAL). A segment is a series of frames: eight bytes of length, a protobuf
+ * record, and padding. Each record has the CRC-32C of all data so far. The format is the same from etcd 3.4 to 3.7.
+ */
+
+/** The place of an entry in the raft log. */
+export interface Position {
+  readonly term: number;
+  readonly index: number;
+}
+
+/** What the last segment of a WAL says. */
+export interface WalTail {
+  readonly clusterId: string;
+  readonly memberId: string;
+  readonly lastEntry: Position;
+  /** No later entry changes data. Elections, logins and health checks make entries, too. */
+  readonly lastWrite: Position;
+  readonly term: number;
+  readonly commit: number;
+  /** Where the next record would begin, and the checksum that it would continue. */
+  readonly offset: number;
+  readonly crc: number;
+}
+
+export const EMPTY_TAIL: WalTail = {
+  clusterId: '',
+  memberId: '',
+  lastEntry: { term: 0, index: 0 },
+  lastWrite: { term: 0, index: 0 },
+  term: 0,
+  commit: 0,
+  offset: 0,
+  crc: 0,
+};
+
+const RECORD = { metadata: 1, entry: 2, hardState: 3, crc: 4, snapshot: 5 };
+/** The fields of an InternalRaftRequest that change no data: v2 (the health check of 3.4), alarm, authenticate. */
+const HARMLESS_REQUESTS = [2, 10, 1012];
+const SECTOR_BYTES = 512;
+const MAX_RECORD_BYTES = 64 * 2 ** 20;
+
+/** Orders positions as a raft election does. */
+export function comparePositions(a: Position, b: Position): number {
+  return a.term - b.term || a.index - b.index;
+}
+
+/**
+ * Reads a segment up to its last whole record. Returns null if it is damaged. `read` returns that many bytes, or fewer
+ * at the end of the file.
+ */
+export async function readSegment(read: (bytes: number) => Promise<Buffer>): Promise<WalTail | null> {
+  let tail = EMPTY_TAIL;
+  for (;;) {
+    const header = await read(8);
+    const length = header.length < 8 ? 0 : header.readUIntLE(0, 6);
+    if (length === 0) break;
+    if (length > MAX_RECORD_BYTES) return null;
+    const frame = await read(length + (-length & 7));
+    const next = frame.length < length ? null : applyRecord(tail, frame.subarray(0, length));
+    if (next === null) {
+      if (isTorn(frame, length, tail.offset + 8)) break;
+      return null;
+    }
+    tail = { ...next, offset: tail.offset + 8 + frame.length };
+  }
+  return tail.clusterId === '' ? null : tail;
+}
+
+/** True if a crash has left the record unfinished. It was never acknowledged, and etcd drops it, too. */
+function isTorn(frame: Buffer, length: number, offset: number): boolean {
+  for (let start = -(offset % SECTOR_BYTES); start < length; start += SECTOR_BYTES) {
+    if (frame.subarray(Math.max(0, start), start + SECTOR_BYTES).every((byte) => byte === 0)) return true;
+  }
+  return frame.length < length;
+}
+
+function applyRecord(tail: WalTail, bytes: Buffer): WalTail | null {
+  const record = decode(bytes);
+  const [type, crc, data] = [getNumber(record, 1), getNumber(record, 2), getBytes(record, 3)];
+  if (type === RECORD.crc && tail.offset === 0) return { ...tail, crc };
+  if (crc !== updateCrc(tail.crc, data)) return null;
+  const fields = decode(data);
+  switch (type) {
+    case RECORD.metadata:
+      return {
+        ...tail,
+        crc,
+        memberId: getInteger(fields, 1).toString(16),
+        clusterId: getInteger(fields, 2).toString(16),
+      };
+    case RECORD.hardState:
+      return { ...tail, crc, term: getNumber(fields, 1), commit: getNumber(fields, 3) };
+    case RECORD.entry:
+      return { ...applyEntry(tail, fields), crc };
+    case RECORD.snapshot: {
+      // A snapshot from the leader takes the place of the entries before it.
+      const position = { term: getNumber(fields, 2), index: getNumber(fields, 1) };
+      const isFromLeader = position.index > Math.max(tail.lastEntry.index, tail.commit);
+      return isFromLeader ? { ...tail, crc, lastEntry: position, lastWrite: position } : { ...tail, crc };
+    }
+    default:
+      return null;
+  }
+}
+
+function applyEntry(tail: WalTail, entry: Fields): WalTail {
+  const position = { term: getNumber(entry, 2), index: getNumber(entry, 3) };
+  const request = decode(getBytes(entry, 4));
+  const isHarmless = request.size === 0 || HARMLESS_REQUESTS.some((field) => request.has(field));
+  // The last write is not known if it is in an earlier segment, or if a new leader has replaced it.
+  const isKnown = tail.lastWrite.index > 0 && tail.lastWrite.index < position.index;
+  return { ...tail, lastEntry: position, lastWrite: isHarmless && isKnown ? tail.lastWrite : position };
+}
+
+/**
+ * Builds a frame that commits all entries, as they would be if this member won an election. It is needed because etcd
+ * acknowledges a write before its WAL says that it is committed.
+ */
+export function buildCommitFrame({ term, lastEntry, crc }: WalTail): Buffer {
+  const state = encodeVarints(0x08, Math.max(term, lastEntry.term), 0x18, lastEntry.index);
+  const head = encodeVarints(0x08, RECORD.hardState, 0x10, updateCrc(crc, state), 0x1a, state.length);
+  const length = head.length + state.length;
+  const padding = -length & 7;
+  const header = Buffer.from([length, 0, 0, 0, 0, 0, 0, padding === 0 ? 0 : 0x80 | padding]);
+  return Buffer.concat([header, head, state, Buffer.alloc(padding)]);
+}
+
+/** The fields of a protobuf message, by number. */
+type Fields = ReadonlyMap<number, bigint | Buffer>;
+
+/** Decodes varints and byte strings, the only types in these messages. Damage is left to the checksum. */
+function decode(bytes: Buffer): Fields {
+  const fields = new Map<number, bigint | Buffer>();
+  let at = 0;
+  const readVarint = (): bigint => {
+    let value = 0n;
+    for (let shift = 0n, byte = 0x80; byte >= 0x80 && shift < 70n; shift += 7n) {
+      byte = bytes[at++] ?? 0;
+      value |= BigInt(byte & 0x7f) << shift;
+    }
+    return value;
+  };
+  while (at < bytes.length) {
+    const [tag, value] = [Number(readVarint()), readVarint()];
+    fields.set(tag >> 3, (tag & 7) === 2 ? bytes.subarray(at, (at += Number(value))) : value);
+  }
+  return fields;
+}
+
+function getInteger(fields: Fields, field: number): bigint {
+  const value = fields.get(field);
+  return typeof value === 'bigint' ? value : 0n;
+}
+
+function getNumber(fields: Fields, field: number): number {
+  return Number(getInteger(fields, field));
+}
+
+function getBytes(fields: Fields, field: number): Buffer {
+  const value = fields.get(field);
+  return typeof value === 'object' ? value : Buffer.alloc(0);
+}
+
+function encodeVarints(...values: readonly number[]): Buffer {
+  const bytes: number[] = [];
+  for (let value of values) {
+    for (; value >= 0x80; value = Math.floor(value / 0x80)) bytes.push((value % 0x80) + 0x80);
+    bytes.push(value);
+  }
+  return Buffer.from(bytes);
+}
+
+/** Node's zlib.crc32 has another polynomial than Castagnoli's. */
+const CRC_TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
+  let crc = byte;
+  for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? 0x82f63b78 : 0);
+  return crc;
+});
+
+function updateCrc(previous: number, data: Buffer): number {
+  let crc = ~previous;
+  for (let at = 0; at < data.length; at++) crc = (crc >>> 8) ^ (CRC_TABLE[(crc ^ (data[at] ?? 0)) & 0xff] ?? 0);
+  return ~crc >>> 0;
+}

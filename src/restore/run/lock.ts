@@ -1,0 +1,107 @@
+import { formatRecord, LOCK_ANNOTATION, parseRecord, type RestoreRecord } from '../plan/record.ts';
+import { refuse } from '../plan/refusals.ts';
+import type { Ports } from './ports.ts';
+
+const RENEW_MS = 4_000;
+/** A lock that has not changed for this long is dead. The waiter measures that, so clocks need not agree. */
+const EXPIRY_MS = 15_000;
+const MAX_CONFLICTS = 10;
+
+/**
+ * The right to change an etcd, and the record of the change. Both are annotations of the StatefulSet, so they take no
+ * further permission, and only the holder can write the record.
+ */
+export class Lock {
+  record: RestoreRecord | null = null;
+  readonly #ports: Ports;
+  readonly #run: string;
+  #writes = 0;
+  /** The version of the StatefulSet after our last write. */
+  #version: string | null = null;
+  #renewedAtMs = 0;
+  #queue: Promise<unknown> = Promise.resolve();
+  #stopRenewing: (() => void) | null = null;
+
+  constructor(ports: Ports, run: string) {
+    this.#ports = ports;
+    this.#run = run;
+  }
+
+  /** Waits out the lock of a dead run, and refuses that of a live one. */
+  async acquire(): Promise<void> {
+    const ports = this.#ports;
+    const first = await this.#read();
+    const expiryMs = ports.now() + EXPIRY_MS;
+    if (first.lock !== '') ports.say(`The run ${first.holder} has the lock. Waiting to see whether it is alive.`);
+    for (let current = first; ; current = await this.#read()) {
+      if (current.lock !== '' && current.lock !== first.lock) refuse({ kind: 'locked', holder: current.holder });
+      const isFree = current.lock === '' || current.readAtMs >= expiryMs;
+      this.record = parseRecord(current.annotations);
+      this.#renewedAtMs = ports.now();
+      if (isFree)
+        this.#version = await ports.kubernetes.annotate({ [LOCK_ANNOTATION]: `${this.#run} 0` }, current.version);
+      if (this.#version !== null) break;
+      await ports.sleep(1_000);
+    }
+    this.#stopRenewing = ports.repeat(RENEW_MS, () => this.#write('hold'));
+  }
+
+  /** Fails unless the lock is still ours. Comes before each change. */
+  async check(): Promise<void> {
+    if (this.#ports.now() - this.#renewedAtMs > EXPIRY_MS / 2) await this.#write('hold');
+  }
+
+  /** After a failure the restore counts as unfinished, since the write may have arrived. */
+  async save(record: RestoreRecord | null): Promise<void> {
+    const previous = this.record;
+    this.record = record;
+    try {
+      await this.#write('hold');
+    } catch (error) {
+      this.record = record ?? previous;
+      throw error;
+    }
+  }
+
+  async release(): Promise<void> {
+    if (this.#stopRenewing === null) return;
+    this.#stopRenewing();
+    await this.#write('release');
+  }
+
+  async #read() {
+    const readAtMs = this.#ports.now();
+    const { annotations = {}, resourceVersion: version = '' } =
+      (await this.#ports.kubernetes.readStatefulSet()).metadata ?? {};
+    const lock = annotations[LOCK_ANNOTATION] ?? '';
+    return { annotations, version, lock, holder: lock.replace(/ .*/, ''), readAtMs };
+  }
+
+  async #readOwnVersion(): Promise<string> {
+    const { holder, version } = await this.#read();
+    // A lock that has vanished in time was dropped. Later, another run may have come and gone.
+    const wasDropped = holder === '' && this.#ports.now() - this.#renewedAtMs < EXPIRY_MS;
+    if (holder === this.#run || wasDropped) return version;
+    throw new Error('this run has lost its lock, and another may have taken over');
+  }
+
+  /** Writes the record each time, because `kubectl replace` drops annotations. */
+  #write(intent: 'hold' | 'release'): Promise<void> {
+    const write = async (): Promise<void> => {
+      for (let conflicts = 0; conflicts < MAX_CONFLICTS; conflicts++) {
+        const startMs = this.#ports.now();
+        const version = this.#version ?? (await this.#readOwnVersion());
+        const lock = intent === 'hold' ? `${this.#run} ${++this.#writes}` : null;
+        const annotations = { ...formatRecord(this.record), [LOCK_ANNOTATION]: lock };
+        this.#version = await this.#ports.kubernetes.annotate(annotations, version);
+        if (this.#version === null) continue;
+        this.#renewedAtMs = startMs;
+        return;
+      }
+      throw new Error("the StatefulSet keeps changing, so it can't be annotated");
+    };
+    const written = this.#queue.then(write, write);
+    this.#queue = written;
+    return written;
+  }
+}

@@ -1,0 +1,126 @@
+/* All that a run can do to the world. ../io implements it with kubectl, and the tests with fakes. */
+import type { Folders, MemberFiles, Move } from '../plan/folders.ts';
+import type { Claim, Etcd, Member, Pod, StatefulSet } from '../plan/members.ts';
+import type { Fingerprint } from '../plan/next-step.ts';
+import type { Annotations, Proof } from '../plan/record.ts';
+import type { Settings } from '../plan/settings.ts';
+import type { Contents } from '../plan/source.ts';
+import type { WalTail } from '../plan/wal.ts';
+
+/** A failure with a known cause. Only `damaged` is a fact about the data; any other error is a failure of our tools. */
+export class StepError extends Error {
+  override readonly name = 'StepError';
+  readonly code: 'damaged' | 'no-room' | 'login' | 'gone';
+
+  constructor(code: StepError['code'], message: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
+export function failedWith(error: unknown, code: StepError['code']): error is StepError {
+  return error instanceof StepError && error.code === code;
+}
+
+/** A snapshot or an archive on the user's machine. */
+export interface LocalFile {
+  readonly path: string;
+  readonly bytes: number;
+  readonly sha256: string;
+}
+
+/** The StatefulSet, and what belongs to it. */
+export interface Kubernetes {
+  readStatefulSet(): Promise<StatefulSet>;
+  /** Returns the new version, or null if the StatefulSet is no longer at this one. */
+  annotate(annotations: Annotations, resourceVersion: string): Promise<string | null>;
+  listPods(): Promise<readonly Pod[]>;
+  listClaims(): Promise<readonly Claim[]>;
+  /** Returns the raft index that etcd-guard last saw on each PVC, by UID. */
+  readSeenIndexes(): Promise<ReadonlyMap<string, number>>;
+  isSchedulable(node: string): Promise<boolean>;
+  /** This and `deletePod` fail if the pod has been replaced. */
+  setImage(member: Member, image: string, mode?: 'dry-run'): Promise<void>;
+  deletePod(member: Member): Promise<void>;
+}
+
+/** What a running member says of itself. */
+export type Answer = Omit<Contents, 'name'> & { readonly appliedIndex: number };
+
+/** The flags of `etcdutl snapshot restore` that all members share. */
+export interface NewCluster {
+  readonly token: string;
+  readonly members: string;
+  readonly bump: number;
+}
+
+/** A member's volume, through a container in its pod. Each call fails with `gone` once that pod is replaced. */
+export interface Volume {
+  readonly pod: string;
+  readonly member: Member;
+  readonly settings: Settings;
+  /** Returns null if the member does not answer. */
+  ask(): Promise<Answer | null>;
+  saveSnapshot(): Promise<LocalFile>;
+  /** Returns the size of the files, which is 0 if there are none. */
+  measure(files: MemberFiles): Promise<number>;
+  saveArchive(files: MemberFiles): Promise<LocalFile>;
+  /** Returns null if the WAL is damaged or missing. */
+  readWal(folder: string): Promise<WalTail | null>;
+  list(): Promise<Folders>;
+  /** Fails unless there is also room to unpack the file. */
+  upload(file: LocalFile, path: string): Promise<void>;
+  download(path: string): Promise<LocalFile>;
+  /** Loads the database, so the member must be stopped. */
+  unpack(snapshot: string, into: MemberFiles, cluster: NewCluster): Promise<void>;
+  extract(archive: LocalFile, into: MemberFiles): Promise<void>;
+  /** Replaces `to`. */
+  copy(from: string, to: string): Promise<void>;
+  move(moves: readonly Move[]): Promise<void>;
+  remove(paths: readonly string[]): Promise<void>;
+  /** Returns once etcd has ended, and the kubelet will not start it again. */
+  awaitStop(): Promise<void>;
+  /** Disarms the alarms that came with the source, and writes and deletes a key. */
+  testWrite(id: string): Promise<void>;
+  readFingerprint(proof: Proof): Promise<Fingerprint>;
+  /** Returns the revision up to which the member is compacted. */
+  readCompaction(): Promise<number>;
+  /** Lends the pod for trials. Its etcd must be down. */
+  lend(): Trials;
+}
+
+/** A place where etcd can run on a copy. It holds one database at a time. */
+export interface Trials {
+  load(snapshot: LocalFile): Promise<void>;
+  /** Loads a member's files, and applies their WAL. Returns null if the WAL can't be replayed. */
+  replay(archive: LocalFile): Promise<{ readonly tail: WalTail; readonly committed: number } | null>;
+  examine(): Promise<Omit<Contents, 'name'>>;
+  /** Restores the database with its revision raised to at least this one, if etcd can do that. */
+  prove(revision: number): Promise<Proof>;
+  save(): Promise<LocalFile>;
+}
+
+export interface Ports {
+  readonly kubernetes: Kubernetes;
+  openVolume(etcd: Etcd, member: Member): Promise<Volume>;
+  /** Starts a scratch pod like the member's, for data of this size. */
+  openScratchPod(member: Member, bytes: number): Promise<Trials>;
+  checkCanKeep(path: string): Promise<void>;
+  /** Gives a downloaded file its lasting name. A file that has this name is renamed, not overwritten. */
+  keep(file: LocalFile, path: string): Promise<LocalFile>;
+  /** Deletes a downloaded file that was not kept. */
+  discard(file: LocalFile): Promise<void>;
+  findKept(path: string): Promise<LocalFile | null>;
+  say(text: string): void;
+  confirm(): Promise<boolean>;
+  throwIfInterrupted(): void;
+  /** Rejects once the run is interrupted. */
+  sleep(ms: number): Promise<void>;
+  /** Calls the callback with this pause between calls, until the returned function is called. */
+  repeat(ms: number, callback: () => Promise<unknown>): () => void;
+  now(): number;
+  /** Ends the calls that are under way, and lets later ones pass although the run was interrupted. */
+  beginCleanUp(): Promise<void>;
+  /** Ends the containers, and deletes the scratch pod and temporary files. Never fails. */
+  close(): Promise<void>;
+}

@@ -1,0 +1,155 @@
+/* Reads the volumes, for the listing, for --save and for a restore. Nothing here changes a member or its data. */
+import { formatTable } from '../../cli/table.ts';
+import { getErrorMessage } from '../../text/error.ts';
+import type { MemberFiles } from '../plan/folders.ts';
+import { listClaimsWithoutPod } from '../plan/members.ts';
+import type { Taken } from '../plan/record.ts';
+import { refuse } from '../plan/refusals.ts';
+import {
+  formatDoubts,
+  formatProblem,
+  hasData,
+  isCorrupt,
+  listDoubts,
+  recommendSource,
+  type Contents,
+} from '../plan/source.ts';
+import { failedWith, type LocalFile, type Trials, type Volume } from './ports.ts';
+import type { Session } from './session.ts';
+
+export interface Survey {
+  readonly volumes: readonly Contents[];
+  readonly claimsWithoutPod: readonly string[];
+}
+
+/** A member's data as a snapshot on the user's machine. */
+export interface Copy extends Omit<Taken, 'sha256'> {
+  readonly file: LocalFile;
+  readonly contents: Contents;
+}
+
+/** Asks the members that answer, and reads a copy of the files of the others. */
+export async function surveyVolumes(session: Session): Promise<Survey> {
+  const { ports, etcd } = session;
+  const [answers, claims, seen] = await Promise.all([
+    Promise.all(session.volumes.map((volume) => volume.ask())),
+    ports.kubernetes.listClaims(),
+    // etcd-guard is only a second witness, and need not be installed.
+    ports.kubernetes.readSeenIndexes().catch(() => null),
+  ]);
+  const volumes: Contents[] = [];
+  for (const [index, volume] of session.volumes.entries()) {
+    const claim = claims.find(({ metadata }) => metadata?.name === `${etcd.volumes[0]}-${volume.pod}`);
+    const contents = answers[index] ?? (await readFiles(session, volume, volume.settings.layout));
+    volumes.push({ ...contents, name: volume.pod, seenIndex: seen?.get(claim?.metadata?.uid ?? '') });
+  }
+  ports.say(formatVolumes(volumes));
+  return { volumes, claimsWithoutPod: listClaimsWithoutPod(etcd, claims) };
+}
+
+export async function readFiles(session: Session, volume: Volume, files: MemberFiles): Promise<Contents> {
+  const name = volume.pod;
+  try {
+    if ((await volume.measure(files)) === 0) return { name, revision: 0 };
+    const trials = await session.findTrials();
+    if (trials === null) return { name, problem: { kind: 'untried' } };
+    return (await replayFiles(session, volume, files, trials)).contents;
+  } catch (error) {
+    if (failedWith(error, 'gone')) throw error;
+    session.ports.throwIfInterrupted();
+    return {
+      name,
+      problem: { kind: failedWith(error, 'damaged') ? 'damaged' : 'tool-failed', detail: getErrorMessage(error) },
+    };
+  }
+}
+
+/** The database of a member that was killed lacks its latest writes, which are in the WAL. */
+async function replayFiles(
+  { ports }: Session,
+  volume: Volume,
+  files: MemberFiles,
+  trials: Trials,
+): Promise<Omit<Copy, 'file'>> {
+  ports.say(`Reading a copy of the files of ${volume.pod}`);
+  const archive = await volume.saveArchive(files);
+  const replayed = await trials.replay(archive);
+  await ports.discard(archive);
+  const contents = { ...(await trials.examine()), name: volume.pod };
+  if (replayed === null) return { contents: { ...contents, problem: { kind: 'bad-wal' } }, commit: 0, lastEntry: null };
+  const { clusterId, memberId, commit, lastEntry } = replayed.tail;
+  return { contents: { ...contents, clusterId, memberId, committed: replayed.committed }, commit, lastEntry };
+}
+
+export async function copyFiles(session: Session, volume: Volume, files: MemberFiles, trials: Trials): Promise<Copy> {
+  if ((await volume.measure(files)) === 0) refuse({ kind: 'no-data', source: volume.pod });
+  return { ...(await replayFiles(session, volume, files, trials)), file: await trials.save() };
+}
+
+/** Takes the member's snapshot, or else its files. If those need a trial and there is no place for one, says why. */
+export async function copyMember(session: Session, volume: Volume): Promise<Copy | { readonly whyNot: string }> {
+  const answer = await volume.ask();
+  let whyNot = 'it does not answer';
+  try {
+    if (answer !== null) {
+      session.ports.say(`Taking a snapshot of ${volume.pod}`);
+      const contents = { ...answer, name: volume.pod };
+      return { file: await volume.saveSnapshot(), contents, commit: answer.appliedIndex, lastEntry: null };
+    }
+  } catch (error) {
+    if (failedWith(error, 'gone')) throw error;
+    session.ports.throwIfInterrupted();
+    whyNot = getErrorMessage(error);
+    session.ports.say(`That has failed: ${whyNot}`);
+  }
+  const trials = await session.findTrials();
+  return trials === null ? { whyNot } : copyFiles(session, volume, volume.settings.layout, trials);
+}
+
+export async function keepCopy({ ports, snapshots }: Session, { file, contents }: Copy, path: string): Promise<void> {
+  const kept = await ports.keep(file, path);
+  snapshots.set(kept.sha256, kept);
+  ports.say(`Saved the data of ${contents.name} as ${kept.path}`);
+}
+
+export async function list(session: Session): Promise<void> {
+  const { ports } = session;
+  await session.openVolumes();
+  const { volumes, claimsWithoutPod } = await surveyVolumes(session);
+  const failed = volumes.filter(({ problem }) => problem?.kind === 'tool-failed').map(({ name }) => name);
+  if (failed.length > 0) throw new Error(`it failed to read ${failed.join(', ')}, so it recommends no source`);
+  const isPartial = volumes.some(({ problem }) => problem?.kind === 'untried');
+  if (isPartial) ports.say('Some volumes were not read. A restore compares them once the members are stopped.');
+  const best = recommendSource(volumes);
+  if (best === undefined) {
+    if (!isPartial) ports.say('No volume has sound data that can be read. Restore with --snapshot FILE.');
+    return;
+  }
+  ports.say(
+    `Of the volumes that can be read, ${best.name} has the most data. To restore from it, add: --from ${best.name}`,
+  );
+  const doubts = listDoubts(best, volumes, claimsWithoutPod);
+  if (doubts.length > 0) ports.say(formatDoubts(doubts));
+}
+
+export async function save(session: Session, pod: string, path: string): Promise<void> {
+  await session.openVolumes([pod]);
+  const copy = await copyMember(session, session.getVolume(pod));
+  if ('whyNot' in copy) refuse({ kind: 'no-trial', source: pod, detail: copy.whyNot });
+  if (!hasData(copy.contents)) refuse({ kind: 'no-data', source: pod });
+  if (copy.contents.problem !== undefined) session.ports.say(`${pod}: ${formatProblem(copy.contents.problem)}`);
+  await keepCopy(session, copy, path);
+}
+
+const COLUMNS = ['POD', 'REVISION', 'KEYS', 'CLUSTER', 'RAFT INDEX SEEN', 'NOTE'].map((title) => ({ title }));
+
+export function formatVolumes(volumes: readonly Contents[]): string {
+  const rows = volumes.map((volume) => {
+    const { name, revision, keys, clusterId, seenIndex, problem } = volume;
+    const notes = isCorrupt(volume, volumes) ? ['a CORRUPT alarm names it'] : [];
+    if (problem !== undefined) notes.push(formatProblem(problem));
+    else if (!hasData(volume)) notes.push('empty');
+    return [...[name, revision, keys, clusterId, seenIndex].map((cell) => String(cell ?? '-')), notes.join('; ')];
+  });
+  return formatTable(COLUMNS, rows).trimEnd();
+}

@@ -1,0 +1,68 @@
+import { getErrorMessage } from '../../text/error.ts';
+import { findEtcd } from '../plan/members.ts';
+import { checkNothingElseIsUnfinished } from '../plan/next-step.ts';
+import { parseRecord, type RestoreRecord } from '../plan/record.ts';
+import { formatRefusal, RefusalError } from '../plan/refusals.ts';
+import { Lock } from './lock.ts';
+import type { Ports } from './ports.ts';
+import { list, save } from './read.ts';
+import { restore } from './restore.ts';
+import { Session, type Request } from './session.ts';
+import { undo } from './undo.ts';
+
+export interface Outcome {
+  readonly exitCode: 0 | 1 | 3;
+  /** What went wrong, and in what state etcd is. */
+  readonly failure?: { readonly cause: string; readonly state: string };
+}
+
+export const UNCHANGED = 'This run has not changed etcd or its data.';
+
+/** Carries out a request, and cleans up after it. Never fails. */
+export async function run(request: Request, ports: Ports): Promise<Outcome> {
+  const { task } = request;
+  const lock = new Lock(ports, request.run);
+  const needsLock = task.kind === 'restore' || task.kind === 'undo';
+  let session: Session | undefined;
+  try {
+    const set = await ports.kubernetes.readStatefulSet();
+    lock.record = parseRecord(set.metadata?.annotations);
+    checkNothingElseIsUnfinished(task, lock.record);
+    session = new Session(request, ports, lock, findEtcd(set, task, request.container));
+    if (needsLock) await lock.acquire();
+    checkNothingElseIsUnfinished(task, lock.record);
+    return { exitCode: (await runTask(session)) === 'unverified' ? 3 : 0 };
+  } catch (error) {
+    return describeFailure(error, request, lock.record, session);
+  } finally {
+    await ports.beginCleanUp();
+    // The next run removes what these two leave, and waits out the lock.
+    if (needsLock && lock.record === null) await session?.removeLeftovers().catch(() => undefined);
+    await Promise.all([lock.release().catch(() => undefined), ports.close()]);
+  }
+}
+
+function runTask(session: Session): Promise<'done' | 'unverified' | void> {
+  const { task } = session.request;
+  if (task.kind === 'restore') return restore(session, task.source);
+  if (task.kind === 'save') return save(session, task.pod, task.file);
+  return task.kind === 'undo' ? undo(session) : list(session);
+}
+
+function describeFailure(error: unknown, request: Request, record: RestoreRecord | null, session?: Session): Outcome {
+  const refusal = error instanceof RefusalError ? error.refusal : null;
+  const cause = refusal === null ? getErrorMessage(error) : formatRefusal(refusal, request);
+  if (record === null || refusal?.kind === 'locked') {
+    const state = session?.restartsAtStart.size
+      ? 'The members were stopped, and start again on their old data.'
+      : UNCHANGED;
+    return { exitCode: 1, failure: { cause, state } };
+  }
+  const next = `To go on, run the restore from ${record.source} again, with the same command. To go back, use --undo.`;
+  const states = {
+    swap: `members are stopped, or about to be, and all old data is kept. ${next}`,
+    check: `the volumes should have the restored data, but members may be stopped, and are unverified. ${next}`,
+    undo: 'members may be stopped, and not all may have their old data back. Run --undo again.',
+  };
+  return { exitCode: 3, failure: { cause, state: `UNFINISHED: ${states[record.phase]}` } };
+}

@@ -1,0 +1,108 @@
+/* Stops and starts the members. The template, the PVCs and all protection stay as they are. */
+import { getErrorMessage } from '../../text/error.ts';
+import {
+  comesBackTheSame,
+  getState,
+  getStatus,
+  getStopImage,
+  isInLongBackOff,
+  isRunning,
+  type Member,
+} from '../plan/members.ts';
+import { checkRestart } from '../plan/settings.ts';
+import { StepError, type Volume } from './ports.ts';
+import type { Session } from './session.ts';
+
+/** Refuses unless the members can be stopped and started without harm. */
+export async function checkStop({ ports, volumes }: Session): Promise<void> {
+  const hasHook = volumes.some(({ settings }) => settings.removesMemberOnStop);
+  checkRestart(volumes, hasHook && (await Promise.all(volumes.map(mayHaveLeader))).includes(true));
+  try {
+    await Promise.all(
+      volumes.map(({ member }) => ports.kubernetes.setImage(member, getStopImage(member.image), 'dry-run')),
+    );
+  } catch (error) {
+    const advice = 'If etcd-guard refuses that, suspend the EtcdGuard until the restore is done';
+    throw new Error(`the image of a pod can't be changed: ${getErrorMessage(error)}\n${advice}`, { cause: error });
+  }
+}
+
+/** A member that asks for a login tells us nothing, but passes its probe. */
+async function mayHaveLeader(volume: Volume): Promise<boolean> {
+  const { member } = volume;
+  return (
+    (await volume.ask())?.hasLeader ??
+    (member.container.readinessProbe !== undefined && getStatus(member)?.ready === true)
+  );
+}
+
+export async function stopMembers({ ports, lock, volumes }: Session): Promise<void> {
+  ports.say('Stopping all members');
+  await lock.check();
+  await Promise.all(
+    volumes.map(async (volume) => {
+      await ports.kubernetes.setImage(volume.member, getStopImage(volume.member.image));
+      await volume.awaitStop();
+    }),
+  );
+}
+
+/** Fails if a member may have run since the stop. The next run then stops it, and reads it again. */
+export async function checkStillStopped(session: Session): Promise<void> {
+  const members = await session.readMembers();
+  for (const { pod, member } of session.volumes) {
+    const now = members.find(({ uid }) => uid === member.uid);
+    if (now === undefined || getState(now) === 'Terminating') throw new StepError('gone', `${pod} was deleted`);
+    if (now.container.image !== getStopImage(member.image)) throw new Error(`somebody has changed the image of ${pod}`);
+  }
+  await session.lock.check();
+}
+
+/** Gives the members their image back, and waits until the kubelet has started each, or a new pod is on its way. */
+export async function startMembers(session: Session): Promise<void> {
+  const { ports, lock, request } = session;
+  ports.say('Starting all members');
+  const all = await session.readMembers();
+  for (const member of all) session.restartsAtStart.set(member.uid, getStatus(member)?.restartCount ?? 0);
+  const stopped = all.filter(({ image, container }) => image !== container.image);
+  await lock.check();
+  await Promise.all(stopped.map((member) => ports.kubernetes.setImage(member, member.image)));
+  const waiting = new Map(session.restartsAtStart);
+  const endMs = ports.now() + Math.min(request.timeoutMs, KUBELET_SYNC_MS);
+  while (waiting.size > 0 && ports.now() < endMs) {
+    await ports.sleep(1_500);
+    const members = (await session.readMembers()).filter(
+      (member) =>
+        waiting.has(member.uid) && !isRunning(member) && getStatus(member)?.restartCount === waiting.get(member.uid),
+    );
+    if (members.length === 0) return;
+    for (const member of members.filter(isInLongBackOff)) {
+      await skipBackOff(session, member);
+      waiting.delete(member.uid);
+    }
+  }
+}
+
+/** Time enough for the kubelet to report what it makes of the image. */
+const KUBELET_SYNC_MS = 30_000;
+
+/** A new pod has no back-off. If anything speaks against the deletion, or refuses it, the member just starts later. */
+async function skipBackOff({ ports, volumes }: Session, member: Member): Promise<void> {
+  const { kubernetes } = ports;
+  const { spec, status } = member.pod;
+  const waits = `${member.name} has been crashing, so the kubelet may keep it waiting for five minutes`;
+  try {
+    const [set, claims, isSchedulable] = await Promise.all([
+      kubernetes.readStatefulSet(),
+      kubernetes.listClaims(),
+      kubernetes.isSchedulable(spec?.nodeName ?? ''),
+    ]);
+    const peerUrls = volumes.find(({ pod }) => pod === member.name)?.settings.peerUrls;
+    const keepsAddress = peerUrls?.includes(String(status?.podIP)) === false;
+    if (!isSchedulable || !keepsAddress || !comesBackTheSame(member, set, claims)) return ports.say(waits);
+    await kubernetes.deletePod(member);
+    ports.say(`Deleted the pod ${member.name}, to end the kubelet's back-off. Its PVC stays.`);
+  } catch (error) {
+    ports.say(`${waits}. Its pod was not deleted: ${getErrorMessage(error)}`);
+  }
+}

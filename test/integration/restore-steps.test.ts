@@ -1,0 +1,208 @@
+// What the restore runs in a pod, here under this machine's busybox and on the data of a real etcd.
+import { realpathSync } from 'node:fs';
+import { copyFile, mkdir, open, readdir, readFile, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { openSnapshot } from '../../src/restore/io/files.ts';
+import { runProcess } from '../../src/restore/io/process.ts';
+import { Shell } from '../../src/restore/io/shell.ts';
+import { createTrials } from '../../src/restore/io/trials.ts';
+import { createVolume } from '../../src/restore/io/volume.ts';
+import { buildLayout, locateFiles, planSwap, getSourcePaths } from '../../src/restore/plan/folders.ts';
+import { raiseAlarm } from '../harness/etcd-alarms.ts';
+import { startEtcdCluster, type EtcdClusterOptions, type EtcdMember } from '../harness/etcd-cluster.ts';
+import { findFreePort } from '../harness/loopback.ts';
+import { findNewerEtcd } from '../harness/newer-etcd.ts';
+import { createTemporaryDirectory } from '../harness/reaper.ts';
+import { requireBinary } from '../harness/require-binary.ts';
+import { until } from '../harness/until.ts';
+import { buildMember } from '../restore/objects.ts';
+
+/** Each of `faults` is a shell command around one of the next steps, which it has as "$@". */
+async function openShell(binaries: string, login = '') {
+  const directory = await createTemporaryDirectory('restore-steps');
+  onTestFinished(() => directory.remove());
+  const work = join(directory.path, 'busybox-work');
+  await copyFile(requireBinary('busybox'), `${work}.bin`);
+  const faults: string[] = [];
+  const path = `PATH=${dirname(realpathSync(join(binaries, 'etcd')))}`;
+  const shell = new Shell({
+    pod: 'kv-0',
+    work,
+    login,
+    exec: (command, options) =>
+      runProcess(['sh', '-c', faults.shift() ?? 'exec "$@"', 'sh', 'env', '-i', path, ...command], options),
+    checkAlive: () => Promise.resolve(),
+    temporaryFolder: directory.path,
+    timeoutMs: 120_000,
+    say: () => undefined,
+  });
+  await shell.install();
+  return { shell, work, faults, trials: createTrials(shell, await findFreePort()) };
+}
+
+async function openMember({ name, dataDir, clientUrl, peerUrl }: EtcdMember, binaries: string, login = '') {
+  const opened = await openShell(binaries, login);
+  const layout = buildLayout(dataDir, null, true);
+  const habits = { forcesNewCluster: false, removesMemberOnStop: false, restoresItself: false };
+  const settings = { layout, peerUrls: peerUrl, clientFlags: [`--endpoints=${clientUrl}`], ...habits };
+  return {
+    ...opened,
+    layout,
+    volume: createVolume(opened.shell, { ...buildMember(), name }, settings, () => Promise.resolve()),
+  };
+}
+
+async function start(options: EtcdClusterOptions) {
+  const cluster = await startEtcdCluster({ members: 1, ...options });
+  onTestFinished(() => cluster.stop());
+  return { cluster, member: await cluster.waitForLeader() };
+}
+
+async function overwrite(path: string, offset: number, bytes: Buffer): Promise<void> {
+  const file = await open(path, 'r+');
+  await file.write(bytes, 0, bytes.length, offset);
+  await file.close();
+}
+
+const findInstalled = () => Promise.resolve(dirname(requireBinary('etcd')));
+
+describe.each([
+  ['the installed etcd', findInstalled],
+  ['the next version', findNewerEtcd],
+])('with %s', (_, findBinaries) => {
+  test('a killed member gives all acknowledged writes, and its copy does not meet the others', async () => {
+    const binaries = await findBinaries();
+    // With this interval the writes are only in the WAL.
+    const { cluster, member } = await start({ binaries, members: 3, args: ['--backend-batch-interval=1h'] });
+    // This reaches the same listeners, but Go does not take it for loopback, which bypasses proxies.
+    for (const { id, peerUrl } of cluster.members) {
+      const update = await cluster.etcdctl(
+        'member',
+        'update',
+        id,
+        `--peer-urls=http://0.0.0.0:${new URL(peerUrl).port}`,
+      );
+      expect(update.exitCode).toBe(0);
+    }
+    for (const key of ['a', 'b', 'c']) await cluster.put(key, 'acknowledged');
+    await cluster.killMember(member.name);
+    expect(await readFile(join(member.dataDir, 'member/snap/db'), 'latin1')).not.toContain('acknowledged');
+    await cluster.waitForLeader();
+    await cluster.put('later', 'missed');
+
+    const { volume, layout, trials } = await openMember(member, binaries);
+    expect(await volume.ask()).toBeNull();
+    expect(await trials.replay(await volume.saveArchive(layout))).toMatchObject({
+      committed: 3,
+      tail: { memberId: member.id },
+    });
+    expect(await trials.examine()).toMatchObject({ revision: 4, keys: 3 });
+    expect(await openSnapshot((await trials.save()).path)).toMatchObject({ hasChecksum: true });
+  });
+
+  test('a restored member matches the trial after further writes, until it is compacted', async () => {
+    const binaries = await findBinaries();
+    const { cluster, member } = await start({ binaries });
+    for (const key of ['a', 'a', 'with "quotes" and\na line', 'ü\\', 'z']) await cluster.put(key, 'value');
+    const { volume, layout, trials } = await openMember(member, binaries);
+    const file = await volume.saveSnapshot();
+    await trials.load(file);
+    const proof = await trials.prove(1_000);
+    expect(proof).toMatchObject({ keys: 4, revision: proof.bump === 0 ? 6 : 1_000 });
+
+    await cluster.killMember(member.name);
+    const record = { phase: 'swap', id: '1', source: '' } as const;
+    const { uploaded } = getSourcePaths(layout, record);
+    await volume.upload(file, uploaded);
+    const members = `${member.name}=${member.peerUrl}`;
+    await volume.unpack(
+      uploaded,
+      locateFiles(layout, () => '.restored'),
+      { token: 'new', members, bump: proof.bump },
+    );
+    await volume.move(planSwap(await volume.list(), record, '1'));
+    const clusterId = (await volume.readWal(layout.wal))?.clusterId;
+    await cluster.restartMember(member.name);
+    await until('it takes a write', () => volume.testWrite('1').then(() => true));
+    await cluster.put('z', 'other');
+
+    const read = async (revision: number, pageSize: number) =>
+      (await volume.readFingerprint({ ...proof, revision, pageSize })).data;
+    expect(await volume.readFingerprint(proof)).toEqual({ clusterId, data: { keys: 4, hash: proof.hash } });
+    const paged = await read(proof.revision, 1);
+    expect(await read(proof.revision, 100)).toEqual(paged);
+    expect(await read(proof.revision + 3, 1)).not.toEqual(paged);
+    expect(await read(proof.revision + 4, 1)).toBe('future');
+    await cluster.etcdctl('compact', String(proof.revision + 1));
+    expect(await read(proof.revision, proof.pageSize)).toBe('compacted');
+  });
+
+  test('a member and its snapshot show whom a CORRUPT alarm names', async () => {
+    const binaries = await findBinaries();
+    const { cluster, member } = await start({ binaries });
+    await raiseAlarm(cluster, 'CORRUPT', member.id);
+    const { volume, trials } = await openMember(member, binaries);
+    expect(await until('it answers', async () => (await volume.ask()) ?? undefined)).toMatchObject({
+      memberId: member.id,
+      corruptIds: [member.id],
+      hasLeader: true,
+    });
+    await trials.load(await volume.saveSnapshot());
+    expect(await trials.examine()).toMatchObject({ corruptIds: [member.id] });
+  });
+});
+
+test('a login is no write, and a trial without it says that it is needed', async () => {
+  const binaries = await findInstalled();
+  const { member } = await start({ auth: { username: 'root', password: 'p$a:"s' } });
+  const { volume, layout } = await openMember(member, binaries, 'root:p$a:"s');
+  const before = await volume.readWal(layout.wal);
+  const file = await volume.saveSnapshot();
+  const after = await volume.readWal(layout.wal);
+  expect(after?.lastEntry.index).toBeGreaterThan(before?.lastEntry.index ?? Infinity);
+  expect(after?.lastWrite).toEqual(before?.lastWrite);
+  const { trials } = await openShell(binaries);
+  await trials.load(file);
+  await expect(trials.prove(1)).rejects.toMatchObject({ code: 'login' });
+});
+
+test('damage is blamed on the data, and a failure of a tool is not', async () => {
+  const { cluster, member } = await start({});
+  await cluster.put('key', 'value');
+  await cluster.stopMember(member.name);
+  const { volume, layout, trials, work } = await openMember(member, await findInstalled());
+  const segment = (await readdir(layout.wal)).find((name) => name.endsWith('.wal')) ?? '';
+  await overwrite(join(layout.wal, segment), 40, Buffer.from('damage'));
+  expect(await trials.replay(await volume.saveArchive(layout))).toBeNull();
+  expect(await trials.examine()).toMatchObject({ keys: 1 });
+
+  await overwrite(join(work, 'db'), 0, Buffer.alloc(16_384, 1));
+  await expect(trials.examine()).rejects.toMatchObject({ code: 'damaged' });
+  await writeFile(join(work, 'bin/etcdutl'), '#!/bin/sh\nkill -9 $$', { mode: 0o755 });
+  await expect(trials.examine()).rejects.toMatchObject({
+    name: 'Error',
+    message: 'kv-0: a step was killed, most likely for memory',
+  });
+});
+
+test('a stream that is cut short is sent again, and an answer that is cut short is no answer', async () => {
+  const { shell, work, faults } = await openShell(await findInstalled());
+  const [cutOutput, cutInput] = ['"$@" | head -c 3', 'head -c 3 | "$@"'];
+  await mkdir(join(work, 'wal'));
+  await writeFile(join(work, 'wal/0.wal'), 'the whole content');
+  faults.push(cutOutput);
+  const file = await shell.download(['seal', 'cat', 'wal/0.wal'], 'strip');
+  faults.push(cutInput);
+  await shell.upload(file, './copy');
+  expect(await readFile(join(work, 'copy'), 'utf8')).toBe('the whole content');
+  faults.push(cutInput, cutInput, cutInput, cutOutput, '"$@"', cutOutput);
+  await expect(shell.upload(file, './copy')).rejects.toThrow('did not arrive whole');
+  await expect(shell.run('list', 'copy')).rejects.toThrow('cut short');
+  await expect(shell.readWal('wal')).rejects.toThrow('did not arrive whole');
+});
+
+test('a move overwrites nothing', async () => {
+  const { shell } = await openShell(await findInstalled());
+  await expect(shell.run('move', '', 'a', '', 'b', 'a', 'b')).rejects.toThrow('b exists');
+});

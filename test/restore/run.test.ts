@@ -1,0 +1,153 @@
+import { expect, test } from 'vitest';
+import { LOCK_ANNOTATION } from '../../src/restore/plan/record.ts';
+import { FROM_FILE, runCommand, type Call } from './fake-ports.ts';
+import { LAST_NIGHT, OLD, World } from './world.ts';
+
+const FROM_MEMBER = { kind: 'restore', source: 'kv-0' } as const;
+const UNDO = { kind: 'undo' } as const;
+
+function outcome(exitCode: number, text: string) {
+  const said: unknown = expect.stringContaining(text);
+  return { exitCode, said };
+}
+
+const killAt = (name: string) => ({ before: (call: Call) => call.name === name && call.kill() });
+const listClusters = (world: World) => [...new Set(world.pods.map((pod) => world.read(pod)?.cluster))];
+
+test('takes the writes that came after the source had stopped, and says from whom', async () => {
+  const world = new World();
+  expect(await runCommand(world, FROM_MEMBER)).toMatchObject(outcome(0, 'kv-1 has the latest writes'));
+  expect(world.read(world.getPod('kv-0'))?.writes).toEqual([...world.acknowledged.keys()]);
+});
+
+test('leaves only the data and the original on each volume', async () => {
+  const world = new World();
+  await runCommand(world, FROM_MEMBER);
+  const folders = world.pods.flatMap(({ disk }) =>
+    [...disk.keys()].map((path) => path.replace(/(-\d+)?\/member.*/, '')),
+  );
+  expect(new Set(folders)).toEqual(new Set(['/v/data', '/v/data.before']));
+});
+
+test('refuses to work beside a run that renews its lock, but lists', async () => {
+  const world = new World();
+  const before = () => (world.annotations = { [LOCK_ANNOTATION]: `other ${Math.floor(world.nowMs / 4_000)}` });
+  expect(await runCommand(world, FROM_MEMBER, { before })).toMatchObject(outcome(1, 'another run is at work'));
+  expect(await runCommand(world, { kind: 'list' }, { before })).toMatchObject(outcome(0, 'has the most data'));
+  expect([world.stops, world.version]).toEqual([0, 0]);
+});
+
+test('writes its record again after the StatefulSet was replaced', async () => {
+  const world = new World();
+  await runCommand(world, FROM_MEMBER, {
+    ...killAt('move kv-1'),
+    after: ({ name }) => void (name === 'awaitStop kv-2' && (world.annotations = {})),
+  });
+  expect(await runCommand(world, FROM_MEMBER)).toMatchObject(outcome(0, 'goes on'));
+});
+
+test('deletes the pods that sit in back-off once their data is in place, and no others', async () => {
+  const { calls, exitCode } = await runCommand(new World({ crashing: ['kv-1', 'kv-2'] }), FROM_MEMBER, {
+    force: false,
+  });
+  expect([exitCode, calls.filter((call) => call.startsWith('deletePod'))]).toEqual([
+    0,
+    ['deletePod kv-1', 'deletePod kv-2'],
+  ]);
+  expect(calls.indexOf('deletePod kv-1')).toBeGreaterThan(calls.findLastIndex((call) => call.startsWith('move')));
+});
+
+test('ends as unverified after a compaction, and blocks no later run', async () => {
+  const world = Object.assign(new World(), { isCompacted: true });
+  const result = await runCommand(world, FROM_MEMBER);
+  expect(result).toMatchObject(outcome(3, 'unverified'));
+  expect([result.said.includes('Restored'), world.annotations]).toEqual([false, {}]);
+});
+
+test('starts the members again if a trial that had to wait for the stop refuses the source', async () => {
+  const world = new World({ hasNoScratchPod: true, silent: ['kv-0', 'kv-1', 'kv-2'] });
+  const result = await runCommand(world, FROM_FILE, { force: false });
+  expect(result).toMatchObject(outcome(1, 'kv-0 has newer data'));
+  expect(result.said).toContain('start again on their old data');
+  expect([listClusters(world), world.getQuorum().length, world.annotations]).toEqual([['old'], 3, {}]);
+});
+
+test('goes on from a machine that lacks the saved source', async () => {
+  const world = new World();
+  await runCommand(world, FROM_MEMBER, killAt('start kv-0'));
+  world.files.clear();
+  world.replacePod('kv-0', 'replaced');
+  expect(await runCommand(world, FROM_MEMBER)).toMatchObject(outcome(0, 'Restored'));
+});
+
+test('undoes a finished restore on all volumes or on none, even with --force', async () => {
+  const world = new World();
+  await runCommand(world, FROM_MEMBER);
+  world.replacePod('kv-2', 'replaced');
+  expect(await runCommand(world, UNDO)).toMatchObject(outcome(1, 'is gone from kv-2'));
+  expect(world.stops).toBe(3);
+});
+
+test('undoes on full volumes, with the copies on the machine of the user', async () => {
+  const world = new World();
+  await runCommand(world, FROM_MEMBER);
+  world.isFull = true;
+  expect(await runCommand(world, UNDO)).toMatchObject(outcome(0, 'Saved the old files of kv-2'));
+  expect(listClusters(world)).toEqual(['old']);
+});
+
+test('each undo goes back by one restore', async () => {
+  const world = new World();
+  await runCommand(world, FROM_MEMBER);
+  const first = listClusters(world);
+  await runCommand(world, FROM_FILE);
+  await runCommand(world, UNDO);
+  expect(listClusters(world)).toEqual(first);
+  await runCommand(world, UNDO);
+  expect(listClusters(world)).toEqual(['old']);
+});
+
+test('repeats an undo whose data a start script has replaced, but only with --force', async () => {
+  const world = new World({ restoresItself: true });
+  expect(await runCommand(world, FROM_MEMBER)).toMatchObject(outcome(3, 'NOT restored'));
+  await runCommand(world, UNDO);
+  world.restoresItself = false;
+  expect(await runCommand(world, UNDO, { force: false })).toMatchObject(outcome(1, 'undone already'));
+  await runCommand(world, UNDO);
+  expect(listClusters(world)).toEqual(['old']);
+});
+
+test('brings back the originals that a start script has deleted from the mount point', async () => {
+  const world = new World({ restoresItself: true, layout: 'mount point' });
+  await runCommand(world, FROM_MEMBER);
+  world.restoresItself = false;
+  expect(await runCommand(world, UNDO, { force: false })).toMatchObject(outcome(0, 'Undone'));
+  expect(listClusters(world)).toEqual(['old']);
+});
+
+/** Returns what version 0.3.1 leaves after it has swapped that many volumes. */
+function leaveUnfinished(phase: string, swapped: number): World {
+  const world = new World();
+  world.annotations = { 'etcd-guard.io/restore': `${phase} 1 ${FROM_FILE.source}` };
+  const restored = { ...LAST_NIGHT, cluster: 'restore-1', bump: 1_000 };
+  for (const [index, pod] of world.pods.entries()) {
+    Object.assign(pod, { image: 'example.com/etcd:stopped-by-restore', isRunning: false });
+    const [live, aside, folder] =
+      index < swapped ? [restored, OLD, '/v/data.before-1'] : [OLD, restored, '/v/data.restored'];
+    world.write(pod, live);
+    world.write(pod, aside, { snap: `${folder}/member/snap`, wal: `${folder}/member/wal` });
+  }
+  return world;
+}
+
+test.each([
+  ['swap', 0],
+  ['swap', 2],
+  ['swap', 3],
+  ['check', 3],
+])('finishes or undoes what 0.3.1 has left in the phase %s, with %i volumes swapped', async (phase, swapped) => {
+  const [finished, undone] = [leaveUnfinished(phase, swapped), leaveUnfinished(phase, swapped)];
+  expect(await runCommand(finished, FROM_FILE, { force: false })).toMatchObject(outcome(0, 'Restored'));
+  expect(await runCommand(undone, UNDO, { force: false })).toMatchObject(outcome(0, 'Undone'));
+  expect([listClusters(finished), listClusters(undone)]).toEqual([['restore-1'], ['old']]);
+});

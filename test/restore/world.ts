@@ -1,0 +1,139 @@
+// Three members with their volumes, a kubelet and a client that keeps writing. It knows nothing of the restore's folders.
+import { buildLayout, type Layout, type MemberFiles } from '../../src/restore/plan/folders.ts';
+import type { Pod } from '../../src/restore/plan/members.ts';
+import { IMAGE_ANNOTATION } from '../../src/restore/plan/record.ts';
+import { buildPod, IMAGE } from './objects.ts';
+
+/** The content of a database, a WAL or a snapshot. */
+export interface Data {
+  readonly cluster: string;
+  readonly writes: readonly number[];
+  readonly bump: number;
+}
+
+export interface Setting {
+  readonly layout?: 'separate WAL' | 'mount point';
+  /** These members crash as long as they have their old data. */
+  readonly crashing?: readonly string[];
+  /** These run, but tell nothing. */
+  readonly silent?: readonly string[];
+  readonly hasNoScratchPod?: boolean;
+  /** At each start the image replaces the data directory by an old snapshot. */
+  readonly restoresItself?: boolean;
+}
+
+export interface FakePod {
+  readonly name: string;
+  uid: string;
+  image: string;
+  isRunning: boolean;
+  isInBackOff: boolean;
+  /** By path. A folder without data is null. */
+  disk: Map<string, Data | null>;
+}
+
+export const OLD: Data = { cluster: 'old', writes: [1, 2, 3], bump: 0 };
+export const LAST_NIGHT: Data = { ...OLD, writes: [1] };
+const BACK_OFF_MS = 5_000;
+const DATA_DIR = '/v/data';
+
+export class World {
+  readonly setting: Setting;
+  readonly layout: Layout;
+  readonly pods: readonly FakePod[];
+  /** The user's files. */
+  readonly files = new Map<string, Data>();
+  /** The acknowledged writes, with the cluster that took each. */
+  readonly acknowledged = new Map<number, string>(OLD.writes.map((write) => [write, OLD.cluster]));
+  readonly violations: string[] = [];
+  annotations: Record<string, string> = {};
+  version = 0;
+  nowMs = 0;
+  stops = 0;
+  isCompacted = false;
+  isFull = false;
+  restoresItself: boolean;
+
+  constructor(setting: Setting = {}) {
+    this.setting = setting;
+    this.restoresItself = setting.restoresItself ?? false;
+    this.layout = buildLayout(
+      DATA_DIR,
+      setting.layout === 'separate WAL' ? '/v/wal' : null,
+      setting.layout === 'mount point',
+    );
+    this.pods = ['kv-0', 'kv-1', 'kv-2'].map((name) => {
+      const crashes = setting.crashing?.includes(name) ?? false;
+      const disk = new Map([this.layout.snap, this.layout.wal].map((path) => [path, OLD]));
+      return { name, uid: name, image: IMAGE, isRunning: !crashes, isInBackOff: crashes, disk };
+    });
+  }
+
+  getPod(name: string): FakePod {
+    const pod = this.pods.find((candidate) => candidate.name === name);
+    if (pod === undefined) throw new Error(`no pod ${name}`);
+    return pod;
+  }
+
+  /** Returns null unless database and WAL belong together. */
+  read({ disk }: FakePod, { snap, wal }: MemberFiles = this.layout): Data | null {
+    return disk.get(snap) === disk.get(wal) ? (disk.get(snap) ?? null) : null;
+  }
+
+  write({ disk }: FakePod, data: Data, { snap, wal }: MemberFiles = this.layout): void {
+    disk.set(snap, data).set(wal, data);
+  }
+
+  getQuorum(): readonly FakePod[] {
+    const running = this.pods.filter((pod) => pod.isRunning && this.read(pod) !== null);
+    return [...Map.groupBy(running, (pod) => this.read(pod)?.cluster).values()].find(({ length }) => length > 1) ?? [];
+  }
+
+  /** The client writes, if there is a quorum. The member with the longest log leads. */
+  tick(): void {
+    const quorum = this.getQuorum();
+    const [log] = quorum.flatMap((pod) => this.read(pod) ?? []).toSorted((a, b) => b.writes.length - a.writes.length);
+    if (log === undefined) return;
+    const write = this.acknowledged.size + 1;
+    this.acknowledged.set(write, log.cluster);
+    const next = { ...log, writes: [...log.writes, write] };
+    for (const pod of quorum) this.write(pod, next);
+  }
+
+  wait(ms: number): void {
+    this.nowMs += ms;
+    if (this.nowMs < BACK_OFF_MS) return;
+    for (const pod of this.pods)
+      if (pod.isInBackOff && pod.image === IMAGE) this.start(Object.assign(pod, { isInBackOff: false }));
+  }
+
+  start(pod: FakePod): void {
+    if (pod.isInBackOff || pod.isRunning) return;
+    if (this.restoresItself) {
+      for (const path of listBelow(pod, DATA_DIR)) pod.disk.delete(path);
+      this.write(pod, { ...LAST_NIGHT, cluster: 'self-made' });
+    }
+    pod.isRunning = !(this.setting.crashing?.includes(pod.name) && this.read(pod)?.cluster === OLD.cluster);
+  }
+
+  replacePod(name: string, volume: 'kept' | 'replaced' = 'kept'): void {
+    const pod = this.getPod(name);
+    if (volume === 'replaced') pod.disk = new Map();
+    this.start(Object.assign(pod, { uid: `${pod.uid}+`, image: IMAGE, isRunning: false, isInBackOff: false }));
+  }
+
+  toObject({ name, uid, image, isRunning, isInBackOff }: FakePod): Pod {
+    const annotations = image === IMAGE ? {} : { [IMAGE_ANNOTATION]: IMAGE };
+    const state = isRunning ? { running: {} } : { waiting: { reason: isInBackOff ? 'CrashLoopBackOff' : 'Other' } };
+    const restartCount = image === IMAGE && !isInBackOff ? 9 : 8;
+    const status = { name: 'etcd', image, imageID: '', ready: isRunning, restartCount, state };
+    return {
+      ...buildPod(name, { image }, { uid, annotations }),
+      status: { phase: 'Running', containerStatuses: [status] },
+    };
+  }
+}
+
+export function listBelow({ disk }: FakePod, folder: string): readonly string[] {
+  return [...disk.keys()].filter((path) => `${path}/`.startsWith(`${folder}/`));
+}
