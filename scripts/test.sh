@@ -17,7 +17,7 @@
 #   oldest         the e2e tests that depend on the API server's version, on the oldest supported one
 #   chaos          a short run of each setting of npm run chaos (test/chaos/README.md)
 #   demo           scripts/demo.sh, with Kubernetes and without
-#   cluster        scripts/e2e-cluster.sh on a whole cluster; its --help says how to prepare kind or minikube
+#   cluster        scripts/e2e-cluster.sh, whose --help says how to prepare kind or minikube, and scripts/e2e-release.sh
 #
 #   --context NAME the throwaway cluster of your kubeconfig for `cluster`
 #   --help         this text
@@ -303,7 +303,10 @@ run_cluster() {
   print_heading cluster
   scripts/e2e-cluster.sh ${context:+--context "$context"} </dev/null 2>&1 | tee "$logs/cluster.log" || code=$?
   case "$code" in
-    0) passed=$((passed + 1)) ;;
+    0)
+      passed=$((passed + 1))
+      run_step 'a release without the checkout' scripts/e2e-release.sh --context "$context"
+      ;;
     3)
       if runs cluster; then
         report_missing 'a cluster (create one with the commands above)'

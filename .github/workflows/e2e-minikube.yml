@@ -12,10 +12,12 @@ on:
       - .github/workflows/e2e-minikube.yml
       - Dockerfile
       - deploy/**
+      - docs/releases.md
       - docs/repair.md
       - docs/tutorial.md
       - package-lock.json
       - scripts/e2e-cluster.sh
+      - scripts/e2e-release.sh
       - scripts/e2e-repairs.sh
       - scripts/lib/cluster-story.sh
       - scripts/lib/restore-in-pod.sh
@@ -51,7 +53,7 @@ jobs:
             context: kind-etcd-guard
     name: ${{ matrix.name }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 50
+    timeout-minutes: 60
     env:
       FLAGS: ${{ matrix.flags }}
       START_FLAGS: ${{ matrix.start }}
@@ -59,6 +61,8 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+          # The release is upgraded from an earlier commit.
+          fetch-depth: 0
       - name: From nothing
         run: scripts/minikube-demo.sh $FLAGS
       - name: Again, on the cluster that is there
@@ -73,16 +77,13 @@ jobs:
           scripts/uninstall.sh
           kubectl delete namespace etcd
           scripts/e2e-cluster.sh --context "$CONTEXT" --keep
-      - name: The same by the chart
+      - name: A release, without the checkout
         env:
           NAME: ${{ matrix.name }}
+          CONTEXT: ${{ matrix.context }}
         run: |
           export KUBECONFIG="$HOME/.cache/etcd-guard/$NAME.kubeconfig"
-          scripts/uninstall.sh
-          helm install etcd-guard deploy/chart --namespace etcd-guard --create-namespace --wait
-          helm upgrade etcd-guard deploy/chart --namespace etcd-guard --wait --set replicaCount=3
-          helm uninstall etcd-guard --namespace etcd-guard --wait
-          ! kubectl get validatingwebhookconfiguration etcd-guard
+          scripts/e2e-release.sh --context "$CONTEXT"
       - name: What the guard and etcd say
         if: failure()
         env:
