@@ -744,6 +744,14 @@ wait_for_repairs() {
   [ "$code" -eq 0 ] || story_fail 'a repair failed'
 }
 
+# One seed for each fault, but for the stop of etcd-guard, which the next steps need.
+judge_restore() {
+  story_announce 'The restore keeps its promises under random faults'
+  # The repairs have installed the project's Node, unless the one in the PATH will do.
+  (cd "$root" && KUBECTL="$scratch/bin/kubectl" npm run --silent judge -- --seeds 1-5 --parallel 3) ||
+    story_fail 'the restore has broken a promise'
+}
+
 # --- removal ---
 
 uninstall() {
@@ -854,6 +862,7 @@ if [ -n "$has_policies" ]; then
   run_step 'deletion protection keeps the data of a deleted etcd' recreate_statefulset
   run_step 'after the printed command the data can be deleted' delete_data
   run_step 'the repairs finish, with TLS and without' wait_for_repairs
+  run_step 'the judge of the restore' judge_restore
   run_rest_of_tutorial
 else
   results+=('left out     the repairs, the tutorial, auto-protect and deletion protection: they need Kubernetes 1.30')

@@ -20,12 +20,13 @@ on:
       - scripts/e2e-release.sh
       - scripts/e2e-repairs.sh
       - scripts/lib/cluster-story.sh
-      - scripts/lib/restore-in-pod.sh
       - scripts/lib/tutorial.sh
       - scripts/minikube-demo.sh
+      - scripts/repairs/**
       - scripts/restore.sh
       - scripts/uninstall.sh
       - src/**
+      - test/restore-judge/**
   schedule:
     - cron: '17 4 * * *'
   workflow_dispatch:

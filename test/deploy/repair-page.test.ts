@@ -5,7 +5,8 @@ import { readPage } from '../harness/installation-pages.ts';
 const BLOCKS = [...readPage('docs/repair.md').matchAll(/^```(?:sh )?(\w*)\n(.+?)\n```$/gms)];
 
 test('scripts/e2e-repairs.sh runs each block of the page', () => {
-  const run = readPage('scripts/e2e-repairs.sh').match(/(?<=\b(follow|print_block) )[a-z]+/g);
+  const scenes = ['steps', 'accidents', 'setups'].map((name) => readPage(`scripts/repairs/${name}.sh`)).join('');
+  const run = scenes.match(/(?<=\b(follow|print_block) )[a-z]+/g);
   expect(new Set(BLOCKS.map(([, name]) => name))).toEqual(new Set(run));
 });
 
