@@ -30,6 +30,14 @@ export function mayBeGarbageCollector(caller: Caller | undefined): boolean {
   return caller?.name === GARBAGE_COLLECTOR || caller?.name === CONTROLLER_MANAGER;
 }
 
+/** True if `policy.exempt` names the garbage collector, by either account or by one of their groups. */
+export function isCollectorExempt({ exempt = [] }: Policy): boolean {
+  const groups = ['system:authenticated', 'system:serviceaccounts', 'system:serviceaccounts:kube-system'];
+  return exempt.some(
+    (entry) => entry === CONTROLLER_MANAGER || matchesCaller(entry, { name: GARBAGE_COLLECTOR, groups }),
+  );
+}
+
 /**
  * The Kubernetes controllers that delete a pod in order to replace it, on another node or with a
  * newer version. They either retry the same pod forever or never retry, so denying the leader's

@@ -101,6 +101,12 @@ export function hasQuorum({ memberListState, leader }: ClusterView): boolean {
   return memberListState === 'agreed' && leader.kind === 'confirmed';
 }
 
+/** True if the member that gave this answer lists only itself, and leads. */
+export function isClusterOfOne(answer: Answer | null | undefined): boolean {
+  if (answer?.kind !== 'status' || answer.leader !== answer.id) return false;
+  return answer.memberList !== null && toListKey(answer.memberList) === answer.id;
+}
+
 /** Returns the kinds of alarm that are active. Each makes etcd refuse writes. */
 export function listAlarms(view: ClusterView): readonly ('NOSPACE' | 'CORRUPT')[] {
   return [

@@ -36,6 +36,17 @@ export function hasStaleReservation({ targetReservation }: RuleContext): boolean
   return targetReservation !== null && targetReservation.ageMs > RESERVATION_REUSE_MS;
 }
 
+/**
+ * True if the target's reservation is stale and can't be renewed. It can once another pod has become Ready, which is
+ * what a PDB waits for. If it always could, a held drain would keep a pod that never gets Ready from being replaced.
+ */
+export function mustAwaitExpiry(context: RuleContext): boolean {
+  const { nowMs, pods, target } = context.situation;
+  const reservedAtMs = nowMs - (context.targetReservation?.ageMs ?? 0);
+  const readyTimes = pods.flatMap(({ name, readySinceMs }) => (name === target.name ? [] : (readySinceMs ?? [])));
+  return hasStaleReservation(context) && !readyTimes.some((atMs) => atMs > reservedAtMs && atMs <= nowMs);
+}
+
 /** True if the target answers with the id of another cluster. */
 export function answersForAnotherCluster({ view, answer }: RuleContext): boolean {
   return answer?.kind === 'status' && view?.clusterId !== null && answer.clusterId !== view?.clusterId;

@@ -211,6 +211,10 @@ export interface PodFacts {
   readonly claimsOfDeletedOwner?: readonly string[];
   /** Set if the pod's Ready condition is True. */
   readonly ready?: true;
+  /** Since when the pod has been Ready, in milliseconds since the epoch, by the clock of its node. */
+  readonly readySinceMs?: number;
+  /** Set if the pod is terminating, and has no controller that would make it anew. Used only in messages. */
+  readonly goesForGood?: true;
   /** Set if the pod has a Ready condition that is not True. A guard from a file knows neither this nor `ready`. */
   readonly unready?: true;
   /** The last recorded state of the pod's data; absent if its volume has no record. */

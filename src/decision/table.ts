@@ -41,6 +41,7 @@ const ROWS: readonly (readonly Rule[])[] = [
     unverifiable.notQueried,
     unverifiable.lastCopy,
     unverifiable.onlyVoterHangs,
+    unverifiable.ownCluster,
     unverifiable.noAgreedMemberList,
     unverifiable.foreignCluster,
     unverifiable.leaderUnclear,

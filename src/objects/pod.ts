@@ -64,6 +64,8 @@ export const podSpec = {
   initContainers: [container],
   volumes: [volume],
   nodeName: 'string',
+  nodeSelector: 'strings',
+  affinity: { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: {} } },
   hostname: 'string',
   subdomain: 'string',
   hostNetwork: 'boolean',

@@ -97,6 +97,11 @@ export function isFinished({ phase }: { readonly phase?: string | null | undefin
   return phase === 'Succeeded' || phase === 'Failed';
 }
 
+/** True if something would make the pod anew. The syncer of a virtual cluster gives its pods to a Service. */
+export function hasController({ owner }: PodSnapshot): boolean {
+  return owner !== null && owner.kind !== 'Service';
+}
+
 function findController({ ownerReferences = [] }: Metadata): PodSnapshot['owner'] {
   const owner = ownerReferences.find(({ controller }) => controller);
   if (owner === undefined) return null;
@@ -104,7 +109,7 @@ function findController({ ownerReferences = [] }: Metadata): PodSnapshot['owner'
   return { apiVersion, kind, name, uid };
 }
 
-function toContainerSnapshot(container: Container, pod: Pod): ContainerSnapshot {
+export function toContainerSnapshot(container: Container, pod: Pod): ContainerSnapshot {
   const { getValue: getOption } = getEtcdOptions(container, pod);
   const imageDefaults = getImageDefaults(container);
   return {

@@ -14,17 +14,17 @@ import {
   type Stored,
 } from '../kubernetes/api/api.ts';
 import { NODES } from '../kubernetes/api/resources.ts';
-import { isDataCertainlyEphemeral } from '../kubernetes/members/data-retention.ts';
-import { isNodeReady } from '../kubernetes/members/live-pod.ts';
+import { getDataRetention, isDataCertainlyEphemeral } from '../kubernetes/members/data-retention.ts';
+import { isNodeReady, type LivePod } from '../kubernetes/members/live-pod.ts';
 import type { Node } from '../objects/kinds.ts';
-import type { PodSnapshot } from '../pods/pod.ts';
+import { hasController, type PodSnapshot } from '../pods/pod.ts';
 
 /** With fewer voters, the loss of a single one stops etcd. */
 export const MIN_RESILIENT_VOTERS = 3;
 
 /** A pod, and the client port of its member. */
 export interface MemberPod {
-  readonly pod: PodSnapshot;
+  readonly pod: PodSnapshot & Pick<LivePod, 'object'>;
   readonly port: number;
 }
 
@@ -46,10 +46,18 @@ interface NodeSummary {
 /** Returns the sentence about members whose data goes with their pods, or null if none is known. */
 export function describeEphemeralData({ pods }: Placement, voters: number): string | null {
   const names = pods.flatMap(({ pod, port }) => (isDataCertainlyEphemeral(pod, port) ? [pod.name] : []));
-  if (names.length === 0) return null;
+  if (names.length === 0) return voters === 1 && pods[0] ? describeDataLeftBehind(pods[0]) : null;
   const consequence =
     voters === 1 ? "a drain of its node takes all of etcd's data" : 'each drain or deletion empties a member';
   return `the data of ${formatNames(names)} is on no volume that outlives its pod, so ${consequence}: save a snapshot, then move the data to a PersistentVolumeClaim`;
+}
+
+function describeDataLeftBehind({ pod, port }: MemberPod): string | null {
+  const { nodeSelector = {}, affinity } = pod.object?.spec ?? {};
+  const isSelected = Object.keys(nodeSelector).some((key) => !/kubernetes\.io\/(os|arch)$/.test(key));
+  const ties = [pod.mirror, isSelected, affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution];
+  if (ties.some(Boolean) || !hasController(pod) || !('onHostPath' in getDataRetention(pod, port))) return null;
+  return `the data of ${pod.name} is on a hostPath, and stays behind if a drain moves the pod, so that etcd starts empty: tie the pod to its node with a nodeSelector, or move the data to a PersistentVolumeClaim`;
 }
 
 /**

@@ -290,9 +290,10 @@ export class StatusReconciler {
     const keepOpenMs = this.#getDelayMs(object, state) < UNTIL_NEXT_POLL_MS ? UNTIL_NEXT_POLL_MS : 0;
     const pods = resolved.snapshot?.livePods ?? [];
     const { protectionGap, closedByName } = this.#namespaces.findProtection(guard.namespace, pods);
+    const round = askMembers(resolved.cluster, RECONCILE_TIMEOUT_MS, { keepOpenMs });
     const [roundResult, workload, nodes] = await Promise.all([
-      askMembers(resolved.cluster, RECONCILE_TIMEOUT_MS, { keepOpenMs }),
-      this.#readWorkloadConditions(resolved, protectionGap, state),
+      round,
+      this.#readWorkloadConditions(resolved, protectionGap, state, round),
       this.#nodes.read(pods),
     ]);
     // Stop if the guard was deleted meanwhile. Going on would recreate its metrics.
@@ -322,6 +323,7 @@ export class StatusReconciler {
     resolved: ResolvedGuard,
     protectionGap: ProtectionGap | null,
     { rollouts }: GuardState,
+    round: Promise<RoundResult>,
   ): Promise<WorkloadConditions> {
     const stored = getStoredWorkloadConditions(resolved);
     const { snapshot } = resolved;
@@ -332,7 +334,7 @@ export class StatusReconciler {
         const isFailedRead = error instanceof GuardSourceError || error instanceof OutOfTimeError;
         return isFailedRead ? stored.Progressing : onApiError(stored.Progressing)(error);
       }),
-      readServiceFoundCondition(snapshot, this.#context.reader.api).catch(onApiError(stored.ServiceFound)),
+      readServiceFoundCondition(snapshot, this.#context.reader.api, round).catch(onApiError(stored.ServiceFound)),
       readDeletedOwnerCondition(snapshot).catch(onApiError(stored.DataKept)),
     ]);
     return { Progressing, ServiceFound, DataKept };

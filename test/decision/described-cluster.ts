@@ -247,6 +247,10 @@ function getSuccessorFacts(words: Words, name: string) {
   };
 }
 
+function getReadiness(age: string | null | undefined): Partial<PodFacts> {
+  return age === undefined ? {} : { ready: true, ...(age !== null && { readySinceMs: NOW_MS - parseMillis(age) }) };
+}
+
 function buildPod(words: Words, name: string): PodFacts {
   const at = words.getValue('address', name) ?? name;
   const hosts = words.getValue('hosts', name) ?? name;
@@ -258,7 +262,7 @@ function buildPod(words: Words, name: string): PodFacts {
     ...getSuccessorFacts(words, name),
     ...(words.isListed('pending', name) && { pending: true as const }),
     ...(words.isListed('losing', name) && { dataAtRisk: 'on its PVC, which is being deleted' }),
-    ...(words.isListed('ready', name) && { ready: true as const }),
+    ...getReadiness(words.getValue('ready', name)),
     ...(words.isListed('recorded', name) && { dataRecord: buildRecord(words, name) }),
     setup: {
       container: 'etcd',

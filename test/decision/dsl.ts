@@ -53,7 +53,7 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   hasCorruptAlarmWithoutMember: 'there is a CORRUPT alarm that names no member',
   recorded: 'pods whose volume has a record, with its raft index; members answer with 100000',
   recordedCluster: 'the cluster id of these records, if it is another',
-  ready: 'pods that are Ready',
+  ready: 'pods that are Ready, and for how long',
   unready: 'pods that are not Ready',
   unused: "no pod uses the target's claim",
   sharedWith: "other pods that use the target's claim",

@@ -4,7 +4,7 @@ import { decide } from '../../src/decision/decide.ts';
 import { REASONS, type Situation } from '../../src/decision/situation.ts';
 import type { Decision } from '../../src/decision/verdict.ts';
 import { decideNaively, type Core } from './naive.ts';
-import { lostNodeScenes, scenes, smallScenes, type Scene } from './random-situation.ts';
+import { founderScenes, lostNodeScenes, scenes, smallScenes, type Scene } from './random-situation.ts';
 
 /** NAIVE_RUNS=500000 for a long run. Each run compares three situations. */
 const RUNS = Number(process.env['NAIVE_RUNS'] ?? 20_000);
@@ -44,12 +44,15 @@ function listStages({ situation, answers, proof }: Scene): readonly Situation[] 
 
 test('the decision agrees with its naive second implementation', () => {
   const seen = new Map<string, number>();
+  let renewals = 0;
   fc.assert(
     fc.property(scenes, (scene) => {
       for (const situation of listStages(scene)) {
         const real = toComparable(toCore(decide(situation)));
         const naive = toComparable(decideNaively(situation));
         const what = 'reason' in real ? `${real.kind} ${real.reason}` : real.kind;
+        const isStale = situation.reservations.some(({ isForTarget, ageMs }) => isForTarget && ageMs > 60_000);
+        if (isStale && what === 'allow Spared') renewals += 1;
         seen.set(what, (seen.get(what) ?? 0) + 1);
         expect(real).toEqual(naive);
       }
@@ -57,6 +60,7 @@ test('the decision agrees with its naive second implementation', () => {
     { numRuns: RUNS },
   );
   if (process.env['NAIVE_RUNS'] !== undefined) process.stdout.write(`${formatTable(seen)}\n`);
+  expect(renewals).toBeGreaterThan(RUNS / 2_000);
   for (const reason of REASONS) {
     const times = (seen.get(`allow ${reason}`) ?? 0) + (seen.get(`deny ${reason}`) ?? 0);
     expect(times, `${reason} among ${RUNS} random clusters`).toBeGreaterThan(RUNS / 2_000);
@@ -78,6 +82,22 @@ test('both implementations agree on a sole voter that hangs', () => {
       expect(real).toEqual(toComparable(decideNaively(asked)));
     }),
     { numRuns: 3_000 },
+  );
+  expect(allowed).toBeGreaterThan(10);
+}, 600_000);
+
+test('both implementations agree on pods that have founded their own clusters', () => {
+  let allowed = 0;
+  fc.assert(
+    fc.property(founderScenes, (scene) => {
+      for (const situation of listStages(scene)) {
+        const real = toComparable(toCore(decide(situation)));
+        const isByRule = situation.guards[0]?.policy.unknown === 'Deny' && situation.pods.length > 1;
+        if (isByRule && real.kind === 'allow' && real.reason === 'Unverifiable') allowed += 1;
+        expect(real).toEqual(toComparable(decideNaively(situation)));
+      }
+    }),
+    { numRuns: 1_500 },
   );
   expect(allowed).toBeGreaterThan(10);
 }, 600_000);

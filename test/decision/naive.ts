@@ -508,11 +508,27 @@ function judgeHungMember(w: World, id: Reading): Core | null {
   return [!hasCompany, isOfOne, isUndisturbed].includes(false) ? null : allow(s, 'Unverifiable', id, 'ifPossible');
 }
 
+/** Clause "A cluster of its own". */
+function judgeFounder(w: World): Core | null {
+  const { s, guard } = w;
+  const own = getStatus(w, s.target.name);
+  if (own === null || own.memberList?.length !== 1) return null;
+  const conditions = [
+    guard.policy.quorum === 'Warn' && listAgreedLists(w.heard).length > 1,
+    listVoters(own.memberList).includes(own.id) && own.leader === own.id,
+    s.target.data.kind === 'retained',
+    s.obstacle === null && s.handOff.kind === 'not-attempted',
+  ];
+  return conditions.includes(false) ? null : allow(s, 'Unverifiable', null, 'ifPossible');
+}
+
 /** Row 11, and row 16 where it stands for it. */
 function judgeUnclear(w: World, id: Reading): Core | null {
   const lost = w.leader === null && w.leaderless;
   if (w.list === null)
-    return lost ? { kind: 'deny', reason: 'QuorumLost', member: null } : judgeUnverifiable(w.s, w.guard, null, w);
+    return lost
+      ? { kind: 'deny', reason: 'QuorumLost', member: null }
+      : (judgeFounder(w) ?? judgeUnverifiable(w.s, w.guard, null, w));
   const own = getStatus(w, w.s.target.name);
   const foreign = own !== null && own.clusterId !== w.clusterId;
   return foreign || (w.leader === null && !lost) ? judgeUnverifiable(w.s, w.guard, id, w) : null;
@@ -588,7 +604,7 @@ function canHandOff(w: World, id: MemberId, alone: boolean): boolean {
     getStatus(w, s.target.name)?.id === id &&
     s.handOff.kind === 'not-attempted' &&
     s.obstacle === null &&
-    !isOwnEntryStale(s) &&
+    !isOwnEntryUnused(s) &&
     !isCandidate(w, id) &&
     !hasUnnamedAlarm(w) &&
     isHandOffEnabled(s, w.guard)
@@ -659,7 +675,7 @@ function decideAsFollower(w: World, id: MemberId, after: After): Core {
   const proof = askForProof(w, after);
   if (proof !== null) return proof;
   if (!isProofValid(w, id, after)) return judgeUnverifiable(s, guard, id, w);
-  return allow(s, findOwnEntry(s)?.reason ?? getFollowerReason(w, id, after), id, 'required');
+  return allow(s, findReusedReason(s) ?? getFollowerReason(w, id, after), id, 'required');
 }
 
 /** Lag alone never leads to a refusal without asking the member. */
@@ -673,7 +689,20 @@ function askLaggards(w: World, after: After): Core | null {
 function mustRefuse(w: World, after: After): boolean {
   const short = after.members.length < after.quorum;
   const refuses = w.guard.policy.quorum === 'Enforce' || isVolumeLost(w.s);
-  return (short && refuses) || isOwnEntryStale(w.s);
+  return (short && refuses) || isOwnEntryUnused(w.s);
+}
+
+/** Clause "Unused reservations": stale, and no other pod has been Ready for a shorter time than it has stood. */
+function isOwnEntryUnused(s: Situation): boolean {
+  for (const { name, readySinceMs = -Infinity } of s.pods) {
+    const readyForMs = s.nowMs - readySinceMs;
+    if (name !== s.target.name && readyForMs >= 0 && readyForMs < (findOwnEntry(s)?.ageMs ?? 0)) return false;
+  }
+  return isOwnEntryStale(s);
+}
+
+function findReusedReason(s: Situation): Reason | undefined {
+  return isOwnEntryStale(s) ? undefined : findOwnEntry(s)?.reason;
 }
 
 function isOwnEntryStale(s: Situation): boolean {

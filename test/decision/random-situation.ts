@@ -18,7 +18,7 @@ export const NOW_MS = Date.UTC(2026, 0, 15, 12);
 interface PodSketch {
   readonly answer: 'status' | 'silent' | 'error';
   readonly names: 'leader' | 'nobody' | 'itself' | 'next';
-  readonly list: 'agreed' | 'other' | 'absent';
+  readonly list: 'agreed' | 'other' | 'absent' | 'itself';
   readonly foreign: boolean;
   readonly twin: boolean;
   readonly lag: number;
@@ -30,6 +30,8 @@ interface PodSketch {
   readonly pending: boolean;
   readonly losing: boolean;
   readonly readiness: 'ready' | 'unready' | 'unknown';
+  /** Negative if the clock of its node is ahead. */
+  readonly readyForMs: number;
   readonly ahead: boolean;
   readonly record: 'none' | 'older' | 'same' | 'newer' | 'otherCluster';
   readonly hasCorruptAlarmWithoutMember: boolean;
@@ -70,6 +72,7 @@ const podSketch: fc.Arbitrary<PodSketch> = fc.record({
   pending: oneIn(8),
   losing: oneIn(25),
   readiness: weighted([2, 'ready'], [1, 'unready'], [5, 'unknown']),
+  readyForMs: fc.constantFrom(900_000, 100_000, 60_001, 60_000, 0, -1),
   ahead: oneIn(20),
   record: weighted([4, 'none'], [4, 'older'], [2, 'same'], [1, 'newer'], [1, 'otherCluster']),
   hasCorruptAlarmWithoutMember: oneIn(80),
@@ -226,6 +229,16 @@ export const lostNodeScenes = sceneSketches(weighted([3, 3], [1, 5])).map((sketc
   }),
 );
 
+/** Most pods list only themselves, and most of those lead. */
+export const founderScenes = sceneSketches(weighted([1, 2], [3, 3])).map((sketch) =>
+  buildScene({
+    ...sketch,
+    pods: sketch.pods.map((one) =>
+      one.outdated ? one : { ...one, list: 'itself', names: one.cordoned ? 'nobody' : 'itself' },
+    ),
+  }),
+);
+
 /** What the record above generates. */
 interface SceneSketch {
   readonly voters: number;
@@ -355,7 +368,7 @@ function getSuccessorFacts({ cordoned, createdAtMs, outdated, readiness }: PodSk
 }
 
 function podFacts(sketch: SceneSketch, i: number, size: number): PodFacts {
-  const { address, hosts, terminating, pending, losing, readiness, record } = pod(sketch, i);
+  const { address, hosts, terminating, pending, losing, readiness, readyForMs, record } = pod(sketch, i);
   const next = (i + 1) % size;
   const own = address === 'own' ? i : next;
   return {
@@ -366,7 +379,7 @@ function podFacts(sketch: SceneSketch, i: number, size: number): PodFacts {
     ...getSuccessorFacts(pod(sketch, i)),
     ...(sketch.standIns && pending && { pending: true as const }),
     ...(losing && { dataAtRisk: 'on PVC data' }),
-    ...(readiness === 'ready' && { ready: true as const }),
+    ...(readiness === 'ready' && { ready: true as const, readySinceMs: NOW_MS - readyForMs }),
     ...(record !== 'none' && { dataRecord: { member: getId(i), ...RECORDS[record] } }),
   };
 }
@@ -421,6 +434,7 @@ function buildAnswer({ sketch, members, leader }: Numbered, i: number): Answer {
     agreed: i % 2 === 0 ? members : members.toReversed(),
     other: members.map((member) => ({ ...member, learner: member.learner || member.id === id })),
     absent: null,
+    itself: members.filter((member) => member.id === id),
   };
   return {
     kind: 'status',

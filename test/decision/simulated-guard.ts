@@ -37,6 +37,8 @@ export interface Design {
   /** A hand-off that fails puts back the entry that it replaced, which somebody may rely on. */
   readonly restore: boolean;
   readonly candidates: boolean;
+  /** An entry that is renewed is written again. */
+  readonly rewrite: boolean;
   /** The guard knows whether data outlives its pod. */
   readonly data: boolean;
 }
@@ -47,6 +49,7 @@ export const FULL_DESIGN: Design = {
   keep: true,
   restore: true,
   candidates: true,
+  rewrite: true,
   data: true,
 };
 
@@ -79,6 +82,8 @@ export interface Surroundings {
    */
   readonly lostNodes?: true;
   readonly stalledDisks?: true;
+  /** Pods become Ready at any time, whatever their members do, and a PDB refuses most of what is allowed. */
+  readonly slowProbes?: true;
   /** etcd refuses each move of leadership, as when etcd-guard lacks that permission. */
   readonly refusedMoves?: true;
 }
@@ -95,6 +100,8 @@ export interface World {
   nowMs: number;
   /** How many hand-offs replaced an abandoned one. */
   resumed: number;
+  /** How many entries were renewed. */
+  renewed: number;
   entries: readonly LedgerEntry[];
   version: number;
   /** `status.quorumSeenTime` is there. */
@@ -251,6 +258,12 @@ export class SimulatedGuard {
   #podFacts(): readonly PodFacts[] {
     const { cluster, surroundings } = this.#world;
     const pods = cluster.podFacts();
+    if (surroundings.slowProbes)
+      return pods.map((pod) => ({
+        ...pod,
+        ready: true,
+        readySinceMs: this.#clockMs() - this.#world.dice.below(200_000),
+      }));
     if (surroundings.collector !== true && surroundings.lostNodes !== true) return pods;
     return pods.map((pod) =>
       isShownReady(cluster.getMember(pod.name), this.#world) ? { ...pod, ready: true } : { ...pod, unready: true },
@@ -367,12 +380,19 @@ export class SimulatedGuard {
   /** False: the ledger has changed, and all has to be read anew. */
   *#persistReservation({ reserve, reason }: Allow, situation: Situation): Generator<void, boolean> {
     yield* this.#pause();
+    if (reserve === 'required' && situation.reservations.some((r) => r.isForTarget)) return this.#renew(reason);
     if (reserve !== 'no') return this.#write(reason, null) !== null;
     const own = this.#world.entries.find(({ uid }) => uid === this.#ask.uid);
     const relies = situation.answers !== null && situation.reservations.some((r) => r.isForTarget);
     if (!relies || !this.#world.design.keep) return true;
     if (own === undefined || !this.#isLive(own)) return false;
     this.#replace(own, { ...own, reliedOn: true });
+    return true;
+  }
+
+  #renew(reason: Reason): boolean {
+    if (this.#world.design.rewrite && this.#write(reason, null) === null) return false;
+    this.#world.renewed += 1;
     return true;
   }
 

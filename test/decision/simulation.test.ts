@@ -115,6 +115,13 @@ test('leadership is not handed to a member whose disk stalls, unless the proof i
   expect(() => simulate(SEEDS.stalled, { ...FULL_DESIGN, proof: false }, surroundings)).toThrow(/whose disk stalls/);
 }, 600_000);
 
+test('deletions stay safe when reservations are renewed, unless a renewal is not written', () => {
+  const surroundings = { ...DEFAULT_SURROUNDINGS, slowProbes: true } as const;
+  const outcomes = seeds(RUNS / 2).map((seed) => simulate(seed, FULL_DESIGN, surroundings));
+  expect(outcomes.filter(({ renewed }) => renewed > 0).length).toBeGreaterThan(50);
+  expect(findViolation({ ...FULL_DESIGN, rewrite: false }, RUNS, surroundings)?.how).toMatch(/count no more/);
+}, 600_000);
+
 describe('data that is lost with its pod', () => {
   const surroundings = { ...DEFAULT_SURROUNDINGS, onEmptyDirs: true } as const;
 

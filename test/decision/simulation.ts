@@ -16,6 +16,7 @@ export interface Outcome {
   readonly refusals: number;
   readonly handOffs: number;
   readonly resumed: number;
+  readonly renewed: number;
   /** Pods that went with their data only because etcd had stopped. */
   readonly collected: number;
   /** Pods that were let go from a lost node while no member led. */
@@ -99,6 +100,7 @@ class Simulation {
       surroundings,
       nowMs: 0,
       resumed: 0,
+      renewed: 0,
       entries: [],
       version: 0,
       atZeroUntilMs: 0,
@@ -123,9 +125,9 @@ class Simulation {
     const reasons = this.#reasons;
     const permits = [...reasons.values()].reduce((sum, times) => sum + times, 0);
     const moves = [...this.#cluster.elections.values()].filter(({ by }) => by === 'guard');
-    const { resumed } = this.#world;
+    const { resumed, renewed } = this.#world;
     const counts = { refusals: this.#refusals, collected: this.#collected, freed: this.#freed };
-    return { ...counts, permits, handOffs: moves.length, resumed, reasons };
+    return { ...counts, permits, handOffs: moves.length, resumed, renewed, reasons };
   }
 
   #dropWitnesses(): void {
@@ -292,7 +294,8 @@ class Simulation {
     this.#pending = this.#pending.filter((one) => one !== pending);
     const { ask } = pending.permit;
     const member = this.#cluster.getMember(ask.pod);
-    if (this.#dice.oneIn(4)) return this.#record(`something else refuses ${ask.pod}`);
+    const isRefused = this.#world.surroundings.slowProbes ? !this.#dice.oneIn(4) : this.#dice.oneIn(4);
+    if (isRefused) return this.#record(`something else refuses ${ask.pod}`);
     if (member.uid !== ask.uid || member.terminating) return;
     if (!['Suspended', 'ExemptCaller'].includes(pending.permit.reason)) this.#checkLeader(pending.permit, member);
     this.#record(`${ask.pod} is deleted`);

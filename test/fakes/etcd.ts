@@ -29,6 +29,8 @@ export interface FakeMember {
   /** How it responds while it runs. A member that does not run refuses connections. */
   reach: 'answers' | 'hangs' | 'forbids' | 'servesNoRead';
   lagEntries: number;
+  /** Its Status is that of a cluster of its own. */
+  isAlone?: true;
   /** The leader that it reports, if that differs from the real one. */
   names: MemberId | null | undefined;
 }
@@ -181,6 +183,11 @@ export class FakeEtcd implements EtcdCluster {
       corrupt: [],
       noSpace: [],
       ...this.alarms,
+      ...(member.isAlone && {
+        clusterId: member.id,
+        leader: member.id,
+        memberList: this.#list().filter(({ id }) => id === member.id),
+      }),
     };
   }
 

@@ -77,6 +77,7 @@ const MUTATIONS: readonly [string, Partial<Protocol>, Partial<Surroundings>?, (r
   ['pods come from a watch', { ...GETS, readsPodsLive: false }, CALM, listAllowSteps(1, BY_GETS)],
   ['entries expire after a minute and a half', { entryEndsAt: 3 }, CALM],
   ["a pod's own entry is reused for a minute and a half", { reusedUntil: 3 }, CALM],
+  ['an entry is renewed without a write', { renews: false }, CALM],
   ['nothing is reserved', { reservesFirst: false }, CALM],
   ['a reserved member counts as healthy', { reservedCount: false }, CALM],
   ['a terminating member counts as healthy', { seesTerminating: false }, CALM],

@@ -26,6 +26,8 @@ interface Installation {
   readonly container?: object;
   readonly guard?: Parameters<typeof guardObject>[0];
   readonly stopped?: string;
+  /** Replaces fields of the pods' spec. */
+  readonly spec?: object;
 }
 
 const SCRATCH = { volumeMounts: [{ name: 'scratch', mountPath: '/data' }] };
@@ -41,7 +43,7 @@ async function install(installation: Installation) {
       volumes: [...volumes, { name: 'scratch', emptyDir: {} }],
       containers: [{ ...containers[0], ...installation.container }],
     };
-    return podObject(name, { spec });
+    return podObject(name, { owner: 'etcd', spec: { ...spec, ...installation.spec } });
   });
   const names = pods.map(({ metadata }) => metadata.name);
   const claims = names.map((name) => claimObject(`data-${name}`));
@@ -101,6 +103,18 @@ describe('a quorum on one node', () => {
   ])('is reported only when another node could run a pod: %s', async (_title, nodes, reason) => {
     expect(await install({ on: 'aaa', nodes })).toMatchObject({ reason });
   });
+});
+
+test.each([
+  [{}, 'DataNotPersistent'],
+  [{ nodeSelector: { 'kubernetes.io/os': 'linux' } }, 'DataNotPersistent'],
+  [{ nodeSelector: { 'kubernetes.io/hostname': 'a' } }, 'TooFewVoters'],
+  [{ affinity: { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: {} } } }, 'TooFewVoters'],
+])('an only member on a hostPath with %j is reported as %s', async (tie, expected) => {
+  const volumes = [{ name: 'data', hostPath: { path: '/srv/etcd' } }];
+  const { reason, message } = await install({ on: 'a', spec: { volumes, ...tie } });
+  expect(reason).toBe(expected);
+  expect(message?.includes('stays behind')).toBe(expected === 'DataNotPersistent');
 });
 
 describe('data that is lost with its pod', () => {

@@ -335,6 +335,18 @@ describe('a missing Service', () => {
     expect(getStatus().reason).toBeUndefined();
   });
 
+  test.each([
+    ['no URL of its member names', 'peers', true, false],
+    ['a URL of its member names', 'etcd', true, true],
+    ['its silent member may need', 'peers', false, true],
+  ])('of an only pod, which %s', async (_, subdomain, running, isShown) => {
+    for (const pod of PODS.slice(1)) api.remove('Pod', pod);
+    Object.assign(etcd.member('etcd-0'), { isAlone: true, running });
+    api.merge('Pod', 'etcd-0', { spec: { subdomain } });
+    await advance(2 * INTERVAL_MS);
+    expect(JSON.stringify(getStatus()).includes('ServiceMissing')).toBe(isShown);
+  });
+
   test('takes precedence over an unhealthy voter, but not over a lost leader', async () => {
     etcd.stop('etcd-2');
     await advance(INTERVAL_MS);

@@ -68,6 +68,8 @@ export interface ClusterObservation {
   readonly isTransient?: boolean;
   /** True if the claim of some pod could not be read. */
   readonly hasUnreadClaim?: boolean;
+  /** True if the pods form several clusters, and each removed pod is one by itself. */
+  readonly areOwnClusters?: boolean;
 }
 
 /** One verdict for all removed pods together. It uses the reasons of the decision table for pods. */
@@ -255,14 +257,15 @@ function denyClaimsOfStoppedSet(shrink: Shrink): ShrinkVerdict {
   });
 }
 
-/** True if etcd has a single voter whose data outlives its pod, and the policy accepts downtime. */
+/** True if each removed pod is the only voter of its cluster, its data outlives it, and the policy accepts downtime. */
 function mayRemoveOnlyVoter(
-  { guards: [guard], from, deletesClaims, dataLoss }: Shrink,
-  { failure }: ClusterObservation,
+  { guards: [guard], operation, from, deletesClaims, dataLoss }: Shrink,
+  { failure, areOwnClusters = false }: ClusterObservation,
 ): boolean {
   const isOnlyVoter = from === 1 && guard.hadOneVoter === true && (guard.voters ?? 1) === 1;
+  const isAlone = isOnlyVoter || (operation === 'scale' && areOwnClusters);
   const keepsData = deletesClaims !== true && dataLoss === undefined;
-  return guard.policy.quorum === 'Warn' && failure === null && isOnlyVoter && keepsData;
+  return [guard.policy.quorum === 'Warn', failure === null, isAlone, keepsData].every(Boolean);
 }
 
 /** True if `policy.unknown` allows the request although etcd's health can't be determined. */

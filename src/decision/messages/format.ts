@@ -60,7 +60,7 @@ export function formatGuardName({ guard, situation: { target } }: RuleContext): 
  * details, such as the silent members, and is appended if no quorum of voters agrees on a list.
  */
 export function describeMissingMemberList(memberListState: MemberListState, silentSuffix = ''): string | null {
-  if (memberListState === 'conflicting') return 'its pods answer for two clusters, each with a quorum';
+  if (memberListState === 'conflicting') return 'its pods answer for several clusters, each with a quorum';
   return memberListState === 'no-quorum' ? `no quorum of voters agrees on a member list${silentSuffix}` : null;
 }
 

@@ -46,8 +46,15 @@ export function describeMissingVoters(context: RuleContext): MissingVoters {
   const { causes, next, isTransient } = describeVoters(others, context);
   if (surplus !== null)
     return { causes: [surplus.cause, ...causes], next: [...surplus.next, ...next.slice(0, 1)], isTransient: false };
-  const elsewhere = listElsewhereAdvice(context.situation);
+  const elsewhere = [...listElsewhereAdvice(context.situation), ...listRemovalAdvice(context)].slice(0, 1);
   return describeStalledRecreate(members, context) ?? { causes, next: [...next, ...elsewhere], isTransient };
+}
+
+/** Offers a way out while a tool removes etcd pod by pod: the pod that went first will never be healthy again. */
+function listRemovalAdvice({ guard, situation }: RuleContext): readonly Advice[] {
+  const pod = situation.pods.find(({ goesForGood }) => goesForGood);
+  const text = `no controller makes ${pod?.name} anew. If etcd is being removed, suspend the EtcdGuard (it then checks nothing)`;
+  return guard === null || pod === undefined ? [] : [[text, formatSuspendCommand(guard)]];
 }
 
 /** Describes a StatefulSet's `Recreate` update that is stuck halfway, so waiting won't help. Null if there is none. */

@@ -2,7 +2,7 @@ import type { Advice } from '../../text/denial.ts';
 import {
   acceptsDowntime,
   isConfirmedLeader,
-  hasStaleReservation,
+  mustAwaitExpiry,
   hasTooFewVoters,
   type RuleContext,
 } from '../rule-context.ts';
@@ -115,7 +115,7 @@ function denyWithCheckedAdvice(context: RuleContext): RuleResult | ProofStep {
  */
 function canAttemptHandOff(context: RuleContext): boolean {
   const { handOff, obstacle } = context.situation;
-  if (handOff.kind !== 'not-attempted' || obstacle !== null || hasStaleReservation(context)) return false;
+  if (handOff.kind !== 'not-attempted' || obstacle !== null || mustAwaitExpiry(context)) return false;
   return isCallerEligibleForHandOff(context) && canTransferLeadership(context);
 }
 

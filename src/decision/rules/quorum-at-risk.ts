@@ -1,7 +1,7 @@
 import {
   acceptsDowntime,
   isOnlyVoter,
-  hasStaleReservation,
+  mustAwaitExpiry,
   hasTooFewVoters,
   isBelowExpectedQuorum,
   type RuleContext,
@@ -59,8 +59,8 @@ export const reservationUnused: Rule = {
   id: 'reservation-unused',
   reason: 'QuorumAtRisk',
   description:
-    'its deletion was allowed more than a minute ago and did not happen; the reservation has to expire first',
-  applies: hasStaleReservation,
+    'its deletion was allowed more than a minute ago and did not happen, and no other pod has become Ready since; the reservation has to expire first',
+  applies: mustAwaitExpiry,
   outcome: () => deny('QuorumAtRisk'),
 };
 
@@ -121,14 +121,11 @@ function describeQuorumLoss(context: RuleContext): string {
 }
 
 /** Describes what happens to a cluster when its only voter is deleted. */
-function describeOnlyVoterLoss(data: DataRetention): string {
+export function describeOnlyVoterLoss(data: DataRetention): string {
   const outage = 'etcd stops until its pod is back';
-  switch (data.kind) {
-    case 'retained':
-      return outage;
-    case 'lost':
-      return `etcd stops, and its data is lost with the pod, as it is ${data.where}`;
-    case 'unknown':
-      return `${outage}, and it can't be told whether its data outlives the pod: ${data.why}`;
-  }
+  if (data.kind === 'lost') return `etcd stops, and its data is lost with the pod, as it is ${data.where}`;
+  if (data.kind === 'unknown') return `${outage}, and it can't be told whether its data outlives the pod: ${data.why}`;
+  return data.onHostPath
+    ? 'etcd stops, and starts empty on any other node: its data stays behind on a hostPath'
+    : outage;
 }

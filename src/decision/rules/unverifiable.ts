@@ -1,5 +1,5 @@
 import type { Advice } from '../../text/denial.ts';
-import { hasQuorum } from '../cluster-view.ts';
+import { hasQuorum, isClusterOfOne } from '../cluster-view.ts';
 import {
   answersForAnotherCluster,
   findLastCopyRisk,
@@ -29,6 +29,7 @@ import {
 import { describeChangedCredentials } from '../messages/rejected-credentials.ts';
 import { formatRepairLink } from '../messages/repair-page.ts';
 import { describeSeveralClusters } from '../messages/several-clusters.ts';
+import { describeOnlyVoterLoss } from './quorum-at-risk.ts';
 import { evaluateAfterQuery, allow, deny, type RuleResult, type Rule, type RuleMessages } from './rule.ts';
 import { describeCause, describeProofFailure } from '../messages/causes.ts';
 import { buildLogAdvice } from '../messages/unhealthy-member.ts';
@@ -83,6 +84,21 @@ function isHangingOnlyVoter({ guard, view, answer, situation }: RuleContext): bo
     // After an obstacle the list of pods may be incomplete.
     currentObstacle === null && handOff.kind === 'not-attempted',
   ].every(Boolean);
+}
+
+export const ownCluster: Rule = {
+  id: 'own-cluster',
+  reason: 'Unverifiable',
+  description: 'of several clusters it is one by itself and leads, its data outlives it, and the policy is to warn',
+  applies: isOwnCluster,
+  outcome: () => allow('Unverifiable', { reserve: 'ifPossible' }),
+};
+
+/** It doesn't ask which cluster is the real one: the one on record may be an empty member that was seen first. */
+function isOwnCluster({ guard, view, answer, situation }: RuleContext): boolean {
+  if (guard?.policy.quorum !== 'Warn' || view?.memberListState !== 'conflicting') return false;
+  const isUndisturbed = situation.obstacle === null && situation.handOff.kind === 'not-attempted';
+  return isClusterOfOne(answer) && situation.target.data.kind === 'retained' && isUndisturbed;
 }
 
 export const noAgreedMemberList: Rule = {
@@ -154,15 +170,18 @@ export const messages: RuleMessages = {
       offersOverride: true,
     }),
   allowedByPolicyMessage: (context) =>
-    isHangingOnlyVoter(context)
-      ? `${getTargetName(context)} is allowed by policy (quorum: Warn) as the only voter of ${formatClusterName(context)}, although ${describeDoubt(context)}.`
+    isHangingOnlyVoter(context) || isOwnCluster(context)
+      ? `${getTargetName(context)} is allowed by policy (quorum: Warn) as the only voter of ${isOwnCluster(context) ? 'its own cluster' : formatClusterName(context)}, although ${describeDoubt(context)}.`
       : `${getTargetName(context)} is allowed by policy (unknown: ${context.guard?.policy.unknown}), although ${formatClusterName(context)} could not be judged: ${describeDoubt(context)}.${describeNotInForce(context)}`,
   warnings: (context) => [describeUnverifiedAllow(context)],
 };
 
 function describeUnverifiedAllow(context: RuleContext): string {
+  const { name, data } = context.situation.target;
+  const loss = describeOnlyVoterLoss(data);
+  if (isOwnCluster(context)) return `${name} is a cluster of its own: that ${loss} (policy quorum: Warn).`;
   if (isHangingOnlyVoter(context)) {
-    return `${getTargetName(context)} is the only voter of ${formatClusterName(context)}, and may be hanging: its data stays, and etcd is down until its pod is back (policy quorum: Warn).`;
+    return `${getTargetName(context)} is the only voter of ${formatClusterName(context)}, and may be hanging: ${'onHostPath' in data ? loss : 'its data stays, and etcd is down until its pod is back'} (policy quorum: Warn).`;
   }
   return context.guard?.policy.unknown === 'Allow'
     ? `etcd-guard could not judge ${formatClusterName(context)} and lets ${getTargetName(context)} go by policy (unknown: Allow).`

@@ -1,8 +1,11 @@
+import { isCollectorExempt } from '../../decision/callers.ts';
+import { BREAK_GLASS_ANNOTATION } from '../../decision/rules/break-glass.ts';
 import type { DeletionProtector } from '../../decision/messages/deletion-protection.ts';
 import { findManagingTool } from '../../objects/managing-tool.ts';
 import { compareNames } from '../../text/compare-names.ts';
 import { toRecord } from '../../text/json.ts';
 import type { KubernetesObject } from '../api/api.ts';
+import type { GuardSpec } from './guard-resource.ts';
 import { parseVolumeRecords } from './volume-records.ts';
 
 /** A PersistentVolumeClaim in an EtcdGuard's `status.volumes`. */
@@ -29,6 +32,14 @@ export function getDeletionProtection(guard: unknown): boolean | undefined {
 /** Returns the claims that the guard's deletion protection keeps. */
 export function listProtectedClaims(guard: unknown): readonly RecordedClaim[] {
   return getDeletionProtection(guard) === true ? listRecordedClaims(guard) : [];
+}
+
+/** True if the guard's deletion protection refuses this claim to the garbage collector, also while etcd-guard is down. */
+export function isKeptFromCollector({ metadata }: KubernetesObject, guard: unknown, { policy }: GuardSpec): boolean {
+  const record = parseVolumeRecords(guard)[metadata.uid];
+  // The admission policy has no clock, so it may honour a break-glass that has expired.
+  const isGivenUp = metadata.annotations?.[BREAK_GLASS_ANNOTATION] !== undefined || isCollectorExempt(policy);
+  return policy.deletionProtection === true && record !== undefined && record.removed !== true && !isGivenUp;
 }
 
 /** Returns what a message needs to say how the guard's protection is turned off. */

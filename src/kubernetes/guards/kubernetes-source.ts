@@ -16,12 +16,12 @@ import {
   type ParsedGuardObject,
 } from './cluster-reader.ts';
 import { readClaimStates } from '../members/claims.ts';
-import { readCurrentDataRetention, readExactDataRetention, type PodState } from '../members/data-loss.ts';
+import { readCurrentDataRetention, type PodState } from '../members/data-loss.ts';
 import { isNamespaceTerminating } from './protection.ts';
 import { guardsIn } from './guard-resource.ts';
 import { mayBeSuperseded } from './auto-made.ts';
 import { getKnownPodNames } from './pod-names.ts';
-import { CLIENT_PORT, toLivePod, getMemberPort, type LivePod } from '../members/live-pod.ts';
+import { toLivePod, getMemberPort, type LivePod } from '../members/live-pod.ts';
 import { readNodeFacts } from '../members/node-facts.ts';
 import { readShutdown, readShutdownFacts } from '../members/shutdown.ts';
 import type { LoadedGuard } from './resource-ledger.ts';
@@ -160,7 +160,7 @@ export class KubernetesSource implements GuardSource {
       isNamespaceTerminating(api, pod.namespace, remainingMs()),
       mayShutDown ? readShutdown(pod, request, api, remainingMs()) : null,
       second !== undefined || guard === null
-        ? { ...resultWithoutPods, readNode: () => readNodeFacts(pod, CLIENT_PORT, api, remainingMs()) }
+        ? { ...resultWithoutPods, readNode: () => readNodeFacts(pod, null, { api, remainingMs }) }
         : this.#readCluster({ object, guard, readAtMs: this.#reader.nowMs() }, params),
     ]);
     // Protect nothing in a terminating namespace, or it would never finish terminating. Clearing `hasEtcdLabel`
@@ -201,11 +201,7 @@ export class KubernetesSource implements GuardSource {
     // eviction removes the current pod of that name.
     const target = requestTarget.pod === null ? currentPod : pod;
     const port = getMemberPort(spec, currentPod);
-    const readNode = async () => {
-      const facts = await readNodeFacts(currentPod, port, this.#reader.api, remainingMs());
-      if (facts.downCause === null && !facts.onLostNode) return facts;
-      return { ...facts, data: await readExactDataRetention({ pod: target, spec }, snapshot.api, remainingMs) };
-    };
+    const readNode = () => readNodeFacts(currentPod, loadedGuard, { api: snapshot.api, remainingMs });
     return {
       target: await readTargetFacts(target, { spec, port }, snapshot.api, remainingMs),
       // If the pod was replaced, the new pod's status must not justify deleting the old one.

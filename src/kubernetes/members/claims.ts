@@ -20,7 +20,8 @@ type ClaimState =
   | (Pick<Mount['volume'], 'outlivesPod' | 'description'> & {
       /** True if the claim's deletion has not begun, and a review can still deny it. */
       readonly mayBeKept?: boolean;
-      readonly isOwnerDeleted?: boolean;
+      /** The claim, if it is at risk only because its owner is deleted. */
+      readonly orphan?: KubernetesObject | null;
     })
   | null;
 
@@ -30,7 +31,7 @@ const CLAIM_LOSSES = {
   Terminating: { clause: 'which is being deleted', mayBeKept: false },
   VolumeLost: { clause: 'whose volume is lost', mayBeKept: true },
   OwnedByPod: { clause: 'which goes with the pod', mayBeKept: true },
-  OwnerDeleted: { clause: 'whose owner is deleted', mayBeKept: true, isOwnerDeleted: true },
+  OwnerDeleted: { clause: 'whose owner is deleted', mayBeKept: true },
 } as const;
 
 /** The states of a pod's claims, by claim name. */
@@ -125,7 +126,7 @@ export async function readClaimStates(
       const claim = await api.get(claimsIn(pod.namespace), name, remainingMs());
       const reason = await readClaimLossReason(claim, pod, api, remainingMs);
       if (reason === null) return [name, null];
-      const { clause, ...outlook } = CLAIM_LOSSES[reason];
+      const { clause, ...outlook } = { ...CLAIM_LOSSES[reason], ...(reason === 'OwnerDeleted' && { orphan: claim }) };
       return [name, { outlivesPod: false, description: `PVC ${name}, ${clause}`, ...outlook }];
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;

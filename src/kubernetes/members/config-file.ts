@@ -15,7 +15,7 @@ import { ApiError, orApiError } from '../api/api.ts';
 export const MAX_CONFIG_FILE_LENGTH = 16_384;
 
 /** Reads a ConfigMap of the pod's namespace. */
-type ReadConfigMap = (name: string) => Promise<ConfigMap | null>;
+export type ReadConfigMap = (name: string) => Promise<ConfigMap | null>;
 
 /** Returns where the pod keeps its data. If etcd has a config file, reads that file from its ConfigMap. */
 export async function readDataRetention(
@@ -40,7 +40,7 @@ export async function applyConfigFile(
   const container = getEtcdContainers(pod, memberPort).find(({ etcd }) => etcd.configFile !== null);
   if (container === undefined) return pod;
   const text = await readConfigFile(container, readConfigMap);
-  const paths = text instanceof Error ? text : parsePaths(text);
+  const paths = text instanceof Error ? text : parsePaths(text, container);
   if (paths instanceof Error) {
     const file = container.etcd.configFile ?? '';
     return new Error(`its config file ${file} can't be read: ${paths.message}`);
@@ -67,14 +67,15 @@ async function readConfigFile(
 }
 
 /** Parses the paths in a config file. With a config file, etcd ignores flags and environment variables. */
-function parsePaths(text: string): Pick<EtcdOptions, 'dataDir' | 'walDir' | 'configFile'> | Error {
+function parsePaths(text: string, { etcd }: ContainerSnapshot): Partial<EtcdOptions> | Error {
   if (text.length > MAX_CONFIG_FILE_LENGTH) return new Error('it is larger than 16 KiB');
   try {
     // Repeated keys are allowed because etcd accepts them and uses the last. The log level 'error' hides warnings;
     // 'silent' would also suppress parse errors, and a broken file would then yield the default paths.
     const options = toRecord(parse(text, { logLevel: 'error', uniqueKeys: false }));
     const path = (name: string): string | null => nonEmpty(options[name]);
-    return { dataDir: path('data-dir'), walDir: path('wal-dir'), configFile: null };
+    const listenClientUrls = path('listen-client-urls') ?? etcd.listenClientUrls;
+    return { dataDir: path('data-dir'), walDir: path('wal-dir'), configFile: null, listenClientUrls };
   } catch (error) {
     return new Error(appendLikelyCause('it is not YAML', text, error));
   }

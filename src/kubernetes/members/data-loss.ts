@@ -1,4 +1,4 @@
-import type { ApiGetter } from '../api/api.ts';
+import type { ApiGetter, KubernetesObject } from '../api/api.ts';
 import { getDataRetention } from './data-retention.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import { type DataRetention, type PodFacts } from '../../decision/situation.ts';
@@ -59,9 +59,11 @@ export async function readExactDataRetention(
   { pod, spec }: PodWithSpec,
   api: ApiGetter,
   remainingMs: TimeBudget,
+  isOrphanKept: (claim: KubernetesObject) => boolean = () => false,
 ): Promise<DataRetention> {
   const port = getMemberPort(spec, pod);
-  const claimStates = await readClaimStates(api, pod, port, remainingMs);
+  const states = [...(await readClaimStates(api, pod, port, remainingMs))];
+  const claimStates = new Map(states.filter(([, state]) => !(state?.orphan && isOrphanKept(state.orphan))));
   const state = { spec, port, claimStates, needsConfigFile: true };
   return readCurrentDataRetention(pod, state, api, remainingMs);
 }
@@ -109,7 +111,7 @@ export async function readDataAtRisk(
     if (retention.kind === 'retained' || retention.viaClaimDeletion !== true) return [];
     const dataAtRisk = retention.kind === 'lost' ? retention.where : retention.why;
     const atRisk = [...claimStates].filter(([, state]) => state !== null);
-    if (atRisk.every(([, state]) => state?.isOwnerDeleted))
+    if (atRisk.every(([, state]) => state?.orphan))
       return [[pod.name, { dataAtRisk, claimsOfDeletedOwner: atRisk.map(([name]) => name) }]];
     const isClaimUnread = atRisk.every(([, state]) => state?.outlivesPod !== false);
     return [[pod.name, { dataAtRisk, ...(isClaimUnread && { isClaimUnread }) }]];

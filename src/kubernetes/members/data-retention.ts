@@ -51,9 +51,9 @@ export function keepsMounts(pod: PodSnapshot, memberPort: number, isDown: (conta
 }
 
 /**
- * Returns the containers that may run etcd: those that declare the member port, or else those with a data directory or
- * config file option, or else all. If the containers that declare the port have no etcd options, they may be sidecars.
- * The containers with `--listen-client-urls`, if any, are then returned instead.
+ * Returns the containers that may run etcd: those that declare the member port, or else those with a config file or
+ * `--listen-client-urls` (if none has that, a data directory), or else all. If those that declare the port have no etcd
+ * options, they may be sidecars. The containers with `--listen-client-urls`, if any, are then returned instead.
  */
 export function getEtcdContainers(
   { containers }: PodSnapshot,
@@ -63,8 +63,9 @@ export function getEtcdContainers(
   const listening = containers.filter(({ etcd }) => etcd.listenClientUrls !== null);
   const isDeclaredBySidecar = listening.length > 0 && !declaringPort.some(hasEtcdOptions);
   if (declaringPort.length > 0) return isDeclaredBySidecar ? listening : declaringPort;
-  const withDataOptions = containers.filter(({ etcd }) => etcd.dataDir !== null || etcd.configFile !== null);
-  return withDataOptions.length > 0 ? withDataOptions : containers;
+  const option = listening.length > 0 ? 'listenClientUrls' : 'dataDir';
+  const withOptions = containers.filter(({ etcd }) => etcd[option] !== null || etcd.configFile !== null);
+  return withOptions.length > 0 ? withOptions : containers;
 }
 
 function hasEtcdOptions({ etcd }: ContainerSnapshot): boolean {

@@ -26,7 +26,7 @@ export interface EtcdSettings extends OptionLookup {
 
 /** Returns the settings of the etcd that runs in this container. */
 export function getEtcdSettings(container: Container, pod: Pod, configMaps: ConfigSources): EtcdSettings {
-  const inlined = inlineConfigMaps(container, pod, configMaps);
+  const inlined = inlineConfigMaps({ container, pod, configMaps });
   const isPartial = (inlined.envFrom ?? []).length > 0;
   const settings = { ...getEtcdOptions(inlined, pod), unreadableConfigFile: null, isPartial };
   const path = settings.getValue('config-file');
@@ -114,15 +114,24 @@ function parseMapping(text: string): Json | null {
   }
 }
 
-/** Returns the container with the variables and scripts from ConfigMaps inlined. */
-function inlineConfigMaps(container: Container, pod: Pod, configMaps: ConfigSources): Container {
+/**
+ * Returns the container with the variables and scripts from ConfigMaps inlined.
+ * `shadowed`, if given, replaces each value that a later source, which was not read, may override.
+ */
+export function inlineConfigMaps({ container, pod, configMaps }: FileContext, shadowed?: string): Container {
   const { env = [], envFrom = [], args = [] } = container;
   const isRead = ({ configMapRef }: EnvFromSource): boolean => configMaps.has(configMapRef?.name ?? '');
+  const shadow = (variable: EnvVar, later: readonly EnvFromSource[]): EnvVar =>
+    shadowed && later.some((source) => !isRead(source) && variable.name.startsWith(source.prefix ?? ''))
+      ? { ...variable, value: shadowed }
+      : variable;
   return {
     ...container,
     envFrom: envFrom.filter((source) => !isRead(source)),
     env: [
-      ...envFrom.flatMap((source) => listVariables(source, configMaps)),
+      ...envFrom.flatMap((source, at) =>
+        listVariables(source, configMaps).map((one) => shadow(one, envFrom.slice(at))),
+      ),
       ...env.map((variable) => inlineVariable(variable, configMaps)),
     ],
     // A script is searched for flags as if it were an argument.

@@ -3,7 +3,7 @@ import type { Pod, PodSpec, PodStatus } from '../../objects/pod.ts';
 import { getOwn, nonEmpty } from '../../text/json.ts';
 import { getLongRunningContainers } from '../../pods/containers.ts';
 import { listMemberSetups } from '../../pods/member-setup.ts';
-import { toPodSnapshot, type PodSnapshot, isFinished } from '../../pods/pod.ts';
+import { toPodSnapshot, type PodSnapshot, hasController, isFinished } from '../../pods/pod.ts';
 import type { PodFacts } from '../../decision/situation.ts';
 import { parseHost, withDefaultPort } from '../connections/address.ts';
 import type { GuardSpec } from '../guards/guard-resource.ts';
@@ -42,6 +42,7 @@ export interface LivePod extends PodSnapshot {
   readonly createdAtMs?: number;
   /** How each container that looks like etcd is set up. Used to build the repair commands that messages suggest. */
   readonly setups?: ReturnType<typeof listMemberSetups>;
+  readonly object?: Pod;
 }
 
 /** Builds a LivePod. Returns null if the name or namespace is missing, which never happens with a stored pod. */
@@ -61,6 +62,7 @@ export function toLivePod(object: Pod): LivePod | null {
     ...(spec.hostNetwork && { hostNetwork: true }),
     ...(!Number.isNaN(createdAtMs) && { createdAtMs }),
     setups: listMemberSetups(object),
+    object,
   };
 }
 
@@ -109,10 +111,19 @@ export function getPodFacts(pod: LivePod, spec: GuardSpec): PodFacts {
     hosts: [...new Set([...pod.podIps, ...(host === null ? [] : [host]), name])],
     terminating,
     cordoned: false,
-    ...(findCondition(pod, 'Ready')?.status === 'True' && { ready: true }),
-    ...(isUnready(pod) && { unready: true }),
+    ...getLifecycleFacts(pod),
     ...(spec.members.runOn === 'Nodes' && pod.phase !== 'Running' && { pending: true }),
     ...getSetupFacts(pod, port),
+  };
+}
+
+function getLifecycleFacts(pod: LivePod): Partial<PodFacts> {
+  const ready = pod.status?.conditions?.find(({ type, status }) => type === 'Ready' && status === 'True');
+  return {
+    ...(ready && { ready: true }),
+    ...(ready?.lastTransitionTime && { readySinceMs: Date.parse(ready.lastTransitionTime) }),
+    ...(isUnready(pod) && { unready: true }),
+    ...(pod.terminating && !hasController(pod) && { goesForGood: true }),
   };
 }
 
@@ -166,7 +177,7 @@ function hasEnded(pod: LivePod): boolean {
   return isFinished(pod) && !pod.containerStatuses.some(({ state }) => state === 'running');
 }
 
-/** True if the containers that declare the member's port (or all, if none does) are down. */
+/** True if the containers that serve the member's port are down. */
 export function areContainersDown(pod: LivePod, port: number): boolean {
   const containers = getMemberContainers(pod, port);
   return containers.length > 0 && containers.every(({ name }) => isContainerDown(pod, name));
@@ -178,9 +189,13 @@ export function isContainerDown(pod: LivePod, name: string): boolean {
   return state === 'waiting' || state === 'terminated';
 }
 
-function getMemberContainers({ containers }: PodSnapshot, port: number): PodSnapshot['containers'] {
-  const declaringPort = containers.filter(({ ports }) => ports.includes(port));
-  return declaringPort.length > 0 ? declaringPort : containers;
+/** Returns etcd's containers if they are down, else those that declare the port, else all. */
+function getMemberContainers(pod: LivePod, port: number): PodSnapshot['containers'] {
+  const members = getEtcdContainers(pod, port);
+  // A data directory is not enough to tell etcd by: a backup sidecar has one, too.
+  if (members.every(({ name, etcd }) => etcd.listenClientUrls !== null && isContainerDown(pod, name))) return members;
+  const declaringPort = pod.containers.filter(({ ports }) => ports.includes(port));
+  return declaringPort.length > 0 ? declaringPort : pod.containers;
 }
 
 /** Returns, by pod name, the reasons in the pods' status why their members might not answer. */

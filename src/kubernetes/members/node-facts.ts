@@ -1,30 +1,51 @@
-import type { TargetFacts } from '../../decision/situation.ts';
-import type { ApiGetter } from '../api/api.ts';
-import { NODES } from '../api/resources.ts';
+import type { DownCause, TargetFacts } from '../../decision/situation.ts';
+import type { Node } from '../../objects/kinds.ts';
+import type { TimeBudget } from '../../webhook/admission/deadline.ts';
+import type { ApiGetter, KubernetesObject } from '../api/api.ts';
+import { configMapsIn, NODES } from '../api/resources.ts';
+import { isKeptFromCollector } from '../guards/deletion-protection.ts';
+import type { LoadedGuard } from '../guards/resource-ledger.ts';
+import { readExactDataRetention } from './data-loss.ts';
 import { keepsMounts } from './data-retention.ts';
 import {
   areContainersDown,
+  getMemberPort,
   isContainerDown,
   isNodeReady,
   isOutOfService,
   isUnready,
   type LivePod,
 } from './live-pod.ts';
+import { readStartOptions } from './start-options.ts';
 
 /** What a pod's status and its Node together say about its member. */
-type NodeFacts = Pick<TargetFacts, 'downCause' | 'onLostNode' | 'isNodeUnread' | 'keepsMounts'>;
+type NodeFacts = Partial<Pick<TargetFacts, 'downCause' | 'onLostNode' | 'isNodeUnread' | 'keepsMounts' | 'data'>>;
+type Reads = { readonly api: ApiGetter; readonly remainingMs: TimeBudget };
 
 /** Long enough for a slow API server, and short enough to leave time for asking etcd. */
 const NODE_TIMEOUT_MS = 3_000;
 
 /** Reads the pod's Node. Readiness can't replace that: the pods of a node that reports NotReady and dies stay Ready. */
-export async function readNodeFacts(pod: LivePod, port: number, api: ApiGetter, timeoutMs: number): Promise<NodeFacts> {
-  const reading = pod.nodeName === null ? null : api.get(NODES, pod.nodeName, Math.min(NODE_TIMEOUT_MS, timeoutMs));
-  const node = await reading?.catch(() => 'unread' as const);
+export async function readNodeFacts(pod: LivePod, guard: LoadedGuard | null, reads: Reads): Promise<NodeFacts> {
+  const timeoutMs = Math.min(NODE_TIMEOUT_MS, reads.remainingMs());
+  const node = pod.nodeName && (await reads.api.get(NODES, pod.nodeName, timeoutMs).catch(() => 'unread' as const));
   if (node === 'unread') return { downCause: null, isNodeUnread: true };
   if (!node) return { downCause: null, onLostNode: false };
-  const [onLostNode, isOff] = [isUnready(node), isOutOfService(node)];
-  if (!isOff && !(areContainersDown(pod, port) && isNodeReady(node))) return { downCause: null, onLostNode };
-  const downCause = isOff ? 'NodeOutOfService' : 'ContainersEnded';
-  return { downCause, onLostNode, keepsMounts: keepsMounts(pod, port, (name) => isOff || isContainerDown(pod, name)) };
+  const onLostNode = isUnready(node);
+  const mayBeDown = onLostNode || isOutOfService(node) || pod.containers.some(({ name }) => isContainerDown(pod, name));
+  return { downCause: null, onLostNode, ...(guard && mayBeDown && (await readDownFacts(pod, node, guard, reads))) };
+}
+
+async function readDownFacts(written: LivePod, node: Node, { guard, object }: LoadedGuard, reads: Reads) {
+  const [{ spec, namespace }, { api, remainingMs }] = [guard, reads];
+  const port = getMemberPort(spec, written);
+  const pod = await readStartOptions(written, port, (name) => api.get(configMapsIn(namespace), name, remainingMs()));
+  const isOff = isOutOfService(node);
+  const isDown = isOff || (areContainersDown(pod, port) && isNodeReady(node));
+  if (!isDown && !isUnready(node)) return {};
+  const isKept = (claim: KubernetesObject) => isKeptFromCollector(claim, object, spec);
+  const data = await readExactDataRetention({ pod, spec }, api, remainingMs, isKept);
+  if (!isDown) return { data };
+  const downCause: DownCause = isOff ? 'NodeOutOfService' : 'ContainersEnded';
+  return { data, downCause, keepsMounts: keepsMounts(pod, port, (name) => isOff || isContainerDown(pod, name)) };
 }

@@ -91,7 +91,7 @@ async function describePlacement(
   nodeCache: NodeCache,
 ): Promise<readonly string[]> {
   const pods = members.map((member) => ({
-    pod: member.pod,
+    pod: { ...member.pod, object: member.object },
     port: findClientUrl(member)?.port ?? CLIENT_PORT,
   }));
   const placement = { pods, nodes: await nodeCache.read(members.map(({ pod }) => pod)) };
