@@ -6,19 +6,27 @@ import { watchGuards } from '../../src/status/watched-guards.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
 import type { Json } from '../../src/text/json.ts';
 import { createPodReviewHandler } from '../../src/webhook/admission/pod-handler.ts';
+import { install } from './installations.ts';
 import {
+  cacheLags,
   claimGoing,
   claimReserved,
   configFile,
   crashed,
   down,
+  edit,
   failingMove,
+  founders,
+  fromFour,
   gone,
+  guard,
+  justReady,
   lax,
   neverSeen,
   node,
   noPods,
   noSet,
+  ofJob,
   oneDown,
   protect,
   PVC,
@@ -26,6 +34,8 @@ import {
   reserved,
   shutdown,
   twoDown,
+  unlabelled,
+  warn,
   wereFive,
 } from './steps.ts';
 import { sweepController, sweepReview, type ControllerScene, type Request, type ReviewScene } from './sweep.ts';
@@ -44,6 +54,11 @@ function evict(name: string): Request {
   return ({ reader }) => reviewPod(reader, { operation: 'CREATE', subResource: 'eviction', name });
 }
 
+const waited = reserved('etcd-1', {}, 70_000);
+const orphaned = { claim: 'ofDeletedSet', accident: 'lostNode' } as const;
+const walOnTmp = edit('ConfigMap', 'decoy', { data: { ETCD_WAL_DIR: '/tmp/wal' } });
+const suspended = (suspend: boolean) => guard({ spec: { suspend } });
+
 test.each<ReviewScene>([
   ['pod of a follower', 'allowed', deletePod('etcd-1')],
   ['pod that is reserved already', 'allowed', deletePod('etcd-1'), reserved('etcd-1')],
@@ -57,7 +72,63 @@ test.each<ReviewScene>([
   ['pod on a deleted PVC, crashed', 'QuorumLost', deletePod('etcd-2'), claimGoing, twoDown, crashed, node(true)],
   ['pod that is silent without a quorum', 'QuorumLost', deletePod('etcd-2'), twoDown, node(true)],
   ['pod of three that were five', 'QuorumAtRisk', deletePod('etcd-1'), wereFive],
+  ['pod beside one that has lost its labels', 'QuorumAtRisk', deletePod('etcd-1'), unlabelled('etcd-2')],
+  ['pod beside that of a Job', 'QuorumAtRisk', deletePod('etcd-1'), ofJob('etcd-2')],
+  [
+    'pod beside a reservation that the cache lacks',
+    'QuorumAtRisk',
+    deletePod('etcd-6'),
+    fromFour,
+    cacheLags,
+    reserved('etcd-5'),
+  ],
+  [
+    'pod of the leader, suspended in the cache',
+    'LeaderProtected',
+    deletePod('etcd-0'),
+    suspended(true),
+    cacheLags,
+    suspended(false),
+  ],
+  ['pod that is a cluster of its own', 'Unverifiable', deletePod('etcd-2'), founders],
+  ['pod on a deleted PVC, a cluster of its own', 'Unverifiable', deletePod('etcd-2'), founders, warn, claimGoing],
 
+  [
+    'dead pod with a directory by envFrom',
+    'allowed',
+    deletePod('etcd-6'),
+    install({ source: 'envFrom', tmp: true, firstOrdinal: 4 }),
+  ],
+  [
+    'dead pod on an emptyDir by envFrom',
+    'Unverifiable',
+    deletePod('etcd-2'),
+    install({ source: 'envFrom', data: 'emptyDir', decoy: 'spare' }),
+  ],
+  ['dead pod with a WAL by envFrom', 'Unverifiable', deletePod('etcd-2'), install({ decoy: 'tmp' }), walOnTmp],
+  [
+    'pod on a deleted PVC that is not protected',
+    'QuorumLost',
+    deletePod('etcd-2'),
+    install({ ...orphaned, protection: 'off' }),
+  ],
+  [
+    'pod on a deleted PVC that only the cache protects',
+    'QuorumLost',
+    deletePod('etcd-2'),
+    install(orphaned),
+    cacheLags,
+    guard({ spec: { policy: null } }),
+  ],
+  [
+    'pod whose backup sidecar has crashed',
+    'Unverifiable',
+    deletePod('etcd-2'),
+    install({ accident: 'sidecarsCrash', source: 'envFrom', portOn: null, backup: true }),
+  ],
+
+  ['eviction that has waited for a PDB', 'allowed', evict('etcd-1'), waited, justReady('etcd-2')],
+  ['eviction that waits in vain', 'QuorumAtRisk', evict('etcd-1'), waited],
   ['eviction of a follower, never seen', 'allowed', evict('etcd-1'), neverSeen],
   ['eviction beside a missing pod', 'QuorumAtRisk', evict('etcd-1'), gone('etcd-2'), shutdown],
   ['eviction of the successor', 'LeaderProtected', evict('etcd-1'), reserved('etcd-0', { handOffTo: 'a2' })],

@@ -2,7 +2,7 @@ import { ApiError } from '../../src/kubernetes/api/api.ts';
 import { sleep } from '../../src/webhook/admission/deadline.ts';
 import type { FakeMember, MoveBehaviour } from '../fakes/etcd.ts';
 import type { FakeApiFault } from '../fakes/fake-kubernetes.ts';
-import { PODS, REVIEW_TIMEOUT_MS, type World } from './world.ts';
+import { REVIEW_TIMEOUT_MS, type World } from './world.ts';
 
 interface Fault {
   readonly name: string;
@@ -28,9 +28,10 @@ const UNAVAILABLE = new ApiError('refused', 'answered 503');
 /** The writer that wins a conflict reserves this PVC, which changes no verdict. */
 export const RIVAL_CLAIM = 'data-etcd-9';
 
-function reach(pods: readonly string[], how: FakeMember['reach']): Fault['strike'] {
+/** Changes how the member at that index responds, or all members. */
+function reach(how: FakeMember['reach'], index?: number): Fault['strike'] {
   return ({ etcd }) => {
-    for (const pod of pods) etcd.member(pod).reach = how;
+    for (const [at, member] of etcd.members.entries()) if (at === (index ?? at)) member.reach = how;
   };
 }
 
@@ -46,15 +47,25 @@ const FAULTS: readonly Fault[] = [
     strike: (world) => world.reserve('etcd-9', { claim: RIVAL_CLAIM }),
   },
   {
+    name: 'conflicts from then on',
+    of: /^replace etcdguards/,
+    lasts: true,
+    strike(world) {
+      world.reserve('etcd-9', { claim: RIVAL_CLAIM });
+      // Calls take time, or the deadline would never come.
+      world.api.hold = (_, at) => (at === 'start' ? sleep(700) : undefined);
+    },
+  },
+  {
     name: 'ends after the deadline',
     of: /^replace /,
     strike: ({ api }) => void (api.hold = (_, at) => (at === 'start' ? sleep(REVIEW_TIMEOUT_MS) : undefined)),
   },
-  { name: 'fails at all members', of: ROUND, strike: reach(PODS, 'forbids') },
-  { name: 'times out at all members from then on', of: ROUND, lasts: true, strike: reach(PODS, 'hangs') },
-  ...PODS.flatMap((pod) => [
-    { name: `fails at ${pod}`, of: ROUND, strike: reach([pod], 'forbids') },
-    { name: `times out at ${pod}`, of: ROUND, strike: reach([pod], 'hangs') },
+  { name: 'fails at all members', of: ROUND, strike: reach('forbids') },
+  { name: 'times out at all members from then on', of: ROUND, lasts: true, strike: reach('hangs') },
+  ...[0, 1, 2].flatMap((index) => [
+    { name: `fails at member ${index}`, of: ROUND, strike: reach('forbids', index) },
+    { name: `times out at member ${index}`, of: ROUND, strike: reach('hangs', index) },
   ]),
   ...(['fails', 'hangs', 'losesItsAnswer', 'ignores'] satisfies MoveBehaviour[]).map((name): Fault => ({
     name,
@@ -84,7 +95,7 @@ export async function inject(world: World, injection: Injection | null, work: ()
   };
   world.api.fault = ({ verb, plural }) => onCall(verb, plural);
   world.etcd.hold = (call, at) => {
-    reach(PODS, 'answers')(world);
+    reach('answers')(world);
     if (at === 'start') onCall(call, 'etcd');
   };
   await work();

@@ -67,3 +67,37 @@ export const neverSeen = all(
   put(objects.secretObject('login', { username: 'root', password: 'secret' })),
   guard({ spec: { members: { auth: { secretName: 'login' } }, policy: { unknown: 'AllowUntilSeen' } }, status: null }),
 );
+
+/** The pods are etcd-4 to etcd-6. Has to be the first step. */
+export const fromFour: Step = (world) => world.resize(3, 4);
+/** Cached lists miss all later steps. */
+export const cacheLags: Step = ({ api }) => api.stallCache();
+export const unlabelled = (pod: string) => edit('Pod', pod, { metadata: { labels: { app: 'other' } } });
+export const ofJob = (pod: string) =>
+  edit('Pod', pod, {
+    metadata: { ownerReferences: [{ ...SET, apiVersion: 'batch/v1', kind: 'Job', controller: true }] },
+  });
+export function justReady(pod: string): Step {
+  return ({ api }) => {
+    const ready = { type: 'Ready', status: 'True', lastTransitionTime: new Date(Date.now() - 3_000).toISOString() };
+    api.merge('Pod', pod, { status: { conditions: [ready] } });
+  };
+}
+/** Each pod has founded a cluster of its own. */
+export const founders: Step = ({ etcd }) => {
+  for (const member of etcd.members) member.isAlone = true;
+};
+/** etcd-2 keeps its WAL on the PVC of etcd-1. */
+export const sharedClaim: Step = ({ api }) => {
+  const { containers, volumes } = objects.claimingSpec('etcd-2');
+  const spec = {
+    volumes: [...volumes, { name: 'wal', persistentVolumeClaim: { claimName: 'data-etcd-1' } }],
+    containers: containers.map((container) => ({
+      ...container,
+      args: [...container.args, '--wal-dir=/wal/etcd-2'],
+      volumeMounts: [...container.volumeMounts, { name: 'wal', mountPath: '/wal' }],
+    })),
+  };
+  api.merge('Pod', 'etcd-2', { spec });
+};
+export const warn = policy({ quorum: 'Warn' });

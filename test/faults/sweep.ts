@@ -1,7 +1,8 @@
 /** Plays each scene once without a fault, and then again for each fault of each call to the API server or to etcd. */
 import { expect, onTestFinished, vi } from 'vitest';
+import type { KubernetesObject } from '../../src/kubernetes/api/api.ts';
 import { getDeletionProtection } from '../../src/kubernetes/guards/deletion-protection.ts';
-import { getRawLedger, parseSelector } from '../../src/kubernetes/guards/guard-resource.ts';
+import { getRawLedger, parseGuard, parseSelector } from '../../src/kubernetes/guards/guard-resource.ts';
 import { parseVolumeRecords } from '../../src/kubernetes/guards/volume-records.ts';
 import { inject, listInjections, RIVAL_CLAIM, type Injection } from './faults.ts';
 import type { Step } from './steps.ts';
@@ -17,24 +18,30 @@ export type ControllerScene = [string, readonly string[], ...Step[]];
 const EXCEPTIONS: readonly RegExp[] = [
   // "EtcdGuards that are not in force": AllowUntilSeen allows while no quorum answers, or a permission is missing.
   /never seen: (ask etcd .* all members.*|get secrets is forbidden): allowed$/,
-  // "Data on a deleted PVC": without the permission to read PVCs, volumes count as outliving their pods.
-  /^pod .* a deleted PVC.*: \w+ persistentvolumeclaims is forbidden: allowed$/,
+  // "Data on a deleted PVC": without the permission to read PVCs or their owners, volumes count as outliving their pods.
+  /^pod .* a deleted PVC.*: \w+ (persistentvolumeclaims|statefulsets) is forbidden: allowed$/,
   // "Expected voters": etcd's own quorum is enough if the replicas can't be read, or the member is not healthy.
-  /were five: (get statefulsets .*|ask etcd .* at etcd-1): allowed$/,
+  /were five: (get statefulsets .*|ask etcd .* at member 1): allowed$/,
   // "StatefulSets": this webhook fails open, and each pod still gets its own review.
   /^StatefulSet .*: list etcdguards .*: allowed$/,
   /^StatefulSet scaled .*: get statefulsets .*: allowed$/,
   // "StatefulSets": without the permission to list PVCs, the retention policy decides.
   /idle PVCs: list persistentvolumeclaims is forbidden: allowed$/,
+  // "A cluster of its own": if only one of the clusters shows a quorum, it is judged as the only one.
+  /scaled back (past a silent pod|to an empty founder): ask etcd .* at member \d: allowed$/,
   // ADR 0004: an entry is left to expire if another review may rely on it, or if it can't be removed.
   /^(?!hand-off that etcd refuses).*: replace etcdguards (loses its answer|ends after the deadline): refused with \+/,
-  /^hand-off.*: \w+ etcdguards (times out from then on|is forbidden): refused with \+/,
+  /^hand-off.*: \w+ etcdguards ((times out|conflicts) from then on|is forbidden): refused with \+/,
+  // ADR 0004: an allow that no quorum depends on is reserved only if that is possible.
+  /^dead pod .*: replace etcdguards .*: allowed without \+/,
+  // "A container that is down": a ConfigMap that may not be read can hide that the WAL is elsewhere.
+  /WAL by envFrom: get configmaps is forbidden: allowed$/,
   // A PVC that can't be read may exist. If it does not, the garbage collector takes it off the owners.
   /^a deleted PVC: get persistentvolumeclaims .*: \+owner/,
 ];
 
 /** Lists what the EtcdGuard holds that protects the quorum or data. */
-function listState({ api }: World): readonly string[] {
+function listState({ api }: World, sinceMs: number): readonly string[] {
   const guard = api.find('EtcdGuard', 'etcd');
   if (guard === null) return [];
   return [
@@ -44,7 +51,14 @@ function listState({ api }: World): readonly string[] {
     ...(guard.metadata.ownerReferences ?? []).map(({ name }) => `owner ${name}`),
     ...Object.values(parseVolumeRecords(guard)).flatMap(({ claim, removed }) => (removed ? [] : `record ${claim}`)),
     ...Object.keys(getRawLedger(guard)).map((uid) => `reservation ${uid}`),
+    ...listRecentEntries(guard, sinceMs).map((uid) => `recent ${uid}`),
   ];
+}
+
+/** Lists the pods whose entries still cover a deletion, so that a renewal shows as a change. */
+function listRecentEntries(guard: KubernetesObject, sinceMs: number): readonly string[] {
+  const entries = Object.entries(parseGuard(guard).guard?.ledger ?? {});
+  return entries.flatMap(([uid, { time, claim }]) => (claim === undefined && Date.parse(time) >= sinceMs ? uid : []));
 }
 
 const without = (items: readonly string[], others: readonly string[]) => items.filter((item) => !others.includes(item));
@@ -53,8 +67,9 @@ const without = (items: readonly string[], others: readonly string[]) => items.f
 async function play(steps: readonly Step[], injection: Injection | null, work: Step) {
   const world = new World();
   for (const step of steps) step(world);
-  const rival = injection?.fault.name === 'conflicts' ? [`reservation uid-of-${RIVAL_CLAIM}`] : [];
-  const before = [...listState(world), ...rival];
+  const rival = injection?.fault.name.startsWith('conflicts') ? [`reservation uid-of-${RIVAL_CLAIM}`] : [];
+  const sinceMs = Date.now() - 60_000;
+  const before = [...listState(world, sinceMs), ...rival];
   const calls = await inject(world, injection, async () => {
     await work(world);
     // Late writes and releases end within this time.
@@ -62,7 +77,7 @@ async function play(steps: readonly Step[], injection: Injection | null, work: S
   });
   vi.clearAllTimers();
   const listChanges = () => {
-    const now = listState(world);
+    const now = listState(world, sinceMs);
     const lost = without(before, now.length === 0 ? rival : now);
     return [...without(now, before).map((item) => `+${item}`), ...lost.map((item) => `-${item}`)];
   };

@@ -52,29 +52,42 @@ export async function review(
 
 /** A StatefulSet of three healthy members on PVCs, led by etcd-0, and an EtcdGuard that has seen them. */
 export class World {
-  readonly etcd = new FakeEtcd(PODS);
-  readonly api = new FakeKubernetes(
-    objects.namespaceObject('default'),
-    objects.guardObject({ status: { ...objects.statusWith(PODS), voters: 3, volumes: objects.recordClaims(PODS) } }),
-    {
-      ...objects.statefulSetObject('etcd', 3),
+  etcd = new FakeEtcd([]);
+  readonly api = new FakeKubernetes(objects.namespaceObject('default'));
+  readonly reader = new ClusterReader({ ...CONTEXT, api: this.api, connect: () => this.etcd, onView: ignore });
+
+  constructor() {
+    this.resize(PODS.length, 0);
+  }
+
+  /** Begins anew with other pods, of which the first leads. Returns their names. */
+  resize(replicas: number, start: number): readonly string[] {
+    const { api } = this;
+    for (const { pod } of this.etcd.members) {
+      api.remove('Pod', pod);
+      api.remove('PersistentVolumeClaim', `data-${pod}`);
+    }
+    const pods = Array.from({ length: replicas }, (_, index) => `etcd-${start + index}`);
+    this.etcd = new FakeEtcd(pods);
+    const status = { ...objects.statusWith(pods), voters: replicas, volumes: objects.recordClaims(pods) };
+    api.put(objects.guardObject({ status }));
+    api.put({
+      ...objects.statefulSetObject('etcd', replicas),
       spec: {
-        replicas: 3,
+        replicas,
+        ...(start > 0 && { ordinals: { start } }),
         selector: { matchLabels: labels },
         template: { metadata: { labels }, spec: { containers: objects.claimingSpec('').containers } },
         volumeClaimTemplates: [{ metadata: { name: 'data' } }],
       },
-    },
-    ...PODS.flatMap((pod) => [
-      objects.claimObject(`data-${pod}`, { labels }),
-      objects.podObject(pod, {
-        owner: 'etcd',
-        spec: objects.claimingSpec(pod),
-        status: { conditions: [{ type: 'Ready', status: 'True' }] },
-      }),
-    ]),
-  );
-  readonly reader = new ClusterReader({ ...CONTEXT, api: this.api, connect: () => this.etcd, onView: ignore });
+    });
+    const ready = { conditions: [{ type: 'Ready', status: 'True' }] };
+    for (const pod of pods) {
+      api.put(objects.claimObject(`data-${pod}`, { labels }));
+      api.put(objects.podObject(pod, { owner: 'etcd', spec: objects.claimingSpec(pod), status: ready }));
+    }
+    return pods;
+  }
 
   /** Writes a reservation as another replica would. */
   reserve(pod: string, fields: { readonly claim?: string; readonly handOffTo?: string } = {}, ageMs = 0): void {

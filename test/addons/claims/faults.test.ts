@@ -1,9 +1,12 @@
 import { expect, test } from 'vitest';
 import { GARBAGE_COLLECTOR } from '../../../src/decision/callers.ts';
 import {
+  claimGoing,
   claimReserved,
   claimsOfSet,
   configFile,
+  down,
+  fromFour,
   gone,
   lastCopy,
   lax,
@@ -14,6 +17,7 @@ import {
   protect,
   PVC,
   set,
+  sharedClaim,
   shutdown,
   twoDown,
   unrecorded,
@@ -33,6 +37,22 @@ test.each<ReviewScene>([
   ['PVC that a config file names', 'DataInUse', deleteClaim('etcd-2'), configFile, claimsOfSet],
   ['PVC beside a reserved PVC', 'QuorumAtRisk', deleteClaim('etcd-2'), oneDown, claimReserved],
   ['PVC whose pod is being replaced', 'QuorumLost', deleteClaim('etcd-2'), twoDown, gone('etcd-2'), unrecorded],
+  [
+    'PVC whose pod is being replaced, from ordinal 4',
+    'QuorumLost',
+    deleteClaim('etcd-6'),
+    fromFour,
+    down('etcd-5'),
+    gone('etcd-6'),
+    unrecorded,
+  ],
+  [
+    'PVC of two pods, of which one loses its data anyway',
+    'QuorumAtRisk',
+    deleteClaim('etcd-1'),
+    sharedClaim,
+    claimGoing,
+  ],
   ['PVC with the last good copy', 'Unverifiable', deleteClaim('etcd-2'), gone('etcd-2'), noSet, lastCopy],
   ['PVC that is unused while pods restart', 'Unverifiable', deleteClaim('etcd-2'), noPods, set({ replicas: 1 })],
   ['PVC that is protected', 'DeletionProtected', deleteClaim('etcd-2'), protect, noSet, noPods],

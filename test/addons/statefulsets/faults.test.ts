@@ -3,7 +3,20 @@ import { metricDescriptions } from '../../../src/addons/statefulsets/metrics.ts'
 import { serveKubernetes } from '../../../src/addons/statefulsets/webhook.ts';
 import type { ClusterReader } from '../../../src/kubernetes/guards/cluster-reader.ts';
 import type { Json } from '../../../src/text/json.ts';
-import { claimsOfSet, deletesClaims, lastCopy, lax, noPods, oneDown, protect, set } from '../../faults/steps.ts';
+import {
+  claimsOfSet,
+  deletesClaims,
+  edit,
+  founders,
+  fromFour,
+  lastCopy,
+  lax,
+  noPods,
+  oneDown,
+  protect,
+  set,
+  warn,
+} from '../../faults/steps.ts';
 import { sweepReview, type Request, type ReviewScene } from '../../faults/sweep.ts';
 import { CONTEXT, review, shareMetrics } from '../../faults/world.ts';
 
@@ -24,6 +37,26 @@ test.each<ReviewScene>([
   ['StatefulSet scaled to 1', 'QuorumAtRisk', scale(1), deletesClaims, lax],
   ['StatefulSet scaled past the last good copy', 'Unverifiable', scale(2), deletesClaims, oneDown, lastCopy],
   ['StatefulSet scaled past a protected PVC', 'DeletionProtected', scale(2), deletesClaims, protect],
+  ['StatefulSet scaled to 1, from ordinal 4', 'QuorumAtRisk', scale(1), fromFour],
+  ['StatefulSet scaled back from three clusters', 'allowed', scale(1), founders, warn],
+  ['StatefulSet scaled back under Enforce', 'Unverifiable', scale(1), founders],
+  ['StatefulSet scaled back with its PVCs', 'Unverifiable', scale(1), founders, warn, deletesClaims],
+  [
+    'StatefulSet scaled back past an emptyDir',
+    'Unverifiable',
+    scale(1),
+    founders,
+    warn,
+    edit('Pod', 'etcd-2', { spec: { volumes: [{ name: 'data', emptyDir: {} }] } }),
+  ],
+  ['StatefulSet scaled back past a silent pod', 'Unverifiable', scale(1), founders, warn, oneDown],
+  [
+    'StatefulSet scaled back to an empty founder',
+    'Unverifiable',
+    scale(1),
+    warn,
+    ({ etcd }) => (etcd.member('etcd-0').isAlone = true),
+  ],
   ['StatefulSet deleted', 'QuorumAtRisk', deleteSet],
   ['StatefulSet deleted with idle PVCs', 'Unverifiable', deleteSet, noPods, set({ replicas: 0 }), claimsOfSet],
 ])('no fault makes a review unsafe: %s', async (...scene) => {

@@ -1,0 +1,133 @@
+import { readFileSync } from 'node:fs';
+import * as fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { KubernetesSource } from '../../src/kubernetes/guards/kubernetes-source.ts';
+import { buildDeletion, reviewPod } from '../kubernetes/guards/reviewing.ts';
+import {
+  getTarget,
+  install,
+  installations,
+  listTraits,
+  mountsSpare,
+  mountsTmp,
+  outlivesPod,
+  PLAIN,
+  type Installation,
+} from './installations.ts';
+import { edit, warn, type Step } from './steps.ts';
+import { World } from './world.ts';
+
+const RUNS = 1_000 * Number(process.env['FUZZ_TIMES'] ?? 1);
+
+async function deleteTarget(it: Installation, ...steps: readonly Step[]) {
+  const world = new World();
+  for (const step of [install(it), ...steps]) step(world);
+  const request = buildDeletion(world.api.at('Pod', getTarget(it)));
+  return (await reviewPod(new KubernetesSource(world.reader, 'name'), request)).verdict;
+}
+
+/** True if etcd's options stand in nothing that etcd-guard can read. */
+function areOptionsHidden({ source, areConfigMapsGone }: Installation): boolean {
+  if (['secret', 'secretFile', 'launcher'].includes(source)) return true;
+  return areConfigMapsGone && ['keyRef', 'envFrom', 'prefix', 'file', 'scriptFile'].includes(source);
+}
+
+function isDirectoryHidden(it: Installation): boolean {
+  if (it.source === 'image') return it.password !== null || it.image !== PLAIN.image;
+  return areOptionsHidden(it) || (['envFrom', 'prefix'].includes(it.source) && it.password === 'last');
+}
+
+/** The cases in which the API objects can't tell, by their names in docs/decision.md. */
+const UNTOLD: Readonly<Record<string, (it: Installation) => boolean>> = {
+  'hidden directory, lost node': (it) => isDirectoryHidden(it) && it.accident === 'lostNode',
+  'hidden directory, other mounts': (it) =>
+    isDirectoryHidden(it) && (mountsTmp(it) || !(it.data === 'pvc' || mountsSpare(it))),
+  'hidden container': (it) => areOptionsHidden(it) && it.portOn !== 'etcd' && (it.proxy !== null || it.backup),
+};
+
+/** True if something that can't be read overrules what the objects say. docs/decision.md names that limit. */
+function isMisleading(it: Installation): boolean {
+  const isOverruled = it.source === 'launcher' && it.decoy !== null && !it.areConfigMapsGone;
+  return isOverruled || (areOptionsHidden(it) && it.backup && it.walOnEmptyDir);
+}
+
+/** Returns `allowed`, `kept`, `either`, the name of an untold case, or what is wrong. */
+async function judge(it: Installation): Promise<string> {
+  const { kind, message } = await deleteTarget(it);
+  if (it.accident === 'sidecarsCrash') return kind === 'deny' ? 'kept' : 'WRONG: allowed although etcd runs';
+  // A container that has ended has lost its own files already.
+  if (isMisleading(it) || (it.data === 'container' && it.accident !== 'lostNode')) return 'either';
+  if (!outlivesPod(it)) return kind === 'deny' ? 'kept' : 'WRONG: allowed although its data goes with it';
+  return kind === 'allow' ? 'allowed' : judgeRefusal(it, message);
+}
+
+async function judgeRefusal(it: Installation, message: string): Promise<string> {
+  const untold = Object.keys(UNTOLD).find((name) => UNTOLD[name]?.(it));
+  if (untold === undefined) return 'WRONG: refused although its data outlives it';
+  const [, pod, key = ''] = /kubectl annotate pod (\S+) -n default (\S+)=/.exec(message) ?? [];
+  const retry =
+    pod && (await deleteTarget(it, edit('Pod', pod, { metadata: { annotations: { [key]: 'as printed' } } })));
+  return retry && retry.kind === 'allow' ? untold : 'WRONG: refused without a way out';
+}
+
+/** Drops each trait that the outcome does not need, so that one fault is reported once. */
+async function simplify(it: Installation, outcome: string): Promise<string> {
+  const traits = listTraits(it);
+  for (const trait of traits) {
+    const simpler = { ...PLAIN, ...Object.fromEntries(traits.filter((other) => other !== trait)) };
+    if ((await judge(simpler)) === outcome) return simplify(simpler, outcome);
+  }
+  return `${outcome}: ${traits.map((trait) => trait.map(String).join('=')).join(' ')}`;
+}
+
+test('after a crash or a lost node, a pod may go if and only if its data outlives it, as far as the objects tell', async () => {
+  const outcomes = new Set<string>();
+  const faults: string[] = [];
+  for (const it of fc.sample(installations, { numRuns: RUNS, unbiased: true })) {
+    const outcome = await judge(it);
+    outcomes.add(outcome);
+    if (outcome.startsWith('WRONG') && faults.length < 100) faults.push(await simplify(it, outcome));
+  }
+  expect([...new Set(faults)].toSorted()).toEqual([]);
+  expect(outcomes).toEqual(new Set(['allowed', 'kept', 'either', ...Object.keys(UNTOLD)]));
+}, 600_000);
+
+test('docs/decision.md lists the cases in which the objects cannot tell', () => {
+  const page = readFileSync(new URL('../../docs/decision.md', import.meta.url), 'utf8');
+  expect(page.match(/(?<=^\| )hidden [^|]+(?= \|)/gm)).toEqual(Object.keys(UNTOLD));
+});
+
+const BY_ENV_FROM = { source: 'envFrom', tmp: true } as const;
+const ORPHANED = { claim: 'ofDeletedSet', accident: 'lostNode' } as const;
+const RESTORING = 'etcd --data-dir=/tmp/etcd || etcdutl snapshot restore db --data-dir=/data/etcd';
+
+test.each<[string, Partial<Installation>, ...Step[]]>([
+  ['allow', BY_ENV_FROM],
+  ['allow', { ...BY_ENV_FROM, size: 1 }],
+  ['allow', { ...BY_ENV_FROM, accident: 'lostNode' }],
+  ['allow', { ...BY_ENV_FROM, password: 'first' }],
+  ['deny', { ...BY_ENV_FROM, password: 'last' }],
+  ['deny', { ...BY_ENV_FROM, areConfigMapsGone: true }],
+  ['deny', { source: 'flags', data: 'emptyDir', decoy: 'spare' }],
+  ['deny', { source: 'env', data: 'emptyDir', decoy: 'spare' }],
+  ['deny', { source: 'image', tmp: true, password: 'last' }],
+  ['deny', { source: 'scriptFile', tmp: true }, edit('ConfigMap', 'options', { data: { 'start.sh': RESTORING } })],
+  ['allow', ORPHANED],
+  ['deny', { ...ORPHANED, claim: 'terminating' }],
+  ['deny', { ...ORPHANED, protection: 'off' }],
+  ['deny', { ...ORPHANED, protection: 'unrecorded' }],
+  ['deny', { ...ORPHANED, protection: 'removed' }],
+  ['deny', { ...ORPHANED, protection: 'breakGlass' }],
+  ['deny', { ...ORPHANED, protection: 'exempt' }],
+  ['deny', { ...ORPHANED, protection: 'exemptGroup' }],
+  ['allow', { portOn: null, proxy: 'container' }],
+  ['deny', { portOn: null, backup: true, source: 'launcher', accident: 'sidecarsCrash' }],
+])('the verdict is %s for %j', async (kind, traits, ...steps) => {
+  expect(await deleteTarget({ ...PLAIN, ...traits }, ...steps)).toMatchObject({ kind });
+});
+
+test.each([BY_ENV_FROM, ORPHANED])('an only voter that hangs, but is not down, stays with %j', async (traits) => {
+  const it = { ...PLAIN, size: 1, accident: 'sidecarsCrash', backup: true } as const;
+  expect(await deleteTarget(it, warn)).toMatchObject({ kind: 'allow' });
+  expect(await deleteTarget({ ...it, ...traits, accident: it.accident }, warn)).toMatchObject({ kind: 'deny' });
+});
