@@ -150,7 +150,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
   ],
   SeveralMemberLists: [
     "deletions can't be judged",
-    'The pods belong to two clusters, each with a quorum. The message says which pod answers for which.',
+    'The pods belong to several clusters, each with a quorum. The message says which pod answers for which.',
     `If a member has lost its data and founded its own cluster, replace it: ${formatRepairLink('a-member-has-founded-its-own-cluster')}.`,
     'If they are two separate clusters, narrow spec.selector to the pods of one.',
   ],
@@ -179,7 +179,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
   TooFewVoters: [
     'no pod may be deleted',
     'All voters are healthy, but there are only one or two: etcd stops as soon as one is lost. Perhaps the cluster has shrunk.',
-    'Add members until there are three, one at a time: `etcdctl member add NAME --peer-urls=URL`, then start it. The message names pods that run no member.',
+    'Add members until there are three, one at a time: `etcdctl member add NAME --peer-urls=URL`, then start it. A chart may have a value for that, but a scale alone adds no member. The message names pods that run no member.',
   ],
   VotersLost: [
     'a quorum of the expected voters has to remain',
@@ -201,7 +201,7 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
   ],
   DataNotPersistent: [
     'deletions are judged as usual',
-    "The pods that the message names keep etcd's data on no volume that outlives them: on an emptyDir, an ephemeral volume, or in the container. A member whose pod is drained or deleted comes back empty. With one member that is all of the data, and policy.quorum Warn allows it.",
+    "The pods that the message names keep etcd's data on no volume that outlives them: on an emptyDir, an ephemeral volume, or in the container. A member whose pod is drained or deleted comes back empty. With one member that is all of the data, and policy.quorum Warn allows it. An only member on a hostPath is reported too, unless a nodeSelector or a node affinity ties it to its node: its data stays behind when the pod moves.",
     'Save a snapshot first, and copy it out of the pod: any change of the template replaces the pods.',
     'Mount a PersistentVolumeClaim, and point --data-dir at it. A StatefulSet has to be created anew to get volumeClaimTemplates.',
     'Nothing, if this etcd holds only data that you can do without.',

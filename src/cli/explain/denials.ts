@@ -89,7 +89,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
     [
       '… a cluster of … can spare none',
       'With one or two voters, the quorum is all of them.',
-      'Add members. Or accept that etcd stops until the pod is back: set spec.policy.quorum of the EtcdGuard to Warn.',
+      'Add members, by the value of the chart or `etcdctl member add`, not by a scale alone. Or accept that etcd stops until the pod is back: set spec.policy.quorum of the EtcdGuard to Warn.',
       'If its pod runs with --force-new-cluster, first take that out of the template, and restart the pod with break-glass. Its next start would drop the new members.',
     ],
     [
@@ -100,7 +100,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
     [
       '… a PodDisruptionBudget or another webhook refused it',
       'etcd-guard allowed this pod more than a minute ago, and it is still there. Meanwhile the pods of other members may be deleted instead.',
-      'Look at `kubectl get pdb -n NS`, and retry when the message says.',
+      'Look at `kubectl get pdb -n NS`, and retry when the message says, or once another pod has become Ready.',
     ],
     [
       '… StatefulSet NAME … would stop etcd cluster NAME',
