@@ -162,6 +162,16 @@ describe('the layout of src', () => {
     }
   });
 
+  test('the restore plans without I/O, runs through its ports, and is loaded only by its command', () => {
+    const rooms = ['command.ts', 'io', 'run', 'plan'];
+    const getDepth = (file: string): number => rooms.findIndex((room) => file.startsWith(`restore/${room}`));
+    const inward = listImports().filter(({ file, target }) => file !== 'main.ts' && getDepth(target) >= 0);
+    expect(inward.filter(({ file, target }) => getDepth(file) < 0 || getDepth(file) > getDepth(target))).toEqual([]);
+    for (const file of listFiles(SRC).filter((path) => getDepth(path) >= rooms.indexOf('run'))) {
+      expect(readFileSync(join(SRC, file), 'utf8'), `in ${file}`).not.toMatch(/'node:(?!path')|Date\.now|process\./);
+    }
+  });
+
   test('no file is read directly as UTF-8, bypassing the shared decoder', () => {
     const found = listFiles(SRC).filter((file) =>
       /readFile\w*\([^;]*['"]utf-?8['"]/.test(readFileSync(join(SRC, file), 'utf8')),

@@ -18,6 +18,8 @@ export interface Request extends Target {
   readonly timeoutMs: number;
 }
 
+const NEW_POD_MS = 45_000;
+
 /** What the steps of one run share. */
 export class Session {
   readonly request: Request;
@@ -40,7 +42,13 @@ export class Session {
   }
 
   async openVolumes(names = this.etcd.pods): Promise<void> {
-    const pods = await this.ports.kubernetes.listPods();
+    let pods = await this.ports.kubernetes.listPods();
+    // A deleted pod may be what has interrupted the last run.
+    const endMs = this.ports.now() + (this.lock.record === null ? 0 : Math.min(NEW_POD_MS, this.request.timeoutMs));
+    while (this.ports.now() < endMs && names.some((name) => getState(findMember(this.etcd, name, pods)) !== 'Running')) {
+      await this.ports.sleep(1_000);
+      pods = await this.ports.kubernetes.listPods();
+    }
     const members = names.map((name) => requireMember(this.etcd, name, pods));
     this.ports.say('Opening the volumes with ephemeral containers');
     this.volumes = await Promise.all(members.map((member) => this.ports.openVolume(this.etcd, member)));
