@@ -179,6 +179,8 @@ test('damage is blamed on the data, and a failure of a tool is not', async () =>
 
   await overwrite(join(work, 'db'), 0, Buffer.alloc(16_384, 1));
   await expect(trials.examine()).rejects.toMatchObject({ code: 'damaged' });
+  await writeFile(join(work, 'bin/etcd'), '#!/bin/sh\nexit 1', { mode: 0o755 });
+  await expect(trials.examine()).rejects.toThrow('even without data');
   await writeFile(join(work, 'bin/etcdutl'), '#!/bin/sh\nkill -9 $$', { mode: 0o755 });
   await expect(trials.examine()).rejects.toMatchObject({
     name: 'Error',

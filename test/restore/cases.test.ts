@@ -26,7 +26,7 @@ import { buildMember, buildPod, buildStatefulSet } from './objects.ts';
 
 const CASES = new URL('cases/', import.meta.url);
 const PROOF = { bump: 1, revision: 2, keys: 200, pageSize: 0, hash: 'h' };
-const TAKEN = { sha256: 'x', commit: 10, lastEntry: null };
+const TAKEN = { sha256: 'x', revision: 2, commit: 10, lastEntry: null };
 const RECORD: RestoreRecord = { phase: 'swap', id: '1', source: 'kv-0', oldClusterId: 'a', taken: TAKEN, proof: PROOF };
 const VARIABLES = {
   HOSTNAME: 'kv-0',

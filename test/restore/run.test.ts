@@ -125,6 +125,60 @@ test('brings back the originals that a start script has deleted from the mount p
   expect(listClusters(world)).toEqual(['old']);
 });
 
+test.each(['before', 'after'])(
+  'what a start script leaves %s the swap is recorded never counts as the original',
+  async (when) => {
+    const world = new World({ restoresItself: true, layout: 'mount point' });
+    await runCommand(world, FROM_MEMBER, killAt(when === 'before' ? 'move kv-2' : 'testWrite kv-0'));
+    for (const { name } of world.pods) world.replacePod(name);
+    world.restoresItself = false;
+    await runCommand(world, FROM_MEMBER);
+    expect(await runCommand(world, UNDO, { force: false })).toMatchObject(outcome(0, 'Undone'));
+    expect(listClusters(world)).toEqual(['old']);
+  },
+);
+
+test('does not say "Restored" if the WALs with the last writes are gone', async () => {
+  const world = new World();
+  await runCommand(world, FROM_MEMBER, killAt('readWal kv-0'));
+  for (const pod of ['kv-1', 'kv-2']) world.replacePod(pod, 'replaced');
+  expect(await runCommand(world, FROM_MEMBER)).toMatchObject(outcome(3, 'too few WALs'));
+});
+
+test('takes no late writes from a longer log whose data is behind the source', async () => {
+  const world = new World();
+  await runCommand(world, FROM_MEMBER, killAt('readWal kv-0'));
+  world.write(world.getPod('kv-1'), { ...OLD, writes: Array<number>(500).fill(0), bump: -499 });
+  expect(await runCommand(world, FROM_MEMBER)).toMatchObject(outcome(0, 'kv-1 is left out'));
+  expect(world.read(world.getPod('kv-1'))?.writes).toEqual([...world.acknowledged.keys()]);
+});
+
+test('undoes the unfinished restore, not an earlier one, after its record was dropped', async () => {
+  const world = new World();
+  await runCommand(world, FROM_MEMBER);
+  const first = listClusters(world);
+  await runCommand(world, FROM_FILE, killAt('unpack kv-0'));
+  world.annotations = {};
+  expect(await runCommand(world, UNDO)).toMatchObject(outcome(0, 'Undone'));
+  expect(listClusters(world)).toEqual(first);
+});
+
+test("saves a stopped member's old data while a restore is unfinished", async () => {
+  const world = new World();
+  await runCommand(world, FROM_FILE, killAt('start kv-0'));
+  await runCommand(world, { kind: 'save', pod: 'kv-0', file: 'saved.db' });
+  expect(world.files.get('saved.db')?.cluster).toBe('old');
+});
+
+test('goes on with the file that 0.3.1 has saved, and never with a source that was emptied since', async () => {
+  const world = leaveUnfinished('swap', 0);
+  world.annotations = { 'etcd-guard.io/restore': 'swap 1 kv-0' };
+  world.write(world.getPod('kv-0'), { ...OLD, writes: [] });
+  expect(await runCommand(world, FROM_MEMBER)).toMatchObject(outcome(3, 'kv-0 has no data'));
+  world.files.set('ns-kv-0-1.db', OLD);
+  expect(await runCommand(world, FROM_MEMBER)).toMatchObject(outcome(0, "the source's 3 keys"));
+});
+
 /** Returns what version 0.3.1 leaves after it has swapped that many volumes. */
 function leaveUnfinished(phase: string, swapped: number): World {
   const world = new World();

@@ -9,6 +9,9 @@ import { LAST_NIGHT, OLD, World, type Data, type Setting } from './world.ts';
 const FROM_MEMBER = { kind: 'restore', source: 'kv-0' } as const;
 const UNDO = { kind: 'undo' } as const;
 
+// Recording where each of its many errors was thrown would take most of the sweep's time.
+Error.stackTraceLimit = 3;
+
 interface Fault {
   readonly when: 'before' | 'after';
   readonly strike: (world: World, call: Call) => void;

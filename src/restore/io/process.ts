@@ -40,7 +40,8 @@ export async function runProcess<T>(
     const result = await read(child.stdout);
     if (child.pid !== undefined && !child.stdout.readableEnded) return result;
     const code = await ended;
-    if (code instanceof Error) throw new Error(`${program} can't be run (${getErrorCode(code)}). Run this on a machine that has it`);
+    if (code instanceof Error)
+      throw new Error(`${program} can't be run (${getErrorCode(code)}). Run this on a machine that has it`);
     if (code !== 0) throw new ProcessError(code, await stderr);
     return result;
   };

@@ -83,10 +83,16 @@ export class Shell {
 
   /** Returns null if the WAL is damaged or missing. */
   async readWal(folder: string): Promise<(WalTail & { readonly path: string }) | null> {
-    const listing = await this.run('segments', folder).catch((error: unknown) => {
-      if (failedWith(error, 'damaged')) return '';
+    try {
+      return await this.#readLastSegment(folder);
+    } catch (error) {
+      if (failedWith(error, 'damaged')) return null;
       throw error;
-    });
+    }
+  }
+
+  async #readLastSegment(folder: string) {
+    const listing = await this.run('segments', folder);
     const [last, previous] = [...listing.matchAll(/^(\d+) (.+)$/gm)]
       .map(([, size, path = '']) => ({ size: Number(size), path }))
       .toReversed();
@@ -100,7 +106,7 @@ export class Shell {
   /** Most of a segment is unused, and is not transferred. */
   async #readSegment({ path, size }: { path: string; size: number }) {
     let [received, hasEnded] = [0, false];
-    const tail = await this.#exec(RUN, ['stream', 'cat', path], (output) => {
+    const tail = await this.#exec(RUN, ['stream', 'on_files', 'cat', path], (output) => {
       const chunks = output[Symbol.asyncIterator]();
       let rest: Buffer = Buffer.alloc(0);
       return readSegment(async (bytes) => {

@@ -14,7 +14,7 @@ try() { "$@" 2>log || fail 10 "$(explain log)"; }
 # blame CODE LOG: a program has failed on the data. That is the data's fault only if nothing speaks for another cause.
 blame() {
   [ "$1" -ne 137 ] || exit 137
-  ! grep -qi 'no space left' "$2" || fail 12 'no space is left'
+  ! grep -qi -e 'no space left' -e 'disk quota' "$2" || fail 12 'no space is left'
   if [ "$1" -gt 125 ] || grep -qiE 'allocate memory|out of memory|already in use|unknown flag|not defined|too many open|temporarily unavailable' "$2"; then
     fail 10 "$(explain "$2")"
   fi
@@ -25,8 +25,10 @@ on_files() {
   "$@" 2>log || { grep -iE 'denied|input/output|i/o error|no space' log >cause || fail 10 "$(explain log)"; blame 1 cause; }
 }
 
+# etcd 3.4 asks for this on ARM.
+arch="$(uname -m | sed s/aarch64/arm64/)"
 # etcd's programs must not see the member's variables.
-clean() { env -i PATH="$PATH" ETCD_UNSUPPORTED_ARCH="${ETCD_UNSUPPORTED_ARCH:-}" "$@"; }
+clean() { env -i PATH="$PATH" ETCD_UNSUPPORTED_ARCH="$arch" "$@"; }
 utl() { clean "$(command -v etcdutl || echo etcdctl)" "$@"; }
 # shellcheck disable=SC2086  # a list of flags
 ctl() { clean ETCDCTL_USER="$login" etcdctl $client --dial-timeout=10s --command-timeout=5m "$@"; }
@@ -81,7 +83,7 @@ copy() {
   on_files cp -a "$1" "$2"
 }
 
-segments() { measure "$1" >/dev/null; for path in "$1"/*.wal; do [ ! -r "$path" ] || stat -c '%s %n' "$path"; done; }
+segments() { measure "$1" >/dev/null; for path in "$1"/*.wal; do [ ! -e "$path" ] || stat -c '%s %n' "$path"; done; }
 
 # --- streams ---
 
@@ -154,6 +156,7 @@ read_pages() {
   key='"\x00"'
   while :; do
     printf '\nget --from-key --rev=%s --limit=%s -- %s\n\n\n' "$1" "$2" "$key" | try ctl txn -w fields >page
+    [ "$(stat -c %s page)" -lt 16000000 ] || touch oversized
     grep -E '^"(Key|Value|ModRevision)"' page || true
     grep -q '^"More" : true' page || break
     key="$(field Key <page | tail -n 1 | sed 's/"$/\\x00"/')"
@@ -171,7 +174,7 @@ metric() { awk -v name="etcd_$1" '$1 == name { value = $2 } END { printf "%.0f",
 # database. A proxy that nobody can listen on keeps it from the real members.
 start() {
   rm -f client:0 peer:0
-  env -i PATH="$PATH" ETCD_UNSUPPORTED_ARCH="${ETCD_UNSUPPORTED_ARCH:-}" HTTP_PROXY=127.0.0.1:0 HTTPS_PROXY=127.0.0.1:0 \
+  env -i PATH="$PATH" ETCD_UNSUPPORTED_ARCH="$arch" HTTP_PROXY=127.0.0.1:0 HTTPS_PROXY=127.0.0.1:0 \
     etcd --data-dir=staged --logger=zap --pre-vote --heartbeat-interval=50 --election-timeout=250 --backend-batch-limit=1 \
     --quota-backend-bytes=-1 --listen-metrics-urls="http://127.0.0.1:$1" --listen-peer-urls=unix://peer:0 \
     --listen-client-urls=unix://client:0 --advertise-client-urls=unix://client:0 >etcd.log 2>&1 &
@@ -185,6 +188,8 @@ start() {
   blame 0 etcd.log
 }
 
+# An etcd without data shows whether a failure is due to this place.
+control() { rm -rf staged; start "$1" 0; }
 replay() { start "$@"; echo "\"Revision\" : $(metric debugging_mvcc_current_revision)"; }
 # append FILE OFFSET HEX
 append() { try truncate -s "$2" "$1"; echo "$3" | try xxd -r -p >>"$1"; }
@@ -210,8 +215,13 @@ trial() {
   if [ $# -eq 2 ] || [ "$keys" -eq 0 ] || ! ctl endpoint hashkv --rev="$revision" >/dev/null 2>&1; then
     size=$((keys * 2000000 / $(stat -c %s db) + 1))
   fi
+  while :; do
+    rm -f oversized
+    fingerprint "$revision" "$size" >result
+    if [ -e oversized ] && [ "$size" -gt 1 ]; then size=$((size / 4 + 1)); else break; fi
+  done
   echo "\"PageSize\" : $size"
-  fingerprint "$revision" "$size"
+  cat result
 }
 
 touch -c used

@@ -1,4 +1,5 @@
 import { randomInt } from 'node:crypto';
+import { getErrorMessage } from '../../text/error.ts';
 import { buildCommitFrame } from '../plan/wal.ts';
 import { failedWith, StepError, type Trials } from '../run/ports.ts';
 import { getNumber, parseContents, parseFingerprint } from './fields.ts';
@@ -12,6 +13,14 @@ export function formatBump(bump: number): readonly string[] {
 
 /** The port is for the copy's metrics. Two runs may share a pod, so each takes another. */
 export function createTrials(shell: Shell, port = randomInt(23_800, 29_000)): Trials {
+  const runOnData = (...step: readonly (string | number)[]): Promise<string> =>
+    shell.run(...step).catch(async (error: unknown) => {
+      if (!failedWith(error, 'damaged')) throw error;
+      await shell.run('control', port).catch((cause: unknown) => {
+        throw new Error(`etcd does not start there even without data: ${getErrorMessage(cause)}`, { cause });
+      });
+      throw error;
+    });
   return {
     async load(snapshot) {
       if (shell.loaded !== snapshot.sha256) await shell.upload(snapshot, './db');
@@ -29,13 +38,13 @@ export function createTrials(shell: Shell, port = randomInt(23_800, 29_000)): Tr
       return replayed;
     },
     async examine() {
-      return parseContents(await shell.run('examine', port, getNumber(await shell.run('status'), 'Revision')));
+      return parseContents(await runOnData('examine', port, getNumber(await runOnData('status'), 'Revision')));
     },
     async prove(revision) {
-      const status = await shell.run('status');
+      const status = await runOnData('status');
       const last = getNumber(status, 'Revision');
       const bump = status.includes('bump-revision') ? Math.max(0, revision - last) : 0;
-      const output = await shell.run('trial', port, last + bump, ...formatBump(bump));
+      const output = await runOnData('trial', port, last + bump, ...formatBump(bump));
       return {
         bump,
         revision: getNumber(output, 'Revision'),

@@ -77,7 +77,7 @@ type Resources = NonNullable<Container['resources']>;
 export function listScratchResources({ container }: Member, bytes: number): readonly Resources[] {
   const scale = (baseMib: number, factor: number): string => `${Math.ceil(baseMib + (factor * bytes) / 2 ** 20)}Mi`;
   const requests = { cpu: '10m', memory: scale(128, 0.5), 'ephemeral-storage': scale(256, 2) };
-  const limits = { cpu: '2', memory: scale(256, 2), 'ephemeral-storage': scale(1024, 4) };
+  const limits = { cpu: '2', memory: scale(256, 4), 'ephemeral-storage': scale(1024, 4) };
   return [{ requests, limits }, container.resources ?? {}];
 }
 
@@ -85,7 +85,7 @@ export function listScratchResources({ container }: Member, bytes: number): read
 export function buildScratchPod(member: Member, name: string, images: Images, resources: Resources): Pod {
   const own = {
     resources,
-    env: member.container.env?.filter((variable) => variable.name === 'ETCD_UNSUPPORTED_ARCH') ?? [],
+    env: [],
     envFrom: [],
     volumeMounts: [{ name: 'scratch', mountPath: `${VOLUMES}/scratch` }],
   };

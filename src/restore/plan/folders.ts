@@ -4,6 +4,7 @@
  *   DATA.source-…       the snapshot; renamed to DATA.placed-… in the swap
  *   DATA.restored       the snapshot, unpacked
  *   DATA.before-ID      the original
+ *   DATA.wiped-ID       what a volume had in its place, if the original was lost on the way
  *   DATA.between-RUN    what a pod has left that started in the middle of a restore
  *   DATA.undone-ID      what an undo has replaced
  *   DATA.original-ID    the copy of the original that an undo keeps
@@ -68,9 +69,13 @@ export function getSourcePaths({ parts: [data] }: Layout, { id, taken }: Restore
 
 /** True if the member would start on the snapshot that the record names. */
 export function isPlaced(folders: Folders, record: RestoreRecord): boolean {
-  const isMarked = record.phase === 'check' || folders.paths.has(getSourcePaths(folders, record).placed);
-  const isPending = folders.parts.some((part) => folders.paths.has(`${part}.restored`));
-  return isMarked && !isPending && hasAll(folders, `.before-${record.id}`);
+  const { parts, paths } = folders;
+  // Version 0.3.1 left no mark.
+  const isMarked =
+    record.taken === undefined ? record.phase === 'check' : paths.has(getSourcePaths(folders, record).placed);
+  const isSwapped = (part: string): boolean =>
+    !paths.has(`${part}.restored`) && ['before', 'wiped'].some((kind) => paths.has(`${part}.${kind}-${record.id}`));
+  return isMarked && parts.every(isSwapped);
 }
 
 /** Lists what a restore has made for itself. No member has run on any of it. The mark `placed` has to go first. */
@@ -82,8 +87,9 @@ export function listLeftovers({ parts, paths }: Folders): readonly string[] {
 
 export function planSwap(folders: Folders, record: RestoreRecord, run: string): readonly Move[] {
   const { uploaded, placed } = getSourcePaths(folders, record);
+  const suffix = record.wipedPods?.includes(folders.pod) ? `.wiped-${record.id}` : `.before-${record.id}`;
   return [
-    ...folders.parts.map((part) => moveAside(folders, part, `.before-${record.id}`, run)),
+    ...folders.parts.map((part) => moveAside(folders, part, suffix, run)),
     // The rename that lets the member start on the new data has to be the one that makes it count as placed.
     [uploaded, placed],
     ...folders.parts.map((part): Move => [`${part}.restored`, part]),
@@ -103,10 +109,15 @@ function moveAside({ paths }: Folders, part: string, suffix: string, run: string
 }
 
 /** Returns the ID of the latest restore that has left such a folder. IDs begin with the time. */
-export function findLatestId(volumes: readonly Folders[], kind: 'before' | 'original'): string | undefined {
+export function findLatestId(
+  volumes: readonly Folders[],
+  kind: 'before' | 'wiped' | 'undone' | 'original' | 'source' | 'placed',
+): string | undefined {
   const ids = volumes.flatMap(({ parts: [data], paths }) => {
     const prefix = `${data}.${kind}-`;
-    return [...paths].filter((path) => path.startsWith(prefix)).map((path) => path.slice(prefix.length));
+    return [...paths]
+      .filter((path) => path.startsWith(prefix))
+      .map((path) => path.slice(prefix.length).replace(/-[0-9a-f]{12}$/, ''));
   });
   return ids
     .filter((id) => /^\d[\w-]*$/.test(id))

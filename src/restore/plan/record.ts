@@ -15,6 +15,8 @@ const word = z.string().regex(/^[\w-]+$/);
 
 const takenSchema = z.object({
   sha256: word,
+  /** The revision that is known to be committed in it. */
+  revision: z.number(),
   /** The raft index up to which the file has all committed writes. */
   commit: z.number(),
   /** The end of the WAL that it was made from, if it was. */
@@ -48,6 +50,10 @@ const progressSchema = z.object({
   newClusterId: z.string().optional(),
   /** True once the originals are aside on all volumes. */
   isSwapped: z.boolean().optional(),
+  /** The pods whose volumes were replaced or emptied on the way. What they hold is no original. */
+  wipedPods: z.array(z.string()).optional(),
+  /** True if acknowledged writes may be only in WALs that could not be used. */
+  mayLackWrites: z.boolean().optional(),
 });
 
 const phaseSchema = z.object({ phase: z.enum(['swap', 'check', 'undo']), id: word, source: z.string() });
@@ -66,7 +72,7 @@ export function parseRecord(annotations: Annotations = {}): RestoreRecord | null
   if (data === undefined)
     throw new Error(`the StatefulSet's annotation ${PHASE_ANNOTATION} is not understood: ${text}`);
   const progress = progressSchema.safeParse(parseJson(annotations[PROGRESS_ANNOTATION] ?? '')).data;
-  return { ...(progress?.id === id && progress), ...data };
+  return { isSwapped: phase === 'check', ...(progress?.id === id && progress), ...data };
 }
 
 /** A null value removes its annotation. */

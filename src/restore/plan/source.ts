@@ -52,7 +52,7 @@ export function isCorrupt({ memberId }: Contents, volumes: readonly Contents[]):
   return volumes.some(({ corruptIds = [] }) => corruptIds.some((id) => id === '0' || id === memberId));
 }
 
-function getCommitted({ committed, revision = 0 }: Contents): number {
+export function getCommitted({ committed, revision = 0 }: Contents): number {
   return committed ?? revision;
 }
 
@@ -134,6 +134,11 @@ export function rankLateWrites(
   // The user has chosen the source, so it comes first unless it lacks a write.
   const preferred = ranked.filter((log) => log === own && comparePositions(log.lastWrite, best.lastWrite) === 0);
   return [...new Set([...preferred, ...ranked])].filter(hasNews);
+}
+
+/** Members that were emptied found a cluster with the old ID again, and its log can be longer than the source's. */
+export function continuesSource(copy: Contents, taken: Taken | undefined): boolean {
+  return copy.problem === undefined && hasData(copy) && (copy.revision ?? 0) >= (taken?.revision ?? 0);
 }
 
 /** Only a leader can have committed more since the source was read. */

@@ -2,7 +2,15 @@
 import { getSourcePod } from '../plan/next-step.ts';
 import type { Proof, RestoreRecord, Taken } from '../plan/record.ts';
 import { refuse } from '../plan/refusals.ts';
-import { formatDoubts, formatProblem, hasData, isCorrupt, listDoubts, type Contents } from '../plan/source.ts';
+import {
+  formatDoubts,
+  formatProblem,
+  getCommitted,
+  hasData,
+  isCorrupt,
+  listDoubts,
+  type Contents,
+} from '../plan/source.ts';
 import { failedWith, type LocalFile, type Trials } from './ports.ts';
 import { copyMember, keepCopy, type Copy, type Survey } from './read.ts';
 import type { Session } from './session.ts';
@@ -27,7 +35,7 @@ export async function prepare(session: Session, source: string, survey: Survey):
     id: request.run,
     source,
     oldClusterId: latest.clusterId,
-    followsLeader: [contents, latest].some(({ hasLeader }) => hasLeader),
+    followsLeader: mayFollowLeader(contents, copy, survey),
     corruptPods: survey.volumes.filter((volume) => isCorrupt(volume, survey.volumes)).map(({ name }) => name),
     needsComparison: trials === null || survey.volumes.some(({ problem }) => problem?.kind === 'untried'),
     taken: toTaken(copy, file),
@@ -35,16 +43,32 @@ export async function prepare(session: Session, source: string, survey: Survey):
   };
 }
 
+/** A source that runs and could not be read may follow the leader that the others name. */
+function mayFollowLeader(source: Contents, copy: Copy | null, { volumes }: Survey): boolean {
+  const isUnread = source.problem?.kind === 'untried' && volumes.includes(source);
+  return [source, copy?.contents, ...(isUnread ? volumes : [])].some((contents) => contents?.hasLeader);
+}
+
 async function copySource(session: Session, source: string): Promise<Copy | null> {
   const pod = getSourcePod(source);
   const copy = pod === null ? null : await copyMember(session, session.getVolume(pod));
-  return copy !== null && 'file' in copy ? copy : null;
+  if (copy === null || 'whyNot' in copy) return null;
+  checkHasData(copy.contents);
+  return copy;
 }
 
+/** Describes a member's copy, or else a file. No write comes too late for a file. */
 export function toTaken(copy: Copy | null, file: LocalFile | null): Taken | undefined {
+  if (copy !== null)
+    return {
+      sha256: copy.file.sha256,
+      revision: getCommitted(copy.contents),
+      commit: copy.commit,
+      lastEntry: copy.lastEntry,
+    };
   return file === null
     ? undefined
-    : { sha256: file.sha256, commit: copy?.commit ?? 0, lastEntry: copy?.lastEntry ?? null };
+    : { sha256: file.sha256, revision: 0, commit: Number.MAX_SAFE_INTEGER, lastEntry: null };
 }
 
 export function getNewRevision(all: readonly Contents[]): number {

@@ -5,11 +5,14 @@ import { compareWithProof, type Verdict } from '../plan/next-step.ts';
 import type { Proof, RestoreRecord } from '../plan/record.ts';
 import { failedWith, StepError, type Volume } from './ports.ts';
 import { proveSource } from './prepare.ts';
-import { copyOriginal } from './read-again.ts';
+import { copyOriginal, findUnrecordedSource } from './read-again.ts';
 import type { Session } from './session.ts';
 
 /** Returns the proof that each member has met, or why that can't be known any more. Throws if a member has other data. */
-export async function prove(session: Session, record: RestoreRecord): Promise<Proof | 'compacted' | 'unrecorded'> {
+export async function prove(
+  session: Session,
+  record: RestoreRecord,
+): Promise<Proof | 'compacted' | 'incomplete' | 'unrecorded'> {
   const { ports, etcd } = session;
   const [first = ''] = etcd.pods;
   ports.say('Waiting until etcd takes a write');
@@ -22,7 +25,7 @@ export async function prove(session: Session, record: RestoreRecord): Promise<Pr
   );
   const clusterId = record.newClusterId ?? fingerprints[0]?.clusterId;
   const verdicts = fingerprints.map((fingerprint) => compareWithProof(fingerprint, proof, clusterId));
-  if (verdicts.every((verdict) => verdict === 'proved')) return proof;
+  if (verdicts.every((verdict) => verdict === 'proved')) return record.mayLackWrites ? 'incomplete' : proof;
   // A proof that was made afterwards may itself be wrong.
   if (record.proof === undefined) return 'unrecorded';
   const faults = verdicts.flatMap((verdict, index) =>
@@ -42,11 +45,11 @@ const FAULTS: Readonly<Record<Verdict, string | null>> = {
 };
 
 /** Version 0.3.1 recorded no proof. Its bump shows in the members, which it marked as compacted up to there. */
-async function rebuildProof(session: Session, { source, id }: RestoreRecord, pod: string): Promise<Proof | null> {
+async function rebuildProof(session: Session, record: RestoreRecord, pod: string): Promise<Proof | null> {
   const trials = await session.findTrials();
   if (trials === null) return null;
-  const saved = session.request.snapshot ?? (await session.ports.findKept(session.getFileName(source, id, 'db')));
-  const file = saved ?? (await copyOriginal(session, source, id))?.file;
+  const file =
+    (await findUnrecordedSource(session, record)) ?? (await copyOriginal(session, record.source, record.id))?.file;
   if (file === undefined) return null;
   return proveSource(session, trials, file, await retry(session, pod, (volume) => volume.readCompaction()));
 }

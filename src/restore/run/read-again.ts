@@ -3,8 +3,8 @@ import { locateOriginal } from '../plan/folders.ts';
 import { getSourcePod } from '../plan/next-step.ts';
 import type { RestoreRecord } from '../plan/record.ts';
 import { refuse } from '../plan/refusals.ts';
-import { isCorrupt, rankLateWrites, type Contents } from '../plan/source.ts';
-import { failedWith, type Trials } from './ports.ts';
+import { continuesSource, hasData, isCorrupt, rankLateWrites, type Contents } from '../plan/source.ts';
+import { failedWith, type LocalFile, type Trials } from './ports.ts';
 import { checkSource, getNewRevision, proveSource, toTaken } from './prepare.ts';
 import { copyFiles, formatVolumes, keepCopy, readFiles, type Copy } from './read.ts';
 import type { Session } from './session.ts';
@@ -17,18 +17,23 @@ export async function readAgain(
   known: readonly Contents[],
 ): Promise<RestoreRecord> {
   const { record, revision } = await catchUpOnTrials(session, begun, known);
-  const copy = getSourcePod(record.source) === null ? null : await copyLateWrites(session, record);
-  if (copy === null && record.proof !== undefined) return record;
-  if (copy !== null) await keepCopy(session, copy, session.getFileName(copy.contents.name, record.id, 'db'));
-  const settled = recordCopy(record, copy, session);
+  const pod = getSourcePod(record.source);
+  const taken = record.taken ?? toTaken(null, await findUnrecordedSource(session, begun));
+  const settled = pod === null ? { ...record, taken } : await takeLateWrites(session, { ...record, taken });
+  if (settled.taken === record.taken && record.proof !== undefined) return settled;
   const proof = await proveSource(session, await requireTrials(session), await fetchSource(session, settled), revision);
   return { ...settled, proof };
 }
 
-function recordCopy(record: RestoreRecord, copy: Copy | null, { request }: Session): RestoreRecord {
-  if (copy === null) return { ...record, taken: record.taken ?? toTaken(null, request.snapshot) };
-  const followsLeader = record.followsLeader === true || copy.contents.name !== record.source;
-  return { ...record, followsLeader, oldClusterId: copy.contents.clusterId, taken: toTaken(copy, copy.file) };
+/** Version 0.3.1 did not record the snapshot that it took, but saved it. */
+export async function findUnrecordedSource(
+  session: Session,
+  { source, id, needsComparison }: RestoreRecord,
+): Promise<LocalFile | null> {
+  return (
+    session.request.snapshot ??
+    (needsComparison ? null : await session.ports.findKept(session.getFileName(source, id, 'db')))
+  );
 }
 
 async function requireTrials(session: Session): Promise<Trials> {
@@ -57,29 +62,34 @@ async function catchUpOnTrials(session: Session, record: RestoreRecord, known: r
   };
 }
 
-/** Returns the data with the writes that came after the source was read, or null if none came. */
-async function copyLateWrites(session: Session, record: RestoreRecord): Promise<Copy | null> {
-  const { ports } = session;
+/** Takes a new snapshot if writes have come since the source was read. */
+async function takeLateWrites(session: Session, record: RestoreRecord): Promise<RestoreRecord> {
+  const { ports, volumes } = session;
   const logs = await session.withFolders(async (volume, folders) => {
     const tail = await volume.readWal(locateOriginal(folders, record.id).wal);
-    return tail === null ? [] : [{ ...tail, pod: volume.pod }];
+    return tail === null || record.wipedPods?.includes(volume.pod) ? [] : [{ ...tail, pod: volume.pod }];
   });
-  const ranked = rankLateWrites(record, logs.flat());
-  for (const { pod, lastEntry } of ranked) {
+  let unusable = volumes.length - logs.flat().length;
+  // An acknowledged write is on a majority of the volumes.
+  const noteLoss = () => ({ ...record, mayLackWrites: record.followsLeader && unusable > volumes.length / 2 });
+  for (const { pod, lastEntry } of rankLateWrites(record, logs.flat())) {
     ports.say(`${pod} has the latest writes (term ${lastEntry.term}, index ${lastEntry.index}), so its data is taken.`);
     const copy = await copyOriginal(session, pod, record.id);
-    if (copy !== null && copy.contents.problem === undefined) return copy;
-    ports.say(`The files of ${pod} are damaged.`);
+    if (copy !== null && continuesSource(copy.contents, record.taken)) return take(session, noteLoss(), copy);
+    ports.say(`The data of ${pod} is left out after all: it is damaged, or behind the source.`);
+    unusable++;
   }
-  if (record.taken === undefined) {
-    return (
-      (await copyOriginal(session, record.source, record.id)) ?? refuse({ kind: 'no-data', source: record.source })
-    );
-  }
-  // A source whose WAL was in doubt from the start has been accepted as it is.
-  if (ranked.length > 0 && record.taken.commit > 0)
-    throw new Error("etcd has taken later writes, but they can't be read");
-  return null;
+  if (record.taken !== undefined) return noteLoss();
+  const copy = await copyOriginal(session, record.source, record.id);
+  if (copy === null || !hasData(copy.contents)) refuse({ kind: 'no-data', source: record.source });
+  return take(session, noteLoss(), copy);
+}
+
+async function take(session: Session, record: RestoreRecord, copy: Copy): Promise<RestoreRecord> {
+  const { name, clusterId } = copy.contents;
+  await keepCopy(session, copy, session.getFileName(name, record.id, 'db'));
+  const followsLeader = record.followsLeader === true || name !== record.source;
+  return { ...record, followsLeader, oldClusterId: clusterId, taken: toTaken(copy, null) };
 }
 
 /** Returns null if the files are damaged. */

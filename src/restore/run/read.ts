@@ -1,7 +1,7 @@
 /* Reads the volumes, for the listing, for --save and for a restore. Nothing here changes a member or its data. */
 import { formatTable } from '../../cli/table.ts';
 import { getErrorMessage } from '../../text/error.ts';
-import type { MemberFiles } from '../plan/folders.ts';
+import { locateOriginal, type MemberFiles } from '../plan/folders.ts';
 import { listClaimsWithoutPod } from '../plan/members.ts';
 import type { Taken } from '../plan/record.ts';
 import { refuse } from '../plan/refusals.ts';
@@ -23,7 +23,7 @@ export interface Survey {
 }
 
 /** A member's data as a snapshot on the user's machine. */
-export interface Copy extends Omit<Taken, 'sha256'> {
+export interface Copy extends Pick<Taken, 'commit' | 'lastEntry'> {
   readonly file: LocalFile;
   readonly contents: Contents;
 }
@@ -72,7 +72,11 @@ async function replayFiles(
   trials: Trials,
 ): Promise<Omit<Copy, 'file'>> {
   ports.say(`Reading a copy of the files of ${volume.pod}`);
-  const archive = await volume.saveArchive(files);
+  const archive = await volume.saveArchive(files).catch((error: unknown) => {
+    if (!failedWith(error, 'damaged')) throw error;
+    // It may be only the WAL that can't be read.
+    return volume.saveArchive({ ...files, wal: '/dev/null' });
+  });
   const replayed = await trials.replay(archive);
   await ports.discard(archive);
   const contents = { ...(await trials.examine()), name: volume.pod };
@@ -103,7 +107,14 @@ export async function copyMember(session: Session, volume: Volume): Promise<Copy
     session.ports.say(`That has failed: ${whyNot}`);
   }
   const trials = await session.findTrials();
-  return trials === null ? { whyNot } : copyFiles(session, volume, volume.settings.layout, trials);
+  if (trials === null) return { whyNot };
+  const { record } = session.lock;
+  return copyFiles(
+    session,
+    volume,
+    record === null ? volume.settings.layout : locateOriginal(await volume.list(), record.id),
+    trials,
+  );
 }
 
 export async function keepCopy({ ports, snapshots }: Session, { file, contents }: Copy, path: string): Promise<void> {
@@ -134,8 +145,13 @@ export async function list(session: Session): Promise<void> {
 
 export async function save(session: Session, pod: string, path: string): Promise<void> {
   await session.openVolumes([pod]);
-  const copy = await copyMember(session, session.getVolume(pod));
-  if ('whyNot' in copy) refuse({ kind: 'no-trial', source: pod, detail: copy.whyNot });
+  const volume = session.getVolume(pod);
+  const copy = await copyMember(session, volume);
+  if ('whyNot' in copy) {
+    const archive = await session.ports.keep(await volume.saveArchive(volume.settings.layout), `${path}.tar`);
+    session.ports.say(`${archive.path} has the files of ${pod}. It is no snapshot.`);
+    refuse({ kind: 'no-trial', source: pod, detail: copy.whyNot });
+  }
   if (!hasData(copy.contents)) refuse({ kind: 'no-data', source: pod });
   if (copy.contents.problem !== undefined) session.ports.say(`${pod}: ${formatProblem(copy.contents.problem)}`);
   await keepCopy(session, copy, path);

@@ -1,5 +1,5 @@
 /* The course of a restore. A new one and one that goes on take the same steps. */
-import { findNextStep } from '../plan/next-step.ts';
+import { findNextStep, listWipedPods } from '../plan/next-step.ts';
 import type { RestoreRecord } from '../plan/record.ts';
 import { RefusalError } from '../plan/refusals.ts';
 import { checkRestart } from '../plan/settings.ts';
@@ -9,13 +9,14 @@ import { prove } from './prove.ts';
 import { readAgain } from './read-again.ts';
 import { surveyVolumes } from './read.ts';
 import type { Session } from './session.ts';
-import { checkStop, startMembers, stopMembers } from './stop-start.ts';
-import { saveOriginal, swap, uploadSource } from './swap.ts';
+import { checkScripts, checkStop, startMembers, stopMembers } from './stop-start.ts';
+import { saveOriginal, swap, unmark, uploadSource } from './swap.ts';
 import { goBack } from './undo.ts';
 
 const UNVERIFIED = {
-  compacted: 'etcd has compacted the revision at which they could be compared',
-  unrecorded: 'the version that began this restore did not record it, and the comparison has failed',
+  compacted: 'it has compacted the revision at which it could be compared with the source',
+  incomplete: 'it may lack those that came after the source was read, since too few WALs could be used',
+  unrecorded: 'it could not be compared with the source, which the version that began this restore did not record',
 };
 
 export async function restore(session: Session, source: string): Promise<'done' | 'unverified'> {
@@ -28,9 +29,7 @@ export async function restore(session: Session, source: string): Promise<'done' 
   const proof = await prove(session, record);
   await lock.save(null);
   if (typeof proof === 'string') {
-    ports.say(
-      `The restore has ended unverified: etcd takes writes, but its members are not proved to hold the source, since ${UNVERIFIED[proof]}.`,
-    );
+    ports.say(`The restore has ended unverified: etcd takes writes, but ${UNVERIFIED[proof]}.`);
   } else {
     ports.say(
       `Restored: etcd takes writes, and each member has the source's ${proof.keys} keys with the hash ${proof.hash}.`,
@@ -48,6 +47,8 @@ async function begin(session: Session, source: string): Promise<RestoreRecord> {
   const survey = await surveyVolumes(session);
   const record = await prepare(session, source, survey);
   if (record.taken !== undefined) await uploadSource(session, record, await session.listFolders());
+  // The quorum may have come back meanwhile.
+  await checkScripts(session);
   await session.lock.save(record);
   try {
     return await replaceData(session, record, survey.volumes);
@@ -61,26 +62,29 @@ async function begin(session: Session, source: string): Promise<RestoreRecord> {
 async function goOn(session: Session, record: RestoreRecord): Promise<RestoreRecord> {
   session.ports.say(`The restore ${record.id} goes on.`);
   checkRestart(session.volumes, false);
-  if (findNextStep(record, await session.listFolders()) === 'start') return record;
+  const step = findNextStep(record, await session.listFolders());
+  if (step === 'start') return record;
   await checkStop(session);
-  const loss = record.followsLeader ? '' : ' etcd loses the writes that its source lacks.';
-  session.ports.say(`All members will be stopped.${loss}`);
+  const losesWrites = step === 'swap-all' || (step === 'read' && !record.followsLeader);
+  session.ports.say(
+    `All members will be stopped.${losesWrites ? ' etcd loses the writes that its source lacks.' : ''}`,
+  );
   await session.confirm();
   const reopened: RestoreRecord = { ...record, phase: 'swap' };
   await session.lock.save(reopened);
   return replaceData(session, reopened, []);
 }
 
-async function replaceData(
-  session: Session,
-  record: RestoreRecord,
-  known: readonly Contents[],
-): Promise<RestoreRecord> {
+async function replaceData(session: Session, begun: RestoreRecord, known: readonly Contents[]): Promise<RestoreRecord> {
   await stopMembers(session);
   const volumes = await session.listFolders();
-  if (findNextStep(record, volumes) !== 'read') return swap(session, record, volumes);
+  const record = { ...begun, wipedPods: listWipedPods(begun, volumes) };
+  if (record.wipedPods.length > 0) await session.lock.save(record);
+  const step = findNextStep(record, volumes);
+  if (step === 'swap-all') await unmark(session, record);
+  if (step !== 'read') return swap(session, record, await session.listFolders());
   const settled = await readAgain(session, record, known);
-  const exposed = volumes.filter(({ isMountPoint }) => isMountPoint);
+  const exposed = volumes.filter(({ pod, isMountPoint }) => isMountPoint && !record.wipedPods.includes(pod));
   await Promise.all(
     exposed.map((folders) => saveOriginal(session, session.getVolume(folders.pod), folders, record.id)),
   );

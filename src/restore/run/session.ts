@@ -45,7 +45,10 @@ export class Session {
     let pods = await this.ports.kubernetes.listPods();
     // A deleted pod may be what has interrupted the last run.
     const endMs = this.ports.now() + (this.lock.record === null ? 0 : Math.min(NEW_POD_MS, this.request.timeoutMs));
-    while (this.ports.now() < endMs && names.some((name) => getState(findMember(this.etcd, name, pods)) !== 'Running')) {
+    while (
+      this.ports.now() < endMs &&
+      names.some((name) => getState(findMember(this.etcd, name, pods)) !== 'Running')
+    ) {
       await this.ports.sleep(1_000);
       pods = await this.ports.kubernetes.listPods();
     }

@@ -13,10 +13,16 @@ import { checkRestart } from '../plan/settings.ts';
 import { StepError, type Volume } from './ports.ts';
 import type { Session } from './session.ts';
 
-/** Refuses unless the members can be stopped and started without harm. */
-export async function checkStop({ ports, volumes }: Session): Promise<void> {
+/** Refuses if a preStop hook or a start script would do harm. */
+export async function checkScripts({ volumes }: Session): Promise<void> {
   const hasHook = volumes.some(({ settings }) => settings.removesMemberOnStop);
   checkRestart(volumes, hasHook && (await Promise.all(volumes.map(mayHaveLeader))).includes(true));
+}
+
+/** Like `checkScripts`, and also tries whether the stop would be admitted. */
+export async function checkStop(session: Session): Promise<void> {
+  const { ports, volumes } = session;
+  await checkScripts(session);
   try {
     await Promise.all(
       volumes.map(({ member }) => ports.kubernetes.setImage(member, getStopImage(member.image), 'dry-run')),

@@ -44,8 +44,9 @@ export async function uploadSource(
     open.map(async (folders) => {
       const volume = session.getVolume(folders.pod);
       const { uploaded } = getSourcePaths(folders, record);
-      await volume.remove(listLeftovers(folders).filter((path) => path !== uploaded));
+      // In the other order the volume would look wiped in between.
       if (file !== null && lacking.includes(folders)) await volume.upload(file, uploaded);
+      await volume.remove(listLeftovers(folders).filter((path) => path !== uploaded));
     }),
   );
   return open;
@@ -72,6 +73,14 @@ export async function swap(session: Session, record: RestoreRecord, all: readonl
   ports.say('Moving the data');
   await Promise.all(open.map((folders) => session.getVolume(folders.pod).move(planSwap(folders, record, request.run))));
   return unpacked;
+}
+
+/** Makes the volumes that have the source in place get it anew. */
+export async function unmark(session: Session, record: RestoreRecord): Promise<void> {
+  await session.withFolders(async (volume, folders) => {
+    const { placed, uploaded } = getSourcePaths(folders, record);
+    if (isPlaced(folders, record)) await volume.move([[placed, uploaded]]);
+  });
 }
 
 /** Downloads the original, for a volume on which it is not safe from a start script. */

@@ -1,6 +1,6 @@
 /* Gives the members back what they had before a restore. It needs no quorum, and none of etcd's programs. */
 import { hasAll, locateFiles, planUndo, type Folders, type Move } from '../plan/folders.ts';
-import { checkUndo, findRestoreToUndo, lacksOriginal } from '../plan/next-step.ts';
+import { checkUndo, findRestoreToUndo, lacksOriginal, listWipedPods, rebuildRecord } from '../plan/next-step.ts';
 import type { RestoreRecord } from '../plan/record.ts';
 import { failedWith, type LocalFile, type Volume } from './ports.ts';
 import type { Session } from './session.ts';
@@ -11,20 +11,27 @@ export async function undo(session: Session): Promise<void> {
   const { ports, lock, request } = session;
   await session.openVolumes();
   const volumes = await session.listFolders();
-  const id = findRestoreToUndo(lock.record, volumes, request.force);
-  const { phase, source, isSwapped } = lock.record ?? { phase: 'check', source: '' };
-  const record: RestoreRecord = { phase: 'undo', id, source, isSwapped: isSwapped ?? phase === 'check' };
+  const isStopped = session.volumes.some(({ member }) => member.image !== member.container.image);
+  const unfinished = lock.record ?? (isStopped ? rebuildRecord(volumes) : null);
+  const id = findRestoreToUndo(unfinished, volumes, request.force);
+  const restore: RestoreRecord = unfinished ?? { phase: 'check', id, source: '', isSwapped: true };
+  const record: RestoreRecord = {
+    phase: 'undo',
+    id,
+    source: restore.source,
+    wipedPods: listWipedPods(restore, volumes),
+  };
   const lost: string[] = [];
   for (const folders of volumes) if ((await findOriginal(session, folders, record)) === 'lost') lost.push(folders.pod);
-  if (phase !== 'undo')
-    checkUndo({ id, lost, members: volumes.length, isFinished: lock.record === null, force: request.force });
+  if (restore.phase !== 'undo')
+    checkUndo({ id, lost, members: volumes.length, isFinished: unfinished === null, force: request.force });
   await checkStop(session);
   ports.say(`All members will be stopped, and get back what they had before the restore ${id} (UTC).`);
   ports.say(`etcd loses the writes since that restore. They stay on each volume in a folder *.undone-${id}.`);
   if (lost.length > 0) ports.say(`The old data of ${lost.join(', ')} is gone. Replace such a member afterwards.`);
   await session.confirm();
   // Copying takes the longest, so it is done while etcd still runs.
-  if (lock.record === null) await session.withFolders((volume, folders) => prepareCopies(session, volume, folders, id));
+  if (unfinished === null) await session.withFolders((volume, folders) => prepareCopies(session, volume, folders, id));
   await lock.save(record);
   await stopMembers(session);
   await goBack(session, record);
@@ -37,6 +44,7 @@ export async function goBack(session: Session, record: RestoreRecord): Promise<v
   await session.removeLeftovers();
   await session.withFolders(async (volume, folders) => {
     const original = await findOriginal(session, folders, record);
+    if (original === 'lost') return;
     if (typeof original === 'object') await putBack(volume, folders, original, id);
     await keepOriginal(session, volume, await volume.list(), id);
   });
@@ -50,9 +58,9 @@ export async function goBack(session: Session, record: RestoreRecord): Promise<v
 async function findOriginal(
   session: Session,
   folders: Folders,
-  { id, isSwapped }: RestoreRecord,
+  { id, wipedPods = [] }: RestoreRecord,
 ): Promise<LocalFile | 'on-volume' | 'lost'> {
-  if (!isSwapped || !lacksOriginal(folders, id)) return 'on-volume';
+  if (!wipedPods.includes(folders.pod) || !lacksOriginal(folders, id)) return 'on-volume';
   // This volume has gone back without keeping a copy.
   if (hasAll(folders, `.undone-${id}`)) return session.lock.record === null ? 'lost' : 'on-volume';
   return (await session.ports.findKept(session.getFileName(folders.pod, id, 'tar'))) ?? 'lost';
