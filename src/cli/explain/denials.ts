@@ -114,7 +114,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
       'etcd cluster NAME has no leader',
       'An election takes seconds. If it lasts, too few members run, and etcd takes no writes.',
       "Bring back the members that don't answer. Their pods can be deleted once they are known to be down.",
-      `If they are lost for good, restore etcd from a survivor or a snapshot with scripts/restore.sh: ${formatRepairLink('the-quorum-is-lost')}.`,
+      `If they are lost for good, restore etcd from a survivor or a snapshot with etcd-guard restore: ${formatRepairLink('the-quorum-is-lost')}.`,
     ],
     [
       '… Its node NODE is not Ready',
