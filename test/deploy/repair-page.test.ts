@@ -12,7 +12,7 @@ test('scripts/e2e-repairs.sh runs each block of the page', () => {
 
 test('the blocks are plain commands, and none overrides the protection of a PVC', () => {
   for (const [, , block = ''] of BLOCKS) {
-    for (const line of block.split('\n')) expect(line).toMatch(/^ *(kubectl |scripts\/restore\.sh |--)/);
+    for (const line of block.split('\n')) expect(line).toMatch(/^ *(kubectl |etcd-guard restore |--)/);
     expect(block).not.toMatch(/\$|#|break-glass|deletionProtection/);
   }
 });
