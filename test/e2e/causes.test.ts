@@ -123,10 +123,11 @@ describe('a new EtcdGuard that is not in force', () => {
   });
 });
 
-function buildForcedSet(env: readonly object[]): unknown {
+/** A StatefulSet of one member that lists no peers. */
+function buildLoneSet(name: string, env: readonly object[]): unknown {
   const args = ['listen', 'advertise'].map((verb) => `--${verb}-client-urls=http://0.0.0.0:2379`);
   const spec = {
-    nodeName: 'forced',
+    nodeName: name,
     containers: [
       {
         name: 'etcd',
@@ -137,23 +138,41 @@ function buildForcedSet(env: readonly object[]): unknown {
       },
     ],
   };
-  return statefulSet({ name: 'forced', claims: true }, { replicas: 1, port: 2379, spec });
+  return statefulSet({ name, claims: true }, { replicas: 1, port: 2379, spec });
 }
 
 test('advises restarting an only voter that runs with --force-new-cluster before members are added', async () => {
   await startNode('forced', createCommandRunner(api, { getAddress: allocateAddresses('127.0.41') }));
   await applyGuard('forced');
-  await api.apply(buildForcedSet([{ name: 'ETCD_FORCE_NEW_CLUSTER', value: 'true' }]));
+  await api.apply(buildLoneSet('forced', [{ name: 'ETCD_FORCE_NEW_CLUSTER', value: 'true' }]));
   await waitUntilReady(api, `${PODS}/forced-0`);
 
   const since = new Date();
-  await api.admin.patch(`${STATEFUL_SETS}/forced`, buildForcedSet([]));
+  await api.admin.patch(`${STATEFUL_SETS}/forced`, buildLoneSet('forced', []));
   expect(await cluster.waitForDecision('forced-0', since)).toMatchObject({ decision: 'deny' });
   expect(await tryDelete('forced-0')).toMatch(/Next: add no members yet: .*--force-new-cluster.*restart the pod first/);
 
   // The annotation also makes the controller retry, and its new pod has neither that nor the variable.
   await api.admin.patch(`${PODS}/forced-0`, BREAK_GLASS);
   await expect.poll(() => tryDelete('forced-0'), PATIENT).toContain('Next: add members until there are three');
+});
+
+test.each([
+  ['guarded', '127.0.42'],
+  ['unguarded', '127.0.43'],
+])('a scale from one member to three clusters can be taken back, %s', async (name, network) => {
+  await startNode(name, createCommandRunner(api, { getAddress: allocateAddresses(network) }));
+  if (name === 'guarded') await applyGuard(name, { quorum: 'Warn' });
+  const env = [{ name: 'ETCD_INITIAL_CLUSTER_TOKEN', value: '$(POD_NAME)' }];
+  await api.apply(buildLoneSet(name, env));
+  const scale = (replicas: number) => api.admin.patch(`${STATEFUL_SETS}/${name}/scale`, { spec: { replicas } });
+  await scale(3);
+  await waitUntilReady(api, `${PODS}/${name}-2`);
+  const warn = async () => (await api.kubectl('delete', 'pod', `${name}-2`, '--dry-run=server')).stderr;
+  if (name === 'guarded') await until('three clusters', async () => (await warn()).includes('a cluster of its own'));
+
+  await scale(1);
+  await expect.poll(() => api.admin.list(`${PODS}?labelSelector=app%3D${name}`), PATIENT).toHaveLength(1);
 });
 
 /** Sends the review of the object's deletion while the API server hangs, and returns the response. */

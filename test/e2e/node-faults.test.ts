@@ -1,8 +1,9 @@
 import { afterAll, beforeAll, describe, expect, inject, test, type TestContext } from 'vitest';
 import { CLAIMS, getClaimName } from '../harness/claims.ts';
 import { askGateway } from '../harness/etcd-gateway.ts';
-import { GuardedCluster, getNode } from '../harness/guarded-cluster.ts';
+import { GUARD_USER, GuardedCluster, getNode } from '../harness/guarded-cluster.ts';
 import type { KubeApiserver } from '../harness/kube-apiserver.ts';
+import { MESH_PROXY } from '../harness/kubelet.ts';
 import {
   getReadiness,
   Heartbeats,
@@ -17,6 +18,7 @@ import { until } from '../harness/until.ts';
 
 const WAIT = { timeoutMs: 60_000 };
 const PODS = '/api/v1/namespaces/default/pods';
+const GUARDS = '/apis/etcd-guard.io/v1alpha1/namespaces/default/etcdguards';
 const VOLUMES = '/api/v1/persistentvolumes';
 
 let cluster: GuardedCluster;
@@ -28,8 +30,12 @@ beforeAll(async () => {
   cluster = await GuardedCluster.start(inject('program'));
   ({ api } = cluster);
   await cluster.registerFrom('60-webhook.yaml');
+  // As auto-protect grants it.
+  await api.kubectl('create', 'role', 'options', '--verb=get', '--resource=configmaps');
+  await api.kubectl('create', 'rolebinding', 'options', '--role=options', `--user=${GUARD_USER}`);
+  await api.kubectl('create', 'configmap', 'options', '--from-literal=ETCD_DATA_DIR=/data/etcd');
   heartbeats = new Heartbeats(api);
-  const controllers = [...NODE_CONTROLLERS, 'statefulset', 'podgc', 'persistentvolume-binder'];
+  const controllers = [...NODE_CONTROLLERS, 'statefulset', 'podgc', 'disruption', 'persistentvolume-binder'];
   await api.startControllerManager(controllers, NODE_CONTROLLER_ARGS);
 });
 
@@ -41,7 +47,7 @@ afterAll(async () => {
 /** Starts a StatefulSet of three members, on PVCs that the real controller binds. */
 async function startEtcd({ onTestFinished }: TestContext, options: Partial<StatefulEtcdOptions> = {}) {
   etcdCount += 1;
-  const [name, firstHost] = [`db${etcdCount}`, 130 + 3 * etcdCount];
+  const [name, firstHost] = [`db${etcdCount}`, 100 + 3 * etcdCount];
   const pods = [`${name}-0`, `${name}-1`, `${name}-2`] as const;
   const volume = { capacity: { storage: '1Gi' }, accessModes: ['ReadWriteOnce'], hostPath: { path: '/unused' } };
   for (const pod of pods) {
@@ -102,12 +108,13 @@ function buildSpec(container: object, volumes: readonly object[]): NonNullable<S
   };
 }
 
+const twins = [
+  ['with an EtcdGuard', {}],
+  ['without one', null],
+] as const;
+
 describe.concurrent('etcd without a quorum', { timeout: 240_000 }, () => {
   const data = { name: 'data', mountPath: '/data' };
-  const twins = [
-    ['with an EtcdGuard', {}],
-    ['without one', null],
-  ] as const;
 
   test('heals when two Nodes are deleted, and the pod garbage collector marks their pods Failed', async (context) => {
     const { db, lost, waitUntilReplaced } = await startEtcd(context);
@@ -160,10 +167,45 @@ describe.concurrent('etcd without a quorum', { timeout: 240_000 }, () => {
     expect(isFreed).toBe(guard !== null);
   });
 
-  test.for(twins)('is mended when all members crash, and a script hides their data, %s', async ([, guard], context) => {
-    const container = { command: ['/script/start.sh'], volumeMounts: [data, { name: 'script', mountPath: '/script' }] };
-    const spec = buildSpec(container, [{ name: 'script', configMap: { name: 'script' } }]);
-    const { db, name, pods, waitUntilReplaced } = await startEtcd(context, { guard, spec });
+  test.for(twins)('heals when two nodes are lost, and the PVCs have a deleted owner, %s', async ([, twin], context) => {
+    const guard = twin && { policy: { deletionProtection: true } };
+    const { db, name, lost, waitUntilReplaced } = await startEtcd(context, { guard });
+    const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'StatefulSet', name, uid: 'of-its-predecessor' }];
+    for (const claim of lost.map((pod) => getClaimName(pod))) {
+      const isRecorded = async () => JSON.stringify(await api.admin.get(`${GUARDS}/${name}`)).includes(claim);
+      if (guard !== null) await until(`${claim} is recorded`, isRecorded, WAIT);
+      await api.admin.patch(`${CLAIMS}/${claim}`, { metadata: { ownerReferences } });
+    }
+    await loseNodes(db, lost, 'at once');
+    expect((await api.admin.get(`${CLAIMS}/${getClaimName(lost[0])}`)).metadata).toMatchObject({ ownerReferences });
+    await Promise.all(lost.map((pod) => endToleration(pod)));
+    for (const pod of lost) await waitUntilReplaced(pod);
+  });
+
+  const byScript = buildSpec(
+    { command: ['/script/start.sh'], volumeMounts: [data, { name: 'script', mountPath: '/script' }] },
+    [{ name: 'script', configMap: { name: 'script' } }],
+  );
+  const inMesh: typeof byScript = ({ members }) => ({
+    volumes: [{ name: 'tmp', emptyDir: {} }],
+    containers: [
+      {
+        name: 'etcd',
+        image: 'store:test',
+        args: [`--listen-client-urls=http://0.0.0.0:${members[0]?.port}`],
+        envFrom: [{ configMapRef: { name: 'options' } }],
+        volumeMounts: [data, { name: 'tmp', mountPath: '/tmp' }],
+      },
+      { name: MESH_PROXY, image: 'proxy:test' },
+    ],
+  });
+  const crashes = twins.flatMap(([twin, guard]) => [
+    ['a script hides their data', twin, { guard, spec: byScript }] as const,
+    ['envFrom names their data, no port is declared and a proxy runs on', twin, { guard, spec: inMesh }] as const,
+  ]);
+
+  test.for(crashes)('is mended when all members crash, and %s, %s', async ([, , options], context) => {
+    const { db, name, pods, waitUntilReplaced } = await startEtcd(context, options);
     await Promise.all(pods.map((pod) => db.etcd.killMember(pod)));
     for (const pod of pods) await waitForReadiness(`${PODS}/${pod}`, 'False');
     await api.kubectl('set', 'env', `statefulset/${name}`, 'SETTING=mended');
@@ -175,6 +217,47 @@ describe.concurrent('etcd without a quorum', { timeout: 240_000 }, () => {
     await expect(db.etcd.waitHealthy()).resolves.toBeUndefined();
   });
 });
+
+test.concurrent.for(twins)(
+  'a drain that has waited for a slow probe goes on once the PDB lets it, %s',
+  async ([, guard], context) => {
+    const {
+      name,
+      pods: [slow, next],
+    } = await startEtcd(context, { guard });
+    const setReady = (pod: string, status: string, ageMs: number) => {
+      const conditions = [{ type: 'Ready', status, lastTransitionTime: new Date(Date.now() - ageMs).toISOString() }];
+      return api.admin.merge(`${PODS}/${pod}/status`, { status: { conditions } });
+    };
+    const evict = () =>
+      api.admin
+        .requestText('POST', `${PODS}/${next}/eviction`, { metadata: { name: next } })
+        .then(() => 'evicted', String);
+    const waitForBudget = (healthy: number) => {
+      const path = `/apis/policy/v1/namespaces/default/poddisruptionbudgets/${name}`;
+      return until(
+        `the PDB counts ${healthy}`,
+        async () => (await api.admin.get(path)).status?.['currentHealthy'] === healthy,
+        WAIT,
+      );
+    };
+    await setReady(slow, 'False', 0);
+    await setReady(`${name}-2`, 'True', 900_000);
+    await api.kubectl('create', 'pdb', name, `--selector=app=${name}`, '--min-available=51%');
+    await waitForBudget(2);
+    await until('the PDB refuses', async () => (await evict()).includes('disruption budget'), WAIT);
+    if (guard !== null) {
+      // The probe takes 65 s.
+      const { uid = '' } = (await api.admin.get(`${PODS}/${next}`)).metadata;
+      const disruptedPods = { [uid]: { time: new Date(Date.now() - 65_000).toISOString() } };
+      await api.admin.patch(`${GUARDS}/${name}/status`, { status: { disruptedPods } });
+      await expectDenied('pod', next);
+    }
+    await setReady(slow, 'True', 0);
+    await waitForBudget(3);
+    expect(await evict()).toBe('evicted');
+  },
+);
 
 test('a PVC whose PersistentVolume is deleted stays protected while its member serves', async (context) => {
   const { pods } = await startEtcd(context);

@@ -32,6 +32,9 @@ export interface Refusal {
 /** Thrown by `run` for a pod whose image can't be pulled. */
 export class ImagePullError extends Error {}
 
+/** A container of this name runs on when the pod's process has ended. */
+export const MESH_PROXY = 'mesh-proxy';
+
 const FIRST_RETRY_MS = 100;
 const LAST_RETRY_MS = 2_000;
 
@@ -254,7 +257,7 @@ class PodWorker {
         ready,
         started: ready,
         restartCount: 0,
-        state,
+        state: name === MESH_PROXY && !this.#terminating ? { running: {} } : state,
       })),
     };
     try {
