@@ -69,7 +69,7 @@ async function sweep(
   return findings.slice(0, 3);
 }
 
-const unless = (holds: boolean, text: string): string[] => (holds ? [] : [text]);
+const unless = (isRight: boolean, text: string): string[] => (isRight ? [] : [text]);
 const isUnfinished = (world: World): boolean => parseRecord(world.annotations) !== null;
 const listOldWrites = (world: World) =>
   [...world.acknowledged].filter(([, cluster]) => cluster === OLD.cluster).map(([write]) => write);

@@ -1,5 +1,5 @@
 // test/integration/restore-steps.test.ts reads the WAL of a real etcd, and has etcd read what is appended.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { buildCommitFrame, EMPTY_TAIL, readSegment } from '../../src/restore/plan/wal.ts';
 
