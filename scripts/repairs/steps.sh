@@ -68,8 +68,11 @@ with_fault() {
   KUBECTL='bash faulty' "${@:2}"
 }
 
-# interrupt_after PATTERN COMMAND...: by SIGTERM, since a background job ignores SIGINT.
-interrupt_after() { with_fault '*--dry-run*) real "$@" ;; '"$1"') real "$@"; kill "$RESTORE_PID"' "${@:2}"; }
+# interrupt_after PATTERN COMMAND...: once, and by SIGTERM, since a background job ignores SIGINT.
+interrupt_after() {
+  touch armed
+  with_fault '*--dry-run*) real "$@" ;; '"$1"') real "$@" || exit; ! rm armed 2>/dev/null || kill "$RESTORE_PID"' "${@:2}"
+}
 
 # paste_replacement POD: runs the command that etcd-guard prints when it refuses to delete the pod's PVC.
 paste_replacement() {
