@@ -7,6 +7,7 @@ import {
   buildEarlierProgram,
   FIRST_CHART,
   FIRST_DELETION_PROTECTION,
+  LATEST_RELEASE,
 } from '../harness/earlier-program.ts';
 import { waitUntilGone } from '../harness/gone.ts';
 import { readUpgradeBlocks } from '../harness/installation-pages.ts';
@@ -164,45 +165,96 @@ testNightly(
   300_000,
 );
 
-test('the upgrade from 0.3.0 loses nothing, nor does its rollback, which goes past a later change of values', async () => {
+const readCertificate = () => cluster.api.admin.list('/api/v1/namespaces/etcd-guard/secrets?labelSelector=!owner');
+
+testNightly(
+  'the upgrade from 0.3.0 loses nothing, nor does its rollback, which goes past a later change of values',
+  async () => {
+    const { admin } = cluster.api;
+    const earlier = await buildEarlierProgram(FIRST_DELETION_PROTECTION);
+    const chart = await upgraded.unpackChart(FIRST_DELETION_PROTECTION);
+    const values = `--set autoProtect.enabled=true,${DELETION_PROTECTION}`;
+    const listPolicies = () =>
+      admin.requestText('GET', '/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies');
+
+    await upgraded.changeVersion(`helm upgrade etcd-guard ${chart} -n etcd-guard --reset-values ${values}`, earlier);
+    await upgraded.runEtcd('kept');
+    await expect.poll(async () => (await readStored('kept')).owners, POLL).toHaveLength(4);
+    const stored = await readStored('kept');
+    const certificate = await readCertificate();
+    expect([stored.claims, stored.deletionProtection, certificate.length]).toEqual([3, true, 1]);
+
+    await upgraded.changeVersion(UPGRADE, inject('program'));
+    await upgraded.paste(`${UPGRADE.trim()} --set ${FAIL_FOR_ETCD}`);
+    await expect.poll(() => tryDelete('kept', 'etcd-0'), POLL).toMatch(LEADER_DENIED);
+    expect(await readStored('kept')).toEqual(stored);
+    expect(await listPolicies()).toContain('deletion-protection-or-missing-crd');
+
+    // A member that etcd does not list, so that the earlier version finds a record with the new mark.
+    await upgraded.createClaim('/api/v1/namespaces/kept', { name: 'data-etcd-3' });
+    const { uid = '' } = (await admin.get(`${getClaimsPath('kept')}/data-etcd-3`)).metadata;
+    const [record] = Object.values(Object((await readGuard('kept')).status?.['volumes']));
+    const volumes = { [uid]: { ...Object(record), pod: 'etcd-3', claim: 'data-etcd-3', member: 'a3' } };
+    await admin.patch(`${getGuardPath('kept')}/status`, { status: { volumes } });
+    await expect.poll(() => readGuard('kept'), POLL).toHaveProperty(['status', 'volumes', uid, 'removed'], true);
+    await expect.poll(async () => (await readStored('kept')).owners, POLL).toHaveLength(5);
+    const marked = await readStored('kept');
+
+    await upgraded.rollBack(earlier);
+    expect(await listPolicies()).not.toContain('deletion-protection-or-missing-crd');
+    await expect.poll(() => tryDelete('kept', 'etcd-0'), POLL).toMatch(LEADER_DENIED);
+    await admin.patch(getGuardPath('kept'), { spec: { suspend: true } });
+    await expect.poll(() => readGuard('kept'), POLL).toHaveProperty('status.reason', 'Suspended');
+    const suspended = { ...marked.kept, spec: { ...marked.kept.spec, suspend: true } };
+    expect(await readStored('kept')).toEqual({ ...marked, kept: suspended });
+    expect(await readCertificate()).toEqual(certificate);
+    expect(await tryRemove('/api/v1/namespaces/kept', { dryRun: ['All'] })).toContain('has deletion protection');
+  },
+  300_000,
+);
+
+const readReservations = async (namespace: string) => (await readGuard(namespace)).status?.['disruptedPods'];
+
+/** Leaves a reservation of etcd-1, by an eviction that etcd-guard allows and a PDB then refuses. */
+async function reserveFollower(namespace: string): Promise<unknown> {
   const { admin } = cluster.api;
-  const earlier = await buildEarlierProgram(FIRST_DELETION_PROTECTION);
-  const chart = await upgraded.unpackChart(FIRST_DELETION_PROTECTION);
-  const values = `--set autoProtect.enabled=true,${DELETION_PROTECTION}`;
-  const listPolicies = () =>
-    admin.requestText('GET', '/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies');
-  const readCertificate = () => admin.list('/api/v1/namespaces/etcd-guard/secrets?labelSelector=!owner');
+  const metadata = { name: 'etcd-1' };
+  const spec = { maxUnavailable: 0, selector: {} };
+  await admin.create(`/apis/policy/v1/namespaces/${namespace}/poddisruptionbudgets`, { metadata, spec });
+  const evict = () => admin.create(`/api/v1/namespaces/${namespace}/pods/etcd-1/eviction`, { metadata }).catch(String);
+  await expect.poll(evict, POLL).toContain("violate the pod's disruption budget");
+  const reservations = await readReservations(namespace);
+  expect(Object.values(Object(reservations))).toMatchObject([{ pod: 'etcd-1' }]);
+  return reservations;
+}
 
-  await upgraded.changeVersion(`helm upgrade etcd-guard ${chart} -n etcd-guard --reset-values ${values}`, earlier);
-  await upgraded.runEtcd('kept');
-  await expect.poll(async () => (await readStored('kept')).owners, POLL).toHaveLength(4);
-  const stored = await readStored('kept');
-  const certificate = await readCertificate();
+/** Changes the version, and checks that it honours and keeps all that the running one stores about a new etcd. */
+async function expectNothingLost(namespace: string, changeVersion: () => Promise<void>): Promise<void> {
+  await upgraded.runEtcd(namespace);
+  await expect.poll(async () => (await readStored(namespace)).owners, POLL).toHaveLength(4);
+  const [stored, certificate] = [await readStored(namespace), await readCertificate()];
   expect([stored.claims, stored.deletionProtection, certificate.length]).toEqual([3, true, 1]);
+  const reservations = await reserveFollower(namespace);
 
-  await upgraded.changeVersion(UPGRADE, inject('program'));
-  await upgraded.paste(`${UPGRADE.trim()} --set ${FAIL_FOR_ETCD}`);
-  await expect.poll(() => tryDelete('kept', 'etcd-0'), POLL).toMatch(LEADER_DENIED);
-  expect(await readStored('kept')).toEqual(stored);
-  expect(await listPolicies()).toContain('deletion-protection-or-missing-crd');
-
-  // A member that etcd does not list, so that the earlier version finds a record with the new mark.
-  await upgraded.createClaim('/api/v1/namespaces/kept', { name: 'data-etcd-3' });
-  const { uid = '' } = (await admin.get(`${getClaimsPath('kept')}/data-etcd-3`)).metadata;
-  const [record] = Object.values(Object((await readGuard('kept')).status?.['volumes']));
-  const volumes = { [uid]: { ...Object(record), pod: 'etcd-3', claim: 'data-etcd-3', member: 'a3' } };
-  await admin.patch(`${getGuardPath('kept')}/status`, { status: { volumes } });
-  await expect.poll(() => readGuard('kept'), POLL).toHaveProperty(['status', 'volumes', uid, 'removed'], true);
-  await expect.poll(async () => (await readStored('kept')).owners, POLL).toHaveLength(5);
-  const marked = await readStored('kept');
-
-  await upgraded.rollBack(earlier);
-  expect(await listPolicies()).not.toContain('deletion-protection-or-missing-crd');
-  await expect.poll(() => tryDelete('kept', 'etcd-0'), POLL).toMatch(LEADER_DENIED);
-  await admin.patch(getGuardPath('kept'), { spec: { suspend: true } });
-  await expect.poll(() => readGuard('kept'), POLL).toHaveProperty('status.reason', 'Suspended');
-  const suspended = { ...marked.kept, spec: { ...marked.kept.spec, suspend: true } };
-  expect(await readStored('kept')).toEqual({ ...marked, kept: suspended });
+  await changeVersion();
+  await expect.poll(() => tryDelete(namespace, 'etcd-2'), POLL).toMatch(/denied the request: .*etcd-1/s);
+  // Makes this version write the status.
+  await cluster.api.admin.patch(getGuardPath(namespace), { spec: { suspend: true } });
+  await expect.poll(() => readGuard(namespace), POLL).toHaveProperty('status.reason', 'Suspended');
+  const kept = { ...stored.kept, spec: { ...stored.kept.spec, suspend: true } };
+  expect(await readStored(namespace)).toEqual({ ...stored, kept });
+  expect(await readReservations(namespace)).toEqual(reservations);
   expect(await readCertificate()).toEqual(certificate);
-  expect(await tryRemove('/api/v1/namespaces/kept', { dryRun: ['All'] })).toContain('has deletion protection');
-}, 300_000);
+  expect(await tryRemove(`/api/v1/namespaces/${namespace}`, { dryRun: ['All'] })).toContain('has deletion protection');
+}
+
+test('the upgrade from the latest release, and its rollback, lose nothing', async () => {
+  const earlier = await buildEarlierProgram(LATEST_RELEASE);
+  const chart = await upgraded.unpackChart(LATEST_RELEASE);
+  const values = `--set autoProtect.enabled=true,${FAIL_FOR_ETCD},${DELETION_PROTECTION}`;
+  await upgraded.changeVersion(`helm upgrade etcd-guard ${chart} -n etcd-guard --reset-values ${values}`, earlier);
+
+  await expectNothingLost('upgraded', () => upgraded.changeVersion(UPGRADE, inject('program')));
+  await expectNothingLost('rolled-back', () => upgraded.rollBack(earlier));
+  expect(await readStored('upgraded')).toMatchObject({ claims: 3, deletionProtection: true });
+});

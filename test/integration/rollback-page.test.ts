@@ -7,6 +7,7 @@ import {
   FIRST_CHART,
   FIRST_DELETION_PROTECTION,
   LAST_OF_0_1,
+  LATEST_RELEASE,
 } from '../harness/earlier-program.ts';
 import { readPage } from '../harness/installation-pages.ts';
 
@@ -14,6 +15,7 @@ const CRDS = ['10-crd.yaml', 'components/exclusive-locks/crd.yaml'];
 
 /** What docs/upgrading.md calls each released revision. */
 const VERSIONS = {
+  [LATEST_RELEASE]: '0.3.1',
   [FIRST_DELETION_PROTECTION]: '0.3.0',
   [BEFORE_FAIL_FOR_ETCD]: '0.2',
   [LAST_OF_0_1]: '0.1',
@@ -41,7 +43,8 @@ async function readCrd(file: string, revision: string | null): Promise<unknown> 
 }
 
 test.each([
-  [FIRST_DELETION_PROTECTION, null],
+  [LATEST_RELEASE, null],
+  [FIRST_DELETION_PROTECTION, LATEST_RELEASE],
   [BEFORE_FAIL_FOR_ETCD, FIRST_DELETION_PROTECTION],
   [LAST_OF_0_1, BEFORE_FAIL_FOR_ETCD],
   [FIRST_CHART, LAST_OF_0_1],
@@ -50,6 +53,7 @@ test.each([
     CRDS.map(async (file) => listAddedFields(await readCrd(file, newer), await readCrd(file, older))),
   );
   const fields = lists.flat();
-  expect(fields).not.toEqual([]);
+  // Each release has added fields. The next one need not.
+  expect(fields.length > 0 || newer === null).toBe(true);
   expect(fields.filter((field) => !readParagraph(older).includes(`\`${field}\``))).toEqual([]);
 });
