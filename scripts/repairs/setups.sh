@@ -94,7 +94,8 @@ in_registry() {
 
 scene_tools() {
   start_registry 25001
-  install_plain "pulled(\"$repository:slim.json\"; \"IfNotPresent\")"
+  # A node may have this tag from an earlier run.
+  install_plain "pulled(\"$repository:slim.json\"; \"Always\")"
   refuse 'etcdutl.*--tools-image' --from etcd-0 --force --yes
   restore 0 Restored --from etcd-0 --force --yes --tools-image "$repository:whole.json"
 }
