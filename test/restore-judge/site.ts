@@ -43,6 +43,7 @@ export class Sites {
       await rm(command.folder, { recursive: true });
       return result;
     } catch (error) {
+      if (this.#isClosed) throw new Error('interrupted', { cause: error });
       command.log(inspect(error));
       for (const [pod, { status }] of etcd.pods) command.log(`${pod}: ${JSON.stringify(status?.containerStatuses)}`);
       const what = error instanceof BrokenPromise ? `BROKEN ${error.message}` : String(error);
