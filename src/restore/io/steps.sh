@@ -15,7 +15,7 @@ try() { "$@" 2>log || fail 10 "$(explain log)"; }
 blame() {
   [ "$1" -ne 137 ] || exit 137
   ! grep -qi -e 'no space left' -e 'disk quota' "$2" || fail 12 'no space is left'
-  if [ "$1" -gt 125 ] || grep -qiE 'allocate memory|out of memory|already in use|unknown flag|not defined|too many open|temporarily unavailable' "$2"; then
+  if [ "$1" -gt 125 ] || grep -qiE 'allocate memory|out of memory|already in use|unknown (flag|command)|not defined|too many open|temporarily unavailable' "$2"; then
     fail 10 "$(explain "$2")"
   fi
   fail 11 "$(explain "$2")"

@@ -72,7 +72,10 @@ export async function startMembers(session: Session): Promise<void> {
   for (const member of all) session.restartsAtStart.set(member.uid, getStatus(member)?.restartCount ?? 0);
   const stopped = all.filter(({ image, container }) => image !== container.image);
   await lock.check();
-  await Promise.all(stopped.map((member) => ports.kubernetes.setImage(member, member.image)));
+  const starts = stopped.map((member) => ports.kubernetes.setImage(member, member.image));
+  // One that fails must not keep the others from forming a quorum.
+  await Promise.allSettled(starts);
+  await Promise.all(starts);
   const waiting = new Map(session.restartsAtStart);
   const endMs = ports.now() + Math.min(request.timeoutMs, KUBELET_SYNC_MS);
   while (waiting.size > 0 && ports.now() < endMs) {
