@@ -182,4 +182,6 @@ scene_earlier() {
   retry put_keys later
   script=earlier/scripts/restore.sh with_fault '*etcd-2*"sh swap "*) exit 1' restore 3 UNFINISHED "${command[@]}"
   restore 0 Restored "${command[@]}"
+  script=earlier/scripts/restore.sh interrupt_after '*annotate*=check*' restore 3 UNFINISHED "${command[@]}"
+  restore 0 Restored "${command[@]}"
 }
