@@ -43,7 +43,7 @@ jobs:
         run: |
           printf '#!/bin/sh\nexit 101\n' | sudo install -m 755 /dev/stdin /usr/sbin/policy-rc.d
           sudo apt-get -q update
-          sudo apt-get -q install -y --no-install-recommends busybox-static prometheus shellcheck strace tmux zsh fish
+          sudo apt-get -q install -y --no-install-recommends busybox-static prometheus strace tmux zsh fish
           # Lets strace attach to an etcd that is not its child, to stall its disk.
           sudo sysctl kernel.yama.ptrace_scope=0
       # CI is set here, so what can't be run is a failure.
