@@ -106,7 +106,6 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/integration/release.test.ts': ['helm'],
   'test/integration/resize.test.ts': ETCD,
   'test/integration/restore-steps.test.ts': [...ETCD, 'newer etcd', 'busybox'],
-  'test/integration/restore-refusals.test.ts': [],
   'test/integration/rollback-page.test.ts': ['history'],
   'test/integration/serve.test.ts': [...ETCD, 'promtool'],
   'test/integration/status-page.test.ts': [...ETCD, 'chromium'],

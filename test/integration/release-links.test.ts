@@ -7,6 +7,8 @@ import packageJson from '../../package.json' with { type: 'json' };
 import { readAlerts } from '../../scripts/monitoring/rules.ts';
 import { ROOT } from '../deploy/manifests.ts';
 import { buildProgram } from '../harness/built-program.ts';
+import { findCurrentKubectl } from '../harness/current-kubectl.ts';
+import { findHelmBinary } from '../harness/helm.ts';
 
 const SOURCE_URL = 'https://git.example.com/some-owner/etcd-guard/blob/v1.2.3';
 const IMAGE = `ghcr.io/owner/etcd-guard@sha256:${'0'.repeat(64)}`;
@@ -29,6 +31,8 @@ async function runProgram(program: string, ...args: readonly string[]): Promise<
 }
 
 beforeAll(async () => {
+  // The scripts need both.
+  await Promise.all([findCurrentKubectl(), findHelmBinary()]);
   release = await buildProgram(`${SOURCE_URL}/`);
   await runScript('release-manifests.sh', SOURCE_URL);
   await runScript('release-chart.sh', `${SOURCE_URL}/`);

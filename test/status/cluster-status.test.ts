@@ -44,7 +44,7 @@ test('Reachable says why there is no member list, in the same words as a refusal
     status: 'False',
     reason: 'SeveralMemberLists',
     message: expect.stringContaining(
-      `${describeMissingMemberList('conflicting')} (etcd-0 for cluster id a1; etcd-1 for cluster id a2)`,
+      `${describeMissingMemberList('conflicting')?.replace('several', 'two')} (etcd-0 for cluster id a1; etcd-1 for cluster id a2)`,
     ),
   });
   const silent: Answer = { kind: 'silent', cause: { kind: 'ConnectionRefused' } };

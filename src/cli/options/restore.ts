@@ -77,6 +77,7 @@ function checkCombination(args: Arguments): void {
   if (['from', 'snapshot', 'undo'].filter((name) => args.has(name)).length > 1) {
     args.problems.push('give only one of --from, --snapshot and --undo');
   }
-  if (args.has('save') && !args.has('from')) args.problems.push('--save needs --from');
-  if (args.has('user') && !args.has('password-file')) args.problems.push('--user needs --password-file');
+  if (args.getValues('save').length > 0 && !args.has('from')) args.problems.push('--save needs --from');
+  if (args.getValues('user').length > 0 && !args.has('password-file'))
+    args.problems.push('--user needs --password-file');
 }

@@ -28,8 +28,11 @@ const [webhook] = webhooksSchema.parse(configuration['webhooks']);
 /** As the shipped Deployment has it with the component's patch. */
 function readServeOptions() {
   const patch: unknown = parse(readFileSync(join(DEPLOY, PATH, 'injection.yaml'), 'utf8'));
-  const [{ path, value }] = z
-    .tuple([z.strictObject({ op: z.literal('add'), path: z.string(), value: z.string() })])
+  const [, { path, value }] = z
+    .tuple([
+      z.object({ op: z.literal('test') }),
+      z.strictObject({ op: z.literal('add'), path: z.string(), value: z.string() }),
+    ])
     .parse(patch);
   expect(path).toBe('/spec/template/spec/containers/0/args/-');
   const config = parseConfig([...container.args, value]);
