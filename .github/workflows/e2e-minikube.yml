@@ -54,7 +54,7 @@ jobs:
             context: kind-etcd-guard
     name: ${{ matrix.name }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 60
     env:
       FLAGS: ${{ matrix.flags }}
       START_FLAGS: ${{ matrix.start }}
