@@ -278,6 +278,11 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
         await expect(etcd.evict(first.name)).rejects.toMatchObject(budget);
         expect(await etcd.readLedger()).toStrictEqual(ledger);
 
+        // A pod that has become Ready since would renew the reservation.
+        const conditions = [{ type: 'Ready', status: 'True', lastTransitionTime: new Date(0).toISOString() }];
+        for (const { name } of etcd.etcd.members) {
+          await cluster.api.admin.merge(`${etcd.podPath(name)}/status`, { status: { conditions } });
+        }
         await etcd.reserve(first.name, 75);
         await expect(etcd.evict(first.name)).rejects.toMatchObject({
           code: 429,
