@@ -76,7 +76,8 @@ type Resources = NonNullable<Container['resources']>;
 /** Lists the resources to ask for in turn. A LimitRange that refuses the first has admitted the member's own. */
 export function listScratchResources({ container }: Member, bytes: number): readonly Resources[] {
   const scale = (baseMib: number, factor: number): string => `${Math.ceil(baseMib + (factor * bytes) / 2 ** 20)}Mi`;
-  const requests = { cpu: '10m', memory: scale(128, 0.5), 'ephemeral-storage': scale(256, 2) };
+  // With less CPU a trial takes minutes on a busy node.
+  const requests = { cpu: '200m', memory: scale(128, 0.5), 'ephemeral-storage': scale(256, 2) };
   const limits = { cpu: '2', memory: scale(256, 4), 'ephemeral-storage': scale(1024, 4) };
   return [{ requests, limits }, container.resources ?? {}];
 }
