@@ -204,6 +204,17 @@ test('a stream that is cut short is sent again, and an answer that is cut short 
   await expect(shell.readWal('wal')).rejects.toThrow('did not arrive whole');
 });
 
+test('a transfer whose connection breaks is repeated, but not one whose step fails', async () => {
+  const { shell, faults } = await openShell(await findInstalled());
+  const reset = 'echo connection reset >&2; exit 1';
+  faults.push(reset);
+  const file = await shell.download(['seal', 'echo', 'data'], 'strip');
+  faults.push(reset);
+  await shell.upload(file, './copy');
+  expect(await shell.run('show', 'copy')).toBe('data\n');
+  await expect(shell.download(['seal', 'fail', 11, 'unreadable'], 'strip')).rejects.toMatchObject({ code: 'damaged' });
+});
+
 test('a move overwrites nothing', async () => {
   const { shell } = await openShell(await findInstalled());
   await expect(shell.run('move', '', 'a', '', 'b', 'a', 'b')).rejects.toThrow('b exists');

@@ -124,11 +124,10 @@ export class Pods {
 
   async close(): Promise<void> {
     clearInterval(this.#heartbeat);
-    await this.#runEverywhere('rm', 'used');
-    if (this.#scratchPod === null) return;
-    // The second are those of runs that were killed.
-    const selections = [[this.#scratchPod], ['-l', SCRATCH_LABEL, '--field-selector=status.phase=Succeeded']];
-    await Promise.all(selections.map((selection) => this.#deleteScratchPods(...selection)));
+    const ofKilledRuns = ['-l', SCRATCH_LABEL, '--field-selector=status.phase=Succeeded'];
+    const selections = this.#scratchPod === null ? [] : [[this.#scratchPod], ofKilledRuns];
+    const deletions = selections.map((selection) => this.#deleteScratchPods(...selection));
+    await Promise.all([this.#runEverywhere('rm', 'used'), ...deletions]);
   }
 
   /** A scratch pod that can't be deleted ends by itself. */

@@ -11,9 +11,11 @@ import { hashFile } from './files.ts';
 import { ProcessError, type ProcessOptions } from './process.ts';
 
 const ATTEMPTS = 3;
+/** A slow reader needs longer to get what is still in the buffers when the step ends. */
+const LINGER_SECONDS = 5;
 const PROGRESS_MS = 10_000;
 const END_OF_OUTPUT = '\nend\n';
-const EXIT = { failed: 10, damaged: 11, noRoom: 12, killed: 137 };
+const EXIT = { kubectl: 1, failed: 10, damaged: 11, noRoom: 12, killed: 137 };
 const LOGIN_FAILURE = /etcdserver: (authentication failed|user name|permission denied)/;
 
 const INSTALL =
@@ -69,9 +71,9 @@ export class Shell {
   async download(step: Step, checksum: 'keep' | 'strip'): Promise<LocalFile> {
     const path = join(this.#options.temporaryFolder, randomUUID());
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-      await this.#exec(RUN, ['stream', ...step], (output) =>
-        pipeline(output, createWriteStream(path, { mode: 0o600 })),
-      );
+      const save = (output: Chunks) => pipeline(output, createWriteStream(path, { mode: 0o600 }));
+      const linger = attempt === 0 ? [] : ['linger', attempt * LINGER_SECONDS];
+      if ((await orRetry(this.#exec(RUN, ['stream', ...linger, ...step], save), attempt)) === null) continue;
       const { content, ...file } = await hashFile(path);
       if (content === null) continue;
       if (checksum === 'keep') return file;
@@ -126,7 +128,7 @@ export class Shell {
 
   async #send(script: string, step: Step, file: LocalFile): Promise<void> {
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-      if ((await this.#exec(script, step, text, file)).startsWith(file.sha256)) return;
+      if ((await orRetry(this.#exec(script, step, text, file), attempt))?.startsWith(file.sha256)) return;
     }
     throw new Error(
       `${this.#options.pod}: the copy of ${file.path} did not arrive whole, three times. The fault is in the connection, not the file`,
@@ -156,6 +158,7 @@ export class Shell {
     const { pod, checkAlive } = this.#options;
     // A container that ends takes its work folder along, which can look like any other failure.
     await checkAlive();
+    if (exitCode === EXIT.kubectl) return new StepError('connection', `${pod}: ${message}`);
     if (exitCode === EXIT.damaged) return new StepError('damaged', message);
     if (exitCode === EXIT.noRoom) return new StepError('no-room', `${pod}: ${message}`);
     if (exitCode === EXIT.killed) return new Error(`${pod}: a step was killed, most likely for memory`);
@@ -163,6 +166,14 @@ export class Shell {
       ? new StepError('login', message)
       : new Error(`${pod}: ${message}`);
   }
+}
+
+/** Returns null if the connection has broken, and there is another attempt. */
+function orRetry<T>(transfer: Promise<T>, attempt: number): Promise<T | null> {
+  return transfer.catch((error: unknown) => {
+    if (failedWith(error, 'connection') && attempt < ATTEMPTS - 1) return null;
+    throw error;
+  });
 }
 
 /** Reports on a long step, and aborts one that has stalled. */

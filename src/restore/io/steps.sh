@@ -88,7 +88,8 @@ segments() { measure "$1" >/dev/null; for path in "$1"/*.wal; do [ ! -e "$path" 
 # --- streams ---
 
 # stream COMMAND...: kubectl exec can lose the end of the output if the process ends at once.
-stream() { "$@"; sleep 1; exit; }
+stream() { linger 1 "$@"; exit; }
+linger() { (shift; "$@"); sleep "$1"; }
 # seal COMMAND...: appends the SHA-256 of the output, as etcd does to a snapshot.
 seal() { { "$@" | tee /dev/fd/3 | sha256sum | cut -c 1-64 | xxd -r -p; } 3>&1 | cat; }
 

@@ -10,7 +10,7 @@ import type { WalTail } from '../plan/wal.ts';
 /** A failure with a known cause. Only `damaged` is a fact about the data; any other error is a failure of our tools. */
 export class StepError extends Error {
   override readonly name = 'StepError';
-  readonly code: 'damaged' | 'no-room' | 'login' | 'gone';
+  readonly code: 'damaged' | 'no-room' | 'login' | 'gone' | 'connection';
 
   constructor(code: StepError['code'], message: string) {
     super(message);
