@@ -26,6 +26,8 @@ import { createTrials } from './trials.ts';
 import { createVolume } from './volume.ts';
 
 const POLL_MS = 700;
+/** After a failed pull the kubelet waits before it asks again, also for a new container. */
+const PULL_BACK_OFF_MS = 90_000;
 const HEARTBEAT_MS = 60_000;
 /** A short --timeout is for pods that don't start, not for a large database. */
 const MIN_STEP_TIMEOUT_MS = 420_000;
@@ -160,6 +162,7 @@ export class Pods {
 
   async #addContainer(member: Member, container: Container, goal: 'running' | 'terminated'): Promise<void> {
     const { name, image = '' } = container;
+    const patienceEndMs = performance.now() + PULL_BACK_OFF_MS;
     await this.#poll(member, 'the API server to take an ephemeral container', async (pod) => {
       const spec = { ...pod.spec, ephemeralContainers: [...(pod.spec?.ephemeralContainers ?? []), container] };
       try {
@@ -176,8 +179,10 @@ export class Pods {
       'an ephemeral container. If the node is lost, shut it down and delete the Node',
       async (pod) => {
         const [state, detail] = [getState(pod, name), findFailure(pod, name)];
-        if (detail === undefined) return state[goal] !== undefined;
-        if (image === member.image && state.waiting?.reason?.includes('Image'))
+        const reason = state.waiting?.reason ?? '';
+        const isEarlierFailure = reason === 'ImagePullBackOff' && performance.now() < patienceEndMs;
+        if (detail === undefined || isEarlierFailure) return state[goal] !== undefined;
+        if (image === member.image && reason.includes('Image'))
           refuse({ kind: 'no-image', pod: member.name, image, detail });
         const log = await this.#kubectl.run(['logs', member.name, '-c', name]).catch(() => '');
         const advice =

@@ -102,7 +102,7 @@ Save a member's data with --from POD --save FILE. Then turn that off, and replac
       return `--tools-image has etcd ${refusal.tools}, but the members run ${refusal.etcd}. Name an image of their version`;
     case 'no-image':
       return `${refusal.pod} can't get the image ${refusal.image} (${refusal.detail}), so it could not start again.
-Put the image back into the registry, or give the template one that can be pulled and replace the pods`;
+Put the image back into the registry (the kubelet asks again within five minutes), or give the template one that can be pulled and replace the pods`;
     case 'no-data':
       return `${refusal.source} has no data that can be read`;
     case 'bad-source':
