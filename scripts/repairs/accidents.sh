@@ -54,7 +54,7 @@ scene_snapshot() {
   head -c 262144 "$file" >short.db
   restore 1 "short.db can't be restored" --snapshot short.db --force --yes "${login[@]}"
   restore 1 'give the login' --snapshot "$file" --force --yes
-  with_fault '*" receive /"*) if mkdir "cut-$(echo "$*" | grep -o "store-[0-9]")"; then head -c 262144 | real "$@"; else real "$@"; fi' \
+  with_fault '*" receive /"*) if mkdir "cut-$(echo "$*" | grep -ow "store-[0-9]")"; then head -c 262144 | real "$@"; else real "$@"; fi' \
     restore 0 'store-0 has newer data' --snapshot "$file" --force --yes "${login[@]}"
   [[ -d cut-down && -d cut-store-2 ]] || die 'no copy was cut short'
   check_keys
