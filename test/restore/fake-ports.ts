@@ -188,7 +188,11 @@ class FakeRun {
       if (!world.getQuorum().includes(pod)) throw new Error('no leader');
       return need(world.read(pod));
     };
-    const habits = { forcesNewCluster: false, removesMemberOnStop: false, restoresItself: false };
+    const habits = {
+      forcesNewCluster: false,
+      removesMemberOnStop: world.setting.removesMemberOnStop === true,
+      restoresItself: false,
+    };
     const trials = this.#createTrials(member);
     return {
       pod: member.name,

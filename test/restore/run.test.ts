@@ -57,6 +57,12 @@ test('deletes the pods that sit in back-off once their data is in place, and no 
   expect(calls.indexOf('deletePod kv-1')).toBeGreaterThan(calls.findLastIndex((call) => call.startsWith('move')));
 });
 
+test('waits out the back-off of a pod whose preStop hook would remove its member', async () => {
+  const world = new World({ crashing: ['kv-1', 'kv-2'], removesMemberOnStop: true });
+  const { calls, exitCode } = await runCommand(world, FROM_MEMBER);
+  expect([exitCode, calls.filter((call) => call.startsWith('deletePod'))]).toEqual([0, []]);
+});
+
 test('ends as unverified after a compaction, and blocks no later run', async () => {
   const world = Object.assign(new World(), { isCompacted: true });
   const result = await runCommand(world, FROM_MEMBER);

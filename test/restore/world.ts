@@ -17,6 +17,7 @@ export interface Setting {
   readonly crashing?: readonly string[];
   /** These run, but tell nothing. */
   readonly silent?: readonly string[];
+  readonly removesMemberOnStop?: boolean;
   readonly hasNoScratchPod?: boolean;
   /** At each start the image replaces the data directory by an old snapshot. */
   readonly restoresItself?: boolean;

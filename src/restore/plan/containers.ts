@@ -8,11 +8,13 @@ import { VOLUMES } from './settings.ts';
 
 /**
  * Keeps a container alive while a step has touched `used` within five minutes. First it removes the work folders that
- * are dead: those that nobody uses and, for the holder of the lock, those of earlier holders.
+ * are dead: those that nobody uses and, for the holder of the lock, those of earlier holders. A container that has
+ * waited for its image can start after its run has ended, so it leaves newer folders alone.
  */
 const MAIN = `set -e; b="$0.bin"
 is_fresh() { [ -n "\`$b find "$@" -mmin -5 2>/dev/null\`" ]; }
 for old in "\${0%/*}"/busybox-restore-*.bin "\${0%/*}"/busybox-look-*.bin; do
+  [ ! "$old" -nt "$b" ] || continue
   case "$b $old" in "$old $old") continue ;; */busybox-restore-*/busybox-restore-*) ;; *) ! is_fresh "$old" "\${old%.bin}/used" || continue ;; esac
   $b rm -rf "\${old%.bin}" "$old" || true
 done

@@ -106,9 +106,12 @@ async function skipBackOff({ ports, volumes }: Session, member: Member): Promise
       kubernetes.listClaims(),
       kubernetes.isSchedulable(spec?.nodeName ?? ''),
     ]);
-    const peerUrls = volumes.find(({ pod }) => pod === member.name)?.settings.peerUrls;
-    const keepsAddress = peerUrls?.includes(String(status?.podIP)) === false;
-    if (!isSchedulable || !keepsAddress || !comesBackTheSame(member, set, claims)) return ports.say(waits);
+    // The member may have started since its status was written, and would then run its preStop hook.
+    const staysMember = volumes.some(
+      ({ pod, settings }) =>
+        pod === member.name && !settings.removesMemberOnStop && !settings.peerUrls.includes(String(status?.podIP)),
+    );
+    if (!isSchedulable || !staysMember || !comesBackTheSame(member, set, claims)) return ports.say(waits);
     await kubernetes.deletePod(member);
     ports.say(`Deleted the pod ${member.name}, to end the kubelet's back-off. Its PVC stays.`);
   } catch (error) {
