@@ -43,20 +43,16 @@ const UNTOLD: Readonly<Record<string, (it: Installation) => boolean>> = {
   'hidden directory, other mounts': (it) =>
     isDirectoryHidden(it) && (mountsTmp(it) || !(it.data === 'pvc' || mountsSpare(it))),
   'hidden container': (it) => areOptionsHidden(it) && it.portOn !== 'etcd' && (it.proxy !== null || it.backup),
+  'hidden behind a proxy': (it) =>
+    it.portOn === 'proxy' && it.proxy !== null && (isDirectoryHidden(it) || it.source === 'file'),
 };
-
-/** True if something that can't be read overrules what the objects say. docs/decision.md names that limit. */
-function isMisleading(it: Installation): boolean {
-  const isOverruled = it.source === 'launcher' && it.decoy !== null && !it.areConfigMapsGone;
-  return isOverruled || (areOptionsHidden(it) && it.backup && it.walOnEmptyDir);
-}
 
 /** Returns `allowed`, `kept`, `either`, the name of an untold case, or what is wrong. */
 async function judge(it: Installation): Promise<string> {
   const { kind, message } = await deleteTarget(it);
   if (it.accident === 'sidecarsCrash') return kind === 'deny' ? 'kept' : 'WRONG: allowed although etcd runs';
   // A container that has ended has lost its own files already.
-  if (isMisleading(it) || (it.data === 'container' && it.accident !== 'lostNode')) return 'either';
+  if (it.data === 'container' && it.accident !== 'lostNode') return 'either';
   if (!outlivesPod(it)) return kind === 'deny' ? 'kept' : 'WRONG: allowed although its data goes with it';
   return kind === 'allow' ? 'allowed' : judgeRefusal(it, message);
 }
@@ -89,8 +85,18 @@ test('after a crash or a lost node, a pod may go if and only if its data outlive
     if (outcome.startsWith('WRONG') && faults.length < 100) faults.push(await simplify(it, outcome));
   }
   expect([...new Set(faults)].toSorted()).toEqual([]);
-  expect(outcomes).toEqual(new Set(['allowed', 'kept', 'either', ...Object.keys(UNTOLD)]));
+  expect([...outcomes]).toEqual(expect.arrayContaining(['allowed', 'kept']));
 }, 600_000);
+
+test('each case in which the objects cannot tell has an example', async () => {
+  const examples: readonly Partial<Installation>[] = [
+    { source: 'secret', accident: 'lostNode' },
+    { source: 'secret', tmp: true },
+    { source: 'secret', portOn: null, proxy: 'container' },
+    { source: 'file', portOn: 'proxy', proxy: 'container' },
+  ];
+  expect(await Promise.all(examples.map((traits) => judge({ ...PLAIN, ...traits })))).toEqual(Object.keys(UNTOLD));
+});
 
 test('docs/decision.md lists the cases in which the objects cannot tell', () => {
   const page = readFileSync(new URL('../../docs/decision.md', import.meta.url), 'utf8');
@@ -99,6 +105,7 @@ test('docs/decision.md lists the cases in which the objects cannot tell', () => 
 
 const BY_ENV_FROM = { source: 'envFrom', tmp: true } as const;
 const ORPHANED = { claim: 'ofDeletedSet', accident: 'lostNode' } as const;
+const BY_BACKUP = { source: 'launcher', image: 'example.com/etcd:latest', backup: true, accident: 'lostNode' } as const;
 const RESTORING = 'etcd --data-dir=/tmp/etcd || etcdutl snapshot restore db --data-dir=/data/etcd';
 
 test.each<[string, Partial<Installation>, ...Step[]]>([
@@ -112,6 +119,13 @@ test.each<[string, Partial<Installation>, ...Step[]]>([
   ['deny', { source: 'env', data: 'emptyDir', decoy: 'spare' }],
   ['deny', { source: 'image', tmp: true, password: 'last' }],
   ['deny', { source: 'scriptFile', tmp: true }, edit('ConfigMap', 'options', { data: { 'start.sh': RESTORING } })],
+  ['deny', { source: 'launcher', data: 'emptyDir', decoy: 'spare' }],
+  ['allow', BY_BACKUP],
+  ['allow', { ...BY_BACKUP, portOn: null }],
+  ['deny', { ...BY_BACKUP, walOnEmptyDir: true }],
+  ['deny', { ...BY_BACKUP, walOnEmptyDir: true, portOn: null }],
+  ['deny', { ...BY_BACKUP, walOnEmptyDir: true, portOn: null, size: 1, accident: 'crash' }],
+  ['deny', { ...BY_BACKUP, walOnEmptyDir: true, source: 'image' }],
   ['allow', ORPHANED],
   ['deny', { ...ORPHANED, claim: 'terminating' }],
   ['deny', { ...ORPHANED, protection: 'off' }],

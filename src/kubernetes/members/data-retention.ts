@@ -65,7 +65,14 @@ export function getEtcdContainers(
   if (declaringPort.length > 0) return isDeclaredBySidecar ? listening : declaringPort;
   const option = listening.length > 0 ? 'listenClientUrls' : 'dataDir';
   const withOptions = containers.filter(({ etcd }) => etcd[option] !== null || etcd.configFile !== null);
-  return withOptions.length > 0 ? withOptions : containers;
+  const hidden = listening.length > 0 ? [] : containers.filter((one) => one.looksLikeEtcd && mayHideWal(one));
+  return withOptions.length > 0 ? [...withOptions, ...hidden] : containers;
+}
+
+/** True if hidden options may put the WAL on a volume that goes with the pod. A backup sidecar would not show that. */
+function mayHideWal(container: ContainerSnapshot): boolean {
+  const hasEphemeralMount = container.mounts.some((mount) => !mount.readOnly && !mayBePersistent(mount));
+  return hasEphemeralMount && container.mayHideOptions && !hasEtcdOptions(container);
 }
 
 function hasEtcdOptions({ etcd }: ContainerSnapshot): boolean {
@@ -96,7 +103,7 @@ function findDataMounts(
   if (etcd.configFile !== null) return null;
   const paths = getDataPaths(container);
   const candidates = paths?.flatMap((path) => listMountsAt(path, mounts)) ?? [
-    findMountSharedWithBackup(mounts, containers),
+    etcd.walDir === null ? findMountSharedWithBackup(mounts, containers) : undefined,
   ];
   if (!candidates.every((mount) => mount !== undefined)) return null;
   const assumesDefaultDataDir = paths !== null && etcd.dataDir === null;
@@ -125,8 +132,10 @@ function getContainerDataRetention(
   if (etcd.configFile !== null)
     return buildUnknownRetention(`its config file ${formatPath(etcd.configFile)} is not read`);
   const paths = getDataPaths(container);
-  if (paths === null) return guessDataRetention(container, containers);
-  return getWorstRetention(paths.map((path) => getPathDataRetention(path, mounts)));
+  if (paths !== null) return getWorstRetention(paths.map((path) => getPathDataRetention(path, mounts)));
+  const walDir = toAbsolutePath(etcd.walDir, null);
+  const guess = guessDataRetention(container, containers);
+  return guess.kind === 'retained' && walDir ? getWorstRetention([guess, getPathDataRetention(walDir, mounts)]) : guess;
 }
 
 /**
@@ -138,9 +147,10 @@ function toAbsolutePath(path: string | null, workingDir: string | null): string 
   return workingDir === null ? null : posix.join(workingDir, path ?? 'default.etcd');
 }
 
-function guessDataRetention({ mounts }: ContainerSnapshot, containers: readonly ContainerSnapshot[]): DataRetention {
+function guessDataRetention(container: ContainerSnapshot, containers: readonly ContainerSnapshot[]): DataRetention {
+  const { mounts } = container;
   const mount = findMountSharedWithBackup(mounts, containers);
-  if (mount !== undefined) return getMountDataRetention(mount);
+  if (mount !== undefined && !(mayBePersistent(mount) && mayHideWal(container))) return getMountDataRetention(mount);
   // The data may be on any of the mounts, or on none.
   if (mounts.some(({ volume }) => volume.outlivesPod !== false)) {
     return buildUnknownRetention("it names no data directory, and its image's default is not known");

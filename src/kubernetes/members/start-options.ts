@@ -1,5 +1,5 @@
 import type { Container, Pod } from '../../objects/pod.ts';
-import { getLongRunningContainers, mayHideOptions } from '../../pods/containers.ts';
+import { getLongRunningContainers, mayHideOptions, startsEtcdDirectly } from '../../pods/containers.ts';
 import { getEtcdOptions, UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
 import { toContainerSnapshot } from '../../pods/pod.ts';
 import { ApiError, isTransient, orApiError } from '../api/api.ts';
@@ -30,7 +30,8 @@ export async function readStartOptions(pod: LivePod, port: number, read: ReadCon
 /** `isHidden` is true if something that was not read, or not understood, may name the data directory. */
 async function resolve(container: Container, pod: Pod, read: ReadConfigMap) {
   const namesData = (one: Container) => ['data-dir', 'config-file'].some(getEtcdOptions(one, pod).getValue);
-  const volumes = (!namesData(container) && mayHideOptions({ ...container, envFrom: [] }) && pod.spec?.volumes) || [];
+  const isWrapped = !namesData(container) && mayHideOptions({ ...container, envFrom: [] });
+  const volumes = (isWrapped && pod.spec?.volumes) || [];
   const configMaps = new Map<string, Readonly<Record<string, string>>>();
   const failures = listConfigMapNames({ spec: { containers: [container], volumes } }).map(async (name) => {
     const found = await orApiError(read(name));
@@ -42,6 +43,9 @@ async function resolve(container: Container, pod: Pod, read: ReadConfigMap) {
   // A script may name directories for other purposes, such as a restore. So it can't overrule the pod, and may name one.
   const started = namesData(container) ? { ...inlined, args: container.args ?? [] } : inlined;
   const isAmbiguous = started === inlined && String(inlined.args).split(/-data-dir|ETCD_DATA_DIR=/).length > 2;
-  const isUnread = !namesData(started) && started.envFrom?.some(({ prefix = '' }) => 'ETCD_'.startsWith(prefix));
+  // A command that can't be read may overrule `envFrom`.
+  const isUnread = namesData(started)
+    ? isWrapped && container.command !== undefined && !startsEtcdDirectly(started)
+    : started.envFrom?.some(({ prefix = '' }) => 'ETCD_'.startsWith(prefix));
   return { container: toContainerSnapshot(started, pod), isHidden: [hasFailed, isAmbiguous, isUnread].includes(true) };
 }
