@@ -18,7 +18,7 @@ import { requireBinary } from '../harness/require-binary.ts';
 import { until } from '../harness/until.ts';
 import { buildMember } from '../restore/objects.ts';
 
-/** Each of `faults` is a shell command around one of the next steps, which it has as "$@". */
+/** Each of `faults` is a shell command around one of the next execs, which it has as "$@". */
 async function openShell(binaries: string, login = '') {
   const directory = await createTemporaryDirectory('restore-steps');
   onTestFinished(() => directory.remove());
@@ -38,6 +38,7 @@ async function openShell(binaries: string, login = '') {
     say: () => undefined,
   });
   await shell.install();
+  onTestFinished(() => shell.close());
   return { shell, work, faults, trials: createTrials(shell, await findFreePort()) };
 }
 
@@ -198,7 +199,7 @@ test('a stream that is cut short is sent again, and an answer that is cut short 
   faults.push(cutInput);
   await shell.upload(file, './copy');
   expect(await readFile(join(work, 'copy'), 'utf8')).toBe('the whole content');
-  faults.push(cutInput, cutInput, cutInput, cutOutput, '"$@"', cutOutput);
+  faults.push(cutInput, cutInput, cutInput, `head -n 3 | ${cutOutput}`, '"$@"', cutOutput);
   await expect(shell.upload(file, './copy')).rejects.toThrow('did not arrive whole');
   await expect(shell.run('list', 'copy')).rejects.toThrow('cut short');
   await expect(shell.readWal('wal')).rejects.toThrow('did not arrive whole');
@@ -213,6 +214,23 @@ test('a transfer whose connection breaks is repeated, but not one whose step fai
   await shell.upload(file, './copy');
   expect(await shell.run('show', 'copy')).toBe('data\n');
   await expect(shell.download(['seal', 'fail', 11, 'unreadable'], 'strip')).rejects.toMatchObject({ code: 'damaged' });
+});
+
+test('steps share an exec, also after one has failed, and their arguments stay text', async () => {
+  const { shell, faults } = await openShell(await findInstalled());
+  const odd = 'it\'s $(id) `id` %s \\n "ü"\n}';
+  expect(await shell.run('printf', '%s|', odd, '')).toBe(`${odd}||`);
+  faults.push('exit 1');
+  await expect(shell.run('fail', 11, 'unreadable')).rejects.toMatchObject({ code: 'damaged', message: 'unreadable' });
+  expect(await shell.run('echo', 'next')).toBe('next\n');
+  expect(faults.splice(0)).toHaveLength(1);
+});
+
+test('a long step does not hold up another, such as the heartbeat', async () => {
+  const { shell } = await openShell(await findInstalled());
+  const long = shell.run('sh', '-c', 'until [ -e beat ]; do sleep 0.1; done; echo done');
+  await shell.run('touch', 'beat');
+  expect(await long).toBe('done\n');
 });
 
 test('a move overwrites nothing', async () => {

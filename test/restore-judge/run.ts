@@ -10,7 +10,7 @@ import { crashMembers, createVolumes, listLostOriginals, markOriginals, mendCras
 const EXIT = { done: 0, unchanged: 1, unfinished: 3 };
 /** On a busy machine, etcd's default timeouts cause elections, and writes would fail through no fault of the command. */
 const VARIANT = {
-  env: { ETCD_HEARTBEAT_INTERVAL: '300', ETCD_ELECTION_TIMEOUT: '3000' },
+  env: { ETCD_HEARTBEAT_INTERVAL: '300', ETCD_ELECTION_TIMEOUT: '3000', GOMAXPROCS: '1' },
   pod: { terminationGracePeriodSeconds: 3 },
 };
 

@@ -25,7 +25,7 @@ import { Shell, type ShellOptions } from './shell.ts';
 import { createTrials } from './trials.ts';
 import { createVolume } from './volume.ts';
 
-const POLL_MS = 700;
+const POLL_MS = 1_000;
 /** After a failed pull the kubelet waits before it asks again, also for a new container. */
 const PULL_BACK_OFF_MS = 90_000;
 const HEARTBEAT_MS = 60_000;
@@ -45,7 +45,10 @@ export class Pods {
   readonly #kubectl: Kubectl;
   readonly #options: PodsOptions;
   readonly #shells: Shell[] = [];
-  readonly #heartbeat = setInterval(() => void this.#runEverywhere('true'), HEARTBEAT_MS);
+  readonly #heartbeat = setInterval(
+    () => void Promise.allSettled(this.#shells.map((shell) => shell.run('true'))),
+    HEARTBEAT_MS,
+  );
   #scratchPod: string | null = null;
   #names = 0;
 
@@ -129,16 +132,12 @@ export class Pods {
     const ofKilledRuns = ['-l', SCRATCH_LABEL, '--field-selector=status.phase=Succeeded'];
     const selections = this.#scratchPod === null ? [] : [[this.#scratchPod], ofKilledRuns];
     const deletions = selections.map((selection) => this.#deleteScratchPods(...selection));
-    await Promise.all([this.#runEverywhere('rm', 'used'), ...deletions]);
+    await Promise.allSettled([...this.#shells.map((shell) => shell.close()), ...deletions]);
   }
 
   /** A scratch pod that can't be deleted ends by itself. */
   async #deleteScratchPods(...selection: readonly string[]): Promise<void> {
     await this.#kubectl.run(['delete', 'pod', ...selection, '--wait=false']).catch(() => undefined);
-  }
-
-  #runEverywhere(...step: readonly string[]): Promise<unknown> {
-    return Promise.allSettled(this.#shells.map((shell) => shell.run(...step)));
   }
 
   async #openShell(id: PodId, container: string, work: string): Promise<Shell> {
@@ -198,7 +197,8 @@ export class Pods {
     for (let polls = 1; !(await isDone(await this.#readPod(id))); polls++) {
       if (performance.now() > endMs) throw new Error(`${id.name}: timed out waiting for ${what}`);
       if (polls % 20 === 0) say(`  ${id.name}: waiting for ${what}`);
-      await delay(POLL_MS, undefined, { signal: this.#kubectl.signal });
+      // On the same beat for all members, so that they share a call.
+      await delay(POLL_MS - (performance.now() % POLL_MS), undefined, { signal: this.#kubectl.signal });
     }
   }
 
