@@ -6,7 +6,7 @@ import packageJson from '../../package.json' with { type: 'json' };
 import { replaceBetween, renderTable } from '../monitoring/tables.ts';
 import { merge } from './merge.ts';
 import { resolveValues, type ResolvedValue } from './places.ts';
-import { listComponents, readPurpose, renderSamples } from './samples.ts';
+import { listComponents, readPurpose, renderSamples, type Objects } from './samples.ts';
 import { hasSwitch, TemplateWriter } from './template.ts';
 import { componentValue, COMPONENT_VALUES, put, VALUES, type Schema } from './values.ts';
 
@@ -17,16 +17,28 @@ const TEMPLATES = `${CHART}/templates`;
 /** Generates the chart from deploy/webhook and its components. Returns the content of each file by its path. */
 export async function generateFiles(root: string, kubectl: string): Promise<ReadonlyMap<string, string>> {
   const all = await renderSamples(root, kubectl);
+  const values = await listValues(root, all[0]?.value ?? {});
+  return new Map([...renderTemplates(all, values), ...(await generateValueFiles(root, values))]);
+}
+
+/** Takes the defaults from the manifests without any component. */
+export async function listValues(root: string, plain: Objects): Promise<readonly ResolvedValue[]> {
   const switches = (await listComponents(root)).filter(hasSwitch);
-  const values = [
-    ...resolveValues(VALUES, all[0]?.value ?? {}),
+  return [
+    ...resolveValues(VALUES, plain),
     ...(await Promise.all(switches.map((name) => resolveChartValues(root, name)))).flat(),
   ];
+}
+
+/** Generates all files but the templates. */
+export async function generateValueFiles(
+  root: string,
+  values: readonly ResolvedValue[],
+): Promise<ReadonlyMap<string, string>> {
   const readme = await readFile(join(root, CHART, 'README.md'), 'utf8');
   const chart = await readFile(join(root, CHART, 'Chart.yaml'), 'utf8');
   const config = await resolveConfig(join(root, 'package.json'));
   return new Map([
-    ...renderTemplates(all, values),
     [`${CHART}/values.yaml`, await format(renderValuesYaml(values), { ...config, parser: 'yaml' })],
     [`${CHART}/values.schema.json`, await format(JSON.stringify(buildSchema(values)), { ...config, parser: 'json' })],
     [`${CHART}/README.md`, replaceBetween(readme, 'values', renderValuesTable(values))],

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { z } from 'zod';
-import { CHART, generateFiles } from '../../scripts/chart/files.ts';
+import { CHART, generateFiles, generateValueFiles, listValues } from '../../scripts/chart/files.ts';
 import { getIdentity } from '../../scripts/chart/merge.ts';
 import { listComponents, parseObjects, renderWith, type Objects } from '../../scripts/chart/samples.ts';
 import { hasSwitch } from '../../scripts/chart/template.ts';
@@ -13,6 +13,7 @@ import { DEPLOY, findOnly, renderTogether, ROOT, type Manifest } from '../deploy
 import { workload } from '../deploy/pods.ts';
 import { findCurrentKubectl } from '../harness/current-kubectl.ts';
 import { findHelmBinary } from '../harness/helm.ts';
+import { testNightly } from '../harness/once.ts';
 import { createTemporaryDirectory } from '../harness/reaper.ts';
 
 const [kubectl, helm] = await Promise.all([findCurrentKubectl(), findHelmBinary()]);
@@ -99,11 +100,23 @@ function lockRule(group: string, name: string) {
 }
 
 describe('the chart', () => {
-  test('matches the output of `npm run chart`', { timeout: 600_000 }, async () => {
-    for (const [path, content] of await generateFiles(ROOT, kubectl)) {
+  test('has the values that `npm run chart` writes', async () => {
+    const values = await listValues(ROOT, await renderWith(ROOT, kubectl, []));
+    for (const [path, content] of await generateValueFiles(ROOT, values)) {
       expect(await readFile(join(ROOT, path), 'utf8'), `in ${path}`).toBe(content);
     }
   });
+
+  // It renders every two components together. The tests below compare each one alone.
+  testNightly(
+    'matches the output of `npm run chart`',
+    async () => {
+      for (const [path, content] of await generateFiles(ROOT, kubectl)) {
+        expect(await readFile(join(ROOT, path), 'utf8'), `in ${path}`).toBe(content);
+      }
+    },
+    600_000,
+  );
 
   test('renders the same as kubectl apply -k deploy by default', async () => {
     const objects = await renderChart();

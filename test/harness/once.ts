@@ -21,3 +21,4 @@ const IS_WITHOUT_NIGHTLY = process.env['WITHOUT_NIGHTLY'] === 'true';
 /** For tests that only vary a version, or repeat others with more weight: `ci` and `main` omit them. */
 export const describeNightly: Declare = IS_WITHOUT_NIGHTLY ? () => undefined : describe;
 export const testNightly: Declare = IS_WITHOUT_NIGHTLY ? () => undefined : test;
+export const testOnceNightly: Declare = IS_SECOND_RUN ? () => undefined : testNightly;

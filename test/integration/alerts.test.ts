@@ -30,11 +30,21 @@ const DAY_MS = 86_400_000;
 /** A busy machine scrapes late. */
 const SOON_MS = 60_000;
 
+const GROUPS = z.object({ groups: z.array(z.looseObject({ rules: z.array(z.looseObject({ alert: z.string() })) })) });
+
 const shipped = await readAlerts(join(ROOT, RULES));
 
 describe('the alerts, checked by promtool', () => {
   test.each(readdirSync(RULE_TESTS))('fire, resolve and stay quiet as %s says', async (file) => {
-    const { ok, output } = await testRules(join(RULE_TESTS, file));
+    const text = readFileSync(join(RULE_TESTS, file), 'utf8');
+    // promtool evaluates each rule at each step, also those that the file doesn't ask about.
+    const { groups } = GROUPS.parse(parse(readFileSync(join(ROOT, RULES), 'utf8')));
+    for (const group of groups) group.rules = group.rules.filter(({ alert }) => text.includes(alert));
+    const directory = await createTemporaryDirectory('rules');
+    await writeFile(join(directory.path, 'rules.yml'), stringify({ groups }));
+    await writeFile(join(directory.path, file), text.replace(`../../../${RULES}`, 'rules.yml'));
+    const { ok, output } = await testRules(join(directory.path, file));
+    await directory.remove();
     expect({ ok, output }).toMatchObject({ ok: true });
   });
 
