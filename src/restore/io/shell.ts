@@ -19,8 +19,8 @@ const END_OF_OUTPUT = '\nend\n';
 const EXIT = { kubectl: 1, failed: 10, damaged: 11, noRoom: 12, killed: 137 };
 const LOGIN_FAILURE = /etcdserver: (authentication failed|user name|permission denied)/;
 
-/** These get an exec of their own: streams, and changes of a member's files, which the audit log should show. */
-const OWN_EXEC = new Set<unknown>(['install', 'receive', 'stream', 'copy', 'place', 'move', 'remove', 'rm']);
+/** These get an exec of their own: streams, and changes of a member's data, which the audit log should show. */
+const OWN_EXEC = new Set<unknown>(['install', 'receive', 'stream', 'copy', 'place', 'move', 'remove', 'write', 'rm']);
 
 const INSTALL =
   '"$0.bin" mkdir -p -m 700 "$0" "$0/bin" && "$0.bin" --install -s "$0/bin" && "$0.bin" tee "$0/steps" | "$0.bin" sha256sum';
