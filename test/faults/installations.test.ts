@@ -106,6 +106,8 @@ test('docs/decision.md lists the cases in which the objects cannot tell', () => 
 const BY_ENV_FROM = { source: 'envFrom', tmp: true } as const;
 const ORPHANED = { claim: 'ofDeletedSet', accident: 'lostNode' } as const;
 const BY_BACKUP = { source: 'launcher', image: 'example.com/etcd:latest', backup: true, accident: 'lostNode' } as const;
+const BY_SCRIPT = { source: 'scriptFile', decoy: 'spare', accident: 'lostNode' } as const;
+const startBy = (script: string) => edit('ConfigMap', 'options', { data: { 'start.sh': script } });
 const RESTORING = 'etcd --data-dir=/tmp/etcd || etcdutl snapshot restore db --data-dir=/data/etcd';
 
 test.each<[string, Partial<Installation>, ...Step[]]>([
@@ -118,7 +120,10 @@ test.each<[string, Partial<Installation>, ...Step[]]>([
   ['deny', { source: 'flags', data: 'emptyDir', decoy: 'spare' }],
   ['deny', { source: 'env', data: 'emptyDir', decoy: 'spare' }],
   ['deny', { source: 'image', tmp: true, password: 'last' }],
-  ['deny', { source: 'scriptFile', tmp: true }, edit('ConfigMap', 'options', { data: { 'start.sh': RESTORING } })],
+  ['deny', { source: 'scriptFile', tmp: true }, startBy(RESTORING)],
+  ['allow', BY_SCRIPT, startBy('exec "$ETCD_BIN" --data-dir=/data/db')],
+  ['allow', BY_SCRIPT, startBy('exec "/usr/local/bin/etcd"')],
+  ['deny', BY_SCRIPT, startBy('mkdir -p /data/etcd && exec /launcher --config /etc/etcd')],
   ['deny', { source: 'launcher', data: 'emptyDir', decoy: 'spare' }],
   ['allow', BY_BACKUP],
   ['allow', { ...BY_BACKUP, portOn: null }],

@@ -66,13 +66,14 @@ export function getEtcdContainers(
   const option = listening.length > 0 ? 'listenClientUrls' : 'dataDir';
   const withOptions = containers.filter(({ etcd }) => etcd[option] !== null || etcd.configFile !== null);
   const hidden = listening.length > 0 ? [] : containers.filter((one) => one.looksLikeEtcd && mayHideWal(one));
-  return withOptions.length > 0 ? [...withOptions, ...hidden] : containers;
+  const backedUp = hidden.filter(({ mounts }) => findMountSharedWithBackup(mounts, containers));
+  return withOptions.length > 0 ? [...withOptions, ...backedUp] : containers;
 }
 
 /** True if hidden options may put the WAL on a volume that goes with the pod. A backup sidecar would not show that. */
-function mayHideWal(container: ContainerSnapshot): boolean {
-  const hasEphemeralMount = container.mounts.some((mount) => !mount.readOnly && !mayBePersistent(mount));
-  return hasEphemeralMount && container.mayHideOptions && !hasEtcdOptions(container);
+function mayHideWal({ mounts, mayHideOptions, etcd }: ContainerSnapshot): boolean {
+  const hasEphemeralMount = mounts.some((mount) => !mount.readOnly && !mayBePersistent(mount));
+  return hasEphemeralMount && mayHideOptions && etcd.dataDir === null && etcd.configFile === null;
 }
 
 function hasEtcdOptions({ etcd }: ContainerSnapshot): boolean {
@@ -133,7 +134,7 @@ function getContainerDataRetention(
     return buildUnknownRetention(`its config file ${formatPath(etcd.configFile)} is not read`);
   const paths = getDataPaths(container);
   if (paths !== null) return getWorstRetention(paths.map((path) => getPathDataRetention(path, mounts)));
-  const walDir = toAbsolutePath(etcd.walDir, null);
+  const walDir = etcd.walDir && (toAbsolutePath(etcd.walDir, null) ?? UNKNOWN_VALUE);
   const guess = guessDataRetention(container, containers);
   return guess.kind === 'retained' && walDir ? getWorstRetention([guess, getPathDataRetention(walDir, mounts)]) : guess;
 }
@@ -148,11 +149,10 @@ function toAbsolutePath(path: string | null, workingDir: string | null): string 
 }
 
 function guessDataRetention(container: ContainerSnapshot, containers: readonly ContainerSnapshot[]): DataRetention {
-  const { mounts } = container;
-  const mount = findMountSharedWithBackup(mounts, containers);
+  const mount = findMountSharedWithBackup(container.mounts, containers);
   if (mount !== undefined && !(mayBePersistent(mount) && mayHideWal(container))) return getMountDataRetention(mount);
   // The data may be on any of the mounts, or on none.
-  if (mounts.some(({ volume }) => volume.outlivesPod !== false)) {
+  if (container.mounts.some(mayBePersistent)) {
     return buildUnknownRetention("it names no data directory, and its image's default is not known");
   }
   return ON_NO_VOLUME;

@@ -1,5 +1,5 @@
 import type { Container, Pod } from '../../objects/pod.ts';
-import { getLongRunningContainers, mayHideOptions, startsEtcdDirectly } from '../../pods/containers.ts';
+import { getCommandLine, getLongRunningContainers, mayHideOptions } from '../../pods/containers.ts';
 import { getEtcdOptions, UNKNOWN_VALUE } from '../../pods/etcd-options.ts';
 import { toContainerSnapshot } from '../../pods/pod.ts';
 import { ApiError, isTransient, orApiError } from '../api/api.ts';
@@ -43,9 +43,10 @@ async function resolve(container: Container, pod: Pod, read: ReadConfigMap) {
   // A script may name directories for other purposes, such as a restore. So it can't overrule the pod, and may name one.
   const started = namesData(container) ? { ...inlined, args: container.args ?? [] } : inlined;
   const isAmbiguous = started === inlined && String(inlined.args).split(/-data-dir|ETCD_DATA_DIR=/).length > 2;
-  // A command that can't be read may overrule `envFrom`.
+  // Any other program than etcd may overrule `envFrom`.
+  const callsEtcd = /^-|(\bexec |sh -\w+ |[\n;&])[ \t"]*([\w/.]*\/)?etcd(?![-\w/])/;
   const isUnread = namesData(started)
-    ? isWrapped && container.command !== undefined && !startsEtcdDirectly(started)
+    ? isWrapped && !namesData({ ...started, env: [] }) && !callsEtcd.test(getCommandLine(started).join(' '))
     : started.envFrom?.some(({ prefix = '' }) => 'ETCD_'.startsWith(prefix));
   return { container: toContainerSnapshot(started, pod), isHidden: [hasFailed, isAmbiguous, isUnread].includes(true) };
 }

@@ -266,6 +266,21 @@ describe('data without a configured directory', () => {
     expect(locateData([etcd, unrelated])).toMatchObject({ kind: 'unknown' });
   });
 
+  test.each([[['etcd', '--wal-dir=wal']], [['start-etcd', '--listen-client-urls=http://0.0.0.0:2379']]])(
+    'is unknown despite a backup sidecar if the WAL may be elsewhere: %j',
+    (args) => {
+      const backup = { args: ['server', '--data-dir=/d/new.etcd'], ...containerWithMounts('claim:/d') };
+      const etcd = { ...PORT, args, ...containerWithMounts('claim:/data', 'scratch:/tmp') };
+      expect(locateData([etcd, backup])).toMatchObject({ kind: 'unknown' });
+    },
+  );
+
+  test("is not in a sidecar that only has etcd's name", () => {
+    const etcd = { args: ['--data-dir=/data'], ...containerWithMounts('claim:/data') };
+    const defrag = { name: 'etcd-defrag', command: ['sh', '-c', 'defrag'], ...containerWithMounts('scratch:/tmp') };
+    expect(locateData([etcd, defrag])).toEqual(STAYS);
+  });
+
   test('is lost with the pod when no volume could hold it', () => {
     expect(locateData([containerWithMounts('tls:/tls', 'scratch:/tmp')])).toEqual(ON_NOTHING);
     expect(locateData([{}])).toEqual(ON_NOTHING);
