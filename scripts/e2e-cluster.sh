@@ -748,7 +748,7 @@ wait_for_repairs() {
 judge_restore() {
   story_announce 'The restore keeps its promises under random faults'
   # The repairs have installed the project's Node, unless the one in the PATH will do.
-  (cd "$root" && KUBECTL="$scratch/bin/kubectl" npm run --silent judge -- --seeds 1-5 --parallel 3) ||
+  (cd "$root" && KUBECTL="$scratch/bin/kubectl" npm run --silent judge -- --seeds 1-5) ||
     story_fail 'the restore has broken a promise'
 }
 

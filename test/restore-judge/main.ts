@@ -6,7 +6,7 @@ import { buildPlan } from './plan.ts';
 import { Run } from './run.ts';
 import { Sites } from './site.ts';
 
-const USAGE = `npm run judge -- --seeds 1-30 [--parallel 4] [--command 'scripts/restore.sh NS NAME']
+const USAGE = `npm run judge -- --seeds 1-30 [--parallel 2] [--command 'scripts/restore.sh NS NAME']
 npm run judge -- --measure ${[...MEASUREMENTS.keys()].join(',')} [--command ...]
 It needs a throwaway cluster: see test/restore-judge/README.md.`;
 const EXIT = { kept: 0, broken: 1, usage: 2, interrupted: 130 };
@@ -41,7 +41,7 @@ function parseOptions(): { tasks: Task[]; parallel: number; command: string } {
       options: {
         seeds: { type: 'string' },
         measure: { type: 'string' },
-        parallel: { type: 'string', default: '4' },
+        parallel: { type: 'string', default: '2' },
         command: { type: 'string', default: 'scripts/restore.sh' },
       },
     }).values;
