@@ -16,7 +16,7 @@ import { GuardedEtcd, getNode } from '../harness/guarded-cluster.ts';
 import { findHelmBinary } from '../harness/helm.ts';
 import { readOffSwitchArguments, readUpgradeBlocks } from '../harness/installation-pages.ts';
 import { InstalledGuard } from '../harness/installed-guard.ts';
-import { casesOnce, describeNightly, testOnce, testOnceNightly } from '../harness/once.ts';
+import { casesOnce, testOnce } from '../harness/once.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { ReviewStream } from '../harness/review-stream.ts';
 import { hasCel, hasMatchConditions } from '../harness/server-abilities.ts';
@@ -231,7 +231,7 @@ describe('an installation', () => {
     MINUTES_MS,
   );
 
-  testOnceNightly(
+  testOnce(
     'from the chart of 0.1 is upgraded and rolled back as documented, and loses nothing',
     async () => {
       const checkout = join(directory.path, 'last-release');
@@ -294,7 +294,7 @@ describe('an installation', () => {
     MINUTES_MS,
   );
 
-  describeNightly('that is made again after the uninstall', () => {
+  describe('that is made again after the uninstall', () => {
     test(
       'from the released manifests is upgraded to the current ones while pods are being deleted',
       async () => {

@@ -21,4 +21,8 @@ const IS_WITHOUT_NIGHTLY = process.env['WITHOUT_NIGHTLY'] === 'true';
 /** For tests that only vary a version, or repeat others with more weight: `ci` and `main` omit them. */
 export const describeNightly: Declare = IS_WITHOUT_NIGHTLY ? () => undefined : describe;
 export const testNightly: Declare = IS_WITHOUT_NIGHTLY ? () => undefined : test;
-export const testOnceNightly: Declare = IS_SECOND_RUN ? () => undefined : testNightly;
+
+/** Cases for `test.each`. */
+export function casesNightly<T>(cases: readonly T[]): readonly T[] {
+  return IS_WITHOUT_NIGHTLY ? [] : cases;
+}

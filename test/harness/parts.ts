@@ -132,6 +132,8 @@ const NIGHTLY = [
   'integration/install',
   'integration/status-page',
   'integration/terminal',
+  // e2e/rollback and e2e/helm-uninstall cover the latest release; this one starts from the first.
+  'e2e/installation',
 ].map((name) => `test/${name}.test.ts`);
 
 /** The files that this run does not include. */

@@ -1,4 +1,5 @@
 import { describe, expect, test, onTestFinished } from 'vitest';
+import { casesNightly } from '../harness/once.ts';
 import { explore, walk, type Explored, type Model } from './explore.ts';
 import {
   PROTOCOL,
@@ -38,9 +39,14 @@ function run(
 }
 
 describe('the reservation protocol, explored exhaustively', { timeout: TIMEOUT_MS }, () => {
-  test.each<[string, Partial<Surroundings>, Partial<Protocol>?]>([
-    ['two requests for followers, with each pod read by its own GET', CALM, GETS],
-    ['two requests, with hand-offs', {}],
+  type Case = [string, Partial<Surroundings>, Partial<Protocol>?];
+
+  test.each<Case>([
+    // A million states each. No change outside of this folder can alter the result.
+    ...casesNightly<Case>([
+      ['two requests for followers, with each pod read by its own GET', CALM, GETS],
+      ['two requests, with hand-offs', {}],
+    ]),
     ['members on nodes that reboot after their drain', { ...CALM, reboots: 'cordoned' }],
     ['elections at any time', { handOffs: false, elections: true }],
   ])("never allows too many deletions, nor the leader's: %s", (_, surroundings, protocol = {}) => {
