@@ -45,8 +45,8 @@ async function resolve(container: Container, pod: Pod, read: ReadConfigMap) {
   const isAmbiguous = started === inlined && String(inlined.args).split(/-data-dir|ETCD_DATA_DIR=/).length > 2;
   // Any other program than etcd may overrule `envFrom`.
   const callsEtcd = /^-|(\bexec |sh -\w+ |[\n;&])[ \t"]*([\w/.]*\/)?etcd(?![-\w/])/;
-  const isUnread = namesData(started)
-    ? isWrapped && !namesData({ ...started, env: [] }) && !callsEtcd.test(getCommandLine(started).join(' '))
-    : started.envFrom?.some(({ prefix = '' }) => 'ETCD_'.startsWith(prefix));
+  const isLauncher = () => !namesData({ ...started, env: [] }) && !callsEtcd.test(getCommandLine(started).join(' '));
+  const hasUnreadSource = () => started.envFrom?.some(({ prefix = '' }) => 'ETCD_'.startsWith(prefix));
+  const isUnread = namesData(started) ? isWrapped && isLauncher() : hasUnreadSource();
   return { container: toContainerSnapshot(started, pod), isHidden: [hasFailed, isAmbiguous, isUnread].includes(true) };
 }
