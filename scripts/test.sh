@@ -361,18 +361,23 @@ if runs oldest; then
   wait "$fetching" || report_missing 'the oldest Kubernetes (scripts/kubernetes.sh --oldest says why)'
 fi
 
-# Chaos mostly waits, so the demo and the checks run at the same time. The checks have no time limits: without chaos,
-# they run beside the tests at the lowest priority.
+run_chaos_and_demo() {
+  run_chaos
+  if runs demo; then run_demo; fi
+}
+
+# Chaos and the demo mostly wait, so they run beside the checks and the unit tests. The checks have no time limits:
+# without chaos, they run beside the tests at the lowest priority.
 if runs chaos; then
-  start_in_background chaos
+  start_in_background chaos_and_demo
   if runs check; then run_check; fi
 elif runs check; then
   start_in_background check
   renice -n 19 -g "$background_pid" >/dev/null 2>&1 || true
 fi
-if runs demo; then run_demo; fi
-if runs chaos; then join; fi
+if runs demo && ! runs chaos; then run_demo; fi
 run_projects unit model
+if runs chaos; then join; fi
 if runs naive && ! runs model; then run_suite naive --project=model /naive.test.ts; fi
 if runs main && ! runs e2e; then MAIN_JOB_ONLY=true WITHOUT_NIGHTLY=true run_suite main --project=e2e; fi
 run_projects integration e2e oldest
