@@ -35,8 +35,6 @@ const SEEDED = { setupFiles: ['test/fakes/seeded-properties.ts'] };
 /** Settings for integration, e2e and oldest, whose tests mostly wait for real processes. */
 const PROCESSES = {
   exclude: [...POSTPONED],
-  // etcd, Helm and kubectl then collect garbage less often, which trades memory for CPU.
-  env: { GOGC: '400' },
   globalSetup: ['test/harness/built-program.ts'],
   // Loading the harness anew takes seconds of processor time for each file.
   isolate: false,

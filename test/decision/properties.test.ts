@@ -7,10 +7,9 @@ import { formatOperatorWarning } from '../../src/decision/operator.ts';
 import { isAllowedAsOperator } from '../../src/decision/operator.ts';
 import type { Answer, ListedMember, ProofAnswer, Situation, StatusAnswer } from '../../src/decision/situation.ts';
 import type { Allow, Decision, Verdict } from '../../src/decision/verdict.ts';
-import { scaleRuns } from '../harness/once.ts';
 import { scenes, type Scene } from './random-situation.ts';
 
-const RUNS = Number(process.env['PROPERTY_RUNS'] ?? scaleRuns(3_000));
+const RUNS = Number(process.env['PROPERTY_RUNS'] ?? 3_000);
 
 function assertAlways(holds: (scene: Scene) => void): void {
   fc.assert(fc.property(scenes, holds), { numRuns: RUNS });

@@ -1,12 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { scaleRuns } from '../harness/once.ts';
 import { DEFAULT_SURROUNDINGS, FULL_DESIGN, type Design, type Surroundings } from './simulated-guard.ts';
 import { BrokenError, simulate } from './simulation.ts';
 
 /** SIMULATION_SEED replays one run; SIMULATION_RUNS=100000 makes more of them. */
 const ONLY = process.env['SIMULATION_SEED'];
-const ALL_RUNS = Number(process.env['SIMULATION_RUNS'] ?? 1_500);
-const RUNS = scaleRuns(ALL_RUNS);
+const RUNS = Number(process.env['SIMULATION_RUNS'] ?? 1_500);
 
 /**
  * Seeds found by trying; another change of the simulation may need others (SIMULATION_SEARCH=100000
@@ -119,9 +117,9 @@ test('leadership is not handed to a member whose disk stalls, unless the proof i
 
 test('deletions stay safe when reservations are renewed, unless a renewal is not written', () => {
   const surroundings = { ...DEFAULT_SURROUNDINGS, slowProbes: true } as const;
-  const outcomes = seeds(ALL_RUNS / 2).map((seed) => simulate(seed, FULL_DESIGN, surroundings));
+  const outcomes = seeds(RUNS / 2).map((seed) => simulate(seed, FULL_DESIGN, surroundings));
   expect(outcomes.filter(({ renewed }) => renewed > 0).length).toBeGreaterThan(50);
-  expect(findViolation({ ...FULL_DESIGN, rewrite: false }, ALL_RUNS, surroundings)?.how).toMatch(/count no more/);
+  expect(findViolation({ ...FULL_DESIGN, rewrite: false }, RUNS, surroundings)?.how).toMatch(/count no more/);
 }, 600_000);
 
 describe('data that is lost with its pod', () => {

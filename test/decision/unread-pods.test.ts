@@ -3,11 +3,10 @@ import { expect, test } from 'vitest';
 import { decide, getClusterView } from '../../src/decision/decide.ts';
 import { allMembersAnswer } from '../../src/decision/cluster-view.ts';
 import type { Situation } from '../../src/decision/situation.ts';
-import { scaleRuns } from '../harness/once.ts';
 import { decideNaively } from './naive.ts';
 import { scenes, type Scene } from './random-situation.ts';
 
-const RUNS = Number(process.env['NAIVE_RUNS'] ?? scaleRuns(20_000));
+const RUNS = Number(process.env['NAIVE_RUNS'] ?? 20_000);
 /** More steps than any request takes. */
 const STEPS = 8;
 

@@ -12,7 +12,6 @@ import { findHelmBinary } from '../harness/helm.ts';
 import { readOffSwitchArguments } from '../harness/installation-pages.ts';
 import { startKubeApiserver, type KubeApiserver } from '../harness/kube-apiserver.ts';
 import type { KubeClient } from '../harness/kube-client.ts';
-import { describeNightly } from '../harness/once.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from '../harness/reaper.ts';
 import { readBudgetVersion, readEvictionVersion, hasMatchConditions } from '../harness/server-abilities.ts';
 import { until } from '../harness/until.ts';
@@ -253,7 +252,7 @@ async function readStatus(): Promise<string> {
   return (await execa(process.execPath, args, { reject: false, all: true })).all;
 }
 
-describeNightly('an upgrade keeps protecting a selected pod that does not look like etcd', () => {
+describe('an upgrade keeps protecting a selected pod that does not look like etcd', () => {
   const dryRun = { dryRun: ['All'] };
   let directory: TemporaryDirectory;
   let hidden: string;

@@ -22,11 +22,6 @@ const IS_WITHOUT_NIGHTLY = process.env['WITHOUT_NIGHTLY'] === 'true';
 export const describeNightly: Declare = IS_WITHOUT_NIGHTLY ? () => undefined : describe;
 export const testNightly: Declare = IS_WITHOUT_NIGHTLY ? () => undefined : test;
 
-/** `ci` makes a third of the runs of a long random search. */
-export function scaleRuns(count: number): number {
-  return IS_WITHOUT_NIGHTLY ? Math.ceil(count / 3) : count;
-}
-
 /** Cases for `test.each`. */
 export function casesNightly<T>(cases: readonly T[]): readonly T[] {
   return IS_WITHOUT_NIGHTLY ? [] : cases;

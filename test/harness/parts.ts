@@ -126,20 +126,14 @@ const NIGHTLY = [
   'e2e/upgrade',
   'integration/etcd-upgrade',
   'integration/node-releases',
-  // They repeat other tests with a heavier program: a browser, a terminal, npm, an API server, or a flood of requests.
-  'e2e/canaries',
+  // They repeat other tests with a heavier program: a browser, a terminal, npm, or thousands of connections.
   'integration/completion',
   'integration/hostile-connections',
   'integration/install',
   'integration/status-page',
   'integration/terminal',
-  'integration/unread-log',
   // e2e/rollback and e2e/helm-uninstall cover the latest release; this one starts from the first.
   'e2e/installation',
-  // They render or package all that a release ships.
-  'e2e/manifest-schemas',
-  'integration/release',
-  'integration/release-links',
 ].map((name) => `test/${name}.test.ts`);
 
 /** The files that this run does not include. */

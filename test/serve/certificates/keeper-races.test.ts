@@ -3,7 +3,6 @@ import type { X509Certificate } from 'node:crypto';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ApiError, type KubernetesApi } from '../../../src/kubernetes/api/api.ts';
-import { scaleRuns } from '../../harness/once.ts';
 import {
   parseCertificates,
   CONFIGURATION,
@@ -332,7 +331,7 @@ describe('replicas that stop, fail and race between any two API server calls', (
           for (const happened of happening) await play.play(happened);
           await play.settle();
         }),
-        { numRuns: Number(process.env['RUNS'] ?? scaleRuns(40)), examples: [[[...AFTER_YEARS]]] },
+        { numRuns: Number(process.env['RUNS'] ?? 40), examples: [[[...AFTER_YEARS]]] },
       ),
     ).resolves.toBeUndefined();
   });
