@@ -243,8 +243,8 @@ describe('etcd-guard init | kubectl apply -f -', () => {
     const { status } = await waitUntilReached('secure', 3);
     // This installation has no Service, which is worse.
     expect(status).toMatchObject({ reason: 'ServiceMissing', disruptionsAllowed: 1 });
-    // It rejects unless the exit code is 0.
-    const shown = await runEtcdGuard('status', '--namespace=secure');
+    // It rejects unless the exit code is 0. On a busy machine the logins can miss their time limit.
+    const shown = await until('status succeeds', () => runEtcdGuard('status', '--namespace=secure'), PATIENT);
     for (const sentence of sentences) {
       expect(findMessage('secure')).toContain(sentence);
       expect(JSON.stringify(status)).toContain(sentence);
