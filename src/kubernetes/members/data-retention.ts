@@ -51,9 +51,9 @@ export function keepsMounts(pod: PodSnapshot, memberPort: number, isDown: (conta
 }
 
 /**
- * Returns the containers that may run etcd: those that declare the member port, or else those with a config file or
- * `--listen-client-urls` (if none has that, a data directory), or else all. If those that declare the port have no etcd
- * options, they may be sidecars. The containers with `--listen-client-urls`, if any, are then returned instead.
+ * Returns the containers that may run etcd: those that declare the member port, unless they have no etcd options and
+ * others have `--listen-client-urls`. Without the port: those with that flag or a config file. Without that flag, also
+ * those with a data directory, and a look-alike that shares its volume and may hide its WAL. Otherwise all.
  */
 export function getEtcdContainers(
   { containers }: PodSnapshot,
