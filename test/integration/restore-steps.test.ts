@@ -213,7 +213,9 @@ test('a transfer whose connection breaks is repeated, but not one whose step fai
   faults.push(reset);
   await shell.upload(file, './copy');
   expect(await shell.run('show', 'copy')).toBe('data\n');
+  faults.push('"$@"', reset);
   await expect(shell.download(['seal', 'fail', 11, 'unreadable'], 'strip')).rejects.toMatchObject({ code: 'damaged' });
+  expect(faults.splice(0)).toEqual([reset]);
 });
 
 test('steps share an exec, also after one has failed, and their arguments stay text', async () => {
