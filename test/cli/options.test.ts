@@ -4,6 +4,7 @@ import { COMMANDS, parseConfig, type Config } from '../../src/cli/options.ts';
 
 const CLUSTER = { kind: 'cluster', kubeconfig: null, context: null };
 const ASKED = { guards: CLUSTER, namespace: null, via: 'auto' };
+const ONE_POD = 'name one pod: two that may each go may not go together. etcd-guard status shows all pods';
 const KNOWN = 'the commands are init, serve, status, check, wait, handoff, restore, explain, completion';
 
 /** The required arguments of each command. */
@@ -111,6 +112,8 @@ describe('an option', () => {
   test.each<[string, object]>([
     ['serve --guards=a --guards b', { guards: { kind: 'files', files: ['a', 'b'] } }],
     ['serve --kubeconfig=k', { guards: { ...CLUSTER, kubeconfig: 'k' } }],
+    ['--as ann status --as-group=a --as-group b', { guards: { impersonation: { user: 'ann', groups: ['a', 'b'] } } }],
+    ['restore etcd --as ann --as-group a', { kubectlFlags: ['--as=ann', '--as-group=a'] }],
     ['serve --listen=:8443', { listen: { host: null, port: 8443 } }],
     ['serve --listen=127.0.0.1:0', { listen: { host: '127.0.0.1', port: 0 } }],
     ['serve --metrics-listen=[::1]:80', { metricsListen: { host: '::1', port: 80 } }],
@@ -306,7 +309,7 @@ describe('an invalid command line', () => {
     ['status -x=true', "unknown option '-x'"],
     ['status -wx=yes', "unknown option '-x'"],
     ['status -=x', "unknown option '-='"],
-    ['check etcd-0 -w=n word', "unknown option '-w'", "unexpected argument 'word'"],
+    ['check etcd-0 -w=n word', "unknown option '-w'", "unexpected argument 'word'", ONE_POD],
     ['check -w=n etcd-0', "unknown option '-w'"],
     ['serve --guards=', '--guards needs a value'],
     ['serve --role-labels=yes', "--role-labels must be true or false (found 'yes')"],
@@ -342,7 +345,8 @@ describe('an invalid command line', () => {
     ['status --guards=g --via=auto', "--guards and --via can't be used together"],
     ['check etcd-0 --guards=g --via=auto', "--guards and --via can't be used together"],
     ['check etcd-0 -n Shop', "'Shop' is not the name of a namespace"],
-    ['check etcd-0 etcd-1', "unexpected argument 'etcd-1'"],
+    ['check etcd-0 etcd-1', "unexpected argument 'etcd-1'", ONE_POD],
+    ['wait pod/a pod/b --for=deletable', "unexpected argument 'b'", ONE_POD],
     ['check node/a etcd-0', "'etcd-0' is not a node: write node/etcd-0, or check the pod in a separate command"],
     ['check node/A', "'A' is not the name of a node: it takes lower-case letters, digits, - and ."],
     ['check node/a --guards=g', 'checking nodes needs a Kubernetes cluster: leave out --guards, or name a pod'],
@@ -370,7 +374,15 @@ describe('an invalid command line', () => {
     ['-n shop frob status', `unknown command 'frob'; ${KNOWN}`],
     ['--token secret status', "unknown option '--token': set it in the kubeconfig"],
     ['--yes status', "unknown option '--yes'"],
-    ['check pod etcd-0 etcd-1', "unexpected argument 'etcd-1'"],
+    ['check pod etcd-0 etcd-1', "unexpected argument 'etcd-1'", ONE_POD],
+    ['status -l app=etcd', "unknown option '-l': name the object; etcd-guard status shows all pods"],
+    ['status --as-group=sre', '--as-group needs --as'],
+    ['status --guards=g --as=ann', "--guards and --as can't be used together"],
+    [
+      'check pvc/x --as ann --as-group a --as-group b',
+      "expected a pod, not a PVC ('x')",
+      'this asks whether x may be deleted, and deletes nothing:\n  kubectl delete --dry-run=server pvc/x --as=ann --as-group=a --as-group=b',
+    ],
     ['check etcd-0 -A', "--all-namespaces is for nodes: give the pod's namespace with -n"],
     ['check node/a pod/b', "expected a node, not a pod ('b')"],
     ['status sts/etcd', "expected an EtcdGuard, not a StatefulSet ('etcd')"],

@@ -595,6 +595,21 @@ describe('the command line against a cluster', () => {
       );
     });
 
+    test('is impersonated by --as and --as-group, or by the kubeconfig', async () => {
+      const { leader } = await readRoles();
+      const check = ['check', leader.name, '--via=webhook'];
+      await createUserWith('Zoë', ...READS);
+      const alone = await runEtcdGuard([...check, '--as=Zoë']);
+      expect(alone).toMatchObject({ exitCode: 3, stderr: expect.stringContaining('User "Zoë" cannot delete') });
+      const groups = ['--as-group=sre', '--as-group=system:masters'];
+      expect(await runEtcdGuard([...check, '--as=Zoë', ...groups])).toMatchObject({ exitCode: 1 });
+
+      const config = parse(await readFile(kubeconfig, 'utf8'));
+      Object.assign(config.users[0].user, { as: 'Zoë', 'as-groups': ['system:masters'] });
+      await writeFile(`${kubeconfig}.as`, JSON.stringify(config));
+      expect(await runEtcdGuard(check, { KUBECONFIG: `${kubeconfig}.as` })).toMatchObject({ exitCode: 1 });
+    });
+
     test('who may read nothing is told which permission is missing', async () => {
       const nobody = { KUBECONFIG: await createUserWith('nobody') };
       const status = await runEtcdGuard(['status'], nobody);

@@ -45,7 +45,8 @@ export async function openKubernetes(
   { environment, addOns }: Omit<CommandContext, 'streams'>,
   hint = 'give --kubeconfig FILE or set KUBECONFIG',
 ): Promise<KubernetesGuardAccess> {
-  const api = await connectOrThrow(resolveAccess(cluster, environment), hint);
+  const access = resolveAccess(cluster, environment);
+  const api = await connectOrThrow(access && { ...access, impersonation: cluster.impersonation }, hint);
   const reader = new ClusterReader({
     api,
     connect: connectForCommand,

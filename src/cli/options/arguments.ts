@@ -229,7 +229,11 @@ function resolveSynonym({ synonyms = {}, choices = [] }: Option, value: string):
 /** Matches kubectl's options that override a field of the kubeconfig. */
 const KUBECONFIG_OVERRIDE =
   /^--(server|cluster|user|token|certificate-authority|client-(certificate|key)|insecure-skip-tls-verify|tls-server-name)$/;
+/** Matches kubectl's options that select several objects. */
+const SELECTOR = /^(-l|--selector|--field-selector|--all)$/;
 
 function describeUnknownOption(flag: string): string {
-  return `unknown option '${flag}'${KUBECONFIG_OVERRIDE.test(flag) ? ': set it in the kubeconfig' : ''}`;
+  const problem = `unknown option '${flag}'`;
+  if (KUBECONFIG_OVERRIDE.test(flag)) return `${problem}: set it in the kubeconfig`;
+  return SELECTOR.test(flag) ? `${problem}: name the object; etcd-guard status shows all pods` : problem;
 }

@@ -3,6 +3,7 @@ import { defineOptions, type Arguments, type Command } from './arguments.ts';
 import {
   parseKubernetesConfig,
   GUARDS_OPTIONS,
+  listAccessFlags,
   parseNamespaceScope,
   POD_ARGUMENT,
   parsePodConfig,
@@ -60,10 +61,8 @@ webhook: send the API server a delete or an eviction with dryRun=All, which it p
 /** For an object that only the webhook judges, names the kubectl command that asks it. */
 function suggestDryRun({ kind, name }: ObjectArgument, args: Arguments): string | null {
   if (kind === null || kind.name === 'pod' || kind.name === 'node' || !OBJECT_NAME.test(name)) return null;
-  const flags = ['namespace', 'context', 'kubeconfig'].flatMap((option) => {
-    const value = args.getValue(option);
-    return value === null ? [] : [`--${option}=${quoteForShell(value)}`];
-  });
+  const namespace = args.getValues('namespace').map((value) => `--namespace=${quoteForShell(value)}`);
+  const flags = [...namespace, ...listAccessFlags(args, quoteForShell)];
   // The dry run comes before the name, so that a line that is copied in part deletes nothing.
   const command = ['kubectl delete --dry-run=server', `${kind.shortName}/${name}`, ...flags].join(' ');
   return `this asks whether ${name} may be deleted, and deletes nothing:\n  ${command}`;

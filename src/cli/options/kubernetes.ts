@@ -1,5 +1,5 @@
 import type { Arguments, OptionDescriptions } from './arguments.ts';
-import { OBJECT_NAME, parseOnlyObject, parsePodName } from './object-names.ts';
+import { OBJECT_NAME, parseObjects, parseOnlyObject, parsePodName } from './object-names.ts';
 
 /** How to reach Kubernetes. If `kubeconfig` is null, the default locations are searched. */
 export interface KubernetesConfig {
@@ -7,6 +7,7 @@ export interface KubernetesConfig {
   readonly kubeconfig: string | null;
   /** Null means the current context. */
   readonly context: string | null;
+  readonly impersonation?: { readonly user: string; readonly groups: readonly string[] };
 }
 
 /** Where guards come from: files, or the EtcdGuards in Kubernetes. */
@@ -24,7 +25,17 @@ export const CLUSTER_OPTIONS = {
   '--kubeconfig FILE': "which cluster; without it `KUBECONFIG`, `~/.kube/config`, or the pod's own service account",
   '--context NAME': 'the kubeconfig context to use instead of the current one',
   '-n, --namespace NS': "(default: the context's namespace, else default)",
-};
+  '--as USER': 'impersonate this user',
+  '--as-group GROUP': ['with --as: and this group', { repeatable: true }],
+} satisfies OptionDescriptions;
+
+/** The options that say which cluster is meant, and who asks. kubectl has the same. */
+const ACCESS_OPTIONS = ['kubeconfig', 'context', 'as', 'as-group'];
+
+/** Returns those options as they were given, for passing them on to kubectl. */
+export function listAccessFlags(args: Arguments, quote = (value: string) => value): readonly string[] {
+  return ACCESS_OPTIONS.flatMap((name) => args.getValues(name).map((value) => `--${name}=${quote(value)}`));
+}
 
 export const GUARDS_OPTIONS = {
   '--guards FILE': ['read EtcdGuard documents from FILE instead of a cluster', { repeatable: true }],
@@ -50,17 +61,25 @@ export const POD_ARGUMENT = {
 export function parsePodConfig(args: Arguments) {
   return {
     guards: parseGuardsConfig(args),
-    pod: parsePodName(parseOnlyObject(args), args) ?? '',
+    pod: parseOnlyPod(args),
     namespace: parseNamespace(args),
     via: args.getChoice('via', VIA_CHOICES),
   };
+}
+
+function parseOnlyPod(args: Arguments): string {
+  const pod = parsePodName(parseOnlyObject(args), args);
+  if (parseObjects(args.positionals).length > 1) {
+    args.problems.push('name one pod: two that may each go may not go together. etcd-guard status shows all pods');
+  }
+  return pod ?? '';
 }
 
 /** Parses where guards come from. `--guards` and the Kubernetes options are mutually exclusive. */
 export function parseGuardsConfig(args: Arguments): GuardsConfig {
   const files = args.getValues('guards');
   if (files.length === 0) return parseKubernetesConfig(args);
-  for (const name of ['kubeconfig', 'context', 'via']) {
+  for (const name of [...ACCESS_OPTIONS, 'via']) {
     if (args.getValues(name).length > 0) {
       args.problems.push(`--guards and --${name} can't be used together`);
     }
@@ -69,10 +88,13 @@ export function parseGuardsConfig(args: Arguments): GuardsConfig {
 }
 
 export function parseKubernetesConfig(args: Arguments): KubernetesConfig {
+  const [user, groups] = [args.getValue('as'), args.getValues('as-group')];
+  if (groups.length > 0 && !args.has('as')) args.problems.push('--as-group needs --as');
   return {
     kind: 'cluster',
     kubeconfig: args.getValue('kubeconfig'),
     context: args.getValue('context'),
+    ...(user !== null && { impersonation: { user, groups } }),
   };
 }
 

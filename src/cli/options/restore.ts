@@ -1,5 +1,5 @@
 import { defineOptions, type Arguments, type Command } from './arguments.ts';
-import { CLUSTER_OPTIONS, parseNamespace } from './kubernetes.ts';
+import { CLUSTER_OPTIONS, listAccessFlags, parseNamespace } from './kubernetes.ts';
 import { parseObjectOption, parseOnlyObject, parsePodName, parseStatefulSetName } from './object-names.ts';
 
 /** `etcd-guard restore` */
@@ -54,9 +54,7 @@ Exit codes: 0 done, 1 etcd's data was not changed, 2 wrong usage, 3 unfinished o
       command: 'restore' as const,
       name: parseStatefulSetName(parseOnlyObject(args), args) ?? '',
       namespace: parseNamespace(args),
-      kubectlFlags: ['kubeconfig', 'context'].flatMap((name) =>
-        args.getValues(name).map((value) => `--${name}=${value}`),
-      ),
+      kubectlFlags: listAccessFlags(args),
       from: parsePodName(parseObjectOption('from', args), args),
       snapshot: args.getValue('snapshot'),
       undo: args.has('undo'),

@@ -148,12 +148,22 @@ async function buildCredentials(
     const token = await readText(resolved.tokenFile);
     headers['Authorization'] = `Bearer ${token.trim()}`;
   }
+  if (resolved.impersonation !== undefined) {
+    // client-node ignores the groups.
+    headers['Impersonate-User'] = toHeaderValue(resolved.impersonation.user);
+    headers['Impersonate-Group'] = resolved.impersonation.groups.map(toHeaderValue);
+  }
   const tls = pickTlsOptions(options);
   const agentFingerprint = JSON.stringify([tls, resolved.proxy]);
   const fingerprint = JSON.stringify([agentFingerprint, headers, auth]);
   if (previous?.fingerprint === fingerprint) return previous;
   const agent = previous?.agentFingerprint === agentFingerprint ? previous.agent : await createAgent(resolved, tls);
   return { agent, headers, auth, fingerprint, agentFingerprint };
+}
+
+/** The API server reads a header as UTF-8, and Node writes one byte for each character. */
+function toHeaderValue(text: string): string {
+  return Buffer.from(text).toString('latin1');
 }
 
 /** Picks the TLS options, and decodes the PEM files, which may be in any encoding. */

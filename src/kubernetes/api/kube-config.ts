@@ -10,10 +10,17 @@ import { isProxyUrl, findProxy } from './proxy.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
+interface Impersonation {
+  readonly user: string;
+  readonly groups: readonly string[];
+}
+
 /** Where the address of the API server and the credentials for it come from. */
 export type ClusterAccess = {
   /** Provides the proxy variables, which apply if the kubeconfig has no proxy-url. */
   readonly environment?: Environment;
+  /** Replaces that of the kubeconfig. */
+  readonly impersonation?: Impersonation | undefined;
 } & (
   | {
       readonly kind: 'kubeconfig';
@@ -65,11 +72,13 @@ export interface ResolvedConfig {
   readonly tokenFile: string | null;
   /** The URL of the proxy, or null for a direct connection. */
   readonly proxy: string | null;
+  readonly impersonation?: Impersonation | undefined;
 }
 
 /** Reads the configuration. Rejects with an ApiError that explains the problem without quoting file contents. */
 export async function readClusterAccess(access: ClusterAccess): Promise<ResolvedConfig> {
-  return access.kind === 'kubeconfig' ? readKubeconfig(access) : readServiceAccount(access);
+  const config = await (access.kind === 'kubeconfig' ? readKubeconfig(access) : readServiceAccount(access));
+  return { ...config, impersonation: access.impersonation ?? config.impersonation };
 }
 
 /** Returns the schema of a kubeconfig. It resolves relative paths against the file's directory. */
@@ -91,6 +100,8 @@ function buildFileSchema(directory: string) {
     'client-certificate': path,
     'client-key': path,
     tokenFile: path,
+    as: text,
+    'as-groups': z.array(z.string()).nullish(),
     exec: exec
       .transform((item) => ({
         ...item,
@@ -136,12 +147,10 @@ async function readKubeconfig({
   const { cluster } = getEntry('cluster', context.cluster, clusters, location);
   const user = context.user ? getEntry('user', context.user, users, location).user : null;
   checkUrls(cluster, location);
-  return buildResolvedConfig({
-    cluster,
-    user: user ?? {},
-    namespace: context.namespace ?? null,
-    environment,
-  });
+  return {
+    ...buildResolvedConfig({ cluster, user: user ?? {}, namespace: context.namespace ?? null, environment }),
+    impersonation: user?.as ? { user: user.as, groups: user['as-groups'] ?? [] } : undefined,
+  };
 }
 
 /** Returns the first entry with this name across all files. Throws an ApiError if there is none. */

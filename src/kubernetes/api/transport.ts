@@ -190,7 +190,8 @@ export class Transport {
     const { accept = 'application/json' } = call;
     const method = getMethod(call);
     const defaultContentType = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
-    const body = call.body === undefined ? undefined : JSON.stringify(call.body);
+    // With a string, Node would write the headers in the body's encoding.
+    const body = call.body === undefined ? undefined : Buffer.from(JSON.stringify(call.body));
     const server = new URL(this.#server);
     const createRequest = server.protocol === 'http:' ? httpRequest : httpsRequest;
     const request = createRequest(server, {
@@ -206,7 +207,7 @@ export class Transport {
         // Node sends no length for a DELETE, and the server would then parse the body as the next request.
         ...(body !== undefined && {
           'content-type': call.contentType ?? defaultContentType,
-          'content-length': Buffer.byteLength(body),
+          'content-length': body.length,
         }),
       },
     });
