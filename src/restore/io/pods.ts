@@ -81,6 +81,7 @@ export class Pods {
         member,
         buildContainer(member, `stopped-${name}`, [`${work}.bin`, 'true']),
         'terminated',
+        'etcd to stop',
       );
       await this.#poll(member, 'etcd to stop', (pod) => !isRunning({ ...member, pod }));
     });
@@ -159,7 +160,12 @@ export class Pods {
     return shell;
   }
 
-  async #addContainer(member: Member, container: Container, goal: 'running' | 'terminated'): Promise<void> {
+  async #addContainer(
+    member: Member,
+    container: Container,
+    goal: 'running' | 'terminated',
+    what = 'an ephemeral container',
+  ): Promise<void> {
     const { name, image = '' } = container;
     const patienceEndMs = performance.now() + PULL_BACK_OFF_MS;
     await this.#poll(member, 'the API server to take an ephemeral container', async (pod) => {
@@ -173,22 +179,18 @@ export class Pods {
       }
     });
     await delay(POLL_MS, undefined, { signal: this.#kubectl.signal });
-    await this.#poll(
-      member,
-      'an ephemeral container. If the node is lost, shut it down and delete the Node',
-      async (pod) => {
-        const [state, detail] = [getState(pod, name), findFailure(pod, name)];
-        const reason = state.waiting?.reason ?? '';
-        const isEarlierFailure = reason === 'ImagePullBackOff' && performance.now() < patienceEndMs;
-        if (detail === undefined || isEarlierFailure) return state[goal] !== undefined;
-        if (image === member.image && reason.includes('Image'))
-          refuse({ kind: 'no-image', pod: member.name, image, detail });
-        const log = await this.#kubectl.run(['logs', member.name, '-c', name]).catch(() => '');
-        const advice =
-          'busybox (--busybox-image) has to be statically linked, and the volume must have room and not be noexec';
-        throw new Error(`${member.name}: a container of ${image} has failed: ${detail} ${log.trim()}\n${advice}`);
-      },
-    );
+    await this.#poll(member, `${what}. If the node is lost, shut it down and delete the Node`, async (pod) => {
+      const [state, detail] = [getState(pod, name), findFailure(pod, name)];
+      const reason = state.waiting?.reason ?? '';
+      const isEarlierFailure = reason === 'ImagePullBackOff' && performance.now() < patienceEndMs;
+      if (detail === undefined || isEarlierFailure) return state[goal] !== undefined;
+      if (image === member.image && reason.includes('Image'))
+        refuse({ kind: 'no-image', pod: member.name, image, detail });
+      const log = await this.#kubectl.run(['logs', member.name, '-c', name]).catch(() => '');
+      const advice =
+        'busybox (--busybox-image) has to be statically linked, and the volume must have room and not be noexec';
+      throw new Error(`${member.name}: a container of ${image} has failed: ${detail} ${log.trim()}\n${advice}`);
+    });
   }
 
   async #poll(id: PodId, what: string, isDone: (pod: Pod) => boolean | Promise<boolean>): Promise<void> {

@@ -188,3 +188,7 @@ function formatDoubt(doubt: Doubt): string {
       return `etcd may need no restore, and may still take writes. These members have a leader: ${doubt.names.join(' ')}`;
   }
 }
+
+export function formatKeys(count: number): string {
+  return `${count} ${count === 1 ? 'key' : 'keys'}`;
+}

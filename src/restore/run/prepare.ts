@@ -4,6 +4,7 @@ import type { Proof, RestoreRecord, Taken } from '../plan/record.ts';
 import { refuse } from '../plan/refusals.ts';
 import {
   formatDoubts,
+  formatKeys,
   formatProblem,
   getCommitted,
   hasData,
@@ -131,7 +132,7 @@ async function confirmRestore(
   const data =
     proof === null
       ? `data of ${name}. It is tried after the stop`
-      : `${proof.keys} keys of ${name} at revision ${revision}`;
+      : `${formatKeys(proof.keys)} of ${name} at revision ${revision}`;
   ports.say(`All members will be stopped, and get the ${data}.`);
   const writes = hasLeader ? 'Writes that its cluster takes until the stop are kept' : 'etcd loses all later writes';
   ports.say(`${writes}. What the volumes hold now is moved aside, and --undo brings it back.`);

@@ -3,7 +3,7 @@ import { findNextStep, listWipedPods } from '../plan/next-step.ts';
 import type { RestoreRecord } from '../plan/record.ts';
 import { RefusalError } from '../plan/refusals.ts';
 import { checkRestart } from '../plan/settings.ts';
-import type { Contents } from '../plan/source.ts';
+import { formatKeys, type Contents } from '../plan/source.ts';
 import { prepare } from './prepare.ts';
 import { prove } from './prove.ts';
 import { readAgain } from './read-again.ts';
@@ -32,7 +32,7 @@ export async function restore(session: Session, source: string): Promise<'done' 
     ports.say(`The restore has ended unverified: etcd takes writes, but ${UNVERIFIED[proof]}.`);
   } else {
     ports.say(
-      `Restored: etcd takes writes, and each member has the source's ${proof.keys} keys with the hash ${proof.hash}.`,
+      `Restored: etcd takes writes, and each member has the source's ${formatKeys(proof.keys)} with the hash ${proof.hash}.`,
     );
     if (proof.bump === 0) ports.say("This etcd can't bump the revision: restart its clients now.");
   }
