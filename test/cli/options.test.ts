@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { COMMANDS, parseConfig, type Config } from '../../src/cli/options.ts';
 
 const CLUSTER = { kind: 'cluster', kubeconfig: null, context: null };
-const ASKED = { guards: CLUSTER, namespace: null, via: 'auto' };
+const DEFAULTS = { guards: CLUSTER, namespace: null, via: 'auto' };
 const ONE_POD = 'name one pod: two that may each go may not go together. etcd-guard status shows all pods';
 const KNOWN = 'the commands are init, serve, status, check, wait, handoff, restore, explain, completion';
 
@@ -73,19 +73,20 @@ describe('a command with its defaults', () => {
       LEAST.status,
       {
         command: 'status',
-        ...ASKED,
+        ...DEFAULTS,
         name: null,
         allNamespaces: false,
         output: 'table',
         watch: false,
       },
     ],
-    [LEAST.check, { command: 'check', ...ASKED, pod: 'etcd-0', eviction: false, output: 'text' }],
-    [LEAST.wait, { command: 'wait', ...ASKED, pod: 'etcd-0', condition: 'healthy', timeoutMs: 30_000 }],
+    [LEAST.check, { command: 'check', ...DEFAULTS, pod: 'etcd-0', eviction: false, output: 'text' }],
+    [LEAST.wait, { command: 'wait', ...DEFAULTS, pod: 'etcd-0', condition: 'healthy', timeoutMs: 30_000 }],
     [
       LEAST.handoff,
       {
         command: 'handoff',
+        kubectl: 'kubectl',
         guards: CLUSTER,
         pod: null,
         guard: null,
@@ -113,6 +114,7 @@ describe('an option', () => {
     ['serve --guards=a --guards b', { guards: { kind: 'files', files: ['a', 'b'] } }],
     ['serve --kubeconfig=k', { guards: { ...CLUSTER, kubeconfig: 'k' } }],
     ['--as ann status --as-group=a --as-group b', { guards: { impersonation: { user: 'ann', groups: ['a', 'b'] } } }],
+    ['handoff --context a;b', { kubectl: "kubectl --context='a;b'" }],
     ['restore etcd --as ann --as-group a', { kubectlFlags: ['--as=ann', '--as-group=a'] }],
     ['serve --listen=:8443', { listen: { host: null, port: 8443 } }],
     ['serve --listen=127.0.0.1:0', { listen: { host: '127.0.0.1', port: 0 } }],
@@ -203,6 +205,7 @@ describe("kubectl's spelling", () => {
     ['-Aw -o json status', 'status -A -w -o json'],
     ['-n a status -n b', 'status -n b'],
     ['-n shop status -A', 'status -A'],
+    ['init sts a b', 'init a b'],
     ['-n shop init -A', 'init -A'],
     ['--context x explain Spared -n shop', 'explain Spared'],
     ['--context x version', 'version'],
@@ -376,6 +379,10 @@ describe('an invalid command line', () => {
     ['--yes status', "unknown option '--yes'"],
     ['check pod etcd-0 etcd-1', "unexpected argument 'etcd-1'", ONE_POD],
     ['status -l app=etcd', "unknown option '-l': name the object; etcd-guard status shows all pods"],
+    ['status -lapp=etcd', "unknown option '-l': name the object; etcd-guard status shows all pods"],
+    ['status -s=https://a', "unknown option '-s': set it in the kubeconfig"],
+    ['check etcd-0 a=b', "unexpected argument 'a=b'"],
+    ['restore etcd --as-group=sre', '--as-group needs --as'],
     ['status --as-group=sre', '--as-group needs --as'],
     ['status --guards=g --as=ann', "--guards and --as can't be used together"],
     [

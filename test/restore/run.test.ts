@@ -20,6 +20,10 @@ test('takes the writes that came after the source had stopped, and says from who
   expect(world.read(world.getPod('kv-0'))?.writes).toEqual([...world.acknowledged.keys()]);
 });
 
+test('counts a single key in the singular', async () => {
+  expect(await runCommand(new World(), FROM_FILE)).toMatchObject(outcome(0, "the source's 1 key with"));
+});
+
 test('leaves only the data and the original on each volume', async () => {
   const world = new World();
   await runCommand(world, FROM_MEMBER);

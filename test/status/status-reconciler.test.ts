@@ -33,7 +33,7 @@ import type { ReconcileHook } from '../../src/status/reconcile-hook.ts';
 
 const PODS = ['etcd-0', 'etcd-1', 'etcd-2'];
 /** The objects that make the API server send reviews for the namespace `default`. */
-const ASKED = [namespaceObject('default'), webhookObject()];
+const INSTALLATION = [namespaceObject('default'), webhookObject()];
 const NOW = '2026-03-04T05:06:07.000Z';
 /** Long enough for the reconcile that is due every 30 s. */
 const INTERVAL_MS = 31_000;
@@ -50,7 +50,7 @@ let holding: boolean;
 beforeEach(() => {
   vi.useFakeTimers({ now: Date.parse(NOW) });
   etcd = new FakeEtcd(PODS);
-  api = new FakeKubernetes(...ASKED, guardObject(), ...PODS.map((pod) => podObject(pod)));
+  api = new FakeKubernetes(...INSTALLATION, guardObject(), ...PODS.map((pod) => podObject(pod)));
   holding = true;
 });
 afterEach(() => {
@@ -347,7 +347,7 @@ describe('the status of an EtcdGuard', () => {
   });
 
   test('is not rewritten at every reconcile when the CRD prunes lastCheckTime', async () => {
-    api = new Pruning(...ASKED, guardObject(), ...PODS.map((pod) => podObject(pod)));
+    api = new Pruning(...INSTALLATION, guardObject(), ...PODS.map((pod) => podObject(pod)));
     await start();
     const before = api.calls.length;
     await advance(600_000);
@@ -888,7 +888,7 @@ describe('pods that do not look like etcd', () => {
   const spec = { containers: [{ name: 'kv', ports: [{ name: 'client', containerPort: 4001 }] }] };
 
   beforeEach(() => {
-    api = new FakeKubernetes(...ASKED, guardObject({ spec: { selector: { matchLabels: KV } } }));
+    api = new FakeKubernetes(...INSTALLATION, guardObject({ spec: { selector: { matchLabels: KV } } }));
     for (const pod of PODS) api.put(podObject(pod, { labels: KV, owner: 'kv', spec }));
   });
 

@@ -67,7 +67,10 @@ export async function moveLeadership(
 }
 
 /** Returns the named guard, the guard of the named pod, or the only guard in the namespace. */
-async function selectGuard({ pod, guard }: ConfigOf<'handoff'>, guards: GuardAccess): Promise<SelectedCluster> {
+async function selectGuard(
+  { pod, guard, kubectl }: ConfigOf<'handoff'>,
+  guards: GuardAccess,
+): Promise<SelectedCluster> {
   const { namespace } = guards;
   const snapshots = listEffectiveGuards(await guards.find(namespace), guard);
   const nameMatches = snapshots.filter(({ cluster }) => guard === null || cluster.guard.name === guard);
@@ -85,7 +88,7 @@ async function selectGuard({ pod, guard }: ConfigOf<'handoff'>, guards: GuardAcc
     const names = candidates.map(({ cluster }) => cluster.guard.name).join(', ');
     throw new CommandError([`which EtcdGuard? --guard takes one of ${names}`]);
   }
-  return selected;
+  return { ...selected, kubectl };
 }
 
 /**

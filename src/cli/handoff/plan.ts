@@ -41,8 +41,8 @@ export interface MoveRequest {
   readonly to: string | null;
 }
 
-/** An EtcdGuard as it is stored, and its etcd cluster. */
-export type SelectedCluster = Pick<GuardSnapshot, 'cluster' | 'object'>;
+/** An EtcdGuard as it is stored, its etcd cluster, and the kubectl command that reaches them. */
+export type SelectedCluster = Pick<GuardSnapshot, 'cluster' | 'object'> & { readonly kubectl: string };
 
 /**
  * Plans the move of leadership from the members' answers. Throws a CommandError if leadership cannot be moved, with
@@ -167,11 +167,11 @@ function describeIneligibleMember(member: MemberView): string {
 
 /** Returns advice for when this process can't reach any member. The advice is based on the EtcdGuard's status. */
 export function describeManualSteps(selectedCluster: SelectedCluster): string {
-  const { cluster, object } = selectedCluster;
+  const { cluster, object, kubectl } = selectedCluster;
   const { members: recordedMembers = [] } = parseGuardStatus(object);
   const fallback = describeEtcdctlFallback(selectedCluster);
   if (fallback !== null) return `Run this where its members can be reached, or ${fallback}`;
-  const listCommand = `kubectl get pods -n ${cluster.guard.namespace}`;
+  const listCommand = `${kubectl} get pods -n ${cluster.guard.namespace}`;
   if (recordedMembers.length > 0 && !recordedMembers.some(({ health }) => health === 'Healthy')) {
     return `The EtcdGuard's status lists no healthy member either: bring the members back first (${listCommand}, and their logs).`;
   }
@@ -182,7 +182,7 @@ export function describeManualSteps(selectedCluster: SelectedCluster): string {
  * Returns advice with an etcdctl command to run in the leader's pod. Null if the recorded status
  * lacks a leader, or a healthy follower whose data is not at risk.
  */
-export function describeEtcdctlFallback({ cluster, object }: SelectedCluster): string | null {
+export function describeEtcdctlFallback({ cluster, object, kubectl }: SelectedCluster): string | null {
   const { members: recordedMembers = [] } = parseGuardStatus(object);
   const leader = recordedMembers.find(({ role }) => role === 'Leader')?.pod;
   const { guard, pods } = cluster;
@@ -190,6 +190,11 @@ export function describeEtcdctlFallback({ cluster, object }: SelectedCluster): s
     .filter(({ pod }) => pods.find(({ name }) => name === pod)?.dataAtRisk === undefined)
     .find(({ role, health, pod, id }) => role === 'Follower' && health === 'Healthy' && pod && id);
   if (!leader || !successor?.id) return null;
-  const command = formatEtcdctl({ guards: [guard], pods }, leader, `move-leader ${quoteForShell(successor.id)}`);
+  const command = formatEtcdctl(
+    { guards: [guard], pods },
+    leader,
+    `move-leader ${quoteForShell(successor.id)}`,
+    kubectl,
+  );
   return `in the pod of the last recorded leader: ${command}, which moves leadership to ${successor.pod ?? successor.id}.`;
 }

@@ -127,7 +127,8 @@ export class Arguments {
     for (const [index, letter] of letters.split('').entries()) {
       const flag = `-${letter}`;
       const remainder = arg.slice(index + 2);
-      const hasValue = this.find(flag)?.takesValue === true && remainder !== '';
+      // What follows an unknown flag may be its value, as in kubectl's `-lapp=etcd`.
+      const hasValue = this.find(flag)?.takesValue !== false && remainder !== '';
       if (hasValue || remainder.startsWith('=')) {
         this.#parseOption(flag, remainder.replace(/^=/, ''));
         return;
@@ -228,7 +229,7 @@ function resolveSynonym({ synonyms = {}, choices = [] }: Option, value: string):
 
 /** Matches kubectl's options that override a field of the kubeconfig. */
 const KUBECONFIG_OVERRIDE =
-  /^--(server|cluster|user|token|certificate-authority|client-(certificate|key)|insecure-skip-tls-verify|tls-server-name)$/;
+  /^-s$|^--(server|cluster|user|token|certificate-authority|client-(certificate|key)|insecure-skip-tls-verify|tls-server-name)$/;
 /** Matches kubectl's options that select several objects. */
 const SELECTOR = /^(-l|--selector|--field-selector|--all)$/;
 

@@ -1,5 +1,6 @@
+import { quoteForShell } from '../../text/shell.ts';
 import { defineOptions, type Command } from './arguments.ts';
-import { DRY_RUN_OPTION, GUARDS_OPTIONS, parseGuardsConfig, parseNamespace } from './kubernetes.ts';
+import { DRY_RUN_OPTION, GUARDS_OPTIONS, listAccessFlags, parseGuardsConfig, parseNamespace } from './kubernetes.ts';
 import { parseGuardName, parseObjectOption, parseOnlyObject, parsePodName } from './object-names.ts';
 
 /** The upper limit of --timeout. The webhook treats a hand-off as abandoned a few seconds after this limit. */
@@ -51,6 +52,8 @@ known, 4 no such EtcdGuard or pod, 130 on Ctrl-C.
     return {
       command: 'handoff' as const,
       guards: parseGuardsConfig(args),
+      /** How a printed command starts, so that it goes to the same cluster. */
+      kubectl: ['kubectl', ...listAccessFlags(args, quoteForShell)].join(' '),
       pod,
       to,
       /** Null means the only EtcdGuard in the namespace. */

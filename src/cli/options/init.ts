@@ -1,6 +1,6 @@
 import { defineOptions, type Command } from './arguments.ts';
 import { ALL_NAMESPACES, CLUSTER_OPTIONS, parseKubernetesConfig, parseNamespaceScope } from './kubernetes.ts';
-import { parseObject } from './object-names.ts';
+import { parseObjects } from './object-names.ts';
 
 /** Matches the KIND.GROUP/ that kubectl prints before the name of any owner, such as an operator's resource. */
 const QUALIFIED_KIND = /^[^/.]+\.[^/]+\//;
@@ -43,5 +43,5 @@ Exit codes: 0 success, 2 wrong usage, 3 the API server can't be reached,
 } satisfies Command;
 
 function stripKinds(words: readonly string[]): readonly string[] {
-  return words.map((word) => parseObject(word).name.replace(QUALIFIED_KIND, ''));
+  return parseObjects(words).map(({ name }) => name.replace(QUALIFIED_KIND, ''));
 }

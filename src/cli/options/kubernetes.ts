@@ -69,7 +69,7 @@ export function parsePodConfig(args: Arguments) {
 
 function parseOnlyPod(args: Arguments): string {
   const pod = parsePodName(parseOnlyObject(args), args);
-  if (parseObjects(args.positionals).length > 1) {
+  if (parseObjects(args.positionals).filter(({ name }) => OBJECT_NAME.test(name)).length > 1) {
     args.problems.push('name one pod: two that may each go may not go together. etcd-guard status shows all pods');
   }
   return pod ?? '';
@@ -89,13 +89,17 @@ export function parseGuardsConfig(args: Arguments): GuardsConfig {
 
 export function parseKubernetesConfig(args: Arguments): KubernetesConfig {
   const [user, groups] = [args.getValue('as'), args.getValues('as-group')];
-  if (groups.length > 0 && !args.has('as')) args.problems.push('--as-group needs --as');
+  checkImpersonation(args);
   return {
     kind: 'cluster',
     kubeconfig: args.getValue('kubeconfig'),
     context: args.getValue('context'),
     ...(user !== null && { impersonation: { user, groups } }),
   };
+}
+
+export function checkImpersonation(args: Arguments): void {
+  if (args.getValues('as-group').length > 0 && !args.has('as')) args.problems.push('--as-group needs --as');
 }
 
 /** Parses `--namespace`. Returns null if it is not given. */

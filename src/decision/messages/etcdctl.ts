@@ -13,26 +13,27 @@ export function formatEtcdctl(
   { guards: [guard], pods }: Pick<Evidence, 'guards' | 'pods'>,
   pod: string | undefined,
   args: string,
+  kubectl = 'kubectl',
 ): string {
   // If the members run on the nodes, their pods are stand-ins, which have neither etcdctl nor certificates.
   if (guard === undefined || pod === undefined || guard.membersRunOnNodes === true) return `etcdctl ${args}`;
   const setup = pods.find(({ name }) => name === pod)?.setup;
   const container = setup === undefined ? [] : ['-c', setup.container];
-  const exec = ['kubectl', '-n', guard.namespace, 'exec', pod, ...container].map(quoteForShell);
-  return [...exec, '--', 'etcdctl', ...buildOptions(guard, setup?.etcdctl), args].join(' ');
+  const exec = ['-n', guard.namespace, 'exec', pod, ...container].map(quoteForShell);
+  return [kubectl, ...exec, '--', 'etcdctl', ...buildOptions(guard, setup?.etcdctl, kubectl), args].join(' ');
 }
 
-function buildOptions(guard: Guard, etcdctl: MemberSetup['etcdctl'] | undefined): readonly string[] {
+function buildOptions(guard: Guard, etcdctl: MemberSetup['etcdctl'] | undefined, kubectl: string): readonly string[] {
   const flags = etcdctl?.flags ?? (guard.usesTls === true ? GENERIC_TLS_FLAGS : []);
-  return [...flags.map(quoteForShell), ...(etcdctl?.hasUser === true ? [] : buildLoginFlags(guard))];
+  return [...flags.map(quoteForShell), ...(etcdctl?.hasUser === true ? [] : buildLoginFlags(guard, kubectl))];
 }
 
 /** Builds `--user`. The password is not printed: the command reads the Secret with the rights of whoever runs it. */
-function buildLoginFlags({ namespace, login }: Guard): readonly string[] {
+function buildLoginFlags({ namespace, login }: Guard, kubectl: string): readonly string[] {
   if (login === undefined) return [];
   const formatSecretLookup = ({ name, key }: SecretKey): string => {
     const output = quoteForShell(`jsonpath={.data.${key.replaceAll('.', String.raw`\.`)}}`);
-    return `"$(kubectl -n ${namespace} get secret ${name} -o ${output} | base64 -d)"`;
+    return `"$(${kubectl} -n ${namespace} get secret ${name} -o ${output} | base64 -d)"`;
   };
   const user = typeof login.user === 'string' ? quoteForShell(login.user) : formatSecretLookup(login.user);
   return [`--user=${user}:${formatSecretLookup(login.password)}`];

@@ -8,7 +8,7 @@ function buildSnapshot(members: readonly object[]) {
   const [guard] = guards;
   if (guard === undefined) throw new Error('there is one');
   const one = guard.snapshot();
-  return { ...one, object: { ...one.object, status: { members } } };
+  return { ...one, kubectl: 'kubectl', object: { ...one.object, status: { members } } };
 }
 
 const LEADER = { pod: 'etcd-0', id: 'a1', role: 'Leader', health: 'Healthy' };
@@ -21,6 +21,20 @@ test('prints the etcdctl command to run in the pod of the recorded leader', () =
   expect(describeManualSteps(one)).toMatch(/^Run this where its members can be reached, or in the pod of /);
   expect(describeManualSteps(one)).toContain(command);
   expect(describeEtcdctlFallback(one)).toContain(command);
+});
+
+test('sends each printed command to the cluster that was asked', () => {
+  const login = { user: 'root', password: { name: 'etcd', key: 'password' } };
+  const printed = [[LEADER, FOLLOWER], []]
+    .map(buildSnapshot)
+    .map(({ cluster, object }) =>
+      describeManualSteps({
+        cluster: { ...cluster, guard: { ...cluster.guard, login } },
+        object,
+        kubectl: 'kubectl --context=b',
+      }),
+    );
+  expect(printed.join(' ').match(/(?<=kubectl )\S+/g)).toEqual(['--context=b', '--context=b', '--context=b']);
 });
 
 test('names no successor whose PVC is being deleted', () => {

@@ -65,6 +65,7 @@ function setUp({
   async function run(options: Partial<ConfigOf<'handoff'>> = {}) {
     const config: ConfigOf<'handoff'> = {
       command: 'handoff',
+      kubectl: 'kubectl',
       guards: { kind: 'files', files: [] },
       pod: null,
       guard: null,

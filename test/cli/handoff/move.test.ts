@@ -27,7 +27,7 @@ function setUp(etcd = new FakeEtcd(PODS)) {
   const plan = async (wanted: MoveRequest = ANYBODY, cluster = read()): Promise<Plan> => {
     const answers = await etcd.ask(cluster.endpoints, 1_000);
     const round = { answers, view: buildClusterView(cluster, answers) };
-    return planMove(wanted, { cluster, object: { metadata: {} } }, round);
+    return planMove(wanted, { cluster, object: { metadata: {} }, kubectl: 'kubectl' }, round);
   };
   return { etcd, ledger: guard.ledger, read, plan };
 }

@@ -17,7 +17,7 @@ import {
 import { CertificateAuthority } from '../../../harness/certificates.ts';
 import { captureOutput } from '../../../cli/capture-output.ts';
 
-const ASKED = {
+const DEFAULT_OPTIONS = {
   command: 'init',
   cluster: { kind: 'cluster', kubeconfig: null, context: null },
   names: [],
@@ -41,7 +41,7 @@ async function run(
   const { streams, out, err } = captureOutput();
   const api = Object.assign(kubernetes, { namespace: null });
   const ask: ConnectionTest = async (_, members) => (typeof trial === 'function' ? trial(members) : trial);
-  const exitCode = await propose({ ...ASKED, ...options }, api, ask, streams);
+  const exitCode = await propose({ ...DEFAULT_OPTIONS, ...options }, api, ask, streams);
   return { exitCode, out: out(), err: err() };
 }
 
