@@ -26,6 +26,10 @@ function listAnchors(page: string): readonly string[] {
   return [...own, ...made];
 }
 
+function isMissing(file: string, anchor: string | undefined): boolean {
+  return !existsSync(join(ROOT, file)) || (anchor !== undefined && !listAnchors(file).includes(anchor));
+}
+
 const PAGES = [
   ...readdirSync(ROOT).filter((file) => file.endsWith('.md')),
   ...listFiles('docs', 'deploy', 'test').filter((file) => file.endsWith('.md')),
@@ -38,9 +42,7 @@ function findDeadLinks(page: string): readonly string[] {
     .filter((target) => !/^\w+:/.test(target))
     .filter((target) => {
       const [path = '', anchor] = target.split('#');
-      const file = path === '' ? page : join(dirname(page), path);
-      if (!existsSync(join(ROOT, file))) return true;
-      return anchor !== undefined && !listAnchors(file).includes(anchor);
+      return isMissing(path === '' ? page : join(dirname(page), path), anchor);
     });
 }
 
@@ -67,11 +69,11 @@ test('no command to paste ends in a comment', () => {
   expect(commented).toEqual([]);
 });
 
-test('every page that the program, manifests, scripts and tests name exists', () => {
+test('every page and section that the program, manifests, scripts and tests name exists', () => {
   const named = listFiles('src', 'deploy', 'scripts', 'test').flatMap((file) =>
-    [...readText(file).matchAll(/\b(?:docs|test)\/[\w/.-]+\.md\b/g)]
-      .filter(([page]) => !existsSync(join(ROOT, page)))
-      .map(([page]) => `${file}: ${page}`),
+    [...readText(file).matchAll(/\b((?:docs|test)\/[\w/.-]+\.md)\b(?:#([\w-]+))?/g)]
+      .filter(([, page = '', anchor]) => isMissing(page, anchor))
+      .map(([link]) => `${file}: ${link}`),
   );
   expect(named).toEqual([]);
 });

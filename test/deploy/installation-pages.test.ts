@@ -57,3 +57,10 @@ test("each command that installs the chart sets the README's values", () => {
   expect(values).toHaveLength(3);
   expect(commands.filter((command) => !values.every((value) => command.includes(value)))).toEqual([]);
 });
+
+test("only the pages that build from a checkout run Helm on the checkout's chart", () => {
+  const pages = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' }).filter(
+    (name) => name.endsWith('.md') && /helm .* deploy\/chart/.test(readPage(`docs/${name}`)),
+  );
+  expect(pages.toSorted()).toEqual(['tutorial.md', 'upgrading.md']);
+});
