@@ -4,6 +4,7 @@ import { starveProcess } from '../../test/harness/starved-process.ts';
 import { countCalls, resumeBackgroundWork, stopBackgroundWork, sumMetric } from '../counters.ts';
 import { readProcessorMs } from '../process-figures.ts';
 import { atMost, formatMs, noAim, none, type PartResult } from '../result.ts';
+import { median } from '../statistics.ts';
 import { AUTO, type Installation } from './installation.ts';
 import { Pod } from './pod.ts';
 
@@ -57,18 +58,18 @@ export async function measureDrain(installation: Installation): Promise<PartResu
   return report({ other, member, withLease, withoutLease });
 }
 
-/** Returns the mean cost of evicting these pods one after the other. */
+/** Evicts these pods one after the other. The time is a median, since one outlier would dominate a mean of so few. */
 async function measureCost({ api, replica }: Installation, pods: readonly Pod[]): Promise<Cost> {
   const callsBefore = await countCalls(api);
-  let usedMs = 0;
+  const usedMs: number[] = [];
   for (const pod of pods) {
     const before = await readProcessorMs(replica.process.pid);
     await pod.evict();
-    usedMs += (await readProcessorMs(replica.process.pid)) - before;
+    usedMs.push((await readProcessorMs(replica.process.pid)) - before);
     await pod.replace();
   }
   const calls = (await countCalls(api)) - callsBefore;
-  return { calls: calls / pods.length, processorMs: usedMs / pods.length };
+  return { calls: calls / pods.length, processorMs: median(usedMs) };
 }
 
 /** Evicts all pods at once while the replica gets only the CPU that the chart requests. */
