@@ -25,15 +25,13 @@ test('prints the etcdctl command to run in the pod of the recorded leader', () =
 
 test('sends each printed command to the cluster that was asked', () => {
   const login = { user: 'root', password: { name: 'etcd', key: 'password' } };
-  const printed = [[LEADER, FOLLOWER], []]
-    .map(buildSnapshot)
-    .map(({ cluster, object }) =>
-      describeManualSteps({
-        cluster: { ...cluster, guard: { ...cluster.guard, login } },
-        object,
-        kubectl: 'kubectl --context=b',
-      }),
-    );
+  const printed = [[LEADER, FOLLOWER], []].map(buildSnapshot).map(({ cluster, object }) =>
+    describeManualSteps({
+      cluster: { ...cluster, guard: { ...cluster.guard, login } },
+      object,
+      kubectl: 'kubectl --context=b',
+    }),
+  );
   expect(printed.join(' ').match(/(?<=kubectl )\S+/g)).toEqual(['--context=b', '--context=b', '--context=b']);
 });
 
