@@ -166,6 +166,7 @@ describe('an option', () => {
     ['explain Spared', { reason: 'Spared' }],
     ['completion fish', { shell: 'fish' }],
     ['init a b -n shop', { names: ['a', 'b'], namespace: 'shop', allNamespaces: false }],
+    ['init service db', { names: ['service', 'db'] }],
     ['init -A --kubeconfig=k', { cluster: { ...CLUSTER, kubeconfig: 'k' }, allNamespaces: true }],
   ])('is read: %s', (line, expected) => {
     expect(read(line)).toMatchObject(expected);
@@ -205,7 +206,6 @@ describe("kubectl's spelling", () => {
     ['-Aw -o json status', 'status -A -w -o json'],
     ['-n a status -n b', 'status -n b'],
     ['-n shop status -A', 'status -A'],
-    ['init sts a b', 'init a b'],
     ['-n shop init -A', 'init -A'],
     ['--context x explain Spared -n shop', 'explain Spared'],
     ['--context x version', 'version'],

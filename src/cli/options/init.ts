@@ -1,6 +1,6 @@
 import { defineOptions, type Command } from './arguments.ts';
 import { ALL_NAMESPACES, CLUSTER_OPTIONS, parseKubernetesConfig, parseNamespaceScope } from './kubernetes.ts';
-import { parseObjects } from './object-names.ts';
+import { parseObject } from './object-names.ts';
 
 /** Matches the KIND.GROUP/ that kubectl prints before the name of any owner, such as an operator's resource. */
 const QUALIFIED_KIND = /^[^/.]+\.[^/]+\//;
@@ -42,6 +42,7 @@ Exit codes: 0 success, 2 wrong usage, 3 the API server can't be reached,
   }),
 } satisfies Command;
 
+/** Takes KIND/NAME, but not KIND NAME: `init service db` names two etcds. */
 function stripKinds(words: readonly string[]): readonly string[] {
-  return parseObjects(words).map(({ name }) => name.replace(QUALIFIED_KIND, ''));
+  return words.map((word) => parseObject(word).name.replace(QUALIFIED_KIND, ''));
 }

@@ -7,7 +7,8 @@ const GENERIC_TLS_FLAGS = ['--endpoints=URL', '--cacert=FILE', '--cert=FILE', '-
 
 /**
  * Formats an etcdctl command that runs in a member's pod, with the address, TLS files and login that this etcd needs.
- * Returns the plain command if there is no pod to run it in. The caller must shell-quote any user text in `args`.
+ * Returns the plain command if there is no pod to run it in. The caller must shell-quote any user text in `args`,
+ * and in `kubectl`, which may carry flags such as --context.
  */
 export function formatEtcdctl(
   { guards: [guard], pods }: Pick<Evidence, 'guards' | 'pods'>,
