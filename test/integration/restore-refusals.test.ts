@@ -84,7 +84,9 @@ test.each([
   ['keeps', 'Error from server (NotFound): not found', ['/api/']],
   ['may drop', 'connection reset', []],
 ])("a raw request stays in its cluster if kubectl %s the server's path", async (_, error, paths) => {
-  const { changes } = await run(FROM, { env: { SERVER: 'https://rancher.example/k8s/clusters/c1', RAW_ERROR: error } });
+  const { changes } = await run([WRAPPER, 'shop', 'kv', '--from', 'kv-0'], {
+    env: { SERVER: 'https://rancher.example/k8s/clusters/c1', RAW_ERROR: error },
+  });
   expect(changes.match(/(?<=--raw )\S*\/api\//g) ?? []).toEqual(paths);
 });
 
@@ -96,6 +98,7 @@ test.each([
   ['empty', '', 'not a database of etcd'],
   ['compressed', gzipSync(SNAPSHOT), 'unpack it'],
   ['cut short', SNAPSHOT.subarray(0, 5000), 'damaged or cut short'],
+  ['an archive cut short', 'snap/'.padEnd(8192, '\0'), 'damaged or cut short'],
   ['damaged', Buffer.from(SNAPSHOT).fill(1, 100, 101), 'damaged or cut short'],
 ])('a snapshot that is %s is refused, even with --force', async (_, file, text) => {
   expect(await run([...COMMAND, 'kv', '--snapshot', 'my file', '--force', '--yes'], { file })).toEqual(

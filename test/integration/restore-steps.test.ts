@@ -94,12 +94,14 @@ describe.each([
 
     const { volume, layout, trials } = await openMember(member, binaries);
     expect(await volume.ask()).toBeNull();
-    expect(await trials.replay(await volume.saveArchive(layout))).toMatchObject({
+    const archive = await openSnapshot((await volume.saveArchive(layout)).path);
+    expect(archive.format).toBe('archive');
+    expect(await trials.replay(archive)).toMatchObject({
       committed: 3,
       tail: { memberId: member.id },
     });
     expect(await trials.examine()).toMatchObject({ revision: 4, keys: 3 });
-    expect(await openSnapshot((await trials.save()).path)).toMatchObject({ hasChecksum: true });
+    expect(await openSnapshot((await trials.save()).path)).toMatchObject({ format: 'snapshot' });
   });
 
   test('a restored member matches the trial after further writes, until it is compacted', async () => {

@@ -8,6 +8,7 @@ import {
   type Kubernetes,
   type LocalFile,
   type Ports,
+  type SourceFile,
   type Trials,
   type Volume,
 } from '../../src/restore/run/ports.ts';
@@ -48,8 +49,21 @@ function toTail({ cluster, writes: { length } }: Data): WalTail {
 
 const getRevision = ({ writes, bump }: Data): number => 1 + writes.length + bump;
 const summarize = (writes: readonly number[]) => ({ keys: writes.length, hash: writes.join('.') });
-const SNAPSHOT = Object.assign(toFile(LAST_NIGHT, 'last-night.db'), { hasChecksum: true });
+const SNAPSHOT = Object.assign(toFile(LAST_NIGHT, 'last-night.db'), { format: 'snapshot' } as const);
+const ARCHIVE = Object.assign(toFile(LAST_NIGHT, 'last-night.tar'), {
+  format: 'archive',
+  sha256: 'a'.repeat(64),
+} as const);
 export const FROM_FILE = { kind: 'restore', source: `sha256:${SNAPSHOT.sha256}` } as const;
+export const FROM_ARCHIVE = { kind: 'restore', source: `sha256:${ARCHIVE.sha256}` } as const;
+const FILES = new Map<Task, SourceFile>([
+  [FROM_FILE, SNAPSHOT],
+  [FROM_ARCHIVE, ARCHIVE],
+]);
+
+function readSnapshot(file: LocalFile): Data {
+  return need(file === ARCHIVE ? null : contents.get(file));
+}
 
 export async function runCommand(world: World, task: Task, options: RunOptions = {}) {
   const fake = new FakeRun(world, options);
@@ -61,7 +75,7 @@ export async function runCommand(world: World, task: Task, options: RunOptions =
     container: null,
     timeoutMs: 10_000,
   };
-  const snapshot = task === FROM_FILE ? SNAPSHOT : null;
+  const snapshot = FILES.get(task) ?? null;
   const { exitCode, failure } = await run(
     { ...request, task, snapshot, force: options.force ?? true },
     fake.createPorts(),
@@ -218,7 +232,7 @@ class FakeRun {
       upload: (file, path) =>
         step('upload', ({ disk }) => {
           needRoom();
-          disk.set(path, need(contents.get(file)));
+          disk.set(path, readSnapshot(file));
         }),
       download: (path) => step('download', ({ disk }) => toFile(need(disk.get(path)))),
       unpack: (snapshot, into, { token, bump }) =>
@@ -270,9 +284,12 @@ class FakeRun {
             return effect();
           });
     return {
-      load: (file) => step('load', () => void (data = need(contents.get(file)))),
+      load: (file) => step('load', () => void (data = readSnapshot(file))),
       replay: (file) =>
-        step('replay', () => ({ tail: toTail((data = need(contents.get(file)))), committed: getRevision(data) })),
+        step('replay', () => {
+          data = need(contents.get(file));
+          return this.#world.setting.hasBadWals ? null : { tail: toTail(data), committed: getRevision(data) };
+        }),
       examine: () => step('examine', () => ({ revision: getRevision(data) })),
       prove: (revision) =>
         step('prove', () => ({ bump: revision - getRevision(data), revision, pageSize: 0, ...summarize(data.writes) })),

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { LOCK_ANNOTATION } from '../../src/restore/plan/record.ts';
-import { FROM_FILE, runCommand, type Call } from './fake-ports.ts';
+import { FROM_ARCHIVE, FROM_FILE, runCommand, type Call } from './fake-ports.ts';
 import { LAST_NIGHT, OLD, World } from './world.ts';
 
 const FROM_MEMBER = { kind: 'restore', source: 'kv-0' } as const;
@@ -178,6 +178,20 @@ test("saves a stopped member's old data while a restore is unfinished", async ()
   await runCommand(world, FROM_FILE, killAt('start kv-0'));
   await runCommand(world, { kind: 'save', pod: 'kv-0', file: 'saved.db' });
   expect(world.files.get('saved.db')?.cluster).toBe('old');
+});
+
+test("saves a silent member's files if no pod can run a trial, and calls them unverified", async () => {
+  const world = new World({ hasNoScratchPod: true, silent: ['kv-0'] });
+  const task = { kind: 'save', pod: 'kv-0', file: 'saved.db' } as const;
+  expect(await runCommand(world, task)).toMatchObject(outcome(0, 'as saved.db, unverified'));
+  expect([world.files.get('saved.db')?.cluster, world.violations]).toEqual(['old', []]);
+  world.replacePod('kv-0', 'replaced');
+  expect(await runCommand(world, task)).toMatchObject(outcome(1, 'kv-0 has no data'));
+});
+
+test("doubts an archive whose WAL can't be replayed", async () => {
+  const result = await runCommand(new World({ hasBadWals: true }), FROM_ARCHIVE, { force: false });
+  expect(result).toMatchObject(outcome(1, "last-night.tar can't be compared: its WAL"));
 });
 
 test('goes on with the file that 0.3.1 has saved, and never with a source that was emptied since', async () => {

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Task } from '../../src/restore/plan/next-step.ts';
 import { parseRecord } from '../../src/restore/plan/record.ts';
-import { FROM_FILE, runCommand, type Call, type RunOptions } from './fake-ports.ts';
+import { FROM_ARCHIVE, FROM_FILE, runCommand, type Call, type RunOptions } from './fake-ports.ts';
 import { IMAGE } from './objects.ts';
 import { LAST_NIGHT, OLD, World, type Data, type Setting } from './world.ts';
 
@@ -101,7 +101,7 @@ function checkExitCode(world: World, { exitCode, said }: Result): string[] {
 }
 
 function checkRestored(world: World, task: Task): string[] {
-  const writes = task === FROM_FILE ? LAST_NIGHT.writes : [...world.acknowledged.keys()];
+  const writes = task === FROM_MEMBER ? [...world.acknowledged.keys()] : LAST_NIGHT.writes;
   const isRestored = (data: Data | null): boolean => data?.cluster !== OLD.cluster && holds(data, writes);
   return unless(
     world.getQuorum().length === 3 && world.pods.every((pod) => isRestored(world.read(pod))),
@@ -147,8 +147,9 @@ describe.each(Object.entries(SETTINGS))('with %s', (_, setting) => {
   test.each([
     ['a member', FROM_MEMBER],
     ['a file', FROM_FILE],
+    ['an archive', FROM_ARCHIVE],
   ])('a restore from %s goes on after each fault', async (__, task) => {
-    const findings = await sweep(create, task, task === FROM_FILE ? FAILURES : FAULTS, async (world, result) => [
+    const findings = await sweep(create, task, task === FROM_MEMBER ? FAULTS : FAILURES, async (world, result) => [
       ...checkExitCode(world, result),
       ...(result.exitCode === 0 ? [] : await finish(world, task)),
       ...checkRestored(world, task),

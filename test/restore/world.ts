@@ -18,6 +18,7 @@ export interface Setting {
   /** These run, but tell nothing. */
   readonly silent?: readonly string[];
   readonly removesMemberOnStop?: boolean;
+  readonly hasBadWals?: boolean;
   readonly hasNoScratchPod?: boolean;
   /** At each start the image replaces the data directory by an old snapshot. */
   readonly restoresItself?: boolean;

@@ -6,7 +6,7 @@ import { dirname, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { readText } from '../../text/decode.ts';
 import { getErrorCode } from '../../text/error.ts';
-import type { LocalFile } from '../run/ports.ts';
+import type { LocalFile, SourceFile } from '../run/ports.ts';
 
 export const CHECKSUM_BYTES = 32;
 const PAGE_BYTES = 4096;
@@ -24,18 +24,21 @@ export async function hashFile(path: string): Promise<LocalFile & { readonly con
   return { path, bytes, sha256: hash.update(checksum).digest('hex'), content };
 }
 
-export async function openSnapshot(path: string): Promise<LocalFile & { readonly hasChecksum: boolean }> {
-  const magic = await buffer(createReadStream(path, { start: 16, end: 19 })).catch((error: unknown) => {
+export async function openSnapshot(path: string): Promise<SourceFile> {
+  const head = await buffer(createReadStream(path, { end: 19 })).catch((error: unknown) => {
     throw new Error(`${path} is not a readable file (${getErrorCode(error)})`);
   });
+  // A tar file begins with the name of its first entry.
+  const isArchive = head.toString().startsWith('snap/\0');
   // bbolt's magic number, in either byte order.
-  if (!['edda0ced', 'ed0cdaed'].includes(magic.toString('hex'))) {
+  if (!isArchive && !['edda0ced', 'ed0cdaed'].includes(head.toString('hex', 16))) {
     throw new Error(`${path} is not a database of etcd. If it is compressed, unpack it`);
   }
   const { content, ...file } = await hashFile(path);
-  if (content === null && file.bytes % PAGE_BYTES !== 0)
+  if (content !== null) return { ...file, format: isArchive ? 'archive' : 'snapshot' };
+  if (isArchive || file.bytes % PAGE_BYTES !== 0)
     throw new Error(`${path} is damaged or cut short: it does not match its checksum`);
-  return { ...file, hasChecksum: content !== null };
+  return { ...file, format: 'database' };
 }
 
 export async function readPassword(path: string): Promise<string> {

@@ -27,7 +27,7 @@ export function createVolume(shell: Shell, member: Member, settings: Settings, a
     async saveArchive({ snap, wal }) {
       const tail = await shell.readWal(wal);
       const used = tail !== null && tail.offset < SHORT_SEGMENT_BYTES ? [tail.path, tail.offset] : [];
-      return shell.download(['seal', 'archive', snap, wal, ...used], 'strip');
+      return shell.download(['seal', 'archive', snap, wal, ...used], 'keep');
     },
     download: (path) => shell.download(['seal', 'cat', path], 'strip'),
     readWal: (folder) => shell.readWal(folder),

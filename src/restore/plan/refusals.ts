@@ -17,7 +17,7 @@ export type Refusal =
   | { readonly kind: 'other-version'; readonly tools: string; readonly etcd: string }
   | { readonly kind: 'no-image'; readonly pod: string; readonly image: string; readonly detail: string }
   | { readonly kind: 'no-data'; readonly source: string }
-  | { readonly kind: 'bad-source' | 'needs-login' | 'no-trial'; readonly source: string; readonly detail: string }
+  | { readonly kind: 'bad-source' | 'needs-login'; readonly source: string; readonly detail: string }
   | { readonly kind: 'doubts'; readonly doubts: readonly Doubt[] }
   | {
       readonly kind: 'originals-missing';
@@ -109,9 +109,6 @@ Put the image back into the registry (the kubelet asks again within five minutes
       return `${refusal.source} can't be restored: ${refusal.detail}`;
     case 'needs-login':
       return `give the login that ${refusal.source} knows, with --password-file. etcd says: ${refusal.detail}`;
-    case 'no-trial':
-      return `${refusal.source} gives no snapshot (${refusal.detail}), and its files can be read only in a scratch pod.
-If etcd asks for a login, add --password-file. Otherwise mend what keeps that pod from starting`;
     case 'doubts':
       return 'mend that, choose another source, or accept it with --force';
     case 'not-confirmed':

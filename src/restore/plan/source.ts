@@ -73,7 +73,8 @@ export function listDoubts(
   const { name, corruptIds = [] } = source;
   if (isCorrupt(source, volumes)) doubts.push({ kind: 'corrupt', name });
   if (!volumes.includes(source) && corruptIds.length > 0) doubts.push({ kind: 'corrupt-snapshot', name });
-  for (const volume of volumes) doubts.push(...doubtUnread(source, volume), ...doubtNewer(source, volume));
+  for (const volume of new Set([...volumes, source]))
+    doubts.push(...doubtUnread(source, volume), ...doubtNewer(source, volume));
   const names = volumes.filter((volume) => hasData(volume) && volume.hasLeader).map((volume) => volume.name);
   if (names.length > 0) doubts.push({ kind: 'has-leader', names });
   return [...doubts, ...claimsWithoutPod.map((claim) => ({ kind: 'no-pod' as const, name: claim }))];

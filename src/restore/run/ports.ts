@@ -29,6 +29,12 @@ export interface LocalFile {
   readonly sha256: string;
 }
 
+/** The file of --snapshot. */
+export interface SourceFile extends LocalFile {
+  /** A database is a snapshot without its checksum. An archive has a member's files, with the WAL. */
+  readonly format: 'snapshot' | 'database' | 'archive';
+}
+
 /** The StatefulSet, and what belongs to it. */
 export interface Kubernetes {
   readStatefulSet(): Promise<StatefulSet>;
@@ -64,6 +70,7 @@ export interface Volume {
   saveSnapshot(): Promise<LocalFile>;
   /** Returns the size of the files, which is 0 if there are none. */
   measure(files: MemberFiles): Promise<number>;
+  /** Returns a tar file that ends with its checksum, as a snapshot does. */
   saveArchive(files: MemberFiles): Promise<LocalFile>;
   /** Returns null if the WAL is damaged or missing. */
   readWal(folder: string): Promise<WalTail | null>;

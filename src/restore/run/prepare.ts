@@ -25,7 +25,7 @@ export async function prepare(session: Session, source: string, survey: Survey):
   const trials = await session.findTrials();
   const contents = await checkSource(session, source, survey, trials);
   const copy = await copySource(session, source);
-  const file = copy?.file ?? request.snapshot;
+  const file = copy?.file ?? session.givenSnapshot;
   const proof =
     trials && file && (await proveSource(session, trials, file, getNewRevision([contents, ...survey.volumes])));
   const latest = { ...contents, ...copy?.contents };
@@ -53,8 +53,7 @@ function mayFollowLeader(source: Contents, copy: Copy | null, { volumes }: Surve
 async function copySource(session: Session, source: string): Promise<Copy | null> {
   const pod = getSourcePod(source);
   const copy = pod === null ? null : await copyMember(session, session.getVolume(pod));
-  if (copy === null || 'whyNot' in copy) return null;
-  checkHasData(copy.contents);
+  if (copy !== null) checkHasData(copy.contents);
   return copy;
 }
 
@@ -87,7 +86,7 @@ export async function checkSource(
   const contents = survey.volumes.find(({ name }) => name === source) ?? (await examineSnapshot(session, trials));
   checkHasData(contents);
   const doubts = listDoubts(contents, survey.volumes, survey.claimsWithoutPod);
-  if (snapshot?.hasChecksum === false) doubts.unshift({ kind: 'no-checksum', name: snapshot.path });
+  if (snapshot?.format === 'database') doubts.unshift({ kind: 'no-checksum', name: snapshot.path });
   if (doubts.length > 0) session.ports.say(formatDoubts(doubts));
   return doubts.length === 0 || force ? contents : refuse({ kind: 'doubts', doubts });
 }
@@ -103,8 +102,15 @@ async function examineSnapshot(session: Session, trials: Trials | null): Promise
   const name = getSourceName(session);
   if (trials === null || snapshot === null) return { name, problem: { kind: 'untried' } };
   session.ports.say(`Reading ${name}`);
-  await trials.load(snapshot);
-  return { ...(await trials.examine().catch((error: unknown) => blameSource(name, error))), name };
+  const blame = (error: unknown) => blameSource(name, error);
+  if (snapshot.format !== 'archive') {
+    await trials.load(snapshot);
+    return { ...(await trials.examine().catch(blame)), name };
+  }
+  const replayed = await trials.replay(snapshot).catch(blame);
+  const contents = { ...(await trials.examine().catch(blame)), name };
+  session.givenSnapshot ??= await trials.save();
+  return replayed === null ? { ...contents, problem: { kind: 'bad-wal' } } : contents;
 }
 
 export async function proveSource(session: Session, trials: Trials, file: LocalFile, revision: number): Promise<Proof> {

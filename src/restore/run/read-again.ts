@@ -31,7 +31,7 @@ export async function findUnrecordedSource(
   { source, id, needsComparison }: RestoreRecord,
 ): Promise<LocalFile | null> {
   return (
-    session.request.snapshot ??
+    session.givenSnapshot ??
     (needsComparison ? null : await session.ports.findKept(session.getFileName(source, id, 'db')))
   );
 }

@@ -72,11 +72,7 @@ async function replayFiles(
   trials: Trials,
 ): Promise<Omit<Copy, 'file'>> {
   ports.say(`Reading a copy of the files of ${volume.pod}`);
-  const archive = await volume.saveArchive(files).catch((error: unknown) => {
-    if (!failedWith(error, 'damaged')) throw error;
-    // It may be only the WAL that can't be read.
-    return volume.saveArchive({ ...files, wal: '/dev/null' });
-  });
+  const archive = await archiveFiles(volume, files);
   const replayed = await trials.replay(archive);
   await ports.discard(archive);
   const contents = { ...(await trials.examine()), name: volume.pod };
@@ -85,15 +81,22 @@ async function replayFiles(
   return { contents: { ...contents, clusterId, memberId, committed: replayed.committed }, commit, lastEntry };
 }
 
+function archiveFiles(volume: Volume, files: MemberFiles): Promise<LocalFile> {
+  return volume.saveArchive(files).catch((error: unknown) => {
+    if (!failedWith(error, 'damaged')) throw error;
+    // It may be only the WAL that can't be read.
+    return volume.saveArchive({ ...files, wal: '/dev/null' });
+  });
+}
+
 export async function copyFiles(session: Session, volume: Volume, files: MemberFiles, trials: Trials): Promise<Copy> {
   if ((await volume.measure(files)) === 0) refuse({ kind: 'no-data', source: volume.pod });
   return { ...(await replayFiles(session, volume, files, trials)), file: await trials.save() };
 }
 
-/** Takes the member's snapshot, or else its files. If those need a trial and there is no place for one, says why. */
-export async function copyMember(session: Session, volume: Volume): Promise<Copy | { readonly whyNot: string }> {
+/** Takes the member's snapshot, or else its files. Returns null if there is no place for a trial of those. */
+export async function copyMember(session: Session, volume: Volume): Promise<Copy | null> {
   const answer = await volume.ask();
-  let whyNot = 'it does not answer';
   try {
     if (answer !== null) {
       session.ports.say(`Taking a snapshot of ${volume.pod}`);
@@ -103,18 +106,15 @@ export async function copyMember(session: Session, volume: Volume): Promise<Copy
   } catch (error) {
     if (failedWith(error, 'gone')) throw error;
     session.ports.throwIfInterrupted();
-    whyNot = getErrorMessage(error);
-    session.ports.say(`That has failed: ${whyNot}`);
+    session.ports.say(`That has failed: ${getErrorMessage(error)}`);
   }
   const trials = await session.findTrials();
-  if (trials === null) return { whyNot };
-  const { record } = session.lock;
-  return copyFiles(
-    session,
-    volume,
-    record === null ? volume.settings.layout : locateOriginal(await volume.list(), record.id),
-    trials,
-  );
+  return trials && copyFiles(session, volume, await locateOldFiles(session, volume), trials);
+}
+
+/** An unfinished restore may have moved them aside. */
+async function locateOldFiles({ lock: { record } }: Session, volume: Volume): Promise<MemberFiles> {
+  return record === null ? volume.settings.layout : locateOriginal(await volume.list(), record.id);
 }
 
 export async function keepCopy({ ports, snapshots }: Session, { file, contents }: Copy, path: string): Promise<void> {
@@ -147,14 +147,20 @@ export async function save(session: Session, pod: string, path: string): Promise
   await session.openVolumes([pod]);
   const volume = session.getVolume(pod);
   const copy = await copyMember(session, volume);
-  if ('whyNot' in copy) {
-    const archive = await session.ports.keep(await volume.saveArchive(volume.settings.layout), `${path}.tar`);
-    session.ports.say(`${archive.path} has the files of ${pod}. It is no snapshot.`);
-    refuse({ kind: 'no-trial', source: pod, detail: copy.whyNot });
-  }
+  if (copy === null) return saveFiles(session, volume, path);
   if (!hasData(copy.contents)) refuse({ kind: 'no-data', source: pod });
   if (copy.contents.problem !== undefined) session.ports.say(`${pod}: ${formatProblem(copy.contents.problem)}`);
   await keepCopy(session, copy, path);
+}
+
+/** Only an etcd can make a snapshot of the files, so that is left to the restore. */
+async function saveFiles(session: Session, volume: Volume, path: string): Promise<void> {
+  const { ports } = session;
+  const files = await locateOldFiles(session, volume);
+  if ((await volume.measure(files)) === 0) refuse({ kind: 'no-data', source: volume.pod });
+  const kept = await ports.keep(await archiveFiles(volume, files), path);
+  ports.say(`Saved the files of ${volume.pod} as ${kept.path}, unverified: there is no pod for a trial.`);
+  ports.say('That is a tar file. --snapshot restores it, but etcdutl does not.');
 }
 
 const COLUMNS = ['POD', 'REVISION', 'KEYS', 'CLUSTER', 'RAFT INDEX SEEN', 'NOTE'].map((title) => ({ title }));

@@ -4,7 +4,7 @@ import { findMember, getState, isRunning, requireMember, type Etcd, type Member 
 import type { Task } from '../plan/next-step.ts';
 import { refuse, type Target } from '../plan/refusals.ts';
 import type { Lock } from './lock.ts';
-import type { LocalFile, Ports, Trials, Volume } from './ports.ts';
+import type { LocalFile, Ports, SourceFile, Trials, Volume } from './ports.ts';
 
 /** What the user has asked for. */
 export interface Request extends Target {
@@ -12,7 +12,7 @@ export interface Request extends Target {
   readonly run: string;
   readonly namespace: string;
   readonly task: Task;
-  readonly snapshot: (LocalFile & { readonly hasChecksum: boolean }) | null;
+  readonly snapshot: SourceFile | null;
   readonly container: string | null;
   readonly force: boolean;
   readonly timeoutMs: number;
@@ -27,7 +27,9 @@ export class Session {
   readonly lock: Lock;
   readonly etcd: Etcd;
   volumes: readonly Volume[] = [];
-  /** The snapshots that this run has on the user's machine, by checksum. */
+  /** The snapshot that --snapshot stands for. An archive has one only after its trial. */
+  givenSnapshot: LocalFile | null;
+  /** The snapshots that this run has made on the user's machine, by checksum. */
   readonly snapshots = new Map<string, LocalFile>();
   /** The restart count of each pod when this run started its member, by UID. */
   readonly restartsAtStart = new Map<string, number>();
@@ -38,7 +40,7 @@ export class Session {
     this.ports = ports;
     this.lock = lock;
     this.etcd = etcd;
-    if (request.snapshot !== null) this.snapshots.set(request.snapshot.sha256, request.snapshot);
+    this.givenSnapshot = request.snapshot?.format === 'archive' ? null : request.snapshot;
   }
 
   async openVolumes(names = this.etcd.pods): Promise<void> {

@@ -16,8 +16,8 @@ import { checkStillStopped } from './stop-start.ts';
 /** Returns the snapshot that the record names. The volumes have it, too, so a restore can go on from another machine. */
 export async function fetchSource(session: Session, record: RestoreRecord): Promise<LocalFile> {
   const sha256 = record.taken?.sha256 ?? '';
-  const known = session.snapshots.get(sha256);
-  if (known !== undefined) return known;
+  const known = session.snapshots.get(sha256) ?? session.givenSnapshot;
+  if (known?.sha256 === sha256) return known;
   for (const volume of session.volumes) {
     const folders = await volume.list();
     const path = Object.values(getSourcePaths(folders, record)).find((candidate) => folders.paths.has(candidate));
