@@ -15,6 +15,10 @@
 #   credentials   a new CA and a new password
 #   replaced      a PVC is replaced after a restore, which then can't be undone
 #   earlier       restores by the script of an earlier release are undone and finished
+#   colleague     somebody lists, and runs the same command, during a restore
+#   deleted       a pod is deleted while the restore waits for it
+#   crashing      two members sit in the kubelet's longest back-off
+#   silent        a member hangs, and the user may not create a scratch pod
 #   wal           the WAL is on a PVC of its own
 #   ordered       OrderedReady, with the data at the mount point and the WAL beside it
 #   hook          a preStop hook removes the member
@@ -45,8 +49,8 @@ say() { printf '# %4d s  %s\n' "$SECONDS" "$*"; }
 die() { say "FAIL $*"; exit 1; }
 
 # The longest first.
-scenes=(interrupted snapshot earlier unannounced members volumes stale wal credentials killed replaced hook ordered pull
-  tools digests recovery)
+scenes=(interrupted crashing snapshot earlier unannounced members volumes stale wal credentials killed replaced silent
+  colleague hook ordered pull tools digests deleted recovery)
 [ $# -gt 0 ] || set -- "${scenes[@]}"
 for scene in "$@"; do
   case "$scene" in -h | --help) usage; exit 0 ;; esac
@@ -61,6 +65,8 @@ export GOGC=off
 . "$root/scripts/repairs/steps.sh"
 # shellcheck source=scripts/repairs/accidents.sh
 . "$root/scripts/repairs/accidents.sh"
+# shellcheck source=scripts/repairs/disturbances.sh
+. "$root/scripts/repairs/disturbances.sh"
 # shellcheck source=scripts/repairs/setups.sh
 . "$root/scripts/repairs/setups.sh"
 

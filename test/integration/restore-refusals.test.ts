@@ -21,6 +21,7 @@ const KUBECTL = `case "$*" in
   *'get --raw'*) [ -z "$RAW_ERROR" ] || { echo "$RAW_ERROR" >&2; exit 1; } ;;
   *'get statefulset'*) cat statefulset ;;
   *'get pods'*) cat pods ;;
+  *'get pvc'*) echo '{"items":[]}' ;;
   *'patch statefulset'*) echo 2 ;;
   *) echo "$* $(cat)" >>changes; exit 1 ;;
 esac`;
