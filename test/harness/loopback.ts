@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import getPort from 'get-port';
@@ -10,13 +11,22 @@ import getPort from 'get-port';
 const FIRST_PORT = 15_000;
 const LAST_PORT = 32_000;
 
-/** A port that nothing listens on; not handed out twice by this process. */
-export async function findFreePort(host = '127.0.0.1'): Promise<number> {
-  const candidates = Array.from(
-    { length: 50 },
-    () => FIRST_PORT + Math.floor(Math.random() * (LAST_PORT - FIRST_PORT)),
-  );
-  return getPort({ port: candidates, host });
+/** A port is free until its server starts, and while that restarts. So each of vitest's workers has its own share. */
+const SHARES = 8;
+const share = Number(process.env['VITEST_POOL_ID'] ?? 0) % SHARES;
+const unused: number[] = [];
+
+/** In random order, since another test run may have the same share. */
+function* drawPorts(): Generator<number> {
+  for (let attempt = 0; attempt < 50; attempt++) {
+    if (unused.length === 0) for (let port = FIRST_PORT + share; port < LAST_PORT; port += SHARES) unused.push(port);
+    yield* unused.splice(randomInt(unused.length), 1);
+  }
+}
+
+/** A port that nothing listens on. It is not handed out again before all others were. */
+export function findFreePort(host = '127.0.0.1'): Promise<number> {
+  return getPort({ port: drawPorts(), host });
 }
 
 export interface Listener {
