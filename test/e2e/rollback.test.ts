@@ -165,6 +165,15 @@ testNightly(
   300_000,
 );
 
+/** With each change of the CRD, the API server takes longer to show a new EtcdGuard to the admission policy. */
+async function runProtectedEtcd(namespace: string): Promise<void> {
+  await upgraded.runEtcd(namespace);
+  await expect.poll(async () => (await readStored(namespace)).owners, POLL).toHaveLength(4);
+  await expect
+    .poll(() => tryRemove(`/api/v1/namespaces/${namespace}`, { dryRun: ['All'] }), { ...POLL, timeout: 120_000 })
+    .toContain('has deletion protection');
+}
+
 const readCertificate = () => cluster.api.admin.list('/api/v1/namespaces/etcd-guard/secrets?labelSelector=!owner');
 
 testNightly(
@@ -178,8 +187,7 @@ testNightly(
       admin.requestText('GET', '/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies');
 
     await upgraded.changeVersion(`helm upgrade etcd-guard ${chart} -n etcd-guard --reset-values ${values}`, earlier);
-    await upgraded.runEtcd('kept');
-    await expect.poll(async () => (await readStored('kept')).owners, POLL).toHaveLength(4);
+    await runProtectedEtcd('kept');
     const stored = await readStored('kept');
     const certificate = await readCertificate();
     expect([stored.claims, stored.deletionProtection, certificate.length]).toEqual([3, true, 1]);
@@ -230,8 +238,7 @@ async function reserveFollower(namespace: string): Promise<unknown> {
 
 /** Changes the version, and checks that it honours and keeps all that the running one stores about a new etcd. */
 async function expectNothingLost(namespace: string, changeVersion: () => Promise<void>): Promise<void> {
-  await upgraded.runEtcd(namespace);
-  await expect.poll(async () => (await readStored(namespace)).owners, POLL).toHaveLength(4);
+  await runProtectedEtcd(namespace);
   const [stored, certificate] = [await readStored(namespace), await readCertificate()];
   expect([stored.claims, stored.deletionProtection, certificate.length]).toEqual([3, true, 1]);
   const reservations = await reserveFollower(namespace);
