@@ -221,7 +221,10 @@ class FakeRun {
           return { clusterId: data.cluster, revision: getRevision(data), appliedIndex: data.writes.length, hasLeader };
         }),
       saveSnapshot: () => step('saveSnapshot', (pod) => toFile(need(world.read(pod)))),
-      saveArchive: (files) => step('saveArchive', (pod) => toFile(need(world.read(pod, files)))),
+      saveArchive: (files) =>
+        step('saveArchive', (pod) =>
+          toFile(need(files.wal === '/dev/null' ? pod.disk.get(files.snap) : world.read(pod, files))),
+        ),
       measure: (files) => step('measure', ({ disk }) => (disk.get(files.snap) ? 1 : 0)),
       readWal: (folder) => step('readWal', ({ disk }) => (disk.get(folder) ? toTail(need(disk.get(folder))) : null)),
       list: () =>

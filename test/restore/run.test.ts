@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { LOCK_ANNOTATION } from '../../src/restore/plan/record.ts';
+import { StepError } from '../../src/restore/run/ports.ts';
 import { FROM_ARCHIVE, FROM_FILE, runCommand, type Call } from './fake-ports.ts';
 import { LAST_NIGHT, OLD, World } from './world.ts';
 
@@ -187,6 +188,17 @@ test("saves a silent member's files if no pod can run a trial, and calls them un
   expect([world.files.get('saved.db')?.cluster, world.violations]).toEqual(['old', []]);
   world.replacePod('kv-0', 'replaced');
   expect(await runCommand(world, task)).toMatchObject(outcome(1, 'kv-0 has no data'));
+});
+
+test('says that the saved files lack the WAL, and how to get a snapshot', async () => {
+  const world = new World({ hasNoScratchPod: true, silent: ['kv-0'] });
+  let copies = 0;
+  const before = ({ name }: Call) => {
+    if (name === 'saveArchive kv-0' && copies++ === 0) throw new StepError('damaged', 'input/output error');
+  };
+  const result = await runCommand(world, { kind: 'save', pod: 'kv-0', file: 'saved.db' }, { before });
+  expect(result).toMatchObject(outcome(0, 'latest writes may be missing'));
+  expect(result.said).toContain('--password-file');
 });
 
 test("doubts an archive whose WAL can't be replayed", async () => {

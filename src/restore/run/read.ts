@@ -14,7 +14,7 @@ import {
   recommendSource,
   type Contents,
 } from '../plan/source.ts';
-import { failedWith, type LocalFile, type Trials, type Volume } from './ports.ts';
+import { failedWith, type LocalFile, type Ports, type Trials, type Volume } from './ports.ts';
 import type { Session } from './session.ts';
 
 export interface Survey {
@@ -72,7 +72,7 @@ async function replayFiles(
   trials: Trials,
 ): Promise<Omit<Copy, 'file'>> {
   ports.say(`Reading a copy of the files of ${volume.pod}`);
-  const archive = await archiveFiles(volume, files);
+  const archive = await archiveFiles(ports, volume, files);
   const replayed = await trials.replay(archive);
   await ports.discard(archive);
   const contents = { ...(await trials.examine()), name: volume.pod };
@@ -81,10 +81,11 @@ async function replayFiles(
   return { contents: { ...contents, clusterId, memberId, committed: replayed.committed }, commit, lastEntry };
 }
 
-function archiveFiles(volume: Volume, files: MemberFiles): Promise<LocalFile> {
+function archiveFiles(ports: Ports, volume: Volume, files: MemberFiles): Promise<LocalFile> {
   return volume.saveArchive(files).catch((error: unknown) => {
     if (!failedWith(error, 'damaged')) throw error;
     // It may be only the WAL that can't be read.
+    ports.say(`${volume.pod}: ${error.message}. Trying without its WAL, so its latest writes may be missing.`);
     return volume.saveArchive({ ...files, wal: '/dev/null' });
   });
 }
@@ -158,9 +159,10 @@ async function saveFiles(session: Session, volume: Volume, path: string): Promis
   const { ports } = session;
   const files = await locateOldFiles(session, volume);
   if ((await volume.measure(files)) === 0) refuse({ kind: 'no-data', source: volume.pod });
-  const kept = await ports.keep(await archiveFiles(volume, files), path);
+  const kept = await ports.keep(await archiveFiles(ports, volume, files), path);
   ports.say(`Saved the files of ${volume.pod} as ${kept.path}, unverified: there is no pod for a trial.`);
   ports.say('That is a tar file. --snapshot restores it, but etcdutl does not.');
+  ports.say('For a snapshot, let the scratch pod start, or add --password-file if etcd asks for a login.');
 }
 
 const COLUMNS = ['POD', 'REVISION', 'KEYS', 'CLUSTER', 'RAFT INDEX SEEN', 'NOTE'].map((title) => ({ title }));
