@@ -39,7 +39,7 @@ scene_crashing() {
   [ "$(get '{.metadata.uid}' pod etcd-2)" != "$uid" ] || die "it has waited out the kubelet's back-off"
 }
 
-# The permissions are those without which docs/repair.md promises no restore.
+# The user has only the permissions that docs/repair.md requires.
 scene_silent() {
   local rule number=0 limited="${program[*]} --as=on-call"
   install_plain 'sidecar | setting("ETCD_BACKEND_BATCH_INTERVAL"; "1h") | del(.containers[0].livenessProbe)'

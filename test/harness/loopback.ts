@@ -11,7 +11,7 @@ import getPort from 'get-port';
 const FIRST_PORT = 15_000;
 const LAST_PORT = 32_000;
 
-/** A port is free until its server starts, and while that restarts. So each of vitest's workers has its own share. */
+/** Each of vitest's workers has its own ports, so that none takes the port of another's server before it starts. */
 const SHARES = 8;
 const share = Number(process.env['VITEST_POOL_ID'] ?? 0) % SHARES;
 const unused: number[] = [];

@@ -113,7 +113,7 @@ export async function copyMember(session: Session, volume: Volume): Promise<Copy
   return trials && copyFiles(session, volume, await locateOldFiles(session, volume), trials);
 }
 
-/** An unfinished restore may have moved them aside. */
+/** Finds the member's own files, which an unfinished restore may have moved aside. */
 async function locateOldFiles({ lock: { record } }: Session, volume: Volume): Promise<MemberFiles> {
   return record === null ? volume.settings.layout : locateOriginal(await volume.list(), record.id);
 }

@@ -27,7 +27,7 @@ export class Session {
   readonly lock: Lock;
   readonly etcd: Etcd;
   volumes: readonly Volume[] = [];
-  /** The snapshot that --snapshot stands for. An archive has one only after its trial. */
+  /** The file of --snapshot. For an archive it is null until a trial has turned that into a snapshot. */
   givenSnapshot: LocalFile | null;
   /** The snapshots that this run has made on the user's machine, by checksum. */
   readonly snapshots = new Map<string, LocalFile>();
