@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { MessageChannel } from 'node:worker_threads';
 import { describe, expect, test } from 'vitest';
 import { SingleFlight } from '../../src/etcd/single-flight.ts';
 import { Semaphore } from '../../src/concurrency/semaphore.ts';
@@ -30,6 +32,23 @@ describe('a round', () => {
     begun[1]?.resolve('new');
     expect(await Promise.all([first, ...later])).toEqual(['old', 'new', 'new']);
     expect([begun.length, clock.timers]).toEqual([2, 0]);
+  });
+
+  test('is shared with a caller whose request has arrived, but has not been read yet', async () => {
+    const { begun, join } = createSingleFlight(8);
+    // Like a socket, a port is read in the poll phase of the event loop.
+    const [a, b] = [new MessageChannel(), new MessageChannel()];
+    const received = [once(a.port2, 'message'), once(b.port2, 'message')];
+    b.port1.postMessage('first');
+    await received[1];
+    a.port1.postMessage('second');
+    const first = join('a');
+    await received[0];
+    const second = join('a');
+    for (const { port1 } of [a, b]) port1.close();
+    await flushPromises();
+    expect(second).toBe(first);
+    expect(begun).toHaveLength(1);
   });
 
   test.each([
