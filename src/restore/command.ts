@@ -52,6 +52,7 @@ async function start(config: Config, { streams, environment }: CommandContext): 
   say(`StatefulSet ${namespace}/${config.name}, context ${current.name} (${current.server})`);
 
   const kubectl = new Kubectl(command, { ...current, namespace }, config.name, streams.stop);
+  if (config.logsRequests) kubectl.log = streams.err;
   const temporaryFolder = await mkdtemp(join(tmpdir(), 'etcd-guard-restore-'));
   const ports = createPorts(kubectl, { ...config, run: id, task, login, temporaryFolder, say }, streams);
   const printedCommand = [...command, '-n', namespace].map(quoteForShell).join(' ');

@@ -610,6 +610,27 @@ describe('the command line against a cluster', () => {
       expect(await runEtcdGuard(check, { KUBECONFIG: `${kubeconfig}.as` })).toMatchObject({ exitCode: 1 });
     });
 
+    test('needs the permission to impersonate the uid of --as-uid', async () => {
+      const rule = { apiGroups: [''], resources: ['serviceaccounts'], verbs: ['impersonate'] };
+      const deputy = { KUBECONFIG: await createUserWith('deputy', rule, ...READS) };
+      const { stderr } = await runEtcdGuard(['status', '--as=system:serviceaccount:shop:ci', '--as-uid=7'], deputy);
+      expect(stderr).toContain('cannot impersonate resource "uids"');
+    });
+
+    test('selects EtcdGuards with -l, and sees the requests from -v 6 on', async () => {
+      const matching = await runEtcdGuard(['status', '-oname', '-l', 'team notin (a,b)', '-v5', '--request-timeout=0']);
+      expect(matching).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('/etcd'), stderr: '' });
+      const other = await runEtcdGuard(['status', '-oname', '-l', 'team=a', '-v6']);
+      expect(other).toMatchObject({ exitCode: 0, stdout: '' });
+      expect(other.stderr).toContain("no EtcdGuard with the labels 'team=a' in namespace shop");
+      expect(other.stderr).toMatch(/^GET https:\S+\/etcdguards\?\S*labelSelector=team%3Da\S* 200 in \d+ ms$/m);
+    });
+
+    test('waits for the API server no longer than --request-timeout', async () => {
+      const result = await runEtcdGuard(['status', '--request-timeout=1us']);
+      expect(result).toMatchObject({ exitCode: 3, stderr: expect.stringContaining('Try again once it answers') });
+    });
+
     test('who may read nothing is told which permission is missing', async () => {
       const nobody = { KUBECONFIG: await createUserWith('nobody') };
       const status = await runEtcdGuard(['status'], nobody);

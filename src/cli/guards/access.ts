@@ -18,9 +18,9 @@ export interface GuardAccess {
   readonly api: CommandApi | null;
   /**
    * Reads the guards of a namespace (all namespaces if null), optionally only those with the given
-   * name.
+   * name or, in Kubernetes, labels.
    */
-  find(namespace: string | null, name?: string | null): Promise<readonly GuardSnapshot[]>;
+  find(namespace: string | null, name?: string | null, labelSelector?: string): Promise<readonly GuardSnapshot[]>;
   /** Lists the custom resources of add-ons, such as ExclusiveLocks. Absent if the guards come from files. */
   listAddOnObjects?(namespace: string | null): Promise<readonly ObjectReport[]>;
   /** Reads a pod in `namespace`. Returns null if it does not exist. */

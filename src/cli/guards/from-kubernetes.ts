@@ -9,6 +9,7 @@ import { ApiError, type KubernetesApi, type KubernetesObject } from '../../kuber
 import { connectKubernetes, type KubernetesConnection } from '../../kubernetes/api/client.ts';
 import { findClusterAccess, type ClusterAccess } from '../../kubernetes/api/kube-config.ts';
 import { podsIn } from '../../kubernetes/api/resources.ts';
+import type { RequestSettings } from '../../kubernetes/api/transport.ts';
 import { withCachedReads } from '../../kubernetes/api/cached-reads.ts';
 import { EventRecorder } from '../../kubernetes/events/events.ts';
 import { ClusterReader } from '../../kubernetes/guards/cluster-reader.ts';
@@ -42,11 +43,13 @@ const MAX_CONCURRENT_READS = 8;
  */
 export async function openKubernetes(
   { cluster, namespace }: { readonly cluster: KubernetesConfig; readonly namespace: string | null },
-  { environment, addOns }: Omit<CommandContext, 'streams'>,
+  { environment, addOns, streams }: CommandContext,
   hint = 'give --kubeconfig FILE or set KUBECONFIG',
 ): Promise<KubernetesGuardAccess> {
   const access = resolveAccess(cluster, environment);
-  const api = await connectOrThrow(access && { ...access, impersonation: cluster.impersonation }, hint);
+  const { impersonation, requestTimeoutMs } = cluster;
+  const log = cluster.logsRequests && streams.err;
+  const api = await connectOrThrow(access && { ...access, impersonation, requestTimeoutMs, log }, hint);
   const reader = new ClusterReader({
     api,
     connect: connectForCommand,
@@ -61,7 +64,8 @@ export async function openKubernetes(
     reader,
     source: new KubernetesSource(reader),
     namespace: defaultNamespace,
-    find: (searchNamespace, name = null) => readGuards({ api, reader }, nodeCache, searchNamespace, name),
+    find: (searchNamespace, name = null, labelSelector) =>
+      readGuards({ api, reader }, nodeCache, searchNamespace, { name, labelSelector }),
     async listAddOnObjects(searchNamespace) {
       const listHooks = await loadHooks(addOns, 'listObjects');
       return (await Promise.all(listHooks.map((list) => list(api, searchNamespace, Date.now())))).flat();
@@ -82,7 +86,10 @@ export async function openKubernetes(
 export const NO_CONFIG_HINT = 'give --kubeconfig FILE, set KUBECONFIG, or use --guards FILE';
 
 /** Creates the API client. Throws a CommandError if the configuration is missing or unusable. */
-export async function connectOrThrow(access: ClusterAccess | null, hint: string): Promise<KubernetesConnection> {
+export async function connectOrThrow(
+  access: (ClusterAccess & RequestSettings) | null,
+  hint: string,
+): Promise<KubernetesConnection> {
   if (access === null) throw new CommandError([`no Kubernetes configuration: ${hint}`]);
   try {
     return await connectKubernetes(access);
@@ -111,7 +118,7 @@ async function readGuards(
   { api, reader }: Pick<KubernetesGuardAccess, 'api' | 'reader'>,
   nodeCache: NodeCache,
   searchNamespace: string | null,
-  guardName: string | null,
+  { name, labelSelector }: { readonly name: string | null; readonly labelSelector: string | undefined },
 ): Promise<readonly GuardSnapshot[]> {
   const objects = await api.list(guardsIn(searchNamespace), {}, READ_TIMEOUT_MS);
   const namespaceGuards = objects.filter((object) => isGuarding({ object })).map(toCachedGuard);
@@ -127,7 +134,11 @@ async function readGuards(
     return buildGuardSnapshot({ ...resolved, namespaceGuards, nodes, ...protection });
   };
   const semaphore = new Semaphore(MAX_CONCURRENT_READS);
-  const selected = objects.filter(({ metadata }) => guardName === null || metadata.name === guardName);
+  // A second list, because the guards that are not shown may still overlap with those that are.
+  const labelled = labelSelector
+    ? await api.list(guardsIn(searchNamespace), { labelSelector }, READ_TIMEOUT_MS)
+    : objects;
+  const selected = labelled.filter(({ metadata }) => name === null || metadata.name === name);
   return Promise.all(selected.map((object) => semaphore.run(() => read(object))));
 }
 

@@ -18,10 +18,7 @@ interface GuardsQuery {
  * Gives a command access to the guards, which come from files (`--guards`) or from Kubernetes. Throws a CommandError
  * if the files or the Kubernetes configuration are unusable.
  */
-export async function openGuards(
-  { guards, namespace }: GuardsQuery,
-  context: Omit<CommandContext, 'streams'>,
-): Promise<GuardAccess> {
+export async function openGuards({ guards, namespace }: GuardsQuery, context: CommandContext): Promise<GuardAccess> {
   if (guards.kind === 'files') {
     return (await requireAddOnHook(context.addOns, 'openGuardFiles', '--guards'))(guards.files, namespace);
   }

@@ -7,7 +7,9 @@ export interface KubernetesConfig {
   readonly kubeconfig: string | null;
   /** Null means the current context. */
   readonly context: string | null;
-  readonly impersonation?: { readonly user: string; readonly groups: readonly string[] };
+  readonly impersonation?: { readonly user: string; readonly groups: readonly string[]; readonly uid?: string };
+  readonly requestTimeoutMs?: number;
+  readonly logsRequests?: true;
 }
 
 /** Where guards come from: files, or the EtcdGuards in Kubernetes. */
@@ -27,10 +29,18 @@ export const CLUSTER_OPTIONS = {
   '-n, --namespace NS': "(default: the context's namespace, else default)",
   '--as USER': 'impersonate this user',
   '--as-group GROUP': ['with --as: and this group', { repeatable: true }],
+  '--as-uid UID': 'with --as: and this uid',
+  '--request-timeout DURATION':
+    "how long to wait for each answer of the API server, within the command's own limits; 0 keeps the defaults",
+  '--cache-dir DIR': 'passed on to kubectl; etcd-guard has no cache',
+  '-v, --v LEVEL': 'from 6 on, print the requests to the API server on stderr',
 } satisfies OptionDescriptions;
 
-/** The options that say which cluster is meant, and who asks. kubectl has the same. */
-const ACCESS_OPTIONS = ['kubeconfig', 'context', 'as', 'as-group'];
+/** The level of `-v` from which kubectl prints its requests. */
+const REQUEST_LOG_LEVEL = 6;
+
+/** The options that say which cluster is meant, who asks, and how. kubectl has the same. */
+const ACCESS_OPTIONS = ['kubeconfig', 'context', 'as', 'as-group', 'as-uid', 'request-timeout', 'cache-dir'];
 
 /** Returns those options as they were given, for passing them on to kubectl. */
 export function listAccessFlags(args: Arguments, quote = (value: string) => value): readonly string[] {
@@ -79,7 +89,7 @@ function parseOnlyPod(args: Arguments): string {
 export function parseGuardsConfig(args: Arguments): GuardsConfig {
   const files = args.getValues('guards');
   if (files.length === 0) return parseKubernetesConfig(args);
-  for (const name of [...ACCESS_OPTIONS, 'via']) {
+  for (const name of [...ACCESS_OPTIONS, 'via', 'selector']) {
     if (args.getValues(name).length > 0) {
       args.problems.push(`--guards and --${name} can't be used together`);
     }
@@ -88,18 +98,35 @@ export function parseGuardsConfig(args: Arguments): GuardsConfig {
 }
 
 export function parseKubernetesConfig(args: Arguments): KubernetesConfig {
-  const [user, groups] = [args.getValue('as'), args.getValues('as-group')];
+  const [user, groups, uid] = [args.getValue('as'), args.getValues('as-group'), args.getValue('as-uid')];
   checkImpersonation(args);
+  const requestTimeoutMs = parseRequestTimeout(args);
   return {
     kind: 'cluster',
     kubeconfig: args.getValue('kubeconfig'),
     context: args.getValue('context'),
-    ...(user !== null && { impersonation: { user, groups } }),
+    ...(user !== null && { impersonation: { user, groups, ...(uid !== null && { uid }) } }),
+    ...(requestTimeoutMs > 0 && { requestTimeoutMs }),
+    ...(parseLogLevel(args) >= REQUEST_LOG_LEVEL && { logsRequests: true }),
   };
 }
 
-export function checkImpersonation(args: Arguments): void {
-  if (args.getValues('as-group').length > 0 && !args.has('as')) args.problems.push('--as-group needs --as');
+function checkImpersonation(args: Arguments): void {
+  for (const name of ['as-group', 'as-uid']) {
+    if (args.getValues(name).length > 0 && !args.has('as')) args.problems.push(`--${name} needs --as`);
+  }
+}
+
+/** Returns milliseconds. As in kubectl, a bare number means seconds. */
+function parseRequestTimeout(args: Arguments): number {
+  const value = args.getValue('request-timeout') ?? '0';
+  return /^\d{1,6}$/.test(value) ? Number(value) * 1_000 : args.getDuration('request-timeout');
+}
+
+function parseLogLevel(args: Arguments): number {
+  const level = args.getValue('v') ?? '0';
+  if (!/^\d+$/.test(level)) args.problems.push(`-v must be a number (found '${level}')`);
+  return Number(level);
 }
 
 /** Parses `--namespace`. Returns null if it is not given. */

@@ -1,4 +1,4 @@
-import { defineOptions, type Command } from './arguments.ts';
+import { defineOptions, type Arguments, type Command } from './arguments.ts';
 import {
   ALL_NAMESPACES,
   GUARDS_OPTIONS,
@@ -33,6 +33,7 @@ Exit codes: 0 success, 2 wrong usage, 3 a cluster can't be judged or reached, 4 
   options: defineOptions({
     ...GUARDS_OPTIONS,
     ...ALL_NAMESPACES,
+    '-l, --selector LABELS': 'show only the EtcdGuards that have these labels themselves',
     '-o, --output FORMAT': [
       'table, json, yaml or name',
       { choices: OUTPUTS, default: 'table', synonyms: { wide: 'table' } },
@@ -52,9 +53,17 @@ webhook: show the stored status, and check each pod with a server-side dry run, 
     guards: parseGuardsConfig(args),
     /** The EtcdGuard to show. Null means all guards in the namespace. */
     name: parseGuardName(parseOnlyObject(args), args),
+    ...parseSelector(args),
     ...parseNamespaceScope(args),
     via: args.getChoice('via', VIA_CHOICES),
     output: args.getChoice('output', OUTPUTS),
     watch: args.has('watch'),
   }),
 } satisfies Command;
+
+function parseSelector(args: Arguments): { readonly selector?: string } {
+  const selector = args.getValue('selector');
+  if (selector === null) return {};
+  if (args.positionals.length > 0) args.problems.push("NAME and --selector can't be used together");
+  return { selector };
+}

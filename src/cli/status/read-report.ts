@@ -36,23 +36,23 @@ import {
 const MAX_CONCURRENCY = 8;
 
 /** Selects the guards to show. A null namespace means all namespaces. */
-export type StatusQuery = Pick<ConfigOf<'status'>, 'name' | 'namespace' | 'via'>;
+export type StatusQuery = Pick<ConfigOf<'status'>, 'name' | 'selector' | 'namespace' | 'via'>;
 
 /**
- * Reads the status of the guards. If the query names no guard, also lists the add-ons' objects. `timeoutMs` is the
+ * Reads the status of the guards. Without a name or selector, also lists the add-ons' objects. `timeoutMs` is the
  * webhook timeout from which each member's timeout is derived. It defaults to the API server's default for webhooks.
  */
 export async function readStatusReport(
   guardAccess: GuardAccess,
-  { name, namespace, via }: StatusQuery,
+  { name, selector, namespace, via }: StatusQuery,
   timeoutMs?: number,
 ): Promise<StatusReport> {
   const context = { guardAccess, via, semaphore: new Semaphore(MAX_CONCURRENCY), timeoutMs };
   const [reports, addOnObjects = []] = await Promise.all([
     guardAccess
-      .find(namespace, name)
+      .find(namespace, name, selector)
       .then((snapshots) => Promise.all(snapshots.map((snapshot) => readGuardReport(snapshot, context)))),
-    name === null ? guardAccess.listAddOnObjects?.(namespace) : [],
+    name === null && selector === undefined ? guardAccess.listAddOnObjects?.(namespace) : [],
   ]);
   return { guards: reports, addOnObjects };
 }

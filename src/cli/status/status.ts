@@ -32,9 +32,10 @@ export const status = defineCommand(openGuards, async (config: ConfigOf<'status'
   return initialReport.guards.every(({ isConclusive }) => isConclusive) ? 0 : EXIT_INCONCLUSIVE;
 });
 
-async function describeNoGuards({ name, namespace }: StatusQuery, guards: GuardAccess): Promise<string> {
+async function describeNoGuards({ name, selector, namespace }: StatusQuery, guards: GuardAccess): Promise<string> {
   if (await isNamespaceMissing(namespace, guards)) return `there is no namespace ${namespace} (-A for all)`;
   const where = namespace === null ? 'in any namespace' : `in namespace ${namespace} (-A for all)`;
+  if (selector !== undefined) return `no EtcdGuard with the labels '${selector}' ${where}`;
   return name === null ? `no EtcdGuard ${where}` : `no EtcdGuard '${name}' ${where}`;
 }
 

@@ -8,7 +8,7 @@ import { dryRun, getDryRunAction, type DryRunAnswer, type DryRunRequest } from '
 import type { ClusterAccess } from './kube-config.ts';
 import { listAll, parseObjectResponse, type TypedCall } from './objects.ts';
 import { untypedResource } from './resources.ts';
-import { readResponse, Transport, type Call } from './transport.ts';
+import { readResponse, Transport, type Call, type RequestSettings } from './transport.ts';
 import { Watch, WATCH_TIMING } from './watch.ts';
 
 /** The client for the Kubernetes API server. */
@@ -34,9 +34,12 @@ export interface KubernetesConnection extends KubernetesApi, ResourceDiscovery, 
  * configuration is unusable. This module loads @kubernetes/client-node, so import it only where Kubernetes is used.
  * ADR 0017 explains why that library's API clients are not used.
  */
-export async function connectKubernetes(access: ClusterAccess, timing = WATCH_TIMING): Promise<KubernetesConnection> {
+export async function connectKubernetes(
+  access: ClusterAccess & RequestSettings,
+  timing = WATCH_TIMING,
+): Promise<KubernetesConnection> {
   const credentials = await CredentialSource.open(access);
-  const transport = new Transport(credentials);
+  const transport = new Transport(credentials, access);
   const sendRequest = (call: Call, timeoutMs: number): Promise<ApiReply> =>
     transport.withDeadline(call, timeoutMs, (deadline) => transport.sendWithRetry(call, deadline));
   const write = async <T extends KubernetesObject>(call: TypedCall<T>, timeoutMs: number): Promise<T> =>

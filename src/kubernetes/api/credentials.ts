@@ -152,6 +152,7 @@ async function buildCredentials(
     // client-node ignores the groups.
     headers['Impersonate-User'] = toHeaderValue(resolved.impersonation.user);
     headers['Impersonate-Group'] = resolved.impersonation.groups.map(toHeaderValue);
+    if (resolved.impersonation.uid) headers['Impersonate-Uid'] = toHeaderValue(resolved.impersonation.uid);
   }
   const tls = pickTlsOptions(options);
   const agentFingerprint = JSON.stringify([tls, resolved.proxy]);

@@ -13,6 +13,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
 interface Impersonation {
   readonly user: string;
   readonly groups: readonly string[];
+  readonly uid?: string | null | undefined;
 }
 
 /** Where the address of the API server and the credentials for it come from. */
@@ -101,6 +102,7 @@ function buildFileSchema(directory: string) {
     'client-key': path,
     tokenFile: path,
     as: text,
+    'as-uid': text,
     'as-groups': z.array(z.string()).nullish(),
     exec: exec
       .transform((item) => ({
@@ -149,7 +151,7 @@ async function readKubeconfig({
   checkUrls(cluster, location);
   return {
     ...buildResolvedConfig({ cluster, user: user ?? {}, namespace: context.namespace ?? null, environment }),
-    impersonation: user?.as ? { user: user.as, groups: user['as-groups'] ?? [] } : undefined,
+    impersonation: user?.as ? { user: user.as, groups: user['as-groups'] ?? [], uid: user['as-uid'] } : undefined,
   };
 }
 

@@ -49,6 +49,14 @@ export interface CallDeadline {
   readonly atMs: number;
 }
 
+/** What kubectl's `--request-timeout` and `-v` set. */
+export interface RequestSettings {
+  /** Replaces the timeout of each call. */
+  readonly requestTimeoutMs?: number | undefined;
+  /** Gets a line for each response. */
+  readonly log?: ((line: string) => void) | undefined;
+}
+
 /** The error codes of an established connection that was closed. */
 const CONNECTION_CLOSED_CODES = new Set(['ECONNRESET', 'EPIPE']);
 const RETRY_DELAY_MS = 100;
@@ -70,11 +78,13 @@ export class Transport {
   readonly #server: string;
   readonly #closed = new AbortController();
   readonly #semaphore = new Semaphore(MAX_CONCURRENT_REQUESTS);
+  readonly #settings: RequestSettings;
   #maxRetryDelayMs = Infinity;
 
-  constructor(credentials: CredentialSource) {
+  constructor(credentials: CredentialSource, settings: RequestSettings = {}) {
     const { origin, pathname } = new URL(credentials.config.server);
     this.#credentials = credentials;
+    this.#settings = settings;
     this.#server = `${origin}${pathname}`.replace(/\/+$/, '');
   }
 
@@ -95,7 +105,7 @@ export class Transport {
     work: (deadline: CallDeadline) => Promise<T>,
     stop: AbortSignal = this.closeSignal,
   ): Promise<T> {
-    const ms = Math.max(0, Math.round(timeoutMs));
+    const ms = Math.max(0, Math.round(this.#settings.requestTimeoutMs ?? timeoutMs));
     const controller = new AbortController();
     const removeListener = onAbort([this.closeSignal, stop], (reason) => controller.abort(reason));
     const timer = setTimeout(() => controller.abort(buildTimeoutError(action, ms)), ms);
@@ -131,8 +141,12 @@ export class Transport {
 
   /** Sends a request once and passes the response to `read`. Any failure becomes an ApiError. */
   async open<T>(call: Call, signal: AbortSignal, read: (response: IncomingMessage) => Promise<T>): Promise<T> {
+    const startMs = performance.now();
     try {
-      return await read(await this.#sendWithCredentials(call, signal));
+      const response = await this.#sendWithCredentials(call, signal);
+      const ms = Math.round(performance.now() - startMs);
+      this.#settings.log?.(`${getMethod(call)} ${this.#server}${buildPath(call)} ${response.statusCode} in ${ms} ms\n`);
+      return await read(response);
     } catch (error) {
       signal.throwIfAborted();
       throw this.toApiError(call, error);

@@ -42,6 +42,7 @@ export function hasStatusReason(error: unknown, ...reasons: readonly string[]): 
 export class Kubectl implements Kubernetes {
   /** Aborts each call. */
   signal: AbortSignal;
+  log?: (line: string) => void;
   readonly #command: readonly string[];
   readonly #context: KubectlContext;
   readonly #statefulSet: string;
@@ -58,6 +59,8 @@ export class Kubectl implements Kubernetes {
   }
 
   stream<T>(args: readonly string[], options: ProcessOptions<T>): Promise<T> {
+    // Later arguments may hold a pod's variables, and so its passwords.
+    this.log?.(`kubectl ${args.slice(0, 3).join(' ')}\n`);
     return runProcess([...this.#command, ...args], {
       ...options,
       signal: AbortSignal.any([this.signal, options.signal]),

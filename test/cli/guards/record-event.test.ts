@@ -6,6 +6,7 @@ import type { NewEvent } from '../../../src/webhook/admission/events.ts';
 import { openGuards } from '../../../src/cli/guards/guards.ts';
 import type { GuardAccess } from '../../../src/cli/guards/access.ts';
 import { answerWith, FakeApiServer, object, status } from '../../kubernetes/api/fake-api-server.ts';
+import { captureOutput } from '../capture-output.ts';
 
 const MOVED: NewEvent = {
   involvedObjects: [
@@ -31,7 +32,10 @@ beforeEach(async () => {
     kubeconfig: join(directory, 'kubeconfig'),
     context: null,
   } as const;
-  guards = await openGuards({ guards: cluster, namespace: null }, { environment: {}, addOns: [] });
+  guards = await openGuards(
+    { guards: cluster, namespace: null },
+    { environment: {}, addOns: [], streams: captureOutput().streams },
+  );
 });
 afterEach(async () => {
   guards.close();

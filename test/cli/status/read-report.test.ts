@@ -11,6 +11,7 @@ import type { Via } from '../../../src/cli/options.ts';
 import { guardObject, podObject } from '../../fakes/kubernetes-objects.ts';
 import { until } from '../../harness/until.ts';
 import { answer, FakeApiServer, buildList, status, type Received } from '../../kubernetes/api/fake-api-server.ts';
+import { captureOutput } from '../capture-output.ts';
 
 let directory: string;
 let server: FakeApiServer;
@@ -36,7 +37,10 @@ async function readReports(via: Via): Promise<readonly GuardReport[]> {
     kubeconfig: join(directory, 'kubeconfig'),
     context: null,
   } as const;
-  opened = await openGuards({ guards, namespace: null }, { environment: {}, addOns: [] });
+  opened = await openGuards(
+    { guards, namespace: null },
+    { environment: {}, addOns: [], streams: captureOutput().streams },
+  );
   return (await readStatusReport(opened, { name: 'etcd', namespace: null, via })).guards;
 }
 
