@@ -51,7 +51,7 @@ export interface CallDeadline {
 
 /** What kubectl's `--request-timeout` and `-v` set. */
 export interface RequestSettings {
-  /** Replaces the timeout of each call. */
+  /** Replaces the timeout of a read. It only shortens that of a write: a reservation could expire meanwhile. */
   readonly requestTimeoutMs?: number | undefined;
   /** Gets a line for each response. */
   readonly log?: ((line: string) => void) | undefined;
@@ -105,7 +105,9 @@ export class Transport {
     work: (deadline: CallDeadline) => Promise<T>,
     stop: AbortSignal = this.closeSignal,
   ): Promise<T> {
-    const ms = Math.max(0, Math.round(this.#settings.requestTimeoutMs ?? timeoutMs));
+    const { requestTimeoutMs = timeoutMs } = this.#settings;
+    const limitMs = METHODS[action.verb] === 'GET' ? requestTimeoutMs : Math.min(requestTimeoutMs, timeoutMs);
+    const ms = Math.max(0, Math.round(limitMs));
     const controller = new AbortController();
     const removeListener = onAbort([this.closeSignal, stop], (reason) => controller.abort(reason));
     const timer = setTimeout(() => controller.abort(buildTimeoutError(action, ms)), ms);
