@@ -31,7 +31,7 @@ export class SingleFlight<T> {
 
   async #runNext(key: string, round: () => Promise<T>): Promise<T> {
     await this.#running.get(key);
-    await readPendingRequests();
+    await yieldToPendingRequests();
     await this.#semaphore.acquire();
     this.#next.delete(key);
     const { promise: unblocked, resolve: unblock } = Promise.withResolvers<void>();
@@ -54,7 +54,7 @@ export class SingleFlight<T> {
  * Lets the event loop read the requests that have already arrived, so that they share the round. Under load this halves
  * the number of rounds. An idle process does not wait.
  */
-async function readPendingRequests(): Promise<void> {
+async function yieldToPendingRequests(): Promise<void> {
   // The first call only ends this turn of the event loop. Sockets are read in the next turn.
   await setImmediate();
   await setImmediate();
