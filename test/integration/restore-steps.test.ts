@@ -201,7 +201,7 @@ test('a stream that is cut short is sent again, and an answer that is cut short 
   faults.push(cutInput);
   await shell.upload(file, './copy');
   expect(await readFile(join(work, 'copy'), 'utf8')).toBe('the whole content');
-  faults.push(cutInput, cutInput, cutInput, `head -n 3 | ${cutOutput}`, '"$@"', cutOutput);
+  faults.push(cutInput, cutInput, cutInput, cutOutput, '"$@"', cutOutput);
   await expect(shell.upload(file, './copy')).rejects.toThrow('did not arrive whole');
   await expect(shell.run('list', 'copy')).rejects.toThrow('cut short');
   await expect(shell.readWal('wal')).rejects.toThrow('did not arrive whole');
@@ -220,14 +220,12 @@ test('a transfer whose connection breaks is repeated, but not one whose step fai
   expect(faults.splice(0)).toEqual([reset]);
 });
 
-test('steps share an exec, also after one has failed, and their arguments stay text', async () => {
-  const { shell, faults } = await openShell(await findInstalled());
+test('steps go on after one has failed, and their arguments stay text', async () => {
+  const { shell } = await openShell(await findInstalled());
   const odd = 'it\'s $(id) `id` %s \\n "ü"\n}';
   expect(await shell.run('printf', '%s|', odd, '')).toBe(`${odd}||`);
-  faults.push('exit 1');
   await expect(shell.run('fail', 11, 'unreadable')).rejects.toMatchObject({ code: 'damaged', message: 'unreadable' });
   expect(await shell.run('echo', 'next')).toBe('next\n');
-  expect(faults.splice(0)).toHaveLength(1);
 });
 
 test('a long step does not hold up another, such as the heartbeat', async () => {

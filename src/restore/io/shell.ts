@@ -8,8 +8,7 @@ import { pipeline } from 'node:stream/promises';
 import { readSegment, type WalTail } from '../plan/wal.ts';
 import { failedWith, StepError, type LocalFile } from '../run/ports.ts';
 import { hashFile } from './files.ts';
-import { OpenExec, type Exec } from './open-exec.ts';
-import { ProcessError } from './process.ts';
+import { ProcessError, type ProcessOptions } from './process.ts';
 
 const ATTEMPTS = 3;
 /** A slow reader needs longer to get what is still in the buffers when the step ends. */
@@ -19,9 +18,6 @@ const END_OF_OUTPUT = '\nend\n';
 const EXIT = { kubectl: 1, failed: 10, damaged: 11, noRoom: 12, killed: 137 };
 const LOGIN_FAILURE = /etcdserver: (authentication failed|user name|permission denied)/;
 
-/** These get an exec of their own: streams, and changes of a member's data, which the audit log should show. */
-const OWN_EXEC = new Set<unknown>(['install', 'receive', 'stream', 'copy', 'place', 'move', 'remove', 'write', 'rm']);
-
 const INSTALL =
   '"$0.bin" mkdir -p -m 700 "$0" "$0/bin" && "$0.bin" --install -s "$0/bin" && "$0.bin" tee "$0/steps" | "$0.bin" sha256sum';
 const RUN = 'export PATH="$0/bin:$PATH"; cd "$0" && exec sh steps "$@"';
@@ -30,7 +26,7 @@ export interface ShellOptions {
   readonly pod: string;
   /** The work folder. busybox has the same path with `.bin`. */
   readonly work: string;
-  readonly exec: Exec;
+  readonly exec: <T>(command: readonly string[], options: ProcessOptions<T>) => Promise<T>;
   /** Throws if the pod or the container has ended. */
   readonly checkAlive: () => Promise<void>;
   /** USER:PASSWORD, or empty. */
@@ -49,7 +45,6 @@ export class Shell {
   /** The checksum of the snapshot that the work folder has as `db`. */
   loaded: string | null = null;
   readonly #options: ShellOptions;
-  #open: OpenExec | undefined;
 
   constructor(options: ShellOptions) {
     this.#options = options;
@@ -68,7 +63,6 @@ export class Shell {
 
   /** Ends the container, which then removes the work folder. */
   async close(): Promise<void> {
-    this.#open?.close();
     await this.run('rm', '-f', 'used');
   }
 
@@ -147,8 +141,7 @@ export class Shell {
   }
 
   async #exec<T>(script: string, step: Step, read: (output: Chunks) => Promise<T>, file?: LocalFile): Promise<T> {
-    const { work, login } = this.#options;
-    const exec = this.#chooseExec(step);
+    const { work, login, exec } = this.#options;
     const progress = trackProgress(this.#options, file?.bytes);
     try {
       return await exec([`${work}.bin`, 'sh', '-c', script, work, ...step.map(String)], {
@@ -164,13 +157,6 @@ export class Shell {
     } finally {
       progress.end();
     }
-  }
-
-  #chooseExec([name]: Step): Exec {
-    const { work, exec } = this.#options;
-    if (OWN_EXEC.has(name) || this.#open?.state === 'busy') return exec;
-    if (this.#open?.state !== 'idle') this.#open = new OpenExec(exec, `${work}.bin`);
-    return this.#open.exec;
   }
 
   async #explain({ exitCode, message }: ProcessError): Promise<Error> {
