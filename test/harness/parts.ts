@@ -63,6 +63,7 @@ export const NEEDS: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/init.test.ts': [...CONTROLLERS, 'linux'],
   'test/e2e/injection.test.ts': CONTROLLERS,
   'test/e2e/installation.test.ts': [...CONTROLLERS, 'current kubectl', 'helm', 'history'],
+  'test/e2e/kubeconfig-overrides.test.ts': KUBERNETES,
   'test/e2e/kubernetes-api.test.ts': KUBERNETES,
   'test/e2e/last-copy.test.ts': CONTROLLERS,
   'test/e2e/late-guard.test.ts': [...CONTROLLERS, 'kube-scheduler', 'helm', 'history'],

@@ -100,7 +100,7 @@ export async function connectOrThrow(
 
 /** Finds the configuration as kubectl does: the user's kubeconfig takes precedence over the pod's service account. */
 function resolveAccess(
-  { kubeconfig, context }: KubernetesConfig,
+  { kubeconfig, context, overrides = {} }: KubernetesConfig,
   environment: CommandContext['environment'],
 ): ClusterAccess | null {
   const { HOME: home = '', KUBECONFIG: kubeconfigVariable = '' } = environment;
@@ -109,9 +109,23 @@ function resolveAccess(
     kubeconfig ?? (kubeconfigVariable === '' && home !== '' && existsSync(homeKubeconfig) ? homeKubeconfig : null);
   // An empty HOME stops `findClusterAccess` from falling back to ~/.kube/config, which was already checked above.
   const access = findClusterAccess(file, { ...environment, HOME: '' });
-  if (access === null || context === null) return access;
-  if (access.kind === 'kubeconfig') return { ...access, context };
-  throw new CommandError(['--context needs a kubeconfig; this pod has only its service account']);
+  if (access?.kind === 'kubeconfig') return { ...access, context, overrides };
+  return resolveWithoutKubeconfig(access, { context, overrides }, environment);
+}
+
+function resolveWithoutKubeconfig(
+  access: ClusterAccess | null,
+  { context, overrides }: Required<Pick<KubernetesConfig, 'context' | 'overrides'>>,
+  environment: CommandContext['environment'],
+): ClusterAccess | null {
+  // As with kubectl, the token of the pod's service account is not sent to another server.
+  const { server, cluster, user } = overrides;
+  const fallback: ClusterAccess | null = server === undefined ? access : { kind: 'kubeconfig', files: [], environment };
+  if (fallback === null) return null;
+  const [option] = Object.entries({ context, cluster, user }).find(([, name]) => name) ?? [];
+  if (option === undefined) return { ...fallback, overrides };
+  const why = access === null ? 'there is none' : 'this pod has only its service account';
+  throw new CommandError([`--${option} needs a kubeconfig; ${why}`]);
 }
 
 async function readGuards(

@@ -3,7 +3,7 @@ import { defineOptions, type Arguments, type Command } from './arguments.ts';
 import {
   parseKubernetesConfig,
   GUARDS_OPTIONS,
-  listAccessFlags,
+  formatAccessFlags,
   parseNamespaceScope,
   POD_ARGUMENT,
   parsePodConfig,
@@ -37,7 +37,6 @@ Exit codes: 0 allowed, 1 denied, 2 wrong usage, 3 etcd can't be judged or reache
 protected (the API server does not ask etcd-guard), 4 no such pod or node. The most severe wins.
 `,
   options: defineOptions({
-    ...GUARDS_OPTIONS,
     '-A, --all-namespaces': 'for nodes: the etcd pods of all namespaces, as without -n',
     '--eviction': 'judge an eviction, as by kubectl drain, instead of a delete',
     '-o, --output FORMAT': ['text, json or yaml', { choices: OUTPUTS, default: 'text' }],
@@ -47,6 +46,7 @@ direct: ask etcd only
 webhook: send the API server a delete or an eviction with dryRun=All, which it passes to the webhook; needs permission to delete POD`,
       VIA_OPTION,
     ],
+    ...GUARDS_OPTIONS,
   }),
   positional: { ...POD_ARGUMENT, repeatable: true },
   parse(args) {
@@ -62,7 +62,7 @@ webhook: send the API server a delete or an eviction with dryRun=All, which it p
 function suggestDryRun({ kind, name }: ObjectArgument, args: Arguments): string | null {
   if (kind === null || kind.name === 'pod' || kind.name === 'node' || !OBJECT_NAME.test(name)) return null;
   const namespace = args.getValues('namespace').map((value) => `--namespace=${quoteForShell(value)}`);
-  const flags = [...namespace, ...listAccessFlags(args, quoteForShell)];
+  const flags = [...namespace, ...formatAccessFlags(args)];
   // The dry run comes before the name, so that a line that is copied in part deletes nothing.
   const command = ['kubectl delete --dry-run=server', `${kind.shortName}/${name}`, ...flags].join(' ');
   return `this asks whether ${name} may be deleted, and deletes nothing:\n  ${command}`;

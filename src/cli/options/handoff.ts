@@ -1,6 +1,5 @@
-import { quoteForShell } from '../../text/shell.ts';
 import { defineOptions, type Command } from './arguments.ts';
-import { DRY_RUN_OPTION, GUARDS_OPTIONS, listAccessFlags, parseGuardsConfig, parseNamespace } from './kubernetes.ts';
+import { DRY_RUN_OPTION, GUARDS_OPTIONS, formatAccessFlags, parseGuardsConfig, parseNamespace } from './kubernetes.ts';
 import { parseGuardName, parseObjectOption, parseOnlyObject, parsePodName } from './object-names.ts';
 
 /** The upper limit of --timeout. The webhook treats a hand-off as abandoned a few seconds after this limit. */
@@ -32,12 +31,12 @@ Exit codes: 0 moved, or nothing to do, 1 refused or failed, 2 wrong usage, 3 the
 known, 4 no such EtcdGuard or pod, 130 on Ctrl-C.
 `,
   options: defineOptions({
-    ...GUARDS_OPTIONS,
     '--guard NAME': ['the EtcdGuard to use, if the namespace has several', { completes: 'guards' }],
     '--to POD': ['the new leader (default: the best follower)', { completes: 'pods' }],
     '-y, --yes': 'do not ask for confirmation; required without a terminal',
     '--dry-run': ['print what would be moved, and where', DRY_RUN_OPTION],
     '--timeout DURATION': ['time limit for the move and its confirmation, at most 30s', { default: '10s' }],
+    ...GUARDS_OPTIONS,
   }),
   positional: { completes: 'pods', takesKind: true },
   parse(args) {
@@ -53,7 +52,7 @@ known, 4 no such EtcdGuard or pod, 130 on Ctrl-C.
       command: 'handoff' as const,
       guards: parseGuardsConfig(args),
       /** How a printed command starts, so that it goes to the same cluster. */
-      kubectl: ['kubectl', ...listAccessFlags(args, quoteForShell)].join(' '),
+      kubectl: ['kubectl', ...formatAccessFlags(args)].join(' '),
       pod,
       to,
       /** Null means the only EtcdGuard in the namespace. */

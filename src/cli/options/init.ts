@@ -29,7 +29,7 @@ Examples:
 Exit codes: 0 success, 2 wrong usage, 3 the API server can't be reached,
 4 no etcd that can be protected.
 `,
-  options: defineOptions({ ...CLUSTER_OPTIONS, ...ALL_NAMESPACES }),
+  options: defineOptions({ ...ALL_NAMESPACES, ...CLUSTER_OPTIONS }),
   positional: { completes: 'etcds', repeatable: true },
   parse: (args) => ({
     command: 'init' as const,
@@ -42,7 +42,7 @@ Exit codes: 0 success, 2 wrong usage, 3 the API server can't be reached,
   }),
 } satisfies Command;
 
-/** Takes KIND/NAME, but not KIND NAME: `init service db` names two etcds. */
+/** The KIND of KIND NAME stays, because an etcd may be called `service`. A name that no etcd has does no harm. */
 function stripKinds(words: readonly string[]): readonly string[] {
   return words.map((word) => parseObject(word).name.replace(QUALIFIED_KIND, ''));
 }

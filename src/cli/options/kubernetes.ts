@@ -1,5 +1,8 @@
+import type { ConfigOverrides } from '../../kubernetes/api/config-overrides.ts';
+import { quoteForShell } from '../../text/shell.ts';
 import type { Arguments, OptionDescriptions } from './arguments.ts';
 import { OBJECT_NAME, parseObjects, parseOnlyObject, parsePodName } from './object-names.ts';
+import { listOverrides, OVERRIDE_OPTIONS, parseOverrides } from './overrides.ts';
 
 /** How to reach Kubernetes. If `kubeconfig` is null, the default locations are searched. */
 export interface KubernetesConfig {
@@ -8,6 +11,7 @@ export interface KubernetesConfig {
   /** Null means the current context. */
   readonly context: string | null;
   readonly impersonation?: { readonly user: string; readonly groups: readonly string[]; readonly uid?: string };
+  readonly overrides?: ConfigOverrides;
   readonly requestTimeoutMs?: number;
   readonly logsRequests?: true;
 }
@@ -23,7 +27,8 @@ export const VIA_CHOICES = ['auto', 'direct', 'webhook'] as const;
  */
 export type Via = (typeof VIA_CHOICES)[number];
 
-export const CLUSTER_OPTIONS = {
+/** `restore` takes only these: it shows the context's cluster before it asks, and its `--user` is etcd's. */
+export const CONTEXT_OPTIONS = {
   '--kubeconfig FILE': "which cluster; without it `KUBECONFIG`, `~/.kube/config`, or the pod's own service account",
   '--context NAME': 'the kubeconfig context to use instead of the current one',
   '-n, --namespace NS': "(default: the context's namespace, else default)",
@@ -36,6 +41,8 @@ export const CLUSTER_OPTIONS = {
   '-v, --v LEVEL': 'from 6 on, print the requests to the API server on stderr',
 } satisfies OptionDescriptions;
 
+export const CLUSTER_OPTIONS = { ...CONTEXT_OPTIONS, ...OVERRIDE_OPTIONS };
+
 /** The level of `-v` from which kubectl prints its requests. */
 const REQUEST_LOG_LEVEL = 6;
 
@@ -45,6 +52,14 @@ const ACCESS_OPTIONS = ['kubeconfig', 'context', 'as', 'as-group', 'as-uid', 're
 /** Returns those options as they were given, for passing them on to kubectl. */
 export function listAccessFlags(args: Arguments, quote = (value: string) => value): readonly string[] {
   return ACCESS_OPTIONS.flatMap((name) => args.getValues(name).map((value) => `--${name}=${quote(value)}`));
+}
+
+/** Returns the flags of a printed kubectl command. A token is never printed. */
+export function formatAccessFlags(args: Arguments): readonly string[] {
+  const overrides = listOverrides(args).map(
+    ([name, value]) => `--${name}=${name === 'token' ? 'TOKEN' : quoteForShell(String(value))}`,
+  );
+  return [...listAccessFlags(args, quoteForShell), ...overrides];
 }
 
 export const GUARDS_OPTIONS = {
@@ -89,15 +104,19 @@ function parseOnlyPod(args: Arguments): string {
 export function parseGuardsConfig(args: Arguments): GuardsConfig {
   const files = args.getValues('guards');
   if (files.length === 0) return parseKubernetesConfig(args);
-  for (const name of [...ACCESS_OPTIONS, 'via', 'selector']) {
-    if (args.getValues(name).length > 0) {
-      args.problems.push(`--guards and --${name} can't be used together`);
-    }
+  const given = [...ACCESS_OPTIONS, 'via', 'selector'].filter((name) => args.getValues(name).length > 0);
+  for (const name of [...given, ...listOverrides(args).map(([override]) => override)]) {
+    args.problems.push(`--guards and --${name} can't be used together`);
   }
   return { kind: 'files', files };
 }
 
 export function parseKubernetesConfig(args: Arguments): KubernetesConfig {
+  const overrides = parseOverrides(args);
+  return { ...parseContextOptions(args), ...(overrides !== null && { overrides }) };
+}
+
+export function parseContextOptions(args: Arguments): KubernetesConfig {
   const [user, groups, uid] = [args.getValue('as'), args.getValues('as-group'), args.getValue('as-uid')];
   checkImpersonation(args);
   const requestTimeoutMs = parseRequestTimeout(args);

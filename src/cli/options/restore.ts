@@ -1,5 +1,5 @@
 import { defineOptions, type Arguments, type Command } from './arguments.ts';
-import { CLUSTER_OPTIONS, listAccessFlags, parseKubernetesConfig, parseNamespace } from './kubernetes.ts';
+import { CONTEXT_OPTIONS, listAccessFlags, parseContextOptions, parseNamespace } from './kubernetes.ts';
 import { parseObjectOption, parseOnlyObject, parsePodName, parseStatefulSetName } from './object-names.ts';
 
 /** `etcd-guard restore` */
@@ -26,7 +26,6 @@ Examples:
 Exit codes: 0 done, 1 etcd's data was not changed, 2 wrong usage, 3 unfinished or unverified.
 `,
   options: defineOptions({
-    ...CLUSTER_OPTIONS,
     '--from POD': ["restore from this member's data", { completes: 'pods' }],
     '--snapshot FILE': 'restore from a file on this machine',
     '--undo': 'bring back what the latest restore has moved aside',
@@ -39,6 +38,7 @@ Exit codes: 0 done, 1 etcd's data was not changed, 2 wrong usage, 3 unfinished o
     '--tools-image IMAGE': "has etcd, etcdctl and etcdutl, if the members' image lacks one",
     '--busybox-image IMAGE': ['has a statically linked /bin/busybox', { default: 'busybox:1.37-musl' }],
     '--timeout DURATION': ['how long each step waits for the pods', { default: '7m' }],
+    ...CONTEXT_OPTIONS,
   }),
   positional: {
     completes: 'etcds',
@@ -48,7 +48,7 @@ Exit codes: 0 done, 1 etcd's data was not changed, 2 wrong usage, 3 unfinished o
   },
   parse(args) {
     checkCombination(args);
-    const { logsRequests = false } = parseKubernetesConfig(args);
+    const { logsRequests = false } = parseContextOptions(args);
     const timeoutMs = args.getDuration('timeout');
     if (timeoutMs === 0 && args.problems.length === 0) args.problems.push('--timeout must be more than 0');
     return {

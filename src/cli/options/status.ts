@@ -31,7 +31,6 @@ Exit codes: 0 success, 2 wrong usage, 3 a cluster can't be judged or reached, 4 
 --watch exits with 130 on Ctrl-C, 143 on SIGTERM.
 `,
   options: defineOptions({
-    ...GUARDS_OPTIONS,
     ...ALL_NAMESPACES,
     '-l, --selector LABELS': 'show only the EtcdGuards that have these labels themselves',
     '-o, --output FORMAT': [
@@ -46,6 +45,7 @@ direct: ask etcd only
 webhook: show the stored status, and check each pod with a server-side dry run, which deletes nothing`,
       VIA_OPTION,
     ],
+    ...GUARDS_OPTIONS,
   }),
   positional: { completes: 'guards', takesKind: true },
   parse: (args) => ({

@@ -23,7 +23,6 @@ Examples:
 Exit codes: 0 the condition holds, 1 timeout, 2 wrong usage, 130 on Ctrl-C.
 `,
   options: defineOptions({
-    ...GUARDS_OPTIONS,
     '--for CONDITION': [
       `deletable: a delete would be allowed, and etcd's state is known
 healthy: its member is a healthy voter; this command asks etcd directly`,
@@ -31,6 +30,7 @@ healthy: its member is a healthy voter; this command asks etcd directly`,
     ],
     '--timeout DURATION': ['how long to wait; 0 checks once', { default: '30s' }],
     '--via MODE': ['auto, direct or webhook (see etcd-guard check); only for deletable', VIA_OPTION],
+    ...GUARDS_OPTIONS,
   }),
   positional: POD_ARGUMENT,
   parse(args) {

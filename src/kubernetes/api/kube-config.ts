@@ -6,6 +6,7 @@ import { readText } from '../../text/decode.ts';
 import { appendLikelyCause } from '../../text/paste-artifacts.ts';
 import { getErrorCode } from '../../text/error.ts';
 import { ApiError } from './api.ts';
+import { overrideCluster, overrideUser, type ConfigOverrides } from './config-overrides.ts';
 import { isProxyUrl, findProxy } from './proxy.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -22,13 +23,14 @@ export type ClusterAccess = {
   readonly environment?: Environment;
   /** Replaces that of the kubeconfig. */
   readonly impersonation?: Impersonation | undefined;
+  readonly overrides?: ConfigOverrides;
 } & (
   | {
       readonly kind: 'kubeconfig';
       /** Merged as kubectl does: the first entry of each name wins. */
       readonly files: readonly string[];
       /** Overrides current-context. */
-      readonly context?: string;
+      readonly context?: string | null;
     }
   | {
       readonly kind: 'service-account';
@@ -133,38 +135,47 @@ function buildExecInfo(apiVersion: string | null | undefined) {
 type Kubeconfig = z.infer<ReturnType<typeof buildFileSchema>>;
 type Contexts = NonNullable<Kubeconfig['contexts']>;
 type Cluster = NonNullable<Kubeconfig['clusters']>[number]['cluster'];
+type User = NonNullable<Kubeconfig['users']>[number]['user'];
+type KubeconfigAccess = Extract<ClusterAccess, { kind: 'kubeconfig' }>;
 
-async function readKubeconfig({
-  files,
-  context: requestedName = '',
-  environment = {},
-}: Extract<ClusterAccess, { kind: 'kubeconfig' }>): Promise<ResolvedConfig> {
+async function readKubeconfig(access: KubeconfigAccess): Promise<ResolvedConfig> {
+  const { files, overrides = {} } = access;
   const location = files.join(delimiter);
   const kubeconfigs = await Promise.all(files.map((file) => readFile(file, files.length > 1)));
   const parsed = kubeconfigs.filter((item) => item !== null);
-  if (parsed.length === 0) throw buildKubeconfigError(location, `none of these files exists; ${KUBECONFIG_HINT}`);
-  const { context } = selectContext(parsed, requestedName, location);
+  if (parsed.length === 0 && overrides.server === undefined) {
+    throw buildKubeconfigError(location, `none of these files exists; ${KUBECONFIG_HINT}`);
+  }
+  const context = { ...selectContext(parsed, access, location), ...overrides };
   const clusters = parsed.flatMap((item) => item.clusters ?? []);
   const users = parsed.flatMap((item) => item.users ?? []);
-  const { cluster } = getEntry('cluster', context.cluster, clusters, location);
-  const user = context.user ? getEntry('user', context.user, users, location).user : null;
+  const cluster =
+    context.cluster === undefined
+      ? { server: context.server ?? '', 'certificate-authority': null }
+      : getEntry('cluster', context.cluster, clusters, access).cluster;
+  const user = context.user ? getEntry('user', context.user, users, access).user : null;
   checkUrls(cluster, location);
   return {
-    ...buildResolvedConfig({ cluster, user: user ?? {}, namespace: context.namespace ?? null, environment }),
-    impersonation: user?.as ? { user: user.as, groups: user['as-groups'] ?? [], uid: user['as-uid'] } : undefined,
+    ...buildResolvedConfig({ cluster, user: user ?? {}, namespace: context.namespace ?? null }, access),
+    impersonation: getImpersonation(user),
   };
+}
+
+function getImpersonation(user: User): Impersonation | undefined {
+  return user?.as ? { user: user.as, groups: user['as-groups'] ?? [], uid: user['as-uid'] } : undefined;
 }
 
 /** Returns the first entry with this name across all files. Throws an ApiError if there is none. */
 function getEntry<E extends { readonly name: string }>(
-  kind: string,
+  kind: 'cluster' | 'user',
   name: string,
   entries: readonly E[],
-  location: string,
+  { files, overrides }: KubeconfigAccess,
 ): E {
   const match = entries.find((entry) => entry.name === name);
   if (match !== undefined) return match;
-  throw buildKubeconfigError(location, `it has no ${kind} '${name}', which its context names`);
+  const origin = overrides?.[kind] === undefined ? ', which its context names' : '';
+  throw buildKubeconfigError(files.join(delimiter), `it has no ${kind} '${name}'${origin}`);
 }
 
 function checkUrls({ server, 'proxy-url': proxy }: Cluster, location: string): void {
@@ -174,18 +185,24 @@ function checkUrls({ server, 'proxy-url': proxy }: Cluster, location: string): v
   throw buildKubeconfigError(location, why);
 }
 
-function selectContext(parsed: readonly Kubeconfig[], requestedName: string, location: string): Contexts[number] {
+/** Returns null if there is no context, and the overrides name the cluster. */
+function selectContext(
+  parsed: readonly Kubeconfig[],
+  { context: requestedName, overrides = {} }: KubeconfigAccess,
+  location: string,
+): Contexts[number]['context'] | null {
   const contexts = parsed.flatMap((item) => item.contexts ?? []);
   const name = requestedName || parsed.map((item) => item['current-context']).find(Boolean);
   if (!name) {
+    if ((overrides.server ?? overrides.cluster) !== undefined) return null;
     throw buildKubeconfigError(
       location,
       `it has no current-context; ${describeContexts(contexts)}. kubectl config use-context NAME sets one, or pass --context NAME to etcd-guard status or check`,
     );
   }
-  const context = contexts.find((entry) => entry.name === name);
+  const context = contexts.find((entry) => entry.name === name)?.context;
   if (context !== undefined) return context;
-  const origin = requestedName === '' ? ', which its current-context names' : '';
+  const origin = requestedName ? '' : ', which its current-context names';
   throw buildKubeconfigError(location, `it has no context '${name}'${origin}; ${describeContexts(contexts)}`);
 }
 
@@ -199,28 +216,31 @@ function describeContexts(contexts: Contexts): string {
   return `its contexts are ${names.slice(0, MAX_NAMES_SHOWN).join(', ')}${more}`;
 }
 
-async function readServiceAccount({
-  server,
-  directory,
-  environment = {},
-}: Extract<ClusterAccess, { kind: 'service-account' }>): Promise<ResolvedConfig> {
+async function readServiceAccount(
+  access: Extract<ClusterAccess, { kind: 'service-account' }>,
+): Promise<ResolvedConfig> {
+  const { server, directory } = access;
   const namespace = await readText(join(directory, 'namespace')).catch(() => '');
-  return buildResolvedConfig({
-    cluster: { server, 'certificate-authority': join(directory, 'ca.crt') },
-    user: { tokenFile: join(directory, 'token') },
-    namespace: namespace.trim(),
-    environment,
-  });
+  return buildResolvedConfig(
+    {
+      cluster: { server, 'certificate-authority': join(directory, 'ca.crt') },
+      user: { tokenFile: join(directory, 'token') },
+      namespace: namespace.trim(),
+    },
+    access,
+  );
 }
 
-function buildResolvedConfig(parts: {
-  readonly cluster: Cluster;
-  readonly user: { readonly tokenFile?: string | null };
-  readonly namespace: string | null;
-  readonly environment: Environment;
-}): ResolvedConfig {
-  const { tokenFile, ...user } = parts.user;
-  const { 'proxy-url': proxy, ...cluster } = parts.cluster;
+function buildResolvedConfig(
+  parts: {
+    readonly cluster: Cluster;
+    readonly user: { readonly tokenFile?: string | null };
+    readonly namespace: string | null;
+  },
+  { environment = {}, overrides = {} }: ClusterAccess,
+): ResolvedConfig {
+  const { tokenFile, ...user } = overrideUser(parts.user, overrides) ?? {};
+  const { 'proxy-url': proxy, ...cluster } = overrideCluster(parts.cluster, overrides);
   const { server } = cluster;
   // @kubernetes/client-node refuses plain HTTP, which `kubectl proxy` serves, unless insecure-skip-tls-verify is set.
   const plainHttpSettings = server.startsWith('http:') ? { 'insecure-skip-tls-verify': true } : {};
@@ -229,7 +249,7 @@ function buildResolvedConfig(parts: {
     namespace: parts.namespace || null,
     tokenFile: tokenFile || null,
     // The kubeconfig's proxy-url takes precedence over the environment.
-    proxy: proxy || findProxy(new URL(server), parts.environment),
+    proxy: proxy || findProxy(new URL(server), environment),
     kubeconfig: {
       clusters: [{ name: 'cluster', cluster: { ...cluster, ...plainHttpSettings } }],
       users: [{ name: 'user', user }],

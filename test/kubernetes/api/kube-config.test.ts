@@ -84,6 +84,14 @@ describe('a kubeconfig', () => {
     });
   });
 
+  test('gives no credentials to a --server without TLS', async () => {
+    const file = join(directory, 'config');
+    await writeFile(file, stringify(WHOLE));
+    const overrides = { server: 'http://127.0.0.1:8001', token: 'secret' };
+    const { tokenFile, kubeconfig } = await readClusterAccess({ kind: 'kubeconfig', files: [file], overrides });
+    expect([tokenFile, kubeconfig['users']]).toEqual([null, [{ name: 'user', user: {} }]]);
+  });
+
   test('is merged from several files, where the first file with an entry wins', async () => {
     const first = {
       clusters: null,
