@@ -65,20 +65,17 @@ function buildRuleContexts(situation: Situation): readonly RuleContext[] {
   const { answers, target } = situation;
   const candidateIds = view?.candidateMemberIds(target.name) ?? [];
   const noAnswer = { kind: 'silent', cause: NO_ANSWER } as const;
-  const common = {
-    situation,
-    view,
-    candidateIds,
-    guard: situation.guards.length === 1 ? (situation.guards[0] ?? null) : null,
-    answer: answers && (answers.get(target.name) ?? noAnswer),
-    targetReservation: situation.reservations.find(({ isForTarget }) => isForTarget) ?? null,
-  };
   // A member id of null stands for a pod that runs no known member.
   const ids = candidateIds.length === 0 ? [null] : candidateIds;
   return ids.map((memberId) => {
     const { healthy, lagging } = findRemainingVoters(view, [memberId]);
     return {
-      ...common,
+      situation,
+      view,
+      candidateIds,
+      guard: situation.guards.length === 1 ? (situation.guards[0] ?? null) : null,
+      answer: answers && (answers.get(target.name) ?? noAnswer),
+      targetReservation: situation.reservations.find(({ isForTarget }) => isForTarget) ?? null,
       memberId,
       member: view?.members.find(({ id }) => id === memberId) ?? null,
       remainingHealthyVoters: healthy,

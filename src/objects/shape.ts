@@ -87,7 +87,9 @@ function buildCheck(shape: AnyShape): Check {
   if (shape === 'unknown') return (value) => value;
   if (shape === 'strings') return checkStrings;
   if (shape === 'string!') return (value) => (typeof value === 'string' ? value : '');
-  if (typeof shape === 'string') return (value) => (typeof value === shape ? value : undefined);
+  if (shape === 'string') return (value) => (typeof value === 'string' ? value : undefined);
+  if (shape === 'number') return (value) => (typeof value === 'number' ? value : undefined);
+  if (shape === 'boolean') return (value) => (typeof value === 'boolean' ? value : undefined);
   return isListShape(shape) ? buildListCheck(shape[0]) : buildObjectCheck(shape);
 }
 
@@ -124,8 +126,9 @@ function buildObjectCheck(shape: ObjectShape): Check {
     if (object === null) return undefined;
     let copy: Record<string, unknown> | undefined;
     for (const { name, check } of checks) {
-      const checked = check(object[name]);
-      if (checked === object[name]) continue;
+      const field = object[name];
+      const checked = check(field);
+      if (checked === field) continue;
       copy ??= { ...object };
       if (checked === undefined) delete copy[name];
       else copy[name] = checked;

@@ -22,10 +22,12 @@ export function getEtcdOptions(container: Container, pod: Pod, variablePrefix: V
   const toVariableName = (name: string): string => `${variablePrefix}_${name.toUpperCase().replaceAll('-', '_')}`;
   const words = getCommandLine(container).map((word) => environment.expand(word));
   return {
-    getValue: (name) =>
-      findFlag(words, name) ??
-      findInScript(words, { name, variable: toVariableName(name) }, environment) ??
-      nonEmpty(environment.value(toVariableName(name))),
+    getValue(name) {
+      const flag = findFlag(words, name);
+      if (flag !== null) return flag;
+      const variable = toVariableName(name);
+      return findInScript(words, { name, variable }, environment) ?? nonEmpty(environment.value(variable));
+    },
     isOn: (name) => isSwitchedOn(words.join('\n'), { name, variable: toVariableName(name) }, environment),
   };
 }
@@ -52,14 +54,11 @@ function parseBoolean(value: string): boolean {
 
 /** Returns the value of the last `--name=value` or `--name value`, with one dash or two. */
 function findFlag(words: readonly string[], name: string): string | null {
-  let value: string | null = null;
-  for (const [index, word] of words.entries()) {
-    // Skip the regular expression where possible: this runs for every pod of every review.
-    if (!word.includes(name)) continue;
-    const flag = /^--?(?<flag>[\w-]+)(?:=(?<value>.*))?$/s.exec(word)?.groups;
-    if (flag?.['flag'] === name) value = flag['value'] ?? words[index + 1] ?? null;
-  }
-  return nonEmpty(value);
+  // Skip the regular expression where possible: this runs for every pod of every review.
+  const index = words.findLastIndex((word) => word.includes(name) && /^--?([^=]*)/.exec(word)?.[1] === name);
+  if (index === -1) return null;
+  const flag = words[index] ?? '';
+  return nonEmpty(flag.includes('=') ? flag.slice(flag.indexOf('=') + 1) : words[index + 1]);
 }
 
 /** Finds the option, as a flag or a variable, inside a shell script that is passed as a single argument. */

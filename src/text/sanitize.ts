@@ -49,6 +49,8 @@ export function isPrintable(text: string): boolean {
  * same.
  */
 export function escapeJsonControls(json: string): string {
+  // Each log line passes here. Most are printable ASCII, which is much cheaper to test than Unicode's categories.
+  if (/^[ -~\n]*$/.test(json)) return json;
   return json.replaceAll(CONTROLS_WITHIN_LINES, (controls) =>
     Array.from({ length: controls.length }, (_, index) => formatHexEscape('u', controls.charCodeAt(index), 4)).join(''),
   );

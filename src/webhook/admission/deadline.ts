@@ -44,10 +44,11 @@ export class OutOfTimeError extends Error {
  * is `failureText` followed by "in time".
  */
 export async function withDeadline<T>(deadline: Deadline, work: Promise<T>, failureText: string): Promise<T> {
-  const { promise: timeout, reject } = Promise.withResolvers<never>();
+  const { promise, resolve, reject } = Promise.withResolvers<T>();
   const timer = setTimeout(() => reject(new OutOfTimeError(`${failureText} in time`)), deadline.remainingMs());
+  work.then(resolve, reject);
   try {
-    return await Promise.race([work, timeout]);
+    return await promise;
   } finally {
     clearTimeout(timer);
   }

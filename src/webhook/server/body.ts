@@ -45,6 +45,8 @@ export class ByteBudget {
   }
 }
 
+const EMPTY_BUFFER = Buffer.alloc(0);
+
 /**
  * Reads a request's body and calls `done` exactly once, possibly synchronously. A body larger than `limit` is rejected.
  * This function takes a callback because a promise would keep the body in memory for as long as the request exists.
@@ -53,7 +55,7 @@ export function readBody(request: IncomingMessage, limit: number, budget: ByteBu
   if (Number(request.headers['content-length']) > limit) return done(buildTooLargeRejection(limit));
   // The body is collected in one growing buffer, because a list of one-byte chunks would take a hundred times the size
   // of the body. `buffer` is null once `done` has been called.
-  let buffer: Buffer<ArrayBuffer> | null = Buffer.alloc(0);
+  let buffer: Buffer<ArrayBuffer> | null = EMPTY_BUFFER;
   let size = 0;
   const finish: BodyCallback = (body) => {
     if (buffer === null) return;
@@ -62,12 +64,17 @@ export function readBody(request: IncomingMessage, limit: number, budget: ByteBu
     budget.release(finish);
     done(body);
   };
-  request.on('data', (chunk: Buffer) => {
+  request.on('data', (chunk: Buffer<ArrayBuffer>) => {
     if (buffer === null) return;
     const needed = size + chunk.length;
     if (needed > limit) return finish(buildTooLargeRejection(limit));
-    if (needed > buffer.length) buffer = growBuffer(buffer, Math.min(limit, needed + size));
-    size += chunk.copy(buffer, size);
+    // Most bodies come in one chunk, which needs no copy.
+    if (size === 0 && needed <= LARGE_BUFFER_BYTES) buffer = chunk;
+    else {
+      if (needed > buffer.length) buffer = growBuffer(buffer, Math.min(limit, needed + size));
+      chunk.copy(buffer, size);
+    }
+    size = needed;
     budget.reserve(finish, buffer.length);
   });
   request.on('end', () => buffer && finish(buffer.subarray(0, size)));

@@ -40,10 +40,13 @@ const ROUNDING_MS = 1_000;
  */
 export class RequestTimeouts {
   #longestMs = 0;
+  /** Nearly every request has the same URL as the one before it. */
+  #last = { url: '', timeoutMs: DEFAULT_TIMEOUT_MS };
 
   /** Returns how long the API server is sure to wait, from the URL's `timeout` (10 s if missing or invalid). */
   estimateMs(url: string): number {
-    const timeoutMs = parseTimeout(url);
+    if (url !== this.#last.url) this.#last = { url, timeoutMs: parseTimeout(url) };
+    const { timeoutMs } = this.#last;
     this.#longestMs = Math.max(timeoutMs, this.#longestMs);
     if (timeoutMs === this.#longestMs) return timeoutMs;
     return Math.max(timeoutMs - ROUNDING_MS, timeoutMs / 2);
