@@ -816,6 +816,7 @@ describe('the command line against a cluster', () => {
     ['check', 'etcd-0\netcd-1\netcd-2'],
     ['status', 'etcd'],
     ['init', 'etcd'],
+    ['restore', 'etcd'],
   ])('completes the names that %s takes', async (command, names) => {
     const { stdout } = await runProgram(['__complete', command, 'e'], { KUBECONFIG: kubeconfig });
     expect(stdout).toBe(`${names}\n:4\n`);

@@ -118,7 +118,7 @@ function resolveWithoutKubeconfig(
   { context, overrides }: Required<Pick<KubernetesConfig, 'context' | 'overrides'>>,
   environment: CommandContext['environment'],
 ): ClusterAccess | null {
-  // As with kubectl, the token of the pod's service account is not sent to another server.
+  // The token of the pod's service account is not sent to another server.
   const { server, cluster, user } = overrides;
   const fallback: ClusterAccess | null = server === undefined ? access : { kind: 'kubeconfig', files: [], environment };
   if (fallback === null) return null;

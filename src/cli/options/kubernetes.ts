@@ -113,10 +113,6 @@ export function parseGuardsConfig(args: Arguments): GuardsConfig {
 
 export function parseKubernetesConfig(args: Arguments): KubernetesConfig {
   const overrides = parseOverrides(args);
-  return { ...parseContextOptions(args), ...(overrides !== null && { overrides }) };
-}
-
-export function parseContextOptions(args: Arguments): KubernetesConfig {
   const [user, groups, uid] = [args.getValue('as'), args.getValues('as-group'), args.getValue('as-uid')];
   checkImpersonation(args);
   const requestTimeoutMs = parseRequestTimeout(args);
@@ -125,6 +121,7 @@ export function parseContextOptions(args: Arguments): KubernetesConfig {
     kubeconfig: args.getValue('kubeconfig'),
     context: args.getValue('context'),
     ...(user !== null && { impersonation: { user, groups, ...(uid !== null && { uid }) } }),
+    ...(overrides !== null && { overrides }),
     ...(requestTimeoutMs > 0 && { requestTimeoutMs }),
     ...(parseLogLevel(args) >= REQUEST_LOG_LEVEL && { logsRequests: true }),
   };

@@ -18,6 +18,8 @@ const OPTIONS = defineOptions(OVERRIDE_OPTIONS);
 
 /** Returns the name and value of each override that was given. */
 export function listOverrides(args: Arguments): readonly (readonly [string, string | true])[] {
+  // `restore` takes no overrides, but has a --user of its own.
+  if (args.find('--server') === undefined) return [];
   return OPTIONS.flatMap(({ name, takesValue }) => {
     const value = takesValue ? args.getValue(name) : args.has(name);
     return value ? [[name, value] as const] : [];

@@ -1,5 +1,5 @@
 import { defineOptions, type Arguments, type Command } from './arguments.ts';
-import { CONTEXT_OPTIONS, listAccessFlags, parseContextOptions, parseNamespace } from './kubernetes.ts';
+import { CONTEXT_OPTIONS, listAccessFlags, parseKubernetesConfig, parseNamespace } from './kubernetes.ts';
 import { parseObjectOption, parseOnlyObject, parsePodName, parseStatefulSetName } from './object-names.ts';
 
 /** `etcd-guard restore` */
@@ -48,7 +48,7 @@ Exit codes: 0 done, 1 etcd's data was not changed, 2 wrong usage, 3 unfinished o
   },
   parse(args) {
     checkCombination(args);
-    const { logsRequests = false } = parseContextOptions(args);
+    const { logsRequests = false } = parseKubernetesConfig(args);
     const timeoutMs = args.getDuration('timeout');
     if (timeoutMs === 0 && args.problems.length === 0) args.problems.push('--timeout must be more than 0');
     return {
