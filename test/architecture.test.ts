@@ -127,7 +127,7 @@ describe('the layout of src', () => {
       ({ file, target }) =>
         file.startsWith('cli/options/') &&
         /^cli\/options[./]/.test(target) &&
-        !/^cli\/options\/(arguments|kubernetes|object-names|overrides)\.ts$/.test(target),
+        !/^cli\/options\/(arguments|kubernetes|object-names)\.ts$/.test(target),
     );
     expect(wrong).toEqual([]);
   });

@@ -386,7 +386,7 @@ describe('an invalid command line', () => {
     ['--guards=g', `the command is missing; ${KNOWN}`],
     ['-n status', `the command is missing; ${KNOWN}`],
     ['-n shop frob status', `unknown command 'frob'; ${KNOWN}`],
-    ['--token=secret restore etcd', "unknown option '--token': set it in the kubeconfig"],
+    ['--token SECRET restore etcd', "unknown option '--token': set it in the kubeconfig"],
     ['--yes status', "unknown option '--yes'"],
     ['check pod etcd-0 etcd-1', "unexpected argument 'etcd-1'", ONE_POD],
     ['status etcd -l team=a', "NAME and --selector can't be used together"],

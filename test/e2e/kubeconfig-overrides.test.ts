@@ -49,7 +49,7 @@ describe('options that override the kubeconfig, beside kubectl', () => {
 
   test.each([
     ['config', '--user=bob', 'User "bob"'],
-    ['config', '--user=eve', 'eve'],
+    ['config', '--user=eve', /"eve" does not exist|has no user 'eve'/],
     ['config', '--user=plugin --token=TOKEN', 'User "system:serviceaccount:default:ci"'],
     ['config', '--user=plugin --client-certificate=bob.crt --client-key=bob.key', 'User "bob"'],
     ['config', '--cluster=moved -s SERVER', 'User "ann"'],

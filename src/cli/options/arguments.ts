@@ -140,7 +140,7 @@ export class Arguments {
   #parseOption(flag: string, inlineValue?: string): void {
     const option = this.find(flag);
     if (option === undefined) {
-      this.problems.push(describeUnknownOption(flag));
+      this.#rejectOption(flag, inlineValue);
       return;
     }
     const values = this.#values.get(option.name) ?? [];
@@ -156,6 +156,12 @@ export class Arguments {
       const choicesHint = option.choices === undefined ? '' : `: ${option.choices.join(', ')}`;
       this.problems.push(`${flag} needs a value${choicesHint}`);
     }
+  }
+
+  #rejectOption(flag: string, inlineValue?: string): void {
+    this.problems.push(describeUnknownOption(flag));
+    // Skip the token, or another message would quote it as an unexpected argument.
+    if (flag === '--token' && inlineValue === undefined) this.#nextValue();
   }
 
   /** Applies the value of `--watch=false`. The spellings are those of Go's `strconv.ParseBool`. */

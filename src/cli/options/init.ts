@@ -42,7 +42,7 @@ Exit codes: 0 success, 2 wrong usage, 3 the API server can't be reached,
   }),
 } satisfies Command;
 
-/** The KIND of KIND NAME stays, because an etcd may be called `service`. A name that no etcd has does no harm. */
+/** Turns `sts/etcd` into `etcd`. In `init service db` both words are names: an etcd may be called `service`. */
 function stripKinds(words: readonly string[]): readonly string[] {
   return words.map((word) => parseObject(word).name.replace(QUALIFIED_KIND, ''));
 }

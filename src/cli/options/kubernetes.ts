@@ -1,8 +1,7 @@
 import type { ConfigOverrides } from '../../kubernetes/api/config-overrides.ts';
 import { quoteForShell } from '../../text/shell.ts';
-import type { Arguments, OptionDescriptions } from './arguments.ts';
+import { defineOptions, type Arguments, type OptionDescriptions } from './arguments.ts';
 import { OBJECT_NAME, parseObjects, parseOnlyObject, parsePodName } from './object-names.ts';
-import { listOverrides, OVERRIDE_OPTIONS, parseOverrides } from './overrides.ts';
 
 /** How to reach Kubernetes. If `kubeconfig` is null, the default locations are searched. */
 export interface KubernetesConfig {
@@ -39,6 +38,19 @@ export const CONTEXT_OPTIONS = {
     "how long to wait for each answer of the API server, within the command's own limits; 0 keeps the defaults",
   '--cache-dir DIR': 'passed on to kubectl; etcd-guard has no cache',
   '-v, --v LEVEL': 'from 6 on, print the requests to the API server on stderr',
+} satisfies OptionDescriptions;
+
+/** kubectl's options that replace a part of the kubeconfig. */
+const OVERRIDE_OPTIONS = {
+  '--cluster NAME': "the kubeconfig's cluster to use instead of the context's",
+  '--user NAME': "the kubeconfig's user to use instead of the context's",
+  '-s, --server URL': "the API server's address; needs no kubeconfig",
+  '--certificate-authority FILE': "the CA of the API server's certificate",
+  '--tls-server-name NAME': 'the name to expect in that certificate',
+  '--insecure-skip-tls-verify': 'do not verify that certificate',
+  '--token TOKEN': 'a bearer token for the API server',
+  '--client-certificate FILE': 'a client certificate for the API server',
+  '--client-key FILE': 'the key of that certificate',
 } satisfies OptionDescriptions;
 
 export const CLUSTER_OPTIONS = { ...CONTEXT_OPTIONS, ...OVERRIDE_OPTIONS };
@@ -125,6 +137,29 @@ export function parseKubernetesConfig(args: Arguments): KubernetesConfig {
     ...(requestTimeoutMs > 0 && { requestTimeoutMs }),
     ...(parseLogLevel(args) >= REQUEST_LOG_LEVEL && { logsRequests: true }),
   };
+}
+
+/** Returns the name and value of each override that was given. */
+function listOverrides(args: Arguments): readonly (readonly [string, string | true])[] {
+  // `restore` takes no overrides, but has a --user of its own.
+  if (args.find('--server') === undefined) return [];
+  return defineOptions(OVERRIDE_OPTIONS).flatMap(({ name, takesValue }) => {
+    const value = takesValue ? args.getValue(name) : args.has(name);
+    return value ? [[name, value] as const] : [];
+  });
+}
+
+/** Returns null if no override was given. */
+function parseOverrides(args: Arguments): ConfigOverrides | null {
+  const server = args.getValue('server');
+  if (server !== null && !(/^https?:\/\//.test(server) && URL.canParse(server))) {
+    args.problems.push('--server must be a URL that begins with https:// or http://');
+  }
+  if (args.has('certificate-authority') && args.has('insecure-skip-tls-verify')) {
+    args.problems.push("--certificate-authority and --insecure-skip-tls-verify can't be used together");
+  }
+  const overrides = listOverrides(args);
+  return overrides.length === 0 ? null : Object.fromEntries(overrides);
 }
 
 function checkImpersonation(args: Arguments): void {
