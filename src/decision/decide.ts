@@ -1,5 +1,6 @@
 import type { RuleContext } from './rule-context.ts';
 import { buildClusterView, findRemainingVoters, type ClusterView } from './cluster-view.ts';
+import { withProtectedClaimsKept } from './lost-node.ts';
 import { wouldHandOff } from './rules/leader-protected.ts';
 import type { Evidence, Guard, Situation } from './situation.ts';
 import { RULES } from './table.ts';
@@ -49,6 +50,11 @@ export function getClusterView(situation: Evidence): ClusterView | null {
   return view;
 }
 
+/** Returns the view by which `decide` judges the target. */
+export function getViewForTarget(situation: Situation): ClusterView | null {
+  return getClusterView(withProtectedClaimsKept(situation));
+}
+
 function hasSameInputs(a: ViewInputs, b: ViewInputs): boolean {
   const noReservations = a.reservations.length === 0 && b.reservations.length === 0;
   return (
@@ -61,7 +67,7 @@ function hasSameInputs(a: ViewInputs, b: ViewInputs): boolean {
 }
 
 function buildRuleContexts(situation: Situation): readonly RuleContext[] {
-  const view = getClusterView(situation);
+  const view = getViewForTarget(situation);
   const { answers, target } = situation;
   const candidateIds = view?.candidateMemberIds(target.name) ?? [];
   const noAnswer = { kind: 'silent', cause: NO_ANSWER } as const;

@@ -1,5 +1,5 @@
 import type { RuleContext } from './rule-context.ts';
-import type { PodFacts } from './situation.ts';
+import type { PodFacts, Situation } from './situation.ts';
 import type { ProofStep } from './verdict.ts';
 
 /** Why the pod of a silent member has to stay, although its node is lost. */
@@ -15,6 +15,22 @@ export type ReasonToStay =
 /** True if the target's member is silent, and its Node is not Ready. */
 export function isSilentOnLostNode({ situation, answer }: RuleContext): boolean {
   return situation.target.onLostNode === true && answer?.kind === 'silent';
+}
+
+/**
+ * Lets members count although their claims have a deleted owner, if those are protected and the target leaves a lost
+ * node with its data. A denial would only keep etcd one member short.
+ */
+export function withProtectedClaimsKept(situation: Situation): Situation {
+  const { name, onLostNode, data } = situation.target;
+  if (onLostNode !== true || data.kind !== 'retained' || data.onHostPath === true) return situation;
+  const isSilent = (situation.answers?.get(name)?.kind ?? 'silent') === 'silent';
+  return isSilent ? { ...situation, pods: situation.pods.map(withoutAvertedRisk) } : situation;
+}
+
+function withoutAvertedRisk(pod: PodFacts): PodFacts {
+  const { dataAtRisk: _averted, ...rest } = pod;
+  return pod.isKeptFromCollector === true ? rest : pod;
 }
 
 /** Returns why a silent pod on a lost node has to stay, or null if a denial would keep nothing. */

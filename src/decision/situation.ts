@@ -209,6 +209,8 @@ export interface PodFacts {
   readonly isClaimUnread?: true;
   /** Set with `dataAtRisk` if the only risk is that the owner of these claims is deleted. Used only in messages. */
   readonly claimsOfDeletedOwner?: readonly string[];
+  /** True if deletion protection keeps all `claimsOfDeletedOwner`, and no claim of the pod is reserved. */
+  readonly isKeptFromCollector?: boolean;
   /** Set if the pod's Ready condition is True. */
   readonly ready?: true;
   /** Since when the pod has been Ready, in milliseconds since the epoch, by the clock of its node. */

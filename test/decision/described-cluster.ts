@@ -262,6 +262,10 @@ function buildPod(words: Words, name: string): PodFacts {
     ...getSuccessorFacts(words, name),
     ...(words.isListed('pending', name) && { pending: true as const }),
     ...(words.isListed('losing', name) && { dataAtRisk: 'on its PVC, which is being deleted' }),
+    ...(words.isListed('keptFromCollector', name) && {
+      dataAtRisk: 'on its PVC, whose owner is deleted',
+      isKeptFromCollector: true as const,
+    }),
     ...getReadiness(words.getValue('ready', name)),
     ...(words.isListed('recorded', name) && { dataRecord: buildRecord(words, name) }),
     setup: {

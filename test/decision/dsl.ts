@@ -89,6 +89,7 @@ export const VOCABULARY: Readonly<Record<string, string>> = {
   claimGoes: "the claim of the target's data is being deleted",
   claimUnread: 'the same claim, if it can not be read',
   losing: 'other pods whose claims are being deleted',
+  keptFromCollector: 'pods whose claims have a deleted owner, and are kept by deletion protection',
   looksLikeEtcd: 'the target is labelled as etcd',
   noSign: 'nothing in the target hints at etcd',
   usesTls: 'the guard connects with TLS',

@@ -4,7 +4,14 @@ import { decide } from '../../src/decision/decide.ts';
 import { REASONS, type Situation } from '../../src/decision/situation.ts';
 import type { Decision } from '../../src/decision/verdict.ts';
 import { decideNaively, type Core } from './naive.ts';
-import { founderScenes, lostNodeScenes, scenes, smallScenes, type Scene } from './random-situation.ts';
+import {
+  deletedOwnerScenes,
+  founderScenes,
+  lostNodeScenes,
+  scenes,
+  smallScenes,
+  type Scene,
+} from './random-situation.ts';
 
 /** NAIVE_RUNS=500000 for a long run. Each run compares three situations. */
 const RUNS = Number(process.env['NAIVE_RUNS'] ?? 20_000);
@@ -117,6 +124,21 @@ test('both implementations agree on a lost node', () => {
     { numRuns: 1_500 },
   );
   expect(seen).toEqual(new Set(['freed', 'read']));
+}, 600_000);
+
+test('both implementations agree on a lost node beside PVCs that have a deleted owner', () => {
+  let allowed = 0;
+  fc.assert(
+    fc.property(deletedOwnerScenes, (scene) => {
+      for (const situation of listStages(scene)) {
+        const real = toComparable(toCore(decide(situation)));
+        if (real.kind === 'allow' && real.reason === 'NothingToLose') allowed += 1;
+        expect(real).toEqual(toComparable(decideNaively(situation)));
+      }
+    }),
+    { numRuns: 3_000 },
+  );
+  expect(allowed).toBeGreaterThan(10);
 }, 600_000);
 
 function formatTable(seen: ReadonlyMap<string, number>): string {

@@ -329,9 +329,16 @@ interface After {
   readonly quorum: number;
 }
 
+function listPodsThatMayForget(w: World): readonly PodFacts[] {
+  const atRisk = w.s.pods.filter(({ dataAtRisk }) => dataAtRisk !== undefined);
+  const { onLostNode, data } = w.s.target;
+  if (!onLostNode || !isTargetSilent(w) || data.kind !== 'retained' || data.onHostPath) return atRisk;
+  return atRisk.filter((pod) => !pod.isKeptFromCollector);
+}
+
 function computeAfter(w: World, id: Reading): After {
   const voters = listVoters(w.list ?? []);
-  const mayForget = w.s.pods.filter(({ dataAtRisk }) => dataAtRisk !== undefined);
+  const mayForget = listPodsThatMayForget(w);
   const others = voters.filter(
     (voter) => voter !== id && !mayForget.some((pod) => listClaimedIds(w, pod).includes(voter)),
   );

@@ -214,6 +214,19 @@ export const scenes = sceneSketches(weighted([1, 1], [2, 2], [8, 3], [2, 4], [4,
 /** Clusters of one voter, or of two that may have one pod. Few of `scenes` are that small. */
 export const smallScenes = sceneSketches(weighted([3, 1], [1, 2])).map(buildScene);
 
+/** All PVCs have a deleted owner, and deletion protection keeps most. The target is often silent on a lost node. */
+export const deletedOwnerScenes = fc
+  .tuple(sceneSketches(weighted([3, 3], [1, 5])), oneIn(4), oneIn(4))
+  .map(([sketch, isNodeReady, mayAnswer]): Scene => {
+    const { situation, answers, proof } = buildScene({ ...sketch, target: 1, onLostNode: !isNodeReady });
+    const pods = situation.pods.map((one) => ({
+      ...one,
+      ...(one.dataAtRisk === undefined && { dataAtRisk: 'on PVC data', isKeptFromCollector: true as const }),
+    }));
+    const silenced = new Map(answers).set(podName(1), { kind: 'silent', cause: { kind: 'NoRoute' } });
+    return { situation: { ...situation, pods }, answers: mayAnswer ? answers : silenced, proof };
+  });
+
 /** The target and most other pods are silent on a lost node, and many pods serve no read. */
 export const lostNodeScenes = sceneSketches(weighted([3, 3], [1, 5])).map((sketch) =>
   buildScene({

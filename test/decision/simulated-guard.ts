@@ -81,6 +81,8 @@ export interface Surroundings {
    * a guard is cut off from all.
    */
   readonly lostNodes?: true;
+  /** All PVCs have a deleted owner, and deletion protection keeps them. */
+  readonly deletedOwner?: true;
   readonly stalledDisks?: true;
   /** Pods become Ready at any time, whatever their members do, and a PDB refuses most of what is allowed. */
   readonly slowProbes?: true;
@@ -257,7 +259,8 @@ export class SimulatedGuard {
 
   #podFacts(): readonly PodFacts[] {
     const { cluster, surroundings } = this.#world;
-    const pods = cluster.podFacts();
+    const risk = { dataAtRisk: 'on its PVC, whose owner is deleted', isKeptFromCollector: true } as const;
+    const pods = cluster.podFacts().map((pod) => (surroundings.deletedOwner ? { ...pod, ...risk } : pod));
     if (surroundings.slowProbes)
       return pods.map((pod) => ({
         ...pod,

@@ -109,6 +109,20 @@ test.each([
   600_000,
 );
 
+test.each([
+  ['silent pods leave a lost node safely', { lostNodes: true }, true],
+  ['no silent pod leaves a Ready node', {}, false],
+] as const)(
+  'beside a quorum whose protected PVCs have a deleted owner, %s',
+  (_, nodes, areFreed) => {
+    const surroundings = { ...DEFAULT_SURROUNDINGS, ...nodes, deletedOwner: true } as const;
+    const outcomes = seeds(RUNS / 2).map((seed) => simulate(seed, FULL_DESIGN, surroundings));
+    expect(outcomes.some(({ reasons }) => reasons.has('NothingToLose'))).toBe(areFreed);
+    expect(outcomes.some(({ reasons }) => reasons.has('Spared'))).toBe(false);
+  },
+  600_000,
+);
+
 test('leadership is not handed to a member whose disk stalls, unless the proof is left out', () => {
   const surroundings = { ...DEFAULT_SURROUNDINGS, stalledDisks: true } as const;
   expect(findViolation(FULL_DESIGN, RUNS / 2, surroundings)).toBeNull();

@@ -169,17 +169,20 @@ describe.concurrent('etcd without a quorum', { timeout: 240_000 }, () => {
 
   test.for(twins)('heals when two nodes are lost, and the PVCs have a deleted owner, %s', async ([, twin], context) => {
     const guard = twin && { policy: { deletionProtection: true } };
-    const { db, name, lost, waitUntilReplaced } = await startEtcd(context, { guard });
+    const { db, name, pods, lost, waitUntilReplaced } = await startEtcd(context, { guard });
     const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'StatefulSet', name, uid: 'of-its-predecessor' }];
-    for (const claim of lost.map((pod) => getClaimName(pod))) {
+    for (const claim of pods.map((pod) => getClaimName(pod))) {
       const isRecorded = async () => JSON.stringify(await api.admin.get(`${GUARDS}/${name}`)).includes(claim);
       if (guard !== null) await until(`${claim} is recorded`, isRecorded, WAIT);
       await api.admin.patch(`${CLAIMS}/${claim}`, { metadata: { ownerReferences } });
     }
     await loseNodes(db, lost, 'at once');
     expect((await api.admin.get(`${CLAIMS}/${getClaimName(lost[0])}`)).metadata).toMatchObject({ ownerReferences });
-    await Promise.all(lost.map((pod) => endToleration(pod)));
-    for (const pod of lost) await waitUntilReplaced(pod);
+    // Nodes are tainted 10 s apart by default, so the second pod is judged beside a quorum, as if it alone were lost.
+    for (const pod of lost) {
+      await endToleration(pod);
+      await waitUntilReplaced(pod);
+    }
   });
 
   const byScript = buildSpec(

@@ -6,7 +6,7 @@ import { watchGuards } from '../../src/status/watched-guards.ts';
 import { Metrics } from '../../src/telemetry/metrics.ts';
 import type { Json } from '../../src/text/json.ts';
 import { createPodReviewHandler } from '../../src/webhook/admission/pod-handler.ts';
-import { install } from './installations.ts';
+import { bringOthersBack, install, PLAIN } from './installations.ts';
 import {
   cacheLags,
   claimGoing,
@@ -56,6 +56,7 @@ function evict(name: string): Request {
 
 const waited = reserved('etcd-1', {}, 70_000);
 const orphaned = { claim: 'ofDeletedSet', accident: 'lostNode' } as const;
+const oneLost = [install(orphaned), bringOthersBack({ ...PLAIN, ...orphaned })];
 const walOnTmp = edit('ConfigMap', 'decoy', { data: { ETCD_WAL_DIR: '/tmp/wal' } });
 const suspended = (suspend: boolean) => guard({ spec: { suspend } });
 
@@ -120,6 +121,7 @@ test.each<ReviewScene>([
     cacheLags,
     guard({ spec: { policy: null } }),
   ],
+  ['lost pod beside protected PVCs of a deleted owner', 'allowed', deletePod('etcd-2'), ...oneLost],
   [
     'pod whose backup sidecar has crashed',
     'Unverifiable',

@@ -1,9 +1,11 @@
 import { readFileSync } from 'node:fs';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { explainQuorum } from '../../src/cli/check/check.ts';
 import { KubernetesSource } from '../../src/kubernetes/guards/kubernetes-source.ts';
 import { buildDeletion, reviewPod } from '../kubernetes/guards/reviewing.ts';
 import {
+  bringOthersBack,
   getTarget,
   install,
   installations,
@@ -14,16 +16,20 @@ import {
   PLAIN,
   type Installation,
 } from './installations.ts';
-import { edit, warn, type Step } from './steps.ts';
+import { claimReserved, edit, guard, PVC, reserved, warn, type Step } from './steps.ts';
 import { World } from './world.ts';
 
 const RUNS = 1_000 * Number(process.env['FUZZ_TIMES'] ?? 1);
 
-async function deleteTarget(it: Installation, ...steps: readonly Step[]) {
+function reviewTarget(it: Installation, ...steps: readonly Step[]) {
   const world = new World();
   for (const step of [install(it), ...steps]) step(world);
   const request = buildDeletion(world.api.at('Pod', getTarget(it)));
-  return (await reviewPod(new KubernetesSource(world.reader, 'name'), request)).verdict;
+  return reviewPod(new KubernetesSource(world.reader, 'name'), request);
+}
+
+async function deleteTarget(it: Installation, ...steps: readonly Step[]) {
+  return (await reviewTarget(it, ...steps)).verdict;
 }
 
 /** True if etcd's options stand in nothing that etcd-guard can read. */
@@ -88,6 +94,17 @@ test('after a crash or a lost node, a pod may go if and only if its data outlive
   expect([...outcomes]).toEqual(expect.arrayContaining(['allowed', 'kept']));
 }, 600_000);
 
+test('a pod that may leave a lost node without a quorum may also leave it once the other members are back', async () => {
+  const lost = fc.sample(installations, { numRuns: RUNS, unbiased: true }).filter((it) => it.accident === 'lostNode');
+  const verdicts = new Set<string>();
+  for (const it of lost) {
+    if ((await deleteTarget(it)).kind === 'deny') continue;
+    const { kind, reason, message } = await deleteTarget(it, bringOthersBack(it));
+    verdicts.add(kind === 'allow' ? reason : message);
+  }
+  expect(verdicts).toEqual(new Set(['KnownDown', 'NothingToLose']));
+}, 600_000);
+
 test('each case in which the objects cannot tell has an example', async () => {
   const examples: readonly Partial<Installation>[] = [
     { source: 'secret', accident: 'lostNode' },
@@ -143,6 +160,24 @@ test.each<[string, Partial<Installation>, ...Step[]]>([
   ['deny', { portOn: null, backup: true, source: 'launcher', accident: 'sidecarsCrash' }],
 ])('the verdict is %s for %j', async (kind, traits, ...steps) => {
   expect(await deleteTarget({ ...PLAIN, ...traits }, ...steps)).toMatchObject({ kind });
+});
+
+const editRecord = (record: object | null) => guard({ status: { volumes: { 'uid-of-data-etcd-1': record } } });
+const editClaim = (metadata: object) => edit(PVC, 'data-etcd-1', { metadata });
+
+test.each<[string, string, ...Step[]]>([
+  ['protected', 'NothingToLose'],
+  ['reserved', 'QuorumAtRisk', claimReserved],
+  ['beside a reserved one', 'QuorumAtRisk', reserved('etcd-1', { claim: 'spare' })],
+  ['not recorded', 'QuorumAtRisk', editRecord(null)],
+  ['marked as removed', 'QuorumAtRisk', editRecord({ removed: true })],
+  ['Terminating', 'QuorumAtRisk', editClaim({ deletionTimestamp: '2026-03-04T05:06:07Z' })],
+  ['under break-glass', 'QuorumAtRisk', editClaim({ annotations: { 'etcd-guard.io/break-glass': 'give it up' } })],
+])('if one node is lost, and the orphaned PVC of a survivor is %s, the reason is %s', async (_, reason, ...steps) => {
+  const it = { ...PLAIN, ...ORPHANED };
+  const { verdict, view } = await reviewTarget(it, bringOthersBack(it), ...steps);
+  expect(verdict).toMatchObject({ reason });
+  expect(explainQuorum(getTarget(it), view).at(-1)).toContain(verdict.kind === 'allow' ? '2 >= 2' : '1 < 2');
 });
 
 test.each([BY_ENV_FROM, ORPHANED])('an only voter that hangs, but is not down, stays with %j', async (traits) => {

@@ -254,3 +254,13 @@ export function install(traits: Partial<Installation>): Step {
       api.put({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name, namespace: 'default' }, data });
   };
 }
+
+/** Starts every member again, except the target. */
+export function bringOthersBack(it: Installation): Step {
+  return ({ api, etcd }) => {
+    for (const { pod } of etcd.members.filter((member) => member.pod !== getTarget(it))) {
+      api.put(buildPod(it, pod, false));
+      etcd.start(pod);
+    }
+  };
+}

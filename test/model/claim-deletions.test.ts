@@ -11,6 +11,14 @@ describe('concurrent deletions of two PVCs and a pod', { timeout: 900_000 }, () 
     expect(states).toBeGreaterThan(10_000);
   });
 
+  test.each([
+    ['protected', 'checksProtectedReservation'],
+    ['unprotected', 'checksProtection'],
+  ] as const)('stay safe if a PVC has a deleted owner and is %s, but not without %s', (orphan, part) => {
+    expect(explore(claimDeletions(PROTOCOL, orphan), LIMIT).counterexample).toBeNull();
+    expect(explore(claimDeletions({ ...PROTOCOL, [part]: false }, orphan), LIMIT).counterexample).not.toBeNull();
+  });
+
   test.each<[string, Partial<Protocol>]>([
     ['the ledger is written without compare-and-swap', { compareAndSwap: false }],
     ['PVCs are read before the ledger', { ledgerFirst: false }],

@@ -22,6 +22,10 @@ export interface Protocol {
   readonly sparesAnswering: boolean;
   /** A claim whose pod is absent is known by its record, and judged as a silent member's. */
   readonly judgesUnusedClaims: boolean;
+  /** The review of a silent pod relies on a claim with a deleted owner only if that claim is protected. */
+  readonly checksProtection: boolean;
+  /** ... and only if it is not reserved. */
+  readonly checksProtectedReservation: boolean;
 }
 
 export const PROTOCOL: Protocol = {
@@ -32,6 +36,8 @@ export const PROTOCOL: Protocol = {
   podsKnowClaims: true,
   sparesAnswering: true,
   judgesUnusedClaims: true,
+  checksProtection: true,
+  checksProtectedReservation: true,
 };
 
 type Voter = 0 | 1 | 2;
@@ -42,6 +48,8 @@ interface Member {
   /** `away`: it is gone, and another one is yet to come. */
   readonly pod: 'there' | 'away';
   readonly claim: 'bound' | 'terminating';
+  /** Set if the claim's owner is deleted. The garbage collector may take an unprotected claim at any time. */
+  readonly orphan?: 'protected' | 'unprotected' | undefined;
   /** Its entry in the ledger. */
   readonly entry: 'none' | 'claim' | 'pod';
 }
@@ -66,10 +74,11 @@ export interface State {
 
 const HEALTHY_MEMBER: Member = { answers: true, pod: 'there', claim: 'bound', entry: 'none' };
 
-export function claimDeletions(protocol: Protocol): Model<State> {
+/** `orphan` is for the claim of the first voter. */
+export function claimDeletions(protocol: Protocol, orphan?: Member['orphan']): Model<State> {
   return {
     // Two claims and a pod.
-    start: { members: VOTERS.map(() => HEALTHY_MEMBER), requests: [null, null, null] },
+    start: { members: [{ ...HEALTHY_MEMBER, orphan }, HEALTHY_MEMBER, HEALTHY_MEMBER], requests: [null, null, null] },
     listSteps: (state) => [
       ...VOTERS.flatMap((voter) => listMemberSteps(state, voter)),
       ...state.requests.flatMap((request, slot) =>
@@ -86,7 +95,7 @@ function findViolation({ members, requests }: State): string | null {
   const losers = VOTERS.filter((voter) => {
     const member = members[voter];
     const mayGo = requests.some((one) => isAllowed(one, voter));
-    return member?.claim === 'terminating' || member?.pod === 'away' || mayGo;
+    return member?.claim === 'terminating' || member?.orphan === 'unprotected' || member?.pod === 'away' || mayGo;
   });
   return losers.length > 1 ? `${losers.join(' and ')} are away, or may lose their data` : null;
 }
@@ -171,11 +180,12 @@ function countDoubts(
   { members }: State,
   { takes }: Request,
   isLedger: boolean,
-  { knowsTerminating, podsKnowClaims }: Protocol,
+  { knowsTerminating, podsKnowClaims, checksProtectedReservation }: Protocol,
 ): number {
   const looksAtClaims = knowsTerminating && (takes === 'claim' || podsKnowClaims);
-  const found = members.map(({ entry, claim, pod }) => {
-    if (isLedger) return entry === 'pod' || (entry === 'claim' && looksAtClaims);
+  const found = members.map(({ entry, claim, pod, orphan }) => {
+    const seesEntry = looksAtClaims && (orphan !== 'protected' || checksProtectedReservation);
+    if (isLedger) return entry === 'pod' || (entry === 'claim' && seesEntry);
     return pod === 'away' || (claim === 'terminating' && looksAtClaims);
   });
   return found.reduce((mask, isDoubted, voter) => mask | (isDoubted ? 1 << voter : 0), 0);
@@ -193,7 +203,7 @@ function judge(state: State, request: Request, { slot, protocol }: Place): Step<
   }
   const left = VOTERS.filter(
     (voter) => voter !== target && (doubts & (1 << voter)) === 0 && state.members[voter]?.answers,
-  );
+  ).filter((voter) => isReliedOn(state.members[voter]?.orphan, takes === 'pod' && !member.answers, protocol));
   if (isInUse(request, member, protocol) || left.length < 2) return { label, next: withRequest(state, slot, 'over') };
   if (!fresh && protocol.compareAndSwap) {
     const again = { ...request, stage: 'reads', doubts: 0 } as const;
@@ -202,6 +212,10 @@ function judge(state: State, request: Request, { slot, protocol }: Place): Step<
   const allowed = withRequest(state, slot, { ...request, stage: 'allowed', doubts: 0 });
   if (takes === 'claim' && !protocol.reservesClaims) return { label, next: allowed };
   return { label, next: withMember(allowed, target, { ...member, entry: takes }) };
+}
+
+function isReliedOn(orphan: Member['orphan'], isForSilentPod: boolean, protocol: Protocol): boolean {
+  return orphan === undefined || (isForSilentPod && (orphan === 'protected' || !protocol.checksProtection));
 }
 
 function isUnused({ takes }: Request, { pod }: Member): boolean {

@@ -11,6 +11,7 @@ import {
   type ClaimStates,
 } from './claims.ts';
 import { applyConfigFile, readDataRetention } from './config-file.ts';
+import { isKeptFromCollector } from '../guards/deletion-protection.ts';
 import type { GuardSpec } from '../guards/guard-resource.ts';
 import { getMemberPort, type LivePod } from './live-pod.ts';
 import { getActiveEntries, type LoadedGuard } from '../guards/resource-ledger.ts';
@@ -86,7 +87,7 @@ function getDataRetentionFromClaims(pod: PodSnapshot, port: number, claimStates:
   };
 }
 
-export type DataRisk = Pick<PodFacts, 'dataAtRisk' | 'isClaimUnread' | 'claimsOfDeletedOwner'>;
+export type DataRisk = Pick<PodFacts, 'dataAtRisk' | 'isClaimUnread' | 'claimsOfDeletedOwner' | 'isKeptFromCollector'>;
 
 type DataLoss = readonly [podName: string, risk: DataRisk];
 
@@ -96,13 +97,15 @@ type DataLoss = readonly [podName: string, risk: DataRisk];
  */
 export async function readDataAtRisk(
   pods: readonly LivePod[],
-  { guard: { namespace, spec, ledger }, readAtMs }: Pick<LoadedGuard, 'guard' | 'readAtMs'>,
+  { guard: { namespace, spec, ledger }, object, readAtMs }: LoadedGuard,
   claimCache: ClaimCache,
   remainingMs: TimeBudget,
 ): Promise<ReadonlyMap<string, DataRisk>> {
   if (spec.members.runOn === 'Nodes') return new Map();
   const claims = pods.flatMap((pod) => getClaimNames(pod, getMemberPort(spec, pod)));
   await claimCache.prefetch(claims, remainingMs());
+  // Given no pods, `getActiveEntries` returns only the entries for claims.
+  const reserved = getActiveEntries(ledger, [], readAtMs);
   const lossesByClaimState = pods.map(async (pod): Promise<readonly DataLoss[]> => {
     const port = getMemberPort(spec, pod);
     const claimStates = await readClaimStates(claimCache, pod, port, remainingMs);
@@ -111,14 +114,19 @@ export async function readDataAtRisk(
     if (retention.kind === 'retained' || retention.viaClaimDeletion !== true) return [];
     const dataAtRisk = retention.kind === 'lost' ? retention.where : retention.why;
     const atRisk = [...claimStates].filter(([, state]) => state !== null);
-    if (atRisk.every(([, state]) => state?.orphan))
-      return [[pod.name, { dataAtRisk, claimsOfDeletedOwner: atRisk.map(([name]) => name) }]];
+    const orphans = atRisk.flatMap(([, state]) => state?.orphan ?? []);
+    if (orphans.length === atRisk.length) {
+      const claimsOfDeletedOwner = atRisk.map(([name]) => name);
+      const hasReservedClaim = Object.values(reserved).some((entry) => entry.pod === pod.name);
+      const isKept = !hasReservedClaim && orphans.every((claim) => isKeptFromCollector(claim, object, spec));
+      return [[pod.name, { dataAtRisk, claimsOfDeletedOwner, isKeptFromCollector: isKept }]];
+    }
     const isClaimUnread = atRisk.every(([, state]) => state?.outlivesPod !== false);
     return [[pod.name, { dataAtRisk, ...(isClaimUnread && { isClaimUnread }) }]];
   });
   // A claim that has a reservation may be deleted at any moment, so its data is at risk. The reservation is ignored
-  // once the claim is gone or replaced. Given no pods, `getActiveEntries` returns only the entries for claims.
-  const lossesByReservation = Object.entries(getActiveEntries(ledger, [], readAtMs)).map(
+  // once the claim is gone or replaced.
+  const lossesByReservation = Object.entries(reserved).map(
     async ([uid, { pod, claim = '' }]): Promise<readonly DataLoss[]> => {
       // Null if the claim does not exist, and undefined if it can't be read.
       const currentClaim = await claimCache.get(claimsIn(namespace), claim, remainingMs()).catch(() => undefined);

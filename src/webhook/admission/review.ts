@@ -1,5 +1,5 @@
 import { allMembersAnswer, type ClusterView, countAllowedDisruptions } from '../../decision/cluster-view.ts';
-import { needsSuccessor, decide, getClusterView } from '../../decision/decide.ts';
+import { needsSuccessor, decide, getClusterView, getViewForTarget } from '../../decision/decide.ts';
 import { withReadResults } from '../../decision/read-results.ts';
 import type { DataRetention, Evidence, Guard, HandOffState, Obstacle, Situation } from '../../decision/situation.ts';
 import type { HandOffStep, Verdict } from '../../decision/verdict.ts';
@@ -216,7 +216,7 @@ class PodReview implements PodReviewKind {
     const guard = situation.guards[0] ?? null;
     const { namespace, name, uid, onLostNode } = situation.target;
     const involvedObjects = [{ kind: 'Pod', namespace, name, uid }, ...clusters.map(toGuardReference)];
-    const view = getClusterView(situation);
+    const view = getViewForTarget(situation);
     return {
       verdict,
       guard,
