@@ -84,6 +84,8 @@ play() {
   check_keys
   await 'deletion protection' kubectl delete namespace "$namespace" --dry-run=server
   say "ok $1"
+  # Pids are reused in a run this long, and bash then forgets the exit code.
+  touch "$scratch/e2e-$1.passed"
 }
 
 remove_namespace() {
@@ -96,9 +98,9 @@ remove_namespace() {
 }
 
 scratch="$(mktemp -d "${TMPDIR:-/tmp}/etcd-guard-repairs.XXXXXX")"
-namespaces=() pids=() code=0
+namespaces=() code=0
 finish() {
-  [ "${#pids[@]}" -eq 0 ] || kill "${pids[@]}" 2>/dev/null || true
+  for pid in $(jobs -pr); do kill "$pid" 2>/dev/null || true; done
   for namespace in ${namespaces[@]+"${namespaces[@]}"}; do remove_namespace; done
   [ "${#namespaces[@]}" -eq 0 ] || retry kubectl delete namespace "${namespaces[@]}" --ignore-not-found >/dev/null
   rm -rf "$scratch"
@@ -112,11 +114,10 @@ for scene in "$@"; do
   kubectl create namespace "$namespace" --save-config >/dev/null
   namespaces+=("$namespace")
   play "$scene" </dev/null >"$scratch/$namespace.log" 2>&1 &
-  pids+=($!)
 done
-for index in "${!pids[@]}"; do
-  namespace="${namespaces[index]}"
-  if wait "${pids[index]}"; then
+wait
+for namespace in "${namespaces[@]}"; do
+  if [ -e "$scratch/$namespace.passed" ]; then
     tail -n 1 "$scratch/$namespace.log"
   else
     code=1
@@ -124,5 +125,4 @@ for index in "${!pids[@]}"; do
     tail -n 50 "$scratch/$namespace.log" | cut -c1-1000
   fi
 done
-pids=()
 exit "$code"

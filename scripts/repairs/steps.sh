@@ -102,13 +102,15 @@ member_id() { printf %x "$(field MemberID "$1" endpoint status)"; }
 peer_url() { echo "http://$1.etcd.$namespace.svc:2380"; }
 
 check_keys() {
-  local pod count
+  local pod count hashes=''
   settle
   for pod in "$name"-{0,1,2}; do
     count="$(retry field Count "$pod" get kept/ --prefix --limit=1)"
     [ "$count" = "$keys" ] || die "$pod has $count of $keys keys"
+    # Not with --cluster: a member may reject the token that another has just issued.
+    hashes+="$(retry field Hash "$pod" endpoint hashkv) "
   done
-  [ "$(field Hash "$name-0" endpoint hashkv --cluster | uniq -c | awk '{ print $1 }')" = 3 ] || die 'there are not three equal hashes'
+  [ "$(grep -oE '[0-9]+' <<<"$hashes" | uniq -c | awk '{ print $1 }')" = 3 ] || die "there are not three equal hashes: $hashes"
 }
 
 # --- installing and breaking it ---
