@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import { z } from 'zod';
 import { createMemberRunner } from '../harness/etcd-pods.ts';
@@ -6,6 +7,7 @@ import { deleteReview } from '../harness/guard-process.ts';
 import { GuardedCluster } from '../harness/guarded-cluster.ts';
 import type { KubeObject } from '../harness/kube-client.ts';
 import { ImagePullError } from '../harness/kubelet.ts';
+import type { ManagedProcess } from '../harness/managed-process.ts';
 import { RunbookShell } from '../harness/runbook-shell.ts';
 import { hasMaxUnavailable } from '../harness/server-abilities.ts';
 import { headlessService, StatefulEtcd } from '../harness/stateful-etcd.ts';
@@ -19,6 +21,7 @@ const PATIENT = { timeout: 90_000, interval: 500 };
 const AT_REST = { reason: 'DataNotPersistent' };
 
 let cluster: GuardedCluster;
+let controllers: ManagedProcess;
 let db: StatefulEtcd;
 /** Has podManagementPolicy Parallel. The node of kv-0 can't pull the images in `missingImages`. */
 let kv: StatefulEtcd;
@@ -31,7 +34,7 @@ beforeAll(async () => {
   cluster = await GuardedCluster.start(inject('program'));
   const { api } = cluster;
   [db, kv] = await Promise.all([StatefulEtcd.start(api, { name: 'db', firstHost: 214 }), startKv()]);
-  await api.startControllerManager(['statefulset']);
+  controllers = await api.startControllerManager(['statefulset']);
   await Promise.all([db.apply(), kv.apply()]);
   replacesUnreadyFirst = await hasMaxUnavailable(api);
   shell = await RunbookShell.open(api, db.etcd, inject('program'));
@@ -110,7 +113,8 @@ test("reports a rollout that is held up while etcd can't be reached, and its com
       await admin.patch('/api/v1/namespaces/default/pods/db-2', {
         metadata: { annotations: { attempt: `${Date.now()}` } },
       });
-      return countDenials() >= 20;
+      // The API server has a request reviewed twice if the pod changes meanwhile.
+      return countDenials() >= 2 * 20;
     },
     { timeoutMs: 90_000 },
   );
@@ -121,13 +125,28 @@ test("reports a rollout that is held up while etcd can't be reached, and its com
   await expect.poll(describe, PATIENT).toMatch(/Warning +RolloutHeld .* held up at db-2: /);
   const [, retry = ''] = /RolloutHeld .*`(.+)`$/m.exec(await describe()) ?? [];
 
-  await admin.patch(GUARD, { spec: { members: { tls: null } } });
-  await expect.poll(readStatus, PATIENT).toMatchObject({ health: '3/3' });
-  // If db-2 leads, a hand-off is still to come.
-  expect((await readStatus())?.['reason']).toMatch(/^Rollout/);
   const readRevision = () => run('kubectl get statefulset db -o jsonpath={.metadata.generation}');
   const generation = await readRevision();
-  await run(retry);
+  // Twice, because one retry that an early refusal has scheduled may still be due.
+  for (let round = 0; round < 2; round++) {
+    const askedAt = new Date();
+    await run(retry);
+    await cluster.waitForDecision('db-2', askedAt);
+    // The command writes the time in seconds, so it changes the pod only once a second.
+    await delay(1_000);
+  }
+
+  // That scheduled retry would also end the report before it is read.
+  controllers.pause();
+  try {
+    await admin.patch(GUARD, { spec: { members: { tls: null } } });
+    await expect.poll(readStatus, PATIENT).toMatchObject({ health: '3/3' });
+    // If db-2 leads, a hand-off is still to come.
+    expect((await readStatus())?.['reason']).toMatch(/^Rollout/);
+    await run(retry);
+  } finally {
+    controllers.resume();
+  }
   await db.waitForRollout();
   expect(await readRevision()).toBe(generation);
   await expect.poll(readStatus, PATIENT).toMatchObject(AT_REST);
