@@ -2,7 +2,12 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, inject, test, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { AutoProtected, DELETION_PROTECTION } from '../harness/auto-protected.ts';
-import { startEtcdCluster, type EtcdCluster, type EtcdClusterOptions } from '../harness/etcd-cluster.ts';
+import {
+  LASTING_LEADER,
+  startEtcdCluster,
+  type EtcdCluster,
+  type EtcdClusterOptions,
+} from '../harness/etcd-cluster.ts';
 import { GUARD_USER } from '../harness/guarded-cluster.ts';
 import type { KubeClient } from '../harness/kube-client.ts';
 import { runProgram } from '../harness/command-line.ts';
@@ -42,7 +47,7 @@ async function startOwnEtcd(options?: EtcdClusterOptions): Promise<EtcdCluster> 
 beforeAll(async () => {
   cluster = await AutoProtected.start(inject('program'));
   ({ admin } = cluster.api);
-  sharedEtcd = await startEtcd();
+  sharedEtcd = await startEtcd(LASTING_LEADER);
 }, 180_000);
 
 afterAll(async () => {

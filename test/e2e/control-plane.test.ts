@@ -73,7 +73,8 @@ describe(
     });
 
     test('gets a drain order from check, with the leader last', async () => {
-      const { name: leader } = await plane.etcd.waitForLeader();
+      // Without the nodes' certificates, check takes the leader from the status.
+      const leader = await plane.waitForRecordedLeader();
       const nodes = plane.etcd.members.map(({ name }) => `node/${name}`);
       const { exitCode, stdout } = await execa(
         process.execPath,

@@ -189,23 +189,36 @@ describe('faults around a protected etcd', { timeout: 180_000 }, () => {
       }
     });
 
-    test('keep their reservation when the replica is killed, and another replica continues', async () => {
+    /** Returns the leader whose eviction the killed replica was reviewing. Starts over if the kill came too late. */
+    async function killReplicaDuringHandOff(attempts = 3): Promise<EtcdMember> {
       const doomed = await cluster.startReplica();
-      const [other] = cluster.replicas;
       const { leader } = await etcd.readRoles();
       // A connection to every member, so that it is the hand-off that takes time.
       await doomed.review(evictionReview(leader.name, DRY));
-      const answering = doomed.review(evictionReview(leader.name)).catch(() => 'killed');
+      let answer: ReviewResponse | undefined;
+      const answering = doomed.review(evictionReview(leader.name)).then(
+        (response) => (answer = response),
+        () => 'killed',
+      );
       try {
         await until(
           'a hand-off is under way',
-          async () => Object.values(await etcd.readLedger()).some(({ handOffTo }) => handOffTo),
+          async () => answer ?? Object.values(await etcd.readLedger()).some(({ handOffTo }) => handOffTo),
           { intervalMs: 1 },
         );
       } finally {
         await doomed.stop();
       }
-      expect(await answering).toBe('killed');
+      if ((await answering) === 'killed') return leader;
+      expect(answer).toMatchObject({ allowed: true });
+      if (attempts === 1) throw new Error('each hand-off was over before the kill');
+      await etcd.makeWhole();
+      return killReplicaDuringHandOff(attempts - 1);
+    }
+
+    test('keep their reservation when the replica is killed, and another replica continues', async () => {
+      const [other] = cluster.replicas;
+      const leader = await killReplicaDuringHandOff();
       const [entry] = Object.values(await etcd.readLedger());
       expect(entry).toMatchObject({ pod: leader.name, by: 'alice', reason: 'Spared' });
       const candidate = etcd.etcd.members.find(({ id }) => id === entry?.handOffTo);

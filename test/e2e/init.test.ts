@@ -183,6 +183,8 @@ beforeAll(async () => {
     clientCertAuth: true,
     certificateNames: () => ['*.kv.secure.svc'],
     auth: { username: 'root', password: PASSWORD },
+    // At the default cost, a login on a busy machine can take longer than a review waits.
+    args: ['--bcrypt-cost=4'],
   });
   const commands = createCommandRunner(api, { getAddress: allocateAddresses(NETWORK), image: IMAGE });
   const run = (pod: KubeObject) => (pod.metadata.namespace === 'secure' ? createMemberRunner(secure) : commands)(pod);

@@ -300,6 +300,8 @@ describe('the protected etcd of an operator', () => {
     const readEvents = () => admin.requestText('GET', `${EVENTS}?fieldSelector=involvedObject.name=${needed}`);
     await expect.poll(readEvents, POLL).toMatch(/garbage-collector refused/);
     expect(await etcd.hasKey()).toBe(true);
+    // The status may be from before the deletion, so have it written anew.
+    await admin.patch(`${guard}/status`, { status: { health: null } });
     await expect.poll(() => admin.get(guard), POLL).toHaveProperty('status.health', '2/3');
     expect(await admin.requestText('GET', guard)).not.toContain('ClaimOwnerDeleted');
   });

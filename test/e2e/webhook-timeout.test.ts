@@ -67,8 +67,9 @@ describe('an answer that comes at the last moment', () => {
     return api.admin.requestText('POST', path, eviction).catch(String);
   }
 
-  // The API server asks with 4s, and waits for 3.2 s less what it has used itself.
+  // The API server asks with 4s, and waits for 3.5 s less what it has used itself. A webhook that took the 4 s
+  // for exact would answer after 3.6 s.
   test("reaches a caller whose timeout is shorter than the webhook's", async () => {
-    expect(await getRefusal('&timeout=3200ms')).toContain('at the last moment');
+    expect(await getRefusal('&timeout=3500ms')).toContain('at the last moment');
   });
 });

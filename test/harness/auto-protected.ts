@@ -85,6 +85,8 @@ export class AutoProtected {
   readonly #network: ServiceNetwork;
   readonly #replicas: ManagedProcess[] = [];
   #controllers: ManagedProcess | undefined;
+  /** How many concurrent tests need the controllers paused. */
+  #pauseCount = 0;
   #url = '';
 
   private constructor(program: string, api: KubeApiserver, network: ServiceNetwork) {
@@ -136,11 +138,13 @@ export class AutoProtected {
 
   /** Runs an action while the garbage collector does nothing, as if it were busy. */
   async withControllersPaused(action: () => Promise<void>): Promise<void> {
+    this.#pauseCount += 1;
     this.#controllers?.pause();
     try {
       await action();
     } finally {
-      this.#controllers?.resume();
+      this.#pauseCount -= 1;
+      if (this.#pauseCount === 0) this.#controllers?.resume();
     }
   }
 

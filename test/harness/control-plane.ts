@@ -115,6 +115,17 @@ export class ControlPlane {
     await waitUntilReady(this.cluster.api, ...pods.map(({ metadata }) => `${PODS}/${metadata.name}`));
   }
 
+  /** Waits until the EtcdGuard's status names the current leader's stand-in, and returns that leader's node. */
+  waitForRecordedLeader(): Promise<string> {
+    const findNode = async () => {
+      const { name } = await this.etcd.waitForLeader();
+      const { status } = await this.cluster.api.admin.get(GUARD);
+      const pods = await this.listStandIns();
+      return pods.some((pod) => getNode(pod) === name && pod.metadata.name === status?.['leader']) && name;
+    };
+    return until('the status names the leader', findNode, { timeoutMs: 60_000 });
+  }
+
   listStandIns(): Promise<readonly KubeObject[]> {
     return this.cluster.api.admin.list(PODS);
   }

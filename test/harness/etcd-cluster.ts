@@ -11,10 +11,14 @@ import {
 import { askGateway } from './etcd-gateway.ts';
 import { findFreePort } from './loopback.ts';
 import { ManagedProcess } from './managed-process.ts';
+import { addMember, promoteMember, removeMember } from './member-list.ts';
 import { createTemporaryDirectory, type TemporaryDirectory } from './reaper.ts';
 import { requireBinary } from './require-binary.ts';
 import { findSteadyFlags } from './steady-etcd.ts';
 import { until } from './until.ts';
+
+/** For an etcd whose leader must stay the same for minutes, although a busy machine may stall it for seconds. */
+export const LASTING_LEADER = { electionTimeoutMs: 5_000 };
 
 export interface EtcdCredentials {
   readonly username: string;
@@ -309,7 +313,7 @@ export class EtcdCluster {
     const member = await this.#plan(name, '127.0.0.1');
     // For its first five seconds etcd calls a cluster of several too unhealthy for that.
     await until('the learner is added', async () => {
-      await this.#runCommand('member', 'add', name, '--learner', `--peer-urls=${member.peerUrl}`);
+      await addMember((...args) => this.#runCommand(...args), member, '--learner');
       return true;
     });
     const initialCluster = `${this.#formatInitialCluster()},${name}=${member.peerUrl}`;
@@ -325,7 +329,7 @@ export class EtcdCluster {
     const { id, process, dataDir } = this.#find(name);
     this.#members.delete(name);
     await until('the member is removed', async () => {
-      await this.#runCommand('member', 'remove', id);
+      await removeMember((...args) => this.#runCommand(...args), id);
       return true;
     });
     await process.stop();
@@ -336,7 +340,7 @@ export class EtcdCluster {
   async promote(name: string): Promise<void> {
     const member = this.#find(name);
     await until('the promotion', async () => {
-      await this.#runCommand('member', 'promote', member.id);
+      await promoteMember((...args) => this.#runCommand(...args), member.id);
       return true;
     });
     member.learner = false;

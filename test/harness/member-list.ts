@@ -23,6 +23,16 @@ export async function removeMember(etcdctl: Etcdctl, id: string): Promise<void> 
   }
 }
 
+/** An earlier try may have been carried out without an answer. */
+export async function promoteMember(etcdctl: Etcdctl, id: string): Promise<void> {
+  try {
+    await etcdctl('member', 'promote', id);
+  } catch (error) {
+    // For a learner that lags, the sentence goes on.
+    if (!/can only promote a learner member$/im.test(String(error))) throw error;
+  }
+}
+
 /** Returns the member's id. An earlier try may have succeeded without an answer. */
 export async function addMember(
   etcdctl: Etcdctl,

@@ -5,6 +5,7 @@ import { z } from 'zod';
 import { bindClaim, getClaimName, CLAIMS } from './claims.ts';
 import { etcdEnvironment } from './etcd-cluster.ts';
 import { askGateway } from './etcd-gateway.ts';
+import { waitUntilReady } from './etcd-pods.ts';
 import type { KubeApiserver } from './kube-apiserver.ts';
 import type { KubeObject } from './kube-client.ts';
 import { startKubelet, type Kubelet, type RunningPod } from './kubelet.ts';
@@ -98,6 +99,8 @@ export class RecoverableEtcd {
     };
     await this.#api.apply(statefulSet({ name, claims, podManagementPolicy: 'Parallel' }, { replicas: 3, port, spec }));
     await this.waitServing(0, 1, 2);
+    // A member can serve before its kubelet has reported the pod's address.
+    await waitUntilReady(this.#api, ...[0, 1, 2].map((ordinal) => `${PODS}/${this.getPodName(ordinal)}`));
   }
 
   /** Waits until each of these members serves a linearizable read. */

@@ -6,7 +6,7 @@ import { CHART } from '../../scripts/chart/files.ts';
 import { ROOT } from '../deploy/manifests.ts';
 import { AutoProtected } from './auto-protected.ts';
 import { unpackEarlierTree } from './earlier-program.ts';
-import { startEtcdCluster, type EtcdCluster } from './etcd-cluster.ts';
+import { LASTING_LEADER, startEtcdCluster, type EtcdCluster } from './etcd-cluster.ts';
 import { findHelmBinary } from './helm.ts';
 import { readUpgradeBlocks } from './installation-pages.ts';
 import type { KubeApiserver } from './kube-apiserver.ts';
@@ -48,7 +48,7 @@ export class UpgradedCluster {
     });
     const hosts = [0, 1, 2].map((ordinal) => `127.0.0.${firstHost + ordinal}`);
     const clientPort = await findFreePort(hosts[0]);
-    const etcd = await startEtcdCluster({ members: 3, hosts, clientPort });
+    const etcd = await startEtcdCluster({ members: 3, hosts, clientPort, ...LASTING_LEADER });
     await etcd.moveLeader('etcd-0');
     return new UpgradedCluster(cluster, etcd, directory);
   }
