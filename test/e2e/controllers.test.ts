@@ -66,6 +66,16 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
     return stdout.includes(` ${name}`) ? [name, 'daemonset-controller'] : ['nodelifecycle'];
   }
 
+  /** While it starts, the controller deletes a pod twice at once: for the event of its node, and for its own. */
+  async function waitForTaintController(): Promise<void> {
+    const pods = '/api/v1/namespaces/default/pods';
+    const metadata = { name: 'probe' };
+    await api.admin.create('/api/v1/nodes', { metadata, spec: { taints: [{ key: 'retired', effect: 'NoExecute' }] } });
+    const spec = { nodeName: 'probe', terminationGracePeriodSeconds: 0, containers: [{ name: 'app', image: 'app' }] };
+    await api.admin.create(pods, { metadata, spec });
+    await waitUntilGone(api, `${pods}/probe`, 60_000);
+  }
+
   async function taint(pod: string, taints: string): Promise<void> {
     const changed = await api.kubectl('taint', 'node', getNode(pod), taints, '--overwrite');
     expect(changed).toMatchObject({ exitCode: 0 });
@@ -78,6 +88,7 @@ describe('deletions by controllers', { timeout: 180_000 }, () => {
     beforeAll(async () => {
       guarded = await cluster.addEtcd({ name: 'tainted', firstHost: 146 });
       manager = await api.startControllerManager(await listTaintControllers());
+      await waitForTaintController();
     });
 
     afterAll(async () => {
