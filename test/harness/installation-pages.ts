@@ -19,11 +19,16 @@ export function readOffSwitchArguments(hasPolicies: boolean): readonly string[] 
     .slice(1, hasPolicies ? undefined : -1);
 }
 
-/** Returns the fenced blocks of a section of a page, without those of its subsections. */
+/**
+ * Returns the commands of a section of a page, without those of its subsections: each fenced block that names no
+ * language. A block in a numbered step loses its indentation.
+ */
 export function readBlocks(page: string, heading: string): readonly string[] {
   const sections = readPage(page).split(/^#+ /m);
   const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? '';
-  const blocks = section.split(/^```\n/m).filter((_, index) => index % 2 === 1);
+  const blocks = [...section.matchAll(/^( *)```(.*)\n([^]*?)^\1```$/gm)]
+    .filter(([, , language]) => language === '')
+    .map(([, indent = '', , block = '']) => block.replaceAll(new RegExp(`^${indent}`, 'gm'), ''));
   if (blocks.length === 0) throw new Error(`${page} has no commands under "${heading}"`);
   return blocks;
 }
