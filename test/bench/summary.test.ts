@@ -130,6 +130,7 @@ test.each([
 
 test("the README's table has the rows that the bench writes, among them the one that etcd-guard loses", () => {
   const rowHeads = /^\| [^|]+\|[^|]+/gm;
-  expect(readPage('README.md').match(rowHeads)).toEqual(formatHeadlines(CALM).match(rowHeads));
+  const [table = ''] = /(?<=<!-- bench: comparison -->\n\n)(?:.+\n)+/.exec(readPage('README.md')) ?? [];
+  expect(table.match(rowHeads)).toEqual(formatHeadlines(CALM).match(rowHeads));
   expect(formatHeadlines(CALM)).toContain(LOST_NODE.title);
 });
