@@ -27,11 +27,11 @@ const DESCRIPTIONS: Readonly<Record<string, string | null>> = {
   'DELETE persistentvolumeclaims': 'deleting a PVC',
   'UPDATE DELETE statefulsets, UPDATE statefulsets/scale': 'changing or deleting a StatefulSet',
   'CREATE UPDATE etcdguards exclusivelocks': 'writing an EtcdGuard or ExclusiveLock',
-  'takes-pods': 'if that takes pods',
-  'waits-for-guard': "if it seems etcd's",
+  'takes-pods': 'if that deletes pods',
+  'waits-for-guard': 'if it is recognized as etcd',
   'need-not-wait-for-guard': 'otherwise',
-  'not-healing': 'except deletions that heal',
-  healing: 'only deletions that heal',
+  'not-healing': 'except by a taint or preemption of a pod with a PVC',
+  healing: 'only by a taint or preemption of a pod with a PVC',
   'looks-like-etcd': null,
   'not-terminating-already': null,
   'of-no-job': null,
@@ -51,7 +51,7 @@ function formatRow({ name, rules, matchConditions, namespaceSelector, failurePol
     `\`${name.replace('.etcd-guard.io', '')}\``,
     label?.values.map((value) => `\`${value}\``).join(', ') ?? 'all',
     matches.flatMap((match) => describeMatch(match) ?? []).join(', '),
-    failurePolicy === 'Fail' ? '**refused**' : 'passes',
+    failurePolicy === 'Fail' ? '**denied**' : 'allowed',
   ];
   return `| ${cells.join(' | ')} |\n`;
 }
