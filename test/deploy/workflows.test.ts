@@ -87,7 +87,7 @@ describe.each(workflows)('the workflow $file', ({ text, steps, runs, permissions
 });
 
 describe('the workflows', () => {
-  test.each(['ci.yml', 'e2e-minikube.yml'])('run %s each night', (file) => {
+  test.each(['ci.yml', 'e2e-minikube.yml', 'nodes.yml'])('run %s each night', (file) => {
     expect(workflow(file).on['schedule']).toEqual([{ cron: expect.stringMatching(/^\d+ \d+ \* \* \*$/) }]);
   });
 

@@ -1,0 +1,42 @@
+# Drains, rollouts and lost nodes on kind, each night (test/nodes/README.md).
+# kind, kubectl, Helm and docker are part of the runner's image.
+name: Several nodes
+
+on:
+  schedule:
+    - cron: '41 3 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  nodes:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: 24.24.0
+          cache: npm
+      - run: npm ci
+      - name: Create the cluster
+        run: |
+          # The default limits are too low for six kubelets.
+          sudo sysctl fs.inotify.max_user_instances=512 fs.inotify.max_user_watches=524288
+          kind create cluster --name nodes --config test/nodes/kind.yaml --wait 3m
+      - name: Build and load the image
+        run: |
+          image="etcd-guard:$(node -p 'require("./package.json").version')"
+          docker buildx build --load --provenance=false --tag "$image" .
+          kind load docker-image --name nodes "$image"
+      - name: Run the scenarios
+        env:
+          NODE_COMMAND: test/nodes/kind-node.sh
+        run: npm run nodes -- --context kind-nodes
+      - name: Show the log
+        if: failure()
+        run: cat /tmp/etcd-guard-nodes-*/log

@@ -1,0 +1,61 @@
+import { mkdirSync, realpathSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { stringify } from 'yaml';
+import { FOLDER } from './log.ts';
+import { ROOT } from './programs.ts';
+
+/** How an etcd differs from deploy/etcd with one member on each node. */
+export interface EtcdVariant {
+  /** Leaves out its PodDisruptionBudget. */
+  readonly withoutBudget?: boolean;
+}
+
+/** Otherwise the pods of a lost node are deleted after 300 s. */
+const SHORT_TOLERATIONS = {
+  target: { kind: 'StatefulSet' },
+  patch: stringify([
+    {
+      op: 'add',
+      path: '/spec/template/spec/tolerations',
+      value: ['not-ready', 'unreachable'].map((name) => ({
+        key: `node.kubernetes.io/${name}`,
+        operator: 'Exists',
+        effect: 'NoExecute',
+        tolerationSeconds: 5,
+      })),
+    },
+  ]),
+};
+
+const NO_BUDGET = {
+  target: { kind: 'PodDisruptionBudget' },
+  patch: stringify({
+    $patch: 'delete',
+    apiVersion: 'policy/v1',
+    kind: 'PodDisruptionBudget',
+    metadata: { name: 'etcd' },
+  }),
+};
+
+function chooseImage(): object[] {
+  const value = process.env['ETCD_IMAGE'];
+  if (!value) return [];
+  const patch = stringify([{ op: 'replace', path: '/spec/template/spec/containers/0/image', value }]);
+  return [{ target: { kind: 'StatefulSet' }, patch }];
+}
+
+/** Writes a kustomization of etcd for a namespace, and returns its folder. */
+export function writeKustomization(namespace: string, { withoutBudget }: EtcdVariant): string {
+  const folder = join(realpathSync(FOLDER), namespace);
+  // kustomize takes no absolute paths.
+  const locate = (path: string): string => relative(folder, join(ROOT, path));
+  const kustomization = {
+    namespace,
+    resources: [locate('deploy/overlays/etcd/auto-protect')],
+    components: [locate('deploy/etcd/components/one-per-node')],
+    patches: [SHORT_TOLERATIONS, ...chooseImage(), ...(withoutBudget ? [NO_BUDGET] : [])],
+  };
+  mkdirSync(folder);
+  writeFileSync(join(folder, 'kustomization.yaml'), stringify(kustomization));
+  return folder;
+}

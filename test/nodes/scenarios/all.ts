@@ -1,0 +1,6 @@
+import type { Scenario } from '../scenario.ts';
+import { DRAINS } from './drains.ts';
+import { OUTAGES } from './outages.ts';
+import { ROLLOUTS } from './rollouts.ts';
+
+export const SCENARIOS: readonly Scenario[] = [...DRAINS, ROLLOUTS, ...OUTAGES];
