@@ -10,4 +10,5 @@ resources:
 components:
   - webhook/components/match-conditions
   - webhook/components/deletion-protection
+  - webhook/components/spread-by-revision
   - webhook/components/etcd-only

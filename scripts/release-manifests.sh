@@ -46,7 +46,7 @@ END
 }
 
 # As deploy/kustomization.yaml has them. Its admission policy comes apart, since before 1.30 it would fail the apply.
-conditions="$(printf '../deploy/webhook/components/%s, ' match-conditions etcd-only)"
+conditions="$(printf '../deploy/webhook/components/%s, ' match-conditions spread-by-revision etcd-only)"
 render webhook install.yaml "$conditions"
 render overlays/webhook/cert-manager install-cert-manager.yaml "$conditions"
 render overlays/webhook/fail-open install-fail-open.yaml "$conditions"

@@ -27,20 +27,8 @@ resources:
 # Priority class of the pods. If empty, the ResourceQuota for it is left out, too.
 priorityClassName: system-cluster-critical
 
-# How replicas are spread.
-topologySpreadConstraints:
-  - labelSelector:
-      matchLabels:
-        app.kubernetes.io/name: etcd-guard
-    maxSkew: 1
-    topologyKey: kubernetes.io/hostname
-    whenUnsatisfiable: ScheduleAnyway
-  - labelSelector:
-      matchLabels:
-        app.kubernetes.io/name: etcd-guard
-    maxSkew: 1
-    topologyKey: topology.kubernetes.io/zone
-    whenUnsatisfiable: ScheduleAnyway
+# Topology spread constraints of the pods. The default `affinity` already prefers different nodes and zones.
+topologySpreadConstraints: []
 
 # Labels of the nodes that may run it.
 nodeSelector: {}
@@ -48,7 +36,7 @@ nodeSelector: {}
 # Further node taints that it tolerates.
 tolerations: []
 
-# Affinity to nodes and pods.
+# Affinity of the pods. By default the replicas prefer different nodes and zones; a `podAntiAffinity` here replaces that preference.
 affinity: {}
 
 webhook:

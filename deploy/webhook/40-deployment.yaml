@@ -39,20 +39,24 @@ spec:
           operator: Exists
           effect: NoExecute
           tolerationSeconds: 30
-      # Spread where there is more than one node or zone; one node alone may have both.
-      topologySpreadConstraints:
-        - topologyKey: kubernetes.io/hostname
-          maxSkew: 1
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels:
-              app.kubernetes.io/name: etcd-guard
-        - topologyKey: topology.kubernetes.io/zone
-          maxSkew: 1
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels:
-              app.kubernetes.io/name: etcd-guard
+      # Prefer different nodes and zones. On a cluster of one node, both replicas run there.
+      # There are no topologySpreadConstraints: one for zones would disable the others on nodes without a zone label.
+      # Without any, the scheduler's default constraints apply, which spread the pods of each ReplicaSet.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: etcd-guard
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: etcd-guard
       # --shutdown-delay, then at most 20 s for requests in flight (the webhook's timeout is 10 s).
       terminationGracePeriodSeconds: 40
       enableServiceLinks: false

@@ -35,6 +35,7 @@ const CONDITIONS_BY_COMPONENT: Readonly<Record<string, string>> = {
   'evictions-by-budget': 'eq .Values.webhook.evictionFailurePolicy "Ignore"',
   'auto-protect-secrets': '.Values.autoProtect.secrets',
   'deletion-protection': 'semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version',
+  'spread-by-revision': 'semverCompare ">=1.31.0-0" .Capabilities.KubeVersion.Version',
   'auto-protect-deletion-protection': '.Values.autoProtect.deletionProtection',
   'etcd-only': 'include "etcd-guard.etcdOnly" .',
   'fail-for-etcd': 'eq .Values.autoProtect.failurePolicy "FailForEtcd"',
@@ -120,10 +121,11 @@ export class TemplateWriter {
     let own: Lines;
     if (node.kind === 'list') {
       own = wrapInCondition(condition, pad, this.#writeInner(node, place, indent + 2));
-    } else if (node.kind === 'map' && condition !== null) {
+    } else if (node.kind === 'map' && condition === null) {
       own = node.parts.flatMap((part) => {
-        const isUnset = `and ${parenthesize(condition)} (not .Values.${value}.${part.key})`;
-        return wrapInCondition(isUnset, pad, this.#writeField(part, [...place, part.key], indent + 2));
+        const isUnset = `not (hasKey (.Values.${value} | default dict) "${part.key}")`;
+        const isWritten = part.when ? `and ${parenthesize(formatExpression(part.when))} (${isUnset})` : isUnset;
+        return wrapInCondition(isWritten, pad, this.#writeField(part, [...place, part.key], indent + 2));
       });
     } else {
       throw new Error(`${place.join(' ')}: ${value} can't be added to it`);

@@ -109,9 +109,11 @@ export const VALUES: readonly Value[] = [
   },
   {
     name: 'topologySpreadConstraints',
-    description: 'How replicas are spread.',
+    description:
+      'Topology spread constraints of the pods. The default `affinity` already prefers different nodes and zones.',
     schema: OBJECTS,
-    at: `${POD}.topologySpreadConstraints`,
+    into: `${POD}.topologySpreadConstraints`,
+    defaultValue: [],
   },
   {
     name: 'nodeSelector',
@@ -129,7 +131,8 @@ export const VALUES: readonly Value[] = [
   },
   {
     name: 'affinity',
-    description: 'Affinity to nodes and pods.',
+    description: 
+      'Affinity of the pods. By default the replicas prefer different nodes and zones; a `podAntiAffinity` here replaces that preference.',
     schema: MAP,
     into: `${POD}.affinity`,
     defaultValue: {},

@@ -20,7 +20,7 @@ const [kubectl, helm] = await Promise.all([findCurrentKubectl(), findHelmBinary(
 const switches = (await listComponents(ROOT)).filter(hasSwitch);
 
 /** What the chart has where nothing is said. */
-const DEFAULTS = ['match-conditions', 'deletion-protection', 'etcd-only'];
+const DEFAULTS = ['match-conditions', 'deletion-protection', 'spread-by-revision', 'etcd-only'];
 
 type Values = Readonly<Record<string, unknown>>;
 
@@ -156,7 +156,7 @@ describe('the chart', () => {
 
   test.each([
     [{}, DEFAULTS],
-    [set(['webhook.etcdOnly', false]), ['match-conditions', 'deletion-protection']],
+    [set(['webhook.etcdOnly', false]), ['match-conditions', 'deletion-protection', 'spread-by-revision']],
     [
       set(['webhook.evictionFailurePolicy', 'Ignore'], ['restarts.enabled', true], ['hibernation.enabled', true]),
       [...DEFAULTS, 'evictions-by-budget', 'hibernation', 'restarts'],
@@ -247,10 +247,11 @@ describe('the chart', () => {
 
   test.each<[Values, string, readonly string[]]>([
     [{}, '1.29.9', []],
-    [{}, '1.30.0-eks-1', DEFAULTS],
+    [{}, '1.30.0-eks-1', ['match-conditions', 'deletion-protection', 'etcd-only']],
+    [{}, '1.31.0-eks-1', DEFAULTS],
     [set(['matchConditions.enabled', true]), '1.29.9', ['match-conditions', 'etcd-only']],
-    [set(['matchConditions.enabled', false]), '1.36.0', ['deletion-protection']],
-    [set(['webhook.etcdOnly', false]), '1.36.0', ['match-conditions', 'deletion-protection']],
+    [set(['matchConditions.enabled', false]), '1.36.0', ['deletion-protection', 'spread-by-revision']],
+    [set(['webhook.etcdOnly', false]), '1.36.0', ['match-conditions', 'deletion-protection', 'spread-by-revision']],
     [set(['webhook.evictionFailurePolicy', 'Ignore']), '1.29.9', ['evictions-by-budget']],
   ])('with %j on Kubernetes %s has the components %j', async (values, kubernetes, names) => {
     expect(normalize(await renderChart({ values, kubernetes }))).toEqual(
@@ -284,7 +285,7 @@ describe("the chart's values", () => {
       nodeSelector: { role: 'infra' },
       tolerations: [{ key: 'infra', operator: 'Exists' }],
       affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [] } },
-      topologySpreadConstraints: [],
+      topologySpreadConstraints: [{ topologyKey: 'rack', maxSkew: 1, whenUnsatisfiable: 'DoNotSchedule' }],
       resources: { limits: { memory: '1Gi' } },
       podLabels: { team: 'storage' },
       podAnnotations: { 'example.com/a': 'b' },

@@ -54,6 +54,24 @@ async function renderGuardWith(...components: readonly string[]): Promise<readon
   return items;
 }
 
+/** As `kubectl rollout status`. */
+function waitForRollout(api: KubeApiserver, path = DEPLOYMENT): Promise<string> {
+  const readEnd = async (): Promise<string | false> => {
+    const { metadata, spec, status } = rolloutSchema.parse(JSON.parse(await api.admin.requestText('GET', path)));
+    if (status.observedGeneration !== metadata.generation) return false;
+    if (status.conditions.some(({ reason }) => reason === 'ProgressDeadlineExceeded')) return 'failed';
+    const counts = [status.replicas, status.updatedReplicas, status.availableReplicas];
+    return counts.every((count) => count === spec.replicas) && 'finished';
+  };
+  return until('the rollout ends', readEnd, { timeoutMs: 60_000 });
+}
+
+async function listNodesOfReplicas(api: KubeApiserver): Promise<readonly unknown[]> {
+  const pods = await api.admin.list(`${NAMESPACE}/pods`);
+  const staying = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+  return staying.map(({ spec }) => spec?.['nodeName']);
+}
+
 describe('a rollout of etcd-guard, with the real scheduler and controllers', () => {
   let api: KubeApiserver;
   const kubelets: Kubelet[] = [];
@@ -93,28 +111,10 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
     await api.admin.requestText('PUT', DEPLOYMENT, deployment);
   }
 
-  /** As `kubectl rollout status`. */
-  function getOutcome(path = DEPLOYMENT): Promise<string> {
-    const readEnd = async (): Promise<string | false> => {
-      const { metadata, spec, status } = rolloutSchema.parse(JSON.parse(await api.admin.requestText('GET', path)));
-      if (status.observedGeneration !== metadata.generation) return false;
-      if (status.conditions.some(({ reason }) => reason === 'ProgressDeadlineExceeded')) return 'failed';
-      const counts = [status.replicas, status.updatedReplicas, status.availableReplicas];
-      return counts.every((count) => count === spec.replicas) && 'finished';
-    };
-    return until('the rollout ends', readEnd, { timeoutMs: 60_000 });
-  }
-
   /** For a moment its status still tells of the rollout that failed before. */
   async function reset(): Promise<void> {
     await apply();
-    await until('the guard runs without components', async () => (await getOutcome()) === 'finished');
-  }
-
-  async function listNodesOfReplicas(): Promise<readonly unknown[]> {
-    const pods = await api.admin.list(`${NAMESPACE}/pods`);
-    const staying = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-    return staying.map(({ spec }) => spec?.['nodeName']);
+    await until('the guard runs without components', async () => (await waitForRollout(api)) === 'finished');
   }
 
   test('finishes with all components that have no prerequisites', async () => {
@@ -125,7 +125,7 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
     expect(others).toContain('openshift');
     // One of them needs the policy.
     await apply('deletion-protection', ...others);
-    expect(await getOutcome()).toBe('finished');
+    expect(await waitForRollout(api)).toBe('finished');
   });
 
   test.each(Object.entries(LACKING))(
@@ -142,7 +142,7 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
       });
       // As if that time had passed.
       await api.admin.patch(DEPLOYMENT, { spec: { progressDeadlineSeconds: 1 } });
-      expect(await getOutcome()).toBe('failed');
+      expect(await waitForRollout(api)).toBe('failed');
       await expect
         .poll(async () => (await api.admin.get(DEPLOYMENT)).status, { timeout: 15_000 })
         .toMatchObject({ availableReplicas: component === 'host-network' ? 1 : 2 });
@@ -157,7 +157,7 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
     await reset();
     await api.admin.patch('/api/v1/nodes/worker', { metadata: { labels: { [label]: 'any' } } });
     await apply('control-plane');
-    expect(await getOutcome()).toBe('finished');
+    expect(await waitForRollout(api)).toBe('finished');
     await api.admin.patch('/api/v1/nodes/worker', { metadata: { labels: { [label]: null } } });
   });
 
@@ -174,8 +174,8 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
       },
     });
     await apply('control-plane');
-    expect(await getOutcome()).toBe('finished');
-    expect(await listNodesOfReplicas()).toEqual(['cp', 'cp']);
+    expect(await waitForRollout(api)).toBe('finished');
+    expect(await listNodesOfReplicas(api)).toEqual(['cp', 'cp']);
   });
 
   test('finishes with what init prints for RKE2 with the profile cis and a custom data-dir', async () => {
@@ -195,15 +195,15 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
     const line = ['init', '--namespace=kube-system', `--kubeconfig=${api.kubeconfig}`];
     const { stdout } = await execa(process.execPath, [inject('program'), ...line]);
     expect(await api.kubectlWith(stdout, 'apply', '-f', '-')).toMatchObject({ exitCode: 0 });
-    expect(await getOutcome()).toBe('finished');
-    expect((await listNodesOfReplicas()).join()).toMatch(/^server-\d,server-\d$/);
+    expect(await waitForRollout(api)).toBe('finished');
+    expect((await listNodesOfReplicas(api)).join()).toMatch(/^server-\d,server-\d$/);
     const pods = await api.admin.requestText('GET', `${NAMESPACE}/pods`);
     expect(pods).toContain('"path":"/data/rke2/server/tls/etcd"');
     expect(pods).toContain('"type":"spc_t"');
     // With that profile only the user etcd may read server-ca.crt.
     expect(pods).toContain('--control-plane-ca=/etc/etcd-guard/node/client.crt');
     const standIns = '/apis/apps/v1/namespaces/etcd-control-plane/deployments/etcd-stand-in';
-    expect(await getOutcome(standIns)).toBe('finished');
+    expect(await waitForRollout(api, standIns)).toBe('finished');
   });
 
   test('allows evicting unready replicas if the API server supports unhealthyPodEvictionPolicy', async () => {
@@ -239,5 +239,56 @@ describe('a rollout of etcd-guard, with the real scheduler and controllers', () 
         },
       );
     expect(evicted).toBe(await hasEvictionPolicies(api));
+  });
+});
+
+describe('the replicas of etcd-guard, with the real scheduler and controllers', () => {
+  const NODES = ['node-a', 'node-b', 'node-c'];
+  let api: KubeApiserver;
+  let kubelets: readonly Kubelet[] = [];
+  /** Old pods stay in Terminating until the test ends, as they do during their shutdown delay. */
+  const shutdown = Promise.withResolvers<void>();
+
+  beforeAll(async () => {
+    api = await startKubeApiserver();
+    await Promise.all([api.startControllerManager(['deployment', 'replicaset']), api.startScheduler()]);
+    const run = () => Promise.resolve({ stop: () => shutdown.promise });
+    kubelets = await Promise.all(NODES.map((nodeName) => startKubelet({ api, nodeName, run })));
+    // The scheduler prefers the emptiest node, which is node-c.
+    for (const nodeName of ['node-a', 'node-b']) {
+      const resources = { requests: { cpu: '3', memory: '6Gi' } };
+      await api.admin.create('/api/v1/namespaces/default/pods', {
+        apiVersion: 'v1',
+        kind: 'Pod',
+        metadata: { name: `load-${nodeName}` },
+        spec: { nodeName, containers: [{ name: 'main', image: 'none', resources }] },
+      });
+    }
+  });
+
+  afterAll(async () => {
+    shutdown.resolve();
+    await Promise.all(kubelets.map((kubelet) => kubelet.stop()));
+    await api?.stop();
+  });
+
+  test.each<[string, Readonly<Record<string, string>>]>([
+    ['no zone labels', {}],
+    ['a zone each', { 'node-a': 'one', 'node-b': 'two', 'node-c': 'three' }],
+    ['two zones', { 'node-a': 'one', 'node-b': 'two', 'node-c': 'two' }],
+  ])('end each rollout in different places on three nodes with %s', async (title, zones) => {
+    for (const name of NODES) {
+      const labels = { 'kubernetes.io/hostname': name, 'topology.kubernetes.io/zone': zones[name] ?? null };
+      await api.admin.patch(`/api/v1/nodes/${name}`, { metadata: { labels }, spec: { taints: [] } });
+    }
+    const objects = await renderTogether(kubectl, ['.'], []);
+    await api.apply(...['Namespace', 'Deployment'].map((kind) => findOnly(objects, kind, 'etcd-guard')));
+    for (const rollout of [1, 2, 3, 4]) {
+      const annotations = { 'kubectl.kubernetes.io/restartedAt': `${title} ${rollout}` };
+      await api.admin.patch(DEPLOYMENT, { spec: { template: { metadata: { annotations } } } });
+      expect(await waitForRollout(api)).toBe('finished');
+      const places = (await listNodesOfReplicas(api)).map((node) => zones[String(node)] ?? node);
+      expect(new Set(places).size, `rollout ${rollout} ended on ${places.join(' and ')}`).toBe(2);
+    }
   });
 });

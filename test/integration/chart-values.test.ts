@@ -85,6 +85,22 @@ describe('values for the pod', () => {
   });
 });
 
+describe('the value affinity', () => {
+  const AFFINITY = 'spec.template.spec.affinity';
+
+  test.each([null, { nodeAffinity: {} }])('%j keeps the default anti-affinity', async (affinity) => {
+    const { pod } = workload(await renderDeployment({ affinity }));
+    expect(pod.affinity).toHaveProperty('podAntiAffinity.preferredDuringSchedulingIgnoredDuringExecution.length', 2);
+  });
+
+  test.each([{}, { requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: 'rack' }] }])(
+    'with the podAntiAffinity %j replaces it',
+    async (podAntiAffinity) => {
+      expect(await renderDeployment({ affinity: { podAntiAffinity } })).toHaveProperty(AFFINITY, { podAntiAffinity });
+    },
+  );
+});
+
 test("an object's own annotations win over the common ones, and reach no other object", async () => {
   const objects = await render({
     commonAnnotations: { for: 'all' },
@@ -135,7 +151,9 @@ test("the latest release's defaults, which --reuse-values keeps, render the same
   onTestFinished(() => chart.remove());
   await cp(join(ROOT, CHART), chart.path, { recursive: true });
   await writeFile(join(chart.path, 'values.yaml'), await readEarlierFile(`${CHART}/values.yaml`, LATEST_RELEASE));
-  for (const values of [{}, { hostNetwork: { enabled: true } }]) {
+  // The only default that has changed since.
+  const changed = { topologySpreadConstraints: [] };
+  for (const values of [changed, { ...changed, hostNetwork: { enabled: true } }]) {
     expect(await render(values, chart.path)).toEqual(await render(values));
   }
 });

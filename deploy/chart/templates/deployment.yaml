@@ -35,6 +35,63 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
     spec:
+      affinity:
+        {{- if and .Values.controlPlane.enabled (not (hasKey (.Values.affinity | default dict) "nodeAffinity")) }}
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+              - matchExpressions:
+                  - key: node-role.kubernetes.io/control-plane
+                    operator: Exists
+              - matchExpressions:
+                  - key: eks.amazonaws.com/nodegroup
+                    operator: Exists
+              - matchExpressions:
+                  - key: cloud.google.com/gke-boot-disk
+                    operator: Exists
+              - matchExpressions:
+                  - key: kubernetes.azure.com/agentpool
+                    operator: Exists
+        {{- end }}
+        {{- if not (hasKey (.Values.affinity | default dict) "podAntiAffinity") }}
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            {{- if not (semverCompare ">=1.31.0-0" .Capabilities.KubeVersion.Version) }}
+            - podAffinityTerm:
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: etcd-guard
+                topologyKey: kubernetes.io/hostname
+              weight: 100
+            - podAffinityTerm:
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: etcd-guard
+                topologyKey: topology.kubernetes.io/zone
+              weight: 100
+            {{- end }}
+            {{- if semverCompare ">=1.31.0-0" .Capabilities.KubeVersion.Version }}
+            - podAffinityTerm:
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: etcd-guard
+                matchLabelKeys:
+                  - pod-template-hash
+                topologyKey: kubernetes.io/hostname
+              weight: 100
+            - podAffinityTerm:
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: etcd-guard
+                matchLabelKeys:
+                  - pod-template-hash
+                topologyKey: topology.kubernetes.io/zone
+              weight: 100
+            {{- end }}
+        {{- end }}
+        {{- with .Values.affinity }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       containers:
         - name: etcd-guard
           args:
@@ -172,29 +229,6 @@ spec:
         {{- with .Values.extraContainers }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-      {{- if or .Values.controlPlane.enabled .Values.affinity }}
-      affinity:
-        {{- if and .Values.controlPlane.enabled (not .Values.affinity.nodeAffinity) }}
-        nodeAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            nodeSelectorTerms:
-              - matchExpressions:
-                  - key: node-role.kubernetes.io/control-plane
-                    operator: Exists
-              - matchExpressions:
-                  - key: eks.amazonaws.com/nodegroup
-                    operator: Exists
-              - matchExpressions:
-                  - key: cloud.google.com/gke-boot-disk
-                    operator: Exists
-              - matchExpressions:
-                  - key: kubernetes.azure.com/agentpool
-                    operator: Exists
-        {{- end }}
-        {{- with .Values.affinity }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
-      {{- end }}
       {{- if or .Values.hostNetwork.enabled .Values.dnsPolicy }}
       dnsPolicy: {{ .Values.dnsPolicy | default "ClusterFirstWithHostNet" }}
       {{- end }}
@@ -229,8 +263,6 @@ spec:
         {{- with .Values.tolerations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-      topologySpreadConstraints:
-        {{- toYaml .Values.topologySpreadConstraints | nindent 8 }}
       {{- if or (or .Values.clientCertificate.enabled .Values.controlPlane.enabled (eq .Values.certificate.source "secret") .Values.metricsAuth.enabled (eq .Values.certificate.source "cert-manager")) .Values.extraVolumes }}
       volumes:
         {{- if or .Values.clientCertificate.enabled .Values.controlPlane.enabled (eq .Values.certificate.source "secret") .Values.metricsAuth.enabled (eq .Values.certificate.source "cert-manager") }}
@@ -265,6 +297,10 @@ spec:
       {{- end }}
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.topologySpreadConstraints }}
+      topologySpreadConstraints:
         {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- with .Values.nodeSelector }}
