@@ -9,7 +9,7 @@ const SEPARATOR = `\n\n${'='.repeat(80)}\n`;
 
 const packageSchema = z.object({ name: z.string(), version: z.string(), license: z.string().optional() });
 
-/** Writes the licences of the bundled packages beside the bundle, since minifying drops them from the code. */
+/** Writes the licences of the bundled packages beside the bundle, since bundling drops them from the code. */
 export const thirdPartyNotices: Plugin = {
   name: 'third-party-notices',
   generateBundle(_options, bundle) {

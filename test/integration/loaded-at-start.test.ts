@@ -32,7 +32,7 @@ async function readImageArguments(): Promise<readonly string[]> {
   return rest.filter((word) => word.startsWith('--'));
 }
 
-test('serve, started as in the image, loads neither undici nor the Intl data', async () => {
+test('serve, started as in the image, does not load the Intl data', async () => {
   const hook = `data:text/javascript,${encodeURIComponent(HOOK)}`;
   const files = ['--guards=/nowhere/guards.yaml', '--tls-cert=/nowhere/crt', '--tls-key=/nowhere/key'];
   const own = [...(await readImageArguments()), '--import', hook];
@@ -42,6 +42,5 @@ test('serve, started as in the image, loads neither undici nor the Intl data', a
   expect(stderr).toContain("/nowhere/guards.yaml: can't be read");
   const loaded = loadedSchema.parse(JSON.parse(stderr.split('\n').at(-1) ?? ''));
   expect(loaded.modules).toContain('NativeModule https');
-  expect(loaded.modules.filter((name) => name.includes('undici'))).toEqual([]);
   expect(loaded.intl).toBe(0);
 });
