@@ -6,14 +6,16 @@ import { parseConfig, type Config, type ConfigOf } from './cli/options.ts';
 import { checkNodejsVersion } from './cli/nodejs-version.ts';
 import { stripControlCharacters } from './text/sanitize.ts';
 import { ADD_ONS } from './addons/registry.ts';
-import { getErrorMessage } from './text/error.ts';
+import { formatError } from './text/error.ts';
 
 const EXIT_USAGE = 2;
 /**
- * Exit codes for an unexpected error. Commands other than `serve` use 3 ("can't be judged"),
+ * Exit codes for an unexpected error. Commands other than `serve` and `restore` use 3 ("can't be evaluated"),
  * because `check` uses 1 for "denied".
  */
-const EXIT_INTERNAL = { serve: 1, other: 3 };
+const EXIT_INTERNAL = { serveOrRestore: 1, other: 3 };
+/** V8's default of 10 frames can end inside a library, before the first function of ours. */
+const STACK_FRAMES = 30;
 /** The exit codes that shells report for a process killed by a signal. */
 const EXIT_BY_SIGNAL = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 } as const;
 
@@ -152,13 +154,21 @@ function handleBrokenPipe(config: Config): void {
   process.stderr.on('error', () => undefined);
 }
 
+/** Prints an error that no command has handled, and returns the exit code. */
+function reportFailure(error: unknown, { command }: Config): number {
+  writeStderr(`etcd-guard: ${formatError(error)}\n`);
+  return command === 'serve' || command === 'restore' ? EXIT_INTERNAL.serveOrRestore : EXIT_INTERNAL.other;
+}
+
+Error.stackTraceLimit = STACK_FRAMES;
 const config = parseConfig(process.argv.slice(2));
 handleBrokenPipe(config);
+// Node's own report would print the error's properties, which may hold credentials.
+process.on('uncaughtException', (error) => process.exit(reportFailure(error, config)));
 try {
   process.exitCode = reportUnsupportedNodeVersion() ?? (await run(config, createProcessStreams(config)));
 } catch (error) {
-  writeStderr(`etcd-guard: ${getErrorMessage(error)}\n`);
-  process.exitCode = config.command === 'serve' ? EXIT_INTERNAL.serve : EXIT_INTERNAL.other;
+  process.exitCode = reportFailure(error, config);
 }
 // Exit explicitly: a hung connection to etcd, or a log pipe that nobody reads, must not keep the
 // process alive.

@@ -1,20 +1,24 @@
 import { GuardSourceError } from '../webhook/admission/guard-source.ts';
 import { ApiError } from '../kubernetes/api/api.ts';
 import { toSingleLine } from '../text/sanitize.ts';
-import { getErrorMessage } from '../text/error.ts';
+import { formatStackTrace, getSafeMessage, ExpectedError } from '../text/error.ts';
 import type { Streams } from './streams.ts';
 import type { CommandContext } from './context.ts';
 
 /** An expected failure of a command, with one line per problem and the exit code. */
-export class CommandError extends Error {
+export class CommandError extends ExpectedError {
   override readonly name = 'CommandError';
   readonly lines: readonly string[];
   readonly exitCode: number;
 
-  constructor(lines: readonly string[], exitCode = 2) {
-    super(lines.join('; '));
+  constructor(lines: readonly string[], exitCode = 2, cause?: unknown) {
+    super(lines.join('; '), { cause });
     this.lines = lines;
     this.exitCode = exitCode;
+  }
+
+  override get explainsCause(): boolean {
+    return false;
   }
 }
 
@@ -22,6 +26,8 @@ export class CommandError extends Error {
 export function reportCommandError(error: unknown, { err }: Pick<Streams, 'err'>): number {
   if (!(error instanceof CommandError)) throw error;
   for (const line of error.lines) err(`etcd-guard: ${toSingleLine(line)}\n`);
+  const trace = formatStackTrace(error);
+  if (trace !== null) err(`unexpected error: ${trace}\n`);
   return error.exitCode;
 }
 
@@ -44,7 +50,7 @@ export function defineCommand<Config, Resources extends { close(): void }>(
       }
     } catch (error) {
       // Exit code 3 means that the state of etcd could not be determined.
-      const failure = isKubernetesError(error) ? new CommandError([describeError(error)], 3) : error;
+      const failure = isKubernetesError(error) ? new CommandError([describeError(error)], 3, error) : error;
       const exitCode = reportCommandError(failure, streams);
       // If a signal stopped the command, the abort reason is the exit code for that signal.
       return streams.stop.aborted ? Number(streams.stop.reason) : exitCode;
@@ -73,7 +79,14 @@ export function describeError(error: unknown): string {
     const hint = SERVICE_ACCOUNT_FORBIDDEN.test(cause.message) ? OWN_PERMISSIONS_HINT : HINTS[cause.code];
     return hint === undefined ? cause.message : `${cause.message}. ${hint}`;
   }
-  return getErrorMessage(error);
+  return getSafeMessage(error);
+}
+
+/** Describes an error after which a command tries again: one line, followed by a stack trace if a bug is behind it. */
+export function describeRetriedError(error: unknown): string {
+  const line = toSingleLine(describeError(error));
+  const trace = formatStackTrace(error);
+  return trace === null ? line : `${line}\nunexpected error: ${trace}`;
 }
 
 /** True if the error comes from the API server or from reading guards and pods, not from a bug in this program. */

@@ -2,6 +2,7 @@ import type { MemberId } from '../decision/member-id.ts';
 import type { Answer, ProofAnswer } from '../decision/situation.ts';
 import type { Cause } from '../decision/cause.ts';
 import { describeCause } from '../decision/messages/causes.ts';
+import { ExpectedError } from '../text/error.ts';
 
 // The interface of the etcd client, as the rest of etcd-guard uses it.
 
@@ -75,7 +76,7 @@ export interface EtcdCluster {
 }
 
 /** A failed request to etcd. The message is shown to users. */
-export class EtcdRequestError extends Error {
+export class EtcdRequestError extends ExpectedError {
   override readonly name = 'EtcdRequestError';
   readonly code: 'timeout' | 'unreachable' | 'error';
 

@@ -1,6 +1,7 @@
 import { pino, type DestinationStream, type Logger } from 'pino';
 import { toRecord } from '../text/json.ts';
 import { escapeJsonControls, toSingleLine } from '../text/sanitize.ts';
+import { formatStackTrace, getSafeMessage } from '../text/error.ts';
 
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 
@@ -8,8 +9,8 @@ type LogLevel = (typeof LOG_LEVELS)[number];
 
 /**
  * Creates a logger that passes each JSON line through `formatLine` before writing it. Errors are logged with code and
- * message, never with a stack. The destination is required, because pino's default destination retries forever at exit
- * if the process that reads stdout is gone.
+ * message, and unexpected errors also with their stack trace. The destination is required, because pino's default
+ * destination retries forever at exit if the process that reads stdout is gone.
  */
 export function createLogger(level: LogLevel, destination: DestinationStream, formatLine = escapeJsonControls): Logger {
   const options = {
@@ -24,9 +25,15 @@ export function createLogger(level: LogLevel, destination: DestinationStream, fo
 }
 
 function serializeError(error: unknown): unknown {
-  if (!(error instanceof Error)) return String(error);
+  if (!(error instanceof Error)) return getSafeMessage(error);
   const code = 'code' in error ? { code: String(error.code) } : {};
-  return { name: error.name, message: error.message, ...code };
+  const stack = formatStackTrace(error);
+  return { name: error.name, message: getSafeMessage(error), ...code, ...(stack !== null && { stack }) };
+}
+
+/** Logs an error if a bug is behind it. For callers that turn any failure into a result, such as a denial. */
+export function logIfUnexpected(log: Logger | undefined, error: unknown): void {
+  if (log !== undefined && formatStackTrace(error) !== null) log.error({ err: error }, 'unexpected error');
 }
 
 export type { Logger } from 'pino';

@@ -27,7 +27,8 @@ import { parseClaimRequest, type ClaimRequest } from './claim-request.ts';
 import { readClaim, type ClaimSnapshot } from './read-claim.ts';
 import { decideClaim, type ClaimSituation } from './table.ts';
 import { formatVerdict } from './messages.ts';
-import { getErrorMessage } from '../../text/error.ts';
+import { logIfUnexpected, type Logger } from '../../telemetry/logger.ts';
+import { ExpectedError, getSafeMessage } from '../../text/error.ts';
 
 /** Matches the names that a StatefulSet of etcd typically gives to its claims, such as `data-etcd-0`. */
 const ETCD_CLAIM_NAME = /\betcd\b.*-\d+$/;
@@ -62,7 +63,7 @@ export function serveKubernetes(
         ? denied(reviewId, { operation: 'delete', message: toSingleLine(denial) })
         : allowed(reviewId, { warnings: [warning] });
     },
-    onMalformed: (error) => reporter.logFailure({ err: new Error(error) }),
+    onMalformed: (error) => reporter.logFailure({ err: new ExpectedError(error) }),
   });
   return { path: PATHS.claims, handle };
 }
@@ -70,7 +71,7 @@ export function serveKubernetes(
 /** Builds the review of one claim. Its result is null if the claim holds no data of a guarded etcd. */
 function buildClaimReview(
   request: ClaimRequest,
-  { reader, checkOperator }: Pick<AddOnContext, 'reader' | 'checkOperator'>,
+  { reader, checkOperator, log }: Pick<AddOnContext, 'reader' | 'checkOperator' | 'log'>,
   deadline: Deadline,
 ): ReviewKind<ClaimSnapshot, ClaimSituation, ObjectVerdict | null> {
   const operatorLookup = new OperatorLookup(checkOperator, deadline, decideClaim);
@@ -103,7 +104,7 @@ function buildClaimReview(
           clusters: [first, ...others],
           eventType,
         },
-        ...(decision.reserve && { persist: (cluster) => reserveClaim(cluster, request, deadline) }),
+        ...(decision.reserve && { persist: (cluster) => reserveClaim(cluster, request, deadline, log) }),
       };
     },
   };
@@ -114,6 +115,7 @@ async function reserveClaim(
   cluster: GuardedCluster,
   { user }: ClaimRequest,
   deadline: Deadline,
+  log: Logger,
 ): Promise<'persisted' | 'conflict' | Obstacle> {
   const entry = { reason: 'NothingToLose', by: user.name, gracePeriodSeconds: null } as const;
   try {
@@ -121,7 +123,8 @@ async function reserveClaim(
     const reservation = await withDeadline(deadline, pendingWrite, 'it was not written');
     return reservation === 'conflict' ? reservation : 'persisted';
   } catch (error) {
-    return { kind: 'LedgerUnavailable', cause: getErrorMessage(error) };
+    logIfUnexpected(log, error);
+    return { kind: 'LedgerUnavailable', cause: getSafeMessage(error) };
   }
 }
 

@@ -2,6 +2,8 @@ import { toObjectKey, type NamespacedName } from '../../kubernetes/guards/names.
 import { withTransitionTimes, type ConditionTransition } from '../../status/cluster-status.ts';
 import type { Observation, StatusSource } from '../../status/observation.ts';
 import { Semaphore } from '../../concurrency/semaphore.ts';
+import { logIfUnexpected, type Logger } from '../../telemetry/logger.ts';
+import { getSafeMessage } from '../../text/error.ts';
 
 /**
  * The result of the last attempt to observe a guard, that is, to ask its etcd and dry-run the deletion of each pod.
@@ -36,6 +38,7 @@ interface CacheEntry {
  */
 export class ObservationCache {
   readonly #source: StatusSource;
+  readonly #log: Logger;
   readonly #entries = new Map<string, CacheEntry>();
   readonly #semaphore = new Semaphore(MAX_CONCURRENCY);
   /**
@@ -45,8 +48,9 @@ export class ObservationCache {
   #startTimes: readonly number[] = [];
   #stopped = false;
 
-  constructor(source: StatusSource) {
+  constructor(source: StatusSource, log: Logger) {
     this.#source = source;
+    this.#log = log;
   }
 
   get(guard: NamespacedName): ObservationResult | null {
@@ -106,7 +110,8 @@ export class ObservationCache {
         entry.conditions = observation?.status.conditions ?? [];
         entry.last = { observation, failure: null, atMs: Date.now() };
       } catch (error) {
-        const failure = error instanceof Error ? error.message : 'its state could not be read';
+        logIfUnexpected(this.#log, error);
+        const failure = error instanceof Error ? getSafeMessage(error) : 'its state could not be read';
         entry.last = { observation: null, failure, atMs: Date.now() };
       }
     });

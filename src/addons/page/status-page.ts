@@ -49,7 +49,7 @@ class StatusPage {
 
   constructor(context: PageContext) {
     this.#context = context;
-    this.#observations = new ObservationCache(context.source);
+    this.#observations = new ObservationCache(context.source, context.log);
     const streams = new EventStreams((query) => this.#renderLiveUpdate(query));
     this.routes.use((_request, response, next) => {
       response.set(HEADERS);

@@ -44,6 +44,7 @@ import {
   type ApiReader,
   type KubernetesObject,
 } from '../../kubernetes/api/api.ts';
+import { ExpectedError } from '../../text/error.ts';
 
 /** A StatefulSet whose pods are guarded. */
 interface GuardedStatefulSet {
@@ -98,7 +99,7 @@ export function serveKubernetes(context: Pick<AddOnContext, 'reader' | 'recordEv
       const warning = `etcd-guard has not checked this change: ${describeFailedReview(error)}`;
       return allowed(reviewId, { warnings: [warning] });
     },
-    onMalformed: (error) => reporter.logFailure({ err: new Error(error) }),
+    onMalformed: (error) => reporter.logFailure({ err: new ExpectedError(error) }),
   });
   return { path: PATHS.statefulSets, handle };
 }

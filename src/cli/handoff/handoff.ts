@@ -55,7 +55,7 @@ export async function moveLeadership(
   const replan = () => refreshPlan(from, plan.to.pod, selectedCluster, guards);
   const leader = await executeMove({ timeoutMs, stop, replan }).catch((error: unknown) => {
     if (error instanceof CommandError) throw error;
-    throw new CommandError([`leadership was not moved: ${describeError(error)}`], 1);
+    throw new CommandError([`leadership was not moved: ${describeError(error)}`], 1, error);
   });
   out(`${guardKey}: leadership moved from ${from.pod} to ${leader}\n`);
   const formerLeader = { namespace: guards.namespace, name: from.pod, uid: leaderUid };

@@ -3,6 +3,7 @@ import type { GuardedCluster } from '../../webhook/admission/guard-source.ts';
 import { isLeader, buildClusterView } from '../../decision/cluster-view.ts';
 import { CommandError } from '../command.ts';
 import type { Move } from './plan.ts';
+import { ExpectedError } from '../../text/error.ts';
 
 const POLL_INTERVAL_MS = 50;
 /** How long members have to answer. */
@@ -28,7 +29,7 @@ export interface MoveOptions {
  */
 export async function executeMove(options: MoveOptions): Promise<string> {
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt += 1) {
-    if (options.stop.aborted) throw new Error('it was interrupted before the move');
+    if (options.stop.aborted) throw new ExpectedError('it was interrupted before the move');
     const { cluster, plan } = await options.replan();
     const reservation = await cluster.reserve({
       // If the webhook allows the deletion of the leader's pod while this reservation exists, it reports this reason.
@@ -44,7 +45,7 @@ export async function executeMove(options: MoveOptions): Promise<string> {
       await reservation.release();
     }
   }
-  throw new Error("the EtcdGuard's reservations keep changing; try again");
+  throw new ExpectedError("the EtcdGuard's reservations keep changing; try again");
 }
 
 async function moveAndConfirm(
@@ -54,7 +55,7 @@ async function moveAndConfirm(
 ): Promise<string> {
   const deadline = performance.now() + timeoutMs;
   const leader = cluster.endpoints.find(({ pod }) => pod === from.pod);
-  if (leader === undefined) throw new Error(`${from.pod} has no address`);
+  if (leader === undefined) throw new ExpectedError(`${from.pod} has no address`);
   let failure: unknown = null;
   try {
     await cluster.etcd.moveLeader(leader, to.id, timeoutMs);

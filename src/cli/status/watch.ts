@@ -1,8 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ConfigOf } from '../options.ts';
 import { raceWithSignal } from '../../concurrency/abort.ts';
-import { toSingleLine } from '../../text/sanitize.ts';
-import { describeError } from '../command.ts';
+import { describeRetriedError } from '../command.ts';
 import type { Streams, Terminal } from '../streams.ts';
 import { describeChanges, LeaderTracker } from './changes.ts';
 import { formatStatusTables, formatStatus } from './output.ts';
@@ -69,7 +68,7 @@ async function tryPoll(poll: WatchSource['poll']): Promise<PollResult> {
   try {
     return { report: await poll(WATCH_TIMEOUT_MS) };
   } catch (error) {
-    return { failure: toSingleLine(describeError(error)) };
+    return { failure: describeRetriedError(error) };
   }
 }
 
@@ -83,7 +82,7 @@ async function watchScreen({ poll, first }: WatchSource, terminal: Terminal, str
       text: `Refreshed ${last.refreshedAt.toISOString().slice(11, 19)}Z, Ctrl-C ends`,
       style: 'dim',
     },
-    ...(failure === null ? [] : [toAlertLine(`NOT REFRESHED: ${failure}`)]),
+    ...(failure === null ? [] : `NOT REFRESHED: ${failure}`.split('\n').map(toAlertLine)),
     ...leaders.listAlerts(performance.now()).map(toAlertLine),
     { text: '' },
     ...splitLines(formatStatusTables(last.report, terminal.size().columns)),

@@ -7,7 +7,7 @@ import { raceWithSignal } from '../../concurrency/abort.ts';
 import { toSingleLine } from '../../text/sanitize.ts';
 import { flattenDenial } from '../../text/denial.ts';
 import { dryRunByName, toCheckResult, formatDecision } from '../check/dry-run.ts';
-import { defineCommand, describeError } from '../command.ts';
+import { defineCommand, describeRetriedError } from '../command.ts';
 import { keepGuardsWithPrecedence } from '../../kubernetes/guards/auto-made.ts';
 import { filterEffectiveGuards, openGuards } from '../guards/guards.ts';
 import type { GuardAccess } from '../guards/access.ts';
@@ -61,7 +61,7 @@ async function poll(guards: GuardAccess, config: ConfigOf<'wait'>): Promise<Poll
     const waitsForHealth = config.condition === 'healthy';
     return await (waitsForHealth ? checkPodHealth(guards, config.pod) : checkDeletable(guards, config));
   } catch (error) {
-    return notReached(describeError(error));
+    return { reached: false, message: describeRetriedError(error) };
   }
 }
 

@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { z } from 'zod';
-import { truncateLine } from '../../text/sanitize.ts';
+import { redactSecrets } from '../../text/secrets.ts';
 import { parseJson } from '../../text/json.ts';
 import { ApiError, type Resource } from './api.ts';
 
@@ -145,21 +145,9 @@ export function buildTooLargeError(
   return new ApiError('too-large', `can't ${describeAction(action)}: ${excess}`);
 }
 
-const MAX_MESSAGE_LENGTH = 400;
-
 /** Bad Request, Method Not Allowed, Content Too Large, Unsupported Media Type, Unprocessable Content. */
 const INVALID_REQUEST_STATUSES: ReadonlySet<number> = new Set([400, 405, 413, 415, 422]);
 
 function classifyStatus(status: number): ApiError['code'] {
   return INVALID_REQUEST_STATUSES.has(status) ? 'invalid' : 'refused';
-}
-
-/** Makes external text safe for a message: one line of limited length, without tokens or keys. */
-export function redactSecrets(text: string): string {
-  const redacted = text
-    .slice(0, 4 * MAX_MESSAGE_LENGTH)
-    .replaceAll(/\b(bearer|basic)\s+[\w.~+/=-]{8,}/gi, '$1 …')
-    .replaceAll(/\beyJ[\w-]+(\.[\w-]+)*/g, '…')
-    .replaceAll(/-----BEGIN [^-]*KEY-----.*?(-----END [^-]*-----|$)/gs, '…');
-  return truncateLine(redacted, MAX_MESSAGE_LENGTH);
 }

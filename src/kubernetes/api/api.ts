@@ -1,4 +1,5 @@
 import type { AnyObject, Metadata } from '../../objects/metadata.ts';
+import { ExpectedError } from '../../text/error.ts';
 
 /** An object of kind T as the API server returns it: with a name, a uid and a resourceVersion. */
 export type Stored<T> = T & { readonly metadata: ObjectMeta };
@@ -142,7 +143,7 @@ export function isTransient({ code }: ApiError): boolean {
 }
 
 /** A failed request to the API server. The message can be shown to users. */
-export class ApiError extends Error {
+export class ApiError extends ExpectedError {
   override readonly name = 'ApiError';
   /**
    * `unauthorized` is HTTP 401, `invalid` a request that can never succeed, `too-large` a list over its size limit,
@@ -163,6 +164,11 @@ export class ApiError extends Error {
   constructor(code: ApiError['code'], message: string, cause?: unknown) {
     super(message, { cause });
     this.code = code;
+  }
+
+  /** `refused` has a cause only if background work caught an error that did not come from a request. */
+  override get explainsCause(): boolean {
+    return this.code !== 'refused';
   }
 }
 

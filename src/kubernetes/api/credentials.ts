@@ -5,7 +5,7 @@ import { createSecureContext } from 'node:tls';
 import { KubeConfig } from '@kubernetes/client-node';
 import { checkIdentity } from '../../tls/certificate-checks.ts';
 import { readText, toUtf8 } from '../../text/decode.ts';
-import { redactSecrets } from './api-failure.ts';
+import { redactSecrets } from '../../text/secrets.ts';
 import { ApiError } from './api.ts';
 import { readClusterAccess, type ClusterAccess, type ResolvedConfig } from './kube-config.ts';
 
@@ -199,7 +199,8 @@ function closeWhenIdle(agent: Agent): void {
 function asApiError(error: unknown): ApiError {
   if (error instanceof ApiError) return error;
   const why = error instanceof Error ? redactSecrets(error.message) : 'unknown error';
-  return new ApiError('unreachable', `no credentials for the API server: ${why}`, error);
+  // Without its cause: client-node throws a TypeError for a plugin's incomplete output, which is not a bug of ours.
+  return new ApiError('unreachable', `no credentials for the API server: ${why}`);
 }
 
 /** How long an idle connection is kept. The API server would close it after 90 s, and load balancers after 60 s. */

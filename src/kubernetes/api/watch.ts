@@ -3,13 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
 import { onAbort } from '../../concurrency/abort.ts';
 import { parseJson } from '../../text/json.ts';
-import {
-  describeAction,
-  buildMalformedError,
-  buildResponseError,
-  parseApiStatus,
-  redactSecrets,
-} from './api-failure.ts';
+import { describeAction, buildMalformedError, buildResponseError, parseApiStatus } from './api-failure.ts';
 import {
   ApiError,
   toApiError,
@@ -20,6 +14,7 @@ import {
 } from './api.ts';
 import { listAll, parseStored } from './objects.ts';
 import { readResponse, type Call, type Transport } from './transport.ts';
+import { redactSecrets } from '../../text/secrets.ts';
 
 /** The timing of a watch. Delays are randomised within ranges, so that replicas don't act in step. */
 export interface WatchTiming {

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import type { ConfigMap } from '../../objects/kinds.ts';
 import { toUtf8 } from '../../text/decode.ts';
 import { ApiError, isTransient, orApiError, type ApiGetter } from '../api/api.ts';
-import { getErrorCode } from '../../text/error.ts';
+import { ExpectedError, getErrorCode } from '../../text/error.ts';
 import { configMapsIn, secretsIn } from '../api/resources.ts';
 
 /**
@@ -29,7 +29,7 @@ export interface SourceContents {
 }
 
 /** The connection settings can't be built. The message is safe to show in a denial. */
-export class SettingsError extends Error {
+export class SettingsError extends ExpectedError {
   override readonly name = 'SettingsError';
   /** True if the cause may go away by itself, such as a slow API server. */
   readonly isTransient: boolean;

@@ -13,7 +13,7 @@ import {
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-http';
 import { detectResources, envDetector, resourceFromAttributes } from '@opentelemetry/resources';
 import { BatchSpanProcessor, TraceIdRatioBasedSampler, TracerProvider } from '@opentelemetry/sdk-trace';
-import { getErrorMessage } from '../../text/error.ts';
+import { getSafeMessage } from '../../text/error.ts';
 
 export type Attributes = Readonly<Record<string, string | number | boolean>>;
 
@@ -99,7 +99,7 @@ export class Tracing {
       recordResult(span, toSpanResult(result));
       return result;
     } catch (error) {
-      span.setStatus({ code: SpanStatusCode.ERROR, message: getErrorMessage(error) });
+      span.setStatus({ code: SpanStatusCode.ERROR, message: getSafeMessage(error) });
       throw error;
     } finally {
       span.end();

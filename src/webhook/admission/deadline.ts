@@ -1,3 +1,5 @@
+import { ExpectedError } from '../../text/error.ts';
+
 /** The upper limit of the timeout for one member, however long the review's own timeout is. */
 const MAX_MEMBER_TIMEOUT_MS = 2_000;
 
@@ -35,7 +37,7 @@ export function createDeadline(timeoutMs: number, arrivedAtMs: number, nowMs: ()
 }
 
 /** An operation did not finish before the review's deadline. */
-export class OutOfTimeError extends Error {
+export class OutOfTimeError extends ExpectedError {
   override readonly name = 'OutOfTimeError';
 }
 

@@ -12,6 +12,7 @@ import type {
 } from '../../decision/situation.ts';
 import type { EtcdCluster, MemberEndpoint } from '../../etcd/types.ts';
 import type { TargetPod } from './request.ts';
+import { ExpectedError } from '../../text/error.ts';
 
 /** How EtcdGuards and pods are read from the API server: GETs by name might miss some of them, a LIST misses none. */
 export type GuardLookup = 'name' | 'list';
@@ -26,7 +27,7 @@ export interface GuardSource {
 }
 
 /** Guards or pods could not be read. The message is shown to the caller in the denial. */
-export class GuardSourceError extends Error {
+export class GuardSourceError extends ExpectedError {
   override readonly name = 'GuardSourceError';
   /** True if a retry may succeed without anybody's help. */
   readonly isTransient: boolean;

@@ -4,7 +4,8 @@ import type { HandOffStep } from '../../decision/verdict.ts';
 import { EtcdRequestError } from '../../etcd/types.ts';
 import { withDeadline, sleep, type Deadline } from './deadline.ts';
 import type { GuardedCluster, NewReservation, OwnReservation } from './guard-source.ts';
-import { getErrorMessage } from '../../text/error.ts';
+import { logIfUnexpected, type Logger } from '../../telemetry/logger.ts';
+import { getSafeMessage } from '../../text/error.ts';
 
 /** The interval for polling etcd until a new leader is confirmed. */
 const CONFIRM_INTERVAL_MS = 20;
@@ -25,13 +26,15 @@ type AskLeader = (cluster: GuardedCluster, situation: Situation) => Promise<Clus
  */
 export class LeadershipTransfer {
   readonly #deadline: Deadline;
+  readonly #log: Logger | undefined;
   readonly #askLeader: AskLeader;
   #state: HandOffState = { kind: 'not-attempted' };
   /** The reservation that was written for this transfer. */
   #reservation: OwnReservation | null = null;
 
-  constructor(deadline: Deadline, askLeader: AskLeader) {
+  constructor(deadline: Deadline, log: Logger | undefined, askLeader: AskLeader) {
     this.#deadline = deadline;
+    this.#log = log;
     this.#askLeader = askLeader;
   }
 
@@ -59,8 +62,9 @@ export class LeadershipTransfer {
       await this.#waitForNewLeader(from, cluster, situation);
       this.#state = { kind: 'moved' };
     } catch (error) {
+      logIfUnexpected(this.#log, error);
       await this.release();
-      this.#state = { kind: 'failed', cause: getErrorMessage(error) };
+      this.#state = { kind: 'failed', cause: getSafeMessage(error) };
     }
   }
 

@@ -3,7 +3,8 @@ import type { Allow, HandOffStep } from '../../decision/verdict.ts';
 import { withDeadline, type Deadline } from './deadline.ts';
 import type { GuardedCluster, NewReservation } from './guard-source.ts';
 import type { GuardedRequest } from './request.ts';
-import { getErrorMessage } from '../../text/error.ts';
+import { logIfUnexpected, type Logger } from '../../telemetry/logger.ts';
+import { getSafeMessage } from '../../text/error.ts';
 
 /** Builds the ledger entry for a request that is allowed or gets a hand-off. */
 export function buildReservation(
@@ -23,7 +24,7 @@ export async function persistReservation(
   allow: Allow,
   situation: Situation & { readonly request: GuardedRequest },
   cluster: GuardedCluster,
-  deadline: Deadline,
+  { deadline, log }: { readonly deadline: Deadline; readonly log: Logger | undefined },
 ): Promise<'persisted' | 'conflict' | Obstacle> {
   const isOptional = allow.reserve === 'ifPossible';
   if (allow.reserve === 'no' && !reliesOnEarlierReservation(situation)) return 'persisted';
@@ -35,7 +36,8 @@ export async function persistReservation(
     const shouldGiveUp = isOptional && deadline.remainingMs() <= 0;
     return outcome === 'conflict' && !shouldGiveUp ? 'conflict' : 'persisted';
   } catch (error) {
-    return isOptional ? 'persisted' : { kind: 'LedgerUnavailable', cause: getErrorMessage(error) };
+    logIfUnexpected(log, error);
+    return isOptional ? 'persisted' : { kind: 'LedgerUnavailable', cause: getSafeMessage(error) };
   }
 }
 

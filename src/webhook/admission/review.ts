@@ -3,6 +3,7 @@ import { needsSuccessor, decide, getClusterView, getViewForTarget } from '../../
 import { withReadResults } from '../../decision/read-results.ts';
 import type { DataRetention, Evidence, Guard, HandOffState, Obstacle, Situation } from '../../decision/situation.ts';
 import type { HandOffStep, Verdict } from '../../decision/verdict.ts';
+import type { Logger } from '../../telemetry/logger.ts';
 import { withDeadline, type Deadline } from './deadline.ts';
 import { hasLostVoters } from './expected-voters.ts';
 import {
@@ -42,6 +43,8 @@ export interface PodReviewContext {
   readonly checkOperator?: CheckOperator | undefined;
   /** Wall clock, milliseconds since the epoch. */
   readonly nowMs: () => number;
+  /** Absent on the command line, whose reviews are dry runs and write nothing. */
+  readonly log?: Logger;
 }
 
 /**
@@ -91,7 +94,7 @@ class PodReview implements PodReviewKind {
     this.#deadline = deadline;
     this.#rounds = new ReviewRounds(deadline);
     this.#operator = new OperatorLookup(context.checkOperator, deadline, decide);
-    this.#transfer = new LeadershipTransfer(deadline, async (cluster, situation) => {
+    this.#transfer = new LeadershipTransfer(deadline, context.log, async (cluster, situation) => {
       const answers = await this.#rounds.ask(cluster);
       if (answers === null) return null;
       const situationWithAnswers = { ...situation, answers, proof: null };
@@ -162,7 +165,11 @@ class PodReview implements PodReviewKind {
     return {
       kind: 'conclude',
       result,
-      persist: (cluster) => persistReservation(decision, situationWithRequest, cluster, this.#deadline),
+      persist: (cluster) =>
+        persistReservation(decision, situationWithRequest, cluster, {
+          deadline: this.#deadline,
+          log: this.#context.log,
+        }),
     };
   }
 

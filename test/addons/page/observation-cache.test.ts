@@ -3,6 +3,8 @@ import { type NamespacedName } from '../../../src/kubernetes/guards/names.ts';
 import type { Observation } from '../../../src/status/observation.ts';
 import { ObservationCache } from '../../../src/addons/page/observation-cache.ts';
 import { buildObservation } from './observations.ts';
+import { createLogger } from '../../../src/telemetry/logger.ts';
+import { ExpectedError } from '../../../src/text/error.ts';
 
 const named = (name: string): NamespacedName => ({ namespace: 'default', name });
 const names = (count: number): readonly NamespacedName[] => Array.from({ length: count }, (_, n) => named(`etcd-${n}`));
@@ -30,7 +32,8 @@ class Source {
     if (this.#slow) await new Promise<void>((resolve) => this.#waiting.push(resolve));
     this.running -= 1;
     if (name === 'gone') return null;
-    if (name === 'broken') throw new Error('the API server does not answer');
+    if (name === 'broken') throw new ExpectedError('the API server does not answer');
+    if (name === 'buggy') throw new TypeError('x is undefined');
     return buildObservation({ name });
   }
 
@@ -39,8 +42,8 @@ class Source {
   }
 }
 
-function createCache(source: Source): ObservationCache {
-  return new ObservationCache(source);
+function createCache(source: Source, logged: string[] = []): ObservationCache {
+  return new ObservationCache(source, createLogger('error', { write: (line) => void logged.push(line) }));
 }
 
 describe('cached observations', () => {
@@ -121,6 +124,12 @@ describe('cached observations', () => {
       failure: 'the API server does not answer',
     });
     expect(cache.get(named('never'))).toBeNull();
+  });
+
+  test('log the stack trace of a bug, and nothing for an expected failure', async () => {
+    const logged: string[] = [];
+    await createCache(new Source(), logged).refresh([named('broken'), named('buggy')], 1_000);
+    expect(logged).toEqual([expect.stringMatching(/"stack":"TypeError: x is undefined.*at Source.observe /)]);
   });
 
   test('are queued only once, even when more EtcdGuards are watched than cached', async () => {

@@ -10,6 +10,7 @@ import { until } from '../../harness/until.ts';
 import { listen, send, type Answer } from '../../webhook/server/client.ts';
 import { buildObservation, decisionRecord } from './observations.ts';
 import type { RunningPage } from '../../../src/serve/add-on.ts';
+import { createLogger } from '../../../src/telemetry/logger.ts';
 
 let guards: Map<string, Observation>;
 let looked: string[];
@@ -25,6 +26,7 @@ beforeEach(async () => {
   guards = new Map();
   looked = [];
   page = servePage({
+    log: createLogger('error', { write: () => undefined }),
     source: {
       observationsPerSecond: 20,
       listGuards: (): readonly ListedGuard[] =>

@@ -5,6 +5,7 @@ import { useFakeTimersInTest } from '../../concurrency/fake-timers.ts';
 import { until } from '../../harness/until.ts';
 import { captureOutput } from '../capture-output.ts';
 import { shownLock } from './shown-lock.ts';
+import { ExpectedError } from '../../../src/text/error.ts';
 
 function withLocks(...locks: readonly ObjectReport[]): StatusReport {
   return { guards: [], addOnObjects: locks };
@@ -28,7 +29,7 @@ test('prints a repeated error only once', async () => {
   let reads = 0;
   const readReport = async (): Promise<StatusReport> => {
     reads += 1;
-    throw new Error('the API server does not answer');
+    throw new ExpectedError('the API server does not answer');
   };
   const { streams, stop, err } = captureOutput();
   const watching = watch({ poll: readReport, first: withLocks() }, 'json', streams);
@@ -38,6 +39,20 @@ test('prints a repeated error only once', async () => {
   await watching;
   expect(err()).toBe('etcd-guard: the API server does not answer\n');
 });
+
+test('prints the stack trace of a bug once, and keeps watching', async () => {
+  const clock = useFakeTimersInTest();
+  const { streams, stop, err } = captureOutput();
+  const watching = watch({ poll: pollWithBug, first: withLocks() }, 'json', streams);
+  await clock.advance(3_000);
+  stop.abort();
+  await watching;
+  expect(err().match(/TypeError: x is undefined\n +at pollWithBug /g)).toHaveLength(1);
+});
+
+async function pollWithBug(): Promise<StatusReport> {
+  throw new TypeError('x is undefined');
+}
 
 test('reports a slow poll while it is still running', async () => {
   const answered = Promise.withResolvers<StatusReport>();

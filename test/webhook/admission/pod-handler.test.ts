@@ -174,3 +174,38 @@ describe.each(['True', 'False'])('the taint controller, refused a pod with Ready
     expect(JSON.stringify(body)).not.toContain('retryAfterSeconds');
   });
 });
+
+/** A guard whose reservations fail with this error. */
+function createSourceThatCannotReserve(fault: () => never): GuardSource {
+  const source = createSource(new FakeEtcd(PODS), loadedGuard({ pods: PODS, policy: { handOff: ['Evictions'] } }));
+  return {
+    async read(request) {
+      const found = await source.read(request);
+      return { ...found, clusters: found.clusters.map((cluster) => ({ ...cluster, reserve: async () => fault() })) };
+    },
+  };
+}
+
+function timeOut(): never {
+  throw new ApiError('timeout', 'no answer from the API server');
+}
+
+async function logErrors(guards: GuardSource, review: unknown): Promise<string> {
+  let logged = '';
+  const log = createLogger('error', { write: (line) => void (logged += line) });
+  await createHandler(guards, { log }).handle(review, createTiming());
+  return logged;
+}
+
+describe.each([
+  ['reservation', deleteReview('etcd-1')],
+  ['leadership transfer', evictionReview('etcd-0')],
+])('a failed %s', (_step, review) => {
+  test('logs the stack trace of a bug', async () => {
+    expect(await logErrors(createSourceThatCannotReserve(fail), review)).toMatch(/"stack":"Error: nobody.* at fail /);
+  });
+
+  test('logs no error if the failure is expected', async () => {
+    expect(await logErrors(createSourceThatCannotReserve(timeOut), review)).toBe('');
+  });
+});

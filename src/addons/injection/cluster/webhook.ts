@@ -16,6 +16,7 @@ import { OPT_IN, inject, type InjectionResult, type InjectedFile } from '../inje
 import { configMapsIn } from '../../../kubernetes/api/resources.ts';
 import { parsePod, type Pod } from '../../../objects/pod.ts';
 import type { Metadata } from '../../../objects/metadata.ts';
+import { ExpectedError } from '../../../text/error.ts';
 
 type InjectionContext = Pick<AddOnContext, 'metrics' | 'log' | 'webhookConfiguration'> & {
   readonly api: ApiReader;
@@ -65,7 +66,7 @@ export function createInjectionWebhook({ api, metrics, log, webhookConfiguration
       const cause = error instanceof ApiError ? error.message : INTERNAL_ERROR_MESSAGE;
       return allowed(reviewId, { warnings: [`Nothing is injected: ${cause}`] });
     },
-    onMalformed: (error) => reportFailure(new Error(error)),
+    onMalformed: (error) => reportFailure(new ExpectedError(error)),
   });
   return {
     path: PATHS.injection,

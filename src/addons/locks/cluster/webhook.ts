@@ -14,6 +14,7 @@ import { createDenialCounter } from './metrics.ts';
 import { listLockWarnings, API_VERSION } from './resource.ts';
 import { reviewChange } from './review.ts';
 import { parseAnyObject } from '../../../objects/metadata.ts';
+import { ExpectedError } from '../../../text/error.ts';
 
 /** How long a replica may spend at shutdown writing the pending denials to the status of their ExclusiveLocks. */
 const FLUSH_TIMEOUT_MS = 2_000;
@@ -65,7 +66,7 @@ export function serveLocks({ api, metrics, log, recordEvent }: LocksContext) {
       logFailure({ ...buildLogFields(request.change), err: error });
       return errored(reviewId, message ?? INTERNAL_ERROR_MESSAGE);
     },
-    onMalformed: (error) => logFailure({ err: new Error(error) }),
+    onMalformed: (error) => logFailure({ err: new ExpectedError(error) }),
   });
   return { path: PATHS.locks, handle, close: () => denials.close(FLUSH_TIMEOUT_MS) };
 }
