@@ -1,0 +1,80 @@
+import { execa } from 'execa';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { z } from 'zod';
+import { parseObjects } from '../../scripts/chart/samples.ts';
+import { ROOT } from '../deploy/manifests.ts';
+import { findHelmBinary } from '../harness/helm.ts';
+import { readPage } from '../harness/installation-pages.ts';
+import { createTemporaryDirectory } from '../harness/reaper.ts';
+
+const QUERIES = Array.from(
+  readPage('docs/observability.md').matchAll(/```\n(jq [\s\S]+?)```/g),
+  ([, query = '']) => query,
+);
+
+const webhookSchema = z.object({ name: z.string(), rules: z.array(z.object({ resources: z.array(z.string()) })) });
+type Webhook = z.infer<typeof webhookSchema>;
+
+/** Renders the README's installation with more values, and returns its webhooks. */
+async function renderWebhooks(values: readonly string[]): Promise<readonly Webhook[]> {
+  const [, args = ''] = /^helm install (.*)$/m.exec(readPage('README.md')) ?? [];
+  const template = ['template', ...args.split(' '), ...values, '--kube-version=1.34.0'];
+  const { stdout } = await execa(await findHelmBinary(), template, { cwd: ROOT });
+  return Object.values(parseObjects(stdout)).flatMap((object) =>
+    z.array(webhookSchema).parse(object['webhooks'] ?? []),
+  );
+}
+
+function reviewsPods({ rules }: Webhook): boolean {
+  return rules.some(({ resources }) => resources.some((resource) => /^pods\b/.test(resource)));
+}
+
+/** The API server prefixes each annotation with the webhook's name. The user is named after it, to tell events apart. */
+function buildAuditEvent(webhook: string, decision: string, reason: string) {
+  return {
+    requestReceivedTimestamp: '2030-01-31T12:00:00Z',
+    verb: 'delete',
+    user: { username: webhook },
+    objectRef: { namespace: 'shop', name: 'etcd-0' },
+    annotations: {
+      'authorization.k8s.io/decision': 'allow',
+      'authorization.k8s.io/reason': '',
+      [`${webhook}/decision`]: decision,
+      [`${webhook}/reason`]: reason,
+    },
+  };
+}
+
+async function runQueries(events: readonly object[]): Promise<readonly string[]> {
+  const directory = await createTemporaryDirectory('audit-queries');
+  onTestFinished(() => directory.remove());
+  await writeFile(join(directory.path, 'audit.log'), events.map((event) => JSON.stringify(event)).join('\n'));
+  const shell = execa({ cwd: directory.path });
+  const results = await Promise.all(QUERIES.map((query) => shell('bash', ['-o', 'pipefail', '-c', query])));
+  return results.map(({ stdout }) => stdout);
+}
+
+test.each([
+  ['the recommended installation', []],
+  ['the optional webhooks for pods', ['--set=restarts.enabled=true', '--set=webhook.evictionFailurePolicy=Ignore']],
+])('the audit queries of docs/observability.md find all decisions about pods with %s', async (_name, values) => {
+  const webhooks = await renderWebhooks(values);
+  const events = webhooks.flatMap(({ name }) => [
+    buildAuditEvent(name, 'deny', 'LeaderProtected'),
+    buildAuditEvent(name, 'allow', 'BreakGlass'),
+  ]);
+  const [all = '', denials = '', breakGlass = ''] = await runQueries([...events, { verb: 'get' }]);
+
+  const names = webhooks.filter(reviewsPods).map(({ name }) => name);
+  expect(names).toContain('pods.auto.etcd-guard.io');
+  expect(all.split('\n')).toEqual(
+    names.flatMap((name) => [
+      `2030-01-31T12:00:00Z\t${name}\tdelete\tshop/etcd-0\tdeny\tLeaderProtected`,
+      `2030-01-31T12:00:00Z\t${name}\tdelete\tshop/etcd-0\tallow\tBreakGlass`,
+    ]),
+  );
+  expect(new Set(denials.match(/(?<= 1 )\S+(?= LeaderProtected$)/gm))).toEqual(new Set(names));
+  expect(breakGlass.match(/(?<="user": ")[^"]+/g)).toEqual(names);
+});
