@@ -28,7 +28,7 @@ export const GUARD_LABELS = {
   guard: 'name of the EtcdGuard; empty where there is none',
 } as const;
 const STATUS_REPLICA = 'the replica that writes the status' as const;
-const ABSENT_UNTIL_CHECKED = 'Absent until the cluster was checked.';
+const ABSENT_UNTIL_CHECKED = 'Absent until the cluster has been checked.';
 
 /** All core metrics. Add-ons define their own. */
 export const METRICS = {
@@ -48,14 +48,14 @@ export const METRICS = {
   denials: {
     name: 'etcdguard_denials_total',
     type: 'counter',
-    summary: 'Reviews of deletions and evictions of protected pods that were refused; dry runs are not counted.',
+    summary: 'Reviews of deletions and evictions of protected pods that were denied; dry runs are not counted.',
     absent: 'Absent while there is no EtcdGuard.',
     labels: { operation: OPERATIONS, reason: DENIAL_REASONS, ...GUARD_LABELS },
   },
   duration: {
     name: 'etcdguard_admission_duration_seconds',
     type: 'histogram',
-    summary: 'Seconds from the arrival of a review to its answer, hand-offs included.',
+    summary: 'Seconds from the arrival of a review to its answer, including any leadership transfer.',
     labels: { operation: OPERATIONS, decision: DECISIONS },
   },
   inFlight: {
@@ -74,7 +74,7 @@ export const METRICS = {
     name: 'etcdguard_handoffs_total',
     type: 'counter',
     summary:
-      'Reviews for which leadership had to be moved first: moved, failed, or refused because etcd could not spare the member even as a follower. Dry runs are not counted.',
+      'Reviews that required a leadership transfer, by outcome: moved, failed, or refused (the quorum needs the member even as a follower). Dry runs are not counted.',
     absent: 'Absent while there is no EtcdGuard.',
     labels: { ...GUARD_LABELS, outcome: ['moved', 'failed', 'refused'] },
   },
@@ -88,7 +88,7 @@ export const METRICS = {
   reservations: {
     name: 'etcdguard_reservations',
     type: 'gauge',
-    summary: 'Pods whose deletion was allowed, but that are still there; each counts as gone for the other members.',
+    summary: 'Pods whose deletion was allowed, but that still exist. Each counts as unavailable in quorum checks.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
     exportedBy: STATUS_REPLICA,
@@ -122,7 +122,7 @@ export const METRICS = {
     name: 'etcdguard_in_force',
     type: 'gauge',
     summary:
-      '0 while the EtcdGuard allows deletions that it cannot verify, because it has never seen a quorum of its etcd (policy.unknown AllowUntilSeen), else 1.',
+      '0 while the EtcdGuard allows deletions that it cannot verify, because it has never seen a quorum of its etcd cluster (policy.unknown AllowUntilSeen), else 1.',
     absent: ABSENT_UNTIL_CHECKED,
     labels: GUARD_LABELS,
     exportedBy: STATUS_REPLICA,
@@ -132,7 +132,7 @@ export const METRICS = {
     type: 'gauge',
     summary:
       'Running pods with label app or app.kubernetes.io/name "etcd" that no EtcdGuard selects (in protected namespaces only), plus selected pods that show no sign of etcd. Series with a reason label are a separate count: the etcd pods, in any namespace, that auto-protect does not protect.',
-    absent: 'Absent where there are none, and with EtcdGuards from files.',
+    absent: 'Absent for namespaces without such pods, and with EtcdGuards from files.',
     labels: {
       namespace: 'namespaces that have such pods',
       reason: 'why auto-protect leaves them out; absent otherwise',
@@ -153,7 +153,7 @@ export const METRICS = {
     type: 'gauge',
     summary:
       '1 if the learner had caught up with the leader when last asked, 0 if it was behind or did not answer. A learner has no vote until it is promoted.',
-    absent: 'Absent without a learner, and until the cluster was checked.',
+    absent: 'Absent without a learner, and until the cluster has been checked.',
     labels: {
       ...GUARD_LABELS,
       member: "the learner's pod, or its id in etcd where no pod is known",
@@ -173,15 +173,15 @@ export const METRICS = {
     type: 'gauge',
     summary:
       '1 if etcd had this alarm when last asked, for any member, even a removed one, else 0. etcd refuses writes until the alarm is disarmed.',
-    absent: 'Absent while no quorum gives a member list, and until the cluster was checked.',
+    absent: 'Absent while no quorum gives a member list, and until the cluster has been checked.',
     labels: { ...GUARD_LABELS, alarm: ['NOSPACE', 'CORRUPT'] },
     exportedBy: STATUS_REPLICA,
   },
   leaderChanges: {
     name: 'etcdguard_cluster_leader_changes_total',
     type: 'counter',
-    summary: 'Changes of the leader. Several between two checks count as one.',
-    absent: 'Absent until the cluster was checked. Stays on a replica that no longer writes the status.',
+    summary: 'Leader changes. Several changes between two checks count as one.',
+    absent: 'Absent until the cluster has been checked. Stays on a replica that no longer writes the status.',
     labels: GUARD_LABELS,
     exportedBy: STATUS_REPLICA,
   },
@@ -204,7 +204,7 @@ export const METRICS = {
   ready: {
     name: 'etcdguard_ready',
     type: 'gauge',
-    summary: '1 if this replica takes reviews, as /readyz says, else 0.',
+    summary: '1 if this replica is ready to answer reviews, as reported by /readyz, else 0.',
     labels: {},
   },
   certificateExpiry: {
@@ -224,14 +224,14 @@ export const METRICS = {
   logLinesDropped: {
     name: 'etcdguard_log_lines_dropped_total',
     type: 'counter',
-    summary: 'Lines of the log that were dropped because stdout was not read in time.',
+    summary: 'Log lines that were dropped because stdout was not read in time.',
     labels: {},
   },
   buildInfo: {
     name: 'etcdguard_build_info',
     type: 'gauge',
     summary: 'Always 1; the labels are the versions of etcd-guard and Node.',
-    labels: { version: 'of etcd-guard', node: 'version of Node' },
+    labels: { version: 'version of etcd-guard', node: 'version of Node' },
   },
 } as const satisfies Readonly<Record<string, MetricDescription>>;
 

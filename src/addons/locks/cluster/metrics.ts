@@ -6,8 +6,8 @@ export const metricDescriptions = {
     name: 'etcdguard_lock_denials_total',
     type: 'counter',
     summary:
-      'Changes that were refused because of an ExclusiveLock; dry runs are not counted. A series ends after a day without refusals.',
-    absent: 'Absent without the component exclusive-locks, and until the first refusal.',
+      'Changes that an ExclusiveLock denied; dry runs are not counted. A series ends after a day without denials.',
+    absent: 'Absent without the component exclusive-locks, and until the first denial.',
     labels: {
       operation: ['CREATE', 'UPDATE', 'DELETE'],
       resource: 'plural name and group of the locked resource',
