@@ -29,10 +29,8 @@ export function overrideCluster<Cluster extends object>(cluster: Cluster, overri
   };
 }
 
-/** Returns null for a `--server` without TLS, to which kubectl sends no credentials. */
-export function overrideUser<User extends object>(user: User, overrides: ConfigOverrides): User | null {
-  const { server = '', token, 'client-certificate': certificate, 'client-key': key } = overrides;
-  if (/^http:/i.test(server)) return null;
+export function overrideUser<User extends object>(user: User, overrides: ConfigOverrides): User {
+  const { token, 'client-certificate': certificate, 'client-key': key } = overrides;
   return {
     ...user,
     ...((token ?? certificate) !== undefined && { exec: undefined, 'auth-provider': undefined }),

@@ -107,11 +107,17 @@ export class CredentialSource {
     this.#cached?.agent.destroy();
   }
 
+  async #reload(): Promise<void> {
+    const loaded = await loadConfig(this.#access);
+    // After `kubectl config use-context`, the credentials are for another server than the one that gets the requests.
+    if (loaded.resolved.server === this.config.server) this.#loaded = loaded;
+  }
+
   async #updateCache(): Promise<CachedCredentials> {
     const needsReload = this.#needsReload;
     this.#needsReload = false;
     try {
-      if (needsReload) this.#loaded = await loadConfig(this.#access);
+      if (needsReload) await this.#reload();
       const next = await buildCredentials(this.#loaded, this.#cached);
       if (this.#cached !== null && this.#cached.agent !== next.agent) closeWhenIdle(this.#cached.agent);
       this.#cached = next;
@@ -148,18 +154,28 @@ async function buildCredentials(
     const token = await readText(resolved.tokenFile);
     headers['Authorization'] = `Bearer ${token.trim()}`;
   }
-  if (resolved.impersonation !== undefined) {
-    // client-node ignores the groups.
-    headers['Impersonate-User'] = toHeaderValue(resolved.impersonation.user);
-    headers['Impersonate-Group'] = resolved.impersonation.groups.map(toHeaderValue);
-    if (resolved.impersonation.uid) headers['Impersonate-Uid'] = toHeaderValue(resolved.impersonation.uid);
-  }
+  Object.assign(headers, buildImpersonationHeaders(resolved));
   const tls = pickTlsOptions(options);
   const agentFingerprint = JSON.stringify([tls, resolved.proxy]);
   const fingerprint = JSON.stringify([agentFingerprint, headers, auth]);
   if (previous?.fingerprint === fingerprint) return previous;
   const agent = previous?.agentFingerprint === agentFingerprint ? previous.agent : await createAgent(resolved, tls);
   return { agent, headers, auth, fingerprint, agentFingerprint };
+}
+
+/** client-node sends only the user. */
+function buildImpersonationHeaders({ impersonation }: ResolvedConfig): OutgoingHttpHeaders {
+  if (impersonation === undefined) return {};
+  const { user, groups, uid, extra } = impersonation;
+  const headers: OutgoingHttpHeaders = {
+    'Impersonate-User': toHeaderValue(user),
+    'Impersonate-Group': groups.map(toHeaderValue),
+  };
+  if (uid) headers['Impersonate-Uid'] = toHeaderValue(uid);
+  for (const [key, values] of Object.entries(extra ?? {})) {
+    headers[`Impersonate-Extra-${encodeURIComponent(key)}`] = values.map(toHeaderValue);
+  }
+  return headers;
 }
 
 /** The API server reads a header as UTF-8, and Node writes one byte for each character. */
@@ -233,5 +249,5 @@ async function createAgent(
   // NO_PROXY has already been applied.
   const proxyEnv = proxy === null ? {} : { HTTP_PROXY: proxy, HTTPS_PROXY: proxy };
   const agentOptions = { ...options, proxyEnv };
-  return server.startsWith('http:') ? new Agent(agentOptions) : new TlsAgent(agentOptions);
+  return new URL(server).protocol === 'http:' ? new Agent(agentOptions) : new TlsAgent(agentOptions);
 }

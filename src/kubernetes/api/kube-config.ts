@@ -15,13 +15,14 @@ interface Impersonation {
   readonly user: string;
   readonly groups: readonly string[];
   readonly uid?: string | null | undefined;
+  readonly extra?: Readonly<Record<string, readonly string[]>> | null | undefined;
 }
 
 /** Where the address of the API server and the credentials for it come from. */
 export type ClusterAccess = {
   /** Provides the proxy variables, which apply if the kubeconfig has no proxy-url. */
   readonly environment?: Environment;
-  /** Replaces that of the kubeconfig. */
+  /** Each part that is given replaces that part of the kubeconfig's impersonation. */
   readonly impersonation?: Impersonation | undefined;
   readonly overrides?: ConfigOverrides;
 } & (
@@ -29,6 +30,8 @@ export type ClusterAccess = {
       readonly kind: 'kubeconfig';
       /** Merged as kubectl does: the first entry of each name wins. */
       readonly files: readonly string[];
+      /** Set for `--kubeconfig`. Otherwise missing files are skipped, as kubectl does. */
+      readonly mustExist?: boolean;
       /** Overrides current-context. */
       readonly context?: string | null;
     }
@@ -47,7 +50,7 @@ const SERVICE_ACCOUNT_DIRECTORY = '/var/run/secrets/kubernetes.io/serviceaccount
  * ~/.kube/config. Returns null if there is none. Does not read any file.
  */
 export function findClusterAccess(kubeconfig: string | null, environment: Environment): ClusterAccess | null {
-  if (kubeconfig !== null) return { kind: 'kubeconfig', files: [kubeconfig], environment };
+  if (kubeconfig !== null) return { kind: 'kubeconfig', files: [kubeconfig], mustExist: true, environment };
   const getVariable = (name: string): string => environment[name] ?? '';
   const files = getVariable('KUBECONFIG')
     .split(delimiter)
@@ -80,8 +83,7 @@ export interface ResolvedConfig {
 
 /** Reads the configuration. Rejects with an ApiError that explains the problem without quoting file contents. */
 export async function readClusterAccess(access: ClusterAccess): Promise<ResolvedConfig> {
-  const config = await (access.kind === 'kubeconfig' ? readKubeconfig(access) : readServiceAccount(access));
-  return { ...config, impersonation: access.impersonation ?? config.impersonation };
+  return access.kind === 'kubeconfig' ? readKubeconfig(access) : readServiceAccount(access);
 }
 
 /** Returns the schema of a kubeconfig. It resolves relative paths against the file's directory. */
@@ -106,6 +108,7 @@ function buildFileSchema(directory: string) {
     as: text,
     'as-uid': text,
     'as-groups': z.array(z.string()).nullish(),
+    'as-user-extra': z.record(z.string(), z.array(z.string())).nullish(),
     exec: exec
       .transform((item) => ({
         ...item,
@@ -135,16 +138,17 @@ function buildExecInfo(apiVersion: string | null | undefined) {
 type Kubeconfig = z.infer<ReturnType<typeof buildFileSchema>>;
 type Contexts = NonNullable<Kubeconfig['contexts']>;
 type Cluster = NonNullable<Kubeconfig['clusters']>[number]['cluster'];
-type User = NonNullable<Kubeconfig['users']>[number]['user'];
+type User = Partial<NonNullable<NonNullable<Kubeconfig['users']>[number]['user']>>;
 type KubeconfigAccess = Extract<ClusterAccess, { kind: 'kubeconfig' }>;
 
 async function readKubeconfig(access: KubeconfigAccess): Promise<ResolvedConfig> {
-  const { files, overrides = {} } = access;
+  const { files, mustExist = false, overrides = {} } = access;
   const location = files.join(delimiter);
-  const kubeconfigs = await Promise.all(files.map((file) => readFile(file, files.length > 1)));
+  const kubeconfigs = await Promise.all(files.map(readFile));
   const parsed = kubeconfigs.filter((item) => item !== null);
-  if (parsed.length === 0 && overrides.server === undefined) {
-    throw buildKubeconfigError(location, `none of these files exists; ${KUBECONFIG_HINT}`);
+  if (parsed.length === 0 && (mustExist || overrides.server === undefined)) {
+    const why = files.length > 1 ? 'none of these files exists' : 'there is no such file';
+    throw buildKubeconfigError(location, `${why}; ${KUBECONFIG_HINT}`);
   }
   const context = { ...selectContext(parsed, access, location), ...overrides };
   const clusters = parsed.flatMap((item) => item.clusters ?? []);
@@ -155,14 +159,18 @@ async function readKubeconfig(access: KubeconfigAccess): Promise<ResolvedConfig>
       : getEntry('cluster', context.cluster, clusters, access).cluster;
   const user = context.user ? getEntry('user', context.user, users, access).user : null;
   checkUrls(cluster, location);
-  return {
-    ...buildResolvedConfig({ cluster, user: user ?? {}, namespace: context.namespace ?? null }, access),
-    impersonation: getImpersonation(user),
-  };
+  return buildResolvedConfig({ cluster, user: user ?? {}, namespace: context.namespace ?? null }, access);
 }
 
-function getImpersonation(user: User): Impersonation | undefined {
-  return user?.as ? { user: user.as, groups: user['as-groups'] ?? [], uid: user['as-uid'] } : undefined;
+function mergeImpersonation(user: User, options: Impersonation | undefined): Impersonation | undefined {
+  const name = options?.user ?? user.as;
+  if (!name) return undefined;
+  return {
+    user: name,
+    groups: options?.groups.length ? options.groups : (user['as-groups'] ?? []),
+    uid: options?.uid ?? user['as-uid'],
+    extra: user['as-user-extra'],
+  };
 }
 
 /** Returns the first entry with this name across all files. Throws an ApiError if there is none. */
@@ -232,20 +240,19 @@ async function readServiceAccount(
 }
 
 function buildResolvedConfig(
-  parts: {
-    readonly cluster: Cluster;
-    readonly user: { readonly tokenFile?: string | null };
-    readonly namespace: string | null;
-  },
-  { environment = {}, overrides = {} }: ClusterAccess,
+  parts: { readonly cluster: Cluster; readonly user: User; readonly namespace: string | null },
+  { environment = {}, overrides = {}, impersonation }: ClusterAccess,
 ): ResolvedConfig {
-  const { tokenFile, ...user } = overrideUser(parts.user, overrides) ?? {};
   const { 'proxy-url': proxy, ...cluster } = overrideCluster(parts.cluster, overrides);
   const { server } = cluster;
-  // @kubernetes/client-node refuses plain HTTP, which `kubectl proxy` serves, unless insecure-skip-tls-verify is set.
-  const plainHttpSettings = server.startsWith('http:') ? { 'insecure-skip-tls-verify': true } : {};
+  const hasTls = new URL(server).protocol === 'https:';
+  // Like kubectl, send no credentials in clear text. `kubectl proxy` needs none, and passes impersonation on.
+  const { tokenFile, ...user }: User = hasTls ? overrideUser(parts.user, overrides) : {};
+  // @kubernetes/client-node refuses plain HTTP unless insecure-skip-tls-verify is set.
+  const plainHttpSettings = hasTls ? {} : { 'insecure-skip-tls-verify': true };
   return {
     server: server.replace(/\/+$/, ''),
+    impersonation: mergeImpersonation(parts.user, impersonation),
     namespace: parts.namespace || null,
     tokenFile: tokenFile || null,
     // The kubeconfig's proxy-url takes precedence over the environment.
@@ -261,16 +268,16 @@ function buildResolvedConfig(
 
 const KUBECONFIG_HINT = 'give --kubeconfig FILE, set KUBECONFIG, or use --guards FILE';
 
-/** Reads one kubeconfig. Returns null if the file does not exist and `mayBeMissing` is set. */
-async function readFile(file: string, mayBeMissing: boolean): Promise<Kubeconfig | null> {
+/** Reads one kubeconfig. Returns null if the file does not exist. */
+async function readFile(file: string): Promise<Kubeconfig | null> {
   const text = await readText(file).catch((error: unknown) => {
     const code = getErrorCode(error);
-    if (code !== 'ENOENT') throw buildKubeconfigError(file, `it can't be read (${code})`);
-    if (mayBeMissing) return null;
-    throw buildKubeconfigError(file, `there is no such file; ${KUBECONFIG_HINT}`);
+    if (code === 'ENOENT') return null;
+    throw buildKubeconfigError(file, `it can't be read (${code})`);
   });
   if (text === null) return null;
-  const result = buildFileSchema(dirname(resolve(file))).safeParse(parseYaml(file, text));
+  // An empty file, such as /dev/null, is a kubeconfig without entries.
+  const result = buildFileSchema(dirname(resolve(file))).safeParse(parseYaml(file, text) ?? {});
   if (result.success) return result.data;
   const path = result.error.issues[0]?.path.join('.') ?? '';
   const why = path === '' ? 'it is not a kubeconfig' : `${path} is missing or malformed`;

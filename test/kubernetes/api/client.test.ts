@@ -472,7 +472,9 @@ describe('the timeout of a request', () => {
 
   test('expires when a credential plugin hangs', async () => {
     const plugin = { apiVersion: 'client.authentication.k8s.io/v1', command: 'sleep', args: ['2'] };
-    expect(await getOutcome(await server.access(directory, { exec: plugin }))).toEqual(TIMED_OUT);
+    // Plugins run only for a server with TLS.
+    const cluster = { server: server.url.replace('http', 'https') };
+    expect(await getOutcome(await server.access(directory, { exec: plugin }, cluster))).toEqual(TIMED_OUT);
   });
 
   test('is not extended by pages', async () => {
@@ -561,12 +563,80 @@ function accept(...tokens: readonly string[]): void {
   };
 }
 
+describe('a server without TLS', () => {
+  const exec = { apiVersion: 'client.authentication.k8s.io/v1', command: 'false' };
+
+  beforeEach(() => {
+    server.handle = answerWith(200, object('a', 1));
+  });
+
+  test.each([
+    ['a token', { token: 'secret' }],
+    ['a token file', { tokenFile: 'token' }],
+    ['a password', { username: 'me', password: 'secret' }],
+    ['a credential plugin', { exec }],
+    ['an auth provider', { 'auth-provider': { name: 'gcp', config: { 'access-token': 'secret' } } }],
+  ])('gets no credentials from a kubeconfig with %s', async (_, user) => {
+    await writeFile(join(directory, 'token'), 'secret');
+    await (await open(await server.access(directory, user))).get(MAPS, 'a', MS);
+    expect(server.requests[0]?.headers).not.toHaveProperty('authorization');
+  });
+
+  test.each([
+    ['the context', 'http', () => ({})],
+    ['the context, in upper case', 'HTTP', () => ({})],
+    ['--cluster', 'http', () => ({ cluster: 'fake' })],
+    ['--server', 'https', () => ({ server: server.url })],
+  ])('chosen by %s gets no --token, but whom to impersonate', async (_, scheme, getOverrides) => {
+    const access = await server.access(directory, { as: 'ann' }, { server: server.url.replace('http', scheme) });
+    await (await open({ ...access, overrides: { ...getOverrides(), token: 'secret' } })).get(MAPS, 'a', MS);
+    expect(server.requests[0]?.headers).not.toHaveProperty('authorization');
+    expect(server.requests[0]?.headers).toHaveProperty('impersonate-user', 'ann');
+  });
+});
+
+describe('impersonation', () => {
+  const others = { 'as-groups': ['sre'], 'as-uid': '7', 'as-user-extra': { 'example.com/why': ['incident'] } };
+
+  test.each([
+    [{ as: 'ann', ...others }, undefined, ['ann', 'sre', '7']],
+    [{ as: 'ann', ...others }, { user: 'bob', groups: [] }, ['bob', 'sre', '7']],
+    [others, { user: 'bob', groups: [] }, ['bob', 'sre', '7']],
+    [others, { user: 'bob', groups: ['dev'], uid: '8' }, ['bob', 'dev', '8']],
+  ])('by the kubeconfig %j and the options %j is merged as in kubectl', async (user, impersonation, expected) => {
+    server.handle = answerWith(200, object('a', 1));
+    await (await open({ ...(await server.access(directory, user)), impersonation })).get(MAPS, 'a', MS);
+    const sent = ['user', 'group', 'uid', 'extra-example.com%2fwhy'].map(
+      (name) => server.requests[0]?.headers[`impersonate-${name}`],
+    );
+    expect(sent).toEqual([...expected, 'incident']);
+  });
+});
+
 describe('credentials', () => {
+  let authority: CertificateAuthority;
+
+  beforeAll(async () => {
+    authority = await CertificateAuthority.create();
+  });
+
+  beforeEach(async () => {
+    await server.stop();
+    server = await FakeApiServer.start(authority);
+  });
+
+  test('of another cluster are not sent when the kubeconfig has switched to it', async () => {
+    accept();
+    const api = await open(await server.access(directory, { token: 'own' }));
+    await server.access(directory, { token: 'other' }, { server: 'https://127.0.0.1:1' });
+    expect((await catchFailure(api.get(MAPS, 'a', MS))).code).toBe('unauthorized');
+    expect(server.requests.map(({ headers }) => headers.authorization)).toEqual(['Bearer own']);
+  });
+
   test('follow the rotated token of a service account', async () => {
     const token = join(directory, 'token');
     await writeFile(token, 'first\n');
     await writeFile(join(directory, 'namespace'), 'etcd-guard');
-    const authority = await CertificateAuthority.create();
     await authority.writeTo(directory);
     const api = await open({ kind: 'service-account', server: server.url, directory });
     expect(api.namespace).toBe('etcd-guard');

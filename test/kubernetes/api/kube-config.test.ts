@@ -17,6 +17,7 @@ describe('the cluster configuration', () => {
     expect(findClusterAccess('given', environment)).toEqual({
       kind: 'kubeconfig',
       files: ['given'],
+      mustExist: true,
       environment,
     });
     expect(findClusterAccess(null, environment)).toMatchObject({ files: ['one', 'two'] });
@@ -90,6 +91,30 @@ describe('a kubeconfig', () => {
     const overrides = { server: 'http://127.0.0.1:8001', token: 'secret' };
     const { tokenFile, kubeconfig } = await readClusterAccess({ kind: 'kubeconfig', files: [file], overrides });
     expect([tokenFile, kubeconfig['users']]).toEqual([null, [{ name: 'user', user: {} }]]);
+  });
+
+  describe('with --server and --token', () => {
+    const overrides = { server: 'https://two', token: 'secret' };
+    const readWith = (option: string | null, KUBECONFIG: string) => {
+      const access = findClusterAccess(option, { KUBECONFIG });
+      if (access === null) throw new Error('found no configuration');
+      return readClusterAccess({ ...access, overrides });
+    };
+
+    test.each([
+      [null, '/dev/null'],
+      [null, '/nowhere/config'],
+      ['/dev/null', ''],
+    ])('is not needed: --kubeconfig %s, KUBECONFIG=%s', async (option, variable) => {
+      expect(await readWith(option, variable)).toMatchObject({
+        server: 'https://two',
+        kubeconfig: { users: [{ user: { token: 'secret' } }] },
+      });
+    });
+
+    test('must still exist if --kubeconfig names it', async () => {
+      await expect(readWith('/nowhere/config', '')).rejects.toThrow('there is no such file');
+    });
   });
 
   test('is merged from several files, where the first file with an entry wins', async () => {
