@@ -58,10 +58,9 @@ export function defineCommand<Config, Resources extends { close(): void }>(
   };
 }
 
-const PERMISSIONS_HINT = 'docs/command-line.md lists the permissions that you need; --context selects another user.';
 const HINTS: Readonly<Partial<Record<ApiError['code'], string>>> = {
-  forbidden: PERMISSIONS_HINT,
-  unauthorized: PERMISSIONS_HINT,
+  forbidden: 'docs/command-line.md lists the permissions that you need; --context selects another user.',
+  unauthorized: 'Log in to the cluster again: your token or client certificate may have expired.',
   'not-found': 'Is this the right cluster? --context selects another one.',
   unreachable: 'Is it up, and is it the right cluster? --context selects another one.',
   timeout: 'Try again once it answers.',

@@ -1,3 +1,4 @@
+import { findClosest } from '../text/edit-distance.ts';
 import { Arguments, defineOptions, type Command } from './options/arguments.ts';
 import { CHECK } from './options/check.ts';
 import { COMPLETION } from './options/completion.ts';
@@ -96,14 +97,20 @@ function parseUnknownCommand(before: readonly string[], name: string | null): Co
   if (parsed.has('help')) return { command: 'help', topic: null };
   // After an unknown option, `name` may be that option's value.
   if (parsed.problems.length > 0) return buildInvalidConfig(null, parsed.problems);
-  const problem = name === null ? 'the command is missing' : `unknown command '${name}'`;
-  return buildInvalidConfig(null, [`${problem}; ${KNOWN_COMMANDS_HINT}`]);
+  if (name === null) return buildInvalidConfig(null, [`the command is missing; ${KNOWN_COMMANDS_HINT}`]);
+  const hint = suggestCommand(name, [...COMMANDS.keys(), 'help', 'version']);
+  return buildInvalidConfig(null, [`unknown command '${name}'; ${hint}`]);
+}
+
+function suggestCommand(name: string, candidates: readonly string[]): string {
+  const closest = findClosest(name, candidates);
+  return closest === undefined ? KNOWN_COMMANDS_HINT : `did you mean ${closest}?`;
 }
 
 function parseHelp(topic: string): Config {
   if (HELP_FLAGS.has(topic)) return { command: 'help', topic: null };
   if (COMMANDS.has(topic)) return { command: 'help', topic };
-  return buildInvalidConfig(null, [`no help on '${topic}'; ${KNOWN_COMMANDS_HINT}`]);
+  return buildInvalidConfig(null, [`no help on '${topic}'; ${suggestCommand(topic, [...COMMANDS.keys()])}`]);
 }
 
 function buildInvalidConfig(topic: string | null, problems: readonly string[]): Config {

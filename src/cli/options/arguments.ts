@@ -1,3 +1,4 @@
+import { findClosest } from '../../text/edit-distance.ts';
 import { parseGoDuration } from '../../webhook/server/request-timeout.ts';
 
 /**
@@ -159,9 +160,18 @@ export class Arguments {
   }
 
   #rejectOption(flag: string, inlineValue?: string): void {
-    this.problems.push(describeUnknownOption(flag));
-    // Skip the token, or another message would quote it as an unexpected argument.
-    if (flag === '--token' && inlineValue === undefined) this.#nextValue();
+    const intended = this.#findIntendedOption(flag);
+    this.problems.push(describeUnknownOption(flag, intended));
+    // Skip the value, or another message would quote it as an unexpected argument. It may be a token.
+    const takesValue = flag === '--token' || intended?.takesValue === true;
+    if (takesValue && inlineValue === undefined) this.#nextValue();
+  }
+
+  #findIntendedOption(flag: string): Option | undefined {
+    if (!flag.startsWith('--')) return undefined;
+    const names = this.options.map(({ name }) => name);
+    const closest = findClosest(flag.slice(2), names);
+    return this.options.find(({ name }) => name === closest);
   }
 
   /** Applies the value of `--watch=false`. The spellings are those of Go's `strconv.ParseBool`. */
@@ -239,8 +249,9 @@ const KUBECONFIG_OVERRIDE =
 /** Matches kubectl's options that select several objects. */
 const SELECTOR = /^(-l|--selector|--field-selector|--all)$/;
 
-function describeUnknownOption(flag: string): string {
+function describeUnknownOption(flag: string, intended: Option | undefined): string {
   const problem = `unknown option '${flag}'`;
   if (KUBECONFIG_OVERRIDE.test(flag)) return `${problem}: set it in the kubeconfig`;
-  return SELECTOR.test(flag) ? `${problem}: name the object; etcd-guard status shows all pods` : problem;
+  if (SELECTOR.test(flag)) return `${problem}: name the object; etcd-guard status shows all pods`;
+  return intended === undefined ? problem : `${problem}; did you mean --${intended.name}?`;
 }

@@ -57,3 +57,10 @@ test('returns the cause when the Event can’t be written', async () => {
   server.handle = answerWith(403, status(403, 'Forbidden', { message: 'may not' }));
   expect(await guards.recordEvent(MOVED)).toContain('docs/command-line.md lists the permissions');
 });
+
+test('advises to log in again after a 401, and not to check permissions', async () => {
+  server.handle = answerWith(401, status(401, 'Unauthorized'));
+  const message = await guards.recordEvent(MOVED);
+  expect(message).toMatch(/log in .*again/i);
+  expect(message).not.toContain('permissions');
+});
