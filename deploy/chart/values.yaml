@@ -77,6 +77,12 @@ crds:
 networkPolicy:
   # A NetworkPolicy that admits reviews and Prometheus, and lets etcd-guard connect anywhere.
   enabled: true
+  # Who may scrape the metrics port, as the `from` list of a NetworkPolicy rule. Your list replaces the default, which admits pods labelled `app.kubernetes.io/name: prometheus` in any namespace.
+  metricsFrom:
+    - namespaceSelector: {}
+      podSelector:
+        matchLabels:
+          app.kubernetes.io/name: prometheus
 
 # More flags of `etcd-guard serve`, such as `[--log-level=debug]`.
 extraArgs: []

@@ -181,6 +181,10 @@ export class TemplateWriter {
     const value = findValueAt(this.#values, place, found);
     if (value === undefined) return buildSelectorTemplate(found);
     if (value.webhookTemplates !== undefined) return value.webhookTemplates[getWebhookField(place)];
+    // `helm upgrade --reuse-values` brings no default for a new value.
+    if (node.kind === 'list') {
+      return `.Values.${value.name} | default (fromJsonArray \`${JSON.stringify(found)}\`) | toYaml`;
+    }
     if (node.kind !== 'value') return `toYaml .Values.${value.name}`;
     return `.Values.${value.name}${value.schema.type === 'string' ? ' | quote' : ''}`;
   }

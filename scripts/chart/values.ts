@@ -6,6 +6,7 @@ export interface Schema {
   readonly enum?: readonly string[];
   readonly minimum?: number;
   readonly maximum?: number;
+  readonly minItems?: number;
   readonly pattern?: string;
   readonly items?: Schema;
   readonly additionalProperties?: Schema | boolean;
@@ -221,6 +222,14 @@ export const VALUES: readonly Value[] = [
     description: 'A NetworkPolicy that admits reviews and Prometheus, and lets etcd-guard connect anywhere.',
     schema: BOOLEAN,
     defaultValue: true,
+  },
+  {
+    name: 'networkPolicy.metricsFrom',
+    description:
+      "Who may scrape the metrics port, as the `from` list of a NetworkPolicy rule. Your list replaces the default, which admits pods labelled `app.kubernetes.io/name: prometheus` in any namespace.",
+    // To Kubernetes, an empty list means everyone.
+    schema: { ...OBJECTS, minItems: 1 },
+    at: 'NetworkPolicy spec.ingress.*.from',
   },
   {
     name: 'extraArgs',

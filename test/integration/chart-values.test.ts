@@ -85,6 +85,39 @@ describe('values for the pod', () => {
   });
 });
 
+describe('a value that contradicts a default', () => {
+  test('strategy.type=Recreate removes the settings of a rolling update', async () => {
+    const deployment = await renderDeployment({ strategy: { type: 'Recreate' } });
+    expect(deployment).toHaveProperty('spec.strategy', { type: 'Recreate' });
+  });
+
+  test.each([
+    ['livenessProbe', { tcpSocket: { port: 'https' } }],
+    ['readinessProbe', { exec: { command: ['/probe'] } }],
+  ])('%s with the handler %j removes httpGet, and keeps the timing', async (name, handler) => {
+    const deployment = await renderDeployment({ [name]: handler });
+    const probe = `spec.template.spec.containers.0.${name}`;
+    expect(deployment).toMatchObject(withPod({ containers: [{ [name]: handler }] }));
+    expect(deployment).toHaveProperty(`${probe}.periodSeconds`);
+    expect(deployment).not.toHaveProperty(`${probe}.httpGet`);
+  });
+});
+
+describe('the value networkPolicy.metricsFrom', () => {
+  test('lists who may reach the metrics port, and leaves the webhook port open', async () => {
+    const metricsFrom = [{ namespaceSelector: {}, podSelector: { matchLabels: { app: 'alloy' } } }];
+    const policy = findOnly(await render({ networkPolicy: { metricsFrom } }), 'NetworkPolicy');
+    expect(policy).toHaveProperty('spec.ingress', [
+      { ports: [{ port: 'https', protocol: 'TCP' }] },
+      { ports: [{ port: 'metrics', protocol: 'TCP' }], from: metricsFrom },
+    ]);
+  });
+
+  test('must not be empty, which Kubernetes would read as everyone', async () => {
+    await expect(render({ networkPolicy: { metricsFrom: [] } })).rejects.toThrow(/metricsFrom.*(minItems|at least 1)/);
+  });
+});
+
 describe('the value affinity', () => {
   const AFFINITY = 'spec.template.spec.affinity';
 
@@ -151,7 +184,7 @@ test("the latest release's defaults, which --reuse-values keeps, render the same
   onTestFinished(() => chart.remove());
   await cp(join(ROOT, CHART), chart.path, { recursive: true });
   await writeFile(join(chart.path, 'values.yaml'), await readEarlierFile(`${CHART}/values.yaml`, LATEST_RELEASE));
-  // The only default that has changed since.
+  // The only default that has changed since that release.
   const changed = { topologySpreadConstraints: [] };
   for (const values of [changed, { ...changed, hostNetwork: { enabled: true } }]) {
     expect(await render(values, chart.path)).toEqual(await render(values));

@@ -114,5 +114,13 @@ caBundle: {{ b64enc .Values.certificate.caBundle }}
 
 {{- /* Merges a value into a map of the manifests, which is given as YAML. The value wins. */}}
 {{- define "etcd-guard.override" -}}
-{{- mergeOverwrite (fromYaml (index . 0)) (index . 1 | default dict) | toYaml }}
+{{- $merged := mergeOverwrite (fromYaml (index . 0)) (index . 1 | default dict) }}
+{{- /* Kubernetes rejects a Recreate strategy with rollingUpdate, and a probe with two handlers. */}}
+{{- if eq (get $merged "type") "Recreate" }}
+{{- $merged = omit $merged "rollingUpdate" }}
+{{- end }}
+{{- if or $merged.exec $merged.tcpSocket $merged.grpc }}
+{{- $merged = omit $merged "httpGet" }}
+{{- end }}
+{{- toYaml $merged }}
 {{- end -}}

@@ -20,10 +20,7 @@ spec:
         - port: https
           protocol: TCP
     - from:
-        - namespaceSelector: {}
-          podSelector:
-            matchLabels:
-              app.kubernetes.io/name: prometheus
+        {{- .Values.networkPolicy.metricsFrom | default (fromJsonArray `[{"namespaceSelector":{},"podSelector":{"matchLabels":{"app.kubernetes.io/name":"prometheus"}}}]`) | toYaml | nindent 8 }}
       ports:
         - port: metrics
           protocol: TCP
