@@ -7,6 +7,7 @@ import {
   FIRST_CHART,
   FIRST_DELETION_PROTECTION,
   LAST_OF_0_1,
+  LAST_OF_0_3,
   LATEST_RELEASE,
 } from '../harness/earlier-program.ts';
 import { readPage } from '../harness/installation-pages.ts';
@@ -15,7 +16,8 @@ const CRDS = ['10-crd.yaml', 'components/exclusive-locks/crd.yaml'];
 
 /** What docs/upgrading.md calls each released revision. */
 const VERSIONS = {
-  [LATEST_RELEASE]: '0.3.1',
+  [LATEST_RELEASE]: '0.4.0',
+  [LAST_OF_0_3]: '0.3.1',
   [FIRST_DELETION_PROTECTION]: '0.3.0',
   [BEFORE_FAIL_FOR_ETCD]: '0.2',
   [LAST_OF_0_1]: '0.1',
@@ -44,7 +46,8 @@ async function readCrd(file: string, revision: string | null): Promise<unknown> 
 
 test.each([
   [LATEST_RELEASE, null],
-  [FIRST_DELETION_PROTECTION, LATEST_RELEASE],
+  [LAST_OF_0_3, LATEST_RELEASE],
+  [FIRST_DELETION_PROTECTION, LAST_OF_0_3],
   [BEFORE_FAIL_FOR_ETCD, FIRST_DELETION_PROTECTION],
   [LAST_OF_0_1, BEFORE_FAIL_FOR_ETCD],
   [FIRST_CHART, LAST_OF_0_1],
@@ -53,7 +56,7 @@ test.each([
     CRDS.map(async (file) => listAddedFields(await readCrd(file, newer), await readCrd(file, older))),
   );
   const fields = lists.flat();
-  // Each release has added fields. The next one need not.
-  expect(fields.length > 0 || newer === null).toBe(true);
+  // Each release up to 0.3.1 has added fields. Later ones need not.
+  expect(fields.length > 0 || newer === null || newer === LATEST_RELEASE).toBe(true);
   expect(fields.filter((field) => !readParagraph(older).includes(`\`${field}\``))).toEqual([]);
 });
