@@ -68,11 +68,9 @@ export class TemplateWriter {
   /** One object; its key is its kind and name. */
   writeObject({ key, when, node }: Part): string {
     const place = key.split('/');
-    const all = [CONDITIONS_BY_KIND[place[0] ?? ''] ?? null, when && formatExpression(when)];
-    const conditions = all.filter((one) => one !== null);
-    const condition = conditions.length > 1 ? `and ${conditions.map(parenthesize).join(' ')}` : conditions[0];
+    const condition = joinConditions([CONDITIONS_BY_KIND[place[0] ?? ''] ?? null, when && formatExpression(when)]);
     const lines = ['---', ...this.#writeInner(node, place, 0)];
-    return `${[...wrapInCondition(condition ?? null, '', lines), ...this.#definitions.splice(0)].join('\n')}\n`;
+    return `${[...wrapInCondition(condition, '', lines), ...this.#definitions.splice(0)].join('\n')}\n`;
   }
 
   /** Fields or elements, each on lines of its own. */
@@ -121,10 +119,10 @@ export class TemplateWriter {
     let own: Lines;
     if (node.kind === 'list') {
       own = wrapInCondition(condition, pad, this.#writeInner(node, place, indent + 2));
-    } else if (node.kind === 'map' && condition === null) {
+    } else if (node.kind === 'map') {
       own = node.parts.flatMap((part) => {
         const isUnset = `not (hasKey (.Values.${value} | default dict) "${part.key}")`;
-        const isWritten = part.when ? `and ${parenthesize(formatExpression(part.when))} (${isUnset})` : isUnset;
+        const isWritten = joinConditions([condition, part.when && formatExpression(part.when), isUnset]);
         return wrapInCondition(isWritten, pad, this.#writeField(part, [...place, part.key], indent + 2));
       });
     } else {
@@ -257,6 +255,12 @@ function formatExpression({ not, anyOf }: NonNullable<Condition>): string {
   const all = anyOf.map((name) => CONDITIONS_BY_COMPONENT[name] ?? `.Values.${getSwitchName(name)}`);
   const any = all.length > 1 ? `or ${all.map(parenthesize).join(' ')}` : (all[0] ?? '');
   return not ? `not ${parenthesize(any)}` : any;
+}
+
+/** Returns the condition that holds if all of these do. Null stands for "always". */
+function joinConditions(all: readonly (string | null)[]): string | null {
+  const conditions = all.filter((one) => one !== null);
+  return conditions.length > 1 ? `and ${conditions.map(parenthesize).join(' ')}` : (conditions[0] ?? null);
 }
 
 function parenthesize(text: string): string {

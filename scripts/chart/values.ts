@@ -132,7 +132,7 @@ export const VALUES: readonly Value[] = [
   },
   {
     name: 'affinity',
-    description: 
+    description:
       'Affinity of the pods. By default the replicas prefer different nodes and zones; a `podAntiAffinity` here replaces that preference.',
     schema: MAP,
     into: `${POD}.affinity`,
@@ -226,7 +226,7 @@ export const VALUES: readonly Value[] = [
   {
     name: 'networkPolicy.metricsFrom',
     description:
-      "Who may scrape the metrics port, as the `from` list of a NetworkPolicy rule. Your list replaces the default, which admits pods labelled `app.kubernetes.io/name: prometheus` in any namespace.",
+      'Who may scrape the metrics port, as the `from` list of a NetworkPolicy rule. Your list replaces the default, which admits pods labelled `app.kubernetes.io/name: prometheus` in any namespace.',
     // To Kubernetes, an empty list means everyone.
     schema: { ...OBJECTS, minItems: 1 },
     at: 'NetworkPolicy spec.ingress.*.from',

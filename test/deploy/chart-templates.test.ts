@@ -114,7 +114,7 @@ describe('a template', () => {
         '  {{- end }}',
         '  {{- if or .Values.extra.enabled .Values.map }}',
         '  map:',
-        '    {{- if and .Values.extra.enabled (not .Values.map.a) }}',
+        '    {{- if and .Values.extra.enabled (not (hasKey (.Values.map | default dict) "a")) }}',
         '    a: 1',
         '    {{- end }}',
         '    {{- with .Values.map }}',

@@ -248,11 +248,11 @@ describe('the replicas of etcd-guard, with the real scheduler and controllers', 
   let kubelets: readonly Kubelet[] = [];
   /** Old pods stay in Terminating until the test ends, as they do during their shutdown delay. */
   const shutdown = Promise.withResolvers<void>();
+  const run = () => Promise.resolve({ stop: () => shutdown.promise });
 
   beforeAll(async () => {
     api = await startKubeApiserver();
     await Promise.all([api.startControllerManager(['deployment', 'replicaset']), api.startScheduler()]);
-    const run = () => Promise.resolve({ stop: () => shutdown.promise });
     kubelets = await Promise.all(NODES.map((nodeName) => startKubelet({ api, nodeName, run })));
     // The scheduler prefers the emptiest node, which is node-c.
     for (const nodeName of ['node-a', 'node-b']) {

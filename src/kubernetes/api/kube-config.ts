@@ -141,15 +141,18 @@ type Cluster = NonNullable<Kubeconfig['clusters']>[number]['cluster'];
 type User = Partial<NonNullable<NonNullable<Kubeconfig['users']>[number]['user']>>;
 type KubeconfigAccess = Extract<ClusterAccess, { kind: 'kubeconfig' }>;
 
+/** Reads the files that exist. With `--server`, none has to, unless `--kubeconfig` names it. */
+async function readFiles({ files, mustExist, overrides }: KubeconfigAccess): Promise<readonly Kubeconfig[]> {
+  const parsed = (await Promise.all(files.map(readFile))).filter((item) => item !== null);
+  if (parsed.length > 0 || (overrides?.server !== undefined && !mustExist)) return parsed;
+  const why = files.length > 1 ? 'none of these files exists' : 'there is no such file';
+  throw buildKubeconfigError(files.join(delimiter), `${why}; ${KUBECONFIG_HINT}`);
+}
+
 async function readKubeconfig(access: KubeconfigAccess): Promise<ResolvedConfig> {
-  const { files, mustExist = false, overrides = {} } = access;
+  const { files, overrides = {} } = access;
   const location = files.join(delimiter);
-  const kubeconfigs = await Promise.all(files.map(readFile));
-  const parsed = kubeconfigs.filter((item) => item !== null);
-  if (parsed.length === 0 && (mustExist || overrides.server === undefined)) {
-    const why = files.length > 1 ? 'none of these files exists' : 'there is no such file';
-    throw buildKubeconfigError(location, `${why}; ${KUBECONFIG_HINT}`);
-  }
+  const parsed = await readFiles(access);
   const context = { ...selectContext(parsed, access, location), ...overrides };
   const clusters = parsed.flatMap((item) => item.clusters ?? []);
   const users = parsed.flatMap((item) => item.users ?? []);
