@@ -11,10 +11,10 @@ import type { CommandContext } from '../cli/context.ts';
 import type { ConfigOf } from '../cli/options.ts';
 import type { Streams } from '../cli/streams.ts';
 import { onAbort, raceWithSignal } from '../concurrency/abort.ts';
-import { getErrorMessage } from '../text/error.ts';
+import { ExpectedError, formatError } from '../text/error.ts';
 import { quoteForShell } from '../text/shell.ts';
 import { checkCanKeep, findFile, keepFile, openSnapshot, readPassword } from './io/files.ts';
-import { Kubectl, readContext } from './io/kubectl.ts';
+import { Kubectl, pinContext, readContext } from './io/kubectl.ts';
 import { Pods, type PodsOptions } from './io/pods.ts';
 import type { Task } from './plan/next-step.ts';
 import type { LocalFile, Ports } from './run/ports.ts';
@@ -28,7 +28,7 @@ export async function restore(config: Config, context: CommandContext): Promise<
   const { streams } = context;
   const { exitCode, failure } = await start(config, context).catch((error: unknown): Outcome => ({
     exitCode: 1,
-    failure: { cause: getErrorMessage(error), state: UNCHANGED },
+    failure: { cause: formatError(error), state: UNCHANGED },
   }));
   if (failure !== undefined)
     streams.err(`etcd-guard: ${streams.stop.aborted ? 'interrupted' : failure.cause}\n${failure.state}\n`);
@@ -45,8 +45,9 @@ async function start(config: Config, { streams, environment }: CommandContext): 
   const snapshot = config.snapshot === null ? null : await openSnapshot(config.snapshot);
   const task = getTask(config, snapshot);
 
-  const command = [...(environment['KUBECTL']?.match(/\S+/g) ?? ['kubectl']), ...config.kubectlFlags];
-  const current = await readContext(command, streams.stop);
+  const program = environment['KUBECTL']?.match(/\S+/g) ?? ['kubectl'];
+  const current = await readContext([...program, ...config.kubectlFlags], streams.stop);
+  const command = pinContext([...program, ...config.kubectlFlags], current);
   const namespace = config.namespace ?? (current.namespace || 'default');
   const say = (text: string): void => streams.out(`${text}\n`);
   say(`StatefulSet ${namespace}/${config.name}, context ${current.name} (${current.server})`);
@@ -55,8 +56,22 @@ async function start(config: Config, { streams, environment }: CommandContext): 
   if (config.logsRequests) kubectl.log = streams.err;
   const temporaryFolder = await mkdtemp(join(tmpdir(), 'etcd-guard-restore-'));
   const ports = createPorts(kubectl, { ...config, run: id, task, login, temporaryFolder, say }, streams);
-  const printedCommand = [...command, '-n', namespace].map(quoteForShell).join(' ');
-  return run({ ...config, run: id, namespace, task, snapshot, kubectl: printedCommand }, ports);
+  const flags = [...command.slice(program.length), '-n', namespace];
+  const printed = {
+    kubectl: formatWords([...program, ...flags]),
+    formatCommand: (...options: readonly string[]) => formatOwnCommand(config, program, [...flags, ...options]),
+  };
+  return run({ ...config, ...printed, run: id, namespace, task, snapshot }, ports);
+}
+
+function formatWords(words: readonly string[]): string {
+  return words.map(quoteForShell).join(' ');
+}
+
+function formatOwnCommand(config: Config, kubectl: readonly string[], options: readonly string[]): string {
+  const variable = kubectl.join(' ') === 'kubectl' ? '' : `KUBECTL=${quoteForShell(kubectl.join(' '))} `;
+  const etcdFlags = config.etcdFlags.length === 0 ? [] : ['--', ...config.etcdFlags];
+  return variable + formatWords(['etcd-guard', 'restore', config.name, ...options, ...config.setupFlags, ...etcdFlags]);
 }
 
 function getTask({ from, save, undo }: Config, snapshot: LocalFile | null): Task {
@@ -68,7 +83,7 @@ function getTask({ from, save, undo }: Config, snapshot: LocalFile | null): Task
 function createPorts(kubectl: Kubectl, options: PodsOptions & Pick<Config, 'yes'>, streams: Streams): Ports {
   const pods = new Pods(kubectl, options);
   const ended = new AbortController();
-  const end = (): void => ended.abort(new Error('interrupted'));
+  const end = (): void => ended.abort(new ExpectedError('interrupted'));
   onAbort([streams.stop], end);
   kubectl.signal = ended.signal;
   return {
@@ -80,7 +95,8 @@ function createPorts(kubectl: Kubectl, options: PodsOptions & Pick<Config, 'yes'
     discard: ({ path }) => rm(path, { force: true }),
     findKept: findFile,
     say: options.say,
-    confirm: async () => options.yes || /^y(es)?$/i.test(((await streams.ask?.('Type yes to go on: ')) ?? '').trim()),
+    confirm: async () =>
+      options.yes || /^y(es)?$/i.test(((await streams.ask?.('Type yes to continue: ')) ?? '').trim()),
     throwIfInterrupted: () => ended.signal.throwIfAborted(),
     sleep: (ms) => raceWithSignal(delay(ms), ended.signal),
     repeat(ms, callback) {

@@ -72,7 +72,7 @@ test('the script passes on its arguments and variables, in any order', async () 
   const args = ['--snapshot', 'my file', 'ns', '--yes', 'statefulset/kv', '--', '--data-dir', '/data'];
   const { said, changes } = await run([WRAPPER, ...args], { file: SNAPSHOT, env: { BUSYBOX_IMAGE: 'mirror/box' } });
   expect(said).toContain('StatefulSet ns/kv, context production');
-  expect(changes).toMatch(/^--as=sre -n ns replace .*\/kv-0\/ephemeralcontainers.*mirror\/box/);
+  expect(changes).toMatch(/^--as=sre --context=production -n ns replace .*\/kv-0\/ephemeralcontainers.*mirror\/box/);
 });
 
 test("the command takes kubectl's spellings, and the namespace of the context", async () => {
@@ -89,6 +89,11 @@ test.each([
     env: { SERVER: 'https://rancher.example/k8s/clusters/c1', RAW_ERROR: error },
   });
   expect(changes.match(/(?<=--raw )\S*\/api\//g) ?? []).toEqual(paths);
+});
+
+test('each call names the context, so that a switch in another terminal changes nothing', async () => {
+  const { changes } = await run(FROM);
+  expect(changes).toContain('--as=sre --context=production -n shop replace');
 });
 
 test('a missing kubectl is named', async () => {

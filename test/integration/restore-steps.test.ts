@@ -1,14 +1,19 @@
 // What the restore runs in a pod, here under this machine's busybox and on the data of a real etcd.
+import { execa } from 'execa';
+import { randomBytes } from 'node:crypto';
 import { realpathSync } from 'node:fs';
 import { copyFile, mkdir, open, readdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { Readable } from 'node:stream';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { openSnapshot } from '../../src/restore/io/files.ts';
 import { runProcess } from '../../src/restore/io/process.ts';
 import { Shell } from '../../src/restore/io/shell.ts';
 import { createTrials } from '../../src/restore/io/trials.ts';
 import { createVolume } from '../../src/restore/io/volume.ts';
+import { readWalTail } from '../../src/restore/io/wal-tail.ts';
 import { buildLayout, locateFiles, planSwap, getSourcePaths } from '../../src/restore/plan/folders.ts';
+import { readSegment } from '../../src/restore/plan/wal.ts';
 import { raiseAlarm } from '../harness/etcd-alarms.ts';
 import { startEtcdCluster, type EtcdClusterOptions, type EtcdMember } from '../harness/etcd-cluster.ts';
 import { findFreePort } from '../harness/loopback.ts';
@@ -16,7 +21,9 @@ import { findNewerEtcd } from '../harness/newer-etcd.ts';
 import { createTemporaryDirectory } from '../harness/reaper.ts';
 import { requireBinary } from '../harness/require-binary.ts';
 import { until } from '../harness/until.ts';
-import { buildMember } from '../restore/objects.ts';
+import { buildMember, SETTINGS } from '../restore/objects.ts';
+
+const WORKS = 'exec "$@"';
 
 /** Each of `faults` is a shell command around one of the next execs, which it has as "$@". */
 async function openShell(binaries: string, login = '') {
@@ -25,13 +32,23 @@ async function openShell(binaries: string, login = '') {
   const work = join(directory.path, 'busybox-work');
   await copyFile(requireBinary('busybox'), `${work}.bin`);
   const faults: string[] = [];
+  const received = { bytes: 0 };
+  async function* count(chunks: AsyncIterable<Buffer>) {
+    for await (const chunk of chunks) {
+      received.bytes += chunk.length;
+      yield chunk;
+    }
+  }
   const path = `PATH=${dirname(realpathSync(join(binaries, 'etcd')))}`;
   const shell = new Shell({
     pod: 'kv-0',
     work,
     login,
-    exec: (command, options) =>
-      runProcess(['sh', '-c', faults.shift() ?? 'exec "$@"', 'sh', 'env', '-i', path, ...command], options),
+    exec: (command, { read, ...options }) =>
+      runProcess(['sh', '-c', faults.shift() ?? WORKS, 'sh', 'env', '-i', path, ...command], {
+        ...options,
+        read: (output) => read(Readable.from(count(output))),
+      }),
     checkAlive: () => Promise.resolve(),
     temporaryFolder: directory.path,
     timeoutMs: 120_000,
@@ -39,18 +56,18 @@ async function openShell(binaries: string, login = '') {
   });
   await shell.install();
   onTestFinished(() => shell.close());
-  return { shell, work, faults, trials: createTrials(shell, await findFreePort()) };
+  return { shell, work, faults, received, trials: createTrials(shell, await findFreePort()) };
 }
 
 async function openMember({ name, dataDir, clientUrl, peerUrl }: EtcdMember, binaries: string, login = '') {
   const opened = await openShell(binaries, login);
   const layout = buildLayout(dataDir, null, true);
-  const habits = { forcesNewCluster: false, removesMemberOnStop: false, restoresItself: false };
-  const settings = { layout, peerUrls: peerUrl, clientFlags: [`--endpoints=${clientUrl}`], ...habits };
+  const settings = { ...SETTINGS, layout, peerUrls: peerUrl, clientFlags: [`--endpoints=${clientUrl}`] };
+  const member = { ...buildMember(), name };
   return {
     ...opened,
     layout,
-    volume: createVolume(opened.shell, { ...buildMember(), name }, settings, () => Promise.resolve()),
+    volume: createVolume(opened.shell, { member, settings, version: undefined, awaitStop: () => Promise.resolve() }),
   };
 }
 
@@ -64,6 +81,10 @@ async function overwrite(path: string, offset: number, bytes: Buffer): Promise<v
   const file = await open(path, 'r+');
   await file.write(bytes, 0, bytes.length, offset);
   await file.close();
+}
+
+async function hashDirectory(path: string): Promise<string> {
+  return (await execa('sh', ['-c', 'find . -type f | sort | xargs cksum'], { cwd: path })).stdout;
 }
 
 const findInstalled = () => Promise.resolve(dirname(requireBinary('etcd')));
@@ -93,7 +114,7 @@ describe.each([
     await cluster.put('later', 'missed');
 
     const { volume, layout, trials } = await openMember(member, binaries);
-    expect(await volume.ask()).toBeNull();
+    expect(await volume.ask(1)).toEqual({ answer: null, loginProblem: null });
     const archive = await openSnapshot((await volume.saveArchive(layout)).path);
     expect(archive.format).toBe('archive');
     expect(await trials.replay(archive)).toMatchObject({
@@ -102,6 +123,13 @@ describe.each([
     });
     expect(await trials.examine()).toMatchObject({ revision: 4, keys: 3 });
     expect(await openSnapshot((await trials.save()).path)).toMatchObject({ format: 'snapshot' });
+
+    const original = await hashDirectory(member.dataDir);
+    const replayed = await trials.replayInPlace(layout);
+    const others = cluster.members.flatMap(({ id }) => (id === member.id ? [] : id));
+    expect(new Set(replayed?.peers.map(({ id }) => id))).toEqual(new Set(others));
+    expect(await trials.examine()).toMatchObject({ revision: 4, keys: 3 });
+    expect(await hashDirectory(member.dataDir)).toBe(original);
   });
 
   test('a restored member matches the trial after further writes, until it is compacted', async () => {
@@ -109,7 +137,7 @@ describe.each([
     const { cluster, member } = await start({ binaries });
     for (const key of ['a', 'a', 'with "quotes" and\na line', 'ü\\', 'z']) await cluster.put(key, 'value');
     const { volume, layout, trials } = await openMember(member, binaries);
-    const file = await volume.saveSnapshot();
+    const file = await volume.saveSnapshot('no-copy');
     await trials.load(file);
     const proof = await trials.prove(1_000);
     expect(proof).toMatchObject({ keys: 4, revision: proof.bump === 0 ? 6 : 1_000 });
@@ -141,17 +169,70 @@ describe.each([
     expect(await read(proof.revision, proof.pageSize)).toBe('compacted');
   });
 
+  test('only the end of a long WAL is transferred', async () => {
+    const binaries = await findBinaries();
+    const { cluster, member } = await start({ binaries });
+    for (let key = 0; key < 40; key++) await cluster.put('large', randomBytes(45_000).toString('hex'));
+    const { volume, layout, received } = await openMember(member, binaries);
+    const { answer } = await volume.ask(20);
+    await cluster.stopMember(member.name);
+    const segment = (await readdir(layout.wal)).find((name) => name.endsWith('.wal')) ?? '';
+    const whole = readSegment(await readFile(join(layout.wal, segment)));
+    expect(whole).toMatchObject({ clusterId: answer?.clusterId, lastEntry: { index: answer?.appliedIndex } });
+    expect(await volume.readWal(layout.wal)).toMatchObject({ ...whole });
+    expect(received.bytes).toBeLessThan((whole?.offset ?? 0) / 10);
+  });
+
+  test('a member without a quorum names its peers, and only those that run respond', async () => {
+    const binaries = await findBinaries();
+    const { cluster, member } = await start({ binaries, members: 3 });
+    const others = cluster.members.filter(({ id }) => id !== member.id);
+    const { volume } = await openMember(member, binaries);
+    const clusterId = (await volume.ask(20)).answer?.clusterId;
+    expect(await volume.hasQuorum()).toBe(true);
+    const probe = (scheme: string) => volume.probePeer(others[0]?.peerUrl.replace('http', scheme) ?? '');
+    expect([await probe('http'), await probe('https')]).toEqual([{ clusterId }, { clusterId: undefined }]);
+    for (const { name } of others) await cluster.killMember(name);
+    expect([await probe('http'), await probe('https'), await volume.hasQuorum()]).toEqual([null, null, false]);
+    expect(new Set(await volume.listPeers())).toEqual(
+      new Set(cluster.members.map(({ id, peerUrl }) => ({ id, urls: [peerUrl] }))),
+    );
+  });
+
+  test('a snapshot that stays in the pod is not uploaded to it again', async () => {
+    const binaries = await findBinaries();
+    const { member } = await start({ binaries });
+    const { volume, work } = await openMember(member, binaries);
+    const file = await volume.saveSnapshot('keep-copy');
+    await volume.upload({ ...file, path: '/no/such/file' }, join(work, 'source'));
+    expect(await readFile(join(work, 'source'))).toEqual(await readFile(file.path));
+  });
+
+  test('a root without a password is told from a missing or wrong password, and its trial has no hash', async () => {
+    const binaries = await findBinaries();
+    const { cluster, member } = await start({ binaries });
+    await cluster.put('key', 'value');
+    for (const command of ['user add root --no-password', 'user grant-role root root', 'auth enable'])
+      await cluster.etcdctl(...command.split(' '));
+    const { volume, layout, trials } = await openMember(member, binaries);
+    expect(await volume.ask(20)).toMatchObject({ loginProblem: { kind: 'certificate-only' } });
+    expect(await volume.hasQuorum()).toBe(true);
+    await cluster.stopMember(member.name);
+    await trials.replayInPlace(layout);
+    expect(await trials.prove(1_000)).toMatchObject({ keys: null, hash: null });
+  });
+
   test('a member and its snapshot show whom a CORRUPT alarm names', async () => {
     const binaries = await findBinaries();
     const { cluster, member } = await start({ binaries });
     await raiseAlarm(cluster, 'CORRUPT', member.id);
     const { volume, trials } = await openMember(member, binaries);
-    expect(await until('it answers', async () => (await volume.ask()) ?? undefined)).toMatchObject({
+    expect(await until('it answers', async () => (await volume.ask(5)).answer ?? undefined)).toMatchObject({
       memberId: member.id,
       corruptIds: [member.id],
       hasLeader: true,
     });
-    await trials.load(await volume.saveSnapshot());
+    await trials.load(await volume.saveSnapshot('no-copy'));
     expect(await trials.examine()).toMatchObject({ corruptIds: [member.id] });
   });
 });
@@ -161,10 +242,12 @@ test('a login is no write, and a trial without it says that it is needed', async
   const { member } = await start({ auth: { username: 'root', password: 'p$a:"s' } });
   const { volume, layout } = await openMember(member, binaries, 'root:p$a:"s');
   const before = await volume.readWal(layout.wal);
-  const file = await volume.saveSnapshot();
+  const file = await volume.saveSnapshot('no-copy');
   const after = await volume.readWal(layout.wal);
   expect(after?.lastEntry.index).toBeGreaterThan(before?.lastEntry.index ?? Infinity);
   expect(after?.lastWrite).toEqual(before?.lastWrite);
+  const ask = async (login: string) => (await (await openMember(member, binaries, login)).volume.ask(20)).loginProblem;
+  expect([await ask(''), await ask('root:wrong')]).toMatchObject([{ kind: 'missing' }, { kind: 'rejected' }]);
   const { trials } = await openShell(binaries);
   await trials.load(file);
   await expect(trials.prove(1)).rejects.toMatchObject({ code: 'login' });
@@ -186,25 +269,34 @@ test('damage is blamed on the data, and a failure of a tool is not', async () =>
   await expect(trials.examine()).rejects.toThrow('even without data');
   await writeFile(join(work, 'bin/etcdutl'), '#!/bin/sh\nkill -9 $$', { mode: 0o755 });
   await expect(trials.examine()).rejects.toMatchObject({
-    name: 'Error',
+    code: 'no-memory',
     message: 'kv-0: a step was killed, most likely for memory',
   });
 });
 
 test('a stream that is cut short is sent again, and an answer that is cut short is no answer', async () => {
   const { shell, work, faults } = await openShell(await findInstalled());
-  const [cutOutput, cutInput] = ['"$@" | head -c 3', 'head -c 3 | "$@"'];
+  const [cutOutput, cutInput] = ['head -n 2 | "$@" | head -c 3', 'head -c 3 | "$@"'];
   await mkdir(join(work, 'wal'));
   await writeFile(join(work, 'wal/0.wal'), 'the whole content');
   faults.push(cutOutput);
   const file = await shell.download(['seal', 'cat', 'wal/0.wal'], 'strip');
-  faults.push(cutInput);
+  faults.push(WORKS, cutInput);
   await shell.upload(file, './copy');
   expect(await readFile(join(work, 'copy'), 'utf8')).toBe('the whole content');
-  faults.push(cutInput, cutInput, cutInput, cutOutput, '"$@"', cutOutput);
+  faults.push(WORKS, cutInput, cutInput, cutInput, cutOutput, WORKS, cutOutput, cutOutput, cutOutput);
   await expect(shell.upload(file, './copy')).rejects.toThrow('did not arrive whole');
   await expect(shell.run('list', 'copy')).rejects.toThrow('cut short');
-  await expect(shell.readWal('wal')).rejects.toThrow('did not arrive whole');
+  await expect(readWalTail(shell, 'wal')).rejects.toThrow('cut short');
+});
+
+test('a step does not end before its output has arrived', async () => {
+  const { shell, work, faults } = await openShell(await findInstalled());
+  // Like kubectl exec on a slow link, this loses what is still on its way when the step ends.
+  const slowLink = `{ "$@"; touch ${work}/ended; } | { sleep 3; [ -e ${work}/ended ] || cat; }`;
+  faults.push(slowLink, 'exit 99');
+  expect(String(await shell.read('echo', 'data'))).toBe('data\n');
+  faults.pop();
 });
 
 test('a transfer whose connection breaks is repeated, but not one whose step fails', async () => {
@@ -212,10 +304,10 @@ test('a transfer whose connection breaks is repeated, but not one whose step fai
   const reset = 'echo connection reset >&2; exit 1';
   faults.push(reset);
   const file = await shell.download(['seal', 'echo', 'data'], 'strip');
-  faults.push(reset);
+  faults.push(WORKS, reset);
   await shell.upload(file, './copy');
   expect(await shell.run('show', 'copy')).toBe('data\n');
-  faults.push('"$@"', reset);
+  faults.push(WORKS, reset);
   await expect(shell.download(['seal', 'fail', 11, 'unreadable'], 'strip')).rejects.toMatchObject({ code: 'damaged' });
   expect(faults.splice(0)).toEqual([reset]);
 });

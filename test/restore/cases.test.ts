@@ -2,9 +2,11 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
+import { checkQuota, checkRoom } from '../../src/restore/plan/capacity.ts';
 import { checkPrograms } from '../../src/restore/plan/containers.ts';
 import { buildLayout, type Folders } from '../../src/restore/plan/folders.ts';
-import { findEtcd, requireMember } from '../../src/restore/plan/members.ts';
+import { findEtcd } from '../../src/restore/plan/members.ts';
+import { listOutsideUrls } from '../../src/restore/plan/membership.ts';
 import {
   checkUndo,
   compareWithProof,
@@ -13,6 +15,7 @@ import {
   lacksOriginal,
 } from '../../src/restore/plan/next-step.ts';
 import type { RestoreRecord } from '../../src/restore/plan/record.ts';
+import { formatRecovery } from '../../src/restore/plan/recovery-steps.ts';
 import { formatRefusal, RefusalError } from '../../src/restore/plan/refusals.ts';
 import { checkRestart, readSettings } from '../../src/restore/plan/settings.ts';
 import {
@@ -22,9 +25,11 @@ import {
   recommendSource,
   type Contents,
 } from '../../src/restore/plan/source.ts';
-import { buildMember, buildPod, buildStatefulSet } from './objects.ts';
+import { findNodeLabel } from '../../src/restore/plan/unreachable.ts';
+import { buildMember, buildStatefulSet, TARGET } from './objects.ts';
 
 const CASES = new URL('cases/', import.meta.url);
+const MIB = 2 ** 20;
 const PROOF = { bump: 1, revision: 2, keys: 200, pageSize: 0, hash: 'h' };
 const TAKEN = { sha256: 'x', revision: 2, commit: 10, lastEntry: null };
 const RECORD: RestoreRecord = { phase: 'swap', id: '1', source: 'kv-0', oldClusterId: 'a', taken: TAKEN, proof: PROOF };
@@ -49,15 +54,16 @@ function toFolders(input: Input): readonly Folders[] {
   }));
 }
 
-function read({ container, variables, flags = [], files = {} }: Input) {
+function read({ container, variables, flags = [], files = {}, isOnlyMember = false }: Input) {
   const volumeMounts = [
     { name: 'data', mountPath: '/data' },
     { name: 'config', mountPath: '/config' },
   ];
   return readSettings({
     member: buildMember({ volumeMounts, ...container }),
-    variables: new Map(Object.entries({ ...VARIABLES, ...variables })),
+    variables: new Map(Object.entries<string>({ ...VARIABLES, ...variables }).filter(([, value]) => value !== null)),
     flags,
+    isOnlyMember,
     readFile: (path) => Promise.resolve(files[path] ?? ''),
   });
 }
@@ -97,11 +103,24 @@ const COMMANDS: Readonly<Record<string, (input: Input) => unknown>> = {
     return `undoes ${id}`;
   },
   compare: (input) => compareWithProof(input, PROOF, 'new'),
-  members({ spec, metadata, task = { kind: 'restore', source: 'kv-0' }, lastPod }) {
-    const etcd = findEtcd(buildStatefulSet({ replicas: 2, ...spec }, metadata), task, null);
-    const pods = [buildPod('kv-0'), { ...buildPod('kv-1'), ...lastPod }];
-    return etcd.pods.map((pod) => requireMember(etcd, pod, pods).name).join(' ');
+  members: ({ spec, metadata, task = { kind: 'restore', source: 'kv-0' } }) =>
+    findEtcd(buildStatefulSet({ replicas: 2, ...spec }, metadata), task, null).pods.join(' '),
+  recovery(input) {
+    const unreachable = listPods(input).map(([pod, facts]) => ({ pod, deadClaims: [], uncheckedClaims: [], ...facts }));
+    const survivor = { pod: 'kv-0', file: 'saved.db' };
+    const recovery = { isParallel: true, hasQuorum: false, survivor, nextOptions: ['--from', 'kv-0'], unreachable };
+    // An empty line would end the case.
+    return formatRecovery({ ...recovery, ...input }, TARGET).replaceAll(/\n+/g, '\n');
   },
+  'tied-to'(terms) {
+    const nodeSelectorTerms = terms.map((matchExpressions: Input) => ({ matchExpressions }));
+    return findNodeLabel({ spec: { nodeAffinity: { required: { nodeSelectorTerms } } } })?.value ?? 'no single node';
+  },
+  outside: ({ peers, memberId }) =>
+    listOutsideUrls(peers, [{ pod: 'kv-0', peerUrls: 'http://kv-0.kv.ns:2380', memberId }]).join(' ') || 'none',
+  room: ({ source, free: [data, wal = data, work = data] }) =>
+    checkRoom([{ pod: 'kv-0', room: { data: data * MIB, wal: wal * MIB, work: work * MIB } }], source * MIB),
+  quota: async (input) => checkQuota([{ pod: 'kv-0', quota: (await read(input)).quota }], input.source * MIB),
   programs: ({ image, member = image }) => checkPrograms({ image: 'etcd:x', ...image }, member),
   restart: async (input) => checkRestart([{ pod: 'kv-0', settings: await read(input) }], input.quorum ?? true),
   peers: async (input) => (await read(input)).peerUrls,
@@ -120,7 +139,7 @@ async function getOutcome(command: string, input: string): Promise<string> {
     return typeof outcome === 'string' ? outcome : 'passes';
   } catch (error) {
     if (!(error instanceof RefusalError)) throw error;
-    return `refused ${error.refusal.kind}: ${formatRefusal(error.refusal, { kubectl: 'kubectl -n ns', name: 'kv' })}`;
+    return `refused ${error.refusal.kind}: ${formatRefusal(error.refusal, TARGET)}`;
   }
 }
 

@@ -2,19 +2,21 @@
 import { createHash } from 'node:crypto';
 import type { Member } from '../../src/restore/plan/members.ts';
 import type { Task } from '../../src/restore/plan/next-step.ts';
+import type { Node } from '../../src/restore/plan/unreachable.ts';
 import { EMPTY_TAIL, type WalTail } from '../../src/restore/plan/wal.ts';
 import {
   StepError,
   type Kubernetes,
   type LocalFile,
   type Ports,
+  type Reply,
   type SourceFile,
   type Trials,
   type Volume,
 } from '../../src/restore/run/ports.ts';
 import { run } from '../../src/restore/run/run.ts';
-import { buildClaim, buildStatefulSet, IMAGE } from './objects.ts';
-import { LAST_NIGHT, listBelow, OLD, type Data, type FakePod, type World } from './world.ts';
+import { buildClaim, buildStatefulSet, IMAGE, SETTINGS, TARGET } from './objects.ts';
+import { DATABASE_BYTES, LAST_NIGHT, listBelow, OLD, type Data, type FakePod, type World } from './world.ts';
 
 export interface Call {
   readonly index: number;
@@ -29,10 +31,11 @@ export interface RunOptions {
 }
 
 const contents = new WeakMap<LocalFile, Data>();
+const OUTSIDER = { id: 'outsider', urls: ['http://other-0'] };
 let runs = 1_000_000;
 
 function toFile(data: Data, path = 'temporary'): LocalFile {
-  const file = { path, bytes: 1, sha256: createHash('sha256').update(data.writes.join()).digest('hex') };
+  const file = { path, bytes: DATABASE_BYTES, sha256: createHash('sha256').update(data.writes.join()).digest('hex') };
   contents.set(file, data);
   return file;
 }
@@ -69,9 +72,8 @@ export async function runCommand(world: World, task: Task, options: RunOptions =
   const fake = new FakeRun(world, options);
   const request = {
     run: String(runs++),
-    name: 'kv',
+    ...TARGET,
     namespace: 'ns',
-    kubectl: 'kubectl',
     container: null,
     timeoutMs: 10_000,
   };
@@ -137,13 +139,14 @@ class FakeRun {
       openScratchPod: () =>
         this.#call('openScratchPod', () => {
           if (world.setting.hasNoScratchPod) throw new Error('forbidden');
-          return this.#createTrials(null);
+          return this.#createTrials(null).trials;
         }),
       keep: (file, path) =>
         this.#call('keep', () => {
-          if (world.files.has(path)) world.files.set(`${path}.${world.files.size}`, need(world.files.get(path)));
+          const renamedTo = world.files.has(path) ? `${path}.${world.files.size}` : null;
+          if (renamedTo !== null) world.files.set(renamedTo, need(world.files.get(path)));
           world.files.set(path, need(contents.get(file)));
-          return toFile(need(contents.get(file)), path);
+          return Object.assign(toFile(need(contents.get(file)), path), renamedTo === null ? {} : { renamedTo });
         }),
       findKept: (path) =>
         this.#call('findKept', () => (world.files.has(path) ? toFile(need(world.files.get(path)), path) : null)),
@@ -162,6 +165,11 @@ class FakeRun {
 
   #createKubernetes(): Kubernetes {
     const world = this.#world;
+    const findNode = (name: string): Node | null => {
+      const { node } = world.getPod(name.replace('node-of-', ''));
+      const conditions = [{ type: 'Ready', status: node === 'silent' ? 'Unknown' : 'True' }];
+      return node === 'deleted' ? null : { metadata: { name }, status: { conditions } };
+    };
     return {
       readStatefulSet: () =>
         this.#call('readStatefulSet', () =>
@@ -179,7 +187,13 @@ class FakeRun {
       listPods: () => this.#call('listPods', () => world.pods.map((pod) => world.toObject(pod))),
       listClaims: () => this.#call('listClaims', () => world.pods.map(({ name }) => buildClaim(name))),
       readSeenIndexes: () => this.#call('readSeenIndexes', () => new Map()),
-      isSchedulable: () => this.#call('isSchedulable', () => true),
+      readNode: (name) => this.#call('readNode', () => findNode(name)),
+      listNodes: (selector) => this.#call('listNodes', () => [findNode(selector.replace(/.*=/, '')) ?? []].flat()),
+      readPersistentVolume: (name) =>
+        this.#call('readPersistentVolume', () => {
+          const node = { key: 'kubernetes.io/hostname', operator: 'In', values: [name.replace('pv-', 'node-of-')] };
+          return { spec: { nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions: [node] }] } } } };
+        }),
       deletePod: (member) => this.#inPod('deletePod', member, ({ name }) => world.replacePod(name)),
       setImage: (member, image, mode) =>
         this.#inPod(mode ?? (image === IMAGE ? 'start' : 'stop'), member, (pod) => {
@@ -202,29 +216,45 @@ class FakeRun {
       if (!world.getQuorum().includes(pod)) throw new Error('no leader');
       return need(world.read(pod));
     };
-    const habits = {
-      forcesNewCluster: false,
-      removesMemberOnStop: world.setting.removesMemberOnStop === true,
-      restoresItself: false,
+    const { removesMemberOnStop = false, quotaBytes, outsider, version = '3.6' } = world.setting;
+    const quota = quotaBytes === undefined ? null : { bytes: quotaBytes, isCertain: true };
+    const download = (data: Data): LocalFile => {
+      world.countTransfer();
+      return toFile(data);
     };
-    const trials = this.#createTrials(member);
+    const { trials, hold } = this.#createTrials(member);
     return {
       pod: member.name,
       member,
-      settings: { layout, peerUrls: `http://${member.name}`, clientFlags: [], ...habits },
-      lend: () => trials,
-      ask: () =>
-        step('ask', (pod) => {
-          const data = world.read(pod);
-          if (!pod.isRunning || data === null || world.setting.silent?.includes(pod.name)) return null;
-          const hasLeader = world.getQuorum().includes(pod);
-          return { clusterId: data.cluster, revision: getRevision(data), appliedIndex: data.writes.length, hasLeader };
+      version,
+      trials,
+      settings: { ...SETTINGS, layout, peerUrls: `http://${member.name}`, quota, removesMemberOnStop },
+      ask: () => step('ask', (pod) => ask(world, pod)),
+      hasQuorum: () => step('hasQuorum', (pod) => world.getQuorum().includes(pod)),
+      listPeers: () => step('listPeers', () => listPeers(world)),
+      probePeer: (url) =>
+        step('probePeer', () => {
+          if (url === OUTSIDER.urls[0] && outsider === 'is dead') return null;
+          return { clusterId: outsider === 'is of another cluster' ? 'other' : OLD.cluster };
         }),
-      saveSnapshot: () => step('saveSnapshot', (pod) => toFile(need(world.read(pod)))),
+      saveSnapshot: (copy) =>
+        step('saveSnapshot', (pod) => {
+          const file = download(readApplied(world, pod));
+          if (copy === 'keep-copy') hold(file);
+          return file;
+        }),
       saveArchive: (files) =>
-        step('saveArchive', (pod) =>
-          toFile(need(files.wal === '/dev/null' ? pod.disk.get(files.snap) : world.read(pod, files))),
-        ),
+        step('saveArchive', (pod) => {
+          if (world.getQuorum().includes(pod) && world.setting.loginProblem) throw new StepError('changed', 'changed');
+          return download(need(files.wal === '/dev/null' ? pod.disk.get(files.snap) : world.read(pod, files)));
+        }),
+      hasWal: (folder) => step('hasWal', ({ disk }) => disk.has(folder)),
+      measureDatabase: () => step('measureDatabase', ({ disk }) => (disk.get(layout.snap) ? DATABASE_BYTES : 0)),
+      measureRoom: () =>
+        step('measureRoom', () => {
+          const free = 140 * 2 ** 20 + (world.setting.roomForCopies ?? 10) * DATABASE_BYTES;
+          return { data: free, wal: free, work: free };
+        }),
       measure: (files) => step('measure', ({ disk }) => (disk.get(files.snap) ? 1 : 0)),
       readWal: (folder) => step('readWal', ({ disk }) => (disk.get(folder) ? toTail(need(disk.get(folder))) : null)),
       list: () =>
@@ -235,9 +265,14 @@ class FakeRun {
       upload: (file, path) =>
         step('upload', ({ disk }) => {
           needRoom();
+          // There has to be room for the file, and for unpacking it.
+          const sources = [...disk].filter(([name, data]) => data !== null && name.includes('.source-'));
+          if (sources.length + 2 > (world.setting.roomForCopies ?? 10)) throw new StepError('no-room', 'no room');
+          if (!trials.holds(file)) world.countTransfer();
+          hold(null);
           disk.set(path, readSnapshot(file));
         }),
-      download: (path) => step('download', ({ disk }) => toFile(need(disk.get(path)))),
+      download: (path) => step('download', ({ disk }) => download(need(disk.get(path)))),
       unpack: (snapshot, into, { token, bump }) =>
         step('unpack', (pod) => {
           this.#checkDown(pod, 'unpacked');
@@ -277,28 +312,83 @@ class FakeRun {
     };
   }
 
-  #createTrials(host: Member | null): Trials {
-    let data = OLD;
-    const step = <T>(name: string, effect: () => T): Promise<T> =>
+  /** `hold` puts a file into the work folder, or takes it out. */
+  #createTrials(host: Member | null): { trials: Trials; hold: (file: LocalFile | null) => void } {
+    const world = this.#world;
+    const { lacksInPod, hasBadWals, loginProblem } = world.setting;
+    let data: Data | null = null;
+    let held: string | null = null;
+    const hold = (file: LocalFile | null): void => {
+      [data, held] = [file && readSnapshot(file), file?.sha256 ?? null];
+    };
+    const step = <T>(name: string, effect: (pod?: FakePod) => T): Promise<T> =>
       host === null
         ? this.#call(name, effect)
         : this.#inPod(name, host, (pod) => {
             this.#checkDown(pod, 'a trial');
-            return effect();
+            if (lacksInPod !== undefined) throw new StepError(lacksInPod, lacksInPod);
+            return effect(pod);
           });
-    return {
-      load: (file) => step('load', () => void (data = readSnapshot(file))),
+    const replay = (database: Data, hasWal: boolean) => {
+      [data, held] = [database, null];
+      return hasBadWals || !hasWal
+        ? null
+        : { tail: toTail(data), committed: getRevision(data), peers: listPeers(world) };
+    };
+    const trials: Trials = {
+      holds: ({ sha256 }) => held === sha256,
+      load: (file) =>
+        step('load', () => {
+          if (held !== file.sha256) world.countTransfer();
+          hold(file);
+        }),
       replay: (file) =>
         step('replay', () => {
-          data = need(contents.get(file));
-          return this.#world.setting.hasBadWals ? null : { tail: toTail(data), committed: getRevision(data) };
+          world.countTransfer();
+          return replay(need(contents.get(file)), true);
         }),
-      examine: () => step('examine', () => ({ revision: getRevision(data) })),
+      replayInPlace: ({ snap, wal }) =>
+        step('replayInPlace', (pod) => replay(need(pod?.disk.get(snap)), pod?.disk.get(wal) === pod?.disk.get(snap))),
+      examine: () => step('examine', () => ({ revision: getRevision(need(data)) })),
       prove: (revision) =>
-        step('prove', () => ({ bump: revision - getRevision(data), revision, pageSize: 0, ...summarize(data.writes) })),
-      save: () => step('save', () => toFile(data)),
+        step('prove', () => {
+          const found = loginProblem === 'certificate-only' ? { keys: null, hash: null } : summarize(need(data).writes);
+          return { bump: revision - getRevision(need(data)), revision, pageSize: 0, ...found };
+        }),
+      save: () =>
+        step('save', () => {
+          world.countTransfer();
+          const file = toFile(need(data));
+          hold(file);
+          return file;
+        }),
     };
+    return { trials, hold };
   }
+}
+
+function ask(world: World, pod: FakePod): Reply {
+  const { silent, loginProblem: kind } = world.setting;
+  if (!pod.isRunning || world.read(pod) === null || silent?.includes(pod.name))
+    return { answer: null, loginProblem: null };
+  if (kind !== undefined) return { answer: null, loginProblem: { kind, detail: 'etcdserver: authentication failed' } };
+  const data = readApplied(world, pod);
+  const hasLeader = world.getQuorum().includes(pod);
+  const answer = { clusterId: data.cluster, revision: getRevision(data), appliedIndex: data.writes.length, hasLeader };
+  return { answer, loginProblem: null };
+}
+
+function readApplied(world: World, pod: FakePod): Data {
+  const data = need(world.read(pod));
+  const isBehind = data.cluster === OLD.cluster && world.setting.unapplied?.includes(pod.name);
+  return isBehind ? { ...data, writes: data.writes.slice(0, -1) } : data;
+}
+
+function listPeers({ pods, setting }: World) {
+  const own = pods
+    .slice(0, setting.isSingle ? 1 : undefined)
+    .map(({ name }) => ({ id: name, urls: [`http://${name}`] }));
+  return setting.outsider === undefined ? own : [...own, OUTSIDER];
 }
 
 function copyFolder(pod: FakePod, from: string, to: string): void {

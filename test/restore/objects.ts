@@ -1,12 +1,14 @@
 import {
   findEtcd,
-  requireMember,
+  findMember,
   type Claim,
   type Container,
   type Member,
   type Pod,
   type StatefulSet,
 } from '../../src/restore/plan/members.ts';
+import type { Target } from '../../src/restore/plan/recovery-steps.ts';
+import type { Settings } from '../../src/restore/plan/settings.ts';
 
 export const IMAGE = 'example.com/etcd:v3';
 export const ETCD: Container = { name: 'etcd', image: IMAGE, volumeMounts: [{ name: 'data', mountPath: '/data' }] };
@@ -38,11 +40,31 @@ export function buildPod(name: string, container: Partial<Container> = {}, metad
 }
 
 export function buildClaim(pod: string, metadata: object = {}): Claim {
-  return { metadata: { name: `data-${pod}`, ...metadata }, status: { phase: 'Bound' } };
+  return {
+    metadata: { name: `data-${pod}`, ...metadata },
+    spec: { volumeName: `pv-${pod}` },
+    status: { phase: 'Bound' },
+  };
 }
 
 export function buildMember(container: Partial<Container> = {}, metadata: object = {}): Member {
-  return requireMember(findEtcd(buildStatefulSet(), { kind: 'list' }, null), 'kv-0', [
-    buildPod('kv-0', container, metadata),
-  ]);
+  const pod = buildPod('kv-0', container, metadata);
+  const member = findMember(findEtcd(buildStatefulSet(), { kind: 'list' }, null), 'kv-0', [pod]);
+  if (member === undefined) throw new Error('the pod has no etcd container');
+  return member;
 }
+
+export const TARGET: Target = {
+  name: 'kv',
+  kubectl: 'kubectl -n ns',
+  formatCommand: (...options) => ['etcd-guard restore kv -n ns', ...options].join(' '),
+};
+
+export const SETTINGS: Omit<Settings, 'layout' | 'peerUrls'> = {
+  clientFlags: [],
+  initialPeers: [],
+  quota: null,
+  forcesNewCluster: false,
+  removesMemberOnStop: false,
+  restoresItself: false,
+};

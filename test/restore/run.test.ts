@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { LOCK_ANNOTATION } from '../../src/restore/plan/record.ts';
 import { StepError } from '../../src/restore/run/ports.ts';
 import { FROM_ARCHIVE, FROM_FILE, runCommand, type Call } from './fake-ports.ts';
+import { IMAGE } from './objects.ts';
 import { LAST_NIGHT, OLD, World } from './world.ts';
 
 const FROM_MEMBER = { kind: 'restore', source: 'kv-0' } as const;
@@ -13,6 +14,9 @@ function outcome(exitCode: number, text: string) {
 }
 
 const killAt = (name: string) => ({ before: (call: Call) => call.name === name && call.kill() });
+const killInSwap = (world: World, pod: string) => ({
+  before: (call: Call) => call.name === `move ${pod}` && world.stops > 0 && call.kill(),
+});
 const listClusters = (world: World) => [...new Set(world.pods.map((pod) => world.read(pod)?.cluster))];
 
 test('takes the writes that came after the source had stopped, and says from whom', async () => {
@@ -45,10 +49,10 @@ test('refuses to work beside a run that renews its lock, but lists', async () =>
 test('writes its record again after the StatefulSet was replaced', async () => {
   const world = new World();
   await runCommand(world, FROM_MEMBER, {
-    ...killAt('move kv-1'),
+    ...killInSwap(world, 'kv-1'),
     after: ({ name }) => void (name === 'awaitStop kv-2' && (world.annotations = {})),
   });
-  expect(await runCommand(world, FROM_MEMBER)).toMatchObject(outcome(0, 'goes on'));
+  expect(await runCommand(world, FROM_MEMBER)).toMatchObject(outcome(0, 'Resuming'));
 });
 
 test('deletes the pods that sit in back-off once their data is in place, and no others', async () => {
@@ -60,6 +64,15 @@ test('deletes the pods that sit in back-off once their data is in place, and no 
     ['deletePod kv-1', 'deletePod kv-2'],
   ]);
   expect(calls.indexOf('deletePod kv-1')).toBeGreaterThan(calls.findLastIndex((call) => call.startsWith('move')));
+});
+
+test('deletes no pod whose member has started although its status still shows the back-off', async () => {
+  const world = new World({ crashing: ['kv-1', 'kv-2'] });
+  const before = ({ name }: Call) => {
+    if (name === 'readStatefulSet' && world.getPod('kv-1').image === IMAGE && world.stops > 0) world.wait(5_000);
+  };
+  const { calls, exitCode } = await runCommand(world, FROM_MEMBER, { before });
+  expect([exitCode, calls.filter((call) => call.startsWith('deletePod'))]).toEqual([0, []]);
 });
 
 test('waits out the back-off of a pod whose preStop hook would remove its member', async () => {
@@ -140,7 +153,7 @@ test.each(['before', 'after'])(
   'what a start script leaves %s the swap is recorded never counts as the original',
   async (when) => {
     const world = new World({ restoresItself: true, layout: 'mount point' });
-    await runCommand(world, FROM_MEMBER, killAt(when === 'before' ? 'move kv-2' : 'testWrite kv-0'));
+    await runCommand(world, FROM_MEMBER, when === 'before' ? killInSwap(world, 'kv-2') : killAt('testWrite kv-0'));
     for (const { name } of world.pods) world.replacePod(name);
     world.restoresItself = false;
     await runCommand(world, FROM_MEMBER);

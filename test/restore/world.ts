@@ -2,6 +2,7 @@
 import { buildLayout, type Layout, type MemberFiles } from '../../src/restore/plan/folders.ts';
 import type { Pod } from '../../src/restore/plan/members.ts';
 import { IMAGE_ANNOTATION } from '../../src/restore/plan/record.ts';
+import type { LoginProblem } from '../../src/restore/run/ports.ts';
 import { buildPod, IMAGE } from './objects.ts';
 
 /** The content of a database, a WAL or a snapshot. */
@@ -22,6 +23,21 @@ export interface Setting {
   readonly hasNoScratchPod?: boolean;
   /** At each start the image replaces the data directory by an old snapshot. */
   readonly restoresItself?: boolean;
+  /** The old cluster has only the member kv-0. */
+  readonly isSingle?: boolean;
+  /** Nobody writes. */
+  readonly isIdle?: boolean;
+  /** These have the last write only in their WAL, as after the loss of the quorum under load. */
+  readonly unapplied?: readonly string[];
+  /** A trial in a member's own pod runs out of this. */
+  readonly lacksInPod?: 'no-room' | 'no-memory';
+  /** The free space of each volume, in copies of the database, in addition to the room for a WAL. */
+  readonly roomForCopies?: number;
+  readonly quotaBytes?: number;
+  readonly loginProblem?: LoginProblem['kind'];
+  /** A further member, which is not in the StatefulSet. */
+  readonly outsider?: 'responds' | 'is dead' | 'is of another cluster';
+  readonly version?: string;
 }
 
 export interface FakePod {
@@ -30,12 +46,15 @@ export interface FakePod {
   image: string;
   isRunning: boolean;
   isInBackOff: boolean;
+  /** A pod without a node is Pending. The Node of its volume is in the same state, unless it is `unschedulable`. */
+  node: 'ready' | 'silent' | 'deleted' | 'unschedulable';
   /** By path. A folder without data is null. */
   disk: Map<string, Data | null>;
 }
 
 export const OLD: Data = { cluster: 'old', writes: [1, 2, 3], bump: 0 };
 export const LAST_NIGHT: Data = { ...OLD, writes: [1] };
+export const DATABASE_BYTES = 100 * 2 ** 20;
 const BACK_OFF_MS = 5_000;
 const DATA_DIR = '/v/data';
 
@@ -52,6 +71,8 @@ export class World {
   version = 0;
   nowMs = 0;
   stops = 0;
+  /** How often a database has crossed the user's connection while etcd had no quorum, and in all. */
+  readonly transfers = { whileDown: 0, all: 0 };
   isCompacted = false;
   isFull = false;
   restoresItself: boolean;
@@ -67,7 +88,7 @@ export class World {
     this.pods = ['kv-0', 'kv-1', 'kv-2'].map((name) => {
       const crashes = setting.crashing?.includes(name) ?? false;
       const disk = new Map([this.layout.snap, this.layout.wal].map((path) => [path, OLD]));
-      return { name, uid: name, image: IMAGE, isRunning: !crashes, isInBackOff: crashes, disk };
+      return { name, uid: name, image: IMAGE, isRunning: !crashes, isInBackOff: crashes, node: 'ready', disk };
     });
   }
 
@@ -88,18 +109,29 @@ export class World {
 
   getQuorum(): readonly FakePod[] {
     const running = this.pods.filter((pod) => pod.isRunning && this.read(pod) !== null);
-    return [...Map.groupBy(running, (pod) => this.read(pod)?.cluster).values()].find(({ length }) => length > 1) ?? [];
+    const clusters = [...Map.groupBy(running, (pod) => this.read(pod)?.cluster)];
+    const getQuorumSize = (cluster?: string): number => (this.setting.isSingle && cluster === OLD.cluster ? 1 : 2);
+    return clusters.find(([cluster, { length }]) => length >= getQuorumSize(cluster))?.[1] ?? [];
   }
 
   /** The client writes, if there is a quorum. The member with the longest log leads. */
   tick(): void {
     const quorum = this.getQuorum();
     const [log] = quorum.flatMap((pod) => this.read(pod) ?? []).toSorted((a, b) => b.writes.length - a.writes.length);
-    if (log === undefined) return;
+    if (log === undefined || this.setting.isIdle) return;
     const write = this.acknowledged.size + 1;
     this.acknowledged.set(write, log.cluster);
     const next = { ...log, writes: [...log.writes, write] };
     for (const pod of quorum) this.write(pod, next);
+  }
+
+  countTransfer(): void {
+    this.transfers.all++;
+    if (this.getQuorum().length === 0) this.transfers.whileDown++;
+  }
+
+  loseNode(name: string, node: FakePod['node'] = 'silent'): void {
+    Object.assign(this.getPod(name), { node, isRunning: false });
   }
 
   wait(ms: number): void {
@@ -124,13 +156,25 @@ export class World {
     this.start(Object.assign(pod, { uid: `${pod.uid}+`, image: IMAGE, isRunning: false, isInBackOff: false }));
   }
 
-  toObject({ name, uid, image, isRunning, isInBackOff }: FakePod): Pod {
+  toObject({ name, uid, image, isRunning, isInBackOff, node }: FakePod): Pod {
+    if (node === 'deleted' || node === 'unschedulable') {
+      const scheduled = {
+        type: 'PodScheduled',
+        status: 'False',
+        reason: 'Unschedulable',
+        message: '0/1 nodes are available',
+      };
+      return { ...buildPod(name, {}, { uid }), status: { phase: 'Pending', conditions: [scheduled] } };
+    }
     const annotations = image === IMAGE ? {} : { [IMAGE_ANNOTATION]: IMAGE };
     const state = isRunning ? { running: {} } : { waiting: { reason: isInBackOff ? 'CrashLoopBackOff' : 'Other' } };
     const restartCount = image === IMAGE && !isInBackOff ? 9 : 8;
-    const status = { name: 'etcd', image, imageID: '', ready: isRunning, restartCount, state };
+    const ready = this.getQuorum().some((pod) => pod.name === name);
+    const status = { name: 'etcd', image, imageID: '', ready, restartCount, state };
+    const { metadata = {}, spec } = buildPod(name, { image }, { uid, annotations });
     return {
-      ...buildPod(name, { image }, { uid, annotations }),
+      metadata,
+      spec: { containers: [], ...spec, nodeName: `node-of-${name}` },
       status: { phase: 'Running', containerStatuses: [status] },
     };
   }

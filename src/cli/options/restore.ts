@@ -2,16 +2,23 @@ import { defineOptions, type Arguments, type Command } from './arguments.ts';
 import { CONTEXT_OPTIONS, listAccessFlags, parseKubernetesConfig, parseNamespace } from './kubernetes.ts';
 import { parseObjectOption, parseOnlyObject, parsePodName, parseStatefulSetName } from './object-names.ts';
 
+/** The options that every run on the same etcd cluster needs, and that a printed command therefore repeats. */
+const SETUP_OPTIONS = ['password-file', 'user', 'container', 'tools-image', 'busybox-image'];
+
 /** `etcd-guard restore` */
 export const RESTORE = {
   help: `Usage: etcd-guard restore STATEFULSET [options] [-- FLAG...]
 
-Restores all members of an etcd from one member's data or from a snapshot, and proves the result
-against that source. It asks first, and moves the old data aside. If it is interrupted, the same
-command goes on. Without --from, --snapshot or --undo it only shows what the volumes hold.
+Restores all members of an etcd cluster from one member's data or from a snapshot, and verifies
+the result against that source. A restore STOPS ETCD until the data has been replaced, and so does
+--undo. It asks for confirmation first, and moves the old data aside. If it is interrupted, run the
+same command again to resume it.
 
-Run it on your machine. It calls kubectl, or the command in the variable KUBECTL.
-Permissions and limits: docs/repair.md
+Without --from, --snapshot or --undo, it only lists what each volume holds, and prints the steps to
+recover from lost nodes. The listing and --save don't stop etcd.
+
+Run it on your own machine. It calls kubectl, or the command in the variable KUBECTL.
+Steps, permissions and limits: docs/repair.md
 
 OPTIONS
 
@@ -28,15 +35,15 @@ Exit codes: 0 done, 1 etcd's data was not changed, 2 wrong usage, 3 unfinished o
   options: defineOptions({
     '--from POD': ["restore from this member's data", { completes: 'pods' }],
     '--snapshot FILE': 'restore from a file on this machine',
-    '--undo': 'bring back what the latest restore has moved aside',
+    '--undo': 'bring back the data that the latest restore has moved aside',
     '--save FILE': "with --from: only save that member's data as a snapshot",
-    '--password-file FILE': 'the password, if etcd asks for a login',
+    '--password-file FILE': 'read the password from this file, if etcd requires authentication',
     '--user NAME': ['a user of etcd with the role root', { default: 'root' }],
-    '-c, --container NAME': "etcd's container, if that is not clear",
-    '--force': "accept a source that is behind another, can't be compared, or may be damaged",
+    '-c, --container NAME': "etcd's container, if the pod has several",
+    '--force': 'accept the risks that the command lists, such as a source that is behind another member',
     '-y, --yes': 'do not ask for confirmation',
-    '--tools-image IMAGE': "has etcd, etcdctl and etcdutl, if the members' image lacks one",
-    '--busybox-image IMAGE': ['has a statically linked /bin/busybox', { default: 'busybox:1.37-musl' }],
+    '--tools-image IMAGE': "an image with etcd, etcdctl and etcdutl, if the members' image lacks one of them",
+    '--busybox-image IMAGE': ['an image with a statically linked /bin/busybox', { default: 'busybox:1.37-musl' }],
     '--timeout DURATION': ['how long each step waits for the pods', { default: '7m' }],
     ...CONTEXT_OPTIONS,
   }),
@@ -56,6 +63,7 @@ Exit codes: 0 done, 1 etcd's data was not changed, 2 wrong usage, 3 unfinished o
       name: parseStatefulSetName(parseOnlyObject(args), args) ?? '',
       namespace: parseNamespace(args),
       kubectlFlags: listAccessFlags(args),
+      setupFlags: SETUP_OPTIONS.flatMap((name) => args.getValues(name).map((value) => `--${name}=${value}`)),
       logsRequests,
       from: parsePodName(parseObjectOption('from', args), args),
       snapshot: args.getValue('snapshot'),

@@ -92,9 +92,9 @@ function toSettings(file: Json): EtcdSettings {
   };
 }
 
-/** Flattens a config value, which is a string, a list, or a map with an entry for each member. */
+/** Flattens a config value, which is a string, a number, a list, or a map with an entry for each member. */
 function flattenStrings(value: unknown): readonly string[] {
-  if (typeof value === 'string') return [value];
+  if (typeof value === 'string' || typeof value === 'number') return [String(value)];
   return Object.values(asRecord(value) ?? toList(value)).flatMap(flattenStrings);
 }
 

@@ -1,4 +1,6 @@
-/* Reads the lines `"Name" : value` that etcdctl prints with `-w fields`. */
+/* Reads what etcd's programs print, mostly the lines `"Name" : value` of `etcdctl -w fields`. */
+import { ExpectedError } from '../../text/error.ts';
+import type { Peer } from '../plan/membership.ts';
 
 export function findField(output: string, name: string): string | undefined {
   return new RegExp(`^"${name}" : (.+)$`, 'm').exec(output)?.[1];
@@ -6,7 +8,7 @@ export function findField(output: string, name: string): string | undefined {
 
 export function getText(output: string, name: string): string {
   const value = findField(output, name);
-  if (value === undefined) throw new Error(`etcd's programs have printed no ${name}`);
+  if (value === undefined) throw new ExpectedError(`etcd's programs have printed no ${name}`);
   return value;
 }
 
@@ -30,4 +32,33 @@ export function parseContents(output: string) {
 
 export function parseFingerprint(output: string) {
   return { keys: getNumber(output, 'Count'), hash: getText(output, 'Hash') };
+}
+
+/** Returns etcd's words if it has asked for a login, or rejected one. */
+export function findLoginError(output: string): string | null {
+  return /(etcdserver|auth): (authentication failed|user name|permission denied)[^"\n\\]*/.exec(output)?.[0] ?? null;
+}
+
+/** Reads the output of the step `log_in_as_root`. */
+export function hasRootWithoutPassword(output: string): boolean {
+  return output.includes('password was given for no password user');
+}
+
+/** Reads a member list in JSON. JSON.parse would round the IDs. */
+export function parseMemberList(output: string): readonly Peer[] {
+  return [...output.matchAll(/\{"id":(\d+),[^{}]*?"peerURLs":\[([^\]]*)\]/gi)].map(([, id = '0', urls = '']) => ({
+    id: BigInt(id).toString(16),
+    urls: listUrls(urls),
+  }));
+}
+
+/** Reads the peers from the log of an etcd that has started on a copy. */
+export function parseLoggedPeers(output: string): readonly Peer[] {
+  return [...output.matchAll(/"remote-peer-id":"(\w+)","remote-peer-urls":\[([^\]]*)\]/g)].map(
+    ([, id = '0', urls = '']) => ({ id, urls: listUrls(urls) }),
+  );
+}
+
+function listUrls(quoted: string): readonly string[] {
+  return quoted.match(/[^",]+/g) ?? [];
 }

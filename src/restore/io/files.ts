@@ -5,8 +5,8 @@ import { access, copyFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { readText } from '../../text/decode.ts';
-import { getErrorCode } from '../../text/error.ts';
-import type { LocalFile, SourceFile } from '../run/ports.ts';
+import { ExpectedError, getErrorCode } from '../../text/error.ts';
+import type { LocalFile, Ports, SourceFile } from '../run/ports.ts';
 
 export const CHECKSUM_BYTES = 32;
 const PAGE_BYTES = 4096;
@@ -26,45 +26,52 @@ export async function hashFile(path: string): Promise<LocalFile & { readonly con
 
 export async function openSnapshot(path: string): Promise<SourceFile> {
   const head = await buffer(createReadStream(path, { end: 19 })).catch((error: unknown) => {
-    throw new Error(`${path} is not a readable file (${getErrorCode(error)})`);
+    throw new ExpectedError(`${path} is not a readable file (${getErrorCode(error)})`);
   });
   // A tar file begins with the name of its first entry.
   const isArchive = head.toString().startsWith('snap/\0');
   // bbolt's magic number, in either byte order.
   if (!isArchive && !['edda0ced', 'ed0cdaed'].includes(head.toString('hex', 16))) {
-    throw new Error(`${path} is not a database of etcd. If it is compressed, unpack it`);
+    throw new ExpectedError(`${path} is not a database of etcd. If it is compressed, unpack it`);
   }
   const { content, ...file } = await hashFile(path);
   if (content !== null) return { ...file, format: isArchive ? 'archive' : 'snapshot' };
   if (isArchive || file.bytes % PAGE_BYTES !== 0)
-    throw new Error(`${path} is damaged or cut short: it does not match its checksum`);
+    throw new ExpectedError(`${path} is damaged or cut short: it does not match its checksum`);
   return { ...file, format: 'database' };
 }
 
 export async function readPassword(path: string): Promise<string> {
   const content = await readText(path).catch((error: unknown) => {
-    throw new Error(`${path} can't be read (${getErrorCode(error)})`);
+    throw new ExpectedError(`${path} can't be read (${getErrorCode(error)})`);
   });
   const [password = ''] = content.split(/\r?\n/);
-  if (password === '') throw new Error(`the first line of ${path} has no password`);
+  if (password === '') throw new ExpectedError(`the first line of ${path} has no password`);
   return password;
 }
 
 export async function checkCanKeep(path: string): Promise<void> {
-  if (existsSync(path)) throw new Error(`${path} exists, and is not overwritten`);
+  if (existsSync(path)) throw new ExpectedError(`${path} exists, and is not overwritten`);
   await access(dirname(path), constants.W_OK).catch((error: unknown) => {
-    throw new Error(`the data can't be saved in ${resolve(dirname(path))} (${getErrorCode(error)})`);
+    throw new ExpectedError(`the data can't be saved in ${resolve(dirname(path))} (${getErrorCode(error)})`);
   });
 }
 
-export async function keepFile(file: LocalFile, path: string): Promise<LocalFile> {
+export async function keepFile(file: LocalFile, path: string): ReturnType<Ports['keep']> {
   // The temporary folder may be on another file system, and a half copy must not get the name.
   const partial = `${path}.${Date.now()}.part`;
-  await rename(file.path, partial).catch(() => copyFile(file.path, partial));
+  try {
+    await rename(file.path, partial).catch(() => copyFile(file.path, partial));
+  } catch (error) {
+    await rm(partial, { force: true });
+    const cause = `the data can't be saved in ${resolve(dirname(path))} (${getErrorCode(error)})`;
+    throw new ExpectedError(`${cause}. Make room there, or use another directory`, { cause: error });
+  }
   await rm(file.path, { force: true });
-  if (existsSync(path)) await rename(path, `${path}.${Date.now()}`);
+  const renamedTo = existsSync(path) ? resolve(`${path}.${Date.now()}`) : null;
+  if (renamedTo !== null) await rename(path, renamedTo);
   await rename(partial, path);
-  return { ...file, path: resolve(path) };
+  return { ...file, path: resolve(path), ...(renamedTo !== null && { renamedTo }) };
 }
 
 export async function findFile(path: string): Promise<LocalFile | null> {

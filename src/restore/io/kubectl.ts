@@ -1,9 +1,11 @@
 /* Every request goes through the user's kubectl, so that it alone decides which cluster is meant and who asks. */
 import { text } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
+import { ExpectedError } from '../../text/error.ts';
 import { getField, toList, toRecord, toText } from '../../text/json.ts';
 import type { Claim, Member, Pod, StatefulSet } from '../plan/members.ts';
 import { IMAGE_ANNOTATION, type Annotations } from '../plan/record.ts';
+import type { Node, PersistentVolume } from '../plan/unreachable.ts';
 import type { Kubernetes } from '../run/ports.ts';
 import { ProcessError, runProcess, type ProcessOptions } from './process.ts';
 
@@ -31,6 +33,13 @@ export async function readContext(command: readonly string[], signal: AbortSigna
   });
   const [name = '', server = '', namespace = ''] = output.split('\n');
   return { name, server, namespace };
+}
+
+/** Names the context in each call, since somebody may switch the kubeconfig's current context during a run. */
+export function pinContext(command: readonly string[], { name }: KubectlContext): readonly string[] {
+  return name === '' || command.some((word) => /^--context(=|$)/.test(word))
+    ? command
+    : [...command, `--context=${name}`];
 }
 
 export function hasStatusReason(error: unknown, ...reasons: readonly string[]): boolean {
@@ -67,12 +76,14 @@ export class Kubectl implements Kubernetes {
     });
   }
 
-  run(args: readonly string[], body?: object): Promise<string> {
-    return this.stream(args, {
-      input: JSON.stringify(body) ?? '',
-      read: text,
-      signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
-    });
+  async run(args: readonly string[], body?: object): Promise<string> {
+    const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
+    try {
+      return await this.stream(args, { input: JSON.stringify(body) ?? '', read: text, signal });
+    } catch (error) {
+      if (!signal.aborted) throw error;
+      throw new ExpectedError('the API server has not answered for two minutes. Check your connection to the cluster');
+    }
   }
 
   async #get<T>(...args: readonly string[]): Promise<T> {
@@ -126,8 +137,16 @@ export class Kubectl implements Kubernetes {
     return new Map(indexes.filter(([, index]) => index > 0).toSorted((a, b) => a[1] - b[1]));
   }
 
-  async isSchedulable(node: string): Promise<boolean> {
-    return getField(getField(await this.#get('node', node), 'spec'), 'unschedulable') !== true;
+  readNode(name: string): Promise<Node | null> {
+    return this.#get('node', name, '--ignore-not-found');
+  }
+
+  async listNodes(labelSelector: string): Promise<readonly Node[]> {
+    return (await this.#get<{ items: Node[] }>('nodes', '-l', labelSelector)).items;
+  }
+
+  readPersistentVolume(name: string): Promise<PersistentVolume | null> {
+    return this.#get('persistentvolume', name, '--ignore-not-found');
   }
 
   async setImage({ name, uid, container, image: realImage }: Member, image: string, mode?: 'dry-run'): Promise<void> {

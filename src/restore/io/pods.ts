@@ -1,5 +1,7 @@
 /* Starts the containers in which the steps run, keeps them alive, and ends them. */
 import { setTimeout as delay } from 'node:timers/promises';
+import { ExpectedError } from '../../text/error.ts';
+import { truncateLine } from '../../text/sanitize.ts';
 import {
   buildContainer,
   buildCopier,
@@ -14,10 +16,11 @@ import {
   type Images,
   type Programs,
 } from '../plan/containers.ts';
-import { isRunning, type Container, type Etcd, type Member, type Pod } from '../plan/members.ts';
+import { isRunning, listClaimMounts, type Container, type Etcd, type Member, type Pod } from '../plan/members.ts';
 import type { Task } from '../plan/next-step.ts';
 import { refuse } from '../plan/refusals.ts';
 import { readSettings } from '../plan/settings.ts';
+import { isLost } from '../plan/unreachable.ts';
 import { StepError, type Trials, type Volume } from '../run/ports.ts';
 import { findField } from './fields.ts';
 import { hasStatusReason, type Kubectl } from './kubectl.ts';
@@ -28,6 +31,9 @@ import { createVolume } from './volume.ts';
 const POLL_MS = 1_000;
 /** After a failed pull the kubelet waits before it asks again, also for a new container. */
 const PULL_BACK_OFF_MS = 90_000;
+/** A node that was lost a moment ago still counts as Ready, so its pod is opened in vain. */
+const POLLS_PER_NODE_CHECK = 10;
+const STATUS_LAG_MS = 3_000;
 const HEARTBEAT_MS = 60_000;
 /** A short --timeout is for pods that don't start, not for a large database. */
 const MIN_STEP_TIMEOUT_MS = 420_000;
@@ -65,17 +71,22 @@ export class Pods {
     await this.#addContainer(member, buildCopier(member, `busybox-${name}`, work, images.busybox), 'terminated');
     // The member's own pull policy shows whether it could start again.
     const { imagePullPolicy = 'IfNotPresent' } = member.container;
-    await this.#addContainer(
-      member,
-      { ...buildWorker(member, `restore-${name}`, work), ...(restarts && { imagePullPolicy }) },
-      'running',
-    );
-    const shell = await this.#openShell(member, `restore-${name}`, work);
+    const worker = { ...buildWorker(member, `restore-${name}`, work), ...(restarts && { imagePullPolicy }) };
+    const shell = await this.#startWorker(member, worker, work);
     const assignments = (await shell.run('variables')).matchAll(/([^=\0]+)=([^\0]*)/g);
     const variables = new Map([...assignments].map(([, variable = '', value = '']) => [variable, value]));
-    const settings = await readSettings({ member, variables, flags, readFile: (path) => shell.run('show', path) });
-    const tools = task.kind === 'undo' ? shell : await this.#findPrograms(member, shell, `tools-${name}`, work);
-    return createVolume(tools, member, settings, async () => {
+    const settings = await readSettings({
+      member,
+      variables,
+      flags,
+      isOnlyMember: etcd.pods.length === 1,
+      readFile: (path) => shell.run('show', path),
+    });
+    const { tools, version } =
+      task.kind === 'undo'
+        ? { tools: shell, version: undefined }
+        : await this.#findPrograms(member, shell, `tools-${name}`, work);
+    const awaitStop = async (): Promise<void> => {
       // A member that is down may be about to restart. Once the kubelet has run a later container, it knows the new image.
       await this.#addContainer(
         member,
@@ -84,24 +95,25 @@ export class Pods {
         'etcd to stop',
       );
       await this.#poll(member, 'etcd to stop', (pod) => !isRunning({ ...member, pod }));
-    });
+    };
+    return createVolume(tools, { member, settings, version, awaitStop });
   }
 
-  /** Returns a shell that has etcd's programs. */
-  async #findPrograms(member: Member, shell: Shell, name: string, work: string): Promise<Shell> {
+  /** Returns a shell that has etcd's programs, and their version. */
+  async #findPrograms(member: Member, shell: Shell, name: string, work: string) {
     const { tools: image } = this.#options.images;
     const own = await readPrograms(shell, member.image);
     if (image === null) {
       checkPrograms(own, own);
-      return shell;
+      return { tools: shell, version: own.version };
     }
     // The files that it unpacks have to belong to the member's user, whatever the user of this image is.
     const worker = withImage(buildWorker(member, name, work), image);
     const securityContext = { ...worker.securityContext, runAsUser: Number(await shell.run('id', '-u')) };
-    await this.#addContainer(member, { ...worker, securityContext }, 'running');
-    const tools = await this.#openShell(member, name, work);
-    checkPrograms(await readPrograms(tools, image), own);
-    return tools;
+    const tools = await this.#startWorker(member, { ...worker, securityContext }, work);
+    const programs = await readPrograms(tools, image);
+    checkPrograms(programs, own);
+    return { tools, version: programs.version };
   }
 
   async openScratchPod(member: Member, bytes: number): Promise<Trials> {
@@ -115,7 +127,7 @@ export class Pods {
         await this.#poll(id, 'the pod to start', (pod) => {
           const scheduling = pod.status?.conditions?.find(({ reason }) => reason === 'Unschedulable');
           const problem = scheduling?.message ?? findFailure(pod, 'busybox') ?? findFailure(pod, 'trial');
-          if (problem !== undefined) throw new Error(problem);
+          if (problem !== undefined) throw new ExpectedError(problem);
           return getState(pod, 'trial').running !== undefined;
         });
         return createTrials(await this.#openShell(id, 'trial', SCRATCH_WORK));
@@ -141,7 +153,21 @@ export class Pods {
     await this.#kubectl.run(['delete', 'pod', ...selection, '--wait=false']).catch(() => undefined);
   }
 
-  async #openShell(id: PodId, container: string, work: string): Promise<Shell> {
+  async #startWorker(member: Member, worker: Container, work: string): Promise<Shell> {
+    await this.#addContainer(member, worker, 'running');
+    return this.#openShell(member, worker.name, work, async () => {
+      const name = `${worker.name}-${++this.#names}`;
+      await this.#addContainer(member, { ...worker, name }, 'running');
+      return name;
+    });
+  }
+
+  /**
+   * With cgroup v2, a trial that runs out of memory takes its container along, but leaves the work folder. `replace`
+   * then starts another container, and returns its name.
+   */
+  async #openShell(id: PodId, firstContainer: string, work: string, replace?: () => Promise<string>): Promise<Shell> {
+    let container = firstContainer;
     const shell = new Shell({
       ...this.#options,
       pod: id.name,
@@ -149,10 +175,16 @@ export class Pods {
       timeoutMs: Math.max(this.#options.timeoutMs, MIN_STEP_TIMEOUT_MS),
       exec: (command, options) =>
         this.#kubectl.stream(['exec', '-i', id.name, '-c', container, '--', ...command], options),
-      checkAlive: async () => {
-        const { terminated } = getState(await this.#readPod(id), container);
-        const fate = terminated?.reason === 'OOMKilled' ? 'was killed for memory' : 'has ended';
-        if (terminated !== undefined) throw new StepError('gone', `${id.name}: the container ${container} ${fate}`);
+      checkAlive: async (wasKilled) => {
+        const name = container;
+        // The kubelet reports the end of a container a moment later.
+        if (wasKilled) await delay(STATUS_LAG_MS, undefined, { signal: this.#kubectl.signal });
+        const { terminated } = getState(await this.#readPod(id), name);
+        if (terminated === undefined) return;
+        if (terminated.reason !== 'OOMKilled')
+          throw new StepError('gone', `${id.name}: the container ${name} has ended`);
+        container = (await replace?.()) ?? name;
+        throw new StepError('no-memory', `${id.name}: the container ${name} was killed for memory`);
       },
     });
     this.#shells.push(shell);
@@ -179,29 +211,52 @@ export class Pods {
       }
     });
     await delay(POLL_MS, undefined, { signal: this.#kubectl.signal });
-    await this.#poll(member, `${what}. If the node is lost, shut it down and delete the Node`, async (pod) => {
+    await this.#poll(member, what, async (pod) => {
       const [state, detail] = [getState(pod, name), findFailure(pod, name)];
       const reason = state.waiting?.reason ?? '';
       const isEarlierFailure = reason === 'ImagePullBackOff' && performance.now() < patienceEndMs;
       if (detail === undefined || isEarlierFailure) return state[goal] !== undefined;
       if (image === member.image && reason.includes('Image'))
         refuse({ kind: 'no-image', pod: member.name, image, detail });
-      const log = await this.#kubectl.run(['logs', member.name, '-c', name]).catch(() => '');
-      const advice =
-        'busybox (--busybox-image) has to be statically linked, and the volume must have room and not be noexec';
-      throw new Error(`${member.name}: a container of ${image} has failed: ${detail} ${log.trim()}\n${advice}`);
+      return this.#explainFailure(member, container, detail);
     });
+  }
+
+  async #explainFailure(member: Member, { name, image }: Container, detail: string): Promise<never> {
+    const log = await this.#kubectl.run(['logs', member.name, '-c', name]).catch(() => '');
+    if (/no space left|disk quota/i.test(log)) {
+      const busyboxImage = this.#options.images.busybox;
+      const mountPaths = listClaimMounts(member);
+      refuse({ kind: 'volume-full', pod: member.name, container: member.container.name, mountPaths, busyboxImage });
+    }
+    throw new ExpectedError(
+      `${member.name}: a container of ${image} has failed: ${truncateLine(`${detail} ${log}`, 600)}
+The nodes need an image with a statically linked busybox (--busybox-image), and the volume must not be mounted noexec`,
+    );
   }
 
   async #poll(id: PodId, what: string, isDone: (pod: Pod) => boolean | Promise<boolean>): Promise<void> {
     const { timeoutMs, say } = this.#options;
     const endMs = performance.now() + timeoutMs;
-    for (let polls = 1; !(await isDone(await this.#readPod(id))); polls++) {
-      if (performance.now() > endMs) throw new Error(`${id.name}: timed out waiting for ${what}`);
+    for (let polls = 1; ; polls++) {
+      const pod = await this.#readPod(id);
+      if (await isDone(pod)) return;
+      if (performance.now() > endMs) {
+        throw new ExpectedError(
+          `${id.name}: timed out waiting for ${what}. Check the pod's Events and its node, or raise --timeout`,
+        );
+      }
+      if (polls % POLLS_PER_NODE_CHECK === 0) await this.#checkNode(id, pod.spec?.nodeName);
       if (polls % 20 === 0) say(`  ${id.name}: waiting for ${what}`);
       // On the same beat for all members, so that they share a call.
       await delay(POLL_MS - (performance.now() % POLL_MS), undefined, { signal: this.#kubectl.signal });
     }
+  }
+
+  async #checkNode({ name: pod }: PodId, name: string | undefined): Promise<void> {
+    // The permission to read Nodes is optional.
+    const node = name === undefined ? undefined : await this.#kubectl.readNode(name).catch(() => undefined);
+    if (node !== undefined && isLost(node)) throw new StepError('node-lost', `${pod}: its node ${name} is lost`);
   }
 
   async #readPod({ name, uid }: PodId): Promise<Pod> {

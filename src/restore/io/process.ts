@@ -3,10 +3,10 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { onAbort, raceWithSignal } from '../../concurrency/abort.ts';
-import { getErrorCode } from '../../text/error.ts';
+import { ExpectedError, getErrorCode } from '../../text/error.ts';
 import { truncateLine } from '../../text/sanitize.ts';
 
-export class ProcessError extends Error {
+export class ProcessError extends ExpectedError {
   override readonly name = 'ProcessError';
   readonly exitCode: number | null;
 
@@ -19,7 +19,6 @@ export class ProcessError extends Error {
 
 export interface ProcessOptions<T> {
   readonly input: string | AsyncIterable<Buffer>;
-  /** If it returns before the output has ended, the process is killed. */
   readonly read: (output: Readable) => Promise<T>;
   readonly signal: AbortSignal;
 }
@@ -38,10 +37,9 @@ export async function runProcess<T>(
   pipeline(Readable.from(input), child.stdin).catch(() => undefined);
   const finish = async (): Promise<T> => {
     const result = await read(child.stdout);
-    if (child.pid !== undefined && !child.stdout.readableEnded) return result;
     const code = await ended;
     if (code instanceof Error)
-      throw new Error(`${program} can't be run (${getErrorCode(code)}). Run this on a machine that has it`);
+      throw new ExpectedError(`${program} can't be run (${getErrorCode(code)}). Run this on a machine that has it`);
     if (code !== 0) throw new ProcessError(code, await stderr);
     return result;
   };

@@ -1,22 +1,20 @@
 /* Runs the steps of steps.sh in a container. kubectl exec can cut a stream short and still succeed, so each is checked. */
 import { randomUUID } from 'node:crypto';
 import { createReadStream, createWriteStream } from 'node:fs';
-import { truncate } from 'node:fs/promises';
+import { readFile, rm, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
-import { readSegment, type WalTail } from '../plan/wal.ts';
+import { ExpectedError, getErrorCode } from '../../text/error.ts';
 import { failedWith, StepError, type LocalFile } from '../run/ports.ts';
+import { findLoginError } from './fields.ts';
 import { hashFile } from './files.ts';
 import { ProcessError, type ProcessOptions } from './process.ts';
 
 const ATTEMPTS = 3;
-/** A slow reader needs longer to get what is still in the buffers when the step ends. */
-const LINGER_SECONDS = 5;
 const PROGRESS_MS = 10_000;
-const END_OF_OUTPUT = '\nend\n';
-const EXIT = { kubectl: 1, failed: 10, damaged: 11, noRoom: 12, killed: 137 };
-const LOGIN_FAILURE = /etcdserver: (authentication failed|user name|permission denied)/;
+const END_OF_OUTPUT = Buffer.from('\nend\n');
+const EXIT = { kubectl: 1, failed: 10, damaged: 11, noRoom: 12, changed: 13, killed: 137 };
 
 const INSTALL =
   '"$0.bin" mkdir -p -m 700 "$0" "$0/bin" && "$0.bin" --install -s "$0/bin" && "$0.bin" tee "$0/steps" | "$0.bin" sha256sum';
@@ -27,8 +25,8 @@ export interface ShellOptions {
   /** The work folder. busybox has the same path with `.bin`. */
   readonly work: string;
   readonly exec: <T>(command: readonly string[], options: ProcessOptions<T>) => Promise<T>;
-  /** Throws if the pod or the container has ended. */
-  readonly checkAlive: () => Promise<void>;
+  /** Throws if the pod or the container has ended. `wasKilled` says how the step has ended. */
+  readonly checkAlive: (wasKilled: boolean) => Promise<void>;
   /** USER:PASSWORD, or empty. */
   readonly login: string;
   readonly temporaryFolder: string;
@@ -50,15 +48,16 @@ export class Shell {
     this.#options = options;
   }
 
+  get hasLogin(): boolean {
+    return this.#options.login !== '';
+  }
+
   async install(): Promise<void> {
     await this.#send(INSTALL, ['install'], await hashFile(join(import.meta.dirname, 'steps.sh')));
   }
 
-  async run(...step: Step): Promise<string> {
-    const output = await this.#exec(RUN, step, text);
-    if (!output.endsWith(END_OF_OUTPUT))
-      throw new Error(`${this.#options.pod}: the output of the step ${step[0]} was cut short`);
-    return output.slice(0, -END_OF_OUTPUT.length);
+  run(...step: Step): Promise<string> {
+    return this.#exec(step, text);
   }
 
   /** Ends the container, which then removes the work folder. */
@@ -66,126 +65,141 @@ export class Shell {
     await this.run('rm', '-f', 'used');
   }
 
-  /** Replaces all data in the work folder. Needs room for the file, and for unpacking it. */
-  upload(file: LocalFile, path: string): Promise<void> {
+  /** Replaces all data in the work folder. A file that is there already is moved, and not transferred again. */
+  async upload(file: LocalFile, path: string): Promise<void> {
+    const isHere = this.loaded === file.sha256;
     this.loaded = null;
-    return this.#send(RUN, ['receive', path, file.sha256, Math.ceil((2 * file.bytes) / 1024)], file);
+    if (isHere) {
+      await this.run('adopt_as', 'db', path);
+      await this.run('discard');
+    } else {
+      await this.run('make_room', Math.ceil(file.bytes / 1024), path);
+      await this.#send(RUN, ['receive', path, file.sha256], file);
+    }
   }
 
   /** Saves the output of a step, which ends with its SHA-256. */
   async download(step: Step, checksum: 'keep' | 'strip'): Promise<LocalFile> {
-    const path = join(this.#options.temporaryFolder, randomUUID());
-    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-      const save = (output: Chunks) => pipeline(output, createWriteStream(path, { mode: 0o600 }));
-      const linger = attempt === 0 ? [] : ['linger', attempt * LINGER_SECONDS];
-      if ((await orRetry(this.#exec(RUN, ['stream', ...linger, ...step], save), attempt)) === null) continue;
+    const { pod, temporaryFolder } = this.#options;
+    const path = join(temporaryFolder, randomUUID());
+    const save = (output: Chunks) => pipeline(output, createWriteStream(path, { mode: 0o600 })).catch(explainLocally);
+    return this.#transfer(`the copy of the data of ${pod}`, async () => {
+      await this.#exec(step, save);
       const { content, ...file } = await hashFile(path);
-      if (content === null) continue;
+      if (content === null) return null;
       if (checksum === 'keep') return file;
       await truncate(path, content.bytes);
       return content;
-    }
-    throw new Error(`${this.#options.pod}: the copy of its data did not arrive whole, three times`);
-  }
-
-  /** Returns null if the WAL is damaged or missing. */
-  async readWal(folder: string): Promise<(WalTail & { readonly path: string }) | null> {
-    try {
-      return await this.#readLastSegment(folder);
-    } catch (error) {
-      if (failedWith(error, 'damaged')) return null;
-      throw error;
-    }
-  }
-
-  async #readLastSegment(folder: string) {
-    const listing = await this.run('segments', folder);
-    const [last, previous] = [...listing.matchAll(/^(\d+) (.+)$/gm)]
-      .map(([, size, path = '']) => ({ size: Number(size), path }))
-      .toReversed();
-    const tail = last === undefined ? null : await this.#readSegment(last);
-    if (tail === null || tail.lastEntry.index > 0 || previous === undefined) return tail;
-    // etcd has just begun a new segment.
-    const earlier = await this.#readSegment(previous);
-    return earlier && { ...tail, lastEntry: earlier.lastEntry, lastWrite: earlier.lastWrite };
-  }
-
-  /** Most of a segment is unused, and is not transferred. */
-  async #readSegment({ path, size }: { path: string; size: number }) {
-    let [received, hasEnded] = [0, false];
-    const tail = await this.#exec(RUN, ['stream', 'on_files', 'cat', path], (output) => {
-      const chunks = output[Symbol.asyncIterator]();
-      let rest: Buffer = Buffer.alloc(0);
-      return readSegment(async (bytes) => {
-        while (rest.length < bytes && !hasEnded) {
-          const next = await chunks.next();
-          if (next.done) hasEnded = true;
-          else [rest, received] = [Buffer.concat([rest, next.value]), received + next.value.length];
-        }
-        const wanted = rest.subarray(0, bytes);
-        rest = rest.subarray(bytes);
-        return wanted;
-      });
     });
-    if (hasEnded && received < size) throw new Error(`${this.#options.pod}: its WAL did not arrive whole`);
-    return tail && { ...tail, path };
+  }
+
+  /** Returns the binary output of a step. */
+  async read(...step: Step): Promise<Buffer> {
+    const { path } = await this.download(['seal', ...step], 'strip');
+    const bytes = await readFile(path);
+    await rm(path);
+    return bytes;
   }
 
   async #send(script: string, step: Step, file: LocalFile): Promise<void> {
-    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-      if ((await orRetry(this.#exec(script, step, text, file), attempt))?.startsWith(file.sha256)) return;
-    }
-    throw new Error(
-      `${this.#options.pod}: the copy of ${file.path} did not arrive whole, three times. The fault is in the connection, not the file`,
-    );
+    await this.#transfer(`the upload of ${file.path} to ${this.#options.pod}`, async () => {
+      const progress = trackProgress(this.#options, file.bytes);
+      const input = progress.count(createReadStream(file.path));
+      const output = await this.#spawn(script, step, { input, read: text, signal: progress.stalled }).finally(
+        progress.end,
+      );
+      return output.startsWith(file.sha256) ? output : null;
+    });
   }
 
-  async #exec<T>(script: string, step: Step, read: (output: Chunks) => Promise<T>, file?: LocalFile): Promise<T> {
-    const { work, login, exec } = this.#options;
-    const progress = trackProgress(this.#options, file?.bytes);
+  /** Repeats an attempt whose connection breaks, or which returns null because its checksum is wrong. */
+  async #transfer<T>(what: string, attempt: () => Promise<T | null>): Promise<T> {
+    for (let attempts = 1; ; attempts++) {
+      const result = await attempt().catch((error: unknown) => {
+        if (failedWith(error, 'connection') && attempts < ATTEMPTS) return null;
+        throw error;
+      });
+      if (result !== null) return result;
+      if (attempts === ATTEMPTS) {
+        throw new StepError(
+          'connection',
+          `${what} did not arrive whole, three times. The fault is in the connection, not the data. Run the command closer to the cluster`,
+        );
+      }
+      this.#options.say(`  ${what} did not arrive whole, and starts again`);
+    }
+  }
+
+  /** The step ends only after we have confirmed the end of its output, so that a slow connection loses nothing. */
+  async #exec<T>(step: Step, read: (output: Chunks) => Promise<T>): Promise<T> {
+    const { pod, login } = this.#options;
+    const progress = trackProgress(this.#options);
+    const end = Promise.withResolvers<void>();
+    let isWhole = false;
+    async function* write(lines: string): Chunks {
+      yield Buffer.from(lines);
+      await end.promise;
+      yield Buffer.from('\n');
+    }
+    async function* stripEnd(chunks: Chunks): Chunks {
+      let last: Buffer = Buffer.alloc(0);
+      for await (const chunk of chunks) {
+        const bytes = Buffer.concat([last, chunk]);
+        last = bytes.subarray(-END_OF_OUTPUT.length);
+        isWhole = last.equals(END_OF_OUTPUT);
+        if (isWhole) end.resolve();
+        yield bytes.subarray(0, bytes.length - last.length);
+      }
+    }
     try {
-      return await exec([`${work}.bin`, 'sh', '-c', script, work, ...step.map(String)], {
-        input:
-          file === undefined
-            ? `${login}\n${this.clientFlags.join(' ')}\n`
-            : progress.count(createReadStream(file.path)),
-        read: (output) => read(progress.count(output)),
+      const result = await this.#spawn(RUN, step, {
+        input: write(`${login}\n${this.clientFlags.join(' ')}\n`),
+        read: (output) => read(stripEnd(progress.count(output))),
         signal: progress.stalled,
       });
+      if (!isWhole) throw new StepError('connection', `${pod}: the output of the step ${step[0]} was cut short`);
+      return result;
+    } finally {
+      end.resolve();
+      progress.end();
+    }
+  }
+
+  async #spawn<T>(script: string, step: Step, options: ProcessOptions<T>): Promise<T> {
+    const { work, exec } = this.#options;
+    try {
+      return await exec([`${work}.bin`, 'sh', '-c', script, work, ...step.map(String)], options);
     } catch (error) {
       throw error instanceof ProcessError ? await this.#explain(error) : error;
-    } finally {
-      progress.end();
     }
   }
 
   async #explain({ exitCode, message }: ProcessError): Promise<Error> {
     const { pod, checkAlive } = this.#options;
     // A container that ends takes its work folder along, which can look like any other failure.
-    await checkAlive();
+    await checkAlive(exitCode === EXIT.killed);
     if (exitCode === EXIT.kubectl) return new StepError('connection', `${pod}: ${message}`);
     if (exitCode === EXIT.damaged) return new StepError('damaged', message);
     if (exitCode === EXIT.noRoom) return new StepError('no-room', `${pod}: ${message}`);
-    if (exitCode === EXIT.killed) return new Error(`${pod}: a step was killed, most likely for memory`);
-    return exitCode === EXIT.failed && LOGIN_FAILURE.test(message)
+    if (exitCode === EXIT.changed) return new StepError('changed', `${pod}: ${message}`);
+    if (exitCode === EXIT.killed)
+      return new StepError('no-memory', `${pod}: a step was killed, most likely for memory`);
+    return exitCode === EXIT.failed && findLoginError(message) !== null
       ? new StepError('login', message)
-      : new Error(`${pod}: ${message}`);
+      : new ExpectedError(`${pod}: ${message}`);
   }
 }
 
-/** Returns null if the connection has broken, and there is another attempt. */
-function orRetry<T>(transfer: Promise<T>, attempt: number): Promise<T | null> {
-  return transfer.catch((error: unknown) => {
-    if (failedWith(error, 'connection') && attempt < ATTEMPTS - 1) return null;
-    throw error;
-  });
+function explainLocally(error: unknown): never {
+  if (getErrorCode(error) !== 'ENOSPC') throw error;
+  throw new ExpectedError('the temporary directory of this machine is full. Set TMPDIR to one with more space');
 }
 
 /** Reports on a long step, and aborts one that has stalled. */
 function trackProgress({ pod, say, timeoutMs }: ShellOptions, totalBytes?: number) {
   const stall = new AbortController();
   const deadline = setTimeout(
-    () => stall.abort(new Error(`${pod} has not answered in time. If its data is large, raise --timeout`)),
+    () => stall.abort(new ExpectedError(`${pod} has not answered in time. If its data is large, raise --timeout`)),
     timeoutMs,
   );
   let [bytes, ms] = [0, 0];
@@ -202,7 +216,7 @@ function trackProgress({ pod, say, timeoutMs }: ShellOptions, totalBytes?: numbe
         yield chunk;
       }
     },
-    end(): void {
+    end: (): void => {
       clearTimeout(deadline);
       clearInterval(report);
     },

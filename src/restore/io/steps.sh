@@ -1,9 +1,11 @@
 # shellcheck shell=dash disable=SC3040  # busybox has pipefail
 # The steps that a restore runs in a pod, under busybox and in its work folder. They only copy, rename, and run etcd's
 # programs. The arguments are a function and its arguments. stdin has the login in its first line, since the API
-# server's audit log records arguments, and the flags that lead etcdctl to etcd in its second.
+# server's audit log records arguments, and the flags that lead etcdctl to etcd in its second. A third line confirms
+# that the output has arrived.
 #
-# Exit codes: 10 if a step has failed, 11 if the data is damaged, 12 if the volume lacks room.
+# Exit codes: 10 if a step has failed, 11 if the data is damaged, 12 if the volume lacks room, 13 if the member has
+# changed its files during a copy.
 set -euo pipefail
 umask 077
 
@@ -22,7 +24,7 @@ blame() {
 }
 on_data() { "$@" 2>log || blame $? log; }
 on_files() {
-  "$@" 2>log || { grep -iE 'denied|input/output|i/o error|no space' log >cause || fail 10 "$(explain log)"; blame 1 cause; }
+  "$@" 2>log || { grep -iE 'denied|input/output|i/o error|no space|disk quota' log >cause || fail 10 "$(explain log)"; blame 1 cause; }
 }
 
 # etcd 3.4 asks for this on ARM.
@@ -58,12 +60,25 @@ move() {
   done
 }
 
+# free_kib PATH: the path need not exist yet.
+free_kib() { path="$1"; until [ -e "$path" ]; do path="$(dirname "$path")"; done; df -Pk "$path" | awk 'END { print $4 }'; }
+used_kib() { { du -ckL "$@" 2>/dev/null || true; } | awk 'END { print $1 + 0 }'; }
+discard() { remove db staged archive received; }
+
 # need_room KIB PATH: a full volume would harm a member that runs. An etcd takes 125 MiB for its WAL.
 need_room() {
-  try mkdir -p "${2%/*}"
-  [ "$(df -Pk "${2%/*}" | awk 'END { print $4 }')" -gt $(($1 + 140000)) ] ||
-    fail 12 "its volume needs $((($1 + 140000) / 1024)) MiB of free space"
+  [ "$(free_kib "$2")" -gt $(($1 + 140000)) ] || fail 12 "its volume needs $((($1 + 140000) / 1024)) MiB of free space"
 }
+
+# room DATA WAL [LEFTOVER]...: prints the free KiB for the data, the WAL and this folder. Our own files count as free.
+room() {
+  data="$1" wal="$2"
+  shift 2
+  ours="$(used_kib db staged archive received "$@")"
+  for path in "$data" "$wal" .; do echo $(($(free_kib "$path") + ours)); done
+}
+
+size() { if [ -e "$1" ]; then stat -c %s "$1"; else echo 0; fi; }
 
 # measure FOLDER...: prints the KiB of each that exists.
 measure() {
@@ -83,24 +98,50 @@ copy() {
   on_files cp -a "$1" "$2"
 }
 
-segments() { measure "$1" >/dev/null; for path in "$1"/*.wal; do [ ! -e "$path" ] || stat -c '%s %n' "$path"; done; }
+# segments WAL: prints the last two, each after the number of bytes that it uses.
+segments() {
+  measure "$1" >/dev/null
+  for path in "$1"/*.wal; do [ ! -e "$path" ] || echo "$path"; done | tail -n 2 | while IFS= read -r path; do
+    find_padding "$path"
+    echo "$end $path"
+  done
+}
+
+# find_padding FILE: sets `end` to within 16 KiB of where the zeros begin with which etcd pads a segment.
+find_padding() {
+  end="$(size "$1")"
+  for block in 4194304 262144 16384; do
+    while [ "$end" -gt 0 ]; do
+      number=$(((end - 1) / block))
+      others="$(on_files dd if="$1" bs="$block" skip="$number" count=1 | tr -d '\000' | wc -c)"
+      [ "$others" -eq 0 ] || break
+      end=$((number * block))
+    done
+  done
+}
+
+# slices FILE [FIRST COUNT]...: prints these blocks of 4 KiB.
+slices() {
+  file="$1"
+  shift
+  while [ $# -gt 0 ]; do on_files dd if="$file" bs=4096 skip="$1" count="$2"; shift 2; done
+}
 
 # --- streams ---
 
-# stream COMMAND...: kubectl exec can lose the end of the output if the process ends at once.
-stream() { linger 1 "$@"; exit; }
-linger() { (shift; "$@"); sleep "$1"; }
 # seal COMMAND...: appends the SHA-256 of the output, as etcd does to a snapshot.
 seal() { { "$@" | tee /dev/fd/3 | sha256sum | cut -c 1-64 | xxd -r -p; } 3>&1 | cat; }
 
-# receive PATH SHA256 KIB: the file gets its name only if it is whole.
+# This has to fail before the upload begins: kubectl exec hangs if nobody reads what it sends.
+make_room() { discard; need_room "$1" .; need_room "$1" "$2"; }
+
+# receive PATH SHA256: the file gets its name only if it is whole.
 receive() {
-  remove db staged archive received
-  need_room "$3" "$1"
-  sum="$(try tee received | sha256sum)"
-  [ "${sum%% *}" != "$2" ] || try mv received "$1"
+  sum="$(on_files tee received | sha256sum)"
+  [ "${sum%% *}" != "$2" ] || adopt_as received "$1"
   echo "$sum"
 }
+adopt_as() { try mkdir -p "${2%/*}"; on_files mv "$1" "$2"; }
 
 # etcdctl writes only to files. It fails when it syncs this one, which is after it has written all.
 snapshot() {
@@ -108,19 +149,38 @@ snapshot() {
   ctl snapshot save snapshot --command-timeout=24h 3>&1 >log 2>&1 | cat ||
     grep -q 'invalid argument' log || fail 10 "$(explain log)"
 }
+# The caller checks the copy.
+snapshot_and_copy() { discard; snapshot | { tee db 2>/dev/null || true; }; }
 
-# archive SNAP WAL [SEGMENT BYTES]: leaves out the rest of that segment.
-archive() {
+# link_files SNAP WAL: the folder `links` then has the member's files, without those that etcd has only prepared.
+link_files() {
   rm -rf links
   mkdir -p links/snap links/wal
   for path in "$1"/*; do [ ! -e "$path" ] || ln -s "$path" links/snap; done
   for path in "$2"/*.wal; do [ ! -e "$path" ] || ln -s "$path" links/wal; done
+}
+
+# unchanged COMMAND...: each commit changes the first two pages of the database.
+unchanged() {
+  before="$(head -c 131072 links/snap/db 2>&1 | sha256sum || true)"
+  on_files "$@"
+  [ "$(head -c 131072 links/snap/db 2>&1 | sha256sum)" = "$before" ] || fail 13 'its database has changed during the copy'
+}
+
+# archive SNAP WAL [SEGMENT BYTES]: leaves out the rest of that segment.
+archive() {
+  link_files "$1" "$2"
   if [ $# -gt 2 ] && head -c "$4" "$3" >segment 2>log; then mv segment "links/wal/${3##*/}"; fi
-  # Each commit changes the first two pages of the database.
-  before="$(head -c 131072 "$1/db" 2>&1 | sha256sum || true)"
-  on_files tar -ch -C links snap wal
-  [ "$(head -c 131072 "$1/db" 2>&1 | sha256sum)" = "$before" ] ||
-    fail 10 'it takes writes, but gives no snapshot. Does it need a login?'
+  unchanged tar -ch -C links snap wal
+}
+
+# stage SNAP WAL: copies the member's files, so that an etcd can start on them.
+stage() {
+  discard
+  link_files "$1" "$2"
+  need_room "$(used_kib links)" .
+  mkdir -p staged/member
+  unchanged cp -RL links/snap links/wal staged/member
 }
 
 extract() { rm -rf staged; mkdir -p staged/member/snap staged/member/wal; try tar -xf archive -C staged/member; }
@@ -129,12 +189,31 @@ place() { snap="$1" wal="$2"; shift 2; "$@"; move staged/member/snap "$snap" sta
 
 # --- the member ---
 
-# ask TIMEOUT: prints nothing if the member does not answer.
+# ask TIMEOUT: also prints etcd's errors.
 ask() {
-  ctl endpoint status --dial-timeout="$1" --command-timeout="$1" -w fields 2>/dev/null || return 0
-  count --consistency=s --command-timeout=30s 2>/dev/null || true
+  ctl endpoint status --dial-timeout="$1" --command-timeout="$1" -w fields 2>&1 || return 0
+  count --consistency=s --command-timeout=30s 2>&1 || true
 }
 count() { ctl get '' --from-key --limit=1 --keys-only -w fields "$@" | grep '^"Count"'; }
+
+# etcd asks its quorum before it checks who reads, so even its refusal shows that there is a quorum.
+read_with_quorum() { count --command-timeout=5s 2>&1 || true; }
+# etcd's answer tells whether root has a password.
+log_in_as_root() { login=root:unknown; ctl user list --command-timeout=5s 2>&1 || true; }
+
+# members PEER_URL: from etcd 3.5 on, etcdctl needs a quorum for this. The peer port needs none, but may need TLS.
+members() {
+  timeout 5 env -i PATH="$PATH" wget -q -O - "$1/members" 2>/dev/null ||
+    ctl member list --dial-timeout=5s --command-timeout=5s -w json 2>/dev/null || true
+}
+
+# probe URL HOST PORT: prints the cluster ID of the member at that peer URL, or "connected" if TLS hides that.
+probe() {
+  case "$1" in
+    http:*) timeout 5 env -i PATH="$PATH" wget -S -O /dev/null "$1/members" 2>&1 | grep -i x-etcd-cluster-id || true ;;
+    *) if timeout 8 nc -w 5 "$2" "$3" -e true 2>/dev/null; then echo connected; fi ;;
+  esac
+}
 
 write() {
   try ctl alarm disarm --command-timeout=5s
@@ -191,15 +270,28 @@ start() {
 
 # An etcd without data shows whether a failure is due to this place.
 control() { rm -rf staged; start "$1" 0; }
-replay() { start "$@"; echo "\"Revision\" : $(metric debugging_mvcc_current_revision)"; }
+replay() {
+  start "$@"
+  echo "\"Revision\" : $(metric debugging_mvcc_current_revision)"
+  grep '"added remote peer"' etcd.log || true
+}
 # append FILE OFFSET HEX
 append() { try truncate -s "$2" "$1"; echo "$3" | try xxd -r -p >>"$1"; }
 adopt() { [ -f staged/member/snap/db ] || fail 11 'it has no member/snap/db'; try mv staged/member/snap/db db; rm -rf staged archive; }
+
+# Makes a snapshot of the database, unless it is one.
+seal_db() {
+  [ $(($(size db) % 512)) -eq 0 ] || return 0
+  sum="$(try sha256sum db)"
+  echo "${sum%% *}" | on_files xxd -r -p >>db
+}
 
 # start_trial PORT REVISION [FLAG]...: the revision is that of the last key, unless a later one is compacted.
 start_trial() {
   port="$1" revision="$2"
   shift 2
+  rm -rf staged
+  need_room "$(used_kib db)" .
   unpack db "$@"
   start "$port" 1
   [ "$(metric debugging_mvcc_compact_revision)" -le "$revision" ] || revision="$(metric debugging_mvcc_compact_revision)"
@@ -207,6 +299,9 @@ start_trial() {
 }
 
 examine() { start_trial "$@"; { ctl alarm disarm && count --rev="$revision"; } 2>/dev/null || true; }
+
+# For a database that asks for a login which we don't have.
+trial_without_login() { start_trial "$@"; log_in_as_root; }
 
 # etcd's own hash depends on what is compacted, which only a bump settles. Otherwise pages of about 2 MB are read.
 trial() {
@@ -226,7 +321,11 @@ trial() {
 }
 
 touch -c used
-[ "$1" = receive ] || { IFS= read -r login; read -r client; }
-"$@"
-# This shows that the output has arrived whole.
+if [ "$1" = receive ]; then "$@"; exit; fi
+IFS= read -r login
+read -r client
+"$@" </dev/null
+# This shows that the output has arrived whole. kubectl exec can lose what is still on its way when the process ends.
 printf '\nend\n'
+# shellcheck disable=SC3045  # busybox has it
+read -r -t 900 _ || true

@@ -1,9 +1,10 @@
 import { randomInt } from 'node:crypto';
 import { getErrorMessage } from '../../text/error.ts';
 import { buildCommitFrame } from '../plan/wal.ts';
-import { failedWith, StepError, type Trials } from '../run/ports.ts';
-import { getNumber, parseContents, parseFingerprint } from './fields.ts';
+import { failedWith, StepError, type Replayed, type Trials } from '../run/ports.ts';
+import { getNumber, hasRootWithoutPassword, parseContents, parseFingerprint, parseLoggedPeers } from './fields.ts';
 import type { Shell } from './shell.ts';
+import { readWalTail } from './wal-tail.ts';
 
 const STAGED_WAL = 'staged/member/wal';
 
@@ -17,26 +18,39 @@ export function createTrials(shell: Shell, port = randomInt(23_800, 29_000)): Tr
     shell.run(...step).catch(async (error: unknown) => {
       if (!failedWith(error, 'damaged')) throw error;
       await shell.run('control', port).catch((cause: unknown) => {
-        throw new Error(`etcd does not start there even without data: ${getErrorMessage(cause)}`, { cause });
+        throw new StepError('no-trial', `etcd does not start there even without data: ${getErrorMessage(cause)}`);
       });
       throw error;
     });
+  /** `stageAgain` brings a fresh database, since a replay that has failed may have changed it. */
+  const replayStaged = async (stage: () => Promise<unknown>, stageAgain: () => Promise<unknown>) => {
+    shell.loaded = null;
+    const replayed = await stage()
+      .then(() => replayWal(shell, port))
+      .catch(async (error: unknown) => {
+        if (!failedWith(error, 'damaged')) throw error;
+        await stageAgain();
+        return null;
+      });
+    await shell.run('adopt');
+    return replayed;
+  };
   return {
+    holds: ({ sha256 }) => shell.loaded === sha256,
     async load(snapshot) {
       if (shell.loaded !== snapshot.sha256) await shell.upload(snapshot, './db');
       shell.loaded = snapshot.sha256;
     },
     async replay(archive) {
       await shell.upload(archive, './archive');
-      await shell.run('extract');
-      const replayed = await replayWal(shell, port).catch(async (error: unknown) => {
-        if (!failedWith(error, 'damaged')) throw error;
-        await shell.run('extract');
-        return null;
-      });
-      await shell.run('adopt');
-      return replayed;
+      const extract = () => shell.run('extract');
+      return replayStaged(extract, extract);
     },
+    replayInPlace: ({ snap, wal }) =>
+      replayStaged(
+        () => shell.run('stage', snap, wal),
+        () => shell.run('stage', snap, '/dev/null'),
+      ),
     async examine() {
       return parseContents(await runOnData('examine', port, getNumber(await runOnData('status'), 'Revision')));
     },
@@ -44,16 +58,21 @@ export function createTrials(shell: Shell, port = randomInt(23_800, 29_000)): Tr
       const status = await runOnData('status');
       const last = getNumber(status, 'Revision');
       const bump = status.includes('bump-revision') ? Math.max(0, revision - last) : 0;
-      const output = await runOnData('trial', port, last + bump, ...formatBump(bump));
-      return {
-        bump,
-        revision: getNumber(output, 'Revision'),
-        pageSize: getNumber(output, 'PageSize'),
-        ...parseFingerprint(output),
-      };
+      const trial = [port, last + bump, ...formatBump(bump)];
+      try {
+        const output = await runOnData('trial', ...trial);
+        const pageSize = getNumber(output, 'PageSize');
+        return { bump, revision: getNumber(output, 'Revision'), pageSize, ...parseFingerprint(output) };
+      } catch (error) {
+        if (!failedWith(error, 'login') || shell.hasLogin) throw error;
+        const output = await runOnData('trial_without_login', ...trial);
+        if (!hasRootWithoutPassword(output)) throw error;
+        return { bump, revision: getNumber(output, 'Revision'), pageSize: 0, keys: null, hash: null };
+      }
     },
     async save() {
-      const file = await shell.download(['seal', 'cat', 'db'], 'keep');
+      await shell.run('seal_db');
+      const file = await shell.download(['seal', 'cat', 'db'], 'strip');
       shell.loaded = file.sha256;
       return file;
     },
@@ -61,19 +80,19 @@ export function createTrials(shell: Shell, port = randomInt(23_800, 29_000)): Tr
 }
 
 /** Applies what is committed, notes the revision, and then applies the rest. */
-async function replayWal(shell: Shell, port: number) {
+async function replayWal(shell: Shell, port: number): Promise<Replayed> {
   const readTail = async () => {
-    const tail = await shell.readWal(STAGED_WAL);
+    const tail = await readWalTail(shell, STAGED_WAL);
     if (tail === null) throw new StepError('damaged', 'its WAL is damaged');
     return tail;
   };
   const tail = await readTail();
-  const committed = getNumber(await shell.run('replay', port, tail.commit), 'Revision');
+  const output = await shell.run('replay', port, tail.commit);
   if (tail.lastWrite.index > tail.commit) {
     // The first start may have added records.
     const now = await readTail();
     await shell.run('append', now.path, now.offset, buildCommitFrame(now).toString('hex'));
     await shell.run('replay', port, now.lastEntry.index);
   }
-  return { tail, committed };
+  return { tail, committed: getNumber(output, 'Revision'), peers: parseLoggedPeers(output) };
 }

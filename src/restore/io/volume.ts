@@ -1,38 +1,58 @@
 import { getErrorMessage } from '../../text/error.ts';
-import { isRunning, type Member } from '../plan/members.ts';
+import { listLeftovers } from '../plan/folders.ts';
 import type { Fingerprint } from '../plan/next-step.ts';
 import type { Proof } from '../plan/record.ts';
-import type { Settings } from '../plan/settings.ts';
-import type { Answer, Volume } from '../run/ports.ts';
-import { findField, getId, getNumber, parseContents, parseFingerprint } from './fields.ts';
+import type { Answer, LocalFile, Reply, Volume } from '../run/ports.ts';
+import {
+  findField,
+  findLoginError,
+  getId,
+  getNumber,
+  hasRootWithoutPassword,
+  parseContents,
+  parseFingerprint,
+  parseMemberList,
+} from './fields.ts';
 import type { Shell } from './shell.ts';
 import { createTrials, formatBump } from './trials.ts';
+import { listSegments, readWalTail } from './wal-tail.ts';
 
 /** etcd pads its last segment to 64 MB. Leaving that out takes a copy on the volume, which has to be small. */
 const SHORT_SEGMENT_BYTES = 2 ** 21;
 
-export function createVolume(shell: Shell, member: Member, settings: Settings, awaitStop: () => Promise<void>): Volume {
+export function createVolume(
+  shell: Shell,
+  facts: Pick<Volume, 'member' | 'settings' | 'version' | 'awaitStop'>,
+): Volume {
+  const { member, settings } = facts;
   const pod = member.name;
-  const trials = createTrials(shell);
   const readLines = async (...step: readonly string[]) => (await shell.run(...step)).split('\n').filter(Boolean);
   shell.clientFlags = settings.clientFlags;
   return {
+    ...facts,
     pod,
-    member,
-    settings,
-    awaitStop,
-    lend: () => trials,
-    ask: async () => parseAnswer(await shell.run('ask', isRunning(member) ? '5s' : '1s')),
-    saveSnapshot: () => shell.download(['snapshot'], 'keep'),
+    trials: createTrials(shell),
+    ask: (seconds) => ask(shell, seconds),
+    hasQuorum: () => hasQuorum(shell),
+    listPeers: async () => parseMemberList(await shell.run('members', settings.peerUrls.replace(/,.*/, ''))),
+    probePeer: (url) => probePeer(shell, url),
+    saveSnapshot: (copy) => (copy === 'keep-copy' ? saveAndKeepSnapshot(shell) : shell.download(['snapshot'], 'keep')),
     async saveArchive({ snap, wal }) {
-      const tail = await shell.readWal(wal);
+      const tail = await readWalTail(shell, wal);
       const used = tail !== null && tail.offset < SHORT_SEGMENT_BYTES ? [tail.path, tail.offset] : [];
       return shell.download(['seal', 'archive', snap, wal, ...used], 'keep');
     },
     download: (path) => shell.download(['seal', 'cat', path], 'strip'),
-    readWal: (folder) => shell.readWal(folder),
+    hasWal: async (folder) => (await listSegments(shell, folder)).length > 0,
+    readWal: (folder) => readWalTail(shell, folder),
     measure: async ({ snap, wal }) =>
       (await readLines('measure', snap, wal)).reduce((sum, kib) => sum + Math.max(1, Number(kib)) * 1024, 0),
+    measureDatabase: async () => Number(await shell.run('size', `${settings.layout.snap}/db`)),
+    async measureRoom(folders) {
+      const lines = await readLines('room', folders.parts[0], folders.wal, ...listLeftovers(folders));
+      const [data = 0, wal = 0, work = 0] = lines.map((kib) => Number(kib) * 1024);
+      return { data, wal, work };
+    },
     list: async () => ({ ...settings.layout, pod, paths: new Set(await readLines('list', ...settings.layout.parts)) }),
     upload: (file, path) => shell.upload(file, path),
     async unpack(snapshot, { snap, wal }, { token, members, bump }) {
@@ -58,6 +78,35 @@ export function createVolume(shell: Shell, member: Member, settings: Settings, a
       return Number(/"compact_revision":(\d+)/.exec(output)?.[1] ?? 0);
     },
   };
+}
+
+async function ask(shell: Shell, seconds: number): Promise<Reply> {
+  const output = await shell.run('ask', `${seconds}s`);
+  const [answer, detail] = [parseAnswer(output), findLoginError(output)];
+  if (detail === null) return { answer, loginProblem: null };
+  if (shell.hasLogin) return { answer, loginProblem: { kind: 'rejected', detail } };
+  const kind = hasRootWithoutPassword(await shell.run('log_in_as_root')) ? 'certificate-only' : 'missing';
+  return { answer, loginProblem: { kind, detail } };
+}
+
+async function hasQuorum(shell: Shell): Promise<boolean> {
+  const output = await shell.run('read_with_quorum');
+  return findField(output, 'Count') !== undefined || findLoginError(output) !== null;
+}
+
+async function probePeer(shell: Shell, url: string): ReturnType<Volume['probePeer']> {
+  const { hostname = '', port = '' } = URL.parse(url) ?? {};
+  if (hostname === '') return null;
+  const output = await shell.run('probe', url, hostname.replaceAll(/[[\]]/g, ''), port || 443);
+  return output === '' ? null : { clusterId: /x-etcd-cluster-id: *(\w+)/i.exec(output)?.[1] };
+}
+
+async function saveAndKeepSnapshot(shell: Shell): Promise<LocalFile> {
+  shell.loaded = null;
+  const file = await shell.download(['snapshot_and_copy'], 'keep');
+  if ((await shell.run('sh', '-c', 'sha256sum db || true')).startsWith(file.sha256)) shell.loaded = file.sha256;
+  else await shell.run('discard');
+  return file;
 }
 
 function parseAnswer(output: string): Answer | null {

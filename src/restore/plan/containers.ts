@@ -22,6 +22,11 @@ trap '$b rm -rf "$0" "$b"' EXIT; trap exit TERM
 $b mkdir -p -m 700 "$0"; $b touch "$0/used"
 while is_fresh "$0/used"; do $b sleep 1; done`;
 
+/** Leaves nothing behind on a full volume. The second file holds the place of the work folder. */
+const COPY = `b=/bin/busybox
+if $b cp $b "$0.bin" && $b dd if=/dev/zero of="$0.room" bs=4096 count=32; then exec $b rm "$0.room"; fi
+$b rm -f "$0.bin" "$0.room"; exit 1`;
+
 /** busybox runs only under a name that begins with its own. */
 export function getWorkFolder(volume: string, name: string, hasLock: boolean): string {
   return `${VOLUMES}/${volume}/busybox-${hasLock ? 'restore' : 'look'}-${name}`;
@@ -41,7 +46,7 @@ export function buildContainer({ container, image }: Member, name: string, comma
 }
 
 export function buildCopier(member: Member, name: string, work: string, image: string): Container {
-  const container = buildContainer(member, name, ['/bin/busybox', 'cp', '/bin/busybox', `${work}.bin`]);
+  const container = buildContainer(member, name, ['/bin/busybox', 'sh', '-c', COPY, work]);
   // busybox's own user is root.
   const { runAsNonRoot, runAsUser = 65532 } = { ...member.pod.spec?.securityContext, ...container.securityContext };
   return withImage(

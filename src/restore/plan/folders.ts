@@ -67,6 +67,14 @@ export function getSourcePaths({ parts: [data] }: Layout, { id, taken }: Restore
   return { uploaded: `${data}.source-${name}`, placed: `${data}.placed-${name}` };
 }
 
+/**
+ * Returns the path of an empty folder that stands in for the source. It shows that this restore has been on the volume,
+ * and that the volume was not replaced since.
+ */
+export function getSourceMark({ parts: [data] }: Layout, id: string): string {
+  return `${data}.source-${id}-${'0'.repeat(12)}`;
+}
+
 /** True if the member would start on the snapshot that the record names. */
 export function isPlaced(folders: Folders, record: RestoreRecord): boolean {
   const { parts, paths } = folders;

@@ -80,13 +80,10 @@ export function getState(member: Member | undefined): string {
   return member.image === member.container.image ? (member.pod.status?.phase ?? 'Pending') : 'Running';
 }
 
-/** Returns the member if its volume can be mounted. */
-export function requireMember(etcd: Etcd, pod: string, pods: readonly Pod[]): Member {
-  const member = findMember(etcd, pod, pods);
-  const state = getState(member);
-  if (member !== undefined && state === 'Running') return member;
-  if (member === undefined && !etcd.isParallel) refuse({ kind: 'not-created', pod });
-  return refuse({ kind: 'not-running', pod, state, claim: `${etcd.volumes[0]}-${pod}` });
+/** Returns where etcd's container mounts PVCs. */
+export function listClaimMounts({ pod, container }: Member): readonly string[] {
+  const claims = pod.spec?.volumes?.flatMap(({ name, persistentVolumeClaim }) => (persistentVolumeClaim ? name : []));
+  return (container.volumeMounts ?? []).flatMap(({ name, mountPath }) => (claims?.includes(name) ? mountPath : []));
 }
 
 export function getStatus({ pod, container }: Member) {
@@ -97,11 +94,22 @@ export function isRunning(member: Member): boolean {
   return getStatus(member)?.state?.running !== undefined;
 }
 
+export function isReady(member: Member): boolean {
+  return isRunning(member) && getStatus(member)?.ready === true;
+}
+
+/** True if the member's etcd is down, while its pod runs. */
+export function canHostTrials(member: Member): boolean {
+  return getState(member) === 'Running' && !isRunning(member);
+}
+
+/** An unbound PVC has never held data, and is left out. */
 export function listClaimsWithoutPod(
   { name, pods, volumes: [volume] }: Etcd,
   claims: readonly Claim[],
 ): readonly string[] {
   return claims
+    .filter(({ status }) => status?.phase !== 'Pending')
     .map(({ metadata }) => metadata?.name ?? '')
     .filter(
       (claim) =>

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { ExpectedError } from '../../text/error.ts';
 import { parseJson } from '../../text/json.ts';
 
 /** On the StatefulSet while a restore is unfinished: its phase, its ID and the source that the user named. */
@@ -29,10 +30,11 @@ const proofSchema = z.object({
   /** What is added to the revision. 0 if this etcd can't do that. */
   bump: z.number(),
   revision: z.number(),
-  keys: z.number(),
+  /** This and `hash` are null if the keys could not be read, because root has no password. */
+  keys: z.number().nullable(),
   /** If 0, `hash` is etcd's own. Otherwise it is that of all keys, read in pages of this size. */
   pageSize: z.number(),
-  hash: z.string(),
+  hash: z.string().nullable(),
 });
 /** What a trial restore of the source held, and what each member has to hold. */
 export type Proof = z.infer<typeof proofSchema>;
@@ -42,9 +44,15 @@ const progressSchema = z.object({
   /** The cluster of the source, and the pods in it that a CORRUPT alarm names. */
   oldClusterId: z.string().optional(),
   corruptPods: z.array(z.string()).optional(),
+  /** How many members that cluster has, if the source has told. It may be fewer than there are pods. */
+  oldMembers: z.number().optional(),
   followsLeader: z.boolean().optional(),
   /** True while the source has yet to be compared with the volumes. */
   needsComparison: z.boolean().optional(),
+  /** The path of the file, if one is the source. */
+  sourcePath: z.string().optional(),
+  /** How far a source had come before the stop, if it is copied only afterwards. */
+  seen: takenSchema.pick({ revision: true, commit: true }).optional(),
   taken: takenSchema.optional(),
   proof: proofSchema.optional(),
   newClusterId: z.string().optional(),
@@ -70,7 +78,7 @@ export function parseRecord(annotations: Annotations = {}): RestoreRecord | null
   const [phase, id, source = ''] = text.split(' ');
   const { data } = phaseSchema.safeParse({ phase, id, source });
   if (data === undefined)
-    throw new Error(`the StatefulSet's annotation ${PHASE_ANNOTATION} is not understood: ${text}`);
+    throw new ExpectedError(`the StatefulSet's annotation ${PHASE_ANNOTATION} is not understood: ${text}`);
   const progress = progressSchema.safeParse(parseJson(annotations[PROGRESS_ANNOTATION] ?? '')).data;
   return { isSwapped: phase === 'check', ...(progress?.id === id && progress), ...data };
 }

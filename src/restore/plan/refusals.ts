@@ -1,3 +1,8 @@
+import { ExpectedError } from '../../text/error.ts';
+import { truncateLine } from '../../text/sanitize.ts';
+import { quoteForShell } from '../../text/shell.ts';
+import { formatBytes } from './bytes.ts';
+import { formatRecovery, type Recovery, type Target } from './recovery-steps.ts';
 import type { Doubt } from './source.ts';
 
 /** Why the command stops before it has moved any data. */
@@ -8,8 +13,14 @@ export type Refusal =
   | { readonly kind: 'no-member'; readonly pod: string; readonly pods: readonly string[] }
   | { readonly kind: 'which-container'; readonly containers: readonly string[] }
   | { readonly kind: 'no-claim'; readonly container: string }
-  | { readonly kind: 'not-created' | 'force-new-cluster' | 'removes-member' | 'restores-itself'; readonly pod: string }
-  | { readonly kind: 'not-running'; readonly pod: string; readonly state: string; readonly claim: string }
+  | { readonly kind: 'force-new-cluster' | 'removes-member' | 'restores-itself'; readonly pod: string }
+  | ({ readonly kind: 'unreachable' } & Recovery)
+  | { readonly kind: 'source-unreachable'; readonly pod: string; readonly cause: string }
+  | { readonly kind: 'outside-members'; readonly urls: readonly string[] }
+  | { readonly kind: 'no-room'; readonly volumes: readonly Shortage[] }
+  | ({ readonly kind: 'volume-full' } & FullVolume)
+  | { readonly kind: 'over-quota'; readonly pod: string; readonly sourceBytes: number; readonly quotaBytes: number }
+  | { readonly kind: 'wrong-login'; readonly pod: string; readonly detail: string }
   | { readonly kind: 'hidden-setting'; readonly pod: string; readonly flag: string }
   | { readonly kind: 'not-on-claim' | 'not-mounted'; readonly pod: string; readonly path: string }
   | { readonly kind: 'loopback-peer' | 'same-peer'; readonly pod: string; readonly url: string }
@@ -27,7 +38,21 @@ export type Refusal =
     }
   | { readonly kind: 'undone-already'; readonly id: string };
 
-export class RefusalError extends Error {
+interface Shortage {
+  readonly pod: string;
+  readonly freeBytes: number;
+  readonly neededBytes: number;
+}
+
+interface FullVolume {
+  readonly pod: string;
+  readonly container: string;
+  /** Where etcd's container mounts its PVCs. */
+  readonly mountPaths: readonly string[];
+  readonly busyboxImage: string;
+}
+
+export class RefusalError extends ExpectedError {
   override readonly name = 'RefusalError';
   readonly refusal: Refusal;
 
@@ -41,20 +66,14 @@ export function refuse(refusal: Refusal): never {
   throw new RefusalError(refusal);
 }
 
-/** What printed commands need. */
-export interface Target {
-  /** The start of a command for this cluster and namespace. */
-  readonly kubectl: string;
-  readonly name: string;
-}
-
 // oxlint-disable-next-line complexity -- one case for each refusal
-export function formatRefusal(refusal: Refusal, { kubectl, name }: Target): string {
+export function formatRefusal(refusal: Refusal, target: Target): string {
+  const { kubectl, name } = target;
   switch (refusal.kind) {
     case 'unfinished':
       return 'an earlier run has to be finished first';
     case 'locked':
-      return `another run is at work on this etcd: ${refusal.holder} (UTC). Wait until it ends`;
+      return `another run is at work on this etcd cluster, since ${refusal.holder} (UTC). Wait until it ends`;
     case 'operator':
       return `it belongs to ${refusal.owner}, whose operator would interfere. Use that operator's restore`;
     case 'no-replicas':
@@ -65,18 +84,25 @@ export function formatRefusal(refusal: Refusal, { kubectl, name }: Target): stri
       return `name etcd's container with --container: ${refusal.containers.join(', ')}`;
     case 'no-claim':
       return `its data is on no PVC: the container ${refusal.container} mounts no volumeClaimTemplate`;
-    case 'not-created':
-      return `${refusal.pod} is not created until the pods before it are Ready. This ends that order, and keeps pods and PVCs:
-  ${kubectl} get statefulset ${name} -o json | sed 's/"OrderedReady"/"Parallel"/' >${name}.json &&
-  ${kubectl} replace --force --cascade=orphan -f ${name}.json`;
-    case 'not-running':
-      return `${refusal.pod} is ${refusal.state}, so its volume can't be mounted. This shows why:
-  ${kubectl} describe statefulset/${name} pod/${refusal.pod}
-If its node is lost, shut that machine down and delete the Node. Only if the volume is lost for good, replace it.
-First save a survivor's data with --from POD --save FILE, since empty members can outvote it. This DELETES the volume:
-  ${kubectl} annotate --overwrite pvc ${refusal.claim} etcd-guard.io/break-glass='the volume is lost'
-  ${kubectl} delete pvc ${refusal.claim} --wait=false
-  ${kubectl} delete pod ${refusal.pod} --wait=false`;
+    case 'unreachable':
+      return `not all volumes can be opened.\n${formatRecovery(refusal, target)}`;
+    case 'source-unreachable':
+      return `the volume of ${refusal.pod} can't be opened: ${refusal.cause}. To see what the other volumes hold, run: ${target.formatCommand()}`;
+    case 'outside-members':
+      return `this etcd cluster has members outside the StatefulSet, and they respond: ${truncateLine(refusal.urls.join(' '), 600)}
+A restore would split it into two clusters that both accept writes. Stop those members permanently, and run this command again`;
+    case 'no-room':
+      return `not every volume has enough free space for the restore:
+${refusal.volumes.map(formatShortage).join('\n')}
+Enlarge these PVCs, or delete what earlier restores have left on them: docs/repair.md#delete-the-old-data`;
+    case 'volume-full':
+      return formatFullVolume(refusal, kubectl);
+    case 'over-quota':
+      return `the source has ${formatBytes(refusal.sourceBytes)}, but the --quota-backend-bytes of ${refusal.pod} is ${formatBytes(refusal.quotaBytes)}. The restored etcd would raise NOSPACE and take no writes.
+Raise --quota-backend-bytes (ETCD_QUOTA_BACKEND_BYTES) in the StatefulSet, replace the pods, and run this command again`;
+    case 'wrong-login':
+      return `${refusal.pod} has rejected the user or the password. etcd says: ${refusal.detail}
+Check --user, which needs the role root, and the first line of --password-file. If root has no password, leave both out`;
     case 'force-new-cluster':
       return `${refusal.pod} would drop the other members by --force-new-cluster. Take that out of the template, and replace the pod`;
     case 'removes-member':
@@ -89,7 +115,7 @@ Save a member's data with --from POD --save FILE. Then turn that off, and replac
     case 'hidden-setting':
       return `${refusal.pod} does not show etcd's --${refusal.flag}. Add it at the end of the command: -- --${refusal.flag}=VALUE`;
     case 'not-on-claim':
-      return `${refusal.pod}: its folder ${refusal.path} is on no PVC of its own`;
+      return `${refusal.pod}: its directory ${refusal.path} is on no PVC of its own`;
     case 'not-mounted':
       return `${refusal.pod}: ${refusal.path} is on none of its volumes`;
     case 'loopback-peer':
@@ -104,13 +130,13 @@ Save a member's data with --from POD --save FILE. Then turn that off, and replac
       return `${refusal.pod} can't get the image ${refusal.image} (${refusal.detail}), so it could not start again.
 Put the image back into the registry (the kubelet asks again within five minutes), or give the template one that can be pulled and replace the pods`;
     case 'no-data':
-      return `${refusal.source} has no data that can be read`;
+      return `${refusal.source} has no data that can be read. To see what each volume holds, run: ${target.formatCommand()}`;
     case 'bad-source':
       return `${refusal.source} can't be restored: ${refusal.detail}`;
     case 'needs-login':
-      return `give the login that ${refusal.source} knows, with --password-file. etcd says: ${refusal.detail}`;
+      return `${refusal.source} requires authentication. Give a password that it knows with --password-file. etcd says: ${refusal.detail}`;
     case 'doubts':
-      return 'mend that, choose another source, or accept it with --force';
+      return 'fix the risks above, choose another source, or accept them with --force';
     case 'not-confirmed':
       return 'the answer was not yes';
     case 'nothing-to-undo':
@@ -119,6 +145,22 @@ Put the image back into the registry (the kubelet asks again within five minutes
       return `the restore ${refusal.id} is undone already. To start the members on that data once more, add --force`;
     case 'originals-missing':
       return `not all members can go back: the data from before the restore ${refusal.id} is gone from ${refusal.pods.join(', ')}.
-If the restore saved .tar files, run --undo in their folder. Otherwise ${refusal.isForcible ? 'end this restore with --undo --force, and ' : ''}restore from a file with --snapshot`;
+If the restore saved .tar files, run --undo in their directory. Otherwise ${refusal.isForcible ? 'end this restore with --undo --force, and ' : ''}restore from a file with --snapshot`;
   }
+}
+
+function formatShortage({ pod, freeBytes, neededBytes }: Shortage): string {
+  return `  ${pod} has ${formatBytes(freeBytes)} free, and needs ${formatBytes(neededBytes)}`;
+}
+
+/** A copy of the pod gets its volumes, but not its labels or probes, and needs no space on them. */
+function formatFullVolume({ pod, container, mountPaths, busyboxImage }: FullVolume, kubectl: string): string {
+  const copy = `files-of-${pod}`;
+  return `the volume of ${pod} is full, and this command needs 3 MiB on it for its tools. Enlarge the PVC, and run this command again.
+If you can't, these commands download the member's files through a second pod:
+  ${kubectl} debug ${pod} --copy-to=${copy} --same-node --profile=restricted --container=${container} --image=${quoteForShell(busyboxImage)} -- /bin/busybox sleep 3600 &&
+  ${kubectl} wait --for=condition=Ready pod/${copy} &&
+  ${kubectl} exec ${copy} -c ${container} -- /bin/busybox tar -c ${mountPaths.map(quoteForShell).join(' ')} >${pod}.tar &&
+  ${kubectl} delete pod ${copy} --now
+--snapshot restores the file member/snap/db from that archive, without the latest writes, which are in the WAL`;
 }

@@ -3,18 +3,28 @@ import { posix } from 'node:path';
 import { escapeDollars, parseConfigSettings } from '../../kubernetes/members/etcd-settings.ts';
 import { getCommandLine } from '../../pods/containers.ts';
 import { getEtcdOptions, UNKNOWN_VALUE, type OptionLookup } from '../../pods/etcd-options.ts';
+import type { Quota } from './capacity.ts';
 import { buildLayout, type Layout } from './folders.ts';
 import type { Member } from './members.ts';
+import { parseInitialCluster, type Peer } from './membership.ts';
 import { refuse } from './refusals.ts';
 
 /** An ephemeral container can't mount a subPath, so it has each whole volume in this folder. */
 export const VOLUMES = '/volumes';
+
+const DEFAULT_QUOTA_BYTES = 2 ** 31;
+/** etcd's defaults. They suit only a cluster of one, so in a larger one the real values must be hidden. */
+const ONLY_MEMBER_DEFAULTS: Readonly<Record<string, string>> = {
+  'initial-advertise-peer-urls': 'http://localhost:2380',
+  'listen-client-urls': 'http://localhost:2379',
+};
 
 export interface ContainerView {
   readonly member: Member;
   readonly variables: ReadonlyMap<string, string>;
   /** Flags of etcd from the user, which come before all else. */
   readonly flags: readonly string[];
+  readonly isOnlyMember: boolean;
   /** Reads a path of the ephemeral container. Returns an empty text if it is no readable file. */
   readonly readFile: (path: string) => Promise<string>;
 }
@@ -22,6 +32,10 @@ export interface ContainerView {
 export interface Settings {
   readonly layout: Layout;
   readonly peerUrls: string;
+  /** The members that --initial-cluster names, as far as the pod shows it. */
+  readonly initialPeers: readonly Peer[];
+  /** Null if there is none, or its value is hidden. */
+  readonly quota: Quota | null;
   /** The flags with which etcdctl reaches the member from within its pod. */
   readonly clientFlags: readonly string[];
   readonly forcesNewCluster: boolean;
@@ -36,13 +50,16 @@ export async function readSettings(view: ContainerView): Promise<Settings> {
   const walDir = options.getValue('wal-dir');
   const peerUrls = options.require('initial-advertise-peer-urls');
   // No proxy is asked about these addresses, so a copy could reach the real members.
-  if (/\/\/(localhost:|127\.|\[::1\])/.test(peerUrls)) refuse({ kind: 'loopback-peer', pod, url: peerUrls });
+  if (!view.isOnlyMember && /\/\/(localhost:|127\.|\[::1\])/.test(peerUrls))
+    refuse({ kind: 'loopback-peer', pod, url: peerUrls });
   const hook = await readScripts(view, container.lifecycle?.preStop?.exec?.command ?? [], 'anywhere');
   const isOn = (name: string): boolean => /^(yes|true|1)$/i.test(view.variables.get(name) ?? '');
   const isHookOff = hook.includes('ETCD_DISABLE_PRESTOP') && isOn('ETCD_DISABLE_PRESTOP');
   return {
     layout: buildLayout(data.path, walDir === null ? null : locateOnClaim(view, walDir).path, data.isMountPoint),
     peerUrls,
+    initialPeers: readInitialPeers(options),
+    quota: readQuota(options),
     clientFlags: await buildClientFlags(view, options),
     forcesNewCluster: options.isOn('force-new-cluster'),
     removesMemberOnStop: /\bmember\s+remove\b/.test(hook) && !isHookOff,
@@ -67,6 +84,25 @@ export function checkRestart(
 
 interface Options extends OptionLookup {
   readonly require: (flag: string) => string;
+  /** Like `getValue`, but also returns a value that is partly hidden. */
+  readonly peek: (flag: string) => string | null;
+  /** True if no start script can have set a flag that we don't see. */
+  readonly isComplete: boolean;
+}
+
+function isHidden(value: string): boolean {
+  return value.includes(UNKNOWN_VALUE) || value.includes('$');
+}
+
+function readInitialPeers({ peek }: Options): readonly Peer[] {
+  return parseInitialCluster(peek('initial-cluster') ?? '').filter(({ urls }) => !urls.some(isHidden));
+}
+
+function readQuota({ peek, isComplete }: Options): Quota | null {
+  const value = peek('quota-backend-bytes');
+  const bytes = Number(value ?? 0);
+  if (bytes === 0) return { bytes: DEFAULT_QUOTA_BYTES, isCertain: isComplete || value !== null };
+  return bytes > 0 ? { bytes, isCertain: true } : null;
 }
 
 async function readOptions(view: ContainerView): Promise<Options> {
@@ -76,17 +112,22 @@ async function readOptions(view: ContainerView): Promise<Options> {
   const configFile = findFlag(view, view.flags.join(' '), 'config-file') ?? started.getValue('config-file');
   // With a config file, etcd ignores flags and variables.
   const configured = configFile === null ? null : parseConfigSettings(await readMounted(view, configFile));
+  const peek = (flag: string): string | null =>
+    findFlag(view, view.flags.join(' '), flag) ??
+    (configured === null ? (findFlag(view, script, flag) ?? started.getValue(flag)) : configured.getValue(flag));
   const getValue = (flag: string): string | null => {
-    const shown =
-      configured === null ? (findFlag(view, script, flag) ?? started.getValue(flag)) : configured.getValue(flag);
-    const value = findFlag(view, view.flags.join(' '), flag) ?? shown;
-    return value?.includes(UNKNOWN_VALUE) || value?.includes('$')
-      ? refuse({ kind: 'hidden-setting', pod, flag })
-      : value;
+    const value = peek(flag) ?? (view.isOnlyMember ? (ONLY_MEMBER_DEFAULTS[flag] ?? null) : null);
+    return value !== null && isHidden(value) ? refuse({ kind: 'hidden-setting', pod, flag }) : value;
   };
   // A mounted script may have a flag for a rare case only, so a switch counts only in the command itself.
   const { isOn } = configured ?? lookUp(view, getCommandLine(container).join(' '));
-  return { getValue, isOn, require: (flag) => getValue(flag) ?? refuse({ kind: 'hidden-setting', pod, flag }) };
+  return {
+    getValue,
+    peek,
+    isOn,
+    require: (flag) => getValue(flag) ?? refuse({ kind: 'hidden-setting', pod, flag }),
+    isComplete: configured !== null || posix.basename(container.command?.[0] ?? '') === 'etcd',
+  };
 }
 
 function lookUp({ member, variables }: ContainerView, script: string): OptionLookup {

@@ -1,5 +1,6 @@
 /* Decides whose data survives. */
-import type { RestoreRecord, Taken } from './record.ts';
+import type { Peer } from './membership.ts';
+import type { RestoreRecord } from './record.ts';
 import { comparePositions, type WalTail } from './wal.ts';
 
 /** What a volume or a snapshot holds. A field is absent if it is not known. */
@@ -13,6 +14,8 @@ export interface Contents {
   readonly clusterId?: string;
   readonly memberId?: string;
   readonly hasLeader?: boolean;
+  /** The other members, if they were read from the files. */
+  readonly peers?: readonly Peer[];
   /** The members that its CORRUPT alarms name. `0` names none. */
   readonly corruptIds?: readonly string[];
   /** The raft index that etcd-guard last saw on the volume. It can't be compared with a revision. */
@@ -20,7 +23,7 @@ export interface Contents {
   readonly problem?: Problem;
 }
 
-/** Only the first two are facts about the data. `untried` means that there was no pod for a trial. */
+/** Only the first two are facts about the data. `untried` means that the files can be read only after the stop. */
 export type Problem =
   | { readonly kind: 'bad-wal' }
   | { readonly kind: 'damaged'; readonly detail: string }
@@ -116,7 +119,7 @@ export interface StoppedLog extends Pick<WalTail, 'clusterId' | 'lastEntry' | 'l
  * so the source itself may lack acknowledged writes. The log that would win an election has them all.
  */
 export function rankLateWrites(
-  { source, taken, oldClusterId, corruptPods = [], followsLeader = false }: RestoreRecord,
+  { source, taken, seen, oldClusterId, corruptPods = [], followsLeader = false }: RestoreRecord,
   logs: readonly StoppedLog[],
 ): readonly StoppedLog[] {
   const hasNews = ({ lastWrite }: StoppedLog): boolean =>
@@ -128,7 +131,7 @@ export function rankLateWrites(
   );
   const own = sound.find(({ pod }) => pod === source);
   const ranked = sound
-    .filter((log) => followsLeader || hasFoundLeader(own, taken) || log === own)
+    .filter((log) => followsLeader || hasFoundLeader(own, taken ?? seen) || log === own)
     .toSorted((a, b) => comparePositions(b.lastEntry, a.lastEntry));
   const [best] = ranked;
   if (best === undefined || !hasNews(best)) return [];
@@ -138,13 +141,13 @@ export function rankLateWrites(
 }
 
 /** Members that were emptied found a cluster with the old ID again, and its log can be longer than the source's. */
-export function continuesSource(copy: Contents, taken: Taken | undefined): boolean {
-  return copy.problem === undefined && hasData(copy) && (copy.revision ?? 0) >= (taken?.revision ?? 0);
+export function continuesSource(copy: Contents, { taken, seen }: RestoreRecord): boolean {
+  return copy.problem === undefined && hasData(copy) && (copy.revision ?? 0) >= ((taken ?? seen)?.revision ?? 0);
 }
 
 /** Only a leader can have committed more since the source was read. */
-function hasFoundLeader(source: StoppedLog | undefined, taken: Taken | undefined): boolean {
-  return source !== undefined && taken !== undefined && taken.commit > 0 && source.commit > taken.commit;
+function hasFoundLeader(source: StoppedLog | undefined, read: RestoreRecord['seen']): boolean {
+  return source !== undefined && read !== undefined && read.commit > 0 && source.commit > read.commit;
 }
 
 export function formatProblem(problem: Problem): string {
@@ -156,12 +159,12 @@ export function formatProblem(problem: Problem): string {
     case 'tool-failed':
       return `this command failed to read it, which says nothing about its data (${problem.detail})`;
     case 'untried':
-      return 'not read: it does not answer, and there is no scratch pod';
+      return 'not read: it does not respond, and its files can be read only once it is stopped';
   }
 }
 
 export function formatDoubts(doubts: readonly Doubt[]): string {
-  return ['Think twice:', ...doubts.map(formatDoubt)].join('\n  - ');
+  return ['These risks require --force:', ...doubts.map(formatDoubt)].join('\n  - ');
 }
 
 // oxlint-disable-next-line complexity -- one case for each doubt
@@ -178,7 +181,7 @@ function formatDoubt(doubt: Doubt): string {
     case 'other-cluster':
       return `${doubt.name} can't be compared: it has the data of another cluster`;
     case 'no-pod':
-      return `the PVC ${doubt.name} can't be compared: it has no pod. If it is a member's, scale up first`;
+      return `the PVC ${doubt.name} can't be compared: it has no pod. If it may have newer data and its node is available, scale up first`;
     case 'seen-ahead':
       return `${doubt.name} was ahead of ${doubt.source}: etcd-guard saw raft index ${doubt.theirs} against ${doubt.ours}`;
     case 'newer':

@@ -37,34 +37,91 @@ export const EMPTY_TAIL: WalTail = {
 const RECORD = { metadata: 1, entry: 2, hardState: 3, crc: 4, snapshot: 5 };
 /** The fields of an InternalRaftRequest that change no data: v2 (the health check of 3.4), alarm, authenticate. */
 const HARMLESS_REQUESTS = [2, 10, 1012];
+/** The first byte of each record. */
+const TYPE_TAG = 0x08;
 const SECTOR_BYTES = 512;
 const MAX_RECORD_BYTES = 64 * 2 ** 20;
+
+/** True if the format of this version's WAL is known. An unknown version gets no warning. */
+export function isKnownWalFormat(version: string | undefined): boolean {
+  const [major = 0, minor = 0] = (version ?? '').split('.').map(Number);
+  return major < 3 || (major === 3 && minor <= 7);
+}
 
 /** Orders positions as a raft election does. */
 export function comparePositions(a: Position, b: Position): number {
   return a.term - b.term || a.index - b.index;
 }
 
+/** Reads a segment up to its last whole record. Returns null if it is damaged. Zeros at its end may be left out. */
+export function readSegment(bytes: Buffer): WalTail | null {
+  const tail = readRecords({ bytes, offset: 0 }, EMPTY_TAIL, applyRecord);
+  return tail?.clusterId ? tail : null;
+}
+
+/** A part of a segment. */
+export interface Slice {
+  readonly bytes: Buffer;
+  /** Where it begins in the segment: a multiple of eight, as for each frame. */
+  readonly offset: number;
+}
+
 /**
- * Reads a segment up to its last whole record. Returns null if it is damaged. `read` returns that many bytes, or fewer
- * at the end of the file.
+ * Reads only the first bytes of a segment, which name the member, and its last ones. Returns null unless those have an
+ * entry, a HardState, and no flaw. The caller then has to read more of the segment.
  */
-export async function readSegment(read: (bytes: number) => Promise<Buffer>): Promise<WalTail | null> {
-  let tail = EMPTY_TAIL;
-  for (;;) {
-    const header = await read(8);
-    const length = header.length < 8 ? 0 : header.readUIntLE(0, 6);
-    if (length === 0) break;
-    if (length > MAX_RECORD_BYTES) return null;
-    const frame = await read(length + (-length & 7));
-    const next = frame.length < length ? null : applyRecord(tail, frame.subarray(0, length));
-    if (next === null) {
-      if (isTorn(frame, length, tail.offset + 8)) break;
-      return null;
-    }
-    tail = { ...next, offset: tail.offset + 8 + frame.length };
+export function readSegmentEnd(head: Buffer, end: Slice): WalTail | null {
+  const identity = readSegment(head);
+  const start = findRecordBoundary(end);
+  if (identity === null || start === null) return null;
+  const { clusterId, memberId } = identity;
+  const tail = readRecords(end, { ...start, clusterId, memberId }, (previous, bytes) => {
+    const next = applyRecord(previous, bytes);
+    // Without an earlier entry, the member's own snapshot can't be told from the leader's.
+    const isEarlySnapshot = previous.lastEntry.index === 0 && getNumber(decode(bytes), 1) === RECORD.snapshot;
+    return next && isEarlySnapshot ? { ...previous, crc: next.crc } : next;
+  });
+  if (tail === null || tail.lastEntry.index === 0 || tail.term === 0) return null;
+  return end.bytes.subarray(tail.offset - end.offset).every((byte) => byte === 0) ? tail : null;
+}
+
+/** Finds the first record whose checksum the next one continues, and returns the state between the two. */
+function findRecordBoundary(slice: Slice): WalTail | null {
+  for (let offset = slice.offset; offset < slice.offset + slice.bytes.length; offset += 8) {
+    const first = findWholeRecord(slice, offset);
+    const second = first && findWholeRecord(slice, first.nextOffset);
+    if (first === null || second === null) continue;
+    const between = { ...EMPTY_TAIL, offset: first.nextOffset, crc: getNumber(decode(first.record), 2) };
+    if (applyRecord(between, second.record) !== null) return between;
   }
-  return tail.clusterId === '' ? null : tail;
+  return null;
+}
+
+/** Returns null if the bytes at this offset don't look like a frame. */
+function findWholeRecord(slice: Slice, offset: number) {
+  const { length, nextOffset, frame } = getFrame(slice, offset);
+  const isRecord = length > 0 && frame.length >= length && frame[0] === TYPE_TAG;
+  return isRecord ? { record: frame.subarray(0, length), nextOffset } : null;
+}
+
+/** `frame` has the record and its padding, as far as the slice does. */
+function getFrame({ bytes, offset: sliceOffset }: Slice, offset: number) {
+  const at = offset - sliceOffset;
+  const length = at + 8 > bytes.length ? 0 : bytes.readUIntLE(at, 6);
+  const size = 8 * Math.ceil(length / 8);
+  return { length, nextOffset: offset + 8 + size, frame: bytes.subarray(at + 8, at + 8 + size) };
+}
+
+function readRecords(slice: Slice, start: WalTail, apply: typeof applyRecord): WalTail | null {
+  for (let tail = start; ;) {
+    const { length, nextOffset, frame } = getFrame(slice, tail.offset);
+    if (length === 0) return tail;
+    if (length > MAX_RECORD_BYTES) return null;
+    // The record may end in zeros that were left out.
+    const next = apply(tail, frame.length < length ? Buffer.concat([frame], length) : frame.subarray(0, length));
+    if (next === null) return isTorn(frame, length, tail.offset + 8) ? tail : null;
+    tail = { ...next, offset: nextOffset };
+  }
 }
 
 /** True if a crash has left the record unfinished. It was never acknowledged, and etcd drops it, too. */
@@ -143,6 +200,7 @@ function decode(bytes: Buffer): Fields {
   };
   while (at < bytes.length) {
     const [tag, value] = [Number(readVarint()), readVarint()];
+    if (tag === 0) break;
     fields.set(tag >> 3, (tag & 7) === 2 ? bytes.subarray(at, (at += Number(value))) : value);
   }
   return fields;

@@ -1,3 +1,4 @@
+import { ExpectedError } from '../../text/error.ts';
 import { formatRecord, LOCK_ANNOTATION, parseRecord, type RestoreRecord } from '../plan/record.ts';
 import { refuse } from '../plan/refusals.ts';
 import type { Ports } from './ports.ts';
@@ -82,7 +83,7 @@ export class Lock {
     // A lock that has vanished in time was dropped. Later, another run may have come and gone.
     const wasDropped = holder === '' && this.#ports.now() - this.#renewedAtMs < EXPIRY_MS;
     if (holder === this.#run || wasDropped) return version;
-    throw new Error('this run has lost its lock, and another may have taken over');
+    throw new ExpectedError('this run has lost its lock, and another may have taken over');
   }
 
   /** Writes the record each time, because `kubectl replace` drops annotations. */
@@ -98,7 +99,7 @@ export class Lock {
         this.#renewedAtMs = startMs;
         return;
       }
-      throw new Error("the StatefulSet keeps changing, so it can't be annotated");
+      throw new ExpectedError("the StatefulSet keeps changing, so it can't be annotated");
     };
     const written = this.#queue.then(write, write);
     this.#queue = written;

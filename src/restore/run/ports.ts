@@ -1,16 +1,21 @@
 /* All that a run can do to the world. ../io implements it with kubectl, and the tests with fakes. */
+import { ExpectedError } from '../../text/error.ts';
+import type { Room } from '../plan/capacity.ts';
 import type { Folders, MemberFiles, Move } from '../plan/folders.ts';
 import type { Claim, Etcd, Member, Pod, StatefulSet } from '../plan/members.ts';
+import type { Peer } from '../plan/membership.ts';
 import type { Fingerprint } from '../plan/next-step.ts';
 import type { Annotations, Proof } from '../plan/record.ts';
 import type { Settings } from '../plan/settings.ts';
 import type { Contents } from '../plan/source.ts';
+import type { Node, PersistentVolume } from '../plan/unreachable.ts';
 import type { WalTail } from '../plan/wal.ts';
 
 /** A failure with a known cause. Only `damaged` is a fact about the data; any other error is a failure of our tools. */
-export class StepError extends Error {
+export class StepError extends ExpectedError {
   override readonly name = 'StepError';
-  readonly code: 'damaged' | 'no-room' | 'login' | 'gone' | 'connection';
+  readonly code:
+    'damaged' | 'no-room' | 'no-memory' | 'no-trial' | 'changed' | 'node-lost' | 'login' | 'gone' | 'connection';
 
   constructor(code: StepError['code'], message: string) {
     super(message);
@@ -18,8 +23,8 @@ export class StepError extends Error {
   }
 }
 
-export function failedWith(error: unknown, code: StepError['code']): error is StepError {
-  return error instanceof StepError && error.code === code;
+export function failedWith(error: unknown, ...codes: readonly StepError['code'][]): error is StepError {
+  return error instanceof StepError && codes.includes(error.code);
 }
 
 /** A snapshot or an archive on the user's machine. */
@@ -44,7 +49,10 @@ export interface Kubernetes {
   listClaims(): Promise<readonly Claim[]>;
   /** Returns the raft index that etcd-guard last saw on each PVC, by UID. */
   readSeenIndexes(): Promise<ReadonlyMap<string, number>>;
-  isSchedulable(node: string): Promise<boolean>;
+  /** Returns null if there is no such Node. */
+  readNode(name: string): Promise<Node | null>;
+  listNodes(labelSelector: string): Promise<readonly Node[]>;
+  readPersistentVolume(name: string): Promise<PersistentVolume | null>;
   /** This and `deletePod` fail if the pod has been replaced. */
   setImage(member: Member, image: string, mode?: 'dry-run'): Promise<void>;
   deletePod(member: Member): Promise<void>;
@@ -52,6 +60,18 @@ export interface Kubernetes {
 
 /** What a running member says of itself. */
 export type Answer = Omit<Contents, 'name'> & { readonly appliedIndex: number };
+
+/** Why etcd does not let us read keys. `certificate-only` means that root has no password. */
+export interface LoginProblem {
+  readonly kind: 'missing' | 'rejected' | 'certificate-only';
+  readonly detail: string;
+}
+
+/** Older versions of etcd answer without a login, so there can be both. */
+export interface Reply {
+  readonly answer: Answer | null;
+  readonly loginProblem: LoginProblem | null;
+}
 
 /** The flags of `etcdutl snapshot restore` that all members share. */
 export interface NewCluster {
@@ -65,9 +85,22 @@ export interface Volume {
   readonly pod: string;
   readonly member: Member;
   readonly settings: Settings;
-  /** Returns null if the member does not answer. */
-  ask(): Promise<Answer | null>;
-  saveSnapshot(): Promise<LocalFile>;
+  /** The minor version of etcd, such as `3.5`. */
+  readonly version: string | undefined;
+  /** Runs trials in the member's pod. Its etcd must be down. */
+  readonly trials: Trials;
+  ask(timeoutSeconds: number): Promise<Reply>;
+  /** Works without a login. */
+  hasQuorum(): Promise<boolean>;
+  /** Returns no peers if the member does not tell. */
+  listPeers(): Promise<readonly Peer[]>;
+  /** Returns null if nothing responds at this peer URL. TLS hides the cluster ID. */
+  probePeer(url: string): Promise<{ readonly clusterId: string | undefined } | null>;
+  /** A copy that stays in the pod spares the upload to it. */
+  saveSnapshot(copy: 'keep-copy' | 'no-copy'): Promise<LocalFile>;
+  measureDatabase(): Promise<number>;
+  measureRoom(folders: Folders): Promise<Room>;
+  hasWal(folder: string): Promise<boolean>;
   /** Returns the size of the files, which is 0 if there are none. */
   measure(files: MemberFiles): Promise<number>;
   /** Returns a tar file that ends with its checksum, as a snapshot does. */
@@ -75,7 +108,7 @@ export interface Volume {
   /** Returns null if the WAL is damaged or missing. */
   readWal(folder: string): Promise<WalTail | null>;
   list(): Promise<Folders>;
-  /** Fails unless there is also room to unpack the file. */
+  /** Transfers nothing if the trials of this pod hold the file. */
   upload(file: LocalFile, path: string): Promise<void>;
   download(path: string): Promise<LocalFile>;
   /** Loads the database, so the member must be stopped. */
@@ -92,15 +125,23 @@ export interface Volume {
   readFingerprint(proof: Proof): Promise<Fingerprint>;
   /** Returns the revision up to which the member is compacted. */
   readCompaction(): Promise<number>;
-  /** Lends the pod for trials. Its etcd must be down. */
-  lend(): Trials;
+}
+
+export interface Replayed {
+  readonly tail: WalTail;
+  /** The revision before the uncommitted end of the WAL was applied. */
+  readonly committed: number;
+  readonly peers: readonly Peer[];
 }
 
 /** A place where etcd can run on a copy. It holds one database at a time. */
 export interface Trials {
+  holds(snapshot: LocalFile): boolean;
   load(snapshot: LocalFile): Promise<void>;
   /** Loads a member's files, and applies their WAL. Returns null if the WAL can't be replayed. */
-  replay(archive: LocalFile): Promise<{ readonly tail: WalTail; readonly committed: number } | null>;
+  replay(archive: LocalFile): Promise<Replayed | null>;
+  /** Like `replay`, for a copy of files that are in this pod. */
+  replayInPlace(files: MemberFiles): Promise<Replayed | null>;
   examine(): Promise<Omit<Contents, 'name'>>;
   /** Restores the database with its revision raised to at least this one, if etcd can do that. */
   prove(revision: number): Promise<Proof>;
@@ -114,7 +155,7 @@ export interface Ports {
   openScratchPod(member: Member, bytes: number): Promise<Trials>;
   checkCanKeep(path: string): Promise<void>;
   /** Gives a downloaded file its lasting name. A file that has this name is renamed, not overwritten. */
-  keep(file: LocalFile, path: string): Promise<LocalFile>;
+  keep(file: LocalFile, path: string): Promise<LocalFile & { readonly renamedTo?: string }>;
   /** Deletes a downloaded file that was not kept. */
   discard(file: LocalFile): Promise<void>;
   findKept(path: string): Promise<LocalFile | null>;

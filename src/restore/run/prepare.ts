@@ -1,47 +1,66 @@
 /* Checks the source and asks the user, while etcd is still untouched. */
-import { getSourcePod } from '../plan/next-step.ts';
-import type { Proof, RestoreRecord, Taken } from '../plan/record.ts';
-import { refuse } from '../plan/refusals.ts';
-import {
-  formatDoubts,
-  formatKeys,
-  formatProblem,
-  getCommitted,
-  hasData,
-  isCorrupt,
-  listDoubts,
-  type Contents,
-} from '../plan/source.ts';
-import { failedWith, type LocalFile, type Trials } from './ports.ts';
-import { copyMember, keepCopy, type Copy, type Survey } from './read.ts';
-import type { Session } from './session.ts';
+import type { RestoreRecord } from '../plan/record.ts';
+import { getCommitted, isCorrupt, type Contents } from '../plan/source.ts';
+import { askMember, mustBeReadNow } from './ask.ts';
+import { checkCapacity, checkMembership } from './checks.ts';
+import { confirmRestore } from './confirm.ts';
+import { failedWith, type Volume } from './ports.ts';
+import { copyMember, explainChange, hasUnappliedWrites, keepCopy } from './save.ts';
+import type { Copy, Session } from './session.ts';
+import { checkHasData, checkSource, getNewRevision, proveSource, toTaken } from './source.ts';
+import { surveyVolumes, type Survey } from './survey.ts';
 
-/** Puts the new revision above each that a client may have seen, so that watches start anew. */
-const REVISION_MARGIN = 1_000_000_000;
+export interface Prepared {
+  /** Without a place for trials, or if the source is copied only after the stop, it has no proof yet. */
+  readonly record: RestoreRecord;
+  readonly survey: Survey;
+}
 
-/** Returns the record of a new restore. Without a place for trials it has no proof yet. */
-export async function prepare(session: Session, source: string, survey: Survey): Promise<RestoreRecord> {
+export async function prepare(session: Session, source: string): Promise<Prepared> {
   const { request } = session;
-  const trials = await session.findTrials();
-  const contents = await checkSource(session, source, survey, trials);
-  const copy = await copySource(session, source);
+  const member = session.volumes.find(({ pod }) => pod === source);
+  await checkCapacity(session, await measureSource(session, member));
+  const survey = await surveyVolumes(session);
+  const contents = await checkSource(session, source, survey);
+  const oldMembers = await checkMembership(session, contents, survey.volumes);
+  const copy = await copySource(session, member, contents);
   const file = copy?.file ?? session.givenSnapshot;
-  const proof =
-    trials && file && (await proveSource(session, trials, file, getNewRevision([contents, ...survey.volumes])));
+  const revision = getNewRevision([contents, ...survey.volumes]);
+  const proof = file && (await proveSource(session, file, revision));
   const latest = { ...contents, ...copy?.contents };
-  await confirmRestore(session, latest, proof);
-  if (copy !== null) await keepCopy(session, copy, session.getFileName(source, request.run, 'db'));
-  return {
+  const record: RestoreRecord = {
     phase: 'swap',
     id: request.run,
     source,
+    sourcePath: request.snapshot?.path,
     oldClusterId: latest.clusterId,
+    oldMembers,
     followsLeader: mayFollowLeader(contents, copy, survey),
     corruptPods: survey.volumes.filter((volume) => isCorrupt(volume, survey.volumes)).map(({ name }) => name),
-    needsComparison: trials === null || survey.volumes.some(({ problem }) => problem?.kind === 'untried'),
+    needsComparison: proof === null || survey.volumes.some(({ problem }) => problem?.kind === 'untried'),
+    seen: await readProgress(member, contents, copy),
     taken: toTaken(copy, file),
     proof: proof ?? undefined,
   };
+  const sourceBytes = await measureSource(session, member, file);
+  await confirmRestore(session, {
+    record,
+    source: latest,
+    file,
+    sourceBytes,
+    quotaWarning: await checkCapacity(session, sourceBytes),
+  });
+  if (copy !== null) await keepCopy(session, copy, session.getFileName(source, request.run, 'db'));
+  return { record, survey };
+}
+
+/** Returns the size of the source's database. That of an archive is known only once it has been replayed. */
+async function measureSource(
+  session: Session,
+  member: Volume | undefined,
+  file = session.givenSnapshot,
+): Promise<number> {
+  return file?.bytes ?? (await member?.measureDatabase()) ?? 0;
 }
 
 /** A source that runs and could not be read may follow the leader that the others name. */
@@ -50,97 +69,27 @@ function mayFollowLeader(source: Contents, copy: Copy | null, { volumes }: Surve
   return [source, copy?.contents, ...(isUnread ? volumes : [])].some((contents) => contents?.hasLeader);
 }
 
-async function copySource(session: Session, source: string): Promise<Copy | null> {
-  const pod = getSourcePod(source);
-  const copy = pod === null ? null : await copyMember(session, session.getVolume(pod));
+/** Copies the member that is the source. Returns null if that has to wait for the stop, or would be repeated then. */
+async function copySource(session: Session, volume: Volume | undefined, { problem }: Contents): Promise<Copy | null> {
+  if (volume === undefined || problem?.kind === 'untried') return null;
+  const reply = await askMember(session, volume);
+  if (await hasUnappliedWrites(volume, reply)) return null;
+  const copy = await copyMember(session, volume, reply).catch((error: unknown) => {
+    if (!failedWith(error, 'changed')) throw error;
+    if (mustBeReadNow(reply)) throw explainChange(error, reply);
+    return null;
+  });
   if (copy !== null) checkHasData(copy.contents);
   return copy;
 }
 
-/** Describes a member's copy, or else a file. No write comes too late for a file. */
-export function toTaken(copy: Copy | null, file: LocalFile | null): Taken | undefined {
-  if (copy !== null)
-    return {
-      sha256: copy.file.sha256,
-      revision: getCommitted(copy.contents),
-      commit: copy.commit,
-      lastEntry: copy.lastEntry,
-    };
-  return file === null
-    ? undefined
-    : { sha256: file.sha256, revision: 0, commit: Number.MAX_SAFE_INTEGER, lastEntry: null };
-}
-
-export function getNewRevision(all: readonly Contents[]): number {
-  return Math.max(...all.map(({ revision = 0 }) => revision)) + REVISION_MARGIN;
-}
-
-/** Refuses a source without data, and one in doubt unless the user forces it. Returns what the source holds. */
-export async function checkSource(
-  session: Session,
-  source: string,
-  survey: Survey,
-  trials: Trials | null,
-): Promise<Contents> {
-  const { snapshot, force } = session.request;
-  const contents = survey.volumes.find(({ name }) => name === source) ?? (await examineSnapshot(session, trials));
-  checkHasData(contents);
-  const doubts = listDoubts(contents, survey.volumes, survey.claimsWithoutPod);
-  if (snapshot?.format === 'database') doubts.unshift({ kind: 'no-checksum', name: snapshot.path });
-  if (doubts.length > 0) session.ports.say(formatDoubts(doubts));
-  return doubts.length === 0 || force ? contents : refuse({ kind: 'doubts', doubts });
-}
-
-function checkHasData(contents: Contents): void {
-  const { name, problem } = contents;
-  if (problem?.kind === 'tool-failed') throw new Error(`${name}: ${formatProblem(problem)}`);
-  if (problem?.kind !== 'untried' && !hasData(contents)) refuse({ kind: 'no-data', source: name });
-}
-
-async function examineSnapshot(session: Session, trials: Trials | null): Promise<Contents> {
-  const { snapshot } = session.request;
-  const name = getSourceName(session);
-  if (trials === null || snapshot === null) return { name, problem: { kind: 'untried' } };
-  session.ports.say(`Reading ${name}`);
-  const blame = (error: unknown) => blameSource(name, error);
-  if (snapshot.format !== 'archive') {
-    await trials.load(snapshot);
-    return { ...(await trials.examine().catch(blame)), name };
-  }
-  const replayed = await trials.replay(snapshot).catch(blame);
-  const contents = { ...(await trials.examine().catch(blame)), name };
-  session.givenSnapshot ??= await trials.save();
-  return replayed === null ? { ...contents, problem: { kind: 'bad-wal' } } : contents;
-}
-
-export async function proveSource(session: Session, trials: Trials, file: LocalFile, revision: number): Promise<Proof> {
-  session.ports.say('Restoring the source on trial');
-  await trials.load(file);
-  return trials.prove(revision).catch((error: unknown) => blameSource(getSourceName(session), error));
-}
-
-function getSourceName({ request: { snapshot, task } }: Session): string {
-  return snapshot?.path ?? (task.kind === 'restore' ? task.source : '');
-}
-
-function blameSource(source: string, error: unknown): never {
-  if (failedWith(error, 'login')) refuse({ kind: 'needs-login', source, detail: error.message });
-  if (failedWith(error, 'damaged')) refuse({ kind: 'bad-source', source, detail: error.message });
-  throw error;
-}
-
-async function confirmRestore(
-  session: Session,
-  { name, revision, hasLeader }: Contents,
-  proof: Proof | null,
-): Promise<void> {
-  const { ports } = session;
-  const data =
-    proof === null
-      ? `data of ${name}. It is tried after the stop`
-      : `${formatKeys(proof.keys)} of ${name} at revision ${revision}`;
-  ports.say(`All members will be stopped, and get the ${data}.`);
-  const writes = hasLeader ? 'Writes that its cluster takes until the stop are kept' : 'etcd loses all later writes';
-  ports.say(`${writes}. What the volumes hold now is moved aside, and --undo brings it back.`);
-  await session.confirm();
+/** Returns how far a member has come that is copied only after the stop. */
+async function readProgress(
+  volume: Volume | undefined,
+  contents: Contents,
+  copy: Copy | null,
+): Promise<RestoreRecord['seen']> {
+  if (volume === undefined || copy !== null) return undefined;
+  const tail = await volume.readWal(volume.settings.layout.wal);
+  return { revision: getCommitted(contents), commit: tail?.commit ?? 0 };
 }

@@ -1,24 +1,30 @@
 /* Compares the running members with the trial restore of the source. */
-import { getErrorMessage } from '../../text/error.ts';
+import { ExpectedError, getErrorMessage } from '../../text/error.ts';
 import { getState, getStatus, isRunning, type Member } from '../plan/members.ts';
 import { compareWithProof, type Verdict } from '../plan/next-step.ts';
 import type { Proof, RestoreRecord } from '../plan/record.ts';
 import { failedWith, StepError, type Volume } from './ports.ts';
-import { proveSource } from './prepare.ts';
 import { copyOriginal, findUnrecordedSource } from './read-again.ts';
 import type { Session } from './session.ts';
+import { proveSource } from './source.ts';
+import { useTrials } from './trial-places.ts';
+
+export type Unverified = 'compacted' | 'incomplete' | 'unrecorded' | 'no-login';
 
 /** Returns the proof that each member has met, or why that can't be known any more. Throws if a member has other data. */
-export async function prove(
-  session: Session,
-  record: RestoreRecord,
-): Promise<Proof | 'compacted' | 'incomplete' | 'unrecorded'> {
+export async function prove(session: Session, record: RestoreRecord): Promise<Proof | Unverified> {
   const { ports, etcd } = session;
   const [first = ''] = etcd.pods;
-  ports.say('Waiting until etcd takes a write');
+  if (record.proof?.hash === null) return checkWithoutLogin(session, record);
+  ports.say('Waiting until etcd accepts a write');
   await retry(session, first, (volume) => volume.testWrite(record.id));
   const proof = record.proof ?? (await rebuildProof(session, record, first));
   if (proof === null) return 'unrecorded';
+  return compareMembers(session, record, proof);
+}
+
+async function compareMembers(session: Session, record: RestoreRecord, proof: Proof): Promise<Proof | Unverified> {
+  const { ports, etcd } = session;
   ports.say('Comparing each member with the source');
   const fingerprints = await Promise.all(
     etcd.pods.map((pod) => retry(session, pod, (volume) => volume.readFingerprint(proof))),
@@ -31,8 +37,25 @@ export async function prove(
   const faults = verdicts.flatMap((verdict, index) =>
     FAULTS[verdict] === null ? [] : `${etcd.pods[index]} ${FAULTS[verdict]}`,
   );
-  if (faults.length === 0) return 'compacted';
-  throw new Error(
+  return faults.length === 0 ? 'compacted' : failWith(faults);
+}
+
+/** Without a login the keys can't be read. What remains is the quorum, and the cluster ID in each WAL. */
+async function checkWithoutLogin(session: Session, { newClusterId }: RestoreRecord): Promise<Unverified> {
+  session.ports.say('Waiting until each member has a quorum');
+  const faults = session.etcd.pods.map((pod) =>
+    retry(session, pod, async (volume) => {
+      if (!(await volume.hasQuorum())) throw new ExpectedError('it has no quorum');
+      const clusterId = (await volume.readWal(volume.settings.layout.wal))?.clusterId ?? newClusterId;
+      return clusterId === newClusterId ? [] : [`${pod} ${FAULTS['other-cluster']}`];
+    }),
+  );
+  const found = (await Promise.all(faults)).flat();
+  return found.length === 0 ? 'no-login' : failWith(found);
+}
+
+function failWith(faults: readonly string[]): never {
+  throw new ExpectedError(
     `NOT restored: ${faults.join('; ')}.\nA start script may have replaced the data. Turn that off, run --undo, and restore again`,
   );
 }
@@ -46,12 +69,11 @@ const FAULTS: Readonly<Record<Verdict, string | null>> = {
 
 /** Version 0.3.1 recorded no proof. Its bump shows in the members, which it marked as compacted up to there. */
 async function rebuildProof(session: Session, record: RestoreRecord, pod: string): Promise<Proof | null> {
-  const trials = await session.findTrials();
-  if (trials === null) return null;
+  if ((await useTrials(session, [], () => Promise.resolve(true))) === null) return null;
   const file =
     (await findUnrecordedSource(session, record)) ?? (await copyOriginal(session, record.source, record.id))?.file;
   if (file === undefined) return null;
-  return proveSource(session, trials, file, await retry(session, pod, (volume) => volume.readCompaction()));
+  return proveSource(session, file, await retry(session, pod, (volume) => volume.readCompaction()));
 }
 
 /** Tries a step until the member has started, also if it does so in a new pod. */
@@ -74,7 +96,7 @@ async function retry<T>(session: Session, pod: string, step: (volume: Volume) =>
       failure = error;
     }
   }
-  throw new Error(
+  throw new ExpectedError(
     `${pod} is not ready: ${getErrorMessage(failure)}. See: ${request.kubectl} logs ${pod} -c ${session.etcd.container}`,
   );
 }

@@ -1,13 +1,16 @@
 /* Settles the source once the members are stopped, and before anything is moved. */
+import { ExpectedError } from '../../text/error.ts';
 import { locateOriginal } from '../plan/folders.ts';
 import { getSourcePod } from '../plan/next-step.ts';
 import type { RestoreRecord } from '../plan/record.ts';
 import { refuse } from '../plan/refusals.ts';
 import { continuesSource, hasData, isCorrupt, rankLateWrites, type Contents } from '../plan/source.ts';
-import { failedWith, type LocalFile, type Trials } from './ports.ts';
-import { checkSource, getNewRevision, proveSource, toTaken } from './prepare.ts';
-import { copyFiles, formatVolumes, keepCopy, readFiles, type Copy } from './read.ts';
-import type { Session } from './session.ts';
+import { failedWith, type LocalFile } from './ports.ts';
+import { copyFiles, readFiles } from './replay.ts';
+import { keepCopy } from './save.ts';
+import type { Copy, Session } from './session.ts';
+import { checkSource, getNewRevision, proveSource, toTaken } from './source.ts';
+import { formatVolumes } from './survey.ts';
 import { fetchSource } from './swap.ts';
 
 /** Returns the record with the final snapshot and its proof. `known` is what this run has read before the stop. */
@@ -21,8 +24,8 @@ export async function readAgain(
   const taken = record.taken ?? toTaken(null, await findUnrecordedSource(session, begun));
   const settled = pod === null ? { ...record, taken } : await takeLateWrites(session, { ...record, taken });
   if (settled.taken === record.taken && record.proof !== undefined) return settled;
-  const proof = await proveSource(session, await requireTrials(session), await fetchSource(session, settled), revision);
-  return { ...settled, proof };
+  const proof = await proveSource(session, await fetchSource(session, settled), revision);
+  return { ...settled, proof: proof ?? failWithoutPlace() };
 }
 
 /** Version 0.3.1 did not record the snapshot that it took, but saved it. */
@@ -36,30 +39,39 @@ export async function findUnrecordedSource(
   );
 }
 
-async function requireTrials(session: Session): Promise<Trials> {
-  const trials = await session.findTrials();
-  if (trials === null) throw new Error('there is no scratch pod, and all members run again');
-  return trials;
+function failWithoutPlace(): never {
+  throw new ExpectedError('no pod can run a test restore: the temporary pod did not start, and all members run again');
 }
 
 /** Reads what could not be read beside running members. Returns the revision that etcd is to get. */
 async function catchUpOnTrials(session: Session, record: RestoreRecord, known: readonly Contents[]) {
   if (record.proof !== undefined && !record.needsComparison) return { record, revision: record.proof.revision };
-  const volumes: Contents[] = [];
-  for (const volume of session.volumes) {
-    const contents = known.find(({ name, problem }) => name === volume.pod && problem?.kind !== 'untried');
-    volumes.push(contents ?? (await readFiles(session, volume, locateOriginal(await volume.list(), record.id))));
-  }
-  session.ports.say(formatVolumes(volumes));
-  const survey = { volumes, claimsWithoutPod: [] };
-  const source = record.needsComparison
-    ? [await checkSource(session, record.source, survey, await requireTrials(session))]
-    : [];
+  const read = known.filter(({ problem }) => problem?.kind !== 'untried');
+  const volumes = await readRemaining(session, record, read);
+  const hasNews = read.length < volumes.length || getSourcePod(record.source) === null;
+  const source =
+    record.needsComparison && hasNews
+      ? await checkSource(session, record.source, { volumes, claimsWithoutPod: [] })
+      : null;
+  if (source?.problem?.kind === 'untried') failWithoutPlace();
   const corruptPods = volumes.filter((volume) => isCorrupt(volume, volumes)).map(({ name }) => name);
   return {
     record: { ...record, corruptPods, needsComparison: false },
-    revision: getNewRevision([...volumes, ...source]),
+    revision: getNewRevision(source === null ? volumes : [...volumes, source]),
   };
+}
+
+/** Returns the contents of all volumes. */
+async function readRemaining(session: Session, { id }: RestoreRecord, known: readonly Contents[]) {
+  const all = [...known];
+  const unread = session.volumes.filter(({ pod }) => !known.some(({ name }) => name === pod));
+  for (const volume of session.sortSourceLast(unread, ({ pod }) => pod)) {
+    const contents = await readFiles(session, volume, locateOriginal(await volume.list(), id));
+    all.push(contents.problem?.kind === 'untried' ? failWithoutPlace() : contents);
+  }
+  const volumes = session.volumes.flatMap(({ pod }) => all.filter(({ name }) => name === pod));
+  if (unread.length > 0) session.ports.say(formatVolumes(volumes));
+  return volumes;
 }
 
 /** Takes a new snapshot if writes have come since the source was read. */
@@ -69,15 +81,16 @@ async function takeLateWrites(session: Session, record: RestoreRecord): Promise<
     const tail = await volume.readWal(locateOriginal(folders, record.id).wal);
     return tail === null || record.wipedPods?.includes(volume.pod) ? [] : [{ ...tail, pod: volume.pod }];
   });
-  let unusable = volumes.length - logs.flat().length;
-  // An acknowledged write is on a majority of the volumes.
-  const noteLoss = () => ({ ...record, mayLackWrites: record.followsLeader && unusable > volumes.length / 2 });
+  let usable = logs.flat().length;
+  // An acknowledged write is on a majority of the members.
+  const members = Math.min(volumes.length, record.oldMembers ?? Infinity);
+  const noteLoss = () => ({ ...record, mayLackWrites: record.followsLeader && usable < members / 2 });
   for (const { pod, lastEntry } of rankLateWrites(record, logs.flat())) {
     ports.say(`${pod} has the latest writes (term ${lastEntry.term}, index ${lastEntry.index}), so its data is taken.`);
     const copy = await copyOriginal(session, pod, record.id);
-    if (copy !== null && continuesSource(copy.contents, record.taken)) return take(session, noteLoss(), copy);
-    ports.say(`The data of ${pod} is left out after all: it is damaged, or behind the source.`);
-    unusable++;
+    if (copy !== null && continuesSource(copy.contents, record)) return take(session, noteLoss(), copy);
+    ports.say(`The data of ${pod} is left out: it is damaged, or behind the source.`);
+    usable--;
   }
   if (record.taken !== undefined) return noteLoss();
   const copy = await copyOriginal(session, record.source, record.id);
@@ -96,7 +109,7 @@ async function take(session: Session, record: RestoreRecord, copy: Copy): Promis
 export async function copyOriginal(session: Session, pod: string, id: string): Promise<Copy | null> {
   const volume = session.getVolume(pod);
   try {
-    return await copyFiles(session, volume, locateOriginal(await volume.list(), id), await requireTrials(session));
+    return (await copyFiles(session, volume, locateOriginal(await volume.list(), id))) ?? failWithoutPlace();
   } catch (error) {
     if (failedWith(error, 'damaged')) return null;
     throw error;

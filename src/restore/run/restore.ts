@@ -1,27 +1,32 @@
 /* The course of a restore. A new one and one that goes on take the same steps. */
-import { findNextStep, listWipedPods } from '../plan/next-step.ts';
+import { findNextStep, getSourcePod, listWipedPods } from '../plan/next-step.ts';
 import type { RestoreRecord } from '../plan/record.ts';
 import { RefusalError } from '../plan/refusals.ts';
 import { checkRestart } from '../plan/settings.ts';
 import { formatKeys, type Contents } from '../plan/source.ts';
+import { askMember } from './ask.ts';
+import { confirmResume } from './confirm.ts';
+import { openAllVolumes } from './list.ts';
 import { prepare } from './prepare.ts';
-import { prove } from './prove.ts';
+import { prove, type Unverified } from './prove.ts';
 import { readAgain } from './read-again.ts';
-import { surveyVolumes } from './read.ts';
 import type { Session } from './session.ts';
 import { checkScripts, checkStop, startMembers, stopMembers } from './stop-start.ts';
-import { saveOriginal, swap, unmark, uploadSource } from './swap.ts';
+import { markVolume, saveOriginal, swap, unmark, uploadSource } from './swap.ts';
 import { goBack } from './undo.ts';
 
-const UNVERIFIED = {
-  compacted: 'it has compacted the revision at which it could be compared with the source',
-  incomplete: 'it may lack those that came after the source was read, since too few WALs could be used',
-  unrecorded: 'it could not be compared with the source, which the version that began this restore did not record',
+const UNVERIFIED: Readonly<Record<Unverified, string>> = {
+  compacted: 'etcd accepts writes, but it has compacted the revision at which it could be compared with the source',
+  incomplete:
+    'etcd accepts writes, but it may lack those that came after the source was read: too few WALs could be used',
+  unrecorded: 'etcd accepts writes, but the version that began this restore recorded nothing to compare it with',
+  'no-login':
+    "all members run on the restored data and have a quorum, but root has no password, so their keys were not compared with the source. With root's certificate, check the keys and disarm any alarms that the source had",
 };
 
 export async function restore(session: Session, source: string): Promise<'done' | 'unverified'> {
   const { ports, lock } = session;
-  await session.openVolumes();
+  await openAllVolumes(session);
   const swapped = await (lock.record === null ? begin(session, source) : goOn(session, lock.record));
   const record: RestoreRecord = { ...swapped, phase: 'check', isSwapped: true };
   await lock.save(record);
@@ -29,14 +34,15 @@ export async function restore(session: Session, source: string): Promise<'done' 
   const proof = await prove(session, record);
   await lock.save(null);
   if (typeof proof === 'string') {
-    ports.say(`The restore has ended unverified: etcd takes writes, but ${UNVERIFIED[proof]}.`);
+    ports.say(`The restore has ended unverified: ${UNVERIFIED[proof]}.`);
   } else {
     ports.say(
-      `Restored: etcd takes writes, and each member has the source's ${formatKeys(proof.keys)} with the hash ${proof.hash}.`,
+      `Restored: etcd accepts writes, and each member has the source's ${formatKeys(proof.keys ?? 0)} with the hash ${proof.hash}.`,
     );
-    if (proof.bump === 0) ports.say("This etcd can't bump the revision: restart its clients now.");
   }
-  ports.say(`Each volume keeps its old data in a folder *.before-${record.id}.`);
+  const bump = typeof proof === 'string' ? record.proof?.bump : proof.bump;
+  if (bump === 0) ports.say("This version of etcd can't bump the revision: restart its clients now.");
+  ports.say(`Each volume keeps its old data in a directory *.before-${record.id}.`);
   return typeof proof === 'string' ? 'unverified' : 'done';
 }
 
@@ -44,9 +50,13 @@ async function begin(session: Session, source: string): Promise<RestoreRecord> {
   await checkStop(session);
   if (session.volumes.some(({ settings }) => settings.layout.isMountPoint))
     await session.ports.checkCanKeep(session.request.run);
-  const survey = await surveyVolumes(session);
-  const record = await prepare(session, source, survey);
-  if (record.taken !== undefined) await uploadSource(session, record, await session.listFolders());
+  const { record, survey } = await prepare(session, source);
+  if (await isSourceCurrent(session, record)) {
+    await uploadSource(session, record, await session.listFolders());
+  } else {
+    await session.lock.check();
+    await session.withFolders((volume, folders) => markVolume(volume, folders, record.id));
+  }
   // The quorum may have come back meanwhile.
   await checkScripts(session);
   await session.lock.save(record);
@@ -59,17 +69,22 @@ async function begin(session: Session, source: string): Promise<RestoreRecord> {
   }
 }
 
+/** A source that has taken writes since its snapshot is copied again after the stop, so an upload would be in vain. */
+async function isSourceCurrent(session: Session, { source, taken }: RestoreRecord): Promise<boolean> {
+  const pod = getSourcePod(source);
+  if (taken === undefined || pod === null) return taken !== undefined;
+  const { answer } = await askMember(session, session.getVolume(pod));
+  return !answer?.hasLeader || (answer.revision ?? 0) <= taken.revision;
+}
+
 async function goOn(session: Session, record: RestoreRecord): Promise<RestoreRecord> {
-  session.ports.say(`The restore ${record.id} goes on.`);
+  session.ports.say(`Resuming the restore ${record.id}.`);
   checkRestart(session.volumes, false);
   const step = findNextStep(record, await session.listFolders());
   if (step === 'start') return record;
   await checkStop(session);
   const losesWrites = step === 'swap-all' || (step === 'read' && !record.followsLeader);
-  session.ports.say(
-    `All members will be stopped.${losesWrites ? ' etcd loses the writes that its source lacks.' : ''}`,
-  );
-  await session.confirm();
+  await confirmResume(session, losesWrites, step === 'read');
   const reopened: RestoreRecord = { ...record, phase: 'swap' };
   await session.lock.save(reopened);
   return replaceData(session, reopened, []);

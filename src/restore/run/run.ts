@@ -1,12 +1,14 @@
-import { getErrorMessage } from '../../text/error.ts';
+import { formatError } from '../../text/error.ts';
+import { toSingleLine } from '../../text/sanitize.ts';
 import { findEtcd } from '../plan/members.ts';
-import { checkNothingElseIsUnfinished } from '../plan/next-step.ts';
+import { checkNothingElseIsUnfinished, getSourcePod } from '../plan/next-step.ts';
 import { parseRecord, type RestoreRecord } from '../plan/record.ts';
 import { formatRefusal, RefusalError } from '../plan/refusals.ts';
+import { list } from './list.ts';
 import { Lock } from './lock.ts';
 import type { Ports } from './ports.ts';
-import { list, save } from './read.ts';
 import { restore } from './restore.ts';
+import { save } from './save.ts';
 import { Session, type Request } from './session.ts';
 import { undo } from './undo.ts';
 
@@ -51,18 +53,24 @@ function runTask(session: Session): Promise<'done' | 'unverified' | void> {
 
 function describeFailure(error: unknown, request: Request, record: RestoreRecord | null, session?: Session): Outcome {
   const refusal = error instanceof RefusalError ? error.refusal : null;
-  const cause = refusal === null ? getErrorMessage(error) : formatRefusal(refusal, request);
+  const cause = refusal === null ? formatError(error) : formatRefusal(refusal, request);
   if (record === null || refusal?.kind === 'locked') {
     const state = session?.restartsAtStart.size
       ? 'The members were stopped, and start again on their old data.'
       : UNCHANGED;
     return { exitCode: 1, failure: { cause, state } };
   }
-  const next = `To go on, run the restore from ${record.source} again, with the same command. To go back, use --undo.`;
+  const next = `To resume, run the restore from ${describeSource(record)} again, with the same command. To go back, use --undo.`;
   const states = {
     swap: `members are stopped, or about to be, and all old data is kept. ${next}`,
     check: `the volumes should have the restored data, but members may be stopped, and are unverified. ${next}`,
     undo: 'members may be stopped, and not all may have their old data back. Run --undo again.',
   };
   return { exitCode: 3, failure: { cause, state: `UNFINISHED: ${states[record.phase]}` } };
+}
+
+/** Releases before 0.4.1 recorded only the checksum of a file. */
+function describeSource({ source, sourcePath }: RestoreRecord): string {
+  const path = sourcePath === undefined ? undefined : toSingleLine(sourcePath);
+  return getSourcePod(source) ?? path ?? `the file with the checksum ${source}`;
 }

@@ -1,10 +1,15 @@
-import { getErrorMessage } from '../../text/error.ts';
-import { listLeftovers, type Folders } from '../plan/folders.ts';
-import { findMember, getState, isRunning, requireMember, type Etcd, type Member } from '../plan/members.ts';
-import type { Task } from '../plan/next-step.ts';
-import { refuse, type Target } from '../plan/refusals.ts';
+import { ExpectedError } from '../../text/error.ts';
+import { listLeftovers, type Folders, type MemberFiles } from '../plan/folders.ts';
+import { findMember, isRunning, type Etcd, type Member } from '../plan/members.ts';
+import { getSourcePod, type Task } from '../plan/next-step.ts';
+import type { Taken } from '../plan/record.ts';
+import type { Target } from '../plan/recovery-steps.ts';
+import { refuse } from '../plan/refusals.ts';
+import type { Contents } from '../plan/source.ts';
+import { mayStartSoon, type Unreachable } from '../plan/unreachable.ts';
 import type { Lock } from './lock.ts';
-import type { LocalFile, Ports, SourceFile, Trials, Volume } from './ports.ts';
+import { failedWith, type LocalFile, type Ports, type SourceFile, type Trials, type Volume } from './ports.ts';
+import { readReach, type Reach } from './reach.ts';
 
 /** What the user has asked for. */
 export interface Request extends Target {
@@ -18,7 +23,20 @@ export interface Request extends Target {
   readonly timeoutMs: number;
 }
 
-const NEW_POD_MS = 45_000;
+/** A member's data as a snapshot on the user's machine. */
+export interface Copy extends Pick<Taken, 'commit' | 'lastEntry'> {
+  readonly file: LocalFile;
+  readonly contents: Contents;
+}
+
+/** A member's data, and the place that holds it as a database. */
+export interface Replay extends Omit<Copy, 'file'> {
+  readonly files: MemberFiles;
+  readonly trials: Trials;
+}
+
+/** Time for a new pod to get its PVC and start. */
+const NEW_POD_MS = 90_000;
 
 /** What the steps of one run share. */
 export class Session {
@@ -27,13 +45,18 @@ export class Session {
   readonly lock: Lock;
   readonly etcd: Etcd;
   volumes: readonly Volume[] = [];
+  unreachable: readonly Unreachable[] = [];
+  /** The files that were read last, as long as their copy is current. The source is thus read only once. */
+  lastReplay: Replay | null = null;
+  hasReplayed = false;
+  /** Undefined until it is needed, and null if it does not start. */
+  scratchPod: Promise<Trials | null> | undefined;
   /** The file of --snapshot. For an archive it is null until a trial has turned that into a snapshot. */
   givenSnapshot: LocalFile | null;
   /** The snapshots that this run has made on the user's machine, by checksum. */
   readonly snapshots = new Map<string, LocalFile>();
   /** The restart count of each pod when this run started its member, by UID. */
   readonly restartsAtStart = new Map<string, number>();
-  #scratchPod: Promise<Trials | null> | undefined;
 
   constructor(request: Request, ports: Ports, lock: Lock, etcd: Etcd) {
     this.request = request;
@@ -43,20 +66,38 @@ export class Session {
     this.givenSnapshot = request.snapshot?.format === 'archive' ? null : request.snapshot;
   }
 
+  /** Opens the volumes that can be opened, and notes why the others can't. */
   async openVolumes(names = this.etcd.pods): Promise<void> {
-    let pods = await this.ports.kubernetes.listPods();
-    // A deleted pod may be what has interrupted the last run.
-    const endMs = this.ports.now() + (this.lock.record === null ? 0 : Math.min(NEW_POD_MS, this.request.timeoutMs));
-    while (
-      this.ports.now() < endMs &&
-      names.some((name) => getState(findMember(this.etcd, name, pods)) !== 'Running')
-    ) {
-      await this.ports.sleep(1_000);
-      pods = await this.ports.kubernetes.listPods();
+    const { ports, etcd } = this;
+    const { members, unreachable } = await this.#awaitPods(names);
+    if (members.length > 0) ports.say('Opening the volumes with ephemeral containers');
+    const lost: string[] = [];
+    const opened = members.map((member) =>
+      ports.openVolume(etcd, member).catch((error: unknown) => {
+        if (!failedWith(error, 'node-lost')) throw error;
+        lost.push(member.name);
+        return [];
+      }),
+    );
+    this.volumes = (await Promise.all(opened)).flat();
+    const late = lost.length === 0 ? null : await readReach(ports.kubernetes, etcd, lost);
+    if (late?.members.length)
+      throw new ExpectedError(`the node of ${lost.join(', ')} was lost for a moment. Try again`);
+    this.unreachable = [...unreachable, ...(late?.unreachable ?? [])];
+  }
+
+  /** A restore often follows the deletion of a pod, or the steps that the listing has printed. */
+  async #awaitPods(names: readonly string[]): Promise<Reach> {
+    const { ports, request } = this;
+    const waits = request.task.kind === 'restore' || request.task.kind === 'undo';
+    const endMs = ports.now() + (waits ? Math.min(NEW_POD_MS, request.timeoutMs) : 0);
+    for (let polls = 0; ; polls++) {
+      const reach = await readReach(ports.kubernetes, this.etcd, names);
+      const { unreachable } = reach;
+      if (unreachable.length === 0 || !unreachable.every(mayStartSoon) || ports.now() >= endMs) return reach;
+      if (polls === 0) ports.say(`Waiting for the pods ${unreachable.map(({ pod }) => pod).join(', ')} to start`);
+      await ports.sleep(2_000);
     }
-    const members = names.map((name) => requireMember(this.etcd, name, pods));
-    this.ports.say('Opening the volumes with ephemeral containers');
-    this.volumes = await Promise.all(members.map((member) => this.ports.openVolume(this.etcd, member)));
   }
 
   getVolume(pod: string): Volume {
@@ -86,30 +127,16 @@ export class Session {
     return this.etcd.pods.flatMap((name) => findMember(this.etcd, name, pods) ?? []);
   }
 
-  /** Returns a scratch pod, or else a pod whose etcd is down. Beside a running etcd a trial could take its memory. */
-  async findTrials(): Promise<Trials | null> {
-    const scratchPod = await (this.#scratchPod ??= this.#openScratchPod());
-    if (scratchPod !== null) return scratchPod;
-    const down = (await this.readMembers()).find((member) => getState(member) === 'Running' && !isRunning(member));
-    if (down === undefined) return null;
-    const open = this.volumes.find(({ member }) => member.uid === down.uid);
-    return (open ?? (await this.ports.openVolume(this.etcd, down))).lend();
+  /** Returns the pods whose etcd runs now. */
+  async listRunning(): Promise<readonly string[]> {
+    return (await this.readMembers()).filter(isRunning).map(({ name }) => name);
   }
 
-  async #openScratchPod(): Promise<Trials | null> {
-    const sizes = await Promise.all(
-      this.volumes.map((volume) => volume.measure(volume.settings.layout).catch(() => 0)),
-    );
-    const [first] = this.volumes;
-    if (first === undefined) return null;
-    this.ports.say('Starting a scratch pod for trials');
-    try {
-      return await this.ports.openScratchPod(first.member, Math.max(this.request.snapshot?.bytes ?? 0, ...sizes));
-    } catch (error) {
-      this.ports.throwIfInterrupted();
-      this.ports.say(`There is no scratch pod: ${getErrorMessage(error)}`);
-      return null;
-    }
+  /** What is read last is still at hand afterwards. */
+  sortSourceLast<T>(items: readonly T[], getPod: (item: T) => string): readonly T[] {
+    const { task } = this.request;
+    const source = task.kind === 'restore' ? getSourcePod(task.source) : null;
+    return items.toSorted((a, b) => Number(getPod(a) === source) - Number(getPod(b) === source));
   }
 
   async confirm(): Promise<void> {

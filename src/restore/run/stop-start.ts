@@ -1,22 +1,26 @@
 /* Stops and starts the members. The template, the PVCs and all protection stay as they are. */
-import { getErrorMessage } from '../../text/error.ts';
+import { ExpectedError, getErrorMessage } from '../../text/error.ts';
 import {
   comesBackTheSame,
   getState,
   getStatus,
   getStopImage,
   isInLongBackOff,
+  isReady,
   isRunning,
   type Member,
 } from '../plan/members.ts';
 import { checkRestart } from '../plan/settings.ts';
+import { askMember, NO_REPLY } from './ask.ts';
 import { StepError, type Volume } from './ports.ts';
 import type { Session } from './session.ts';
 
 /** Refuses if a preStop hook or a start script would do harm. */
-export async function checkScripts({ volumes }: Session): Promise<void> {
+export async function checkScripts(session: Session): Promise<void> {
+  const { volumes } = session;
   const hasHook = volumes.some(({ settings }) => settings.removesMemberOnStop);
-  checkRestart(volumes, hasHook && (await Promise.all(volumes.map(mayHaveLeader))).includes(true));
+  const leaders = hasHook ? await Promise.all(volumes.map((volume) => mayHaveLeader(session, volume))) : [];
+  checkRestart(volumes, leaders.includes(true));
 }
 
 /** Like `checkScripts`, and also tries whether the stop would be admitted. */
@@ -28,21 +32,23 @@ export async function checkStop(session: Session): Promise<void> {
       volumes.map(({ member }) => ports.kubernetes.setImage(member, getStopImage(member.image), 'dry-run')),
     );
   } catch (error) {
-    const advice = 'If etcd-guard refuses that, suspend the EtcdGuard until the restore is done';
-    throw new Error(`the image of a pod can't be changed: ${getErrorMessage(error)}\n${advice}`, { cause: error });
+    const advice = 'If etcd-guard denies that, suspend the EtcdGuard until the restore is done';
+    throw new ExpectedError(`the image of a pod can't be changed: ${getErrorMessage(error)}\n${advice}`, {
+      cause: error,
+    });
   }
 }
 
-/** A member that asks for a login tells us nothing, but passes its probe. */
-async function mayHaveLeader(volume: Volume): Promise<boolean> {
+/** A member that we can't reach tells us nothing, but passes its probe. */
+async function mayHaveLeader(session: Session, volume: Volume): Promise<boolean> {
   const { member } = volume;
-  return (
-    (await volume.ask())?.hasLeader ??
-    (member.container.readinessProbe !== undefined && getStatus(member)?.ready === true)
-  );
+  const { answer, hasLeader } = await askMember(session, volume);
+  return hasLeader || (answer === null && member.container.readinessProbe !== undefined && isReady(member));
 }
 
-export async function stopMembers({ ports, lock, volumes }: Session): Promise<void> {
+export async function stopMembers(session: Session): Promise<void> {
+  const { ports, lock, volumes } = session;
+  session.lastReplay = null;
   ports.say('Stopping all members');
   await lock.check();
   await Promise.all(
@@ -59,7 +65,8 @@ export async function checkStillStopped(session: Session): Promise<void> {
   for (const { pod, member } of session.volumes) {
     const now = members.find(({ uid }) => uid === member.uid);
     if (now === undefined || getState(now) === 'Terminating') throw new StepError('gone', `${pod} was deleted`);
-    if (now.container.image !== getStopImage(member.image)) throw new Error(`somebody has changed the image of ${pod}`);
+    if (now.container.image !== getStopImage(member.image))
+      throw new ExpectedError(`somebody has changed the image of ${pod}`);
   }
   await session.lock.check();
 }
@@ -96,25 +103,35 @@ export async function startMembers(session: Session): Promise<void> {
 const KUBELET_SYNC_MS = 30_000;
 
 /** A new pod has no back-off. If anything speaks against the deletion, or refuses it, the member just starts later. */
-async function skipBackOff({ ports, volumes }: Session, member: Member): Promise<void> {
+async function skipBackOff(session: Session, member: Member): Promise<void> {
+  const { ports, volumes } = session;
   const { kubernetes } = ports;
   const { spec, status } = member.pod;
   const waits = `${member.name} has been crashing, so the kubelet may keep it waiting for five minutes`;
   try {
-    const [set, claims, isSchedulable] = await Promise.all([
+    const [set, claims, node] = await Promise.all([
       kubernetes.readStatefulSet(),
       kubernetes.listClaims(),
-      kubernetes.isSchedulable(spec?.nodeName ?? ''),
+      kubernetes.readNode(spec?.nodeName ?? ''),
     ]);
     // The member may have started since its status was written, and would then run its preStop hook.
     const staysMember = volumes.some(
       ({ pod, settings }) =>
         pod === member.name && !settings.removesMemberOnStop && !settings.peerUrls.includes(String(status?.podIP)),
     );
+    const isSchedulable = node !== null && node.spec?.unschedulable !== true;
     if (!isSchedulable || !staysMember || !comesBackTheSame(member, set, claims)) return ports.say(waits);
+    if (await hasStarted(session, member)) return;
     await kubernetes.deletePod(member);
     ports.say(`Deleted the pod ${member.name}, to end the kubelet's back-off. Its PVC stays.`);
   } catch (error) {
     ports.say(`${waits}. Its pod was not deleted: ${getErrorMessage(error)}`);
   }
+}
+
+/** The kubelet reports a start some seconds late, so the member is asked as well. */
+async function hasStarted(session: Session, { name, uid }: Member): Promise<boolean> {
+  const volume = session.getVolume(name);
+  const { answer, loginProblem } = volume.member.uid === uid ? await volume.ask(1) : NO_REPLY;
+  return answer !== null || loginProblem !== null || (await session.listRunning()).includes(name);
 }

@@ -1,5 +1,7 @@
 /* Brings the source to the volumes, and puts it in the place of the originals. */
+import { ExpectedError } from '../../text/error.ts';
 import {
+  getSourceMark,
   getSourcePaths,
   isPlaced,
   listLeftovers,
@@ -10,6 +12,7 @@ import {
 } from '../plan/folders.ts';
 import type { RestoreRecord } from '../plan/record.ts';
 import { failedWith, type LocalFile, type Volume } from './ports.ts';
+import { keepFile } from './save.ts';
 import type { Session } from './session.ts';
 import { checkStillStopped } from './stop-start.ts';
 
@@ -26,7 +29,7 @@ export async function fetchSource(session: Session, record: RestoreRecord): Prom
       : volume.download(path));
     if (file?.sha256 === sha256) return file;
   }
-  throw new Error('the source is gone from all volumes. Run this in the folder where it was saved');
+  throw new ExpectedError('the source is gone from all volumes. Run this command in the directory where it was saved');
 }
 
 /** Gives each volume that still needs it the source, and nothing else of an earlier attempt. Returns those volumes. */
@@ -44,12 +47,23 @@ export async function uploadSource(
     open.map(async (folders) => {
       const volume = session.getVolume(folders.pod);
       const { uploaded } = getSourcePaths(folders, record);
-      // In the other order the volume would look wiped in between.
-      if (file !== null && lacking.includes(folders)) await volume.upload(file, uploaded);
-      await volume.remove(listLeftovers(folders).filter((path) => path !== uploaded));
+      if (file === null || !lacking.includes(folders)) {
+        return volume.remove(listLeftovers(folders).filter((path) => path !== uploaded));
+      }
+      const mark = await markVolume(volume, folders, record.id);
+      await volume.upload(file, uploaded);
+      await volume.remove([mark]);
     }),
   );
   return open;
+}
+
+/** Frees the room of an earlier source, and leaves a mark, without which the volume would look wiped. Returns its path. */
+export async function markVolume(volume: Volume, folders: Folders, id: string): Promise<string> {
+  const mark = getSourceMark(folders, id);
+  if (!folders.paths.has(mark)) await volume.move([[null, mark]]);
+  await volume.remove(listLeftovers(folders).filter((path) => path !== mark));
+  return mark;
 }
 
 /** Unpacks the source on all volumes before it moves the first original. */
@@ -66,7 +80,7 @@ export async function swap(session: Session, record: RestoreRecord, all: readonl
       return index === 0 ? (await volume.readWal(files.wal))?.clusterId : undefined;
     }),
   );
-  if (newClusterId === undefined) throw new Error("the unpacked WAL can't be read");
+  if (newClusterId === undefined) throw new ExpectedError("the unpacked WAL can't be read");
   const unpacked = { ...record, newClusterId };
   await lock.save(unpacked);
   await checkStillStopped(session);
@@ -89,12 +103,16 @@ export async function saveOriginal(session: Session, volume: Volume, folders: Fo
   const files = locateOriginal(folders, id);
   try {
     if ((await volume.measure(files)) === 0) return;
-    const { path } = await ports.keep(await volume.saveArchive(files), session.getFileName(volume.pod, id, 'tar'));
+    const { path } = await keepFile(
+      session,
+      await volume.saveArchive(files),
+      session.getFileName(volume.pod, id, 'tar'),
+    );
     ports.say(`Saved the old files of ${volume.pod} as ${path}`);
   } catch (error) {
     if (!failedWith(error, 'damaged')) throw error;
     const problem = `the old files of ${volume.pod} can't be copied (${error.message})`;
-    if (!request.force) throw new Error(`${problem}. To go on without a copy, add --force`, { cause: error });
+    if (!request.force) throw new ExpectedError(`${problem}. To go on without a copy, add --force`, { cause: error });
     ports.say(`Only its volume has them: ${problem}`);
   }
 }

@@ -2,6 +2,7 @@
 import { hasAll, locateFiles, planUndo, type Folders, type Move } from '../plan/folders.ts';
 import { checkUndo, findRestoreToUndo, lacksOriginal, listWipedPods, rebuildRecord } from '../plan/next-step.ts';
 import type { RestoreRecord } from '../plan/record.ts';
+import { openAllVolumes } from './list.ts';
 import { failedWith, type LocalFile, type Volume } from './ports.ts';
 import type { Session } from './session.ts';
 import { checkStillStopped, checkStop, startMembers, stopMembers } from './stop-start.ts';
@@ -9,7 +10,7 @@ import { saveOriginal } from './swap.ts';
 
 export async function undo(session: Session): Promise<void> {
   const { ports, lock, request } = session;
-  await session.openVolumes();
+  await openAllVolumes(session);
   const volumes = await session.listFolders();
   const isStopped = session.volumes.some(({ member }) => member.image !== member.container.image);
   const unfinished = lock.record ?? (isStopped ? rebuildRecord(volumes) : null);
@@ -27,7 +28,7 @@ export async function undo(session: Session): Promise<void> {
     checkUndo({ id, lost, members: volumes.length, isFinished: unfinished === null, force: request.force });
   await checkStop(session);
   ports.say(`All members will be stopped, and get back what they had before the restore ${id} (UTC).`);
-  ports.say(`etcd loses the writes since that restore. They stay on each volume in a folder *.undone-${id}.`);
+  ports.say(`etcd loses the writes since that restore. They stay on each volume in a directory *.undone-${id}.`);
   if (lost.length > 0) ports.say(`The old data of ${lost.join(', ')} is gone. Replace such a member afterwards.`);
   await session.confirm();
   // Copying takes the longest, so it is done while etcd still runs.
@@ -97,7 +98,7 @@ async function keepOriginal(session: Session, volume: Volume, folders: Folders, 
       await volume.copy(original, `${part}.restored`);
       await volume.move([[`${part}.restored`, `${part}${suffix}`]]);
     }
-    if (!hasAll(folders, suffix)) ports.say(`${volume.pod} keeps a copy of its old data in a folder *${suffix}`);
+    if (!hasAll(folders, suffix)) ports.say(`${volume.pod} keeps a copy of its old data in a directory *${suffix}`);
   } catch (error) {
     if (!failedWith(error, 'no-room') && !failedWith(error, 'damaged')) throw error;
     isSafe = false;

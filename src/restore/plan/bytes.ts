@@ -1,0 +1,3 @@
+export function formatBytes(bytes: number): string {
+  return `${Math.ceil(bytes / 2 ** 20)} MiB`;
+}

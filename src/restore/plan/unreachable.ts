@@ -1,0 +1,74 @@
+/* Finds out why a member's volume can't be opened. */
+import type { V1Node, V1PersistentVolume, V1Pod } from '@kubernetes/client-node';
+import type { Wire } from '../../objects/shape.ts';
+
+export type Node = Wire<V1Node>;
+export type PersistentVolume = Wire<V1PersistentVolume>;
+
+/** A node whose kubelet no longer reports. */
+export interface LostNode {
+  readonly name: string;
+  /** False once its Node has been deleted. */
+  readonly isRegistered: boolean;
+}
+
+/** A PVC that keeps its pod from ever starting again. */
+export interface DeadClaim {
+  readonly name: string;
+  /** Its PersistentVolume and the lost node that this is tied to, or null if the PersistentVolume is gone. */
+  readonly volume: { readonly name: string; readonly node: LostNode } | null;
+}
+
+export type Cause =
+  | { readonly kind: 'node-lost'; readonly node: LostNode }
+  | { readonly kind: 'unschedulable'; readonly detail: string }
+  /** OrderedReady creates no pod until the ones before it are Ready. */
+  | { readonly kind: 'not-created' }
+  | { readonly kind: 'not-running'; readonly state: string };
+
+/** A member whose volume can't be opened. */
+export interface Unreachable {
+  readonly pod: string;
+  readonly cause: Cause;
+  readonly deadClaims: readonly DeadClaim[];
+  /** The PVCs whose PersistentVolume, or its node, could not be read. */
+  readonly uncheckedClaims: readonly string[];
+}
+
+/** A node that reports itself as not Ready may still run containers. */
+export function isLost(node: Node | null): boolean {
+  return node === null || node.status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'Unknown';
+}
+
+/** Returns null if the volume can be opened. `lostNode` is that of the pod. */
+export function findCause(
+  pod: Wire<V1Pod> | undefined,
+  state: string,
+  lostNode: LostNode | null,
+  isParallel: boolean,
+): Cause | null {
+  if (lostNode !== null) return { kind: 'node-lost', node: lostNode };
+  if (state === 'Running') return null;
+  if (pod === undefined && !isParallel) return { kind: 'not-created' };
+  const detail = pod?.status?.conditions?.find(({ reason }) => reason === 'Unschedulable')?.message;
+  return detail === undefined ? { kind: 'not-running', state } : { kind: 'unschedulable', detail };
+}
+
+/** The scheduler also turns a pod away while its new PVC is being created. */
+export function mayStartSoon({ cause, deadClaims }: Unreachable): boolean {
+  return cause.kind !== 'node-lost' && cause.kind !== 'not-created' && deadClaims.length === 0;
+}
+
+/** Labels that name one node: kubernetes.io/hostname, and those of drivers for local disks. */
+const NODE_LABEL = /[./](hostname|node|node-?name|node-?id)$/i;
+
+/** Returns the label of the only node that can mount the volume, or null if there may be several. */
+export function findNodeLabel({ spec }: PersistentVolume): { readonly key: string; readonly value: string } | null {
+  const terms = spec?.nodeAffinity?.required?.nodeSelectorTerms ?? [];
+  const labels = terms
+    .flatMap(({ matchExpressions = [] }) => matchExpressions)
+    .filter(({ key, operator, values = [] }) => NODE_LABEL.test(key) && operator === 'In' && values.length === 1)
+    .map(({ key, values = [] }) => ({ key, value: values.join() }));
+  // A node has to match only one of several terms.
+  return terms.length === 1 ? (labels[0] ?? null) : null;
+}

@@ -1,0 +1,50 @@
+/* Asks the members that run. Nothing here reads their files. */
+import { isReady, isRunning, type Member } from '../plan/members.ts';
+import { getSourcePod } from '../plan/next-step.ts';
+import { refuse } from '../plan/refusals.ts';
+import type { Reply, Volume } from './ports.ts';
+import type { Session } from './session.ts';
+
+export interface MemberReply extends Reply {
+  readonly hasLeader: boolean;
+  /** True if the member may be serving clients, whether or not it answers us. */
+  readonly mayServe: boolean;
+}
+
+export const NO_REPLY: Reply = { answer: null, loginProblem: null };
+
+export async function askMember(session: Session, volume: Volume): Promise<MemberReply> {
+  const member = (await session.readMembers()).find(({ name }) => name === volume.pod) ?? volume.member;
+  let reply = NO_REPLY;
+  for (const seconds of listTimeouts(member)) {
+    reply = await volume.ask(seconds);
+    if (reply.answer !== null || reply.loginProblem !== null) break;
+  }
+  const { answer, loginProblem } = reply;
+  const hasLeader = answer?.hasLeader ?? (loginProblem !== null && (await volume.hasQuorum()));
+  return { ...reply, hasLeader, mayServe: answer !== null || loginProblem !== null || isReady(member) };
+}
+
+/** A member that passes its probe and does not answer in time is probably just busy. */
+function listTimeouts(member: Member): readonly number[] {
+  if (!isRunning(member)) return [1];
+  return isReady(member) ? [5, 20] : [5];
+}
+
+/**
+ * False if files that keep changing may be read after the stop: if the member serves nobody, or if it can give us no
+ * snapshot because root has no password.
+ */
+export function mustBeReadNow({ mayServe, loginProblem }: MemberReply): boolean {
+  return mayServe && loginProblem?.kind !== 'certificate-only';
+}
+
+/** Refuses a login that would make the command fail later, or take healthy members for unresponsive ones. */
+export function checkLogin({ request: { task } }: Session, pod: string, { loginProblem }: Reply): void {
+  if (loginProblem === null || loginProblem.kind === 'certificate-only') return;
+  const { kind, detail } = loginProblem;
+  // A snapshot may know another password than the members, and so may a member of another cluster.
+  const isSource = task.kind === 'restore' && getSourcePod(task.source) === pod;
+  if (kind === 'rejected' && (isSource || task.kind !== 'restore')) refuse({ kind: 'wrong-login', pod, detail });
+  if (isSource) refuse({ kind: 'needs-login', source: pod, detail });
+}

@@ -1,0 +1,57 @@
+/* Checks what can be known about a restore while etcd still runs. */
+import { checkQuota, checkRoom } from '../plan/capacity.ts';
+import { listOutsideUrls, type Peer } from '../plan/membership.ts';
+import { refuse } from '../plan/refusals.ts';
+import type { Contents } from '../plan/source.ts';
+import type { Session } from './session.ts';
+
+/** Returns a warning if the source may exceed etcd's quota. */
+export async function checkCapacity(session: Session, sourceBytes: number): Promise<string | null> {
+  const rooms = await session.withFolders(async (volume, folders) => ({
+    pod: volume.pod,
+    room: await volume.measureRoom(folders),
+  }));
+  checkRoom(rooms, sourceBytes);
+  return checkQuota(
+    session.volumes.map(({ pod, settings: { quota } }) => ({ pod, quota })),
+    sourceBytes,
+  );
+}
+
+/** Refuses while a member outside the StatefulSet responds. One that a scale-down has left behind is dead. Returns the number of members, if the source itself has listed them. */
+export async function checkMembership(
+  session: Session,
+  source: Contents,
+  read: readonly Contents[],
+): Promise<number | undefined> {
+  const { volumes } = session;
+  // A member that has bootstrapped its own cluster says nothing about that of the source.
+  const related = read.filter(({ clusterId }) => !source.clusterId || !clusterId || clusterId === source.clusterId);
+  const members = volumes.map(({ pod, settings: { peerUrls } }) => ({
+    pod,
+    peerUrls,
+    memberId: related.find(({ name }) => name === pod)?.memberId,
+  }));
+  const clusterIds = related.flatMap(({ clusterId }) => clusterId ?? []);
+  const lists = await listPeers(session, related);
+  const known = lists.flat();
+  const peers = known.length > 0 ? known : volumes.flatMap(({ settings }) => settings.initialPeers);
+  const probes = listOutsideUrls(peers, members).map(async (url) => {
+    const responses = await Promise.all(volumes.map((volume) => volume.probePeer(url)));
+    const isMember = responses.some(
+      (response) =>
+        response && (!response.clusterId || clusterIds.length === 0 || clusterIds.includes(response.clusterId)),
+    );
+    return isMember ? [url] : [];
+  });
+  const urls = (await Promise.all(probes)).flat();
+  if (urls.length > 0) refuse({ kind: 'outside-members', urls });
+  return source.peers === undefined ? lists[related.indexOf(source)]?.length || undefined : undefined;
+}
+
+async function listPeers(session: Session, read: readonly Contents[]): Promise<(readonly Peer[])[]> {
+  const running = await session.listRunning();
+  return Promise.all(
+    read.map(async ({ name, peers }) => peers ?? (running.includes(name) ? session.getVolume(name).listPeers() : [])),
+  );
+}

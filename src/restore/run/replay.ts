@@ -1,0 +1,107 @@
+/* Reads the files of a member that gives no snapshot. Its database lacks the latest writes, which are in the WAL. */
+import { getErrorMessage } from '../../text/error.ts';
+import type { MemberFiles } from '../plan/folders.ts';
+import { refuse } from '../plan/refusals.ts';
+import { hasData, type Contents } from '../plan/source.ts';
+import { failedWith, type LocalFile, type Ports, type Replayed, type Trials, type Volume } from './ports.ts';
+import type { Copy, Replay, Session } from './session.ts';
+import { useTrials } from './trial-places.ts';
+
+/** A member that restarts, as after a failed liveness probe, changes its database once. */
+const COPY_ATTEMPTS = 3;
+
+/** Files that keep changing are left for after the stop, unless they `mustBeRead`. */
+export async function readFiles(
+  session: Session,
+  volume: Volume,
+  files: MemberFiles,
+  mustBeRead = false,
+): Promise<Contents> {
+  const name = volume.pod;
+  try {
+    if ((await volume.measure(files)) === 0) return { name, revision: 0 };
+    return (await replayFiles(session, volume, files))?.contents ?? { name, problem: { kind: 'untried' } };
+  } catch (error) {
+    if (failedWith(error, 'gone')) throw error;
+    session.ports.throwIfInterrupted();
+    if (failedWith(error, 'changed') && !mustBeRead) return { name, problem: { kind: 'untried' } };
+    return {
+      name,
+      problem: { kind: failedWith(error, 'damaged') ? 'damaged' : 'tool-failed', detail: getErrorMessage(error) },
+    };
+  }
+}
+
+/** Returns null if there is no place for a trial. */
+export async function copyFiles(session: Session, volume: Volume, files: MemberFiles): Promise<Copy | null> {
+  const { lastReplay } = session;
+  const isAtHand = lastReplay?.contents.name === volume.pod && lastReplay.files.snap === files.snap;
+  if (!isAtHand && (await volume.measure(files)) === 0) refuse({ kind: 'no-data', source: volume.pod });
+  const replay = isAtHand ? lastReplay : await replayFiles(session, volume, files);
+  session.lastReplay = null;
+  if (replay === null) return null;
+  const { contents, commit, lastEntry, trials } = replay;
+  return { contents, commit, lastEntry, file: await trials.save() };
+}
+
+async function replayFiles(session: Session, volume: Volume, files: MemberFiles): Promise<Replay | null> {
+  const { ports } = session;
+  session.lastReplay = null;
+  session.lastReplay = await useTrials(session, [(other) => other === volume], async (trials) => {
+    const isInPlace = trials === volume.trials;
+    ports.say(`Reading a copy of the files of ${volume.pod}${isInPlace ? ' in its pod' : ''}`);
+    session.hasReplayed = true;
+    const replayed = isInPlace
+      ? await retryIfChanged(ports, () => trials.replayInPlace(files))
+      : await replayElsewhere(ports, await archiveFiles(ports, volume, files), trials);
+    const contents = { ...(await trials.examine()), name: volume.pod };
+    const found = replayed ? describe(contents, replayed) : await describeWithoutWal(contents, volume, files);
+    return { ...found, files, trials };
+  });
+  return session.lastReplay;
+}
+
+async function replayElsewhere(ports: Ports, archive: LocalFile, trials: Trials): Promise<Replayed | null> {
+  try {
+    return await trials.replay(archive);
+  } finally {
+    await ports.discard(archive);
+  }
+}
+
+function describe(contents: Contents, { tail, committed, peers }: Replayed): Omit<Copy, 'file'> {
+  const { clusterId, memberId, commit, lastEntry } = tail;
+  return { contents: { ...contents, clusterId, memberId, committed, peers }, commit, lastEntry };
+}
+
+/** A new member that has failed to join leaves an empty database, and no WAL. It has nothing to lose. */
+async function describeWithoutWal(
+  contents: Contents,
+  volume: Volume,
+  { wal }: MemberFiles,
+): Promise<Omit<Copy, 'file'>> {
+  const isEmpty = !hasData(contents) && !(await volume.hasWal(wal));
+  return { contents: isEmpty ? contents : { ...contents, problem: { kind: 'bad-wal' } }, commit: 0, lastEntry: null };
+}
+
+export function archiveFiles(ports: Ports, volume: Volume, files: MemberFiles): Promise<LocalFile> {
+  return retryIfChanged(ports, () =>
+    volume.saveArchive(files).catch((error: unknown) => {
+      if (!failedWith(error, 'damaged')) throw error;
+      // It may be only the WAL that can't be read.
+      ports.say(`${volume.pod}: ${error.message}. Trying without its WAL, so its latest writes may be missing.`);
+      return volume.saveArchive({ ...files, wal: '/dev/null' });
+    }),
+  );
+}
+
+async function retryIfChanged<T>(ports: Ports, copy: () => Promise<T>): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await copy();
+    } catch (error) {
+      if (!failedWith(error, 'changed') || attempt === COPY_ATTEMPTS) throw error;
+      ports.say(`${error.message}. Copying it again.`);
+    }
+  }
+}

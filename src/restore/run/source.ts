@@ -1,0 +1,90 @@
+/* Checks the source, and restores it on trial. That happens before the stop if it can, and otherwise after it. */
+import { ExpectedError } from '../../text/error.ts';
+import type { Proof, Taken } from '../plan/record.ts';
+import { refuse } from '../plan/refusals.ts';
+import { formatDoubts, formatProblem, getCommitted, hasData, listDoubts, type Contents } from '../plan/source.ts';
+import { failedWith, type LocalFile, type SourceFile, type Trials } from './ports.ts';
+import type { Copy, Session } from './session.ts';
+import type { Survey } from './survey.ts';
+import { useTrials } from './trial-places.ts';
+
+/** Puts the new revision above each that a client may have seen, so that watches start anew. */
+const REVISION_MARGIN = 1_000_000_000;
+
+/** Describes a member's copy, or else a file. No write comes too late for a file. */
+export function toTaken(copy: Copy | null, file: LocalFile | null): Taken | undefined {
+  if (copy !== null)
+    return {
+      sha256: copy.file.sha256,
+      revision: getCommitted(copy.contents),
+      commit: copy.commit,
+      lastEntry: copy.lastEntry,
+    };
+  return file === null
+    ? undefined
+    : { sha256: file.sha256, revision: 0, commit: Number.MAX_SAFE_INTEGER, lastEntry: null };
+}
+
+export function getNewRevision(all: readonly Contents[]): number {
+  return Math.max(...all.map(({ revision = 0 }) => revision)) + REVISION_MARGIN;
+}
+
+/** Refuses a source without data, and one in doubt unless the user forces it. Returns what the source holds. */
+export async function checkSource(session: Session, source: string, survey: Survey): Promise<Contents> {
+  const { snapshot, force } = session.request;
+  const contents = survey.volumes.find(({ name }) => name === source) ?? (await examineSnapshot(session));
+  checkHasData(contents);
+  const doubts = listDoubts(contents, survey.volumes, survey.claimsWithoutPod);
+  if (snapshot?.format === 'database') doubts.unshift({ kind: 'no-checksum', name: snapshot.path });
+  if (doubts.length > 0) session.ports.say(formatDoubts(doubts));
+  return doubts.length === 0 || force ? contents : refuse({ kind: 'doubts', doubts });
+}
+
+export function checkHasData(contents: Contents): void {
+  const { name, problem } = contents;
+  if (problem?.kind === 'tool-failed') throw new ExpectedError(`${name}: ${formatProblem(problem)}`);
+  if (problem?.kind !== 'untried' && !hasData(contents)) refuse({ kind: 'no-data', source: name });
+}
+
+async function examineSnapshot(session: Session): Promise<Contents> {
+  const { snapshot } = session.request;
+  const contents =
+    snapshot && (await useTrials(session, [() => true], (trials) => examineFile(session, snapshot, trials)));
+  return contents ?? { name: getSourceName(session), problem: { kind: 'untried' } };
+}
+
+async function examineFile(session: Session, snapshot: SourceFile, trials: Trials): Promise<Contents> {
+  const name = snapshot.path;
+  session.ports.say(`Reading ${name}`);
+  session.lastReplay = null;
+  const blame = (error: unknown) => blameSource(name, error);
+  if (snapshot.format !== 'archive') {
+    await trials.load(snapshot);
+    return { ...(await trials.examine().catch(blame)), name };
+  }
+  const replayed = await trials.replay(snapshot).catch(blame);
+  const contents = { ...(await trials.examine().catch(blame)), name };
+  session.givenSnapshot ??= await trials.save();
+  return replayed === null ? { ...contents, problem: { kind: 'bad-wal' } } : contents;
+}
+
+/** Returns null if there is no place for a trial. */
+export function proveSource(session: Session, file: LocalFile, revision: number): Promise<Proof | null> {
+  session.lastReplay = null;
+  // Each volume needs the file anyway.
+  return useTrials(session, [({ trials }) => trials.holds(file), () => true], async (trials) => {
+    session.ports.say('Testing the source with a restore on a copy');
+    await trials.load(file);
+    return trials.prove(revision).catch((error: unknown) => blameSource(getSourceName(session), error));
+  });
+}
+
+function getSourceName({ request: { snapshot, task } }: Session): string {
+  return snapshot?.path ?? (task.kind === 'restore' ? task.source : '');
+}
+
+function blameSource(source: string, error: unknown): never {
+  if (failedWith(error, 'login')) refuse({ kind: 'needs-login', source, detail: error.message });
+  if (failedWith(error, 'damaged')) refuse({ kind: 'bad-source', source, detail: error.message });
+  throw error;
+}

@@ -1,0 +1,78 @@
+/* Chooses where etcd runs on a copy. That is never beside a running member, whose memory it could take. */
+import { getErrorMessage } from '../../text/error.ts';
+import { canHostTrials, isReady, type Member } from '../plan/members.ts';
+import { failedWith, type Trials, type Volume } from './ports.ts';
+import { readReach } from './reach.ts';
+import type { Session } from './session.ts';
+
+/** Opens a place when it is needed. Returns null if it can't be had. */
+type Place = () => Promise<Trials | null>;
+
+/** Tests for the volumes that have the data already, or need it anyway, the best first. Using one saves a transfer. */
+type Preferences = readonly ((volume: Volume) => boolean)[];
+
+/** Runs the action in the first place in which etcd starts, and has room and memory. Returns null if there is no place. */
+export async function useTrials<T>(
+  session: Session,
+  preferences: Preferences,
+  action: (trials: Trials) => Promise<T>,
+): Promise<T | null> {
+  let shortage: Error | null = null;
+  for (const open of await listPlaces(session, preferences)) {
+    const trials = await open();
+    if (trials === null) continue;
+    if (shortage !== null) session.ports.say(`${shortage.message}. Trying in another pod.`);
+    try {
+      return await action(trials);
+    } catch (error) {
+      if (!failedWith(error, 'no-room', 'no-memory', 'no-trial')) throw error;
+      shortage = error;
+    }
+  }
+  if (shortage !== null) throw shortage;
+  return null;
+}
+
+async function listPlaces(session: Session, preferences: Preferences): Promise<readonly Place[]> {
+  const members = await session.readMembers();
+  const hosts = members.filter(canHostTrials);
+  const opened = session.volumes.filter(({ member }) => hosts.some(({ uid }) => uid === member.uid));
+  const preferred = new Set(preferences.flatMap((isPreferred) => opened.filter(isPreferred)));
+  // While etcd serves, transfers cost it nothing, and a member that is down may be about to start.
+  const isServing = members.filter(isReady).length > session.etcd.pods.length / 2;
+  const first = isServing ? [] : [...preferred];
+  const rest = [...new Set([...preferred, ...opened])].filter((volume) => !first.includes(volume));
+  const unopened = hosts.filter(({ uid }) => !opened.some(({ member }) => member.uid === uid));
+  return [
+    ...first.map(toPlace),
+    () => (session.scratchPod ??= openScratchPod(session)),
+    ...rest.map(toPlace),
+    () => openAnotherVolume(session, unopened),
+  ];
+}
+
+function toPlace({ trials }: Volume): Place {
+  return () => Promise.resolve(trials);
+}
+
+async function openScratchPod({ ports, volumes, request }: Session): Promise<Trials | null> {
+  const sizes = await Promise.all(volumes.map((volume) => volume.measure(volume.settings.layout).catch(() => 0)));
+  const [first] = volumes;
+  if (first === undefined) return null;
+  ports.say('Starting a temporary pod for test restores');
+  try {
+    return await ports.openScratchPod(first.member, Math.max(request.snapshot?.bytes ?? 0, ...sizes));
+  } catch (error) {
+    ports.throwIfInterrupted();
+    ports.say(`The temporary pod did not start: ${getErrorMessage(error)}`);
+    return null;
+  }
+}
+
+/** --save has opened only the volume of its source. */
+async function openAnotherVolume({ ports, etcd }: Session, hosts: readonly Member[]): Promise<Trials | null> {
+  if (hosts.length === 0) return null;
+  const names = hosts.map(({ name }) => name);
+  const [member] = (await readReach(ports.kubernetes, etcd, names)).members;
+  return member === undefined ? null : (await ports.openVolume(etcd, member)).trials;
+}

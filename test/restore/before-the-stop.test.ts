@@ -1,0 +1,95 @@
+// What can be known in advance is checked while etcd still runs.
+import { expect, test } from 'vitest';
+import { StepError } from '../../src/restore/run/ports.ts';
+import { FROM_FILE, runCommand, type Call } from './fake-ports.ts';
+import { DATABASE_BYTES, World, type Setting } from './world.ts';
+
+const LIST = { kind: 'list' } as const;
+const FROM_MEMBER = { kind: 'restore', source: 'kv-0' } as const;
+
+test.each<[string, Setting, string]>([
+  ['too little room', { roomForCopies: 1.5 }, 'kv-2 has 290 MiB free, and needs 337 MiB'],
+  ['too small a quota', { quotaBytes: DATABASE_BYTES / 2 }, '--quota-backend-bytes'],
+  ['a member outside the StatefulSet', { outsider: 'responds' }, 'http://other-0'],
+  ['such a member, while its own are down', { outsider: 'responds', crashing: ['kv-0', 'kv-1', 'kv-2'] }, 'other-0'],
+  ['a wrong password', { loginProblem: 'rejected' }, 'etcdserver: authentication failed'],
+  ['no password', { loginProblem: 'missing' }, '--password-file'],
+])('%s is rejected before the stop, even with --force', async (_, setting, text) => {
+  const world = new World(setting);
+  const { exitCode, said } = await runCommand(world, FROM_MEMBER);
+  expect([exitCode, world.stops, world.transfers.all]).toEqual([1, 0, 0]);
+  expect(said).toContain(text);
+});
+
+test.each<[string, Setting]>([
+  ['just the room that the page asks for, under writes', { roomForCopies: 2, lacksInPod: 'no-room' }],
+  ['a dead member that a scale-down has left', { outsider: 'is dead' }],
+  ["another cluster's member at the address of a dead one", { outsider: 'is of another cluster' }],
+])('%s does not block a restore', async (_, setting) => {
+  expect(await runCommand(new World(setting), FROM_MEMBER)).toMatchObject({ exitCode: 0 });
+});
+
+test('the first upload makes room for the second, if writes begin after it', async () => {
+  const setting = { roomForCopies: 2, isIdle: true };
+  const after = ({ name }: Call) => void (name === 'upload kv-2' && (setting.isIdle = false));
+  const { exitCode, calls } = await runCommand(new World(setting), FROM_MEMBER, { after });
+  expect([exitCode, calls.filter((call) => call === 'upload kv-2').length]).toEqual([0, 2]);
+});
+
+test('a wrong password stops the listing before it copies a member', async () => {
+  const world = new World({ loginProblem: 'rejected' });
+  const { exitCode, said } = await runCommand(world, LIST);
+  expect([exitCode, world.transfers.all]).toEqual([1, 0]);
+  expect(said).toContain('etcdserver: authentication failed');
+});
+
+test("a snapshot is restored although the members reject the snapshot's password", async () => {
+  expect(await runCommand(new World({ loginProblem: 'rejected' }), FROM_FILE)).toMatchObject({ exitCode: 0 });
+});
+
+test('a member that is Ready is asked again after a timeout, and its files are not copied', async () => {
+  const silent = ['kv-1'];
+  const world = new World({ silent });
+  await runCommand(world, LIST, { after: ({ name }) => void (name === 'ask kv-1' && silent.pop()) });
+  expect(world.transfers.all).toBe(0);
+});
+
+test('an etcd whose root has no password is restored with all its writes, and called unverified', async () => {
+  const world = new World({ loginProblem: 'certificate-only' });
+  const { exitCode, said } = await runCommand(world, FROM_MEMBER);
+  expect([exitCode, world.annotations]).toEqual([3, {}]);
+  expect(said).toMatch(/unverified.*root has no password/);
+  expect(world.read(world.getPod('kv-0'))).toMatchObject({ writes: [...world.acknowledged.keys()] });
+  expect(world.read(world.getPod('kv-0'))?.cluster).toMatch(/^restore-/);
+});
+
+test('without a password, a start script that replaces the data is still noticed', async () => {
+  const world = new World({ loginProblem: 'certificate-only', restoresItself: true });
+  expect((await runCommand(world, FROM_MEMBER)).said).toContain('NOT restored');
+});
+
+test.each([
+  ['once is copied again', 1, /Copying it again.*Saved the data of kv-0.*Stopping/s],
+  ['again and again is read after the stop', 9, /Stopping.*Saved the data of kv-0/s],
+])('a survivor that restarts during its copy %s', async (_, times, story) => {
+  // Because kv-1 answers, the stop is not free, and kv-0 is read while it runs.
+  const world = new World({ crashing: ['kv-2'], silent: ['kv-0'] });
+  world.write(world.getPod('kv-1'), { cluster: 'empty', writes: [], bump: 0 });
+  let copies = 0;
+  const before = ({ name }: Call) => {
+    if (name === 'saveArchive kv-0' && copies++ < times) throw new StepError('changed', 'its database has changed');
+  };
+  const { exitCode, said } = await runCommand(world, FROM_MEMBER, { before, force: false });
+  expect(exitCode).toBe(0);
+  expect(said).toMatch(story);
+  expect(said).not.toMatch(/password|login|authentication/);
+});
+
+test.each([
+  ['3.8', FROM_MEMBER, true],
+  ['3.8', FROM_FILE, false],
+  ['3.7', FROM_MEMBER, false],
+])('etcd %s and %j: a warning about the WAL format before the question is %s', async (version, task, isWarned) => {
+  const { exitCode, said } = await runCommand(new World({ version }), task);
+  expect([exitCode, /WAL format.*All members will be stopped/s.test(said)]).toEqual([0, isWarned]);
+});

@@ -1,0 +1,79 @@
+import { expect, test } from 'vitest';
+import { StepError } from '../../src/restore/run/ports.ts';
+import { runCommand, type Call } from './fake-ports.ts';
+import { OLD, World, type FakePod } from './world.ts';
+
+const LIST = { kind: 'list' } as const;
+const FROM_MEMBER = { kind: 'restore', source: 'kv-0' } as const;
+
+function loseTwo(node?: FakePod['node']): World {
+  const world = new World();
+  for (const pod of ['kv-1', 'kv-2']) world.loseNode(pod, node);
+  return world;
+}
+
+test('the listing shows the survivor, and the steps for both lost nodes, the save first', async () => {
+  const { exitCode, said } = await runCommand(loseTwo(), LIST);
+  expect(exitCode).toBe(0);
+  expect(said).toMatch(/^kv-0 +4 .*\nkv-1 .*not read.*\nkv-2 .*not read/m);
+  expect(said).toMatch(
+    /newer writes.*Power off node-of-kv-1, node-of-kv-2.*--from kv-0 --save.*delete pvc data-kv-1 data-kv-2.*delete node node-of-kv-1 node-of-kv-2.*--from kv-0$/ms,
+  );
+});
+
+test('a restore prints the same steps, and changes nothing', async () => {
+  const world = loseTwo();
+  const { exitCode, said } = await runCommand(world, FROM_MEMBER);
+  expect([exitCode, world.stops]).toEqual([1, 0]);
+  expect(said).toContain('delete pvc data-kv-1 data-kv-2');
+});
+
+test('a volume is to be replaced if its Node was deleted, but not if its pod only lacks a node', async () => {
+  expect((await runCommand(loseTwo('deleted'), LIST)).said).toContain('delete pvc data-kv-1 data-kv-2');
+  const { said } = await runCommand(loseTwo('unschedulable'), LIST);
+  expect(said).toMatch(/0\/1 nodes are available.*#no-spare-node/s);
+  expect(said).not.toContain('delete');
+});
+
+test.each(['readPersistentVolume', 'listNodes'])('no PVC is to be deleted if %s is forbidden', async (forbidden) => {
+  const before = ({ name }: Call) => {
+    if (name === forbidden) throw new Error('forbidden');
+  };
+  const { said } = await runCommand(loseTwo(), LIST, { before });
+  expect(said).toContain('data-kv-1 may be tied to a lost node');
+  expect(said).not.toContain('delete pvc');
+});
+
+test('with a quorum, the listing points to the replacement of the member, and prints no deletion', async () => {
+  const world = new World();
+  world.loseNode('kv-2');
+  const { said } = await runCommand(world, LIST);
+  expect(said).toContain('#replace-a-member-and-its-volume');
+  expect(said).not.toContain('delete');
+});
+
+test('the listing goes on if a node turns out to be lost while its pod is opened', async () => {
+  const world = new World();
+  const before = ({ name }: Call) => {
+    if (name !== 'open kv-2') return;
+    world.loseNode('kv-2');
+    throw new StepError('node-lost', 'lost');
+  };
+  expect((await runCommand(world, LIST, { before })).said).toMatch(/^kv-1 +\d.*\nkv-2 .*not read/m);
+});
+
+test.each([
+  ['no keys', [], 0],
+  ['keys', [1], 1],
+])('new members whose database has %s and no WAL', async (_, writes, exitCode) => {
+  const world = new World({ crashing: ['kv-1', 'kv-2'] });
+  for (const pod of ['kv-1', 'kv-2']) world.getPod(pod).disk = new Map([[world.layout.snap, { ...OLD, writes }]]);
+  expect(await runCommand(world, FROM_MEMBER, { force: false })).toMatchObject({ exitCode });
+});
+
+test('a single member grows back to three with all its writes, although the new members have no WAL', async () => {
+  const world = new World({ isSingle: true });
+  for (const pod of ['kv-1', 'kv-2']) world.replacePod(pod, 'replaced');
+  expect(await runCommand(world, FROM_MEMBER)).toMatchObject({ exitCode: 0 });
+  expect(world.read(world.getPod('kv-2'))?.writes).toEqual([...world.acknowledged.keys()]);
+});
