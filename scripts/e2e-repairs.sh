@@ -15,6 +15,11 @@
 #   credentials   a new CA and a new password
 #   replaced      a PVC is replaced after a restore, which then can't be undone
 #   earlier       restores by the script of an earlier release are undone and finished
+#   previous      the same for the release whose restore was the first in TypeScript
+#   split         a member runs in another StatefulSet
+#   quota         the snapshot is larger than etcd's quota
+#   passwordless  root has no password, and another user's password is wrong
+#   context       the current context is switched during a restore
 #   colleague     somebody lists, and runs the same command, during a restore
 #   deleted       a pod is deleted while the restore waits for it
 #   crashing      two members sit in the kubelet's longest back-off
@@ -50,7 +55,7 @@ die() { say "FAIL $*"; exit 1; }
 
 # The longest first.
 scenes=(interrupted crashing snapshot earlier unannounced members volumes stale wal credentials killed replaced silent
-  colleague hook ordered pull tools digests deleted recovery)
+  previous colleague split hook ordered pull tools digests passwordless quota context deleted recovery)
 [ $# -gt 0 ] || set -- "${scenes[@]}"
 for scene in "$@"; do
   case "$scene" in -h | --help) usage; exit 0 ;; esac
@@ -65,6 +70,8 @@ export GOGC=off
 . "$root/scripts/repairs/steps.sh"
 # shellcheck source=scripts/repairs/accidents.sh
 . "$root/scripts/repairs/accidents.sh"
+# shellcheck source=scripts/repairs/checks.sh
+. "$root/scripts/repairs/checks.sh"
 # shellcheck source=scripts/repairs/disturbances.sh
 . "$root/scripts/repairs/disturbances.sh"
 # shellcheck source=scripts/repairs/setups.sh

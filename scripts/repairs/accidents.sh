@@ -48,12 +48,12 @@ scene_snapshot() {
   printf '\357\273\277%s\r\n' 'p$a:"s' >'my password.txt'
   mkdir 'my backups'
   before="$(describe_objects)"
-  with_fault '*" stream snapshot") if mkdir cut-down; then real "$@" >whole; head -c 262144 whole; else real "$@"; fi' \
+  with_fault '*" snapshot") if mkdir cut-down; then head -n 2 | real "$@" >whole; head -c 262144 whole; else real "$@"; fi' \
     restore 0 Saved --from store-1 --save "$file" "${login[@]}"
   retry put_keys later
   head -c 262144 "$file" >short.db
   restore 1 "short.db can't be restored" --snapshot short.db --force --yes "${login[@]}"
-  restore 1 'give the login' --snapshot "$file" --force --yes
+  restore 1 'requires authentication' --snapshot "$file" --force --yes
   with_fault '*" receive /"*) if mkdir "cut-$(echo "$*" | grep -ow "store-[0-9]")"; then head -c 262144 | real "$@"; else real "$@"; fi' \
     restore 0 'store-0 has newer data' --snapshot "$file" --force --yes "${login[@]}"
   [[ -d cut-down && -d cut-store-2 ]] || die 'no copy was cut short'
@@ -100,8 +100,12 @@ scene_volumes() {
   in_data etcd-2 'kill -STOP $(pidof etcd); rm -r member'
   k delete pod etcd-2 --wait=false
   await Pending get '{.status.phase}' pod etcd-2
-  restore 1 "etcd-2 is Pending, so its volume can't be mounted" --from etcd-0 --yes
-  eval "$(grep -E '^  .* (annotate|delete) ' said)"
+  restore 1 'data-etcd-2 has lost its PersistentVolume' --from etcd-0 --yes
+  has_said '#replace-a-member-and-its-volume'
+  # Somebody replaces the volume without removing the member.
+  k annotate pvc data-etcd-2 etcd-guard.io/break-glass=test
+  k delete pvc data-etcd-2 --wait=false
+  k delete pod etcd-2 --wait=false
   retry ctl etcd-2 put kept/stray yes
   k rollout undo statefulset/etcd
   raise_corrupt_alarm etcd-1
@@ -184,4 +188,18 @@ scene_earlier() {
   restore 0 Restored "${command[@]}"
   script=earlier/scripts/restore.sh interrupt_after '*annotate*=check*' restore 3 UNFINISHED "${command[@]}"
   restore 0 Restored "${command[@]}"
+}
+
+scene_previous() {
+  local command=(--from etcd-0 --force --yes)
+  mkdir previous
+  # The last release that moved all data through this machine. Its dependencies are ours.
+  git -C "$root" archive 8cc8f944 | tar -x -C previous || die 'it needs the history: git fetch --unshallow'
+  ln -s "$root/node_modules" previous/node_modules
+  install_plain
+  before="$(describe_objects)"
+  script=previous/scripts/restore.sh with_fault '*etcd-2*" move "*.before-*) exit 1' restore 3 UNFINISHED "${command[@]}"
+  restore 0 Restored "${command[@]}"
+  script=previous/scripts/restore.sh interrupt_after '*"patch pod etcd-1"*' restore 3 UNFINISHED "${command[@]}"
+  restore 0 Undone --undo --yes
 }

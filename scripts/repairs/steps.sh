@@ -13,7 +13,7 @@ await() { retry prints "$@" || die "not \"$1\", but: $output"; }
 
 # --- the page and the script ---
 
-print_block() { sed -n "/^\`\`\`sh $1\$/,/^\`\`\`\$/{/^\`\`\`/!p;}" "$root/docs/repair.md" | grep .; }
+print_block() { sed -n "/^ *\`\`\`sh $1\$/,/^ *\`\`\`\$/{/\`\`\`/!p;}" "$root/docs/repair.md" | grep .; }
 
 # The page's command, by the script that builds and runs it.
 etcd-guard() {

@@ -281,5 +281,6 @@ describe('the printed command that replaces a member', () => {
 test('each repair that messages name is a section of docs/repair.md', () => {
   const page = readFileSync(new URL('../../docs/repair.md', import.meta.url), 'utf8');
   const anchors = page.match(/(?<=^##+ ).+/gm)?.map((title) => title.toLowerCase().replaceAll(' ', '-'));
-  expect(anchors).toEqual(expect.arrayContaining([...REPAIR_ANCHORS]));
+  const kept = page.match(/(?<=<a id=")[^"]+/g);
+  expect([anchors, kept].flat()).toEqual(expect.arrayContaining([...REPAIR_ANCHORS]));
 });

@@ -8,7 +8,7 @@ import { until } from '../harness/until.ts';
 export const PATIENT = { timeoutMs: 420_000, intervalMs: 500 };
 
 const GUARD_SCALE = '/apis/apps/v1/namespaces/etcd-guard/deployments/etcd-guard/scale';
-const [KUBECTL = '', ...KUBECTL_ARGUMENTS] = (process.env['KUBECTL'] ?? 'kubectl').trim().split(/\s+/);
+export const [KUBECTL = '', ...KUBECTL_ARGUMENTS] = (process.env['KUBECTL'] ?? 'kubectl').trim().split(/\s+/);
 
 /** Kubernetes, through one `kubectl proxy`: a process for each request would starve the members. */
 export class Cluster {

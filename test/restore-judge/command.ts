@@ -40,13 +40,13 @@ export class Command {
     if (!this.#isClosed) appendFileSync(join(this.folder, 'log'), `${seconds.padStart(6)} ${line}\n`);
   }
 
-  start(flags: readonly string[]): Invocation {
+  start(flags: readonly string[], variables: Readonly<Record<string, string>> = {}): Invocation {
     if (this.#isClosed) throw new Error('the run has ended');
     const [program = '', ...words] = [...this.#words, ...flags];
     const number = this.#started.length + 1;
     const log = (line: string): void => this.log(`[${number}] ${line}`);
     log(`$ ${program} ${words.join(' ')}`);
-    const env = { ...process.env, TMPDIR: this.folder };
+    const env = { ...process.env, TMPDIR: this.folder, ...variables };
     const child = spawn(program, words, { cwd: this.folder, env, detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
     for (const stream of [child.stdout, child.stderr]) createInterface(stream).on('line', log);
     const hasEnded = (): boolean => (child.exitCode ?? child.signalCode) !== null;

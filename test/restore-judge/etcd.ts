@@ -10,7 +10,8 @@ export const MEMBERS = ['etcd-0', 'etcd-1', 'etcd-2'];
 export const BUSYBOX_IMAGE = process.env['BUSYBOX_IMAGE'] ?? 'busybox:1.37-musl';
 
 interface Answer {
-  readonly header: { readonly cluster_id: string };
+  readonly header: { readonly cluster_id: string; readonly member_id: string };
+  readonly leader?: string;
   readonly kvs?: readonly { readonly key: string; readonly value?: string }[];
   readonly dbSize?: string;
 }

@@ -8,6 +8,7 @@ import { encode, MEMBERS, type Etcd } from './etcd.ts';
 import { look } from './look.ts';
 import { hold } from './promises.ts';
 import type { Site, Sites } from './site.ts';
+import { TRANSFERS } from './transfers.ts';
 import { crashMembers, createVolumes } from './volumes.ts';
 
 const ROUNDS = [0, 1, 2];
@@ -29,9 +30,8 @@ async function timeRestore({ command, writer }: Site): Promise<Timing> {
   hold('exitCodes', [code !== 0 && `the restore ended with ${code}`]);
   await writer.awaitWrite();
   await writer.stop();
-  const times = writer.writes.map(({ acknowledged }) => acknowledged?.atMs ?? 0).filter((atMs) => atMs > startMs);
-  times.sort((a, b) => a - b);
-  return { commandMs, downMs: Math.max(...times.map((atMs, index) => atMs - (times[index - 1] ?? startMs))) };
+  const [fromMs, toMs] = writer.findLongestPause(startMs);
+  return { commandMs, downMs: toMs - fromMs };
 }
 
 function formatMedian(timings: readonly Timing[], field: keyof Timing): string {
@@ -117,4 +117,5 @@ export const MEASUREMENTS = new Map<string, (sites: Sites) => Promise<string>>([
   ['small', (sites) => measureDowntime(sites, 'small', installSmall)],
   ['large', (sites) => measureDowntime(sites, 'large', installLarge)],
   ['crashing', measureCrashing],
+  ...TRANSFERS,
 ]);

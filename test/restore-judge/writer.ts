@@ -33,6 +33,13 @@ export class Writer {
     await until('etcd takes a write', () => this.writes.slice(length).some((write) => write.acknowledged), PATIENT);
   }
 
+  /** Returns the begin and the end of the longest time without an acknowledged write, from `startMs` on. */
+  findLongestPause(startMs: number): readonly [number, number] {
+    const times = this.writes.map(({ acknowledged }) => acknowledged?.atMs ?? 0).filter((atMs) => atMs > startMs);
+    const pauses = times.sort((a, b) => a - b).map((atMs, index) => [times[index - 1] ?? startMs, atMs] as const);
+    return pauses.reduce((longest, pause) => (pause[1] - pause[0] > longest[1] - longest[0] ? pause : longest));
+  }
+
   async #write(): Promise<void> {
     const number = this.writes.length;
     const write: Write = { key: `write/${number}`, value: `value-${number}`, sentMs: performance.now() };

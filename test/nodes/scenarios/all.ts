@@ -1,6 +1,7 @@
 import type { Scenario } from '../scenario.ts';
 import { DRAINS } from './drains.ts';
 import { OUTAGES } from './outages.ts';
+import { REPAIRS } from './repairs.ts';
 import { ROLLOUTS } from './rollouts.ts';
 
-export const SCENARIOS: readonly Scenario[] = [...DRAINS, ROLLOUTS, ...OUTAGES];
+export const SCENARIOS: readonly Scenario[] = [...DRAINS, ROLLOUTS, ...OUTAGES, ...REPAIRS];

@@ -1,0 +1,146 @@
+import type { V1PersistentVolumeClaimList, V1PersistentVolumeList } from '@kubernetes/client-node';
+import assert from 'node:assert/strict';
+import { MEMBERS } from '../etcd.ts';
+import { getNode } from '../pods.ts';
+import { kubectl } from '../programs.ts';
+import { awaitProtection } from '../protection.ts';
+import { findPrintedBlocks, Terminal } from '../repair-page.ts';
+import type { Scenario, Stage } from '../scenario.ts';
+import { waitUntil } from '../wait.ts';
+
+type Loss = 'kill' | 'cut';
+
+/** Loses the nodes of these members, and returns them once Kubernetes has noticed. */
+async function loseNodes({ nodes, etcd }: Stage, members: readonly string[], loss: Loss): Promise<string[]> {
+  const lost = members.map((member) => getNode(etcd.pods.get(member)));
+  await Promise.all(lost.map((node) => nodes[loss](node)));
+  await Promise.all(lost.map((node) => nodes.awaitLost(node)));
+  return lost;
+}
+
+/**
+ * Loses the other two nodes, and pastes the block that the listing prints. Returns the restore that it prints last.
+ * The survivor leads, so that it has every acknowledged write.
+ */
+async function loseQuorum(stage: Stage, terminal: Terminal, survivor: string, loss: Loss) {
+  await stage.etcd.moveLeaderTo(survivor);
+  const others = MEMBERS.filter((member) => member !== survivor);
+  const lost = await loseNodes(stage, others, loss);
+  const listing = await terminal.follow('show');
+  const [block = '', restore = '', ...more] = findPrintedBlocks(listing);
+  assert.match(listing, new RegExp(`^${survivor} +\\d+ +\\d+`, 'm'), "the listing lacks the survivor's keys");
+  assert.deepEqual(more, [], 'the listing has more than one block and one restore');
+  assert.doesNotMatch(restore, /--force/);
+  await terminal.paste(block);
+  return { lost, restore };
+}
+
+/** Prints what no member of the old cluster may change: the members, and the keys up to a fixed revision. */
+async function describeCluster({ etcd }: Stage, revision: string): Promise<string[]> {
+  const etcdctl = (member: string, ...words: readonly string[]): Promise<string> =>
+    waitUntil(`${member} answers`, () => kubectl('exec', member, '-n', etcd.namespace, '--', 'etcdctl', ...words));
+  const describe = async (member: string): Promise<string> =>
+    (await etcdctl(member, 'member', 'list')) + (await etcdctl(member, 'endpoint', 'hashkv', `--rev=${revision}`));
+  return Promise.all(MEMBERS.map(describe));
+}
+
+async function readRevision({ etcd }: Stage): Promise<string> {
+  const status = await kubectl(
+    'exec',
+    'etcd-0',
+    '-n',
+    etcd.namespace,
+    '--',
+    'etcdctl',
+    'endpoint',
+    'status',
+    '-w',
+    'json',
+  );
+  return /"revision":(\d+)/.exec(status)?.[1] ?? assert.fail(`no revision in ${status}`);
+}
+
+async function listRetainedVolumes({ cluster, etcd }: Stage): Promise<string[]> {
+  const { items } = await cluster.request<V1PersistentVolumeList>('GET', '/api/v1/persistentvolumes');
+  const retained = items.filter(
+    ({ spec }) => spec?.claimRef?.namespace === etcd.namespace && spec.persistentVolumeReclaimPolicy === 'Retain',
+  );
+  return retained.map(({ spec }) => spec?.claimRef?.name ?? '').sort();
+}
+
+async function replaceLostMember(stage: Stage): Promise<void> {
+  const { nodes, etcd } = stage;
+  const terminal = new Terminal(etcd.namespace);
+  const [node = ''] = await loseNodes(stage, ['etcd-1'], 'kill');
+  await nodes.scheduleOnlyOn(nodes.all);
+  const listing = await terminal.follow('show');
+  assert.match(listing, /#replace-a-member-and-its-volume/);
+  assert.deepEqual(findPrintedBlocks(listing), [], 'the listing prints commands although etcd has a quorum');
+
+  const words = { NODE: node, POD: 'etcd-1', PVC: 'data-etcd-1', VIA: 'etcd-0' };
+  await terminal.follow('node', words);
+  const [, id = '', url = ''] =
+    /\| *(\w+) *\| started \| etcd-1 \| (\S+)/.exec(await terminal.follow('list', words)) ?? [];
+  await terminal.follow('remove', { ...words, ID: id });
+  await terminal.follow('add', { ...words, URL: url });
+  await kubectl('rollout', 'status', 'statefulset/etcd', '-n', etcd.namespace);
+}
+
+/** The lost nodes come back after the restore, with their old data. Those that were cut off were never powered off. */
+async function restoreOnSpareNodes(stage: Stage, loss: Loss): Promise<void> {
+  const { nodes, etcd, writer } = stage;
+  const terminal = new Terminal(etcd.namespace);
+  await nodes.scheduleOnlyOn(nodes.all);
+  const { lost, restore } = await loseQuorum(stage, terminal, 'etcd-1', loss);
+  await terminal.paste(restore);
+  await writer.awaitWrite();
+  assert.deepEqual(await listRetainedVolumes(stage), ['data-etcd-0', 'data-etcd-2']);
+
+  await awaitProtection(stage);
+  const revision = await readRevision(stage);
+  const before = await describeCluster(stage, revision);
+  const listRestarts = (): unknown[] =>
+    MEMBERS.map((member) => etcd.pods.get(member)?.status?.containerStatuses?.[0]?.containerID);
+  const containers = listRestarts();
+  await Promise.all(lost.map((node) => (loss === 'kill' ? nodes.start(node) : nodes.join(node))));
+  // A kubelet that was only cut off does not register again, so the old members get a number of election timeouts.
+  for (let writes = 0; writes < 30; writes++) await writer.awaitWrite();
+  assert.deepEqual(await describeCluster(stage, revision), before, 'the old nodes have changed the restored cluster');
+  assert.deepEqual(listRestarts(), containers, 'a member has restarted');
+}
+
+async function restoreToOneMember(stage: Stage, survivor: string): Promise<void> {
+  const { cluster, nodes, etcd, writer } = stage;
+  const terminal = new Terminal(etcd.namespace);
+  const { lost } = await loseQuorum(stage, terminal, survivor, 'kill');
+  const listing = await waitUntil("the listing gives the scheduler's reason", async () => {
+    const output = await terminal.follow('show');
+    return output.match(/The scheduler says/g)?.length === 2 && output;
+  });
+  assert.match(listing, /#no-spare-node/);
+  assert.doesNotMatch(listing, /delete/, 'the listing suggests a deletion again');
+
+  const [file = ''] = terminal.listFiles();
+  await terminal.follow('shrink');
+  await (survivor === 'etcd-0' ? terminal.follow('single') : terminal.follow('other', { POD: survivor, FILE: file }));
+  await writer.awaitWrite();
+  await writer.verify(['etcd-0']);
+
+  await Promise.all(lost.map((node) => nodes.start(node)));
+  const { items } = await cluster.request<V1PersistentVolumeClaimList>('GET', `${etcd.path}/persistentvolumeclaims`);
+  const old = items.filter(({ metadata, status }) => metadata?.name !== 'data-etcd-0' && status?.phase === 'Bound');
+  for (const { metadata, spec } of old) {
+    await terminal.follow('aside', { PVC: metadata?.name ?? '', VOLUME: spec?.volumeName ?? '' });
+  }
+  await terminal.follow('grow', { CONTAINER: 'etcd' });
+  await terminal.follow('regrow');
+  await kubectl('rollout', 'status', 'statefulset/etcd', '-n', etcd.namespace);
+}
+
+export const REPAIRS: readonly Scenario[] = [
+  { name: 'repair-one-lost', spareNodes: 1, run: replaceLostMember },
+  { name: 'repair-two-lost', spareNodes: 2, run: (stage) => restoreOnSpareNodes(stage, 'kill') },
+  { name: 'repair-two-cut-off', spareNodes: 2, run: (stage) => restoreOnSpareNodes(stage, 'cut') },
+  { name: 'repair-no-spare', run: (stage) => restoreToOneMember(stage, 'etcd-0') },
+  { name: 'repair-no-spare-last-pod', run: (stage) => restoreToOneMember(stage, 'etcd-2') },
+];
