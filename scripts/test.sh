@@ -8,7 +8,7 @@
 #
 #   check          format, lint, types, shell scripts
 #   audit          known vulnerabilities of dependencies
-#   unit           tests that start no processes
+#   unit           tests without etcd or Kubernetes
 #   model          random searches, models and fuzzers
 #   naive          a subset of model: the decisions on pods and PVCs against second implementations
 #   integration    the built program with real etcd, Prometheus and Chromium
@@ -217,7 +217,7 @@ count() {
 }
 
 list_shell_scripts() {
-  find scripts .ci src/restore -type f | while read -r file; do
+  find scripts .ci src/restore test/nodes -type f | while read -r file; do
     case "$(head -n 1 "$file")" in '#!'*bash | '# shellcheck shell='*) printf '%s\n' "$file" ;; esac
   done
 }
