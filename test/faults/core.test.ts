@@ -101,6 +101,18 @@ test.each<ReviewScene>([
     install({ source: 'envFrom', tmp: true, firstOrdinal: 4 }),
   ],
   [
+    'dead pod with a computed config file',
+    'allowed',
+    deletePod('etcd-2'),
+    install({ source: 'computedFile', workingDir: true, tmp: true }),
+  ],
+  [
+    'dead pod with a WAL by a computed config file',
+    'Unverifiable',
+    deletePod('etcd-2'),
+    install({ source: 'computedFile', workingDir: true, walOnEmptyDir: true }),
+  ],
+  [
     'dead pod on an emptyDir by envFrom',
     'Unverifiable',
     deletePod('etcd-2'),

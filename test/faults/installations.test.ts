@@ -9,6 +9,7 @@ import {
   getTarget,
   install,
   installations,
+  isUnresolved,
   listTraits,
   mountsSpare,
   mountsTmp,
@@ -33,12 +34,24 @@ async function deleteTarget(it: Installation, ...steps: readonly Step[]) {
 }
 
 /** True if etcd's options stand in nothing that etcd-guard can read. */
-function areOptionsHidden({ source, areConfigMapsGone }: Installation): boolean {
-  if (['secret', 'secretFile', 'launcher'].includes(source)) return true;
+function areOptionsHidden(it: Installation): boolean {
+  const { source, areConfigMapsGone } = it;
+  if (isUnresolved(it) || ['secret', 'secretFile', 'launcher'].includes(source)) return true;
   return areConfigMapsGone && ['keyRef', 'envFrom', 'prefix', 'file', 'scriptFile'].includes(source);
 }
 
+/** True if `envFrom` may name a directory that contradicts the pod's `workingDir`. */
+function hasDoubtfulEnvFrom({ decoy, password, areConfigMapsGone }: Installation): boolean {
+  return decoy !== null || (areConfigMapsGone && password !== null);
+}
+
+/** The risk that docs/decision.md accepts: only a script that is gone shows that the WAL is elsewhere. */
+function isMisleading(it: Installation): boolean {
+  return isUnresolved(it) && it.workingDir && it.walOnEmptyDir && it.areConfigMapsGone;
+}
+
 function isDirectoryHidden(it: Installation): boolean {
+  if (isUnresolved(it)) return !it.workingDir || hasDoubtfulEnvFrom(it);
   if (it.source === 'image') return it.password !== null || it.image !== PLAIN.image;
   return areOptionsHidden(it) || (['envFrom', 'prefix'].includes(it.source) && it.password === 'last');
 }
@@ -58,7 +71,7 @@ async function judge(it: Installation): Promise<string> {
   const { kind, message } = await deleteTarget(it);
   if (it.accident === 'sidecarsCrash') return kind === 'deny' ? 'kept' : 'WRONG: allowed although etcd runs';
   // A container that has ended has lost its own files already.
-  if (it.data === 'container' && it.accident !== 'lostNode') return 'either';
+  if ((it.data === 'container' && it.accident !== 'lostNode') || isMisleading(it)) return 'either';
   if (!outlivesPod(it)) return kind === 'deny' ? 'kept' : 'WRONG: allowed although its data goes with it';
   return kind === 'allow' ? 'allowed' : judgeRefusal(it, message);
 }
@@ -125,6 +138,7 @@ const ORPHANED = { claim: 'ofDeletedSet', accident: 'lostNode' } as const;
 const BY_BACKUP = { source: 'launcher', image: 'example.com/etcd:latest', backup: true, accident: 'lostNode' } as const;
 const BY_SCRIPT = { source: 'scriptFile', decoy: 'spare', accident: 'lostNode' } as const;
 const startBy = (script: string) => edit('ConfigMap', 'options', { data: { 'start.sh': script } });
+const BY_WORKING_DIR = { source: 'computedFile', workingDir: true, tmp: true } as const;
 const RESTORING = 'etcd --data-dir=/tmp/etcd || etcdutl snapshot restore db --data-dir=/data/etcd';
 
 test.each<[string, Partial<Installation>, ...Step[]]>([
@@ -142,6 +156,24 @@ test.each<[string, Partial<Installation>, ...Step[]]>([
   ['allow', BY_SCRIPT, startBy('exec "/usr/local/bin/etcd"')],
   ['deny', BY_SCRIPT, startBy('mkdir -p /data/etcd && exec /launcher --config /etc/etcd')],
   ['deny', { source: 'launcher', data: 'emptyDir', decoy: 'spare' }],
+  ['allow', BY_WORKING_DIR],
+  ['allow', { ...BY_WORKING_DIR, accident: 'lostNode' }],
+  ['allow', { ...BY_WORKING_DIR, accident: 'outOfService' }],
+  ['allow', BY_WORKING_DIR, startBy('exec etcd --wal-dir "$wal"')],
+  ['allow', BY_WORKING_DIR, startBy('exec etcd --config-file "/options/$name.yaml"')],
+  ['allow', BY_WORKING_DIR, startBy('dir=/data/db\n# dir=/tmp/db\nexec etcd --data-dir "$dir"')],
+  ['deny', { ...BY_WORKING_DIR, workingDir: false }],
+  ['deny', { ...BY_WORKING_DIR, accident: 'sidecarsCrash', backup: true }],
+  ['deny', { ...BY_WORKING_DIR, walOnEmptyDir: true }],
+  ['deny', { ...BY_WORKING_DIR, claim: 'terminating' }],
+  ['deny', { ...BY_WORKING_DIR, claim: 'terminating', decoy: 'spare' }],
+  ['deny', BY_WORKING_DIR, startBy('exec etcd --config-file /options/missing.yaml')],
+  ['deny', BY_WORKING_DIR, startBy('exec etcd --data-dir /tmp/db --config-file "$conf"')],
+  ['deny', BY_WORKING_DIR, startBy('exec etcd --data-dir "/tmp/$name"')],
+  ['deny', BY_WORKING_DIR, startBy('dir=/tmp/db\nexec etcd --data-dir "$dir"')],
+  ['deny', BY_WORKING_DIR, startBy('exec etcd --data-dir "${DIR:-/tmp/db}"')],
+  ['deny', BY_WORKING_DIR, startBy('echo "data-dir: /tmp/db" >"$conf"\nexec etcd --config-file "$conf"')],
+  ['deny', BY_WORKING_DIR, startBy('etcd --data-dir "$old" || etcd --data-dir "$new"')],
   ['allow', BY_BACKUP],
   ['allow', { ...BY_BACKUP, portOn: null }],
   ['deny', { ...BY_BACKUP, walOnEmptyDir: true }],
@@ -160,6 +192,20 @@ test.each<[string, Partial<Installation>, ...Step[]]>([
   ['deny', { portOn: null, backup: true, source: 'launcher', accident: 'sidecarsCrash' }],
 ])('the verdict is %s for %j', async (kind, traits, ...steps) => {
   expect(await deleteTarget({ ...PLAIN, ...traits }, ...steps)).toMatchObject({ kind });
+});
+
+const restart: Step = ({ etcd }) => etcd.start('etcd-0');
+
+async function getWarning(traits: Partial<Installation>): Promise<string> {
+  const it = { ...PLAIN, size: 1, accident: 'sidecarsCrash', ...traits } as const;
+  return (await deleteTarget(it, warn, restart)).warnings.join();
+}
+
+test('the only member is said to lose its data only if that is certain', async () => {
+  for (const source of ['envFrom', 'secret', 'scriptFile', 'launcher'] as const)
+    expect(await getWarning({ source, tmp: true })).toContain('location is unknown');
+  expect(await getWarning({ source: 'envFrom', data: 'emptyDir' })).toContain('its data is lost');
+  expect(await getWarning({ source: 'flags', data: 'emptyDir', spare: true })).toContain('its data is lost');
 });
 
 const editRecord = (record: object | null) => guard({ status: { volumes: { 'uid-of-data-etcd-1': record } } });

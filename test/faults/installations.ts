@@ -5,6 +5,9 @@ import * as objects from '../fakes/kubernetes-objects.ts';
 import { PVC, SET, type Step } from './steps.ts';
 import type { World } from './world.ts';
 
+/** Start scripts on a ConfigMap that compute the data directory or the config file's path, or write that file. */
+const UNRESOLVED_SOURCES = ['computedDirectory', 'computedFile', 'generatedFile'] as const;
+
 /** The first choice of each trait is the plainest. One that is repeated is more likely. */
 const TRAITS = {
   accident: ['crash', 'crash', 'lostNode', 'lostNode', 'outOfService', 'sidecarsCrash'],
@@ -24,9 +27,12 @@ const TRAITS = {
     'secretFile',
     'script',
     'scriptFile',
+    ...UNRESOLVED_SOURCES,
     'launcher',
     'image',
   ],
+  /** The pod's `workingDir` is the mount of its data. Applies to the sources that can't be resolved. */
+  workingDir: [false, true, true],
   /** A source that etcd ranks lower names another volume. */
   decoy: [null, null, 'spare', 'tmp'],
   /** Where `envFrom` has a Secret that holds only a password. */
@@ -52,6 +58,7 @@ export const PLAIN: Installation = {
   data: 'pvc',
   walOnEmptyDir: false,
   source: 'flags',
+  workingDir: false,
   decoy: null,
   password: null,
   image: TRAITS.image[0],
@@ -84,6 +91,7 @@ export function outlivesPod(it: Installation): boolean {
   return it.claim === 'ofDeletedSet' ? it.protection === 'on' : ['plain', 'ofSet'].includes(it.claim);
 }
 
+export const isUnresolved = (it: Installation) => UNRESOLVED_SOURCES.some((source) => source === it.source);
 export const mountsTmp = (it: Installation) => it.tmp || it.walOnEmptyDir || it.decoy === 'tmp';
 export const mountsSpare = (it: Installation) => it.spare || it.decoy === 'spare';
 
@@ -109,6 +117,12 @@ function configure(it: Installation): readonly [Partial<Container>, Record<strin
     valueFrom: { configMapKeyRef: { name: 'options', key } },
   }));
   const script = `set -e\nexec etcd ${flags.join(' \\\n  ')}\n`;
+  const file = options.map((pair) => pair.join(': ')).join('\n');
+  const startBy = (...lines: readonly string[]): ReturnType<typeof configure> => [
+    { command: ['sh', '/options/start.sh'], ...(it.workingDir && { workingDir: '/data' }) },
+    { 'start.sh': lines.join('\n'), template: file },
+  ];
+  const computedFlags = flags.map((flag) => flag.replace(/^--data-dir=.*/, '--data-dir "$dir"'));
   const ways: Record<Installation['source'], ReturnType<typeof configure>> = {
     flags: [{ command: ['etcd', ...flags] }],
     image: [{ command: ['etcd', ...flags] }],
@@ -117,13 +131,13 @@ function configure(it: Installation): readonly [Partial<Container>, Record<strin
     envFrom: [{ envFrom: [from('options')] }, variables],
     prefix: [{ envFrom: [{ ...from('options'), prefix: 'ETCD_' }] }, toVariables('')],
     secret: [{ envFrom: [{ secretRef: { name: 'options' } }] }],
-    file: [
-      { command: ['etcd', '--config-file=/options/file'] },
-      { file: options.map((pair) => pair.join(': ')).join('\n') },
-    ],
+    file: [{ command: ['etcd', '--config-file=/options/file'] }, { file }],
     secretFile: [{ command: ['etcd', '--config-file=/secret/file'] }],
     script: [{ command: ['sh', '-c', script] }],
     scriptFile: [{ command: ['sh', '/options/start.sh'] }, { 'start.sh': script }],
+    computedDirectory: startBy('dir=$(find-data)', `exec etcd ${computedFlags.join(' ')}`),
+    computedFile: startBy('conf=$(mktemp)', 'render /options/template >"$conf"', 'exec etcd --config-file "$conf"'),
+    generatedFile: startBy('render /options/template >/data/etcd.yaml', 'exec etcd --config-file=/data/etcd.yaml'),
     launcher: [{ command: ['/launcher'] }],
   };
   return ways[it.source];

@@ -35,7 +35,7 @@ const EXCEPTIONS: readonly RegExp[] = [
   // ADR 0004: an allow that no quorum depends on is reserved only if that is possible.
   /^dead pod .*: replace etcdguards .*: allowed without \+/,
   // "A container that is down": a ConfigMap that may not be read can hide that the WAL is elsewhere.
-  /WAL by envFrom: get configmaps is forbidden: allowed$/,
+  /WAL by (envFrom|a computed config file): get configmaps is forbidden: allowed$/,
   // A PVC that can't be read may exist. If it does not, the garbage collector takes it off the owners.
   /^a deleted PVC: get persistentvolumeclaims .*: \+owner/,
 ];

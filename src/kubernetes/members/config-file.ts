@@ -5,7 +5,7 @@ import { appendLikelyCause } from '../../text/paste-artifacts.ts';
 import { listFileSources } from '../../pods/mounted-file.ts';
 import type { ContainerSnapshot, EtcdOptions, PodSnapshot } from '../../pods/pod.ts';
 import type { DataRetention } from '../../decision/situation.ts';
-import { getDataRetention, getEtcdContainers } from './data-retention.ts';
+import { getEtcdContainers, getVerifiedDataRetention } from './data-retention.ts';
 import { ApiError, orApiError } from '../api/api.ts';
 
 /**
@@ -25,7 +25,7 @@ export async function readDataRetention(
 ): Promise<DataRetention> {
   const configuredPod = await applyConfigFile(pod, memberPort, readConfigMap);
   if (configuredPod instanceof Error) return { kind: 'unknown', why: configuredPod.message };
-  return getDataRetention(configuredPod, memberPort);
+  return getVerifiedDataRetention(configuredPod, memberPort);
 }
 
 /**

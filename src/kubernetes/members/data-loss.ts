@@ -1,5 +1,5 @@
 import type { ApiGetter, KubernetesObject } from '../api/api.ts';
-import { getDataRetention } from './data-retention.ts';
+import { getDataRetention, getVerifiedDataRetention } from './data-retention.ts';
 import type { PodSnapshot } from '../../pods/pod.ts';
 import { type DataRetention, type PodFacts } from '../../decision/situation.ts';
 import {
@@ -45,7 +45,7 @@ export async function readCurrentDataRetention(
     return getDataRetentionFromClaims(configuredPod instanceof Error ? pod : configuredPod, port, claimStates);
   }
   // Reading etcd's config file takes another request. That is worthwhile if `Warn` allows deleting the only voter.
-  if (!needsConfigFile && policy.quorum !== 'Warn') return getDataRetention(pod, port);
+  if (!needsConfigFile && policy.quorum !== 'Warn') return getVerifiedDataRetention(pod, port);
   return readDataRetention(pod, port, readConfigMap);
 }
 

@@ -38,6 +38,14 @@ export function isDataCertainlyEphemeral(pod: PodSnapshot, memberPort: number): 
   return isLocationKnown && getDataRetention(pod, memberPort).kind === 'lost';
 }
 
+/** Like `getDataRetention`, but data that only seems to be lost, by etcd's default directory, is in an unknown place. */
+export function getVerifiedDataRetention(pod: PodSnapshot, memberPort: number): DataRetention {
+  const retention = getDataRetention(pod, memberPort);
+  if (retention.kind !== 'lost' || isDataCertainlyEphemeral(pod, memberPort)) return retention;
+  const why = 'its location is unknown, as envFrom or a script may set it';
+  return { kind: 'unknown', why, ...(retention.inContainer && { inContainer: true }) };
+}
+
 /** True if each container that may run etcd is down, and can write to a PVC and to no volume that goes with the pod. */
 export function keepsMounts(pod: PodSnapshot, memberPort: number, isDown: (container: string) => boolean): boolean {
   // What is down may be only a proxy that declares the port, while etcd runs beside it.
