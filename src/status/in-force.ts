@@ -40,9 +40,17 @@ export function buildInForceCondition(
   const { reason = 'NotInForceNoQuorum' } =
     REASONS.find(({ matches }) => failures.some(({ answer }) => matches(answer))) ?? {};
   const details = failures.map(({ pod, answer }) => `${pod}: ${describeCause(answer.cause)}`).join('; ');
-  const message = `${NEVER_SEEN_MESSAGE}: ${details || 'its members answer, and form no quorum'}`;
+  const message = `${NEVER_SEEN_MESSAGE}: ${details || describeAnsweringMembers(result.answers)}`;
   return buildFalseCondition(
     reason,
     reason === 'NotInForceConnectionRefused' ? `${message}. ${LOOPBACK_HINT}` : message,
   );
+}
+
+/** Says why there is no quorum although every member answers. */
+function describeAnsweringMembers(answers: ReadonlyMap<string, Answer>): string {
+  const clusterIds = [...answers.values()].flatMap((answer) => (answer.kind === 'status' ? [answer.clusterId] : []));
+  return new Set(clusterIds).size > 1
+    ? 'its pods belong to different etcd clusters'
+    : 'its members answer, and form no quorum';
 }

@@ -67,11 +67,16 @@ export function deriveConnection(
 
 const NOT_ONE_CLUSTER = "they don't form one cluster, so an EtcdGuard would refuse every deletion";
 
+/** True if the members' answers or their options show that they don't form one cluster. */
+export function formSeveralClusters(members: readonly Member[], testResult: ConnectionTestResult): boolean {
+  if (testResult.kind === 'reached' && testResult.voters > 1) return false;
+  return testResult.kind === 'separate-clusters' || (members.length > 1 && members.every(startsStandalone));
+}
+
 /** Returns why an EtcdGuard for these members would not work, or null if no reason is known. */
 function findObstacle(members: readonly Member[], testResult: ConnectionTestResult): string | null {
-  if (testResult.kind === 'reached' && testResult.voters > 1) return null;
   if (testResult.kind === 'separate-clusters') return `${testResult.message}: ${NOT_ONE_CLUSTER}`;
-  if (members.length > 1 && members.every(startsStandalone)) {
+  if (formSeveralClusters(members, testResult)) {
     return `each of its pods runs an etcd of its own, without peers (--initial-cluster): ${NOT_ONE_CLUSTER}`;
   }
   if (testResult.kind === 'reached') return null;

@@ -68,6 +68,11 @@ export const AUTO_PROTECT_REASONS: Explanations = {
     'It has members outside of this StatefulSet or Service.',
     'If all are pods of its namespace, protect it by hand (docs/protect-your-etcd.md). Members elsewhere are not supported.',
   ],
+  SeveralClusters: [
+    NOT_PROTECTED,
+    "Its pods don't form one cluster. They run separate etcd clusters, each with its own data.",
+    'Check that `--initial-cluster` lists all members. Before you replace a pod, check which one has your data.',
+  ],
   SharedLabels: [
     NOT_PROTECTED,
     'No selector can distinguish its pods from other pods.',

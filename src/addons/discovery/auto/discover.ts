@@ -8,7 +8,7 @@ import { findMembers } from '../clusters.ts';
 import { getConfigSources, readConfigMaps, type NamespaceData } from '../namespace-data.ts';
 import { listReferencedObjects } from '../spec-fragment.ts';
 import { getInitialHosts } from '../peers.ts';
-import { needsSecrets, discoverConnection, type DiscoveredConnection } from '../connection.ts';
+import { needsSecrets, discoverConnection, formSeveralClusters, type DiscoveredConnection } from '../connection.ts';
 import type { OptionalReader } from '../optional-reader.ts';
 import type { ConnectionTest, ConnectionTestResult } from '../connection-check.ts';
 import type { ReconcileResult } from './findings.ts';
@@ -58,6 +58,7 @@ export async function discover(
   );
   if (await lacksSecrets(discovered, membersWithoutSecrets, sources)) return { reason: 'NeedsSecrets' };
   if (discovered.obstacle === null) return buildConnection(etcd, discovered, sources.neighbours);
+  if (formSeveralClusters(members, discovered.testResult)) return { reason: 'SeveralClusters' };
   return {
     reason: 'UnknownConnection',
     why: describeWithoutSecrets(discovered.obstacle, membersWithoutSecrets, members),

@@ -236,6 +236,21 @@ describe('a new etcd', () => {
     expect(api.calls.filter(({ plural }) => plural === 'pods').length).toBeLessThan(15);
   });
 
+  test.each<[string, Partial<typeof USUAL>]>([
+    ['flags', {}],
+    ['a launcher', { args: ['etcd'], container: { ports: [{ containerPort: 2379 }, { containerPort: 2380 }] } }],
+  ])(
+    'gets an Event that names the cause if its pods never formed one cluster, with options from %s',
+    async (_, options) => {
+      trial = async () => ({ kind: 'separate-clusters', message: 'its pods belong to several etcd clusters' });
+      install(options);
+      await advanceSeconds();
+      expect(events).toMatchObject([
+        { reason: 'SeveralClusters', message: expect.stringContaining('--initial-cluster') },
+      ]);
+    },
+  );
+
   test.each([
     [
       'a config file',
