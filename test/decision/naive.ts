@@ -404,9 +404,12 @@ function judge(w: World, id: Reading, alone: boolean): Core {
     judgeNonMember(w.s, w.guard, w) ??
     (isLastCopy(w, id) ? { kind: 'deny', reason: 'Unverifiable', member: id } : null) ??
     judgeHungMember(w, id) ??
-    judgeUnclear(w, id) ??
-    decideAsMember(w, id, alone)
+    judgeByAnswers(w, id, alone)
   );
+}
+
+function judgeByAnswers(w: World, id: Reading, alone: boolean): Core {
+  return judgeFounder(w) ?? judgeUnclear(w, id) ?? decideAsMember(w, id, alone);
 }
 
 function isTargetSilent({ s }: World): boolean {
@@ -519,10 +522,10 @@ function judgeHungMember(w: World, id: Reading): Core | null {
 function judgeFounder(w: World): Core | null {
   const { s, guard } = w;
   const own = getStatus(w, s.target.name);
-  if (own === null || own.memberList?.length !== 1) return null;
+  if (own === null) return null;
   const conditions = [
-    guard.policy.quorum === 'Warn' && listAgreedLists(w.heard).length > 1,
-    listVoters(own.memberList).includes(own.id) && own.leader === own.id,
+    guard.policy.quorum === 'Warn',
+    listAgreedLists(w.heard).length > 1 || (w.list !== null && own.clusterId !== w.clusterId),
     s.target.data.kind === 'retained',
     s.obstacle === null && s.handOff.kind === 'not-attempted',
   ];
@@ -533,9 +536,7 @@ function judgeFounder(w: World): Core | null {
 function judgeUnclear(w: World, id: Reading): Core | null {
   const lost = w.leader === null && w.leaderless;
   if (w.list === null)
-    return lost
-      ? { kind: 'deny', reason: 'QuorumLost', member: null }
-      : (judgeFounder(w) ?? judgeUnverifiable(w.s, w.guard, null, w));
+    return lost ? { kind: 'deny', reason: 'QuorumLost', member: null } : judgeUnverifiable(w.s, w.guard, null, w);
   const own = getStatus(w, w.s.target.name);
   const foreign = own !== null && own.clusterId !== w.clusterId;
   return foreign || (w.leader === null && !lost) ? judgeUnverifiable(w.s, w.guard, id, w) : null;

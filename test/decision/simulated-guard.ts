@@ -1,7 +1,7 @@
 import { GARBAGE_COLLECTOR } from '../../src/decision/callers.ts';
 import { hasQuorum } from '../../src/decision/cluster-view.ts';
 import { decide, getClusterView } from '../../src/decision/decide.ts';
-import type { MemberId } from '../../src/decision/member-id.ts';
+import { parseMemberId, type MemberId } from '../../src/decision/member-id.ts';
 import type {
   Answer,
   Guard,
@@ -83,6 +83,8 @@ export interface Surroundings {
   readonly lostNodes?: true;
   /** All PVCs have a deleted owner, and deletion protection keeps them. */
   readonly deletedOwner?: true;
+  /** The guards select one more pod, which is a cluster of its own and does not always answer. */
+  readonly secondCluster?: true;
   readonly stalledDisks?: true;
   /** Pods become Ready at any time, whatever their members do, and a PDB refuses most of what is allowed. */
   readonly slowProbes?: true;
@@ -231,7 +233,7 @@ export class SimulatedGuard {
     yield* this.#pause();
     const target = cluster.getMember(this.#ask.pod);
     if (target.uid !== this.#ask.uid) return null;
-    const pods = this.#podFacts();
+    const pods = [...this.#podFacts(), ...(this.#world.surroundings.secondCluster ? [STRAY_POD] : [])];
     return {
       nowMs: this.#clockMs(),
       request: {
@@ -360,6 +362,7 @@ export class SimulatedGuard {
       answers.set(member.pod, answer);
       if (surroundings.hangingMembers && answer.kind === 'silent') this.#timedOut.set(member.pod, answer);
     }
+    if (surroundings.secondCluster && dice.oneIn(2)) answers.set(STRAY_POD.name, STRAY_ANSWER);
     this.#seenAt = this.#askedAt;
     return answers;
   }
@@ -486,6 +489,21 @@ export class SimulatedGuard {
     if (this.#world.nowMs - this.#ask.startedMs > TIME_ALLOWED_MS) throw new OutOfTime();
   }
 }
+
+const STRAY_POD = { name: 'stray', address: 'stray:2379', hosts: ['stray'], terminating: false, cordoned: false };
+const STRAY_ID = parseMemberId('5');
+const STRAY_ANSWER: Answer = {
+  kind: 'status',
+  id: STRAY_ID,
+  clusterId: '55',
+  memberList: [{ id: STRAY_ID, name: 'stray', learner: false, clientAddresses: ['stray:2379'], hosts: ['stray'] }],
+  leader: STRAY_ID,
+  term: 1n,
+  raftIndex: 1n,
+  appliedIndex: 1n,
+  corrupt: [],
+  noSpace: [],
+};
 
 const OPERATOR = {
   kind: 'operator',

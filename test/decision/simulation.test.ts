@@ -85,6 +85,25 @@ test.each([
   600_000,
 );
 
+test.each([
+  ['quorum: Warn', { acceptsDowntime: true }, true],
+  ['quorum: Warn and emptyDirs', { acceptsDowntime: true, onEmptyDirs: true }, false],
+] as const)(
+  'beside a second cluster, only members that answer and keep their data are deleted unverified, with %s',
+  (_, policy, isExpected) => {
+    const surroundings = { ...DEFAULT_SURROUNDINGS, ...policy, secondCluster: true } as const;
+    const outcomes = seeds(RUNS / 10).map((seed) => simulate(seed, FULL_DESIGN, surroundings));
+    const unverified = outcomes.filter(({ reasons }) => reasons.has('Unverifiable'));
+    // Only one run in eight has a single voter, to which another clause applies.
+    expect(unverified.length > outcomes.length / 2).toBe(isExpected);
+  },
+  600_000,
+);
+
+test('deletions stay safe beside a second cluster with quorum: Enforce', () => {
+  expect(findViolation(FULL_DESIGN, RUNS / 10, { ...DEFAULT_SURROUNDINGS, secondCluster: true })).toBeNull();
+}, 600_000);
+
 test.each(['Allow', 'Deny'] as const)(
   'deletions stay safe beside an operator that deletes whatever it likes, with shutdown: %s',
   (shutdown) => {

@@ -44,8 +44,8 @@ export class BrokenError extends Error {
  * - a dead member may go with its data, though fewer than a quorum of the others have been seen with
  *   theirs since the guard began to ask. Under `shutdown: Allow` the garbage collector may take it,
  *   unless the pod itself, or another that is Ready or within reach, has run during the whole review; or
- * - a member goes unjudged, though some guard has seen a quorum, unless it is the only one, keeps its
- *   data, and downtime is accepted; or
+ * - a member goes unjudged, though some guard has seen a quorum, unless it keeps its data, downtime is
+ *   accepted, and it is the only member or has answered beside a second cluster; or
  * - a pod leaves a lost node, though all through the review another member has followed a leader, and has been
  *   within reach; or
  * - leadership is handed to a member whose disk has stalled since before the guard began to ask; or
@@ -207,14 +207,20 @@ class Simulation {
     const { ask, reason } = permit;
     this.#record(`guard ${ask.guard} permits ${ask.pod} (${reason}), asked at ${permit.askedAt}`);
     this.#reasons.set(reason, (this.#reasons.get(reason) ?? 0) + 1);
-    if (reason === 'Unverifiable' && !this.#risksOnlyDowntime()) {
+    if (reason === 'Unverifiable' && !this.#risksOnlyDowntime(permit)) {
       if (this.#world.quorumSeen) this.#fail(`${ask.pod} goes unjudged, though a quorum was seen`);
       // What becomes of an etcd that no guard has seen is not held against it.
       return this.#record(`something else refuses ${ask.pod}`);
     }
+    // A limit that docs/decision.md states: while only the second cluster shows a quorum, it counts as the only one.
+    if (reason === 'NotAMember' && this.#world.surroundings.secondCluster) return;
     this.#pending = [...this.#pending, { permit, untilMs: ask.startedMs + this.#world.surroundings.requestMs }];
     // With quorum: Warn a repeated request keeps the reason of its reservation, quorum or not.
-    if (this.#world.surroundings.acceptsDowntime) return;
+    if (!this.#world.surroundings.acceptsDowntime) this.#checkPermit(permit, hasStopped);
+  }
+
+  #checkPermit(permit: Permit, hasStopped: boolean): void {
+    const { reason } = permit;
     if (reason === 'Spared' || reason === 'NothingToLose') this.#checkQuorum(permit);
     if (this.#world.surroundings.shutdown === 'Allow') this.#checkShutdown(permit);
     if (reason !== 'KnownDown') return;
@@ -233,9 +239,11 @@ class Simulation {
       this.#fail(`leadership is handed to ${pod}, whose disk stalls`);
   }
 
-  #risksOnlyDowntime(): boolean {
-    const { acceptsDowntime, onEmptyDirs } = this.#world.surroundings;
-    return acceptsDowntime === true && onEmptyDirs !== true && this.#cluster.members.length === 1;
+  #risksOnlyDowntime({ ask, askedAt }: Permit): boolean {
+    const { acceptsDowntime, onEmptyDirs, secondCluster } = this.#world.surroundings;
+    const answersBesideOther = secondCluster === true && this.#cluster.getMember(ask.pod).activeAt >= askedAt;
+    const isCovered = this.#cluster.members.length === 1 || answersBesideOther;
+    return acceptsDowntime === true && onEmptyDirs !== true && isCovered;
   }
 
   #checkShutdown({ ask, reason }: Permit): void {

@@ -87,6 +87,10 @@ export function justReady(pod: string): Step {
 export const founders: Step = ({ etcd }) => {
   for (const member of etcd.members) member.isAlone = true;
 };
+/** etcd-0 is a cluster of its own, while the others still list it. */
+export const firstAlone: Step = ({ etcd }) => {
+  etcd.member('etcd-0').isAlone = true;
+};
 /** etcd-2 keeps its WAL on the PVC of etcd-1. */
 export const sharedClaim: Step = ({ api }) => {
   const { containers, volumes } = objects.claimingSpec('etcd-2');

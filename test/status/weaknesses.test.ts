@@ -27,16 +27,16 @@ test.each([
   ['voters=(a*,b,c)', 'null True/LossTolerated: there are enough voters to lose one, and no learner is behind'],
   [
     'voters=(a*,b)',
-    "TooFewVoters False/TooFewVoters: etcd stops with the loss of either of its two voters: add members until there are 3, by the chart's value or etcdctl member add, not by a scale alone",
+    'TooFewVoters False/TooFewVoters: etcd stops with the loss of either of its two voters: add members until there are 3, with etcdctl member add. Not every chart can add members: more replicas may form a second cluster',
   ],
   [
     'voters=(a*)',
-    "TooFewVoters False/TooFewVoters: etcd stops with the loss of its only voter: add members until there are 3, by the chart's value or etcdctl member add, not by a scale alone",
+    'TooFewVoters False/TooFewVoters: etcd stops with the loss of its only voter: add members until there are 3, with etcdctl member add. Not every chart can add members: more replicas may form a second cluster',
   ],
   // Five voters that have become two: their pods are still there.
   [
     'voters=(a*,b) pods=(a,b,c,d,e) ids=(c:f,d:f,e:f)',
-    "TooFewVoters False/TooFewVoters: etcd stops with the loss of either of its two voters: add members until there are 3, by the chart's value or etcdctl member add, not by a scale alone (c, d, e run no member)",
+    'TooFewVoters False/TooFewVoters: etcd stops with the loss of either of its two voters: add members until there are 3, with etcdctl member add. Not every chart can add members: more replicas may form a second cluster (c, d, e run no member)',
   ],
   ['voters=(a*,b,c) expected=5', 'VotersLost False/VotersLost: etcd has 3 of 5 expected voters: add the missing ones'],
   [
@@ -46,7 +46,7 @@ test.each([
   // What is worse comes first.
   [
     'voters=(a*,b) lag=(b:5000) learners=(d) pods=(a,b)',
-    "NotAllVotersHealthy False/TooFewVoters: etcd stops with the loss of either of its two voters: add members until there are 3, by the chart's value or etcdctl member add, not by a scale alone; learner d has not caught up with the leader: it has no pod",
+    'NotAllVotersHealthy False/TooFewVoters: etcd stops with the loss of either of its two voters: add members until there are 3, with etcdctl member add. Not every chart can add members: more replicas may form a second cluster; learner d has not caught up with the leader: it has no pod',
   ],
 ])('a cluster of %s: %s', (text, said) => {
   expect(getResilience(text)).toBe(said);

@@ -68,8 +68,8 @@ export interface ClusterObservation {
   readonly isTransient?: boolean;
   /** True if the claim of some pod could not be read. */
   readonly hasUnreadClaim?: boolean;
-  /** True if the pods form several clusters, and each removed pod is one by itself. */
-  readonly areOwnClusters?: boolean;
+  /** True if the pods form several clusters, and each removed pod answers. */
+  readonly areInSeveralClusters?: boolean;
 }
 
 /** One verdict for all removed pods together. It uses the reasons of the decision table for pods. */
@@ -229,7 +229,7 @@ function isShutdown({ operation, to, dataLoss }: Shrink): boolean {
 
 /** Decides by the policy when etcd's health can't be determined. */
 function decideUnverifiable(shrink: Shrink, observation: ClusterObservation, why: string): ShrinkVerdict {
-  if (canAllowUnverified(shrink, observation) || mayRemoveOnlyVoter(shrink, observation))
+  if (canAllowUnverified(shrink, observation) || risksOnlyDowntime(shrink, observation))
     return allowWithWarning(shrink, 'Unverifiable', `by policy, although ${why}`);
   if (shrink.from === 0 && shrink.deletesClaims) return denyClaimsOfStoppedSet(shrink);
   return deny('Unverifiable', {
@@ -257,15 +257,15 @@ function denyClaimsOfStoppedSet(shrink: Shrink): ShrinkVerdict {
   });
 }
 
-/** True if each removed pod is the only voter of its cluster, its data outlives it, and the policy accepts downtime. */
-function mayRemoveOnlyVoter(
+/** True if the policy accepts downtime, and the request removes an only voter or pods of several clusters, not their data. */
+function risksOnlyDowntime(
   { guards: [guard], operation, from, deletesClaims, dataLoss }: Shrink,
-  { failure, areOwnClusters = false }: ClusterObservation,
+  { failure, areInSeveralClusters = false }: ClusterObservation,
 ): boolean {
   const isOnlyVoter = from === 1 && guard.hadOneVoter === true && (guard.voters ?? 1) === 1;
-  const isAlone = isOnlyVoter || (operation === 'scale' && areOwnClusters);
+  const isRepair = isOnlyVoter || (operation === 'scale' && areInSeveralClusters);
   const keepsData = deletesClaims !== true && dataLoss === undefined;
-  return [guard.policy.quorum === 'Warn', failure === null, isAlone, keepsData].every(Boolean);
+  return [guard.policy.quorum === 'Warn', failure === null, isRepair, keepsData].every(Boolean);
 }
 
 /** True if `policy.unknown` allows the request although etcd's health can't be determined. */

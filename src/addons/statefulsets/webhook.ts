@@ -11,7 +11,7 @@ import {
   type ObjectReporter,
 } from '../../webhook/admission/object-reviews.ts';
 import { decideWithEtcd, decideWithoutEtcd, type DataLoss, type ShrinkVerdict } from './decide-shrink.ts';
-import { buildClusterView, isClusterOfOne, type ClusterView } from '../../decision/cluster-view.ts';
+import { buildClusterView, type ClusterView } from '../../decision/cluster-view.ts';
 import { findNewerData, CORRUPT_ALARM_WITHOUT_MEMBER } from '../../decision/last-copy.ts';
 import type { Answer, Evidence, PodFacts } from '../../decision/situation.ts';
 import { findDeletedOwnerAdvice, type DeletionProtector } from '../../decision/messages/deletion-protection.ts';
@@ -261,8 +261,8 @@ function decideShrink(
     removedPods: removedPods.map(({ name }) => name),
     view,
     ...describeObstacle(obstacle),
-    areOwnClusters:
-      view.memberListState === 'conflicting' && removedPods.every(({ name }) => isClusterOfOne(answers.get(name))),
+    areInSeveralClusters:
+      view.memberListState === 'conflicting' && removedPods.every(({ name }) => answers.get(name)?.kind === 'status'),
     hasUnreadClaim: evidence.pods.some(({ isClaimUnread }) => isClaimUnread),
     lastCopyRisk: deletesClaims ? findLastCopyRisk(removedPods, view, answers) : undefined,
   });

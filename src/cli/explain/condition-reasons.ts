@@ -151,7 +151,8 @@ export const FAILURE_REASONS: Explanations & Explanations<`RolloutHeld${DenialRe
   SeveralMemberLists: [
     "deletions can't be judged",
     'The pods belong to several clusters, each with a quorum. The message says which pod answers for which.',
-    `If a member has lost its data and founded its own cluster, replace it: ${formatRepairLink('a-member-has-founded-its-own-cluster')}.`,
+    `Before you replace a pod, check which cluster has your data. It may be the smaller one: ${formatRepairLink('a-member-has-founded-its-own-cluster')}.`,
+    'If you have just added replicas, scale back. Not every chart can add members.',
     'If they are two separate clusters, narrow spec.selector to the pods of one.',
   ],
   NoLeader: [

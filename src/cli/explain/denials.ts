@@ -89,7 +89,7 @@ export const DENIALS: Readonly<Record<string, readonly DenialCase[]> & Record<De
     [
       '… a cluster of … can spare none',
       'With one or two voters, the quorum is all of them.',
-      'Add members, by the value of the chart or `etcdctl member add`, not by a scale alone. Or accept that etcd stops until the pod is back: set spec.policy.quorum of the EtcdGuard to Warn.',
+      'Add members with `etcdctl member add`. Not every chart can add members: more replicas may form a second cluster. Or accept that etcd stops until the pod is back: set spec.policy.quorum of the EtcdGuard to Warn.',
       'If its pod runs with --force-new-cluster, first take that out of the template, and restart the pod with break-glass. Its next start would drop the new members.',
     ],
     [

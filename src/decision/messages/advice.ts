@@ -121,7 +121,10 @@ export function describeVoterShortage(
 /** Returns `text`, the advice to add members, unless the next start of a pod would drop them again. */
 export function buildAddMembersAdvice(text: string, pods: readonly Pick<PodFacts, 'name' | 'setup'>[]): Advice {
   const forced = pods.find(({ setup }) => setup?.forcesNewCluster);
-  if (forced === undefined) return [`${text}, by the chart's value or etcdctl member add, not by a scale alone`];
+  if (forced === undefined)
+    return [
+      `${text}, with etcdctl member add. Not every chart can add members: more replicas may form a second cluster`,
+    ];
   return [
     `add no members yet: ${forced.name} runs with --force-new-cluster (ETCD_FORCE_NEW_CLUSTER), so its next start drops them. Take that out of its template, and restart the pod first, with break-glass on it`,
   ];

@@ -9,6 +9,9 @@ interface ClusterGroup {
   readonly answer: StatusAnswer;
 }
 
+/** Names no pod to replace: pods that were added to a cluster of one can form a larger cluster that is empty. */
+const ADVICE = `before you replace a pod, check which cluster has your data: it may be the smaller one. If you have just added replicas, scale back: not every chart can add members. If the clusters are meant to be separate, make the EtcdGuard's selector match only one of them. See ${formatRepairLink('a-member-has-founded-its-own-cluster')}`;
+
 /** Says which of an EtcdGuard's pods belongs to which etcd cluster, and what to do about there being several. */
 export function describeSeveralClusters(answers: ReadonlyMap<string, Answer> | null): {
   readonly cause: string;
@@ -19,17 +22,7 @@ export function describeSeveralClusters(answers: ReadonlyMap<string, Answer> | n
   const clusterCount = groups.filter(formsQuorum).length;
   const count = clusterCount > 2 ? clusterCount : 'two';
   const cause = `its pods answer for ${count} clusters, each with a quorum (${parts.join('; ')})`;
-  const link = formatRepairLink('a-member-has-founded-its-own-cluster');
-  const founders = groups.flatMap((group) =>
-    groups.some((other) => hasFoundedOwnCluster(group, other)) ? group.pods : [],
-  );
-  // `founders` misses a member that was removed from its cluster and then lost its data. The other members no longer
-  // list that member, so it looks like a separate etcd.
-  const advice =
-    founders.length > 0
-      ? `check that the others have the data, then replace ${formatNames(founders)}, which has founded its own cluster: see ${link}`
-      : `if they are ${count} etcds, make the EtcdGuard's selector match the pods of one. If a member has founded its own cluster, see ${link}`;
-  return { cause, advice };
+  return { cause, advice: ADVICE };
 }
 
 function formsQuorum({ pods, answer: { memberList } }: ClusterGroup): boolean {
@@ -45,20 +38,4 @@ function groupByCluster(answers: ReadonlyMap<string, Answer>): readonly ClusterG
     groups.set(key, { pods: [...(groups.get(key)?.pods ?? []), pod], answer });
   }
   return [...groups.values()];
-}
-
-/**
- * True if `other` lists the pods of `group` as members, but those pods report a different cluster id. A group with the
- * same cluster id does not count: it was started with `--force-new-cluster`, and may have the best data.
- */
-function hasFoundedOwnCluster(group: ClusterGroup, other: ClusterGroup): boolean {
-  const hasOwnId = group.answer.clusterId !== other.answer.clusterId;
-  return hasOwnId && listsAll(other, group) && !listsAll(group, other);
-}
-
-/** True if the first group's member list has a member for each pod of the second, by name or host. */
-function listsAll({ answer: { memberList } }: ClusterGroup, { pods }: ClusterGroup): boolean {
-  return pods.every((pod) =>
-    (memberList ?? []).some(({ name, hosts }) => name === pod || hosts.some((host) => host.split('.')[0] === pod)),
-  );
 }

@@ -89,16 +89,21 @@ function isHangingOnlyVoter({ guard, view, answer, situation }: RuleContext): bo
 export const ownCluster: Rule = {
   id: 'own-cluster',
   reason: 'Unverifiable',
-  description: 'of several clusters it is one by itself and leads, its data outlives it, and the policy is to warn',
-  applies: isOwnCluster,
+  description: 'it answers as a member of one of several clusters, its data outlives it, and the policy is to warn',
+  applies: mayLeaveOneOfSeveralClusters,
   outcome: () => allow('Unverifiable', { reserve: 'ifPossible' }),
 };
 
-/** It doesn't ask which cluster is the real one: the one on record may be an empty member that was seen first. */
-function isOwnCluster({ guard, view, answer, situation }: RuleContext): boolean {
-  if (guard?.policy.quorum !== 'Warn' || view?.memberListState !== 'conflicting') return false;
+/**
+ * It doesn't ask which cluster is the real one: both the larger one and the one on record may be empty. A pod whose
+ * cluster has no quorum counts too, or the last pod of an unwanted cluster could never be deleted.
+ */
+function mayLeaveOneOfSeveralClusters(context: RuleContext): boolean {
+  const { guard, view, answer, situation } = context;
+  if (guard?.policy.quorum !== 'Warn' || answer?.kind !== 'status') return false;
+  const hasSeveralClusters = view?.memberListState === 'conflicting' || answersForAnotherCluster(context);
   const isUndisturbed = situation.obstacle === null && situation.handOff.kind === 'not-attempted';
-  return isClusterOfOne(answer) && situation.target.data.kind === 'retained' && isUndisturbed;
+  return hasSeveralClusters && situation.target.data.kind === 'retained' && isUndisturbed;
 }
 
 export const noAgreedMemberList: Rule = {
@@ -169,17 +174,28 @@ export const messages: RuleMessages = {
         withCredentialsAdvice(describeUnreachable(context) ?? describeUnverifiedDenial(context), context)),
       offersOverride: true,
     }),
-  allowedByPolicyMessage: (context) =>
-    isHangingOnlyVoter(context) || isOwnCluster(context)
-      ? `${getTargetName(context)} is allowed by policy (quorum: Warn) as the only voter of ${isOwnCluster(context) ? 'its own cluster' : formatClusterName(context)}, although ${describeDoubt(context)}.`
-      : `${getTargetName(context)} is allowed by policy (unknown: ${context.guard?.policy.unknown}), although ${formatClusterName(context)} could not be judged: ${describeDoubt(context)}.${describeNotInForce(context)}`,
+  allowedByPolicyMessage: describeAllowByPolicy,
   warnings: (context) => [describeUnverifiedAllow(context)],
 };
+
+function describeAllowByPolicy(context: RuleContext): string {
+  const allowed = `${getTargetName(context)} is allowed by policy`;
+  const doubt = describeDoubt(context);
+  if (isHangingOnlyVoter(context))
+    return `${allowed} (quorum: Warn) as the only voter of ${formatClusterName(context)}, although ${doubt}.`;
+  if (mayLeaveOneOfSeveralClusters(context))
+    return `${allowed} (quorum: Warn) because its data outlives it, although ${doubt}.`;
+  return `${allowed} (unknown: ${context.guard?.policy.unknown}), although ${formatClusterName(context)} could not be judged: ${doubt}.${describeNotInForce(context)}`;
+}
 
 function describeUnverifiedAllow(context: RuleContext): string {
   const { name, data } = context.situation.target;
   const loss = describeOnlyVoterLoss(data);
-  if (isOwnCluster(context)) return `${name} is a cluster of its own: that ${loss} (policy quorum: Warn).`;
+  if (mayLeaveOneOfSeveralClusters(context)) {
+    if (isClusterOfOne(context.answer)) return `${name} is a cluster of its own: that ${loss} (policy quorum: Warn).`;
+    const fate = 'onHostPath' in data ? 'stays behind on a hostPath' : 'is kept';
+    return `The pods of EtcdGuard ${formatGuardName(context)} are in different etcd clusters. The cluster of ${name} may stop without it. Its data ${fate} (policy quorum: Warn).`;
+  }
   if (isHangingOnlyVoter(context)) {
     return `${getTargetName(context)} is the only voter of ${formatClusterName(context)}, and may be hanging: ${'onHostPath' in data ? loss : 'its data stays, and etcd is down until its pod is back'} (policy quorum: Warn).`;
   }
@@ -242,7 +258,8 @@ function describeUnverifiedDenial(context: RuleContext): PodDenial {
 
 function describeNotInForce(context: RuleContext): string {
   if (context.guard?.policy.unknown === 'Allow') return '';
-  return ` EtcdGuard ${formatGuardName(context)} refuses what it can't judge once it has seen a quorum of its etcd: check spec.members.`;
+  const isConnected = context.view?.memberListState === 'conflicting';
+  return ` EtcdGuard ${formatGuardName(context)} refuses what it can't judge once it has seen a quorum of its etcd${isConnected ? '' : ': check spec.members'}.`;
 }
 
 function describeDoubt(context: RuleContext): string {

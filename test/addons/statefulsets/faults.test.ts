@@ -7,6 +7,7 @@ import {
   claimsOfSet,
   deletesClaims,
   edit,
+  firstAlone,
   founders,
   fromFour,
   lastCopy,
@@ -50,13 +51,8 @@ test.each<ReviewScene>([
     edit('Pod', 'etcd-2', { spec: { volumes: [{ name: 'data', emptyDir: {} }] } }),
   ],
   ['StatefulSet scaled back past a silent pod', 'Unverifiable', scale(1), founders, warn, oneDown],
-  [
-    'StatefulSet scaled back to an empty founder',
-    'Unverifiable',
-    scale(1),
-    warn,
-    ({ etcd }) => (etcd.member('etcd-0').isAlone = true),
-  ],
+  ['StatefulSet scaled back to an empty founder', 'Unverifiable', scale(1), firstAlone],
+  ['StatefulSet scaled back from a cluster of two added pods', 'allowed', scale(1), firstAlone, warn],
   ['StatefulSet deleted', 'QuorumAtRisk', deleteSet],
   ['StatefulSet deleted with idle PVCs', 'Unverifiable', deleteSet, noPods, set({ replicas: 0 }), claimsOfSet],
 ])('no fault makes a review unsafe: %s', async (...scene) => {
